@@ -105,7 +105,8 @@ test('an application writes after two commands on each host', async ({ annotate 
   const client = (await nodes[0]?.shows(/^ {2}(mysql --host=.*)$/m)) ?? '';
   const sql =
     'CREATE DATABASE shop; CREATE TABLE shop.orders (id INT PRIMARY KEY); INSERT INTO shop.orders VALUES (7)';
-  expect(await typedToEnd(first, `${client} --execute='${sql}'`)).toMatchObject({ status: 0 });
+  const written = await typedToEnd(first, `${client} --execute='${sql}'`);
+  expect(written.status, written.output).toBe(0);
   const seconds = Math.round((performance.now() - begunMs) / 1000);
   await annotate(`${commands} commands and ${seconds} s until an application writes`);
   expect(commands).toBe(6);
