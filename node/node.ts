@@ -169,9 +169,7 @@ export class Node {
 
     this.#options.observer?.built(this.#parts);
 
-    await source.open();
-    this.#closers.push(() => source.close());
-    await this.#openProxy(proxy, certificates);
+    await this.#openClientPorts(source, this.#parts);
     raft.onChange(() => this.#publishView());
     bridge.onState((state) => {
       this.#publishView();
@@ -208,12 +206,16 @@ export class Node {
     return watches;
   }
 
-  async #openProxy(proxy: NodeProxy, certificates: OwnCertificates): Promise<void> {
+  async #openClientPorts(source: NodeSource, { proxy, certificates }: Parts): Promise<void> {
+    if (certificates.identity !== null) source.setCertificate?.(certificates.identity);
+    await source.open();
+    this.#closers.push(() => source.close());
     await proxy.open();
     this.#closers.push(() => proxy.close());
-    const stop = certificates.keepFresh(({ identity, credentials }) =>
-      proxy.setCertificates({ tls: identity, nodeCredentials: credentials }),
-    );
+    const stop = certificates.keepFresh(({ identity, credentials }) => {
+      proxy.setCertificates({ tls: identity, nodeCredentials: credentials });
+      if (identity !== null) source.setCertificate?.(identity);
+    });
     this.#closers.push(() => Promise.resolve(stop()));
   }
 

@@ -1,14 +1,17 @@
 import type { Socket } from 'node:net';
 import { AssertionFailure, assertNever } from '../../base/assert.ts';
+import { concatBytes } from '../../base/bytes.ts';
 import { after, type Clock } from '../../base/clock.ts';
 import { messageOf } from '../../base/errors.ts';
 import type { Logger } from '../../base/logger.ts';
+import type { TlsAcceptor } from '../../base/tls-acceptor.ts';
 import { ServerStatus } from '../protocol/constants.ts';
 import { writeEof } from '../protocol/eof-packet.ts';
 import { type ErrPacket, writeErr } from '../protocol/err-packet.ts';
 import { MalformedPacketError, PacketTooLargeError } from '../protocol/errors.ts';
 import { PacketCollector, PacketFramer } from '../protocol/packet-framer.ts';
 import { encodePacket, PacketWriter } from '../protocol/packet-writer.ts';
+import { asksForTls, tlsRequestWireBytes } from '../protocol/tls-request.ts';
 import type { DumpEnd, DumpStream, DumpStreamOptions } from './dump-stream.ts';
 import { malformedPacket, packetTooLarge, retryableDumpError } from './source-error.ts';
 import type { SourceLimits } from './source-limits.ts';
@@ -17,6 +20,8 @@ import type { DumpRequest, SourceEffect, SourceSession } from './source-session.
 export interface SourceConnectionOptions {
   readonly socket: Socket;
   readonly session: SourceSession;
+  /** Null: the session offers no TLS. */
+  readonly tls: TlsAcceptor | null;
   readonly limits: SourceLimits;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -28,11 +33,11 @@ export interface SourceConnectionOptions {
 /** One socket of the binlog port: carries out what its session orders. */
 export class SourceConnection {
   readonly #options: SourceConnectionOptions;
-  readonly #socket: Socket;
   readonly #session: SourceSession;
   readonly #abort = new AbortController();
   readonly #closed = Promise.withResolvers<void>();
   readonly #framer: PacketFramer;
+  #socket: Socket;
   #collector: PacketCollector;
   #dump: DumpStream | null = null;
   #running: Promise<void> = Promise.resolve();
@@ -45,7 +50,8 @@ export class SourceConnection {
     this.#session = options.session;
     this.#framer = new PacketFramer({ packetBytesMax: options.limits.commandBytesMax });
     this.#collector = new PacketCollector({ payloadBytesMax: options.limits.loginBytesMax });
-    this.#socket.on('data', (chunk) => this.#receive(chunk));
+    if (options.tls === null) this.#listen();
+    else this.#awaitAnswer(options.tls, new Uint8Array(0));
     this.#socket.on('error', (error) => this.#end(error.message));
     this.#socket.on('close', () => this.#onClose());
     this.#armTimer(options.limits.loginTimeoutMs, 'the log-in took too long');
@@ -81,6 +87,34 @@ export class SourceConnection {
     const { clock, limits } = this.#options;
     const stop = after(clock, limits.loginTimeoutMs, () => this.destroy(err.message));
     void this.closed.then(stop);
+  }
+
+  #listen(): void {
+    this.#socket.on('data', (chunk) => this.#receive(chunk));
+  }
+
+  /** Reads the answer to the greeting until it is clear whether the client asks for TLS. */
+  #awaitAnswer(tls: TlsAcceptor, begun: Uint8Array): void {
+    this.#socket.once('data', (chunk) => {
+      const answer = concatBytes([begun, chunk]);
+      const isRequest = asksForTls(answer);
+      if (isRequest === null) this.#awaitAnswer(tls, answer);
+      else if (isRequest) this.#startTls(tls, answer.subarray(tlsRequestWireBytes));
+      else {
+        this.#listen();
+        this.#receive(answer);
+      }
+    });
+  }
+
+  #startTls(tls: TlsAcceptor, first: Uint8Array): void {
+    this.#socket.pause();
+    if (first.length > 0) this.#socket.unshift(first);
+    tls.accept(this.#socket, (secured) => {
+      this.#socket = secured;
+      secured.on('error', (error) => this.destroy(error.message));
+      this.#listen();
+    });
   }
 
   #receive(chunk: Uint8Array): void {

@@ -1,8 +1,10 @@
 import { randomBytes } from 'node:crypto';
 import { createServer, type Server, type Socket } from 'node:net';
 import type { Clock } from '../../base/clock.ts';
+import { messageOf } from '../../base/errors.ts';
 import type { Logger } from '../../base/logger.ts';
 import { sha256 } from '../../base/sha256.ts';
+import { TlsAcceptor } from '../../base/tls-acceptor.ts';
 import type { LogIndex } from '../../raft/core/types.ts';
 import type { GtidSet } from '../binlog/gtid-set.ts';
 import type { ReadableLog } from '../ledger/log-reader.ts';
@@ -76,6 +78,7 @@ export class SourceServer implements AsyncDisposable {
   readonly #listener: Server;
   readonly #connections = new Set<SourceConnection>();
   readonly #dumps = new Map<SourceConnection, DumpRequest>();
+  #tls: TlsAcceptor | null = null;
   #nextConnectionId = 1;
 
   constructor(options: SourceServerOptions) {
@@ -96,6 +99,19 @@ export class SourceServer implements AsyncDisposable {
       replicaServerId: serverId,
       nextIndex: connection.nextIndex,
     }));
+  }
+
+  /** From now on clients are offered TLS, with this certificate. Both are PEM. */
+  setCertificate({
+    certificate,
+    key,
+  }: {
+    readonly certificate: string;
+    readonly key: string;
+  }): void {
+    this.#tls = new TlsAcceptor({ cert: certificate, key }, (error) =>
+      this.#options.logger.debug('source-tls-failed', { reason: messageOf(error) }),
+    );
   }
 
   /** Settles with the port. Rejects with Node's error, such as EADDRINUSE. */
@@ -136,6 +152,7 @@ export class SourceServer implements AsyncDisposable {
     const connection: SourceConnection = new SourceConnection({
       socket,
       session: this.#newSession(connectionId),
+      tls: this.#tls,
       limits: this.#limits,
       clock: this.#options.clock,
       logger,
@@ -156,6 +173,7 @@ export class SourceServer implements AsyncDisposable {
       // Seven bits and no zero: a nonce ends at a zero byte for some clients.
       nonce: randomBytes(nonceBytes).map((byte) => byte & 0x7f || 1),
       version: this.#options.version,
+      offersTls: this.#tls !== null,
       sha256,
       facts: () => this.#facts(),
     });

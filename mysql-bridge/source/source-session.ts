@@ -50,6 +50,8 @@ export interface SourceSessionOptions {
   /** 20 random bytes, none of them zero, never used before. */
   readonly nonce: Uint8Array;
   readonly version: string;
+  /** Whoever offers it ends it in front of the session, which sees no request for it. */
+  readonly offersTls?: boolean;
   readonly sha256: Sha256;
   /** Asked at each statement. */
   facts(): Pick<SourceFacts, 'systemVariables' | 'files'>;
@@ -82,7 +84,7 @@ type State =
   | { readonly kind: 'dumping' }
   | { readonly kind: 'closed' };
 
-/** Not TLS, and neither compression nor the newer forms of packets, which nothing here needs. */
+/** Neither compression nor the newer forms of packets, which nothing here needs. */
 const offered: number =
   Capability.longPassword |
   Capability.longFlag |
@@ -115,12 +117,12 @@ export class SourceSession {
 
   /** The first packet; to be sent with sequence number 0. */
   greeting(): SourceEffect {
-    const { version, connectionId, nonce } = this.#options;
+    const { version, connectionId, nonce, offersTls = false } = this.#options;
     const payload = writeGreeting({
       serverVersion: version,
       connectionId,
       nonce,
-      capabilities: offered,
+      capabilities: offersTls ? offered | Capability.ssl : offered,
       characterSet: utf8mb4GeneralCi,
       status: ServerStatus.autocommit,
       authPlugin: cachingSha2Password,

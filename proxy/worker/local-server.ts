@@ -1,6 +1,7 @@
 import { assertNever } from '../../base/assert.ts';
 import { sha256 } from '../../base/sha256.ts';
 import { ResponseHeader, wireHeaderBytes } from '../../mysql-bridge/protocol/constants.ts';
+import { tlsRequestFor, withTls } from '../../mysql-bridge/protocol/tls-request.ts';
 import type { Account } from '../core/account-hosts.ts';
 import {
   type Caller,
@@ -13,7 +14,6 @@ import type { ClientTls } from '../core/client-tls.ts';
 import { KnownPassword } from '../core/known-password.ts';
 import { readAnswer, readChangeUser } from '../core/login.ts';
 import { ServerLogin, type ServerLoginEffect } from '../core/server-login.ts';
-import { tlsRequestFor, withTls } from '../core/tls-request.ts';
 import { accessDeniedText, encodeClientError } from '../mysql-errors.ts';
 import { LayeredSocket } from './layered-socket.ts';
 import { sealOrNull } from './seal-or-null.ts';

@@ -116,7 +116,7 @@ async function attach(stock: Connection, cluster: BinraftCluster, node: TestNode
   await stock.query(
     `CHANGE REPLICATION SOURCE TO SOURCE_HOST = '127.0.0.1', SOURCE_PORT = ${node.binlogPort},
        SOURCE_USER = 'binlog', SOURCE_PASSWORD = '${binlogPassword(cluster)}', SOURCE_AUTO_POSITION = 1,
-       SOURCE_CONNECT_RETRY = 1, SOURCE_RETRY_COUNT = 1000, SOURCE_SSL = 0`,
+       SOURCE_CONNECT_RETRY = 1, SOURCE_RETRY_COUNT = 1000, SOURCE_SSL = 1`,
   );
   await stock.query('START REPLICA');
 }

@@ -1,11 +1,14 @@
+import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { createConnection, type RowDataPacket } from 'mysql2/promise';
 import { expect, test } from 'vitest';
+import { ByteWriter, concatBytes, utf8 } from '../../../base/bytes.ts';
 import { SystemClock } from '../../../base/clock.ts';
 import { silentLogger } from '../../../base/logger.ts';
 import { GtidSet } from '../../../mysql-bridge/binlog/gtid-set.ts';
 import { DumpClient } from '../../../mysql-bridge/client/dump-client.ts';
 import { MySqlConnection } from '../../../mysql-bridge/client/mysql-connection.ts';
+import { Capability } from '../../../mysql-bridge/protocol/constants.ts';
 import { encodePacket } from '../../../mysql-bridge/protocol/packet-writer.ts';
 import {
   SourceServer,
@@ -13,6 +16,7 @@ import {
 } from '../../../mysql-bridge/source/source-server.ts';
 import { ArrayRaft } from '../../support/array-raft.ts';
 import { FakeClock } from '../../support/fake-clock.ts';
+import { testServerIdentity } from '../../support/mysql-server.ts';
 import { waitFor } from '../../support/wait-for.ts';
 import { gtidOf } from '../ledger/log-arbitrary.ts';
 import { eventPayload, formatDescription, ledgerOf, sourceServerId } from './dump-fixtures.ts';
@@ -229,4 +233,47 @@ test('a closed server has no session left', async () => {
 
   expect(await ended).toBeInstanceOf(Error);
   await client.close();
+});
+
+/** Its one text has both. */
+const shown = { certificate: testServerIdentity.pem, key: testServerIdentity.pem };
+
+test('with a certificate, clients get in with TLS and without, and only with their password', async () => {
+  await using running = await startServer();
+  const login = { host: '127.0.0.1', port: running.port, ...account };
+  const secure = { ...login, ssl: { rejectUnauthorized: false } };
+  await expect(createConnection(secure)).rejects.toThrow(/secure connection/);
+
+  running.server.setCertificate(shown);
+
+  for (const options of [login, secure]) {
+    const client = await createConnection(options);
+    const [rows] = await client.query('SELECT @@server_id AS id');
+    expect(rows).toEqual([{ id: sourceServerId }]);
+    await client.end();
+    await expect(createConnection({ ...options, password: 'wrong' })).rejects.toMatchObject({
+      errno: 1045,
+    });
+  }
+});
+
+test('a client that asks for TLS and then speaks something else, or nothing, is let go', async () => {
+  const clock = new FakeClock();
+  await using running = await startServer({ clock, limits: { loginTimeoutMs: 1000 } });
+  running.server.setCertificate(shown);
+  const request = new ByteWriter().u32(Capability.protocol41 | Capability.ssl).zeros(28);
+  const packet = encodePacket(request.finish(), 1);
+  const ask = async (text: string): Promise<ReturnType<typeof received>> => {
+    const socket = connect({ host: '127.0.0.1', port: running.port });
+    await once(socket, 'data');
+    socket.write(concatBytes([packet, utf8(text)]));
+    return received(socket);
+  };
+  const silent = await ask('');
+  await (await ask('no TLS at all')).closed;
+
+  clock.advance(1000);
+
+  await silent.closed;
+  expect(silent.bytes()).toHaveLength(0);
 });

@@ -7,8 +7,8 @@ import {
   writeHandshakeResponse,
 } from '../../../mysql-bridge/protocol/handshake.ts';
 import { encodePacket } from '../../../mysql-bridge/protocol/packet-writer.ts';
+import { asksForTls } from '../../../mysql-bridge/protocol/tls-request.ts';
 import { SecureLogin } from '../../../proxy/core/secure-login.ts';
-import { asksForTls } from '../../../proxy/core/tls-request.ts';
 import { answer, command, modern, query } from './wire.ts';
 
 // A log-in over TLS as both of its sides see it. `→`: from the client to its session; `←`: back.

@@ -1,7 +1,7 @@
 import { ByteReader } from '../../base/bytes.ts';
-import { Capability, wireHeaderBytes } from '../../mysql-bridge/protocol/constants.ts';
-import { tlsRequestBytes } from '../../mysql-bridge/protocol/handshake.ts';
-import { encodePacket } from '../../mysql-bridge/protocol/packet-writer.ts';
+import { Capability, wireHeaderBytes } from './constants.ts';
+import { tlsRequestBytes } from './handshake.ts';
+import { encodePacket } from './packet-writer.ts';
 
 /**
  * Whether a client's first bytes ask for TLS; null until that is clear. A request is a handshake
