@@ -8,7 +8,7 @@ const usersMax = 200;
 type Answer = (accounts: readonly Account[] | null) => void;
 
 export interface AccountLookupsOptions {
-  /** What the local server has of these users now, and for everybody. */
+  /** What the local server has of these users now, for everybody, and one that asks for TLS. */
   readonly read: (users: readonly string[]) => Promise<readonly Account[]>;
   readonly logger: Logger;
 }
@@ -38,7 +38,10 @@ export class AccountLookups {
       const asked = this.#waiting.splice(0, usersMax);
       const accounts = await this.#read([...new Set(asked.map(({ user }) => user))]);
       for (const { user, answer } of asked) {
-        answer(accounts?.filter((each) => each.user === user || each.user === '') ?? null);
+        answer(
+          accounts?.filter((each) => each.user === user || each.user === '' || each.needsTls) ??
+            null,
+        );
       }
     }
     this.#isAsking = false;

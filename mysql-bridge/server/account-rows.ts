@@ -14,14 +14,18 @@ export interface AccountRow {
 /** More than anybody can oversee. */
 const rowsMax = 10_000;
 
-/** The accounts of these users, and those for everybody, who have no name. */
+/**
+ * The accounts of these users, and those for everybody, who have no name. If any account asks for
+ * TLS, one such is among them.
+ */
 export async function readAccounts(
   connection: SqlConnection,
   users: readonly string[],
   options: { readonly timeoutMs: number },
 ): Promise<readonly AccountRow[]> {
   const names = [...users, ''].map((user) => quote(user)).join(', ');
-  return await readRows(connection, `User IN (${names})`, options);
+  const withTls = "SELECT MIN(User) FROM mysql.user WHERE ssl_type <> ''";
+  return await readRows(connection, `User IN (${names}) OR User = (${withTls})`, options);
 }
 
 /**

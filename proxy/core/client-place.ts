@@ -52,9 +52,12 @@ export function addressAtServer(
   return best;
 }
 
-/** Whether the account that the server takes for this user wants TLS. */
-export function needsTls(accounts: readonly Account[], caller: Caller): boolean {
-  return accountsTaken(accounts, caller).some((account) => account.needsTls);
+/**
+ * Whether a client with TLS gets TLS to the server too. That is decided once, and the session may
+ * change to any account later.
+ */
+export function needsTls(accounts: readonly Account[]): boolean {
+  return accounts.some((account) => account.needsTls);
 }
 
 /**

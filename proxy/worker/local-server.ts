@@ -184,12 +184,7 @@ export class LocalServer extends LayeredSocket implements SessionSocket {
     if (accounts === null) this.stream.destroy();
     else if (!mayUseAccount(accounts, this.#caller)) {
       this.#refuse(((packet[3] ?? 0) + 1) & 0xff);
-    } else if (
-      serverTls !== null &&
-      tls !== null &&
-      !isCommand(packet) &&
-      needsTls(accounts, this.#caller)
-    ) {
+    } else if (serverTls !== null && tls !== null && !isCommand(packet) && needsTls(accounts)) {
       await this.#startTls(serverTls, tls, packet);
     } else this.#pass();
   }

@@ -28,11 +28,15 @@ async function accountOf({ port, user, password, isSecure, then }: Login): Promi
   });
 }
 
-const accounts: Readonly<Record<string, string>> = {
+const freeAccounts: Readonly<Record<string, string>> = {
   free: "IDENTIFIED BY 'p'",
+  older: "IDENTIFIED WITH sha256_password BY 'p'",
+  bare: "IDENTIFIED BY ''",
+  stale: "IDENTIFIED BY 'p' PASSWORD EXPIRE",
+};
+const secureAccounts: Readonly<Record<string, string>> = {
   secure: "IDENTIFIED BY 'p' REQUIRE SSL",
   old: "IDENTIFIED WITH sha256_password BY 'p' REQUIRE SSL",
-  older: "IDENTIFIED WITH sha256_password BY 'p'",
   open: "IDENTIFIED BY '' REQUIRE SSL",
   certified: "IDENTIFIED BY 'p' REQUIRE X509",
   named: "IDENTIFIED BY 'p' REQUIRE SUBJECT '/CN=somebody'",
@@ -50,9 +54,6 @@ test('accounts that ask for TLS let in whom the server itself lets in', async ()
   });
   serve(proxy, server);
   const root = await server.connect();
-  for (const [user, clauses] of Object.entries(accounts)) {
-    await root.query(`CREATE USER ${user} ${clauses}`);
-  }
 
   const both = async (login: Omit<Login, 'port'>): Promise<void> => {
     const what = JSON.stringify(login);
@@ -67,11 +68,17 @@ test('accounts that ask for TLS let in whom the server itself lets in', async ()
       expect(answers[1]).toBe(answers[0]);
     }
   };
-  for (const user of [...Object.keys(accounts), 'nobody']) {
-    for (const password of ['p', 'wrong', '']) {
-      await both({ user, password, isSecure: true });
+  // The proxy has TLS to the server only once an account asks for it.
+  for (const made of [freeAccounts, { ...freeAccounts, ...secureAccounts }]) {
+    for (const [user, clauses] of Object.entries(made)) {
+      await root.query(`CREATE USER IF NOT EXISTS ${user} ${clauses}`);
     }
-    await both({ user, password: 'p', isSecure: false });
+    for (const user of [...Object.keys(made), 'nobody']) {
+      for (const password of ['p', 'wrong', '']) {
+        await both({ user, password, isSecure: true });
+      }
+      await both({ user, password: 'p', isSecure: false });
+    }
   }
   expect(
     await accountOf({
@@ -81,6 +88,8 @@ test('accounts that ask for TLS let in whom the server itself lets in', async ()
   ).toBe('secure@%');
   for (const then of ['free', 'secure', 'old', 'open', 'certified', 'nobody']) {
     await both({ user: 'secure', password: 'p', isSecure: true, then });
+    await both({ user: 'free', password: 'p', isSecure: true, then });
+    await both({ user: 'free', password: 'p', isSecure: false, then });
   }
   await root.query("ALTER USER secure IDENTIFIED BY 'new'");
   await both({ user: 'secure', password: 'p', isSecure: true });
