@@ -29,7 +29,8 @@ export function withKeptSettings(path: string, written: Settings): Settings {
   }
 }
 
-function joined(written: Settings, found: unknown): Settings {
+/** All of `written`, and what `found` has besides. */
+export function joined(written: Settings, found: unknown): Settings {
   if (!isSettings(found)) return written;
   const kept = Object.entries(found).filter(
     ([name]) => !(name in written || ofCommandLine.has(name)),

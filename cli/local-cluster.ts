@@ -10,7 +10,7 @@ import { tickMsMax, tickMsMin } from '../node/config-schema.ts';
 import { readSecrets } from '../node/secret-files.ts';
 import { clusterAuthority, writeAuthority } from '../node/tls-identity.ts';
 import { writePrivateFile } from './data-folder.ts';
-import { withKeptSettings } from './kept-settings.ts';
+import { joined, withKeptSettings } from './kept-settings.ts';
 import type { PortUse } from './ports.ts';
 
 /**
@@ -68,6 +68,16 @@ const secretFile = 'cluster.secret';
 const administratorFile = 'administrator.password';
 const configHead =
   '# Written by `binraft up` at each start. What you add stays, such as mysql.options.\n';
+/**
+ * Of a new cluster alone: in an older one somebody may have an account of that name, or read its
+ * status from elsewhere. Once written they are kept like all that people add, and go when people
+ * remove them.
+ */
+const newClusterDefaults = {
+  accounts: { administrator: { user: 'administrator', passwordFile: `../${administratorFile}` } },
+  admin: { openReads: 'loopback' },
+  mysql: { timeZones: true },
+};
 
 export function localPorts(basePort: number, number: number): LocalPorts {
   const first = basePort + number * 100;
@@ -141,8 +151,8 @@ export function writeLocalCluster(cluster: LocalCluster, options: LocalClusterOp
   const isNew = !existsSync(identityPath);
   const configs = nodes.map((node) => {
     const written = nodeConfig(options, clusterId, nodes, node);
-    const decided = isNew ? asNewCluster(written) : written;
-    return { node, config: withKeptSettings(node.configPath, decided) };
+    const config = withKeptSettings(node.configPath, written);
+    return { node, config: isNew ? joined(config, newClusterDefaults) : config };
   });
   writing(directory, () => {
     if (isNew) {
@@ -226,30 +236,12 @@ function writing<Result>(directory: string, write: () => Result): Result {
   }
 }
 
-/**
- * Of a new cluster alone: in an older one somebody may have an account of that name, or read its
- * status from elsewhere. Once written it is kept like all that people add, and goes when they
- * remove it.
- */
-function asNewCluster(config: NodeFile): NodeFile {
-  const administrator = { user: 'administrator', passwordFile: `../${administratorFile}` };
-  return {
-    ...config,
-    accounts: { ...config.accounts, administrator },
-    admin: { openReads: 'loopback' },
-  };
-}
-
-interface NodeFile extends Readonly<Record<string, unknown>> {
-  readonly accounts: Readonly<Record<string, unknown>>;
-}
-
 function nodeConfig(
   options: LocalClusterOptions,
   clusterId: string,
   nodes: readonly LocalNode[],
   self: LocalNode,
-): NodeFile {
+): Readonly<Record<string, unknown>> {
   const { ports } = self;
   return {
     clusterId,

@@ -1,3 +1,4 @@
+import { join } from 'node:path';
 import { type ClusterSummary, summarize } from '../admin/cluster-summary.ts';
 import type { Clock } from '../base/clock.ts';
 import { addressText } from '../base/host.ts';
@@ -25,15 +26,24 @@ export async function tellWhenReady(
     // A node that opens its ports, or waits for room, cannot say anything yet.
     const cluster = await fetchCluster(adminAddressOf(config)).catch(() => null);
     const summary = cluster && summarize(cluster, clock.wallMs());
-    if (summary?.areWritesPossible === true) {
+    const obstacle = summary && obstacleOf(summary);
+    if (summary !== null && obstacle === null) {
       if (!signal.aborted) terminal.line(readyText(config, summary));
       return;
     }
-    const reason = summary?.reason ?? told;
+    const reason = obstacle ?? told;
     if (reason !== told) terminal.line(`… no writes yet: ${reason}`);
     told = reason;
     await clock.delay(pollMs, { signal }).catch(() => undefined);
   }
+}
+
+/** Why an application cannot write yet. A new primary takes writes before it has its accounts. */
+export function obstacleOf({
+  reason,
+  problems,
+}: Pick<ClusterSummary, 'reason' | 'problems'>): string | null {
+  return reason ?? problems.find(({ code }) => code === 'no-app-account')?.text ?? null;
 }
 
 /** Where applications connect, by the name that other hosts know this one by. */
@@ -57,6 +67,12 @@ export function readyText(
     '',
     `  mysql --host=${host} --port=${listen.readWritePort} ${login}`,
     '',
+    ...(config.tls === null ? [verifyText(join(config.dataDirectory, 'ca.pem'))] : []),
     `Ctrl-C stops this node. \`${ownCommand} status\` shows the cluster.`,
   ].join('\n');
+}
+
+export function verifyText(authorityPath: string): string {
+  const path = quoteForShell(shortPath(authorityPath));
+  return `To verify the server, add --ssl-mode=VERIFY_IDENTITY --ssl-ca=${path}`;
 }

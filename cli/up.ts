@@ -21,6 +21,7 @@ import {
 import { NodeChild } from './node-child.ts';
 import { ownCommand } from './own-command.ts';
 import { checkPortsFree } from './ports.ts';
+import { verifyText } from './ready-notice.ts';
 import { quoteForShell, shortPath } from './shell-words.ts';
 import { type Cell, renderTable } from './table.ts';
 import type { Terminal } from './terminal.ts';
@@ -203,8 +204,7 @@ function announce(
   const login = `--user=app --password=${quoteForShell(password)}`;
   terminal.line(`  ${access.clientCommand} ${options} ${login}`);
   terminal.line('');
-  const authority = quoteForShell(shortPath(access.authorityPath));
-  terminal.line(`To verify the server, add --ssl-mode=VERIFY_CA --ssl-ca=${authority}`);
+  terminal.line(verifyText(access.authorityPath));
   terminal.line(
     `Ctrl-C stops the cluster. \`${statusCommand(first?.ports.admin ?? 0)}\` shows it.`,
   );

@@ -38,7 +38,7 @@ import { extraOptions, serverOptions } from './server-options.ts';
 import { createSnapshots, lateSupply, type NodeSnapshots, noSnapshots } from './snapshot-wiring.ts';
 import { stageText } from './stage-text.ts';
 import { StatementWatch } from './statement-watch.ts';
-import { keepTimeZones } from './time-zones.ts';
+import { ensureTimeZones } from './time-zones.ts';
 import type { NodeAdmin, NodeRaft, NodeServer, NodeSource, NodeTransport, World } from './world.ts';
 
 export interface NodeOptions {
@@ -409,7 +409,8 @@ export class Node {
     const { config, logger, world, observer } = this.#options;
     const { app, administrator } = config.accounts;
     const account = { user: internalUser, password: derivePassword(parts.secret, 'mysqld') };
-    const bridge = new Bridge(
+    const timeZones = { ...parts, ...world, account, port: parts.server.port, logger };
+    return new Bridge(
       bridgeParts({
         ...parts,
         account,
@@ -452,16 +453,13 @@ export class Node {
         },
         appAccount: app === null ? null : world.readAccount(app),
         administrator: administrator === null ? null : world.readAccount(administrator),
+        ...(config.mysql.timeZones && { prepare: () => ensureTimeZones(timeZones) }),
         probeTimeoutMs: config.mysql.probeTimeoutMs,
         diskTimeoutMs: config.mysql.diskTimeoutMs,
         transferDeadlineMs: config.transferDeadlineMs,
         readerHoldMs: config.mysql.readerHoldMs,
       },
     );
-    const { port } = parts.server;
-    if (config.mysql.timeZones)
-      keepTimeZones(bridge, { ...parts, ...world, account, port, logger });
-    return bridge;
   }
 
   #buildAdmin(raft: NodeRaft, access: AdminAccess, comparison: NodeComparison): NodeAdmin {

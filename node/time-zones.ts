@@ -2,7 +2,6 @@ import { dirname, join } from 'node:path';
 import type { Clock } from '../base/clock.ts';
 import { messageOf } from '../base/errors.ts';
 import type { Logger } from '../base/logger.ts';
-import type { Bridge } from '../mysql-bridge/role/bridge.ts';
 import type { InternalAccount, MySqlInstallation } from '../mysql-bridge/server/mysql-server.ts';
 import { failureOf, runProgram } from '../mysql-bridge/server/run-program.ts';
 import { SqlConnection } from '../mysql-bridge/server/sql-connection.ts';
@@ -24,22 +23,16 @@ export interface TimeZonesOptions {
   readonly openSession?: OpenSqlSession;
 }
 
-/** A server that becomes the primary gets the names of time zones, if it has none. */
-export function keepTimeZones(
-  bridge: Pick<Bridge, 'onState'>,
-  { logger, ...options }: TimeZonesOptions & { readonly logger: Logger },
-): void {
-  let isPrimary = false;
-  bridge.onState(({ kind }) => {
-    const isNew = kind === 'primary' && !isPrimary;
-    isPrimary = kind === 'primary';
-    if (!isNew) return;
-    bringTimeZones(options).then(
-      (zones) => logger.info('time-zones', { brought: zones }),
-      // The next primary tries again.
-      (thrown) => logger.warn('time-zones-missing', { reason: messageOf(thrown) }),
-    );
-  });
+/** Gives a primary the names of time zones, if it has none. Never rejects. */
+export async function ensureTimeZones(
+  options: TimeZonesOptions & { readonly logger: Logger },
+): Promise<void> {
+  try {
+    options.logger.info('time-zones', { brought: await bringTimeZones(options) });
+  } catch (thrown) {
+    // The next primary tries again.
+    options.logger.warn('time-zones-missing', { reason: messageOf(thrown) });
+  }
 }
 
 /**

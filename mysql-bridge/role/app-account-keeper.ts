@@ -9,19 +9,25 @@ const retryMs = 5000;
 /** Sees to it that a primary has the accounts of the settings, however often that takes. */
 export class AppAccountKeeper {
   readonly #accounts: readonly AppAccount[];
+  readonly #prepare: BridgeOptions['prepare'];
   readonly #clock: Clock;
   readonly #logger: Logger;
   #isReady: boolean;
   #fault: string | null = null;
 
   constructor(
-    { appAccount, administrator = null }: Pick<BridgeOptions, 'appAccount' | 'administrator'>,
+    {
+      appAccount,
+      administrator = null,
+      prepare,
+    }: Pick<BridgeOptions, 'appAccount' | 'administrator' | 'prepare'>,
     parts: { readonly clock: Clock; readonly logger: Logger },
   ) {
     this.#accounts = [
       ...(appAccount === null ? [] : [appAccount]),
       ...(administrator === null ? [] : [{ ...administrator, isAdministrator: true }]),
     ];
+    this.#prepare = prepare;
     this.#clock = parts.clock;
     this.#logger = parts.logger;
     this.#isReady = this.#accounts.length === 0;
@@ -40,8 +46,9 @@ export class AppAccountKeeper {
   /** `primary` answers its connections while that server is the primary, else null. */
   ensure(primary: () => ServerAdmin | null): void {
     const admin = primary();
-    if (this.#accounts.length === 0 || admin === null) return;
+    if (admin === null) return;
     const ensureAll = async (): Promise<void> => {
+      await this.#prepare?.();
       for (const account of this.#accounts) await admin.ensureAppAccount(account);
     };
     ensureAll().then(

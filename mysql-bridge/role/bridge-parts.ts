@@ -198,6 +198,8 @@ export interface BridgeOptions {
   readonly appAccount: AppAccount | null;
   /** An account for people; none when left out. */
   readonly administrator?: AppAccount | null;
+  /** Runs on each new primary before its accounts are made: no application finds it undone. */
+  readonly prepare?: () => Promise<void>;
   readonly probeTimeoutMs: number;
   /** A disk that does not take a write for so long is given up. */
   readonly diskTimeoutMs: number;

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
-import { readyText } from '../../cli/ready-notice.ts';
+import type { Problem } from '../../admin/problems.ts';
+import { obstacleOf, readyText } from '../../cli/ready-notice.ts';
 import { parseNodeConfig } from '../../node/config.ts';
 import type { NodeConfig } from '../../node/config-schema.ts';
 
@@ -30,4 +31,13 @@ test('a node that is ready says where to connect, and with which command', () =>
 test('without an account for applications the command asks for one', () => {
   const text = readyText(configOf('db1', null), { primary: 'n1' });
   expect(text).toContain('mysql --host=db1 --port=7101 --user=… --password\n');
+});
+
+test('a node is not ready while the primary lacks the account that it would name', () => {
+  const problem = (code: Problem['code']) => ({ code, text: `about ${code}` }) as Problem;
+  expect(obstacleOf({ reason: 'no leader', problems: [] })).toBe('no leader');
+  expect(obstacleOf({ reason: null, problems: [problem('no-app-account')] })).toBe(
+    'about no-app-account',
+  );
+  expect(obstacleOf({ reason: null, problems: [problem('disk-fills')] })).toBeNull();
 });

@@ -105,17 +105,16 @@ test('an application writes after two commands on each host', async ({ annotate 
   const client = (await nodes[0]?.shows(/^ {2}(mysql --host=.*)$/m)) ?? '';
   const sql =
     'CREATE DATABASE shop; CREATE TABLE shop.orders (id INT PRIMARY KEY); INSERT INTO shop.orders VALUES (7)';
-  const written = await typedToEnd(first, `${client} --execute='${sql}'`);
+  const verifying = await nodes[0]?.shows(/To verify the server, add (.*)\n/);
+  const written = await typedToEnd(first, `${client} ${verifying} --execute='${sql}'`);
   expect(written.status, written.output).toBe(0);
   const seconds = Math.round((performance.now() - begunMs) / 1000);
   await annotate(`${commands} commands and ${seconds} s until an application writes`);
   expect(commands).toBe(6);
 
   const local = "SELECT CONVERT_TZ('2026-07-01 12:00', 'UTC', 'Europe/Berlin')";
-  await eventually(async () => {
-    const { output } = await typedToEnd(first, `${client} --execute="${local}"`);
-    return output.includes('2026-07-01 14:00') ? true : null;
-  }, 'the cluster knows time zones by their names');
+  const { output } = await typedToEnd(first, `${client} --execute="${local}"`);
+  expect(output).toContain('2026-07-01 14:00');
 });
 
 test('on every host the other two are found well, and no command needs an address', async () => {

@@ -52,6 +52,10 @@ test.each([
   expect(existsSync(data())).toBe(false);
 });
 
+const whatApplicationsExpect = `SELECT LEFT(MD5('a'), 4), LEFT(SHA1('a'), 4),
+  HOUR(CONVERT_TZ('2026-07-01 12:00', 'UTC', 'Europe/Berlin')),
+  (SELECT COUNT(*) FROM performance_schema.session_variables WHERE VARIABLE_NAME = 'sql_mode')`;
+
 test('up refuses a number of nodes that is none, before it looks for a MySQL', async () => {
   const ended = await up('--nodes', '4', '--mysqld', '/nowhere/mysqld');
 
@@ -189,9 +193,14 @@ test('nodes stop when the up that started them is killed', async () => {
 async function expectPrintedCommand(cluster: BinraftCluster): Promise<void> {
   const [printed] = /^ {2}\S.* --user=app .*$/m.exec(cluster.output) ?? [];
   if (printed === undefined) throw new Error(`no client command in: ${cluster.output}`);
-  const askAt = async (port: number): Promise<string> => {
+  const [, verifying] = /^To verify the server, add (.*)$/m.exec(cluster.output) ?? [];
+  const askAt = async (
+    port: number,
+    sql = 'SELECT id FROM kept.rows',
+    options = '',
+  ): Promise<string> => {
     const command = printed.replace(/--port=\d+/, `--port=${port}`);
-    const { stdout } = await promisify(exec)(`${command} -N -e 'SELECT id FROM kept.rows'`);
+    const { stdout } = await promisify(exec)(`${command} ${options} -N -e "${sql}"`);
     return stdout;
   };
   for (const { readWritePort, readOnlyPort } of cluster.nodes) {
@@ -199,6 +208,8 @@ async function expectPrintedCommand(cluster: BinraftCluster): Promise<void> {
     // Stale: a replica may be behind the row, and have its table already.
     const whenThere = async (): Promise<string | null> => (await askAt(readOnlyPort)) || null;
     expect(await eventually(whenThere, 'a replica has the row')).toBe('1\n');
+    for (const port of [readWritePort, readOnlyPort])
+      expect(await askAt(port, whatApplicationsExpect, verifying)).toBe('0cc1\t86f7\t14\t1\n');
   }
 }
 

@@ -1,11 +1,13 @@
 import { type ChildProcess, spawn } from 'node:child_process';
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { parse, stringify } from 'yaml';
 import type { ClusterStatus, NodeStatus } from '../../admin/node-status.ts';
 import { fetchCluster } from '../../cli/admin-client.ts';
 import { basicAuthorization } from '../../cli/administrator.ts';
+import { joined } from '../../cli/kept-settings.ts';
 import { localPorts } from '../../cli/local-cluster.ts';
 import { requestTransfer } from '../../cli/request-transfer.ts';
 import { eventually, until } from './eventually.ts';
@@ -44,8 +46,8 @@ export interface TestClusterOptions {
    */
   readonly isPatient?: boolean;
   /**
-   * For tests of the first start itself: its nodes initialise their servers, which takes each of
-   * them seconds. Otherwise they find that done.
+   * For tests of the first start itself: its nodes initialise their servers and load time zones,
+   * which takes seconds. Otherwise they find the first done, and leave out the second.
    */
   readonly isFirstStart?: boolean;
   /** What somebody has written into each `node.yaml`, as YAML. */
@@ -96,7 +98,7 @@ export class BinraftCluster implements AsyncDisposable {
           cluster.directory,
           cluster.nodes.map(({ id }) => id),
         );
-      if (options.settings !== undefined) cluster.#writeSettings(options.settings);
+      if (options.isFirstStart !== true) cluster.#writeSettings(options.settings ?? '{}');
       await cluster.up();
     } catch (thrown) {
       await cluster[Symbol.asyncDispose]();
@@ -122,9 +124,10 @@ export class BinraftCluster implements AsyncDisposable {
   }
 
   #writeSettings(text: string): void {
+    const settings = joined(parse(text), { mysql: { timeZones: false } });
     for (const { directory } of this.nodes) {
-      mkdirSync(directory, { recursive: true });
-      writeFileSync(join(directory, 'node.yaml'), text, { mode: 0o600 });
+      const path = join(directory, 'node.yaml');
+      if (!existsSync(path)) writeFileSync(path, stringify(settings), { mode: 0o600 });
     }
   }
 

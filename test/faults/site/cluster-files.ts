@@ -66,6 +66,7 @@ export function writeClusterFiles(options: ClusterFilesOptions): {
 interface WrittenConfig {
   readonly members: readonly { readonly id: string; readonly host: string }[];
   readonly listen: { readonly host: string };
+  readonly mysql: { readonly timeZones: boolean };
   readonly admin: { readonly openReads: string };
 }
 
@@ -79,6 +80,8 @@ function writeHosts(
     ...config,
     members: config.members.map((member) => ({ ...member, host: hosts(member.id).peerHost })),
     listen: { ...config.listen, host: hosts(id).host },
+    // Each rebuild would apply them again.
+    mysql: { ...config.mysql, timeZones: false },
     // Whoever watches is on another host than the nodes.
     admin: { openReads: 'everywhere' },
     ...(confirmsOnce && { proxy: { confirmOnce: 'all' } }),
