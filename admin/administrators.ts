@@ -10,8 +10,8 @@ export interface AdministratorsOptions {
   readonly password: string;
   /** In its place, while the cluster secret may change: all that hold now. */
   readonly passwords?: () => readonly string[];
-  /** Of people, from `accounts.administrator`; null: there is none. */
-  readonly account: { readonly user: string; readonly password: string } | null;
+  /** Of people, as `accounts.administrator` has it now; null: there is none. */
+  readonly account: () => { readonly user: string; readonly password: string } | null;
   readonly clock: Pick<Clock, 'monotonicMs'>;
   readonly logger: Logger;
 }
@@ -28,14 +28,14 @@ export type Credentials =
  */
 export class Administrators {
   readonly #passwords: () => readonly string[];
-  readonly #account: Uint8Array | null;
+  readonly #account: AdministratorsOptions['account'];
   readonly #wrongTries: WrongTries;
   readonly #logger: Logger;
 
   constructor(options: AdministratorsOptions) {
     const { password, passwords = () => [password], account, clock, logger } = options;
     this.#passwords = passwords;
-    this.#account = account && digestOf(`${account.user}:${account.password}`);
+    this.#account = account;
     this.#wrongTries = new WrongTries(clock);
     this.#logger = logger;
   }
@@ -49,10 +49,12 @@ export class Administrators {
     );
     if (isNode.includes(true)) return { kind: 'cluster-secret' };
     const login = loginOf(authorization);
-    if (login === null || this.#account === null) return { kind: 'wrong' };
+    const account = this.#account();
+    if (login === null || account === null) return { kind: 'wrong' };
     const waitMs = this.#wrongTries.waitMs(address);
     if (waitMs > 0) return { kind: 'too-many', waitMs };
-    if (timingSafeEqual(digestOf(login), this.#account)) return { kind: 'account' };
+    const expected = digestOf(`${account.user}:${account.password}`);
+    if (timingSafeEqual(digestOf(login), expected)) return { kind: 'account' };
     this.#wrongTries.add(address);
     this.#logger.warn('wrong-password', { address });
     return { kind: 'wrong' };

@@ -22,6 +22,7 @@ export const problemCodes = [
   'nodes-differ',
   'not-compared',
   'no-app-account',
+  'password-file',
   'account-hosts',
   'not-admitted',
   'tls-optional',
@@ -142,6 +143,10 @@ const remedies: Readonly<Record<ProblemCode, Remedy>> = {
   'no-app-account': {
     advice: 'It is tried again. Another node may succeed:',
     command: ask('transfer'),
+  },
+  'password-file': {
+    advice: 'The account keeps its password until the file is corrected. Then look again:',
+    command: ask('status'),
   },
   'account-hosts': {
     advice:

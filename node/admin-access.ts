@@ -2,7 +2,7 @@ import type { AdminTls } from '../admin/admin-tls.ts';
 import type { PeerAccess } from '../admin/peer-request.ts';
 import type { AdminAccess } from '../admin/request-guard.ts';
 import type { TlsIdentity } from '../proxy/options.ts';
-import type { AccountConfig, NodeConfig } from './config-schema.ts';
+import type { NodeConfig } from './config-schema.ts';
 import {
   acceptOptions,
   currentCredentials,
@@ -25,7 +25,7 @@ export interface AdminCredentials {
 }
 
 export interface AroundAdmin {
-  readonly readAccount: (account: AccountConfig) => NonNullable<AdminAccess['account']>;
+  readonly administrator: AdminAccess['account'];
   /** Whether that node was removed from the cluster; left out where nobody knows. */
   readonly hasLeft?: (id: string) => boolean;
 }
@@ -36,14 +36,13 @@ export function adminAccess(
   shown: AdminCredentials,
   around: AroundAdmin,
 ): AdminAccess {
-  const { administrator } = config.accounts;
   return {
     ...peerAccess(config, shown, around.hasLeft),
     passwords: () =>
       [shown.secret, shown.oldSecret ?? null]
         .filter((secret) => secret !== null)
         .map((secret) => derivePassword(secret, 'admin')),
-    account: administrator && around.readAccount(administrator),
+    account: around.administrator,
     openReads: config.admin.openReads,
     areTransfersGuarded: () => areTransfersGuarded(config),
   };

@@ -43,6 +43,7 @@ export interface StatusFacts {
   readonly secretCheck: string;
   readonly oldSecretCheck: string | undefined;
   readonly secretProblem: string | null;
+  readonly passwordFaults: readonly string[];
   readonly configFile: string | null;
   readonly nowMs: number;
 }
@@ -73,6 +74,7 @@ export function nodeStatus(facts: StatusFacts): NodeStatus {
         missingAccount: missingAccount(facts.bridge.status),
         lostAccounts: facts.accounts.problem,
         secretProblem: facts.secretProblem,
+        passwordFaults: facts.passwordFaults,
         waitsFor: raft.status.waitsFor,
         disk: facts.room.status,
         // One voice is enough, and the leader carries out the command.

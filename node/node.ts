@@ -15,6 +15,7 @@ import type { MySqlInstallation } from '../mysql-bridge/server/mysql-server.ts';
 import { createProxy, type NodeProxy } from '../proxy/index.ts';
 import type { StatementNews } from '../proxy/options.ts';
 import { nodeId } from '../raft/index.ts';
+import { AccountFiles } from './account-files.ts';
 import { AccountWatch } from './account-watch.ts';
 import { adminAccess } from './admin-access.ts';
 import { bridgeParts, type IntakeHolder } from './bridge-wiring.ts';
@@ -36,6 +37,7 @@ import { derivePassword, deriveServerId, deriveUuid } from './secrets.ts';
 import { makeServerIdentity, type ServerIdentity } from './server-identity.ts';
 import { extraOptions, serverOptions } from './server-options.ts';
 import { createSnapshots, lateSupply, type NodeSnapshots, noSnapshots } from './snapshot-wiring.ts';
+import { buildSource, sourceAccounts } from './source-wiring.ts';
 import { stageText } from './stage-text.ts';
 import { StatementWatch } from './statement-watch.ts';
 import { ensureTimeZones } from './time-zones.ts';
@@ -91,6 +93,7 @@ export class Node {
   readonly #intake: IntakeHolder = { current: null };
   readonly #startedMs: number;
   readonly #timings: CommitTimings;
+  readonly #accountFiles: AccountFiles;
   #parts: Parts | null = null;
   #openTerm: number | null = null;
   #version = '';
@@ -100,10 +103,12 @@ export class Node {
   /** Of its MySQL; null where nobody has TLS. */
   readonly #serverIdentity: ServerIdentity | null;
 
+  /** FatalError CONFIG_INVALID when a password file cannot be read. */
   constructor(options: NodeOptions) {
     const { clock } = options.world;
     this.#options = options;
     this.#self = ownMember(options.config);
+    this.#accountFiles = new AccountFiles(options);
     this.#serverIdentity = options.world.tlsIdentity ? makeServerIdentity() : null;
     this.#startedMs = clock.monotonicMs();
     this.#timings = new CommitTimings({
@@ -146,11 +151,17 @@ export class Node {
     this.#closers.push(() => ledger.close());
 
     const valve = new FeedValve({ ledger, raft, clock });
-    const source = this.#buildSource({ raft, ledger, valve, installation });
+    const source = buildSource({
+      ...{ config, world, logger, raft, ledger, valve, installation, intake: this.#intake },
+      accounts: sourceAccounts(this.#accountFiles.current, this.#replicaPassword),
+    });
     const server = this.#buildServer(installation, certificates);
     const proxy = this.#buildProxy({ raft, certificates }, () => this.#parts?.bridge ?? null);
     const bridge = this.#buildBridge({ raft, ledger, server, proxy, installation, secret });
-    const access = adminAccess(config, certificates, { readAccount: world.readAccount, hasLeft });
+    const access = adminAccess(config, certificates, {
+      administrator: () => this.#accountFiles.current.administrator,
+      hasLeft,
+    });
     const account = { user: internalUser, password: derivePassword(secret, 'mysqld') };
     const comparison = new NodeComparison({
       ...{ config, world, logger, raft, ledger, server, bridge, valve, intake: this.#intake },
@@ -168,8 +179,13 @@ export class Node {
     this.#parts = { ...built, snapshots };
 
     this.#options.observer?.built(this.#parts);
+    await this.#openParts(source, this.#parts);
+  }
 
-    await this.#openClientPorts(source, this.#parts);
+  async #openParts(source: NodeSource, parts: Parts): Promise<void> {
+    const { admin, bridge, comparison, raft, server, snapshots, watch } = parts;
+    const { world } = this.#options;
+    await this.#openClientPorts(source, parts);
     raft.onChange(() => this.#publishView());
     bridge.onState((state) => {
       this.#publishView();
@@ -206,17 +222,24 @@ export class Node {
     return watches;
   }
 
-  async #openClientPorts(source: NodeSource, { proxy, certificates }: Parts): Promise<void> {
+  async #openClientPorts(source: NodeSource, parts: Parts): Promise<void> {
+    const { bridge, certificates, proxy } = parts;
     if (certificates.identity !== null) source.setCertificate?.(certificates.identity);
     await source.open();
     this.#closers.push(() => source.close());
     await proxy.open();
     this.#closers.push(() => proxy.close());
-    const stop = certificates.keepFresh(({ identity, credentials }) => {
+    const stopRenewing = certificates.keepFresh(({ identity, credentials }) => {
       proxy.setCertificates({ tls: identity, nodeCredentials: credentials });
       if (identity !== null) source.setCertificate?.(identity);
     });
-    this.#closers.push(() => Promise.resolve(stop()));
+    const stopReading = this.#accountFiles.keepFresh((accounts) => {
+      proxy.setPasswords(knownPasswords(accounts));
+      source.setAccounts?.(sourceAccounts(accounts, this.#replicaPassword));
+      bridge.setAccounts({ appAccount: accounts.app, administrator: accounts.administrator });
+    });
+    for (const stop of [stopRenewing, stopReading])
+      this.#closers.push(() => Promise.resolve(stop()));
   }
 
   /**
@@ -267,6 +290,7 @@ export class Node {
       writes: this.#parts.watch.writes,
       refusedStatements: this.#parts.statements.refused,
       ...this.#parts.certificates.secretStatus,
+      passwordFaults: this.#accountFiles.faults,
       configFile: this.#options.configFile,
       nowMs: clock.wallMs(),
     });
@@ -322,35 +346,6 @@ export class Node {
     });
   }
 
-  #buildSource(parts: {
-    readonly raft: NodeRaft;
-    readonly ledger: TransactionLedger;
-    readonly valve: FeedValve;
-    readonly installation: MySqlInstallation;
-  }): NodeSource {
-    const { config, logger, world } = this.#options;
-    const { raft, ledger, valve, installation } = parts;
-    const { binlog } = config.accounts;
-    return world.createSource({
-      listen: { host: config.listen.host, port: config.listen.binlogPort },
-      accounts: [
-        { user: replicaUser, password: this.#replicaPassword },
-        ...(binlog === null ? [] : [world.readAccount(binlog)]),
-      ],
-      internalUser,
-      raft,
-      ledger,
-      ownFeed: { serverId: deriveServerId(config.clusterId, config.node), ledger: valve },
-      formatDescription: () => this.#intake.current?.formatDescription ?? null,
-      // The same on every node: a stock replica that reconnects elsewhere finds the same source.
-      serverUuid: deriveUuid(config.clusterId, 'source'),
-      serverId: deriveServerId(config.clusterId, 'source'),
-      version: installation.version,
-      clock: world.clock,
-      logger,
-    });
-  }
-
   #openLedger(raft: NodeRaft): Promise<TransactionLedger> {
     const { config, logger, world, onFatal } = this.#options;
     return TransactionLedger.open({
@@ -383,7 +378,7 @@ export class Node {
       tls: certificates.identity,
       serverTrust: this.#serverIdentity?.trust ?? null,
       nodeCredentials: certificates.credentials,
-      passwords: knownPasswords(config, world.readAccount),
+      passwords: knownPasswords(this.#accountFiles.current),
       host: { readIndex: () => raft.readIndex(), leaseUntilMs: () => raft.leaseUntilMs() },
       killConnections: async (ids: readonly number[]) => await bridge()?.killConnections(ids),
       readAccounts: async (users: readonly string[]) => {
@@ -407,7 +402,7 @@ export class Node {
     readonly secret: string;
   }): Bridge {
     const { config, logger, world, observer } = this.#options;
-    const { app, administrator } = config.accounts;
+    const { app, administrator } = this.#accountFiles.current;
     const account = { user: internalUser, password: derivePassword(parts.secret, 'mysqld') };
     const timeZones = { ...parts, ...world, account, port: parts.server.port, logger };
     return new Bridge(
@@ -451,8 +446,8 @@ export class Node {
           user: replicaUser,
           password: this.#replicaPassword,
         },
-        appAccount: app === null ? null : world.readAccount(app),
-        administrator: administrator === null ? null : world.readAccount(administrator),
+        appAccount: app,
+        administrator,
         ...(config.mysql.timeZones && { prepare: () => ensureTimeZones(timeZones) }),
         probeTimeoutMs: config.mysql.probeTimeoutMs,
         diskTimeoutMs: config.mysql.diskTimeoutMs,

@@ -22,6 +22,8 @@ type Facts = Pick<BridgeStatus, 'complaints' | 'diskFault' | 'failure' | 'stands
   readonly lostAccounts: string | null;
   /** Why a changed cluster secret is not taken. */
   readonly secretProblem: string | null;
+  /** See `AccountFiles.faults`. */
+  readonly passwordFaults: readonly string[];
   /** See `MemberView.waitsFor`. */
   readonly waitsFor: readonly string[] | null;
   /** See `RoomWatch.status`. */
@@ -49,6 +51,7 @@ export function ownProblems(facts: Facts, nowMs: number): readonly OwnProblem[] 
     problems.push({ code: 'account-hosts', text: facts.lostAccounts });
   if (facts.secretProblem !== null)
     problems.push({ code: 'secret-change', text: facts.secretProblem });
+  problems.push(...facts.passwordFaults.map((text) => ({ code: 'password-file' as const, text })));
   if (facts.isTlsMissing) {
     const text = 'nodes of the first release are still let in, without TLS';
     problems.push({ code: 'tls-optional', text });

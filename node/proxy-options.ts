@@ -1,5 +1,6 @@
 import { defaultProxyLimits, type ProxyOptions } from '../proxy/index.ts';
-import type { AccountConfig, MemberConfig, NodeConfig } from './config-schema.ts';
+import type { NamedAccounts } from './account-files.ts';
+import type { MemberConfig, NodeConfig } from './config-schema.ts';
 
 /** Names of internal accounts; nobody logs in with them through the proxy. */
 export const internalUser = 'binraft';
@@ -37,10 +38,7 @@ export function proxyOptions(
 }
 
 /** By user, of the accounts for applications and people. */
-export function knownPasswords(
-  { accounts: { administrator, app } }: Pick<NodeConfig, 'accounts'>,
-  readAccount: (account: AccountConfig) => { readonly user: string; readonly password: string },
-): ReadonlyMap<string, string> {
-  const accounts = [app, administrator].filter((account) => account !== null).map(readAccount);
+export function knownPasswords({ administrator, app }: NamedAccounts): ReadonlyMap<string, string> {
+  const accounts = [app, administrator].filter((account) => account !== null);
   return new Map(accounts.map(({ user, password }) => [user, password]));
 }

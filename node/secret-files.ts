@@ -41,9 +41,12 @@ export function secretFileFaults(path: string, use: 'secret' | 'password'): read
   ];
 }
 
-/** FatalError CONFIG_INVALID for a password whose first line begins or ends with a blank. */
 export function readExactPassword(path: string): string {
-  const password = readPassword(path);
+  return exactPassword(readPassword(path), path);
+}
+
+/** FatalError CONFIG_INVALID for a password, of that file, that begins or ends with a blank. */
+export function exactPassword(password: string, path: string): string {
   if (hasBlankEnd(password)) throw new FatalError('CONFIG_INVALID', blankText(path));
   return password;
 }

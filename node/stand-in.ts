@@ -153,11 +153,13 @@ export class StandIn {
     const { config, certificates, problem, clock, logger } = this.#options;
     const reason = `${config.node} cannot run now: ${problem.text}`;
     const timings = new CommitTimings({ clock, onAck: () => undefined });
+    const { administrator } = config.accounts;
+    const account = administrator && readAppAccount(administrator);
     return new AdminServer({
       listen: { host: config.listen.host, port: this.#self.adminPort },
       self: config.node,
       members: config.members,
-      access: adminAccess(config, certificates, { readAccount: readAppAccount }),
+      access: adminAccess(config, certificates, { administrator: () => account }),
       host: {
         status: () => this.status(),
         sessions: () => this.#proxy.sessions(),

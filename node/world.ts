@@ -39,7 +39,7 @@ export type NodeTransport = Transport &
 export type NodeRaft = RaftNode & Pick<ReadableLog, 'turn'>;
 export type NodeServer = MySqlServer & { readonly errorLogPath: string };
 export type NodeSource = { open(): Promise<unknown> } & Pick<SourceServer, 'close'> &
-  Partial<Pick<SourceServer, 'setCertificate'>>;
+  Partial<Pick<SourceServer, 'setAccounts' | 'setCertificate'>>;
 export type NodeAdmin = Pick<AdminServer, 'open' | 'close' | 'cluster' | 'tellStatements'>;
 
 /**

@@ -204,6 +204,11 @@ export class NodeProxy implements ProxyContract {
     this.#pool?.postAll({ kind: 'certificates', certificates });
   }
 
+  /** In place of `ProxyOptions.passwords`. */
+  setPasswords(passwords: ReadonlyMap<string, string>): void {
+    this.#pool?.postAll({ kind: 'passwords', passwords });
+  }
+
   /** Which host parts the accounts of the local server have. */
   setAccountHosts(hosts: readonly string[]): void {
     this.#pool?.postAll({ kind: 'account-hosts', hosts });

@@ -6,28 +6,25 @@ import type { BridgeOptions, ServerAdmin } from './bridge-parts.ts';
 
 const retryMs = 5000;
 
+export type KeptAccounts = Pick<BridgeOptions, 'appAccount' | 'administrator'>;
+
 /** Sees to it that a primary has the accounts of the settings, however often that takes. */
 export class AppAccountKeeper {
-  readonly #accounts: readonly AppAccount[];
   readonly #prepare: BridgeOptions['prepare'];
   readonly #clock: Clock;
   readonly #logger: Logger;
+  #accounts: readonly AppAccount[];
+  /** One attempt at a time: a slow one must not bring an older password back. */
+  #attempts: Promise<void> = Promise.resolve();
   #isReady: boolean;
   #fault: string | null = null;
 
   constructor(
-    {
-      appAccount,
-      administrator = null,
-      prepare,
-    }: Pick<BridgeOptions, 'appAccount' | 'administrator' | 'prepare'>,
+    options: KeptAccounts & Pick<BridgeOptions, 'prepare'>,
     parts: { readonly clock: Clock; readonly logger: Logger },
   ) {
-    this.#accounts = [
-      ...(appAccount === null ? [] : [appAccount]),
-      ...(administrator === null ? [] : [{ ...administrator, isAdministrator: true }]),
-    ];
-    this.#prepare = prepare;
+    this.#accounts = listOf(options);
+    this.#prepare = options.prepare;
     this.#clock = parts.clock;
     this.#logger = parts.logger;
     this.#isReady = this.#accounts.length === 0;
@@ -43,6 +40,11 @@ export class AppAccountKeeper {
     return this.#fault;
   }
 
+  /** For the next `ensure`. */
+  replace(accounts: KeptAccounts): void {
+    this.#accounts = listOf(accounts);
+  }
+
   /** `primary` answers its connections while that server is the primary, else null. */
   ensure(primary: () => ServerAdmin | null): void {
     const admin = primary();
@@ -51,12 +53,13 @@ export class AppAccountKeeper {
       await this.#prepare?.();
       for (const account of this.#accounts) await admin.ensureAppAccount(account);
     };
-    ensureAll().then(
+    this.#attempts = this.#attempts.then(ensureAll).then(
       () => {
         this.#isReady = true;
         this.#fault = null;
       },
       (thrown) => {
+        this.#isReady = false;
         this.#fault = messageOf(thrown);
         this.#logger.warn('app-account-failed', { reason: this.#fault });
         // Of another primary, its own promotion takes care.
@@ -66,4 +69,11 @@ export class AppAccountKeeper {
       },
     );
   }
+}
+
+function listOf({ appAccount, administrator = null }: KeptAccounts): readonly AppAccount[] {
+  return [
+    ...(appAccount === null ? [] : [appAccount]),
+    ...(administrator === null ? [] : [{ ...administrator, isAdministrator: true }]),
+  ];
 }

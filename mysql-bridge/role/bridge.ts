@@ -3,7 +3,7 @@ import { codeOf, messageOf } from '../../base/errors.ts';
 import { endOnAssertion } from '../../base/fatal.ts';
 import type { RaftStatus } from '../../raft/raft-api.ts';
 import type { AccountRow } from '../server/account-rows.ts';
-import { AppAccountKeeper } from './app-account-keeper.ts';
+import { AppAccountKeeper, type KeptAccounts } from './app-account-keeper.ts';
 import type { BridgeOptions, BridgeParts } from './bridge-parts.ts';
 import type { BridgeStatus, ServerFailure, TransferOutcome } from './bridge-status.ts';
 import { ConnectedServer } from './connected-server.ts';
@@ -127,6 +127,12 @@ export class Bridge {
   onState(listener: (state: RoleState) => void): () => void {
     this.#stateListeners.add(listener);
     return () => this.#stateListeners.delete(listener);
+  }
+
+  /** A primary gives the accounts their new passwords at once, another server when it is one. */
+  setAccounts(accounts: KeptAccounts): void {
+    this.#appAccount.replace(accounts);
+    this.#ensureAccounts();
   }
 
   /** Ends sessions of the server, as `KILL` does. Nothing happens while no server runs. */
@@ -348,11 +354,13 @@ export class Bridge {
     this.#sinceMs = clock.wallMs();
     this.#watch.roleChanged();
     this.#tellRaft();
-    if (state.kind === 'primary') {
-      const isPrimary = (): boolean => !this.#isClosed && this.state.kind === 'primary';
-      this.#appAccount.ensure(() => (isPrimary() ? this.#server.admin : null));
-    }
+    if (state.kind === 'primary') this.#ensureAccounts();
     for (const listener of this.#stateListeners) listener(state);
+  }
+
+  #ensureAccounts(): void {
+    const isPrimary = (): boolean => !this.#isClosed && this.state.kind === 'primary';
+    this.#appAccount.ensure(() => (isPrimary() ? this.#server.admin : null));
   }
 
   /** One that cannot apply the log could not serve as a primary: it lets others go first. */

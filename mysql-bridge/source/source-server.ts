@@ -74,20 +74,17 @@ export interface SourceDumpStatus {
 export class SourceServer implements AsyncDisposable {
   readonly #options: SourceServerOptions;
   readonly #limits: SourceLimits;
-  readonly #accounts: readonly SourceAccount[];
   readonly #listener: Server;
   readonly #connections = new Set<SourceConnection>();
   readonly #dumps = new Map<SourceConnection, DumpRequest>();
+  #accounts: readonly SourceAccount[] = [];
   #tls: TlsAcceptor | null = null;
   #nextConnectionId = 1;
 
   constructor(options: SourceServerOptions) {
     this.#options = options;
     this.#limits = checkSourceLimits({ ...defaultSourceLimits, ...options.limits });
-    this.#accounts = options.accounts.map(({ user, password }) => ({
-      user,
-      passwordDigest: passwordDigest(password, sha256),
-    }));
+    this.setAccounts(options.accounts);
     this.#listener = createServer({ noDelay: true, keepAlive: true }, (socket) =>
       this.#accept(socket),
     );
@@ -98,6 +95,14 @@ export class SourceServer implements AsyncDisposable {
       replicaUuid,
       replicaServerId: serverId,
       nextIndex: connection.nextIndex,
+    }));
+  }
+
+  /** Who may attach from now on. Sessions that are there stay. */
+  setAccounts(accounts: SourceServerOptions['accounts']): void {
+    this.#accounts = accounts.map(({ user, password }) => ({
+      user,
+      passwordDigest: passwordDigest(password, sha256),
     }));
   }
 

@@ -55,6 +55,7 @@ export class SessionTable implements SessionHost {
   readonly #readOnlyServers: ReadOnlyServers;
   readonly #places: ClientPlaces;
   #view: ProxyView = { readWrite: null, readOnly: null };
+  #passwords: ReadonlyMap<string, string>;
   #nowMs: number;
   #sessionsEver = 0;
   #lookupsEver = 0;
@@ -69,6 +70,7 @@ export class SessionTable implements SessionHost {
 
   constructor(settings: WorkerSettings, post: (message: FromWorker) => void, world: SessionWorld) {
     this.#settings = settings;
+    this.#passwords = settings.passwords;
     this.world = world;
     this.#nowMs = this.#monotonicMs();
     this.#post = post;
@@ -165,6 +167,9 @@ export class SessionTable implements SessionHost {
       case 'account-hosts':
         this.#places.accountHosts = message.hosts;
         break;
+      case 'passwords':
+        this.#passwords = message.passwords;
+        break;
       case 'suspects':
         this.suspects.replace(message.suspects);
         break;
@@ -224,7 +229,7 @@ export class SessionTable implements SessionHost {
       address,
       packetBytesMax: this.limits.preAuthPacketBytesMax,
       accountsOf: (user) => this.#accountsOf(user),
-      passwordOf: (user) => this.#settings.passwords.get(user) ?? null,
+      passwordOf: (user) => this.#passwords.get(user) ?? null,
     });
   }
 

@@ -55,6 +55,7 @@ export type ToWorker =
     }
   /** For connections from now on. */
   | { readonly kind: 'certificates'; readonly certificates: ProxyCertificates }
+  | { readonly kind: 'passwords'; readonly passwords: ReadonlyMap<string, string> }
   /** Host parts of the local server's accounts. */
   | { readonly kind: 'account-hosts'; readonly hosts: readonly string[] }
   | { readonly kind: 'end-read-only' }

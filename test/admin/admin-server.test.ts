@@ -23,7 +23,7 @@ const password = 'admin-password';
 const access: AdminAccess = {
   password,
   tls: null,
-  account: { user: 'administrator', password: 'chosen by hand' },
+  account: () => ({ user: 'administrator', password: 'chosen by hand' }),
   openReads: 'everywhere',
   areTransfersGuarded: () => false,
 };

@@ -52,7 +52,7 @@ async function accessOf(
       identity: tlsIdentity({ node, tls: null, members }, authority),
       credentials: await makeNodeCredentials({ node, clusterId, secret: of }),
     },
-    { readAccount: ({ user }) => ({ user, password: 'chosen by hand' }), hasLeft },
+    { administrator: () => ({ user: administrator.user, password: 'chosen by hand' }), hasLeft },
   );
 }
 

@@ -24,7 +24,7 @@ async function serve(): Promise<string> {
     self: 'n2',
     members: [],
     access: {
-      ...{ password: 'admin-password', tls: null, account: null, openReads: 'everywhere' },
+      ...{ password: 'admin-password', tls: null, account: () => null, openReads: 'everywhere' },
       areTransfersGuarded: () => true,
     },
     host: node as AdminHost,

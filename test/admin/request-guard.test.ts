@@ -56,7 +56,7 @@ async function serve(change: Partial<AdminAccess> = {}): Promise<Served> {
     access: {
       password: derivePassword(secret, 'admin'),
       tls: null,
-      account: { user: 'administrator', password: 'chosen: by hand' },
+      account: () => ({ user: 'administrator', password: 'chosen: by hand' }),
       openReads: 'loopback',
       areTransfersGuarded: () => true,
       ...change,
@@ -225,7 +225,7 @@ test.each(['text/plain', 'application/x-www-form-urlencoded', 'multipart/form-da
 
 test('programs of a cluster of the first release move the leadership as before', async () => {
   const { port, transfers } = await serve({
-    ...{ account: null, openReads: 'everywhere', areTransfersGuarded: () => false },
+    ...{ account: () => null, openReads: 'everywhere', areTransfersGuarded: () => false },
   });
   for (const headers of [json, { ...json, host: 'any.example' }])
     expect((await ask(port, '/transfer', { ...anyOrder, headers })).status).toBe(200);

@@ -5,12 +5,15 @@ import { type Connection, createConnection, type RowDataPacket } from 'mysql2/pr
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { parse, stringify } from 'yaml';
 import type { NodeStatus } from '../../admin/node-status.ts';
+import { basicAuthorization } from '../../cli/administrator.ts';
 import { dialOptions, makeNodeCredentials } from '../../node/node-credentials.ts';
+import { derivePassword } from '../../node/secrets.ts';
 import { basePortOf } from '../support/cluster-ports.ts';
 import { eventually } from '../support/eventually.ts';
 import { LoneNodes } from '../support/lone-nodes.ts';
 import { moveClock, movedClockEnvironment } from '../support/moved-clock.ts';
 import { testClusterSecret } from '../support/mysql-server.ts';
+import { processesNaming } from '../support/processes.ts';
 import { runCommand } from '../support/run-command.ts';
 
 // What nodes show to clients and to each other is replaced while they run, and nobody notices.
@@ -25,12 +28,13 @@ beforeAll(async () => {
   clockFile = join(nodes.directory, 'clock');
   moveClock(clockFile, -61);
   for (const id of ids) {
-    beFirm(id);
+    editSettings(id);
     startBy(clockFile, id);
   }
   await using app = await nodes.connect('n1');
   await app.query('CREATE DATABASE certified');
   await app.query('CREATE TABLE certified.t (id INT PRIMARY KEY)');
+  await app.query('CREATE TABLE certified.written (id SERIAL PRIMARY KEY, slept INT)');
 });
 
 afterAll(async () => {
@@ -38,11 +42,35 @@ afterAll(async () => {
   await nodes?.[Symbol.asyncDispose]();
 });
 
-/** Nobody but a test changes the leader, however long a process gets no CPU. */
-function beFirm(id: string): void {
+function editSettings(id: string): void {
   const path = join(nodes.folder(id), 'node.yaml');
-  const timings = { tickMs: 200 };
-  writeFileSync(path, stringify({ ...parse(readFileSync(path, 'utf8')), timings }));
+  const config = parse(readFileSync(path, 'utf8'));
+  // Nobody but a test changes the leader, however long a process gets no CPU.
+  config.timings = { tickMs: 200 };
+  config.accounts.administrator = {
+    user: 'administrator',
+    passwordFile: '../administrator.password',
+  };
+  writeFileSync(path, stringify(config));
+}
+
+/** One session at each node inserts until `stop`, which rejects if one of them met an error. */
+async function startWriters(): Promise<{ stop(): Promise<void> }> {
+  const clients = await Promise.all(ids.map((id) => verifiedClient(id)));
+  let isWriting = true;
+  const written = Promise.allSettled(
+    clients.map(async (client) => {
+      do await client.query('INSERT INTO certified.written VALUES (NULL, SLEEP(0.02))');
+      while (isWriting);
+      client.destroy();
+    }),
+  );
+  return {
+    async stop() {
+      isWriting = false;
+      expect(await written).toMatchObject(ids.map(() => ({ status: 'fulfilled' })));
+    },
+  };
 }
 
 function startBy(clock: string, id: string): void {
@@ -57,6 +85,14 @@ function settled(): Promise<readonly NodeStatus[]> {
     const leader = statuses.find(({ proxy }) => proxy.isGateOpen);
     return statuses.every(({ raft }) => raft.leaderId === leader?.node) ? statuses : null;
   }, 'all nodes follow one leader');
+}
+
+function passwordFile(user: string): string {
+  return join(nodes.directory, `${user}.password`);
+}
+
+function passwordOf(user: string): string {
+  return readFileSync(passwordFile(user), 'utf8').trim();
 }
 
 function authorityOf(id: string): string {
@@ -108,6 +144,7 @@ test('certificates are renewed without a lost session, a restart or an election'
   const clients = await Promise.all(ids.map((id) => verifiedClient(id)));
   for (const client of clients) await client.query('BEGIN');
   const old = await Promise.all(ids.map(endsOf));
+  const writers = await startWriters();
 
   moveClock(clockFile, 2);
 
@@ -118,6 +155,7 @@ test('certificates are renewed without a lost session, a restart or an election'
       return newForNodes > forNodes && newForClients > forClients ? true : null;
     }, `${id} shows new certificates`);
   }
+  await writers.stop();
   for (const [at, client] of clients.entries()) {
     await client.query('INSERT INTO certified.t VALUES (?)', [at]);
     await client.query('COMMIT');
@@ -154,6 +192,7 @@ test('the cluster secret is changed without a lost session, a restart or an elec
   const oldAuthority = authorityOf('n1');
   const clients = await Promise.all(ids.map((id) => verifiedClient(id)));
   for (const client of clients) await client.query('BEGIN');
+  const writers = await startWriters();
 
   copyFileSync(secretFile, `${secretFile}.old`);
   writeFileSync(secretFile, 'a new secret\n');
@@ -169,6 +208,7 @@ test('the cluster secret is changed without a lost session, a restart or an elec
     const statuses = await settled();
     return statuses.every((status) => status.oldSecretCheck === undefined) ? true : null;
   }, 'the old secret is worth nothing');
+  await writers.stop();
 
   for (const client of clients) {
     await client.query('INSERT INTO certified.t SELECT COALESCE(MAX(id), 0) + 1 FROM certified.t');
@@ -177,10 +217,97 @@ test('the cluster secret is changed without a lost session, a restart or an elec
   }
   expect((await settled()).map(lifeOf)).toEqual(before.map(lifeOf));
   await expect(verifiedClient('n1', oldAuthority)).rejects.toThrow(/certificate/);
+  const binlog = { host: '127.0.0.1', port: nodes.ports('n1').binlog, user: 'binlog' };
+  const login = { ...binlog, password: passwordOf('binlog') };
+  (await createConnection({ ...login, ssl: { ca: authorityOf('n1') } })).destroy();
   // Made with the old secret: the certificate of a node, and the account on its server.
   await expect(endsOf('n1')).rejects.toThrow();
   await nodes.stop('n1');
   nodes.start('n1');
   await settled();
   (await verifiedClient('n1')).destroy();
+});
+
+async function getsIn(port: number, user: string, password: string): Promise<boolean> {
+  try {
+    (await createConnection({ host: '127.0.0.1', port, user, password })).destroy();
+    return true;
+  } catch (thrown) {
+    expect(thrown).toMatchObject({ errno: 1045 });
+    return false;
+  }
+}
+
+test('passwords are changed without a lost session, a restart or an election', async () => {
+  const before = await settled();
+  const writers = await startWriters();
+  const users = ['app', 'administrator', 'binlog'];
+  const old = new Map(users.map((user) => [user, passwordOf(user)]));
+  const { readWrite } = nodes.ports('n1');
+  const login = { host: '127.0.0.1', port: readWrite, user: 'administrator' };
+  const person = await createConnection({ ...login, password: passwordOf('administrator') });
+  await person.query("ALTER USER app IDENTIFIED BY 'new app' RETAIN CURRENT PASSWORD");
+
+  for (const user of users) writeFileSync(passwordFile(user), `new ${user}\n`);
+
+  const doors = ids.flatMap((id) =>
+    users.map((user) => ({
+      user,
+      port: nodes.ports(id)[user === 'binlog' ? 'binlog' : 'readWrite'],
+    })),
+  );
+  for (const { port, user } of doors)
+    await eventually(
+      async () => (await getsIn(port, user, `new ${user}`)) || null,
+      `${user} gets in`,
+    );
+  expect(await getsIn(readWrite, 'app', 'secret')).toBe(true);
+  await person.query('ALTER USER app DISCARD OLD PASSWORD');
+  person.destroy();
+  for (const { port, user } of doors)
+    expect(await getsIn(port, user, old.get(user) ?? '')).toBe(false);
+  for (const id of ids) {
+    const ask = async (password = ''): Promise<number> => {
+      const headers = { authorization: basicAuthorization('administrator', password) };
+      return (await fetch(`http://${nodes.adminAddress(id)}/sessions`, { headers })).status;
+    };
+    expect([await ask('new administrator'), await ask(old.get('administrator'))]).toEqual([
+      200, 401,
+    ]);
+  }
+  await writers.stop();
+  expect((await settled()).map(lifeOf)).toEqual(before.map(lifeOf));
+});
+
+test.each([
+  ['a slip \n', 'ends with a blank'],
+  ['', 'is empty'],
+])('a password file with %j changes nothing, and the status says why', async (text, why) => {
+  writeFileSync(passwordFile('app'), text);
+  for (const id of ids)
+    await eventually(async () => {
+      const { problems = [] } = await nodes.status(id);
+      return problems.find((one) => one.code === 'password-file' && one.text.includes(why)) ?? null;
+    }, `${id} names the file`);
+  expect(await getsIn(nodes.ports('n1').readWrite, 'app', 'new app')).toBe(true);
+});
+
+test('no secret is in a log, a status or a list of processes', async () => {
+  const statuses = await settled();
+  const seen = [
+    JSON.stringify(statuses),
+    ...ids.map((id) => nodes.outputOf(id)),
+    ...statuses.map(({ files }) => readFileSync(files?.mysqldLog ?? '', 'utf8')),
+    ...processesNaming(nodes.directory).flatMap((pid) =>
+      ['cmdline', 'environ'].map((name) => readFileSync(`/proc/${pid}/${name}`, 'utf8')),
+    ),
+  ].join('\n');
+  const secrets = [
+    ...['new app', 'new administrator', 'new binlog', 'a slip'],
+    ...[testClusterSecret, 'a new secret'].flatMap((secret) => [
+      ...[secret, derivePassword(secret, 'mysqld'), derivePassword(secret, 'admin')],
+    ]),
+  ];
+  expect(seen).toContain('password-changed');
+  expect(secrets.filter((secret) => seen.includes(secret))).toEqual([]);
 });

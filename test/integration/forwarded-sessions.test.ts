@@ -93,7 +93,7 @@ async function openLeaderAdmin(config: NodeConfig): Promise<AsyncDisposable> {
   const admin = new AdminServer({
     listen: { host: '127.0.0.1', port: config.members[0]?.adminPort ?? 0 },
     ...{ self: leader, members: config.members, logger: silentLogger },
-    access: adminAccess(config, shown, { readAccount: () => ({ user: '', password: '' }) }),
+    access: adminAccess(config, shown, { administrator: () => null }),
     host: { status: () => serving } as Partial<AdminHost> as AdminHost,
   });
   await admin.open();

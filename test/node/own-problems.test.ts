@@ -10,6 +10,7 @@ const well = {
   missingAccount: null,
   lostAccounts: null,
   secretProblem: null,
+  passwordFaults: [],
   standstill: null,
   waitsFor: null,
   disk: null,
@@ -56,6 +57,7 @@ test.each([
     { complaints: ['applier: 1146'], standstill: { ...standstill, kind: 'data' as const } },
     ['stands-still applier: 1146'],
   ],
+  ['a password file', { passwordFaults: ['empty'] }, ['password-file empty']],
   ['no account', { missingAccount: 'none' }, ['no-app-account none']],
   ['an account for nobody', { lostAccounts: 'some' }, ['account-hosts some']],
 ])('%s', (_, change, expected) => {

@@ -48,6 +48,11 @@ export class LoneNodes implements AsyncDisposable {
     return nodes;
   }
 
+  /** What it has printed since its last start. */
+  outputOf(id: string): string {
+    return this.#processes.get(id)?.output ?? '';
+  }
+
   folder(id: string): string {
     return join(this.directory, id);
   }

@@ -35,7 +35,12 @@ async function serve(passwords: readonly string[]): Promise<number> {
       self,
       members,
       access: {
-        ...{ password: passwords[at] ?? '', tls: null, account: null, openReads: 'everywhere' },
+        ...{
+          password: passwords[at] ?? '',
+          tls: null,
+          account: () => null,
+          openReads: 'everywhere',
+        },
         areTransfersGuarded: () => true,
       },
       host: { status: () => status } as Partial<AdminHost> as AdminHost,
