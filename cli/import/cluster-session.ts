@@ -1,4 +1,9 @@
-import { type Connection, createConnection, type ResultSetHeader } from 'mysql2/promise';
+import {
+  type Connection,
+  createConnection,
+  type ResultSetHeader,
+  type RowDataPacket,
+} from 'mysql2/promise';
 import type { Clock } from '../../base/clock.ts';
 import { messageOf } from '../../base/errors.ts';
 import { addressText } from '../../base/host.ts';
@@ -12,15 +17,27 @@ export interface ImportTarget {
   readonly port: number;
   readonly user: string;
   readonly password: string;
+  /** PEM: who must have signed the certificate of the node. Null: whoever answers is believed. */
+  readonly authority: string | null;
 }
 
-/** Of the import itself; it goes when all is there. */
-export const notesSchema = 'binraft_import';
+/** What a transaction of rows writes into the notes of the import. */
+export interface RowsNote {
+  /**
+   * Comes first, and changes no row if the cluster has these rows. Its lock makes it wait for an
+   * earlier try whose commit is still under way.
+   */
+  readonly claim: string;
+  /** Comes last. */
+  readonly count?: (rows: number) => string;
+}
 
 const connectTimeoutMs = 30_000;
 /** A cluster without a leader for so long needs somebody. */
 const patienceMs = 300_000;
 const pauseMs = 500;
+/** The session of an import that has just ended is gone by then. */
+const lockSeconds = 5;
 /** A deadlock, a lock that was held for too long, and a server that hands leadership over. */
 const passingErrors: ReadonlySet<number> = new Set([1205, 1213, 1290, 1836]);
 /** That something is there already: the answer to the first try was lost. */
@@ -35,18 +52,16 @@ const repeatedErrors: ReadonlySet<number> = new Set([
 export class ClusterSession {
   readonly #target: ImportTarget;
   readonly #clock: Clock;
-  readonly #number: number;
   /** What each new connection says first. */
   #greeting: readonly string[] = [];
   #connection: Connection | null = null;
   #settings: DumpSettings = new Map();
   #schema = '';
-  #pieces = 0;
+  #isLocking = false;
 
-  constructor(target: ImportTarget, clock: Clock, number: number) {
+  constructor(target: ImportTarget, clock: Clock) {
     this.#target = target;
     this.#clock = clock;
-    this.#number = number;
   }
 
   /** For this connection, if it has not said the same, and all later ones. */
@@ -57,11 +72,13 @@ export class ClusterSession {
     await this.#persist(() => Promise.resolve());
   }
 
-  /** Tries once. */
+  /** Tries once. From now on this session keeps other imports out: there is one set of notes. */
   async open(): Promise<void> {
+    this.#isLocking = true;
     try {
       await this.#connected();
     } catch (thrown) {
+      if (thrown instanceof ImportError) throw thrown;
       const { user, host, port } = this.#target;
       const message = `cannot write as ${user} at ${addressText(host, port)}: ${messageOf(thrown)}`;
       throw new ImportError('IMPORT_INTERRUPTED', message, thrown);
@@ -76,8 +93,9 @@ export class ClusterSession {
     });
   }
 
-  async define(step: ImportStep): Promise<void> {
-    let tries = 0;
+  /** `isRepeated`: an earlier import may have sent it. */
+  async define(step: ImportStep, isRepeated = false): Promise<void> {
+    let tries = Number(isRepeated);
     await this.#persist(async (connection) => {
       tries += 1;
       await this.#prepare(connection, step);
@@ -90,22 +108,25 @@ export class ClusterSession {
   }
 
   /** All rows or none, once. Answers how many. */
-  async load(steps: readonly ImportStep[]): Promise<number> {
-    this.#pieces += 1;
-    const note = `REPLACE INTO ${notesSchema}.pieces VALUES (${this.#number}, ${this.#pieces})`;
-    let isRepeated = false;
+  async load(steps: readonly ImportStep[], note: RowsNote): Promise<number> {
+    let mayBeThere = false;
     let rows = 0;
     await this.#persist(async (connection) => {
-      if (isRepeated && (await this.#hasPiece(connection))) return;
-      isRepeated = true;
-      rows = 0;
       await connection.query('BEGIN');
-      await connection.query(note);
+      const [claimed] = await connection.query<ResultSetHeader>(note.claim);
+      if (claimed.affectedRows === 0) {
+        await connection.query('ROLLBACK');
+        if (mayBeThere) return;
+        throw new ImportError('IMPORT_TARGET_TAKEN', 'another import runs: one at a time');
+      }
+      rows = 0;
       for (const step of steps) {
         await this.#prepare(connection, step);
         const [result] = await connection.query<ResultSetHeader>(textOf(step.sql));
         rows += result.affectedRows;
       }
+      if (note.count !== undefined) await connection.query(note.count(rows));
+      mayBeThere = true;
       await connection.query('COMMIT');
     });
     return rows;
@@ -114,13 +135,6 @@ export class ClusterSession {
   close(): void {
     this.#connection?.destroy();
     this.#connection = null;
-  }
-
-  async #hasPiece(connection: Connection): Promise<boolean> {
-    const [rows] = await connection.query(
-      `SELECT 1 FROM ${notesSchema}.pieces WHERE session = ${this.#number} AND piece = ${this.#pieces}`,
-    );
-    return Array.isArray(rows) && rows.length > 0;
   }
 
   async #prepare(connection: Connection, { settings, schema }: ImportStep): Promise<void> {
@@ -153,23 +167,36 @@ export class ClusterSession {
 
   async #connected(): Promise<Connection> {
     if (this.#connection !== null) return this.#connection;
-    const isNear = this.#target.host.startsWith('127.') || this.#target.host === '::1';
+    const { authority, ...login } = this.#target;
+    const isNear = login.host.startsWith('127.') || login.host === '::1';
+    const ssl = authority === null ? { rejectUnauthorized: false } : { ca: authority };
     const connection = await createConnection({
-      ...this.#target,
+      ...login,
       connectTimeout: connectTimeoutMs,
       // One character for each byte: what a dump holds arrives as it is.
       charset: 'LATIN1_SWEDISH_CI',
       flags: ['-SESSION_TRACK'],
-      ...(!isNear && { ssl: { rejectUnauthorized: false } }),
+      ...((!isNear || authority !== null) && { ssl }),
     });
     connection.on('error', () => undefined);
     await connection.query('SET NAMES utf8mb4');
+    if (this.#isLocking) await lockOthersOut(connection);
     for (const sql of this.#greeting) await connection.query(sql);
     this.#connection = connection;
     this.#settings = new Map();
     this.#schema = '';
     return connection;
   }
+}
+
+async function lockOthersOut(connection: Connection): Promise<void> {
+  const [[row]] = await connection.query<RowDataPacket[]>(
+    `SELECT GET_LOCK('binraft import', ${lockSeconds}) AS got, IS_USED_LOCK('binraft import') AS holder`,
+  );
+  if (Number(row?.['got']) === 1) return;
+  connection.destroy();
+  const message = `another import runs: wait for it, or if its machine is gone, KILL ${row?.['holder']}`;
+  throw new ImportError('IMPORT_TARGET_TAKEN', message);
 }
 
 function textOf(sql: Uint8Array | string): string {
@@ -184,7 +211,7 @@ function numberOf(thrown: unknown): number {
 
 /** SQLSTATE class 08, or no answer of a server at all. A refused log-in is an answer. */
 function hasLostConnection(thrown: unknown): boolean {
-  if (typeof thrown !== 'object' || thrown === null) return false;
+  if (typeof thrown !== 'object' || thrown === null || thrown instanceof ImportError) return false;
   const state = 'sqlState' in thrown ? String(thrown.sqlState) : '';
   return state === '' || state.startsWith('08') || numberOf(thrown) === 1053;
 }

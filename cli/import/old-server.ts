@@ -138,6 +138,25 @@ export class OldServer implements Disposable {
     return { file: String(row['File']), position: Number(row['Position']) };
   }
 
+  /** Whether its binlog still has this place. */
+  async hasPlace({ file, position }: OldPlace): Promise<boolean> {
+    const files = await this.query('SHOW BINARY LOGS');
+    return files.some((row) => row['Log_name'] === file && Number(row['File_size']) >= position);
+  }
+
+  /** How many bytes its binlog has behind this place. */
+  async bytesBehind({ file, position }: OldPlace): Promise<number> {
+    const files = await this.query('SHOW BINARY LOGS');
+    const later = files.filter((row) => String(row['Log_name']) >= file);
+    return later.reduce((sum, row) => sum + Number(row['File_size']), -position);
+  }
+
+  /** Another server at the same address has another one. */
+  async uuid(): Promise<string> {
+    const [row] = await this.query('SELECT @@GLOBAL.server_uuid AS uuid');
+    return String(row?.['uuid']);
+  }
+
   /** It takes no writes, not even of accounts with all privileges. */
   async isReadOnly(): Promise<boolean> {
     const [row] = await this.query('SELECT @@GLOBAL.super_read_only AS is_read_only');

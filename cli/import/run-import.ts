@@ -1,4 +1,5 @@
 import { stat } from 'node:fs/promises';
+import { assert } from '../../base/assert.ts';
 import type { Clock } from '../../base/clock.ts';
 import { messageOf } from '../../base/errors.ts';
 import { addressText } from '../../base/host.ts';
@@ -16,13 +17,14 @@ import {
 } from './core/accounts.ts';
 import type { OldPlace } from './core/change-reader.ts';
 import { findingLines, type ImportFinding } from './core/findings.ts';
-import { DumpJudge } from './core/judge.ts';
+import { DumpJudge, type JudgeOptions } from './core/judge.ts';
 import { quoteName } from './core/quote-name.ts';
+import { Resumption } from './core/resumption.ts';
 import { openDumpFolder } from './dump-folder.ts';
 import { dumpBytes, dumpServer, readDumpFile } from './dump-source.ts';
 import { ImportError } from './errors.ts';
 import { type FollowOptions, followServer, placeOfDump } from './follow.ts';
-import { ImportNotes } from './import-notes.ts';
+import { type FinishedCopy, ImportNotes } from './import-notes.ts';
 import { OldServer, type OldServerAddress } from './old-server.ts';
 import { importProgress } from './progress.ts';
 
@@ -61,17 +63,34 @@ interface Source {
   readonly tables: ReadonlyMap<string, number>;
   read(part: 'definitions' | 'everything'): AsyncIterable<Uint8Array>;
   /** Null: nobody follows. */
-  readonly followed: Pick<FollowOptions, 'server' | 'installation'> | null;
+  readonly followed:
+    | (Pick<FollowOptions, 'server' | 'installation'> & { readonly id: string })
+    | null;
+}
+
+/** What the look at a source has found out for its copy. */
+interface CopyPlan {
+  readonly source: Source;
+  readonly look: DumpJudge;
+  readonly judgeOptions: JudgeOptions;
+  readonly accounts: { readonly names: readonly string[]; readonly steps: readonly AccountStep[] };
+  readonly notes: ImportNotes;
+  readonly session: ClusterSession;
 }
 
 /** `binraft import`: looks, says what comes how, copies, and says what is missing. */
 export async function runImport(options: ImportOptions, shell: ImportShell): Promise<void> {
+  if (options.isFollowing && typeof options.from === 'string') {
+    const message =
+      'a dump cannot be followed: name its server as USER@HOST:PORT, or leave out --follow';
+    throw new ImportError('IMPORT_SOURCE_FAILED', message);
+  }
   using server = typeof options.from === 'string' ? null : await OldServer.open(options.from);
   const source =
     server === null
       ? await fileSource(String(options.from))
       : await serverSource(server, options, await shell.findMySql());
-  const session = new ClusterSession(shell.target, shell.clock, 0);
+  const session = new ClusterSession(shell.target, shell.clock);
   try {
     await session.open();
     await importFrom(source, session, { options, shell });
@@ -117,7 +136,9 @@ async function serverSource(
       const hasPosition = hasRows && isFollowing;
       return dumpServer({ server, installation, schemas, hasRows, hasPosition });
     },
-    followed: isFollowing ? { server, installation } : null,
+    followed: isFollowing
+      ? { server, installation, id: JSON.stringify([await server.uuid(), wanted]) }
+      : null,
   };
 }
 
@@ -142,37 +163,86 @@ async function importFrom(
   const findings = [...look.findings, ...accounts.findings];
   const schemas = [...look.schemas];
   tell(terminal, `${source.name} has ${schemas.join(', ') || 'nothing to bring'}`, findings);
-  await notes.checkRoom(schemas);
+  const earlier = await followedEarlier(source, notes);
+  if (earlier === null) await notes.checkRoom(schemas);
   refuseMissing(findings, options);
   if (options.isCheck) return;
 
-  await notes.begin(schemas, coming);
+  const plan = {
+    source,
+    look,
+    judgeOptions,
+    notes,
+    session,
+    accounts: { ...accounts, names: coming },
+  };
+  if (earlier !== null) terminal.line('The copy is there: following goes on where it was');
+  const copy = earlier ?? (await copyAll(plan, shell));
+  const judge = new DumpJudge(judgeOptions);
+  for (const finding of copy.missing) judge.refuse(finding, finding.why);
+  const { from, rows } = copy;
+  if (source.followed === null || from === null) await notes.end();
+  else {
+    await notes.beginFollowing(source.followed.id, copy);
+    await follow(
+      { ...source.followed, judge, session, notes, from, clock, terminal },
+      { schemas, shell },
+    );
+  }
+  report(terminal, { rows, schemas, findings: judge.findings, accounts: coming.length });
+}
+
+/** Null unless an interrupted import has followed this source to a place that it still has. */
+async function followedEarlier(
+  { followed }: Source,
+  notes: ImportNotes,
+): Promise<FinishedCopy | null> {
+  if (followed === null) return null;
+  const copy = await notes.followedCopy(followed.id);
+  return copy?.from && (await followed.server.hasPlace(copy.from)) ? copy : null;
+}
+
+/** Goes on with an interrupted copy, if the source still says the same. */
+async function copyAll(plan: CopyPlan, shell: ImportShell): Promise<FinishedCopy> {
+  const schemas = [...plan.look.schemas];
+  const noted = await plan.notes.copiedPieces(schemas);
+  if (noted.length > 0) {
+    const rows = noted.reduce((sum, piece) => sum + piece.rows, 0);
+    shell.terminal.line(`An earlier import has brought ${counted(rows, 'row')}: the copy goes on`);
+    const resumed = await copyOnce(plan, new Resumption(noted), shell);
+    if (resumed !== null) return resumed;
+    shell.terminal.line('The source has changed meanwhile: the copy begins anew');
+  }
+  await plan.notes.clear(schemas);
+  const copy = await copyOnce(plan, new Resumption([]), shell);
+  assert(copy !== null, 'a copy from the start differs from no notes');
+  return copy;
+}
+
+/** Null: the source is not the one that `resumption` has notes of. */
+async function copyOnce(
+  { source, look, judgeOptions, accounts, notes, session }: CopyPlan,
+  resumption: Resumption,
+  { terminal, clock, target }: ImportShell,
+): Promise<FinishedCopy | null> {
+  await notes.beginCopy([...look.schemas], accounts.names);
   const large = [...source.tables, ...look.rowBytes].filter(([, bytes]) => bytes > largeBytes);
   const judge = new DumpJudge({ ...judgeOptions, large: new Set(large.map(([name]) => name)) });
-  const sessions = Array.from(
-    { length: rowSessions },
-    (_, index) => new ClusterSession(shell.target, clock, index + 1),
-  );
+  const sessions = Array.from({ length: rowSessions }, () => new ClusterSession(target, clock));
   try {
     for (const name of look.unmadeSchemas)
       await session.run(`CREATE DATABASE IF NOT EXISTS ${quoteName(name)}`);
-    const copying = importProgress(terminal, clock, { ...source.size, label: 'copying' });
+    const onProgress = importProgress(terminal, clock, { ...source.size, label: 'copying' });
     const chunks = source.read('everything');
     let from: OldPlace | null = null;
     const onComment = (text: string): void => {
       from ??= placeOfDump(text);
     };
-    const copy = new DumpCopy({ chunks, judge, sessions, onProgress: copying, onComment });
-    const { rows } = await copy.run();
-    const missing = [...judge.findings, ...(await makeAccounts(session, accounts.steps))];
-    if (source.followed !== null && from !== null) {
-      await follow(
-        { ...source.followed, judge, session, from, clock, terminal },
-        { schemas, shell },
-      );
-    }
-    await notes.end();
-    report(terminal, { rows, schemas, missing, accounts: coming.length });
+    const parts = { chunks, judge, sessions, notes, resumption, onProgress, onComment };
+    const rows = await new DumpCopy(parts).run();
+    if (rows === null) return null;
+    const findings = [...judge.findings, ...(await makeAccounts(session, accounts.steps))];
+    return { rows, from, missing: findings.filter(({ kind }) => kind === 'missing') };
   } finally {
     for (const one of sessions) one.close();
   }
@@ -185,8 +255,9 @@ async function follow(
 ): Promise<void> {
   const { terminal, target } = shell;
   await followServer(options);
+  await options.notes.end();
   // What applications write from now on is no part of the comparison.
-  const snapshot = new ClusterSession(target, shell.clock, 0);
+  const snapshot = new ClusterSession(target, shell.clock);
   try {
     await snapshot.run('START TRANSACTION WITH CONSISTENT SNAPSHOT');
     const address = addressText(target.host, target.port);
@@ -253,10 +324,12 @@ function report(
     readonly rows: number;
     readonly schemas: readonly string[];
     readonly accounts: number;
-    readonly missing: readonly ImportFinding[];
+    readonly findings: readonly ImportFinding[];
   },
 ): void {
-  const missing = findingLines(done.missing, 'missing');
+  const notes = findingLines(done.findings, 'note');
+  if (notes.length > 0) terminal.line(`To know:\n${indented(notes)}`);
+  const missing = findingLines(done.findings, 'missing');
   const [rows, schemas, accounts] = [
     counted(done.rows, 'row'),
     counted(done.schemas.length, 'schema'),

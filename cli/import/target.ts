@@ -20,7 +20,12 @@ export async function findTarget(options: TargetOptions): Promise<ImportTarget> 
   const asked = nodes.find(({ id }) => id === askedNode);
   if (asked?.kind !== 'reached') throw new UnauthorizedError('the node does not tell its ports');
   const { ports, files } = asked.status;
-  const target = { host: admin.host, port: ports.readWrite, user };
+  const target = {
+    host: admin.host,
+    port: ports.readWrite,
+    user,
+    authority: admin.authority ?? null,
+  };
   if (passwordFile !== '') return { ...target, password: readExactPassword(passwordFile) };
   const config = (await isThisMachine(admin.host)) ? files?.config : null;
   return { ...target, ...administratorOf(config ?? null) };

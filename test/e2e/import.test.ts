@@ -1,7 +1,8 @@
-import { type ChildProcess, spawn } from 'node:child_process';
+import { spawn } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { rootCertificates } from 'node:tls';
 import { fileURLToPath } from 'node:url';
 import { type Connection, createConnection, type RowDataPacket } from 'mysql2/promise';
 import { afterAll, beforeAll, expect, test } from 'vitest';
@@ -91,12 +92,26 @@ async function checksums(connection: Connection): Promise<unknown> {
   return rows;
 }
 
+function startImport(...more: readonly string[]) {
+  const child = spawn(process.execPath, [main, ...words(...more)], {
+    stdio: ['ignore', 'pipe', 'pipe'],
+  });
+  const run = { child, output: '', ended: new Promise((resolve) => child.once('close', resolve)) };
+  for (const stream of [child.stdout, child.stderr])
+    stream.on('data', (chunk: Buffer) => {
+      run.output += chunk.toString();
+    });
+  return run;
+}
+
 /** Settles once the import has brought some rows. */
 async function hasPiece(): Promise<void> {
   await eventually(async () => {
     const connection = await connectAs('app', cluster.appPassword);
     try {
-      const [rows] = await connection.query<RowDataPacket[]>('SELECT * FROM binraft_import.pieces');
+      const [rows] = await connection.query<RowDataPacket[]>(
+        'SELECT 1 FROM binraft_import.pieces WHERE row_count > 0',
+      );
       return rows.length > 0 ? true : null;
     } finally {
       connection.destroy();
@@ -104,11 +119,11 @@ async function hasPiece(): Promise<void> {
   }, 'some rows are there');
 }
 
-test('an import that was killed begins anew, outlives a change of leader, and brings everything', async () => {
+test('an import that was killed and typed again outlives a change of leader, and brings everything', async () => {
   const from = `mover@127.0.0.1:${source.port}`;
-  const first: ChildProcess = spawn(process.execPath, [main, ...words(from)], { stdio: 'ignore' });
+  const first = startImport(from);
   await hasPiece();
-  await killAndAwait(first.pid ?? 0);
+  await killAndAwait(first.child.pid ?? 0);
 
   const second = importFrom(from);
   await hasPiece();
@@ -139,17 +154,8 @@ test('an application that writes all the time moves with --follow, and every row
   ]) {
     await old.query(sql);
   }
-  const moving = spawn(
-    process.execPath,
-    [main, ...words(`mover@127.0.0.1:${source.port}`, 'live', '--follow')],
-    { stdio: ['ignore', 'pipe', 'pipe'] },
-  );
-  const ended = new Promise((resolve) => moving.once('close', resolve));
-  let output = '';
-  for (const stream of [moving.stdout, moving.stderr])
-    stream.on('data', (chunk: Buffer) => {
-      output += chunk.toString();
-    });
+  const following = [`mover@127.0.0.1:${source.port}`, 'live', '--follow'];
+  const first = startImport(...following);
   let n = 0;
   const write = async (): Promise<void> => {
     n += 1;
@@ -158,16 +164,38 @@ test('an application that writes all the time moves with --follow, and every row
     await old.query(`UPDATE live.t SET note = 'changed' WHERE id = ${n - 3}`);
     await old.query(`DELETE FROM live.keyless WHERE n = ${n - 5} AND note IS NULL`);
   };
-  while (!output.includes('follows within seconds') && moving.exitCode === null) await write();
+  const writeUntilFollowed = async (run: typeof first): Promise<void> => {
+    while (!run.output.includes('follows within seconds') && run.child.exitCode === null)
+      await write();
+  };
+  await writeUntilFollowed(first);
+  expect((await importFrom(...following)).output).toContain('another import runs');
+  for (let more = 0; more < 50; more += 1) await write();
+  await killAndAwait(first.child.pid ?? 0);
+  const second = startImport(...following);
+  await writeUntilFollowed(second);
   await old.query('ALTER TABLE live.t ADD more INT DEFAULT 3');
   await old.query('CREATE TABLE live.late (a INT PRIMARY KEY) ENGINE=MyISAM');
   await old.query('INSERT INTO live.late VALUES (1), (2)');
+  for (const sql of [
+    'CREATE TABLE live.selected (PRIMARY KEY (id)) SELECT id FROM live.t',
+    'CREATE USER latecomer',
+    // With a table of MyISAM in a transaction, the binlog has what was rolled back.
+    ...['BEGIN', 'INSERT INTO live.late VALUES (3)', 'INSERT INTO live.selected VALUES (-1)'],
+    ...['SAVEPOINT s', 'INSERT INTO live.selected VALUES (-2)', 'ROLLBACK TO s'],
+    ...['INSERT INTO live.selected VALUES (-3)', 'COMMIT'],
+  ])
+    await old.query(sql);
   for (let more = 0; more < 50; more += 1) await write();
   await cluster.transfer(null);
   for (let more = 0; more < 50; more += 1) await write();
   await old.query('SET GLOBAL super_read_only = ON');
-  const status = await ended;
-  expect(output).toContain('3 tables are equal at both');
+  const status = await second.ended;
+  const { output } = second;
+  expect(output).toContain('following goes on where it was');
+  expect(output).toMatch(/following: [\d.]+ MB of its binlog behind/);
+  expect(output).toContain('changes of accounts after the copy are not followed');
+  expect(output).toContain('4 tables are equal at both');
   expect(status).toBe(0);
   await old.query('SET GLOBAL super_read_only = OFF, GLOBAL read_only = OFF');
   const app = await connectAs('app', cluster.appPassword);
@@ -268,4 +296,67 @@ test('what cannot come is said before anything is written, and left out with --f
   expect(forced.status).toBe(1);
   expect((await app.query('SELECT * FROM odd.a'))[0]).toEqual([{ a: 1 }]);
   app.destroy();
+});
+
+test.each([
+  {
+    name: 'same',
+    first: 1,
+    between: 'DO 0',
+    says: /has brought 2 rows: the copy goes on\n(?!.*anew)/s,
+    isKept: true,
+  },
+  { name: 'edited', first: 7, between: 'DO 0', says: /the copy begins anew/, isKept: false },
+  {
+    name: 'tidied',
+    first: 1,
+    between: 'DROP TABLE tidied.a',
+    says: /^(?!.*goes on)/s,
+    isKept: false,
+  },
+])(
+  'a killed copy goes on only if dump and cluster are as they were: $name',
+  async ({ name, first, between, says, isKept }) => {
+    const dump = join(folder, `${name}.sql`);
+    const write = (value: number): void =>
+      writeFileSync(
+        dump,
+        `CREATE TABLE a (n INT, made CHAR(36)); INSERT INTO a VALUES (${value}, UUID()), (2, '');
+       CREATE TABLE b (n INT); INSERT INTO b VALUES (GET_LOCK('${name}', 600));`,
+      );
+    const app = await connectAs('app', cluster.appPassword);
+    const rowsOf = async (table: string) =>
+      (await app.query<RowDataPacket[]>(`SELECT * FROM ${name}.${table}`))[0];
+    await app.query(`DO GET_LOCK('${name}', 0)`);
+    write(1);
+    const held = startImport(dump, name);
+    await eventually(() => rowsOf('b'), 'the copy has come to its last table');
+    await killAndAwait(held.child.pid ?? 0);
+    const [before] = await rowsOf('a');
+    await app.query(`DO RELEASE_LOCK('${name}')`);
+    await app.query(between);
+    write(first);
+
+    const { status, output } = await importFrom(dump, name);
+
+    expect(output).toMatch(says);
+    expect(output).toContain('All is there: 3 rows');
+    expect(status).toBe(0);
+    const after = await rowsOf('a');
+    expect(after).toMatchObject([{ n: first }, { n: 2 }]);
+    expect(after[0]?.['made'] === before?.['made']).toBe(isKept);
+    expect(await rowsOf('b')).toEqual([{ n: 1 }]);
+    app.destroy();
+  },
+);
+
+test('with --ca-file the password goes to nodes of that cluster alone', async () => {
+  const [dump, other] = [join(folder, 'one.sql'), join(folder, 'other.pem')];
+  writeFileSync(dump, 'CREATE TABLE a (a INT PRIMARY KEY);');
+  writeFileSync(other, rootCertificates[0] ?? '');
+  const look = (authority: string) => importFrom(dump, 'one', '--check', '--ca-file', authority);
+  expect(await look(join(cluster.directory, 'ca.pem'))).toMatchObject({ status: 0 });
+  const refused = await look(other);
+  expect(refused.output).toContain('certificate');
+  expect(refused.status).not.toBe(0);
 });

@@ -24,6 +24,8 @@ export class ChangeReader {
   /** A session needs it once, to read rows of that server. */
   #format = '';
   #steps: ImportStep[] | null = null;
+  /** How many steps there were at each savepoint of this transaction. */
+  readonly #savepoints = new Map<string, number>();
   /** Of the rows to come; several if triggers wrote, too. */
   #tables: { readonly schema: string; readonly table: string }[] = [];
 
@@ -67,10 +69,18 @@ export class ChangeReader {
   }
 
   #readStatement(bytes: Uint8Array): OldTransaction | null {
-    const word = /^\w+/.exec(textOfBytes(bytes.subarray(0, 20)))?.[0] ?? '';
+    const word = /^(?:ROLLBACK TO|\w+)/.exec(textOfBytes(bytes.subarray(0, 20)))?.[0] ?? '';
     switch (word) {
       case 'BEGIN':
         this.#steps = [];
+        this.#savepoints.clear();
+        return null;
+      case 'SAVEPOINT':
+        this.#savepoints.set(nameBehind(word, bytes), this.#steps?.length ?? 0);
+        return null;
+      case 'ROLLBACK TO':
+        // A binlog leaves out a savepoint that came before all changes.
+        this.#steps?.splice(this.#savepoints.get(nameBehind(word, bytes)) ?? 0);
         return null;
       case 'BINLOG':
         this.#addRows(textOfBytes(bytes));
@@ -97,4 +107,8 @@ export class ChangeReader {
       this.#steps.push({ kind: 'rows', sql, what, schema: '', settings: noSettings });
     }
   }
+}
+
+function nameBehind(word: string, statement: Uint8Array): string {
+  return textOfBytes(statement).slice(word.length).trim().toLowerCase();
 }

@@ -56,6 +56,8 @@ const definer = new RegExp(
 /** Needless: the import has its own transactions, locks nothing, and numbers nothing. */
 const needless =
   /^(?:LOCK|UNLOCK|COMMIT|BEGIN|START TRANSACTION|FLUSH|ANALYZE|CHANGE (?:MASTER|REPLICATION)|DO SETVAL|SELECT|ALTER TABLE .* (?:DISABLE|ENABLE) KEYS)\b/is;
+/** How a binlog ends the definition of a `CREATE TABLE … SELECT`. */
+const rowsFollow = / START TRANSACTION\s*$/;
 const headBytes = 400;
 
 /**
@@ -142,7 +144,9 @@ export class DumpJudge {
     if (this.#isLeftOut(schema)) return null;
     const what = `${kind} ${shown(schema)}${kind === 'schema' ? '' : `.${shown(second ?? first)}`}`;
     const changed =
-      kind === 'table' ? changeOutsideQuotes(sql, asInnoDb) : this.#program(sql, kind, what);
+      kind === 'table'
+        ? changeOutsideQuotes(sql.replace(rowsFollow, ''), asInnoDb)
+        : this.#program(sql, kind, what);
     if (changed === null) return null;
     const step = this.#step('definition', changed, what);
     // The schema that its session used need not be in the cluster.
@@ -166,7 +170,7 @@ export class DumpJudge {
   }
 
   /** The server refused it: what depends on it is left out. */
-  refuse(step: ImportStep, why: string): void {
+  refuse(step: Pick<ImportStep, 'what'>, why: string): void {
     this.#missing.add(step.what);
     this.findings.push({ kind: 'missing', what: step.what, why });
   }
