@@ -1,3 +1,4 @@
+import { ownAddress } from '../base/host.ts';
 import type { Logger } from '../base/logger.ts';
 import type { FeedValve } from '../mysql-bridge/compare/feed-valve.ts';
 import type { TransactionLedger } from '../mysql-bridge/ledger/transaction-ledger.ts';
@@ -26,6 +27,15 @@ export function buildSource(wiring: {
   return world.createSource({
     ...{ accounts, internalUser, raft, ledger, logger },
     listen: { host: config.listen.host, port: config.listen.binlogPort },
+    primary: {
+      endpoint: {
+        kind: 'tcp',
+        host: ownAddress(config.listen.host),
+        port: config.listen.readWritePort,
+      },
+      loginTimeoutMs: config.proxy.failoverWaitMs + config.proxy.loginTimeoutMs,
+      readIndex: () => raft.readIndexOfLeader(),
+    },
     ownFeed: { serverId: deriveServerId(config.clusterId, config.node), ledger: valve },
     formatDescription: () => intake.current?.formatDescription ?? null,
     // The same on every node: a stock replica that reconnects elsewhere finds the same source.
@@ -36,10 +46,14 @@ export function buildSource(wiring: {
   });
 }
 
-/** Who may attach there: the node's own server, and whoever has the account of `node.yaml`. */
+/** Who may attach there: the node's own server, replicas, and tools of the administrator. */
 export function sourceAccounts(
-  { binlog }: NamedAccounts,
+  { administrator, binlog }: NamedAccounts,
   replicaPassword: string,
 ): SourceServerOptions['accounts'] {
-  return [{ user: replicaUser, password: replicaPassword }, ...(binlog === null ? [] : [binlog])];
+  return [
+    { user: replicaUser, password: replicaPassword },
+    ...(binlog === null ? [] : [binlog]),
+    ...(administrator === null ? [] : [{ ...administrator, isRelayed: true }]),
+  ];
 }

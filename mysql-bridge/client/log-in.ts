@@ -18,6 +18,7 @@ import { isErr, readErr } from '../protocol/err-packet.ts';
 import { MalformedPacketError } from '../protocol/errors.ts';
 import {
   type Greeting,
+  type HandshakeResponse,
   nonceBytes,
   readGreeting,
   writeHandshakeResponse,
@@ -27,9 +28,14 @@ import type { InternalAccount } from '../server/mysql-server.ts';
 import { MySqlConnectionError, type MySqlConnectionErrorCode, serverError } from './errors.ts';
 import { sealPassword } from './seal-password.ts';
 
+/** What a client chooses for its session at the log-in. */
+export type SessionChoices = Pick<HandshakeResponse, 'capabilities' | 'characterSet' | 'database'>;
+
 /** A connection on which nothing has been said yet. */
 export interface LogInOptions {
   readonly account: InternalAccount;
+  /** Of a client whose session this is to be; else those that `MySqlConnection` reads by. */
+  readonly choices?: SessionChoices | undefined;
   /** Nobody between the two ends can read along: the password may be sent as it is. */
   readonly isPrivate: boolean;
   /** The next packet of the server; rejects when the connection is lost. */
@@ -37,15 +43,19 @@ export interface LogInOptions {
   send(payload: Uint8Array, sequence: number): void;
 }
 
-const wantedCapabilities =
+const loginCapabilities =
   Capability.longPassword |
   Capability.longFlag |
   Capability.protocol41 |
   Capability.transactions |
   Capability.secureConnection |
   Capability.pluginAuth |
-  Capability.pluginAuthLengthEncoded |
-  Capability.deprecateEof;
+  Capability.pluginAuthLengthEncoded;
+const ownChoices: SessionChoices = {
+  capabilities: Capability.deprecateEof,
+  characterSet: utf8mb4GeneralCi,
+  database: null,
+};
 const clientPacketBytesMax = 0x4000_0000;
 /** A log-in takes a handful of packets; a server that asks on and on is none. */
 const packetsMax = 8;
@@ -86,24 +96,26 @@ export async function logIn(options: LogInOptions): Promise<number> {
   if ((greeting.capabilities & Capability.pluginAuth) === 0) {
     throw new MySqlConnectionError('MYSQL_AUTH_UNSUPPORTED', 'the server knows no auth plug-ins');
   }
-  const capabilities = (greeting.capabilities & wantedCapabilities) >>> 0;
-  options.send(handshakeResponse(greeting, capabilities, options.account), first.sequence + 1);
+  const { account, choices = ownChoices } = options;
+  const capabilities = (greeting.capabilities & (loginCapabilities | choices.capabilities)) >>> 0;
+  options.send(
+    handshakeResponse(greeting, { ...choices, capabilities }, account),
+    first.sequence + 1,
+  );
   await authenticate(options, greeting.nonce);
   return capabilities;
 }
 
 function handshakeResponse(
   greeting: Greeting,
-  capabilities: number,
+  choices: SessionChoices,
   account: InternalAccount,
 ): Uint8Array {
   return writeHandshakeResponse({
-    capabilities,
+    ...choices,
     packetBytesMax: clientPacketBytesMax,
-    characterSet: utf8mb4GeneralCi,
     user: account.user,
     authResponse: fastAuthProof(account.password, greeting.nonce, sha256),
-    database: null,
     authPlugin: cachingSha2Password,
     attributes: [],
   });

@@ -12,7 +12,7 @@ import { PacketWriter } from '../protocol/packet-writer.ts';
 import { type QueryAnswer, QueryAnswerReader } from '../protocol/result-set.ts';
 import type { InternalAccount } from '../server/mysql-server.ts';
 import { MySqlConnectionError, serverError } from './errors.ts';
-import { logIn } from './log-in.ts';
+import { logIn, type SessionChoices } from './log-in.ts';
 
 /**
  * Where a server listens. On a unix socket the password may travel in clear, as nobody else can
@@ -25,6 +25,7 @@ export type MySqlEndpoint =
 export interface MySqlConnectionOptions {
   readonly endpoint: MySqlEndpoint;
   readonly account: InternalAccount;
+  readonly choices?: SessionChoices;
   /** Connecting and logging in together; past it the connection is given up. */
   readonly loginTimeoutMs: number;
   readonly clock: Clock;
@@ -137,6 +138,12 @@ export class MySqlConnection implements AsyncDisposable {
     return this.#write(payload, 0);
   }
 
+  /** Gives the socket, paused, to somebody who speaks for another client. No command may follow. */
+  detach(): Socket {
+    if (this.#end !== null) throw this.#end;
+    return this.#socket.removeAllListeners('data').pause();
+  }
+
   /** Stops reading from the socket; the server is held back once the kernel's buffers are full. */
   pause(): void {
     this.#socket.pause();
@@ -160,10 +167,11 @@ export class MySqlConnection implements AsyncDisposable {
     await this.close();
   }
 
-  async #logIn({ account, endpoint }: MySqlConnectionOptions): Promise<void> {
+  async #logIn({ account, choices, endpoint }: MySqlConnectionOptions): Promise<void> {
     this.#capabilities = await this.#answer(() =>
       logIn({
         account,
+        choices,
         isPrivate: endpoint.kind === 'unix',
         next: () => this.#next(),
         send: (payload, sequence) => this.#write(payload, sequence),

@@ -3,6 +3,7 @@ import { AssertionFailure, assertNever } from '../../base/assert.ts';
 import { concatBytes } from '../../base/bytes.ts';
 import { after, type Clock } from '../../base/clock.ts';
 import { messageOf } from '../../base/errors.ts';
+import { endOnAssertion } from '../../base/fatal.ts';
 import type { Logger } from '../../base/logger.ts';
 import type { TlsAcceptor } from '../../base/tls-acceptor.ts';
 import { ServerStatus } from '../protocol/constants.ts';
@@ -13,9 +14,15 @@ import { PacketCollector, PacketFramer } from '../protocol/packet-framer.ts';
 import { encodePacket, PacketWriter } from '../protocol/packet-writer.ts';
 import { asksForTls, tlsRequestWireBytes } from '../protocol/tls-request.ts';
 import type { DumpEnd, DumpStream, DumpStreamOptions } from './dump-stream.ts';
-import { malformedPacket, packetTooLarge, retryableDumpError } from './source-error.ts';
+import { PrimaryRelay } from './primary-relay.ts';
+import {
+  malformedPacket,
+  packetTooLarge,
+  primaryNotReached,
+  retryableDumpError,
+} from './source-error.ts';
 import type { SourceLimits } from './source-limits.ts';
-import type { DumpRequest, SourceEffect, SourceSession } from './source-session.ts';
+import type { DumpRequest, RelayLogin, SourceEffect, SourceSession } from './source-session.ts';
 
 export interface SourceConnectionOptions {
   readonly socket: Socket;
@@ -27,6 +34,10 @@ export interface SourceConnectionOptions {
   readonly logger: Logger;
   /** The stream for a request; null when this node cannot serve one yet. */
   createDump(parts: Pick<DumpStreamOptions, 'request' | 'sink' | 'signal'>): DumpStream | null;
+  /** Logged in at a read-write port. */
+  openPrimary(login: RelayLogin): Promise<Socket>;
+  /** Settles when the ledger has everything that is committed now. */
+  catchUp(signal: AbortSignal): Promise<void>;
   onDump(connection: SourceConnection, request: DumpRequest): void;
 }
 
@@ -40,6 +51,9 @@ export class SourceConnection {
   #socket: Socket;
   #collector: PacketCollector;
   #dump: DumpStream | null = null;
+  #relay: PrimaryRelay | null = null;
+  /** Commands that need the primary, in order. */
+  #turns: Promise<void> = Promise.resolve();
   #running: Promise<void> = Promise.resolve();
   #stopTimer: () => void = () => {};
   #isEnding = false;
@@ -143,7 +157,18 @@ export class SourceConnection {
             payloadBytesMax: this.#options.limits.commandBytesMax,
           });
           break;
+        case 'relay':
+          this.#inTurn(() => this.#pass(effect.payload, effect.login));
+          break;
+        case 'catch-up':
+          this.#inTurn(async () => {
+            await this.#options.catchUp(this.#abort.signal);
+            this.#carryOut([effect.answer()]);
+          });
+          break;
         case 'start-dump':
+          // A dump outlives every primary.
+          this.#relay?.close();
           this.#stopTimer();
           this.#running = this.#serve(effect.request);
           break;
@@ -155,9 +180,33 @@ export class SourceConnection {
           assertNever(effect);
       }
     }
-    if (this.#session.isLoggedIn && this.#dump === null && !this.#isEnding) {
+    const isAlone = this.#dump === null && this.#relay === null;
+    if (this.#session.isLoggedIn && isAlone && !this.#isEnding) {
       this.#armTimer(this.#options.limits.idleTimeoutMs, 'the session was idle for too long');
     }
+  }
+
+  /** The client is not read meanwhile. `work` rejects only if the primary has heard nothing. */
+  #inTurn(work: () => Promise<void>): void {
+    this.#socket.pause();
+    const turn = this.#turns.then(async () => {
+      try {
+        if (!this.#isEnding) await work();
+      } catch (thrown) {
+        endOnAssertion(thrown);
+        this.#carryOut(this.#session.refuse(primaryNotReached(messageOf(thrown)), 1));
+      }
+      if (this.#turns === turn) this.#socket.resume();
+    });
+    this.#turns = turn;
+  }
+
+  async #pass(payload: Uint8Array, login: RelayLogin): Promise<void> {
+    this.#relay ??= new PrimaryRelay(await this.#options.openPrimary(login), this.#socket);
+    // A statement may take hours: the primary's `wait_timeout` ends an idle session.
+    this.#stopTimer();
+    if (this.#isEnding || this.#dump !== null) this.#relay.close();
+    else await this.#relay.send(payload, this.#abort.signal);
   }
 
   #send(payloads: readonly Uint8Array[], sequence: number): void {
@@ -227,6 +276,7 @@ export class SourceConnection {
     if (this.#isEnding) return;
     this.#isEnding = true;
     this.#stopTimer();
+    this.#relay?.close();
     this.#options.logger.debug('source-session-ended', { reason });
     this.#abort.abort(new Error(reason));
   }

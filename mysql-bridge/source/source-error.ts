@@ -44,6 +44,12 @@ export function unsupportedQuery(): ErrPacket {
   return { number: ErrorNumber.notSupportedYet, sqlState: '42000', message };
 }
 
+export function primaryNotReached(reason: string): ErrPacket {
+  return retryableDumpError(
+    `Not executed, as the binlog port has no way to the primary: ${reason}`,
+  );
+}
+
 export function unknownVariable(name: string): ErrPacket {
   // ER_UNKNOWN_SYSTEM_VARIABLE: a replica that asks for a plug-in's variable goes on without that
   // plug-in.

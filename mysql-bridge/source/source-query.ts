@@ -44,11 +44,8 @@ export function answerQuery(
   facts: SourceFacts,
   variables: ReadonlyMap<string, string>,
 ): SourceAnswer {
-  if (sql.length > sqlLengthMax) return refuse(unsupportedQuery());
-  const text = sql
-    .replace(/^\s*\/\*[^*]*\*\/\s*/, '')
-    .replace(/[\s;]+$/, '')
-    .trim();
+  const text = plainStatement(sql);
+  if (text === null) return refuse(unsupportedQuery());
   const select = /^select\s+(.+?)(?:\s+limit\s+1)?$/is.exec(text)?.[1];
   if (select !== undefined) return answerSelect(select, facts, variables);
   const show = /^show\s+(.+)$/is.exec(text)?.[1];
@@ -56,6 +53,15 @@ export function answerQuery(
   const set = /^set\s+(.+)$/is.exec(text)?.[1];
   if (set !== undefined) return answerSet(set, facts);
   return refuse(unsupportedQuery());
+}
+
+/** Without the comments by which tools name themselves; null when it is too long for a question. */
+export function plainStatement(sql: string): string | null {
+  if (sql.length > sqlLengthMax) return null;
+  return sql
+    .replace(/^\s*(\w+\s*)?\/\*[^*]*\*\//, '$1 ')
+    .replace(/[\s;]+$/, '')
+    .trim();
 }
 
 function answerSelect(
@@ -131,6 +137,9 @@ function answerShow(what: string, facts: SourceFacts): SourceAnswer | null {
       const rows = facts.files.map(({ file, offset }) => [file, String(offset), 'No']);
       return table('Log_name File_size# Encrypted', rows);
     }
+    case 'replica status':
+    case 'slave status':
+      return table('Source_Host Source_Port#');
     case 'warnings':
       return table('Level Code# Message', []);
     default: {

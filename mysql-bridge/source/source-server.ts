@@ -1,5 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import { createServer, type Server, type Socket } from 'node:net';
+import { assert } from '../../base/assert.ts';
 import type { Clock } from '../../base/clock.ts';
 import { messageOf } from '../../base/errors.ts';
 import type { Logger } from '../../base/logger.ts';
@@ -7,12 +8,14 @@ import { sha256 } from '../../base/sha256.ts';
 import { TlsAcceptor } from '../../base/tls-acceptor.ts';
 import type { LogIndex } from '../../raft/core/types.ts';
 import type { GtidSet } from '../binlog/gtid-set.ts';
+import { MySqlConnection, type MySqlEndpoint } from '../client/mysql-connection.ts';
 import type { ReadableLog } from '../ledger/log-reader.ts';
 import { passwordDigest } from '../protocol/auth/caching-sha2-password.ts';
 import { firstBinlogOffset, isOneShot } from '../protocol/commands.ts';
 import { writeErr } from '../protocol/err-packet.ts';
 import { nonceBytes } from '../protocol/handshake.ts';
 import { encodePacket } from '../protocol/packet-writer.ts';
+import type { InternalAccount } from '../server/mysql-server.ts';
 import { type DumpLedger, DumpStream } from './dump-stream.ts';
 import { DumpTimeline } from './dump-timeline.ts';
 import { forOtherServers } from './for-other-servers.ts';
@@ -20,8 +23,16 @@ import { fileAt } from './log-place.ts';
 import { SourceConnection } from './source-connection.ts';
 import { replicaReplaced, tooManySessions } from './source-error.ts';
 import { checkSourceLimits, defaultSourceLimits, type SourceLimits } from './source-limits.ts';
-import { type DumpRequest, type SourceAccount, SourceSession } from './source-session.ts';
+import {
+  type DumpRequest,
+  type RelayLogin,
+  type SourceAccount,
+  SourceSession,
+} from './source-session.ts';
 import { sourceVariables } from './source-variables.ts';
+
+/** No other host gets them: the node's own server must always find room. */
+const ownSessions = 2;
 
 /** What the source needs to know of the ledger. */
 export interface SourceLedger extends DumpLedger {
@@ -34,7 +45,15 @@ export interface SourceServerOptions {
   /** Port 0 takes a free one. */
   readonly listen: { readonly host: string; readonly port: number };
   /** Who may attach; a password is never empty. */
-  readonly accounts: readonly { readonly user: string; readonly password: string }[];
+  readonly accounts: readonly (InternalAccount & Pick<SourceAccount, 'isRelayed'>)[];
+  /** Needed for accounts that are relayed. */
+  readonly primary?: {
+    /** A read-write port. */
+    readonly endpoint: MySqlEndpoint;
+    readonly loginTimeoutMs: number;
+    /** See `Raft.readIndexOfLeader`. */
+    readonly readIndex: () => Promise<LogIndex>;
+  };
   /** The account of nodes on their own servers, which no other server has. */
   readonly internalUser: string;
   readonly raft: ReadableLog;
@@ -77,7 +96,8 @@ export class SourceServer implements AsyncDisposable {
   readonly #listener: Server;
   readonly #connections = new Set<SourceConnection>();
   readonly #dumps = new Map<SourceConnection, DumpRequest>();
-  #accounts: readonly SourceAccount[] = [];
+  #accounts: readonly (SourceAccount & InternalAccount)[] = [];
+  #relayCount = 0;
   #tls: TlsAcceptor | null = null;
   #nextConnectionId = 1;
 
@@ -100,9 +120,9 @@ export class SourceServer implements AsyncDisposable {
 
   /** Who may attach from now on. Sessions that are there stay. */
   setAccounts(accounts: SourceServerOptions['accounts']): void {
-    this.#accounts = accounts.map(({ user, password }) => ({
-      user,
-      passwordDigest: passwordDigest(password, sha256),
+    this.#accounts = accounts.map((account) => ({
+      ...account,
+      passwordDigest: passwordDigest(account.password, sha256),
     }));
   }
 
@@ -146,7 +166,8 @@ export class SourceServer implements AsyncDisposable {
   }
 
   #accept(socket: Socket): void {
-    if (this.#connections.size >= this.#limits.sessionsMax) {
+    const reserved = socket.remoteAddress === socket.localAddress ? 0 : ownSessions;
+    if (this.#connections.size + reserved >= this.#limits.sessionsMax) {
       socket.on('error', () => {});
       socket.end(encodePacket(writeErr(tooManySessions(this.#limits.sessionsMax)), 0));
       return;
@@ -156,12 +177,15 @@ export class SourceServer implements AsyncDisposable {
     const logger = this.#options.logger.child({ connectionId, peer: socket.remoteAddress });
     const connection: SourceConnection = new SourceConnection({
       socket,
-      session: this.#newSession(connectionId),
+      session: this.#newSession(connectionId, socket.localPort ?? 0),
       tls: this.#tls,
       limits: this.#limits,
       clock: this.#options.clock,
       logger,
       createDump: (parts) => this.#createDump(parts),
+      openPrimary: (login) => this.#openPrimary(login),
+      catchUp: async (signal) =>
+        await this.#options.ledger.caughtUpTo(await this.#primary.readIndex(), { signal }),
       onDump: (dumping, request) => this.#onDump(dumping, request, logger),
     });
     this.#connections.add(connection);
@@ -171,7 +195,32 @@ export class SourceServer implements AsyncDisposable {
     });
   }
 
-  #newSession(connectionId: number): SourceSession {
+  get #primary(): NonNullable<SourceServerOptions['primary']> {
+    assert(this.#options.primary !== undefined, 'a source that relays knows where to');
+    return this.#options.primary;
+  }
+
+  /** Half of all sessions at most: a pool of a tool leaves room for replicas. */
+  async #openPrimary({ user, ...choices }: RelayLogin): Promise<Socket> {
+    const account = this.#accounts.find((one) => one.user === user);
+    assert(account !== undefined, 'accounts change their passwords, and nothing else');
+    if (2 * this.#relayCount >= this.#limits.sessionsMax)
+      throw new Error(`${this.#relayCount} of its sessions have one: use the read-write port`);
+    const release = (): void => {
+      this.#relayCount -= 1;
+    };
+    this.#relayCount += 1;
+    try {
+      const { clock } = this.#options;
+      const connection = await MySqlConnection.open({ ...this.#primary, account, choices, clock });
+      return connection.detach().once('close', release);
+    } catch (thrown) {
+      release();
+      throw thrown;
+    }
+  }
+
+  #newSession(connectionId: number, port: number): SourceSession {
     return new SourceSession({
       accounts: this.#accounts,
       connectionId,
@@ -180,7 +229,7 @@ export class SourceServer implements AsyncDisposable {
       version: this.#options.version,
       offersTls: this.#tls !== null,
       sha256,
-      facts: () => this.#facts(),
+      facts: () => this.#facts(port),
     });
   }
 
@@ -225,7 +274,7 @@ export class SourceServer implements AsyncDisposable {
   }
 
   /** Everything since the first file is one dump; the last one is where the log ends now. */
-  #facts(): ReturnType<ConstructorParameters<typeof SourceSession>[0]['facts']> {
+  #facts(port: number): ReturnType<ConstructorParameters<typeof SourceSession>[0]['facts']> {
     const { serverId, serverUuid, version, ledger, raft } = this.#options;
     const executed = ledger.committed.toString();
     const commandBytesMax = this.#limits.commandBytesMax;
@@ -233,7 +282,7 @@ export class SourceServer implements AsyncDisposable {
     const indexes = new Set([raft.status.firstIndex, ledger.settledIndex + 1]);
     return {
       systemVariables: sourceVariables({
-        ...{ serverId, serverUuid, version, executed, commandBytesMax },
+        ...{ serverId, serverUuid, port, version, executed, commandBytesMax },
       }),
       files: [...indexes].map((index) => ({ file: fileAt(index), offset })),
     };

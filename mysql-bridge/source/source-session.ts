@@ -1,5 +1,6 @@
 import { assert, assertNever } from '../../base/assert.ts';
 import { GtidSet } from '../binlog/gtid-set.ts';
+import type { SessionChoices } from '../client/log-in.ts';
 import {
   cachingSha2Password,
   FastAuthResult,
@@ -16,6 +17,7 @@ import {
   isMysqlbinlog,
   isOneShot,
   readCommand,
+  writeCommand,
 } from '../protocol/commands.ts';
 import { Capability, CommandCode, ServerStatus, utf8mb4GeneralCi } from '../protocol/constants.ts';
 import { type ErrPacket, writeErr } from '../protocol/err-packet.ts';
@@ -29,6 +31,7 @@ import { plainOk, writeOk } from '../protocol/ok-packet.ts';
 import type { Packet } from '../protocol/packet-framer.ts';
 import { writeTextResultSet } from '../protocol/result-set.ts';
 import { indexOfFile, type LogPlace, startOfLog } from './log-place.ts';
+import { routeOf } from './query-route.ts';
 import {
   accessDenied,
   fatalDumpError,
@@ -42,6 +45,8 @@ import { answerQuery, type SourceFacts } from './source-query.ts';
 export interface SourceAccount {
   readonly user: string;
   readonly passwordDigest: Uint8Array;
+  /** The primary has this account too, and answers what is not about the binlog. */
+  readonly isRelayed?: boolean;
 }
 
 export interface SourceSessionOptions {
@@ -70,23 +75,35 @@ export interface DumpRequest extends BinlogDumpGtid {
   readonly wantsChecksums: boolean;
 }
 
+/** As whom, and how, a session is logged in at the primary. */
+export interface RelayLogin extends SessionChoices {
+  readonly user: string;
+}
+
 /** What a session orders. `send`: packets in order, numbered from `sequence` on. */
 export type SourceEffect =
   | { readonly kind: 'send'; readonly payloads: readonly Uint8Array[]; readonly sequence: number }
   | { readonly kind: 'logged-in'; readonly user: string }
+  /** A command for the primary, whose answer goes to the client as it is. */
+  | { readonly kind: 'relay'; readonly payload: Uint8Array; readonly login: RelayLogin }
+  /** `answer` is due when the ledger has everything that is committed now. */
+  | { readonly kind: 'catch-up'; readonly answer: () => SourceEffect }
   | { readonly kind: 'start-dump'; readonly request: DumpRequest }
   | { readonly kind: 'close'; readonly reason: string };
 
 type State =
   | { readonly kind: 'greeted' }
   | { readonly kind: 'switching'; readonly response: HandshakeResponse }
-  | { readonly kind: 'ready'; readonly capabilities: number; readonly user: string }
+  | { readonly kind: 'ready'; readonly login: RelayLogin; readonly isRelayed: boolean }
   | { readonly kind: 'dumping' }
   | { readonly kind: 'closed' };
 
 /** Neither compression nor the newer forms of packets, which nothing here needs. */
 const offered: number =
   Capability.longPassword |
+  Capability.foundRows |
+  Capability.multiResults |
+  Capability.psMultiResults |
   Capability.longFlag |
   Capability.connectWithDb |
   Capability.protocol41 |
@@ -96,6 +113,12 @@ const offered: number =
   Capability.pluginAuthLengthEncoded |
   Capability.connectAttributes;
 const variablesMax = 64;
+/** Besides statements. Not a change of user: the primary would take the node for the client. */
+const relayedCommands: ReadonlySet<number | undefined> = new Set([
+  ...[CommandCode.initDb, CommandCode.ping, CommandCode.fieldList, CommandCode.resetConnection],
+  ...[CommandCode.stmtPrepare, CommandCode.stmtExecute, CommandCode.stmtSendLongData],
+  ...[CommandCode.stmtFetch, CommandCode.stmtReset, CommandCode.stmtClose],
+]);
 
 /**
  * One client of the binlog port from greeting to dump, without socket or clock: packets in, effects
@@ -197,7 +220,7 @@ export class SourceSession {
     sequence: number,
   ): readonly SourceEffect[] {
     const { accounts, nonce, sha256 } = this.#options;
-    const account = accounts.find(({ user }) => user === response.user);
+    const account = accounts.find((one) => one.user === response.user);
     // An unknown user costs as much as a wrong password (HAZARDS S5).
     const digest = account?.passwordDigest ?? new Uint8Array(32);
     const isRight = isFastAuthProof({ proof, nonce, digest, sha256 });
@@ -205,7 +228,9 @@ export class SourceSession {
       return this.refuse(accessDenied(response.user.slice(0, 32)), sequence + 1);
     }
     const capabilities = (response.capabilities & offered) >>> 0;
-    this.#state = { kind: 'ready', capabilities, user: account.user };
+    const { user, characterSet, database } = response;
+    const login = { user, capabilities, characterSet, database };
+    this.#state = { kind: 'ready', login, isRelayed: account.isRelayed === true };
     const fastAuth = writeAuthMoreData(Uint8Array.of(FastAuthResult.success));
     return [
       send(sequence + 1, fastAuth, writeOk(plainOk, capabilities)),
@@ -215,9 +240,14 @@ export class SourceSession {
 
   #receiveCommand(
     { payload, sequence }: Packet,
-    { capabilities, user }: Extract<State, { kind: 'ready' }>,
+    { login, isRelayed }: Extract<State, { kind: 'ready' }>,
   ): readonly SourceEffect[] {
+    const { capabilities, user } = login;
     const command = withPlainFile(readCommand(payload, capabilities));
+    if (command.kind === 'reset-connection') this.#variables.clear();
+    if (isRelayed && relayedCommands.has(payload[0])) return [{ kind: 'relay', payload, login }];
+    if (isRelayed && command.kind === 'query')
+      return [this.#route(command.sql, { payload, sequence }, login)];
     const ok = (): readonly SourceEffect[] => [send(sequence + 1, writeOk(plainOk, capabilities))];
     switch (command.kind) {
       case 'quit':
@@ -225,9 +255,7 @@ export class SourceSession {
       case 'ping':
       case 'init-db':
       case 'register-replica':
-        return ok();
       case 'reset-connection':
-        this.#variables.clear();
         return ok();
       case 'query':
         return [send(sequence + 1, ...this.#answer(command.sql, capabilities, user))];
@@ -247,6 +275,28 @@ export class SourceSession {
         return [send(sequence + 1, writeErr(unknownCommand(command.code)))];
       default:
         return assertNever(command);
+    }
+  }
+
+  #route(sql: string, { payload, sequence }: Packet, login: RelayLogin): SourceEffect {
+    const { capabilities, user } = login;
+    const answer = (): SourceEffect => send(sequence + 1, ...this.#answer(sql, capabilities, user));
+    const route = routeOf(sql);
+    switch (route.kind) {
+      case 'source':
+        return answer();
+      case 'end-of-log':
+        return { kind: 'catch-up', answer };
+      case 'primary':
+        // Variables that it sets may steer a dump, so they are kept here as well.
+        this.#answer(sql, capabilities, user);
+        return { kind: 'relay', payload, login };
+      case 'primary-instead': {
+        const instead = writeCommand({ kind: 'query', sql: route.sql }, capabilities);
+        return { kind: 'relay', payload: instead, login };
+      }
+      default:
+        return assertNever(route);
     }
   }
 

@@ -2,6 +2,7 @@
 export interface SourceIdentity {
   readonly serverId: number;
   readonly serverUuid: string;
+  readonly port: number;
   readonly version: string;
   readonly executed: string;
   readonly commandBytesMax: number;
@@ -39,6 +40,7 @@ const fixed: Readonly<Record<string, string>> = {
   license: 'GPL',
   log_bin: 'ON',
   log_replica_updates: 'ON',
+  log_slave_updates: 'ON',
   lower_case_table_names: '0',
   net_read_timeout: '30',
   net_write_timeout: '60',
@@ -59,6 +61,7 @@ export const booleanVariables: readonly string[] = [
   'binlog_transaction_compression',
   'log_bin',
   'log_replica_updates',
+  'log_slave_updates',
   'performance_schema',
   'transaction_read_only',
 ];
@@ -69,6 +72,7 @@ export function sourceVariables(identity: SourceIdentity): ReadonlyMap<string, s
     ...fixed,
     gtid_executed: identity.executed,
     max_allowed_packet: String(identity.commandBytesMax),
+    port: String(identity.port),
     server_id: String(identity.serverId),
     server_uuid: identity.serverUuid,
     version: identity.version,

@@ -2,12 +2,15 @@ import { execFile } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import type { Connection, RowDataPacket } from 'mysql2/promise';
-import { expect, test } from 'vitest';
+import { type Connection, createConnection, type RowDataPacket } from 'mysql2/promise';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { SystemClock } from '../../base/clock.ts';
+import { GtidSet } from '../../mysql-bridge/binlog/gtid-set.ts';
+import { DumpClient } from '../../mysql-bridge/client/dump-client.ts';
 import { connectApp, runAsApp } from '../support/app-connection.ts';
 import { BinraftCluster, type TestNode } from '../support/binraft-cluster.ts';
 import { basePortOf } from '../support/cluster-ports.ts';
-import { eventually } from '../support/eventually.ts';
+import { eventually, until } from '../support/eventually.ts';
 import { testInstallation } from '../support/mysql-server.ts';
 import { kill } from '../support/processes.ts';
 import { StockMySql } from '../support/stock-mysql.ts';
@@ -20,9 +23,15 @@ import { Workload } from '../support/workload.ts';
 // pointed at another; in the end its rows and GTIDs are those of the cluster.
 
 const table = 'shop.orders';
+let cluster: BinraftCluster;
+
+beforeAll(async () => {
+  cluster = await BinraftCluster.start({ basePort: basePortOf('binlog-port'), isPatient: true });
+});
+
+afterAll(() => cluster?.[Symbol.asyncDispose]());
 
 test('a stock replica follows through failovers, and from another node’s port, with no gap and no duplicate', async () => {
-  await using cluster = await BinraftCluster.start({ basePort: basePortOf('binlog-port') });
   await using replica = await StockMySql.start();
   const stock = await replica.connect();
   await runAsApp(cluster, [
@@ -37,8 +46,8 @@ test('a stock replica follows through failovers, and from another node’s port,
     table,
   });
 
-  const follower = await followerOf(cluster);
-  await attach(stock, cluster, follower);
+  const follower = await followerOf();
+  await attach(stock, follower);
   for (let round = 0; round < 2; round += 1) {
     await workload.progress(200);
     await strikeLeader(cluster, 'both');
@@ -48,7 +57,7 @@ test('a stock replica follows through failovers, and from another node’s port,
   const attached = await eventually(() => cluster.nodeStatus(follower.id), 'its node answers');
   kill(attached.pid, 'SIGKILL');
   const other = cluster.nodes.find((node) => node.id !== follower.id) ?? follower;
-  await attach(stock, cluster, other);
+  await attach(stock, other);
   await workload.progress(200);
   const history = await workload.stop();
 
@@ -62,17 +71,66 @@ test('a stock replica follows through failovers, and from another node’s port,
   expect(rowsOfPrimary).toEqual(rows);
   expect(rows.length).toBeGreaterThanOrEqual(history.count('acked'));
   expect(await errorsOf(stock)).toEqual(['', '']);
-  await readsWholeLog(cluster, other, executed);
+  await readsWholeLog(other, executed);
+});
+
+test('a tool of the administrator has tables and binlog at one address', async () => {
+  await runAsApp(cluster, ['CREATE DATABASE IF NOT EXISTS tool']);
+  await cluster.settled();
+  const { binlogPort: port } = await followerOf();
+  const connect = async (user: string): Promise<Connection> => {
+    const login = { host: '127.0.0.1', port, user, password: passwordOf(user), database: 'tool' };
+    const connection = await createConnection({ ...login, ssl: { rejectUnauthorized: false } });
+    return connection.on('error', () => undefined);
+  };
+  const [tool, replica] = [await connect('administrator'), await connect('binlog')];
+  const ask = async (sql: string) => (await tool.query<RowDataPacket[]>(sql))[0][0];
+
+  await tool.query('CREATE TABLE t (id INT PRIMARY KEY, note TEXT)');
+  for (let id = 0; id < 20; id += 1) {
+    await tool.execute('INSERT INTO t VALUES (?, ?)', [id, 'ü🐬']);
+    const end = await ask('show /* tool */ binary log status');
+    const executed = GtidSet.parse(await gtidsOf(tool));
+    expect(executed.isSubsetOf(GtidSet.parse(end?.['Executed_Gtid_Set']))).toBe(true);
+  }
+  expect(await ask('SELECT COUNT(*) AS n, MAX(note) AS note FROM t')).toEqual({
+    n: 20,
+    note: 'ü🐬',
+  });
+  expect((await ask("SELECT REPEAT('x', 20000000) AS text"))?.['text']).toHaveLength(20_000_000);
+  expect(await ask(`SELECT LENGTH('${'y'.repeat(3_000_000)}') AS n`)).toEqual({ n: 3_000_000 });
+  expect(await ask('SELECT @@port')).toEqual({ '@@port': port });
+  expect((await ask('SHOW GRANTS'))?.['Grants']).toMatch(/REPLICATION SLAVE, .*ALTER.* ON \*\.\*/);
+  await expect(ask(`KILL ${tool.threadId}`)).rejects.toThrow(/binlog port/);
+  await expect(ask('SET GLOBAL read_only = 1')).rejects.toThrow(/PROXY_SETTING_REFUSED/);
+  await expect(replica.query('SELECT * FROM t')).rejects.toThrow(/only what a replica asks/);
+  replica.destroy();
+
+  const dump = await DumpClient.open({
+    endpoint: { kind: 'tcp', host: '127.0.0.1', port },
+    account: { user: 'administrator', password: passwordOf('administrator') },
+    ...{ serverId: 7, replicaUuid: 'tool', heartbeatPeriodMs: 1000, isSemisync: false },
+    ...{ loginTimeoutMs: 60_000, clock: new SystemClock() },
+  });
+  let heard = '';
+  dump.start(GtidSet.parse(await gtidsOf(tool)).encode(), {
+    onPieces: (pieces) => {
+      for (const { bytes } of pieces) heard += Buffer.from(bytes).toString('latin1');
+    },
+    onEnd: () => undefined,
+  });
+  expect(await cluster.transfer(null)).toMatchObject({ outcome: 'handed-over' });
+  await runAsApp(cluster, ["REPLACE INTO tool.t VALUES (99, 'behind the transfer')"]);
+  await until(() => heard.includes('behind the transfer'), 'the dump goes on');
+  // Its locks and variables are gone with the old primary: it must not go on as if they were there.
+  await expect(ask('SELECT 1')).rejects.toThrow();
+  await dump.close();
 });
 
 /**
  * `mysqlbinlog` names every transaction of the cluster once, by the command of docs/binlog-port.md.
  */
-async function readsWholeLog(
-  cluster: BinraftCluster,
-  node: TestNode,
-  executed: string,
-): Promise<void> {
+async function readsWholeLog(node: TestNode, executed: string): Promise<void> {
   const [program = '', ...args] = (await testInstallation()).mysqlbinlogCommand ?? [];
   const { stdout } = await promisify(execFile)(
     program,
@@ -84,7 +142,7 @@ async function readsWholeLog(
       '--host=127.0.0.1',
       `--port=${node.binlogPort}`,
       '--user=binlog',
-      `--password=${binlogPassword(cluster)}`,
+      `--password=${passwordOf('binlog')}`,
       'binlog.000001',
     ],
     { maxBuffer: 256 * 1024 * 1024 },
@@ -100,22 +158,22 @@ function countOf(gtids: string): number {
   return intervals.reduce((sum, [, from, to = from]) => sum + Number(to) - Number(from) + 1, 0);
 }
 
-function binlogPassword(cluster: BinraftCluster): string {
-  return readFileSync(join(cluster.directory, 'binlog.password'), 'utf8').trim();
+function passwordOf(user: string): string {
+  return readFileSync(join(cluster.directory, `${user}.password`), 'utf8').trim();
 }
 
-async function followerOf(cluster: BinraftCluster): Promise<TestNode> {
+async function followerOf(): Promise<TestNode> {
   const leader = await cluster.leader();
   const found = cluster.nodes.find((node) => node.id !== leader.node);
   if (found === undefined) throw new Error('no follower');
   return found;
 }
 
-async function attach(stock: Connection, cluster: BinraftCluster, node: TestNode): Promise<void> {
+async function attach(stock: Connection, node: TestNode): Promise<void> {
   await stock.query('STOP REPLICA');
   await stock.query(
     `CHANGE REPLICATION SOURCE TO SOURCE_HOST = '127.0.0.1', SOURCE_PORT = ${node.binlogPort},
-       SOURCE_USER = 'binlog', SOURCE_PASSWORD = '${binlogPassword(cluster)}', SOURCE_AUTO_POSITION = 1,
+       SOURCE_USER = 'binlog', SOURCE_PASSWORD = '${passwordOf('binlog')}', SOURCE_AUTO_POSITION = 1,
        SOURCE_CONNECT_RETRY = 1, SOURCE_RETRY_COUNT = 1000, SOURCE_SSL = 1`,
   );
   await stock.query('START REPLICA');

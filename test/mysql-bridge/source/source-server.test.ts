@@ -277,3 +277,39 @@ test('a client that asks for TLS and then speaks something else, or nothing, is 
   await silent.closed;
   expect(silent.bytes()).toHaveLength(0);
 });
+
+test('other hosts cannot take the room that the server of the node needs', async () => {
+  await using running = await startServer({ limits: { sessionsMax: 3 } });
+  const greet = async (localAddress: string): Promise<string> => {
+    const socket = connect({ host: '127.0.0.1', port: running.port, localAddress });
+    return String(
+      await once(
+        socket.on('error', () => undefined),
+        'data',
+      ),
+    );
+  };
+  expect(await greet('127.0.0.2')).toContain('9.7.4');
+  expect(await greet('127.0.0.2')).toContain('Too many connections');
+  expect(await greet('127.0.0.1')).toContain('9.7.4');
+});
+
+test('a statement that finds no primary is not executed, and says so', async () => {
+  const endpoint = { kind: 'unix', path: '/nowhere/socket' } as const;
+  await using running = await startServer({
+    accounts: [{ ...account, isRelayed: true }],
+    primary: {
+      endpoint,
+      loginTimeoutMs: 60_000,
+      readIndex: () => Promise.reject(new Error('no leader')),
+    },
+  });
+  for (const sql of ['DELETE FROM t', 'SHOW BINARY LOG STATUS']) {
+    const client = await createConnection({ host: '127.0.0.1', port: running.port, ...account });
+    client.on('error', () => undefined);
+    await expect(client.query(sql)).rejects.toMatchObject({
+      sqlState: '08S01',
+      message: expect.stringContaining('Not executed'),
+    });
+  }
+});

@@ -1,0 +1,36 @@
+import { plainStatement } from './source-query.ts';
+
+/** Who answers a statement of an account that may use tables too. */
+export type QueryRoute =
+  /** `end-of-log`: the source, once it has everything that is committed. */
+  | { readonly kind: 'source' | 'end-of-log' | 'primary' }
+  | { readonly kind: 'primary-instead'; readonly sql: string };
+
+/** The primary has other values than the source that a dump comes from. */
+const ownVariable =
+  '(?:server_id|server_uuid|port|gtid_purged|log_(?:replica|slave)_updates|rpl_semi_sync_[\\w%]+)';
+const ownQuestion = new RegExp(
+  [
+    `^select @@(?:global\\.)?${ownVariable}$`,
+    `^show (?:global )?variables (?:like|where variable_name (?:=|in)) ?\\(?['"]${ownVariable}['"]`,
+    '^show (?:replica|slave) status$',
+    // A client takes the number from the greeting. At the primary that is somebody else's.
+    '^kill\\b',
+  ].join('|'),
+);
+const endQuestion = /^show (?:binary log status|master status|(?:binary|master) logs)$/;
+const grantsQuestion = /^show grants(?: for current_user(?: ?\(\))?)?$/;
+/** Tools look for the right to read a binlog. The account has it at this port, and at no server. */
+const grantsHere = `SELECT CONCAT('GRANT REPLICATION SLAVE, ', GROUP_CONCAT(privilege_type SEPARATOR ', '),
+    ' ON *.* TO ', grantee) AS Grants
+  FROM information_schema.user_privileges
+  WHERE REPLACE(grantee, '''', '') = CURRENT_USER() GROUP BY grantee`;
+
+export function routeOf(sql: string): QueryRoute {
+  const words = plainStatement(sql)?.toLowerCase().split(/\s+/).join(' ') ?? '';
+  if (ownQuestion.test(words)) return { kind: 'source' };
+  if (endQuestion.test(words)) return { kind: 'end-of-log' };
+  return grantsQuestion.test(words)
+    ? { kind: 'primary-instead', sql: grantsHere }
+    : { kind: 'primary' };
+}

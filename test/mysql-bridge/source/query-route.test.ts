@@ -1,0 +1,18 @@
+import { expect, test } from 'vitest';
+import { routeOf } from '../../../mysql-bridge/source/query-route.ts';
+
+test.each([
+  ['SELECT * FROM server_id', 'primary'],
+  ['SELECT @@server_id, id FROM t', 'primary'],
+  ["INSERT INTO t VALUES ('show master status')", 'primary'],
+  ['SHOW GRANTS FOR app', 'primary'],
+  [`SELECT '${'x'.repeat(5000)}'`, 'primary'],
+  ['SELECT @@GLOBAL.SERVER_UUID', 'source'],
+  ['select /* tool */@@global.log_slave_updates', 'source'],
+  ["SHOW VARIABLES LIKE 'rpl_semi_sync_master_enabled';", 'source'],
+  ['/* tool */ KILL QUERY 7', 'source'],
+  ['SHOW  MASTER\nSTATUS', 'end-of-log'],
+  ['show /* tool */ grants for current_user()', 'primary-instead'],
+])('statement %# of a tool goes to whoever has the right answer', (sql, kind) => {
+  expect(routeOf(sql).kind).toBe(kind);
+});
