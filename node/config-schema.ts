@@ -101,6 +101,8 @@ export const nodeSchema = z
         adminPort: port,
         /** A primary without names of time zones takes them from its machine, for all nodes. */
         timeZones: z.boolean().default(false),
+        /** The server keeps all statistics that MySQL keeps by default. */
+        statistics: z.boolean().default(false),
         bufferPoolMiB: z.int().min(5).max(1_048_576).default(128),
         /** Further mysqld options, by name. Those that safety depends on are refused. */
         options: z

@@ -44,6 +44,7 @@ export function serverOptions(
       ...defaultTuning,
       bufferPoolBytes: config.mysql.bufferPoolMiB * 1024 * 1024,
       maxConnections: 2 * config.proxy.sessionsMax + 50,
+      performanceSchema: config.mysql.statistics,
       extraOptions: extraOptions(config),
     },
     startTimeoutMs,

@@ -26,7 +26,11 @@ const table = 'shop.orders';
 let cluster: BinraftCluster;
 
 beforeAll(async () => {
-  cluster = await BinraftCluster.start({ basePort: basePortOf('binlog-port'), isPatient: true });
+  cluster = await BinraftCluster.start({
+    basePort: basePortOf('binlog-port'),
+    isPatient: true,
+    settings: 'mysql: { statistics: true }',
+  });
 });
 
 afterAll(() => cluster?.[Symbol.asyncDispose]());
@@ -125,6 +129,18 @@ test('a tool of the administrator has tables and binlog at one address', async (
   // Its locks and variables are gone with the old primary: it must not go on as if they were there.
   await expect(ask('SELECT 1')).rejects.toThrow();
   await dump.close();
+});
+
+test('with mysql.statistics a monitor finds what was done to a table', async () => {
+  await runAsApp(cluster, ['CREATE DATABASE IF NOT EXISTS watched']);
+  await using app = await connectApp(cluster, (await cluster.leader()).ports.readWrite);
+  await app.query(
+    'CREATE TABLE watched.t (id INT PRIMARY KEY); INSERT INTO watched.t VALUES (1), (2)',
+  );
+  const [rows] = await app.query(
+    "SELECT COUNT_INSERT AS n FROM performance_schema.table_io_waits_summary_by_table WHERE OBJECT_SCHEMA = 'watched'",
+  );
+  expect(rows).toEqual([{ n: 2 }]);
 });
 
 /**
