@@ -19,6 +19,7 @@ function serverOf(
   const { role, appliedIndex, standstill = null } = mysql;
   return {
     isUp: isServerUp(role),
+    isPrimary: role === 'primary',
     // Nodes of before 0.2 do not say, and ask nobody.
     rebuild: mysql.rebuild ?? (role === 'rebuilding' ? 'under-way' : 'none'),
     appliedIndex,

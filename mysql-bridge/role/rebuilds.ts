@@ -5,17 +5,13 @@ import type { SnapshotCopy } from '../snapshot/install-snapshot.ts';
 import type { BridgeParts } from './bridge-parts.ts';
 import {
   type OtherServer,
+  patienceMs,
   type RebuildStage,
   type RebuildWish,
   rebuildTurn,
 } from './core/rebuild-turn.ts';
 
 const askEveryMs = 1000;
-/**
- * A member that says nothing, or gets no further, for so long is not waited for with data that is
- * worth nothing.
- */
-const patienceMs = 60_000;
 
 /**
  * Builds this node's server anew when its turn has come, and remembers on disk from which log: what
@@ -206,7 +202,7 @@ export class Rebuilds {
       const sign = server === null ? 'silent' : `${server.rebuild} ${server.appliedIndex}`;
       const seen = this.#seen.get(id);
       if (seen?.sign !== sign) this.#seen.set(id, { sign, sinceMs: nowMs });
-      else if (nowMs - seen.sinceMs >= patienceMs) givenUp.add(id);
+      else if (nowMs - seen.sinceMs >= patienceMs(others)) givenUp.add(id);
     }
     return givenUp;
   }

@@ -34,8 +34,20 @@ test('members that have a server are told of, also one that does not answer, or 
   const others = otherServers({ askedNode: 'n1', nodes }, { ...raft, peers: [...peers, witness] });
 
   expect(others).toEqual([
-    { id: 'n2', server: { isUp: true, rebuild: 'none', appliedIndex: 7, standstill: null } },
-    { id: 'n3', server: { isUp: false, rebuild: 'under-way', appliedIndex: 0, standstill: null } },
+    {
+      id: 'n2',
+      server: { isUp: true, isPrimary: false, rebuild: 'none', appliedIndex: 7, standstill: null },
+    },
+    {
+      id: 'n3',
+      server: {
+        isUp: false,
+        isPrimary: false,
+        rebuild: 'under-way',
+        appliedIndex: 0,
+        standstill: null,
+      },
+    },
     { id: 'n4', server: null },
   ]);
 });

@@ -12,6 +12,7 @@ export interface OtherServer {
   readonly server: {
     /** A mysqld runs on data that it may keep. */
     readonly isUp: boolean;
+    readonly isPrimary: boolean;
     readonly rebuild: RebuildStage;
     /** Everything up to this index of the log is in its data. */
     readonly appliedIndex: number;
@@ -77,6 +78,15 @@ export function rebuildTurn(wish: RebuildWish): RebuildTurn {
   return wait(
     `too few other copies would be left while ${idsOf(missing)} cannot be reached or runs no server`,
   );
+}
+
+/**
+ * How long a condemned server waits for a member that says nothing, or gets no further. Its node
+ * does not lead meanwhile, and may be the only one with the log to: so without a primary it waits
+ * for little longer than a failover takes.
+ */
+export function patienceMs(others: readonly OtherServer[]): number {
+  return others.some(({ server }) => server?.isPrimary === true) ? 60_000 : 10_000;
 }
 
 function wait(reason: string): RebuildTurn {

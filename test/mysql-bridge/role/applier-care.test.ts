@@ -9,7 +9,13 @@ import { replica, type TestNode } from './test-bridge.ts';
 
 const uuid = '83e5dba5-e55d-11f1-b697-02fc00000001';
 const gtid = `${uuid}:5`;
-const healthy = { isUp: true, rebuild: 'none', appliedIndex: 9, standstill: null } as const;
+const healthy = {
+  isUp: true,
+  isPrimary: true,
+  rebuild: 'none',
+  appliedIndex: 9,
+  standstill: null,
+} as const;
 
 /** The applier of this node meets an error at the same transaction, whatever is tried. */
 function stop(node: TestNode, number: number, error = 'why'): void {

@@ -5,7 +5,13 @@ import { FakeWorld, settle } from './bridge-fakes.ts';
 import { replica } from './test-bridge.ts';
 
 const uuid = '83e5dba5-e55d-11f1-b697-02fc00000001';
-const healthy = { isUp: true, rebuild: 'none', appliedIndex: 9, standstill: null } as const;
+const healthy = {
+  isUp: true,
+  isPrimary: true,
+  rebuild: 'none',
+  appliedIndex: 9,
+  standstill: null,
+} as const;
 
 async function opened(world: FakeWorld): Promise<Rebuilds> {
   const rebuilds = new Rebuilds(world.parts);

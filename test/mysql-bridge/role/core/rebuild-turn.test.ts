@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import {
   type OtherServer,
+  patienceMs,
   type RebuildStage,
   rebuildTurn,
 } from '../../../../mysql-bridge/role/core/rebuild-turn.ts';
@@ -9,7 +10,13 @@ const nobody: ReadonlySet<string> = new Set();
 const stuckAt = 'u:5';
 
 function other(id: string, server: Partial<OtherServer['server']> | null = {}): OtherServer {
-  const healthy = { isUp: true, rebuild: 'none', appliedIndex: 9, standstill: null } as const;
+  const healthy = {
+    isUp: true,
+    isPrimary: false,
+    rebuild: 'none',
+    appliedIndex: 9,
+    standstill: null,
+  } as const;
   return { id, server: server === null ? null : { ...healthy, ...server } };
 }
 
@@ -113,4 +120,9 @@ test('of nodes that want it at the same moment one after the other gets its turn
     if (answer.kind === 'go') return { stage: 'under-way', heard: [], isAt: 'building' };
     return { stage: answer.stage, heard: [], isAt: 'idle' };
   }
+});
+
+test('a condemned server has less patience while nobody can write', () => {
+  expect(patienceMs([other('n1', { isPrimary: true }), other('n3', null)])).toBe(60_000);
+  expect(patienceMs([other('n1'), other('n3', null)])).toBe(10_000);
 });
