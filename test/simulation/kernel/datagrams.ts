@@ -23,6 +23,8 @@ interface Parcel<Message> extends Datagram<Message> {
   readonly sender: SimProcess;
   /** How often either side had been forgotten. */
   readonly era: number;
+  /** What was being repeated on its link when it was sent. */
+  readonly behind: Message | undefined;
 }
 
 /** What may be on its way from one process to another; more is lost, as in a queue that is full. */
@@ -42,8 +44,8 @@ export class Datagrams<Message> {
   readonly #receivers = new Map<SimProcess, (datagram: Datagram<Message>) => void>();
   readonly #inFlight = new Map<Link, number>();
   readonly #eras = new Map<string, number>();
-  /** The newest of what is repeated. */
-  readonly #repeated = new Map<Link, Message>();
+  /** The newest of what is repeated, until it has arrived. */
+  readonly #repeated = new Map<Link, Parcel<Message>>();
 
   constructor(network: Network, options: DatagramsOptions<Message>) {
     this.#network = network;
@@ -78,7 +80,10 @@ export class Datagrams<Message> {
     const link = network.link(from.name, to);
     const text = this.#options.describe(message);
     const era = this.#eraOf(from.name, to);
-    const parcel = { from: from.name, to, message, link, text, sender: from, era };
+    const isRepeated = this.#options.isRepeated?.(message) === true;
+    const behind = isRepeated ? message : this.#repeated.get(link)?.message;
+    const parcel = { from: from.name, to, message, link, text, sender: from, era, behind };
+    if (isRepeated) this.#repeated.set(link, parcel);
     if (network.isLinkBlocked(link)) {
       this.#log('cut', parcel);
       this.#repeat(parcel);
@@ -96,12 +101,11 @@ export class Datagrams<Message> {
     return (this.#eras.get(from) ?? 0) + (this.#eras.get(to) ?? 0);
   }
 
-  #repeat({ sender, to, message, link, era }: Parcel<Message>): void {
-    if (this.#options.isRepeated?.(message) !== true) return;
-    this.#repeated.set(link, message);
+  #repeat(parcel: Parcel<Message>): void {
+    const { sender, to, message, link, era } = parcel;
+    if (this.#repeated.get(link) !== parcel) return;
     this.#network.simulation.after(repeatUs, () => {
-      const isCurrent =
-        this.#repeated.get(link) === message && era === this.#eraOf(sender.name, to);
+      const isCurrent = this.#repeated.get(link) === parcel && era === this.#eraOf(sender.name, to);
       if (isCurrent) sender.enter(() => this.send(sender, to, message));
     });
   }
@@ -128,9 +132,20 @@ export class Datagrams<Message> {
       const onMessage = this.#receivers.get(receiver);
       const isForgotten = parcel.era !== this.#eraOf(parcel.from, parcel.to);
       if (onMessage === undefined || isForgotten) return;
-      this.#log('recv', parcel);
-      onMessage(parcel);
+      for (const one of this.#arrivingWith(parcel)) {
+        this.#log('recv', one);
+        onMessage(one);
+      }
     });
+  }
+
+  /** What is repeated stands at the head of a stream: nothing of its sender overtakes it. */
+  #arrivingWith(parcel: Parcel<Message>): readonly Parcel<Message>[] {
+    const head = this.#repeated.get(parcel.link);
+    if (head === undefined || head.message !== parcel.behind) return [parcel];
+    this.#repeated.delete(parcel.link);
+    const isSameStream = head.sender === parcel.sender && head.era === parcel.era;
+    return isSameStream && head.message !== parcel.message ? [head, parcel] : [parcel];
   }
 
   #log(fate: string, { from, to, text }: Parcel<Message>): void {
