@@ -50,6 +50,13 @@ export function primaryNotReached(reason: string): ErrPacket {
   );
 }
 
+/** ER_NO_SUCH_THREAD: clients kill the dump that they have just closed, and expect this. */
+export const nothingToKill: ErrPacket = {
+  number: 1094,
+  sqlState: generalState,
+  message: 'Unknown thread id: the binlog port ends no sessions. Send KILL to the read-write port',
+};
+
 export function unknownVariable(name: string): ErrPacket {
   // ER_UNKNOWN_SYSTEM_VARIABLE: a replica that asks for a plug-in's variable goes on without that
   // plug-in.

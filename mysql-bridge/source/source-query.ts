@@ -1,7 +1,7 @@
 import type { BinlogPosition } from '../binlog/position.ts';
 import type { ErrPacket } from '../protocol/err-packet.ts';
 import type { TextRow } from '../protocol/result-set.ts';
-import { unknownVariable, unsupportedQuery } from './source-error.ts';
+import { nothingToKill, unknownVariable, unsupportedQuery } from './source-error.ts';
 import { booleanVariables } from './source-variables.ts';
 
 // The statements that a replica (8.0.26 to 9.7), `mysqlbinlog`, `mysql` and change-capture clients
@@ -52,7 +52,7 @@ export function answerQuery(
   if (show !== undefined) return answerShow(show, facts) ?? refuse(unsupportedQuery());
   const set = /^set\s+(.+)$/is.exec(text)?.[1];
   if (set !== undefined) return answerSet(set, facts);
-  return refuse(unsupportedQuery());
+  return refuse(/^kill\b/i.test(text) ? nothingToKill : unsupportedQuery());
 }
 
 /** Without the comments by which tools name themselves; null when it is too long for a question. */

@@ -102,6 +102,7 @@ type State =
 const offered: number =
   Capability.longPassword |
   Capability.foundRows |
+  Capability.multiStatements |
   Capability.multiResults |
   Capability.psMultiResults |
   Capability.longFlag |

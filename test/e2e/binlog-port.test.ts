@@ -84,13 +84,17 @@ test('a tool of the administrator has tables and binlog at one address', async (
   const { binlogPort: port } = await followerOf();
   const connect = async (user: string): Promise<Connection> => {
     const login = { host: '127.0.0.1', port, user, password: passwordOf(user), database: 'tool' };
-    const connection = await createConnection({ ...login, ssl: { rejectUnauthorized: false } });
+    const connection = await createConnection({
+      ...login,
+      multipleStatements: true,
+      ssl: { rejectUnauthorized: false },
+    });
     return connection.on('error', () => undefined);
   };
   const [tool, replica] = [await connect('administrator'), await connect('binlog')];
   const ask = async (sql: string) => (await tool.query<RowDataPacket[]>(sql))[0][0];
 
-  await tool.query('CREATE TABLE t (id INT PRIMARY KEY, note TEXT)');
+  await tool.query('DO 0; CREATE TABLE t (id INT PRIMARY KEY, note TEXT)');
   for (let id = 0; id < 20; id += 1) {
     await tool.execute('INSERT INTO t VALUES (?, ?)', [id, 'ü🐬']);
     const end = await ask('show /* tool */ binary log status');
@@ -105,7 +109,7 @@ test('a tool of the administrator has tables and binlog at one address', async (
   expect(await ask(`SELECT LENGTH('${'y'.repeat(3_000_000)}') AS n`)).toEqual({ n: 3_000_000 });
   expect(await ask('SELECT @@port')).toEqual({ '@@port': port });
   expect((await ask('SHOW GRANTS'))?.['Grants']).toMatch(/REPLICATION SLAVE, .*ALTER.* ON \*\.\*/);
-  await expect(ask(`KILL ${tool.threadId}`)).rejects.toThrow(/binlog port/);
+  await expect(ask(`KILL ${tool.threadId}`)).rejects.toMatchObject({ errno: 1094 });
   await expect(ask('SET GLOBAL read_only = 1')).rejects.toThrow(/PROXY_SETTING_REFUSED/);
   await expect(replica.query('SELECT * FROM t')).rejects.toThrow(/only what a replica asks/);
   replica.destroy();
