@@ -1,5 +1,13 @@
 import { ClientSession, type Login } from './session.ts';
 
+/** For tools that change tables and read the binlog. */
+export interface ToolLogin {
+  readonly user: string;
+  readonly password: string;
+  readonly port: number;
+  readonly binlogPort: number;
+}
+
 /** A server, or a cluster of them, that clients are tried on. */
 export interface Site {
   /** A plain server has one port for all. */
@@ -8,6 +16,7 @@ export interface Site {
     readonly follower: number;
     readonly readOnly: number;
   }>;
+  toolLogin(): Promise<ToolLogin>;
   /** Settles when every node has it. */
   administer(statements: readonly string[]): Promise<void>;
   /** Ends or moves all sessions, as in maintenance. */

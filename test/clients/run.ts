@@ -12,12 +12,13 @@ import { type Answer, checkNames, type Site, Trial } from './checks.ts';
 import { allClients, type Client } from './clients.ts';
 import { fetchPackages, installClients, versionOf } from './install.ts';
 import { type Answers, differencesOf, renderMatrix, type TriedClient } from './matrix.ts';
+import { askTool, schemaTools, toolVersion } from './schema-changes.ts';
 import { clusterSite, plainSite } from './sites.ts';
 import { applicationVersion, askApplication, webApplications } from './web/web-trial.ts';
 
 const usage = `npm run test:clients -- [CLIENT…] [options]
 
-Tries client programs, libraries, and web applications on a cluster and on a plain MySQL server, with
+Tries client programs, libraries, web applications and tools on a cluster and on a plain MySQL server, with
 nothing but user, password, host and port. CLIENT is a name or a part of several, such as PHP;
 default: all.
 
@@ -45,15 +46,16 @@ async function main(): Promise<number> {
   const buildFolder = mkdtempSync(join(tmpdir(), 'binraft-clients-'));
   using _ = { [Symbol.dispose]: () => rmSync(buildFolder, { recursive: true, force: true }) };
   const all = allClients({ mysqlCommand: mysqlCommand ?? [], npmFolder, buildFolder });
-  const names = [...all, ...webApplications].map(({ name }) => name);
+  const names = [...all, ...webApplications, ...schemaTools].map(({ name }) => name);
   const isChosen = ({ name }: { readonly name: string }): boolean =>
     options.names.length === 0 ||
     options.names.some((part) => (names.includes(part) ? name === part : name.includes(part)));
   const clients = all.filter(isChosen);
   const applications = webApplications.filter(isChosen);
+  const tools = schemaTools.filter(isChosen);
   if (options.installs) {
     const say = (line: string): void => terminal.line(line);
-    await installClients([...clients, ...applications], npmFolder, say);
+    await installClients([...clients, ...applications, ...tools], npmFolder, say);
     const unpacked = applications.flatMap((one) => one.unpacked);
     await fetchPackages(unpacked, packageFolder);
   }
@@ -69,14 +71,21 @@ async function main(): Promise<number> {
     const version = await applicationVersion(one, packageFolder);
     candidates.push({ name: one.name, version, ask: (site) => askApplication(one, site, pages) });
   }
+  for (const tool of tools)
+    candidates.push({
+      name: tool.name,
+      version: await toolVersion(tool),
+      ask: (site) => askTool(tool, site),
+    });
   const absent = candidates.filter(({ version }) => version === null).map(({ name }) => name);
   const present = candidates.filter(({ version }) => version !== null);
   const tried = present.length === 0 ? [] : await tryAll(present, options.basePort, terminal);
   terminal.line(`\nMySQL ${serverVersion}`);
-  const isApplication = ({ name }: TriedClient): boolean =>
-    applications.some((one) => one.name === name);
-  for (const some of [tried.filter((one) => !isApplication(one)), tried.filter(isApplication)])
-    if (some.length > 0) terminal.line(`\n${renderMatrix(some, { colours: terminal.hasColours })}`);
+  const groups = [clients, applications, tools]
+    .map((group) => tried.filter(({ name }) => group.some((one) => one.name === name)))
+    .filter((group) => group.length > 0);
+  for (const group of groups)
+    terminal.line(`\n${renderMatrix(group, { colours: terminal.hasColours })}`);
   if (absent.length > 0) terminal.line(`\nnot tried, as not installed: ${absent.join(', ')}`);
   if (options.out !== undefined)
     writeFileSync(options.out, `${JSON.stringify({ serverVersion, tried, absent }, null, 2)}\n`);

@@ -10,6 +10,7 @@ export function plainSite(server: StockMySql): Site {
   const { port } = server;
   return {
     ports: () => Promise.resolve({ leader: port, follower: port, readOnly: port }),
+    toolLogin: () => Promise.resolve({ user: 'root', password: '', port, binlogPort: port }),
     async administer(statements) {
       const root = await server.connect();
       for (const sql of statements) await root.query(sql);
@@ -31,14 +32,20 @@ export function clusterSite(cluster: BinraftCluster): Site {
       readOnly: follower.readOnlyPort,
     };
   };
+  const password = readFileSync(join(cluster.directory, 'administrator.password'), 'utf8').trim();
+  const account = { user: 'administrator', password };
   return {
     ports,
+    async toolLogin() {
+      const { follower: port } = await ports();
+      const node = cluster.nodes.find(({ readWritePort }) => readWritePort === port);
+      return { ...account, port, binlogPort: node?.binlogPort ?? 0 };
+    },
     async administer(statements) {
       const administrator = await createConnection({
         host: '127.0.0.1',
         port: (await ports()).leader,
-        user: 'administrator',
-        password: readFileSync(join(cluster.directory, 'administrator.password'), 'utf8').trim(),
+        ...account,
       });
       for (const sql of statements) await administrator.query(sql);
       await administrator.end();

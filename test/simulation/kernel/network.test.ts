@@ -27,7 +27,11 @@ function world(conditions: Partial<NetworkConditions> = {}, seed = 1): World {
     processes,
     conditions: { ...perfectNetwork, ...conditions },
   });
-  const datagrams = new Datagrams<string>(network, { protocol: 'test', describe: (text) => text });
+  const datagrams = new Datagrams<string>(network, {
+    protocol: 'test',
+    describe: (text) => text,
+    isRepeated: (text) => text === 'head',
+  });
   const received: string[] = [];
   const nodes = ['n1', 'n2', 'n3'].map((name) => {
     const process = processes.start(new SimHost(simulation, name), 'sidecar');
@@ -261,4 +265,21 @@ test('nothing from before a process had another disk arrives behind it', async (
   sendMany(one, 1);
   await one.run(10);
   expect(one.received).toEqual(['n1>n2 m0']);
+});
+
+test.each([1, 2, 3, 4, 5])('nothing overtakes the head of a stream, seed %i', async (seed) => {
+  const one = world({ lossPermille: 700 }, seed);
+  one.datagrams.send(one.nodes[0] as SimProcess, 'n2/sidecar', 'head');
+  sendMany(one, 50);
+  await one.run(1);
+  expect(one.received[0]).toBe('n1>n2 head');
+});
+
+test('the head of a stream to a dead process is repeated at one pace, also when it is doubled', async () => {
+  const one = world({ duplicatePermille: 1000 });
+  one.datagrams.send(one.nodes[0] as SimProcess, 'n9/sidecar', 'head');
+  await one.run(1900);
+  expect(one.simulation.trace.lines().filter((line) => line.includes('send test'))).toHaveLength(
+    10,
+  );
 });

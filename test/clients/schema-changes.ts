@@ -1,0 +1,138 @@
+import { execFile } from 'node:child_process';
+import { promisify } from 'node:util';
+import { createPool, type Pool, type RowDataPacket } from 'mysql2/promise';
+import { eventually } from '../support/eventually.ts';
+import type { Answer, Site, ToolLogin } from './checks.ts';
+import type { Answers } from './matrix.ts';
+
+// A tool changes a table while an application writes to it, and the primary goes away in the middle
+// of its copy. Each transaction writes the same to a twin: in the end both must be equal.
+
+const run = promisify(execFile);
+const host = '127.0.0.1';
+const rowCount = 1000;
+const runMsMax = 300_000;
+
+export interface SchemaTool {
+  /** Its program, too. */
+  readonly name: string;
+  readonly debian?: readonly string[];
+  /** The table that it fills. */
+  readonly copy: string;
+  /** What somebody types whose first run has ended early. */
+  readonly tidying: readonly string[];
+  args(login: ToolLogin): readonly string[];
+}
+
+const change = '--alter=ADD note INT';
+
+export const schemaTools: readonly SchemaTool[] = [
+  {
+    name: 'pt-online-schema-change',
+    debian: ['percona-toolkit'],
+    copy: '_t_new',
+    tidying: ['del', 'ins', 'upd'].map(
+      (kind) => `DROP TRIGGER IF EXISTS changed.pt_osc_changed_t_${kind}`,
+    ),
+    args: ({ port, user, password }) => [
+      ...[change, '--execute', '--recursion-method=none', '--no-version-check'],
+      ...['--chunk-size=20', '--sleep=0.05'],
+      `h=${host},P=${port},u=${user},p=${password},D=changed,t=t`,
+    ],
+  },
+  {
+    // No package has it: it is tried where it is on the PATH.
+    name: 'gh-ost',
+    copy: '_t_gho',
+    tidying: [],
+    args: ({ binlogPort, user, password }) => [
+      ...[change, '--execute', '--allow-on-master', '--assume-rbr', '--database=changed'],
+      ...['--table=t', '--chunk-size=20', '--nice-ratio=3', '--initially-drop-socket-file'],
+      ...[`--host=${host}`, `--port=${binlogPort}`, `--user=${user}`, `--password=${password}`],
+    ],
+  },
+];
+
+/** Null when it is not installed. */
+export async function toolVersion({ name }: SchemaTool): Promise<string | null> {
+  const printed = await run(name, ['--version']).catch(() => null);
+  return printed && (/\d+(?:\.\d+)+/.exec(printed.stdout)?.[0] ?? 'unknown');
+}
+
+export async function askTool(tool: SchemaTool, site: Site): Promise<Answers> {
+  return {
+    transfer: [await changeDuring(tool, site, () => site.interrupt())],
+    kill: [await changeDuring(tool, site, (port) => site.kill(port))],
+  };
+}
+
+async function changeDuring(
+  tool: SchemaTool,
+  site: Site,
+  strike: (spared: number) => Promise<void>,
+): Promise<Answer> {
+  const rows = Array.from({ length: rowCount }, (_, id) => `(${id}, 0)`).join(', ');
+  await site.administer([
+    ...['DROP DATABASE IF EXISTS changed', 'CREATE DATABASE changed'],
+    ...['t', 'twin'].flatMap((table) => [
+      `CREATE TABLE changed.${table} (id INT PRIMARY KEY, n INT)`,
+      `INSERT INTO changed.${table} VALUES ${rows}`,
+    ]),
+  ]);
+  const login = await site.toolLogin();
+  const { port, user, password } = login;
+  const pool = createPool({ host, port, user, password, database: 'changed' });
+  const ask = async (sql: string) => (await pool.query<RowDataPacket[]>(sql))[0];
+  const runTool = (): Promise<string | null> =>
+    run(tool.name, tool.args(login), { timeout: runMsMax }).then(() => null, String);
+  const ending = new AbortController();
+  const writing = keepWriting(pool, ending.signal);
+  try {
+    let isOver = false;
+    const first = runTool().finally(() => {
+      isOver = true;
+    });
+    const begun = `SELECT 1 FROM ${tool.copy} WHERE n = 0 LIMIT 1`;
+    await eventually(async () => isOver || ((await ask(begun))[0] ?? null), `${tool.name} copies`);
+    if (isOver)
+      return { statement: change, text: (await first) ?? 'done too early', isRight: false };
+    await strike(port);
+    const hasEndedEarly = (await first) !== null;
+    if (hasEndedEarly)
+      await site.administer([...tool.tidying, `DROP TABLE IF EXISTS changed.${tool.copy}`]);
+    const failure = hasEndedEarly ? await runTool() : null;
+    ending.abort();
+    const written = await writing;
+    const statement = `${written} transactions beside ${hasEndedEarly ? 'two runs' : 'one run'}`;
+    if (failure !== null) return { statement, text: failure, isRight: false };
+    const changed = await ask('SELECT id, n, note FROM t ORDER BY id');
+    const twin = await ask('SELECT id, n, NULL AS note FROM twin ORDER BY id');
+    const isRight = written > 0 && JSON.stringify(changed) === JSON.stringify(twin);
+    return { statement, text: isRight ? 'equal' : 'not equal', isRight };
+  } finally {
+    ending.abort();
+    await pool.end();
+  }
+}
+
+/** Answers how many transactions were acknowledged. */
+async function keepWriting(pool: Pool, signal: AbortSignal): Promise<number> {
+  let written = 0;
+  while (!signal.aborted) {
+    const id = (written * 37) % rowCount;
+    const changes = ['t', 'twin'].flatMap((table) => [
+      `INSERT INTO ${table} (id, n) VALUES (${id}, 1) ON DUPLICATE KEY UPDATE n = n + 1`,
+      `DELETE FROM ${table} WHERE id = ${id + 1}`,
+    ]);
+    const connection = await eventually(() => pool.getConnection(), 'a primary serves');
+    try {
+      for (const sql of ['DO SLEEP(0.05)', 'BEGIN', ...changes, 'COMMIT'])
+        await connection.query(sql);
+      written += 1;
+      connection.release();
+    } catch {
+      connection.destroy();
+    }
+  }
+  return written;
+}
