@@ -22,7 +22,6 @@ export interface CopyOptions {
   readonly notes: ImportNotes;
   readonly resumption: Resumption;
   readonly onProgress: (counts: { readonly rows: number; readonly bytes: number }) => void;
-  readonly onComment?: (text: string) => void;
 }
 
 /** Reads a dump to its end, and only judges it. */
@@ -34,9 +33,13 @@ export async function lookThrough({
   let sum = 0;
   for await (const { bytes, parts } of readDump(chunks)) {
     sum += bytes;
-    for (const part of parts) if (part.kind === 'statement') judge.judge(part.bytes);
+    for (const part of parts) {
+      if (part.kind === 'comment') judge.readComment(part.text);
+      else judge.judge(part.bytes);
+    }
     onProgress({ rows: 0, bytes: sum });
   }
+  judge.end();
 }
 
 /** What the cluster refuses becomes a finding of the judge, and the rest goes on. */
@@ -80,7 +83,7 @@ export class DumpCopy {
   }
 
   async #take(part: DumpPart): Promise<void> {
-    if (part.kind === 'comment') this.#options.onComment?.(part.text);
+    if (part.kind === 'comment') this.#options.judge.readComment(part.text);
     else for (const step of this.#options.judge.judge(part.bytes)) await this.#carryOut(step);
   }
 

@@ -7,12 +7,14 @@ import type { Readable } from 'node:stream';
 import { createGunzip, createZstdDecompress } from 'node:zlib';
 import { messageOf } from '../../base/errors.ts';
 import type { MySqlInstallation } from '../../mysql-bridge/server/mysql-server.ts';
-import { type DumpPart, DumpReader } from './core/dump-reader.ts';
+import type { OldPlace } from './core/change-reader.ts';
+import { type DumpPart, DumpReader, textOfBytes } from './core/dump-reader.ts';
 import { ImportError } from './errors.ts';
 import type { OldServer } from './old-server.ts';
 
 const readBytes = 1024 * 1024;
 const complaintBytesMax = 4096;
+const lockSeconds = 10;
 
 /** The bytes of a dump, unpacked if the name ends with `.gz` or `.zst`. */
 export async function* readDumpFile(path: string): AsyncGenerator<Uint8Array> {
@@ -58,22 +60,44 @@ export interface ServerDumpOptions {
   readonly installation: MySqlInstallation;
   readonly schemas: readonly string[];
   readonly hasRows: boolean;
-  /** Notes the place in the binlog from which to follow; it needs RELOAD. */
-  readonly hasPosition?: boolean;
 }
 
 /** What `mysqldump` writes, all of one moment, while the server goes on. */
 export function dumpServer(options: ServerDumpOptions): AsyncGenerator<Uint8Array> {
-  const { server, installation, schemas, hasRows, hasPosition = false } = options;
+  const { server, installation, schemas, hasRows } = options;
   return runClient(server, (settings) => [
     ...[...clientProgram(installation, 'mysqldump'), `--defaults-file=${settings}`],
     ...[...clientOptions(installation), '--single-transaction', '--no-tablespaces'],
     ...['--routines', '--events', '--triggers', '--set-gtid-purged=OFF', '--column-statistics=0'],
     ...['--skip-add-locks', '--skip-lock-tables', '--max-allowed-packet=1G'],
     ...(hasRows ? [] : ['--no-data']),
-    ...(hasPosition ? ['--source-data=2'] : []),
     ...['--databases', ...schemas],
   ]);
+}
+
+/**
+ * As `dumpServer`, and tells the place in the binlog of that moment. Writes wait until the dump has
+ * its snapshot. `--source-data` does the same, but asks in words that servers before 8.2 do not know.
+ */
+export async function* dumpAtPlace(
+  options: ServerDumpOptions,
+  onPlace: (place: OldPlace) => void,
+): AsyncGenerator<Uint8Array> {
+  const { server } = options;
+  // Writes wait behind the lock too, while it waits for a long statement.
+  await server.query(`SET SESSION lock_wait_timeout = ${lockSeconds}`);
+  await server.query('FLUSH TABLES WITH READ LOCK');
+  onPlace(await server.binlogPlace());
+  let head: string | null = '';
+  for await (const chunk of dumpServer(options)) {
+    if (head !== null) head += textOfBytes(chunk);
+    // It names the first schema after its transaction has begun.
+    if (head?.includes('-- Current Database:')) {
+      await server.query('UNLOCK TABLES');
+      head = null;
+    }
+    yield chunk;
+  }
 }
 
 /**

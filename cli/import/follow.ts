@@ -21,8 +21,6 @@ export interface FollowOptions {
   readonly terminal: Terminal;
 }
 
-const positionLine =
-  /^-- CHANGE (?:MASTER|REPLICATION SOURCE) TO (?:MASTER|SOURCE)_LOG_FILE='([^']+)', (?:MASTER|SOURCE)_LOG_POS=(\d+)/;
 const pauseMs = 200;
 const lagEveryMs = 10_000;
 /** Applications are away for about as long as the last changes take. */
@@ -30,12 +28,6 @@ const nearMs = 5000;
 /** Transactions of the old server go together into one, as each waits for the quorum. */
 const stepsMax = 200;
 const bytesMax = 4 * 1024 * 1024;
-
-/** The place in the binlog that a dump says it is of; null for any other comment. */
-export function placeOfDump(comment: string): OldPlace | null {
-  const [, file, position] = positionLine.exec(comment) ?? [];
-  return file === undefined ? null : { file, position: Number(position) };
-}
 
 /**
  * Brings what the old server does after the copy, until it takes no more writes and everything is

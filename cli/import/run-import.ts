@@ -21,9 +21,9 @@ import { DumpJudge, type JudgeOptions } from './core/judge.ts';
 import { quoteName } from './core/quote-name.ts';
 import { Resumption } from './core/resumption.ts';
 import { openDumpFolder } from './dump-folder.ts';
-import { dumpBytes, dumpServer, readDumpFile } from './dump-source.ts';
+import { dumpAtPlace, dumpBytes, dumpServer, readDumpFile } from './dump-source.ts';
 import { ImportError } from './errors.ts';
-import { type FollowOptions, followServer, placeOfDump } from './follow.ts';
+import { type FollowOptions, followServer } from './follow.ts';
 import { type FinishedCopy, ImportNotes } from './import-notes.ts';
 import { OldServer, type OldServerAddress } from './old-server.ts';
 import { importProgress } from './progress.ts';
@@ -61,7 +61,11 @@ interface Source {
   readonly size: { readonly unit: 'bytes' | 'rows'; readonly total: number };
   /** Bytes of each table, if they are known before its rows are read. */
   readonly tables: ReadonlyMap<string, number>;
-  read(part: 'definitions' | 'everything'): AsyncIterable<Uint8Array>;
+  /** `onPlace` is told from where to follow, if somebody does. */
+  read(
+    part: 'definitions' | 'everything',
+    onPlace?: (place: OldPlace) => void,
+  ): AsyncIterable<Uint8Array>;
   /** Null: nobody follows. */
   readonly followed:
     | (Pick<FollowOptions, 'server' | 'installation'> & { readonly id: string })
@@ -131,10 +135,9 @@ async function serverSource(
     accounts: wanted.length > 0 ? [] : await server.accounts(),
     tables,
     size: { unit: 'rows', total: rows },
-    read: (part) => {
-      const hasRows = part === 'everything';
-      const hasPosition = hasRows && isFollowing;
-      return dumpServer({ server, installation, schemas, hasRows, hasPosition });
+    read: (part, onPlace) => {
+      const dump = { server, installation, schemas, hasRows: part === 'everything' };
+      return isFollowing && onPlace ? dumpAtPlace(dump, onPlace) : dumpServer(dump);
     },
     followed: isFollowing
       ? { server, installation, id: JSON.stringify([await server.uuid(), wanted]) }
@@ -162,6 +165,8 @@ async function importFrom(
   const accounts = judgeAccounts(source.accounts, cluster);
   const findings = [...look.findings, ...accounts.findings];
   const schemas = [...look.schemas];
+  if (schemas.length === 0 && findings.every(({ kind }) => kind !== 'missing'))
+    throw new ImportError('IMPORT_SOURCE_FAILED', `${source.name} has nothing to bring`);
   tell(terminal, `${source.name} has ${schemas.join(', ') || 'nothing to bring'}`, findings);
   const earlier = await followedEarlier(source, notes);
   if (earlier === null) await notes.checkRoom(schemas);
@@ -233,12 +238,11 @@ async function copyOnce(
     for (const name of look.unmadeSchemas)
       await session.run(`CREATE DATABASE IF NOT EXISTS ${quoteName(name)}`);
     const onProgress = importProgress(terminal, clock, { ...source.size, label: 'copying' });
-    const chunks = source.read('everything');
     let from: OldPlace | null = null;
-    const onComment = (text: string): void => {
-      from ??= placeOfDump(text);
-    };
-    const parts = { chunks, judge, sessions, notes, resumption, onProgress, onComment };
+    const chunks = source.read('everything', (place) => {
+      from = place;
+    });
+    const parts = { chunks, judge, sessions, notes, resumption, onProgress };
     const rows = await new DumpCopy(parts).run();
     if (rows === null) return null;
     const findings = [...judge.findings, ...(await makeAccounts(session, accounts.steps))];

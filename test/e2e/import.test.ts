@@ -360,3 +360,15 @@ test('with --ca-file the password goes to nodes of that cluster alone', async ()
   expect(refused.output).toContain('certificate');
   expect(refused.status).not.toBe(0);
 });
+
+test.each([
+  ['', 'has nothing to bring'],
+  ['-- MySQL dump 10.13\nCREATE TABLE a (a INT PRIMARY KEY);\n', 'the dump was cut off'],
+])('what a failed mysqldump leaves is no success: %j', async (text, why) => {
+  const dump = join(folder, 'failed.sql');
+  writeFileSync(dump, text);
+  expect(await importFrom(dump, 'failed')).toMatchObject({
+    status: 1,
+    output: expect.stringContaining(why),
+  });
+});

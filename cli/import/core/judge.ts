@@ -80,6 +80,7 @@ export class DumpJudge {
   readonly #missing = new Set<string>();
   readonly #made = new Set<string>();
   #schema = '';
+  #isEndDue = false;
 
   constructor({ only, definers, large = new Set() }: JudgeOptions) {
     this.#definers = definers;
@@ -106,8 +107,16 @@ export class DumpJudge {
     return [...due, step];
   }
 
+  /** A dump that names its program in its first line says in its last one that it is whole. */
+  readComment(text: string): void {
+    if (/^-- (?:MySQL|MariaDB) dump \d/.test(text)) this.#isEndDue = true;
+    else if (text.startsWith('-- Dump completed')) this.#isEndDue = false;
+  }
+
   /** What was put off to the end. */
   end(): readonly ImportStep[] {
+    const why = 'the dump was cut off before its line "Dump completed"';
+    if (this.#isEndDue) this.#say({ kind: 'missing', what: 'its end', why });
     return this.#dueKeys(this.#later);
   }
 
