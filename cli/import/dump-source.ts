@@ -77,7 +77,7 @@ export function dumpServer(options: ServerDumpOptions): AsyncGenerator<Uint8Arra
 
 /**
  * As `dumpServer`, and tells the place in the binlog of that moment. Writes wait until the dump has
- * its snapshot. `--source-data` does the same, but asks in words that servers before 8.2 do not know.
+ * its snapshot. `--source-data` does the same, in words that servers before 8.2 do not know.
  */
 export async function* dumpAtPlace(
   options: ServerDumpOptions,

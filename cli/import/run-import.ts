@@ -4,6 +4,7 @@ import type { Clock } from '../../base/clock.ts';
 import { messageOf } from '../../base/errors.ts';
 import { addressText } from '../../base/host.ts';
 import type { MySqlInstallation } from '../../mysql-bridge/server/mysql-server.ts';
+import { isOutOfReach } from '../../proxy/core/client-place.ts';
 import type { Terminal } from '../terminal.ts';
 import { readClusterAccounts } from './cluster-accounts.ts';
 import { ClusterSession, type ImportTarget } from './cluster-session.ts';
@@ -12,6 +13,7 @@ import { DumpCopy, lookThrough } from './copy.ts';
 import {
   type AccountStep,
   comingAccounts,
+  hostFindings,
   judgeAccounts,
   type OldAccount,
 } from './core/accounts.ts';
@@ -27,6 +29,7 @@ import { type FollowOptions, followServer } from './follow.ts';
 import { type FinishedCopy, ImportNotes } from './import-notes.ts';
 import { OldServer, type OldServerAddress } from './old-server.ts';
 import { importProgress } from './progress.ts';
+import { addressesOf } from './target.ts';
 
 export interface ImportOptions {
   /** A server, or the path of a dump. */
@@ -163,7 +166,9 @@ async function importFrom(
   const looking = importProgress(terminal, clock, { ...source.size, label: 'looking' });
   await lookThrough({ chunks: source.read('definitions'), judge: look, onProgress: looking });
   const accounts = judgeAccounts(source.accounts, cluster);
-  const findings = [...look.findings, ...accounts.findings];
+  const addresses = await addressesOf(shell.target);
+  const hosts = hostFindings(coming, (host) => isOutOfReach(host, addresses));
+  const findings = [...look.findings, ...accounts.findings, ...hosts];
   const schemas = [...look.schemas];
   if (schemas.length === 0 && findings.every(({ kind }) => kind !== 'missing'))
     throw new ImportError('IMPORT_SOURCE_FAILED', `${source.name} has nothing to bring`);

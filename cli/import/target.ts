@@ -1,4 +1,6 @@
+import { lookup } from 'node:dns/promises';
 import { messageOf } from '../../base/errors.ts';
+import { ownAddresses } from '../../base/own-addresses.ts';
 import { readNodeConfig } from '../../node/config.ts';
 import { readExactPassword } from '../../node/secret-files.ts';
 import { fetchCluster } from '../admin-client.ts';
@@ -29,6 +31,12 @@ export async function findTarget(options: TargetOptions): Promise<ImportTarget> 
   if (passwordFile !== '') return { ...target, password: readExactPassword(passwordFile) };
   const config = (await isThisMachine(admin.host)) ? files?.config : null;
   return { ...target, ...administratorOf(config ?? null) };
+}
+
+/** Of that node, as far as they are known here. */
+export async function addressesOf({ host }: ImportTarget): Promise<readonly string[]> {
+  if (await isThisMachine(host)) return ownAddresses();
+  return (await lookup(host, { all: true })).map(({ address }) => address);
 }
 
 function administratorOf(config: string | null): Pick<ImportTarget, 'user' | 'password'> {

@@ -70,6 +70,18 @@ export function judgeAccounts(
   return { steps: [...made, ...granted, ...roles], findings };
 }
 
+/** Accounts that nobody could log in with, because of their hosts. */
+export function hostFindings(
+  names: readonly string[],
+  isOutOfReach: (host: string) => boolean,
+): readonly ImportFinding[] {
+  const why =
+    "lets nobody in, as its host is no network of the nodes: RENAME USER it to one, such as '10.%'";
+  return names
+    .filter((name) => isOutOfReach(name.slice(name.lastIndexOf('@') + 1)))
+    .map((what) => ({ kind: 'note', what, why }));
+}
+
 function makeAccount(
   { name, definition }: OldAccount,
   { plugins }: ClusterAccounts,

@@ -100,6 +100,11 @@ function changeColumn(line: string, reasons: Set<string>): string {
   const replaced = foreignTypes.get(type.toLowerCase());
   if (replaced !== undefined) reasons.add(`has text for the type ${type}`);
   const rest = line.slice(name.length + type.length);
+  // A server prints no more than that, unless the column says how many.
+  if (type.toLowerCase() === 'float' && !rest.startsWith('('))
+    reasons.add(
+      'has FLOAT values rounded to six digits, as any dump: make them DOUBLE first to keep all',
+    );
   return `${name}${replaced ?? type}${withDefaultInBrackets(rest)}`;
 }
 

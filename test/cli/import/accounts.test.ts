@@ -1,6 +1,11 @@
 import { expect, test } from 'vitest';
-import { grantablePrivileges, judgeAccounts } from '../../../cli/import/core/accounts.ts';
+import {
+  grantablePrivileges,
+  hostFindings,
+  judgeAccounts,
+} from '../../../cli/import/core/accounts.ts';
 import { findingLines } from '../../../cli/import/core/findings.ts';
+import { isOutOfReach } from '../../../proxy/core/client-place.ts';
 
 const cluster = {
   existing: new Set(['app@%']),
@@ -82,4 +87,10 @@ test('a password that MySQL cannot read makes a locked account, and roles of Mar
   expect(findingLines(findings, 'note')).toEqual([
     expect.stringMatching(/^comes locked, .*: ann@%$/),
   ]);
+});
+
+test('accounts whose host lets nobody in are named before they come', () => {
+  const names = ['a@localhost', 'b@10.%', 'c@192.168.1.7', 'd@%', 'role@', 'e@mail@127.0.0.1'];
+  const found = hostFindings(names, (host) => isOutOfReach(host, ['10.0.0.1']));
+  expect(found.map(({ what }) => what)).toEqual(['a@localhost', 'c@192.168.1.7']);
 });

@@ -184,3 +184,12 @@ INSERT INTO \`${name}\` VALUES (1,1);INSERT INTO \`${name}\` VALUES (2,2);`;
   ]);
   expect(sql[0]).toMatch(/PRIMARY KEY \(`a`\)\n\) ENGINE=InnoDB$/);
 });
+
+test('FLOAT values that a dump rounds are named', () => {
+  const table = (name: string, type: string): string =>
+    `CREATE TABLE \`${name}\` (\n  \`f\` ${type} DEFAULT NULL\n) ENGINE=InnoDB;`;
+  const { notes } = judged(table('a', 'float') + table('b', 'float(9,2)') + table('c', 'double'), {
+    only: ['s'],
+  });
+  expect(notes).toEqual([expect.stringMatching(/six digits.*: table s\.a$/)]);
+});
