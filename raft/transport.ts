@@ -2,10 +2,7 @@ import type { MemberAddress } from './core/membership.ts';
 import type { Message } from './core/messages.ts';
 import type { LogIndex, NodeId } from './core/types.ts';
 
-/**
- * Another member and where it is; a null address is known from the settings of this node, or not at
- * all.
- */
+/** Another member, and where it is unless the settings of this node say so. */
 export interface PeerPlace {
   readonly id: NodeId;
   readonly address: MemberAddress | null;

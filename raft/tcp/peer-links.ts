@@ -6,7 +6,10 @@ import type { TransportLimits } from './limits.ts';
 import type { PeerAddress, PeerLink } from './peer-link.ts';
 
 export interface PeerLinksOptions {
-  /** Where peers are by the settings of this node, for members whose record does not say. */
+  /**
+   * Where peers are by the settings of this node. This counts before what the log says: nodes that
+   * have moved could not reach each other to change that.
+   */
   readonly known: readonly PeerAddress[];
   readonly limits: Pick<TransportLimits, 'strangersMax' | 'strangerDialsMax'>;
   readonly build: (
@@ -71,7 +74,7 @@ export class PeerLinks {
   setMembers(members: readonly PeerPlace[]): void {
     this.#members = new Set(members.map(({ id }) => id));
     for (const { id, address } of members) {
-      const place = address ?? this.#knownAddress(id);
+      const place = this.#knownAddress(id) ?? address;
       if (place !== null) this.#connect(id, place);
     }
     for (const [id, { link }] of this.#links) {

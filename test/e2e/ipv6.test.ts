@@ -14,9 +14,10 @@ import { runCommand } from '../support/run-command.ts';
 
 let nodes: LoneNodes;
 const three = ['n1', 'n2', 'n3'];
+const moved = new Map<string, string>();
 
 beforeAll(async () => {
-  nodes = new LoneNodes(basePortOf('ipv6'), () => '::1');
+  nodes = new LoneNodes(basePortOf('ipv6'), (id) => moved.get(id) ?? '::1');
   for (const id of three) nodes.start(id);
   await using app = await nodes.connect('n1');
   await app.query('CREATE DATABASE v6');
@@ -66,4 +67,18 @@ test('mysqlbinlog reads the binlog port', async () => {
     'binlog.000001',
   ]);
   expect(stdout).toContain('CREATE TABLE v6.t');
+});
+
+test('a cluster whose nodes all have new addresses, one by a name, goes on with its data', async () => {
+  await Promise.all(three.map((id) => nodes.stop(id)));
+  moved.set('n1', '127.0.0.2').set('n2', '127.0.0.3').set('n3', 'localhost');
+  for (const id of three) nodes.editMembers(id, three);
+  for (const id of three) nodes.start(id);
+
+  for (const id of three) {
+    await using app = await nodes.connect(id);
+    await app.query('INSERT INTO v6.t SELECT MAX(id) + 1 FROM v6.t');
+  }
+  await using last = await nodes.connect('n1');
+  expect((await last.query('SELECT COUNT(*) AS n FROM v6.t'))[0]).toEqual([{ n: 6 }]);
 });

@@ -235,12 +235,11 @@ test('a node that is new answers whom it does not know, at the address of the he
 
 test('links follow the members: a new one is dialled, one that moved too, one that left is not dialled again', async () => {
   await using two = await openEnd(n2, { peers: [] });
-  await using one = await openEnd(n1, {
-    peers: [
-      { id: n2, ...at(1) },
-      { id: n3, ...at(1) },
-    ],
-  });
+  await using one = await openEnd(n1, { peers: [] });
+  one.transport.setMembers(
+    [n2, n3].map((id) => ({ id, address: at(1) })),
+    logIndex(2),
+  );
   expect(one.transport.peers.map(({ id }) => id)).toEqual([n2, n3]);
 
   one.transport.setMembers([{ id: n2, address: at(two.transport.port) }], logIndex(3));
@@ -253,6 +252,18 @@ test('links follow the members: a new one is dialled, one that moved too, one th
   await until(() => two.received.length === 1);
   await two.transport.close();
   await until(() => one.transport.peers.length === 0);
+});
+
+test('a member is dialled where the settings say, whatever address the log has of it', async () => {
+  await using two = await openEnd(n2, { peers: [] });
+  await using one = await openEnd(n1, { peers: [{ id: n2, ...at(two.transport.port) }] });
+  await until(() => one.states.join() === 'up');
+
+  one.transport.setMembers([{ id: n2, address: at(1) }], logIndex(3));
+
+  one.transport.send(n2, vote(5));
+  await until(() => two.received.length === 1);
+  expect(one.states).toEqual(['up']);
 });
 
 test('nodes that would begin with different members refuse each other until one has a newer configuration', async () => {
