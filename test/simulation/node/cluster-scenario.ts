@@ -167,7 +167,10 @@ class ClusterRun {
     this.#simulation.log('phase', 'healed', 'news');
     this.#faults.healAll();
     const wanted = this.#fates.ok + operationsAfterHeal;
-    const isServing = (): boolean => this.#fates.ok >= wanted && this.#cluster.primary !== null;
+    const isServing = (): boolean =>
+      this.#fates.ok >= wanted &&
+      this.#log.transactions.length >= this.#leastCommits &&
+      this.#cluster.primary !== null;
     await this.#until(isServing, recoveryMsMax, () => `not served: ${this.#describe()}`);
     this.#recoveryMs = Math.round((this.#simulation.nowUs - begunUs) / 1000);
   }
@@ -217,12 +220,16 @@ class ClusterRun {
     this.#checkActivity();
   }
 
+  /** Faults may leave no time for them: then they are due when it is healed. */
+  get #leastCommits(): number {
+    return Math.floor((warmUpMs + this.#plan.faultyMs) / 6_000) + 5;
+  }
+
   /** A run in which little happened proves little (C11). */
   #checkActivity(): void {
     const simulation = this.#simulation;
-    const { faultyMs } = this.#plan;
     const commits = this.#log.transactions.length;
-    const leastCommits = Math.floor((warmUpMs + faultyMs) / 6_000) + 5;
+    const leastCommits = this.#leastCommits;
     simulation.check(commits >= leastCommits, 'C11', () => `only ${commits} commits`);
     simulation.check(this.#gates.promotions >= 1, 'C11', () => 'nobody was ever promoted');
     const { ok } = this.#fates;
