@@ -175,6 +175,8 @@ export class ClusterSession {
       connectTimeout: connectTimeoutMs,
       // One character for each byte: what a dump holds arrives as it is.
       charset: 'LATIN1_SWEDISH_CI',
+      // Else the driver searches each megabyte for placeholders.
+      queryFormat: (sql) => sql,
       flags: ['-SESSION_TRACK'],
       ...((!isNear || authority !== null) && { ssl }),
     });
