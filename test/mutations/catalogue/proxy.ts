@@ -38,13 +38,11 @@ export const proxyMutations: readonly Mutation[] = [
         replace: "  'values',\n  'commit',\n",
       },
     ],
-    survives:
-      'Two clients of the simulation have transactions that only read: one would have to run between two leaders. `transaction-steps.test.ts` has the rule.',
     scenario: 'cluster',
     emphasis: {
       // A whole transaction must pass between two leaders.
       knobs: {
-        ...{ isLeaseOn: 0, isConfirmedOnce: 1, thinkMs: 5, isOrphaning: 0 },
+        ...{ isLeaseOn: 0, isConfirmedOnce: 1, thinkMs: 60, isOrphaning: 0, transactionReaders: 4 },
         ...{ delayUsMax: 300, lossPermille: 0, slowPermille: 0, diskSlowPermille: 0 },
       },
       faults: { kinds: ['isolate-and-pause', 'partition', 'pause-sidecar'], everyMs: 4000 },

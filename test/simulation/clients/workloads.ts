@@ -74,11 +74,30 @@ export async function registerOperation(
   return settle(operation, isRefused ? 'fail' : fateOfWrite(answer), [key, [from, value]]);
 }
 
-export async function registerRead(app: App, history: Recorder): Promise<Fate> {
+export async function registerRead(
+  app: App,
+  history: Recorder,
+  ask = (statement: SimStatement): Promise<ClientAnswer> => app.query(statement),
+): Promise<Fate> {
   const key = pickFrom(app.random, registerKeys);
   const operation = history.call(app.processName, 'read', [key, null]);
-  const answer = await app.query({ kind: 'read', table: tables.registers, keys: [key] });
+  const answer = await ask({ kind: 'read', table: tables.registers, keys: [key] });
   return settle(operation, fateOfRead(answer), [key, numberIn(answer, key)]);
+}
+
+/** The same inside a transaction: what it read counts once it has ended. */
+export async function registerReadInTransaction(app: App, history: Recorder): Promise<Fate> {
+  return await registerRead(app, history, async (statement) => {
+    const begun = await app.query({ kind: 'begin' });
+    if (begun.kind !== 'ok') return begun;
+    const read = await app.query(statement);
+    if (read.kind !== 'rows') {
+      await rollBack(app);
+      return read;
+    }
+    const ended = await app.query({ kind: 'commit' });
+    return ended.kind === 'ok' ? read : ended;
+  });
 }
 
 function numberIn(answer: ClientAnswer, key: string): number | null {

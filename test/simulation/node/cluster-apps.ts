@@ -11,6 +11,7 @@ import {
   listOperation,
   registerOperation,
   registerRead,
+  registerReadInTransaction,
   schemaChange,
   setAdd,
   setRead,
@@ -65,6 +66,7 @@ export class ClusterApps {
   readonly #observer: AppObserver;
   readonly #thinkMs: number;
   readonly #largeBytes: number;
+  readonly #transactionReaders: number;
   readonly #numbers = new StatementNumbers();
   readonly #names = new ProcessNames();
   readonly #values = new Values();
@@ -76,11 +78,13 @@ export class ClusterApps {
     readonly observer: AppObserver;
     readonly thinkMs: number;
     readonly largeBytes: number;
+    readonly transactionReaders: number;
   }) {
     this.#cluster = options.cluster;
     this.#observer = options.observer;
     this.#thinkMs = options.thinkMs;
     this.#largeBytes = options.largeBytes;
+    this.#transactionReaders = options.transactionReaders;
     this.#process = options.cluster.startClients();
     const recorder = (): Recorder => new Recorder(() => options.cluster.simulation.nowUs);
     this.histories = {
@@ -156,6 +160,13 @@ export class ClusterApps {
         isReadOnly: false,
         pace: 6,
         operate: (app) => registerRead(app, histories.registers),
+      },
+      {
+        name: 'browse',
+        count: this.#transactionReaders,
+        isReadOnly: false,
+        pace: 0.5,
+        operate: (app) => registerReadInTransaction(app, histories.registers),
       },
       {
         name: 'list',

@@ -82,7 +82,10 @@ export function drawClusterPlan(scenario: string, seed: number, wishes: Wishes):
   const isFromTheStart = random.below(0, 8) === 0;
   const operated = withOperators(complete, random);
   const isConfirmedOnce = random.below(0, 3) === 0 ? 1 : 0;
-  const whole = { ...operated, knobs: { ...operated.knobs, isConfirmedOnce } };
+  const whole = {
+    ...operated,
+    knobs: { ...operated.knobs, isConfirmedOnce, transactionReaders: 0 },
+  };
   return isFromTheStart ? fromTheStart(whole) : whole;
 }
 

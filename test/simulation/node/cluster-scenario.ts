@@ -128,6 +128,7 @@ class ClusterRun {
       cluster: this.#cluster,
       thinkMs: knobOf(plan, 'thinkMs') || 400,
       largeBytes: knobOf(plan, 'largeBytes') || 100,
+      transactionReaders: knobOf(plan, 'transactionReaders'),
       observer: {
         acknowledged: (client, gtid) =>
           this.#log.claim(gtid, 'G3', { who: `${client} was told OK for` }),
