@@ -2,15 +2,9 @@ import { assert } from '../base/assert.ts';
 import type { OperationalError } from '../base/errors.ts';
 import type { TermRun } from '../raft/core/term-runs.ts';
 import type { LogIndex } from '../raft/core/types.ts';
+import { compacted } from '../raft/errors.ts';
 import type { LogBatch, LogStoreState } from '../raft/log-store.ts';
-import {
-  alreadyFailed,
-  compacted,
-  entryTooLarge,
-  notOpen,
-  queueFull,
-  writeFailure,
-} from './errors.ts';
+import { alreadyFailed, entryTooLarge, notOpen, queueFull, writeFailure } from './errors.ts';
 import { entryPayloadBytesMax, queueBytesMax } from './limits.ts';
 import { LogOutline } from './log-outline.ts';
 

@@ -1,5 +1,4 @@
 export { LogStoreErrorCode } from './errors.ts';
-export { FileSnapshotStore, type FileSnapshotStoreOptions } from './file-snapshot-store.ts';
 export {
   type LevelLogStore,
   type LevelLogStoreOptions,

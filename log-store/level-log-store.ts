@@ -6,12 +6,13 @@ import type { Disk } from '../raft/core/disk.ts';
 import { type Entry, EntryKind } from '../raft/core/entry.ts';
 import { isWithDisks } from '../raft/core/membership-codec.ts';
 import type { LogIndex, NodeId } from '../raft/core/types.ts';
+import { logIndex } from '../raft/core/types.ts';
 import type { LogBatch, LogStore, LogStoreState } from '../raft/log-store.ts';
 import { type AcceptedBatch, AcceptedLog, type ReadRange } from './accepted-log.ts';
 import type { DurableMarker } from './durable-marker.ts';
-import { defaultEngineOptions, type Engine, type EngineOptions } from './engine.ts';
+import { bytesBetween, defaultEngineOptions, type Engine, type EngineOptions } from './engine.ts';
 import { writeFailure } from './errors.ts';
-import { identityKey } from './keys.ts';
+import { entryKey, identityKey } from './keys.ts';
 import {
   encodeIdentity,
   formatVersions,
@@ -161,6 +162,13 @@ export class LevelLogStore implements LogStore {
     }
   }
 
+  /** About what the entries behind `index` take on disk; the newest few MiB are not counted. */
+  bytesBehind(index: number): Promise<number> {
+    const [from, to] = [Math.max(index + 1, this.#state.firstIndex), this.#state.lastIndex + 1];
+    if (from >= to) return Promise.resolve(0);
+    return bytesBetween(this.#parts.engine, entryKey(logIndex(from)), entryKey(logIndex(to)));
+  }
+
   /**
    * Settles when all that was accepted is durable, or has failed, and the folder is free for
    * another opener.
@@ -192,14 +200,14 @@ export class LevelLogStore implements LogStore {
     if (firstIndex > firstIndexBefore) this.#sweeper.sweepTo(firstIndex);
   }
 
-  /** Together with the first configuration that an older program could not read. */
+  /** Together with the first configuration or compaction that an older program could not use. */
   #raiseFormat({ batch }: AcceptedBatch): readonly BatchOperation[] {
     const { withDisks } = formatVersions;
     if (this.#identity.formatVersion === withDisks) return [];
     const isDue = batch.entries.some(
       ({ kind, payload }) => kind === EntryKind.membership && isWithDisks(payload),
     );
-    if (!isDue) return [];
+    if (!isDue && batch.snapshot === null) return [];
     this.#identity = { ...this.#identity, formatVersion: withDisks };
     return [{ type: 'put', key: identityKey, value: encodeIdentity(this.#identity) }];
   }

@@ -2,8 +2,7 @@ import { assertNever } from '../base/assert.ts';
 import { OperationalError } from '../base/errors.ts';
 import { FatalError } from '../base/fatal.ts';
 import type { MembershipRejection, ProposalRejection } from './core/effects.ts';
-import type { SnapshotMeta } from './core/snapshot.ts';
-import type { NodeId } from './core/types.ts';
+import type { LogIndex, NodeId } from './core/types.ts';
 
 /**
  * Another node leads, or none does. Nothing was appended and nothing was read: ask `leaderId`, if
@@ -100,28 +99,32 @@ export class ShuttingDownError extends OperationalError {
   }
 }
 
+export function compacted(first: LogIndex, firstHeld: LogIndex): OperationalError {
+  return new OperationalError(
+    'LOG_STORE_COMPACTED',
+    `log entry ${first} is compacted away, the oldest held is ${firstHeld}; use a snapshot`,
+  );
+}
+
 /** A snapshot is not held any more: a newer one took its place. */
 export class SnapshotGoneError extends OperationalError {
   override readonly name = 'SnapshotGoneError';
 
-  constructor(detail: string) {
-    super('RAFT_SNAPSHOT_GONE', `${detail}: a newer one is offered soon`, { retryable: true });
+  constructor(index: number) {
+    super('RAFT_SNAPSHOT_GONE', `snapshot ${index} is not held any more`, { retryable: true });
   }
 }
 
-/** The bytes of a snapshot are not those that were stored. Nothing of it was taken. */
+/** The bytes of a snapshot are not those that were stored. */
 export class SnapshotDamagedError extends OperationalError {
   override readonly name = 'SnapshotDamagedError';
 
-  constructor({ last }: SnapshotMeta, reason: string) {
-    super(
-      'RAFT_SNAPSHOT_DAMAGED',
-      `snapshot ${last.term}/${last.index} is damaged: ${reason}; take a new one`,
-    );
+  constructor(index: number, path: string) {
+    super('RAFT_SNAPSHOT_DAMAGED', `${path} of snapshot ${index} is damaged`);
   }
 }
 
-/** A snapshot could not be fetched from a peer. Nothing of it was taken; it is offered again. */
+/** A snapshot could not be fetched from a peer. It is offered again. */
 export class SnapshotFetchError extends OperationalError {
   override readonly name = 'SnapshotFetchError';
 

@@ -1,9 +1,3 @@
-export {
-  type CompactionFacts,
-  type CompactionLimits,
-  compactionIndex,
-  type MemberApplied,
-} from './core/compaction-policy.ts';
 export { checkRaftConfig, defaultRaftTimings, type RaftConfig } from './core/config.ts';
 export { type Entry, EntryKind } from './core/entry.ts';
 export type { MemberChange } from './core/member-changes.ts';
@@ -44,8 +38,7 @@ export {
 export type { LogBatch, LogStore, LogStoreState } from './log-store.ts';
 export { createRaftNode, RaftNode, type RaftNodeOptions } from './node.ts';
 export type { PeerStatus, ProposalReceipt, Raft, RaftStatus } from './raft-api.ts';
-export type { SnapshotParts } from './snapshot-exchange.ts';
-export type { SnapshotSource, SnapshotStore } from './snapshot-store.ts';
+export type { SnapshotOffer, SnapshotStore } from './snapshot-store.ts';
 export { defaultTransportLimits, type TransportLimits } from './tcp/limits.ts';
 export type { PlainLinkRule } from './tcp/link-security.ts';
 export type { PeerAddress } from './tcp/peer-link.ts';

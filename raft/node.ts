@@ -13,17 +13,19 @@ import type { MembershipRecord } from './core/membership-history.ts';
 import type { SnapshotMeta } from './core/snapshot.ts';
 import type { LogIndex, NodeId, Term } from './core/types.ts';
 import { EffectRunner, type Notice } from './effect-runner.ts';
-import { NotLeaderError, proposalError, ShuttingDownError } from './errors.ts';
+import { compacted, NotLeaderError, proposalError, ShuttingDownError } from './errors.ts';
 import { HandOver } from './hand-over.ts';
 import { LeaderWatch } from './leader-watch.ts';
 import { LeaderLease, leaseDurationMs } from './lease.ts';
 import type { LogStore } from './log-store.ts';
 import type { Machine } from './machine.ts';
 import { MembershipCallers } from './membership-callers.ts';
+import type { EntryRange } from './peer-outbox.ts';
 import type { ProposalReceipt, Raft, RaftStatus } from './raft-api.ts';
 import type { RaftObserver } from './raft-observer.ts';
 import { isSameStatus, isStatusOf, raftStatusOf } from './raft-status.ts';
-import { SnapshotExchange, type SnapshotParts } from './snapshot-exchange.ts';
+import { SnapshotExchange } from './snapshot-exchange.ts';
+import type { SnapshotStore } from './snapshot-store.ts';
 import { Ticker } from './ticker.ts';
 import type { Transport } from './transport.ts';
 import { isRead, type ReadKind, WaitingReads } from './waiting-reads.ts';
@@ -46,7 +48,7 @@ export interface RaftNodeOptions {
    * Without it this node offers no snapshot and installs none, so its log cannot be compacted
    * unless the node has no state.
    */
-  readonly snapshots?: SnapshotParts;
+  readonly snapshots?: SnapshotStore;
   /** Length of a tick; equal on all nodes. */
   readonly tickMs?: number;
   /**
@@ -133,7 +135,7 @@ export class RaftNode implements Raft {
       signal: this.#closing.signal,
     });
     this.#snapshots = new SnapshotExchange({
-      parts: options.snapshots ?? null,
+      store: options.snapshots ?? null,
       logger: options.logger,
       send: (to, message) => options.transport.send(to, message),
       onInput: (input) => this.#enqueue(input),
@@ -248,12 +250,10 @@ export class RaftNode implements Raft {
     return this.#machine.describeSnapshot(index);
   }
 
-  async read(range: {
-    readonly first: LogIndex;
-    readonly last: LogIndex;
-    readonly bytesMax: number;
-  }): Promise<readonly Entry[]> {
+  async read(range: EntryRange): Promise<readonly Entry[]> {
     if (this.#isOver) throw new ShuttingDownError();
+    // The disk may still hold what a snapshot has replaced, and that was perhaps never committed.
+    if (range.first < this.status.firstIndex) throw compacted(range.first, this.status.firstIndex);
     return await this.#runner.read(range);
   }
 

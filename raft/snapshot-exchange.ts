@@ -6,19 +6,7 @@ import type { Message } from './core/messages.ts';
 import type { SnapshotMeta } from './core/snapshot.ts';
 import type { LogIndex, NodeId } from './core/types.ts';
 import { SnapshotFetchError, snapshotStuck } from './errors.ts';
-import type { SnapshotSource, SnapshotStore } from './snapshot-store.ts';
-
-/** A node's own snapshots, and how it gets at those of others. */
-export interface SnapshotParts {
-  readonly store: SnapshotStore;
-  readonly source: SnapshotSource;
-  /**
-   * How long the store may take over one piece, or over the end, when it puts the state in place:
-   * past it this node ends. Ten minutes if not given, which is meant for a state that is copied as
-   * a whole.
-   */
-  readonly stallMsMax?: number;
-}
+import type { SnapshotStore } from './snapshot-store.ts';
 
 const defaultStallMsMax = 10 * 60_000;
 /** From this part of the maximum on the log says so. */
@@ -26,7 +14,7 @@ const stallWarningShare = 0.1;
 
 export interface SnapshotExchangeOptions {
   /** Null on a node that has no snapshots: it offers none, and can take none. */
-  readonly parts: SnapshotParts | null;
+  readonly store: SnapshotStore | null;
   readonly logger: Logger;
   readonly send: (to: NodeId, message: Message) => void;
   readonly onInput: (input: Input) => void;
@@ -49,22 +37,20 @@ export class SnapshotExchange {
   readonly #options: SnapshotExchangeOptions;
   readonly #stallTicksMax: number;
   #isFetching = false;
-  /**
-   * Since the store has to do what comes next; null while nothing is installed, or the source has
-   * to.
-   */
+  /** Since the last sign of life; null while nothing is installed. */
   #stallTicks: number | null = null;
+  /** Offers are repeated, and the same failure is logged once. */
+  #failure = '';
 
   constructor(options: SnapshotExchangeOptions) {
     this.#options = options;
-    const stallMsMax = options.parts?.stallMsMax ?? defaultStallMsMax;
+    const stallMsMax = options.store?.stallMsMax ?? defaultStallMsMax;
     this.#stallTicksMax = Math.ceil(stallMsMax / options.tickMs);
   }
 
   /**
    * A store that hangs would keep this node from its log for ever, without a word. Ticks and not
-   * times are counted: those of a process that was stopped are not held against it. What the source
-   * takes has deadlines of its own.
+   * times are counted: those of a process that was stopped are not held against it.
    */
   tick(): void {
     if (this.#stallTicks === null) return;
@@ -83,9 +69,9 @@ export class SnapshotExchange {
    * until there is one.
    */
   offer(effect: SendSnapshotEffect): void {
-    const { parts, logger, send } = this.#options;
+    const { store, logger, send } = this.#options;
     const { to, term, coversAtLeast, logBase } = effect;
-    const newest = parts?.store.describe() ?? null;
+    const newest = store?.describe() ?? null;
     const isEnough = newest !== null && newest.last.index >= coversAtLeast;
     const meta = isEnough ? newest : logBase;
     if (meta !== null) {
@@ -97,53 +83,38 @@ export class SnapshotExchange {
   }
 
   fetch({ from, meta }: FetchSnapshotEffect): void {
-    const { parts, logger, onInput, signal } = this.#options;
-    if (parts === null || this.#isFetching) {
+    const { store, logger, onInput, signal } = this.#options;
+    if (store === null || this.#isFetching) {
       onInput({ kind: 'snapshot-failed', meta });
       return;
     }
     this.#isFetching = true;
-    const { index, term } = meta.last;
-    logger.info('snapshot-fetching', { peer: from, index, term });
     this.#stallTicks = 0;
-    parts.store.install(meta, this.#whileNeeded(meta, parts.source.fetch(from, meta, signal))).then(
-      () => {
+    store.install({ from, meta, signal, check: () => this.#check(meta) }).then(
+      (installed) => {
         this.#ended();
-        logger.info('snapshot-installed', { peer: from, index, term });
-        onInput({ kind: 'snapshot-installed', meta });
+        logger.info('snapshot-installed', { peer: from, ...installed.last });
+        if (installed.last.index !== meta.last.index) onInput({ kind: 'snapshot-failed', meta });
+        onInput({ kind: 'snapshot-installed', meta: installed });
       },
       (error: unknown) => {
         this.#ended();
         if (signal.aborted) return;
         const reason = messageOf(error);
-        logger.warn('snapshot-failed', { peer: from, index, term, code: codeOf(error), reason });
+        if (reason !== this.#failure)
+          logger.warn('snapshot-failed', { peer: from, ...meta.last, code: codeOf(error), reason });
+        this.#failure = reason;
         onInput({ kind: 'snapshot-failed', meta });
       },
     );
   }
 
-  /**
-   * A new leader may have sent the entries meanwhile, and the state may have gone on with them: the
-   * snapshot must not take it back. Read to its end it is still needed.
-   */
-  async *#whileNeeded(
-    meta: SnapshotMeta,
-    chunks: AsyncIterable<Uint8Array>,
-  ): AsyncGenerator<Uint8Array, void, undefined> {
-    const check = (): void => {
-      const commitIndex = this.#options.commitIndex();
-      if (commitIndex < meta.last.index) return;
-      throw new SnapshotFetchError(`the log has reached entry ${commitIndex} by itself meanwhile`);
-    };
-    this.#stallTicks = null;
-    for await (const chunk of chunks) {
-      check();
-      this.#stallTicks = 0;
-      yield chunk;
-      this.#stallTicks = null;
-    }
-    check();
-    this.#stallTicks = 0;
+  /** A new leader may have sent the entries meanwhile. */
+  #check(meta: SnapshotMeta): void {
+    this.#stallTicks &&= 0;
+    const commitIndex = this.#options.commitIndex();
+    if (commitIndex < meta.last.index) return;
+    throw new SnapshotFetchError(`the log has reached entry ${commitIndex} by itself meanwhile`);
   }
 
   #ended(): void {

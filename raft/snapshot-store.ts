@@ -1,34 +1,31 @@
 import type { SnapshotMeta } from './core/snapshot.ts';
 import type { NodeId } from './core/types.ts';
 
-/**
- * Where the state that a snapshot stands for is kept; its bytes mean nothing to Raft. Owned by
- * raft, implemented by whoever owns the state. `test/log-store/snapshot-conformance.ts` is its
- * contract as a suite.
- */
-export interface SnapshotStore {
-  /** The newest whole snapshot held; null when there is none. */
-  describe(): SnapshotMeta | null;
+/** What a leader offers to a node that lacks entries which its log no longer has. */
+export interface SnapshotOffer {
+  readonly from: NodeId;
+  readonly meta: SnapshotMeta;
+  /** Aborted when the node ends. */
+  readonly signal: AbortSignal;
   /**
-   * Its bytes in order, in chunks of any size, the same ones each time. Reading ends with
-   * RAFT_SNAPSHOT_GONE when this snapshot is not held any more, and with RAFT_SNAPSHOT_DAMAGED when
-   * it is not what was stored.
+   * A sign of life, for each piece and right before a state takes effect. Throws when the log has
+   * come that far by itself: the snapshot would take the state back.
    */
-  open(meta: SnapshotMeta): AsyncIterable<Uint8Array>;
-  /**
-   * Puts the state in the chunks in place of the one that is there, whole or not at all: if reading
-   * the chunks fails, nothing has changed. It is in effect and durable when the promise settles.
-   * Installing again what is there is no error. Whoever owns the state keeps it from going back:
-   * nothing is applied to it from the end of the chunks until the promise settles.
-   */
-  install(meta: SnapshotMeta, chunks: AsyncIterable<Uint8Array>): Promise<void>;
+  check(): void;
 }
 
-/** Fetches snapshots of other nodes; a transport has one. */
-export interface SnapshotSource {
+/**
+ * Where the state that a snapshot stands for is kept. Raft knows neither its bytes nor how they
+ * travel. Owned by raft, implemented by whoever owns the state.
+ */
+export interface SnapshotStore {
+  /** The snapshot to offer; null when there is none. */
+  describe(): SnapshotMeta | null;
   /**
-   * The bytes of a peer's snapshot, whole and checked when the iteration ends; it rejects when they
-   * are not to be had. Taken no faster than they are asked for.
+   * Gets the snapshot from any node, or an older one that the leader's log continues, and answers
+   * which. It is whole and durable when the promise settles: the log is dropped for it.
    */
-  fetch(from: NodeId, meta: SnapshotMeta, signal: AbortSignal): AsyncIterable<Uint8Array>;
+  install(offer: SnapshotOffer): Promise<SnapshotMeta>;
+  /** Without a sign of life for so long, the node ends. Ten minutes if not given. */
+  readonly stallMsMax?: number;
 }

@@ -9,7 +9,7 @@ import { type LogIndex, logIndex } from './types.ts';
  * Drops the entries up to `upTo`, or as far as may be: never one that is not applied here, or not
  * durable (HAZARDS "compaction past an unapplied index"). What was applied is committed, so no log
  * ever needs another entry at these places. A node without a state has nothing to apply it to: for
- * it, only the caller knows what the others still need (`compaction-policy.ts`).
+ * it, only the caller knows what the others still need.
  */
 export function compact(state: RaftState, upTo: LogIndex): void {
   const { log, writes } = state;

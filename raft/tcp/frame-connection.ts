@@ -84,19 +84,6 @@ export class FrameConnection {
     return hasRoom;
   }
 
-  /** Settles when the system takes more, or with false when it never will. */
-  room(): Promise<boolean> {
-    const { socket } = this.#options;
-    if (this.#isOver || !socket.writableNeedDrain) return Promise.resolve(!this.#isOver);
-    const { promise, resolve } = Promise.withResolvers<boolean>();
-    const settle = (): void => {
-      socket.off('drain', settle).off('close', settle);
-      resolve(!this.#isOver);
-    };
-    socket.on('drain', settle).on('close', settle);
-    return promise;
-  }
-
   /**
    * Says now and then that this side is there, and ends the connection when the other one is not
    * heard. Intervals are counted and not time: a process that was stopped finds what came meanwhile
@@ -116,24 +103,15 @@ export class FrameConnection {
     });
   }
 
-  /** Takes no more from the socket for a while, so that the other side must wait. */
-  pause(): void {
-    this.#options.socket.pause();
-  }
-
-  resume(): void {
-    this.#options.socket.resume();
-  }
-
-  /** Sends what was written, and closes; after `lingerMs` in any case. */
-  finish(lingerMs: number = lastWordsMs): void {
+  /** Sends what was written, and closes; after `lastWordsMs` in any case. */
+  finish(): void {
     if (this.#isOver) return;
     this.#over('done');
     this.#options.socket.end();
     // What still comes is read and thrown away: to close upon unread bytes would cut the last words
     // short.
     this.#options.socket.resume();
-    this.#stopTimer = after(this.#options.clock, lingerMs, () => this.#options.socket.destroy());
+    this.#stopTimer = after(this.#options.clock, lastWordsMs, () => this.#options.socket.destroy());
   }
 
   /** Tells the other side why, and closes. */

@@ -20,10 +20,7 @@ export const FrameKind = {
   ping: 4,
   /** Either way: why the connection is about to be closed, as text. */
   ending: 5,
-  /** From the caller, instead of a hello: which snapshot it wants. */
-  snapshotRequest: 6,
-  /** To the caller: a piece of a snapshot, its end, or a refusal. */
-  snapshot: 7,
+  // 6 and 7 mean something to the first release, which never sends them.
   /** From the caller, instead of a hello: links without TLS are refused from now on. */
   requireTls: 8,
 } as const;

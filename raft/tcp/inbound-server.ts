@@ -7,14 +7,12 @@ import type { Logger } from '../../base/logger.ts';
 import type { MemberAddress } from '../core/membership.ts';
 import type { Message } from '../core/messages.ts';
 import type { LogIndex, NodeId } from '../core/types.ts';
-import type { SnapshotStore } from '../snapshot-store.ts';
 import { CallerCheck } from './caller-check.ts';
 import { FrameConnection } from './frame-connection.ts';
 import { FrameKind } from './frame-reader.ts';
 import { type Cluster, encodeAnswer, type HelloVerdict, judgeHello } from './handshake.ts';
 import { helloBytesMax, type TransportLimits } from './limits.ts';
 import type { Channel, LinkSecurity, PlainLinkRule } from './link-security.ts';
-import { SnapshotSender } from './snapshot-sender.ts';
 import { decodeFrame } from './wire-codec.ts';
 
 export interface InboundServerOptions {
@@ -30,8 +28,6 @@ export interface InboundServerOptions {
   readonly logger: Logger;
   readonly limits: TransportLimits;
   readonly onMessage: (from: NodeId, message: Message) => void;
-  /** What peers may fetch; null on a node that has no snapshots. */
-  readonly snapshots: SnapshotStore | null;
   /** The peer's hello was accepted; it can be reached at the address, if it says so. */
   readonly onHello: (from: NodeId, address: MemberAddress | null) => void;
 }
@@ -66,7 +62,6 @@ const removedText = 'removed: this node is no member of the cluster';
  */
 export class InboundServer {
   readonly #options: InboundServerOptions;
-  readonly #sender: SnapshotSender;
   readonly #listener: Server;
   readonly #callerCheck: CallerCheck | null;
   readonly #sockets = new Set<Socket>();
@@ -77,11 +72,6 @@ export class InboundServer {
     const { limits, security, clock, logger } = options;
     this.#callerCheck =
       security === null ? null : new CallerCheck({ security, clock, logger, limits });
-    this.#sender = new SnapshotSender({
-      store: options.snapshots,
-      judge: (hello, channel) => this.#judgeCall(hello, channel),
-      ...{ clock, logger, limits },
-    });
     this.#listener = createServer({ noDelay: true }, (socket) => this.#connected(socket));
     this.#listener.maxConnections = limits.connectionsMax;
   }
@@ -146,9 +136,6 @@ export class InboundServer {
       this.#receive(caller, connection, content);
     } else if (caller.kind === 'unknown' && kind === FrameKind.hello) {
       this.#greet(accepted, content);
-    } else if (caller.kind === 'unknown' && kind === FrameKind.snapshotRequest) {
-      accepted.caller = { kind: 'done' };
-      this.#sender.accept(connection, content, channel);
     } else if (caller.kind === 'unknown' && kind === FrameKind.requireTls) {
       accepted.caller = { kind: 'done' };
       this.#requireTls(accepted, content);

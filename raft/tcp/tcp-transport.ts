@@ -5,10 +5,7 @@ import type { Logger } from '../../base/logger.ts';
 import type { Random } from '../../base/random.ts';
 import type { MemberAddress } from '../core/membership.ts';
 import type { Message } from '../core/messages.ts';
-import type { SnapshotMeta } from '../core/snapshot.ts';
 import { type LogIndex, logIndex, type NodeId } from '../core/types.ts';
-import { SnapshotFetchError } from '../errors.ts';
-import type { SnapshotSource, SnapshotStore } from '../snapshot-store.ts';
 import type { PeerPlace, Transport, TransportEvents } from '../transport.ts';
 import { FrameKind } from './frame-reader.ts';
 import type { Cluster, Hello } from './handshake.ts';
@@ -19,7 +16,6 @@ import { OutboundStream } from './outbound-stream.ts';
 import { type PeerAddress, PeerLink, type PeerLinkOptions } from './peer-link.ts';
 import { PeerLinks } from './peer-links.ts';
 import { faultOf, type RequireTlsReport, tooEarly } from './require-tls.ts';
-import { fetchSnapshot } from './snapshot-fetcher.ts';
 import { plainWireVersion } from './wire-codec.ts';
 
 export interface TcpTransportOptions {
@@ -46,8 +42,6 @@ export interface TcpTransportOptions {
   /** For pauses between dials only: must not be the machine's. */
   readonly random: Random;
   readonly clock: Clock;
-  /** What the other nodes may fetch from this one. */
-  readonly snapshots?: SnapshotStore;
   readonly limits?: Partial<TransportLimits>;
 }
 
@@ -62,7 +56,7 @@ export interface PeerLinkStatus {
 }
 
 /** Messages over TCP: one connection per peer and direction, each opened by the side that sends. */
-export class TcpTransport implements Transport, SnapshotSource {
+export class TcpTransport implements Transport {
   readonly #options: TcpTransportOptions;
   readonly #limits: TransportLimits;
   #links: PeerLinks | null = null;
@@ -117,7 +111,6 @@ export class TcpTransport implements Transport, SnapshotSource {
       clock,
       logger,
       limits: this.#limits,
-      snapshots: this.#options.snapshots ?? null,
       onMessage: (from, message) => events.onMessage(from, message),
       onHello: (from, address) => links.called(from, address),
     });
@@ -132,24 +125,6 @@ export class TcpTransport implements Transport, SnapshotSource {
 
   send(to: NodeId, message: Message): void {
     this.#links?.send(to, message);
-  }
-
-  async *fetch(
-    from: NodeId,
-    meta: SnapshotMeta,
-    signal: AbortSignal,
-  ): AsyncGenerator<Uint8Array, void, undefined> {
-    const place = this.#links?.addressOf(from) ?? null;
-    if (place === null) throw new SnapshotFetchError(`nobody knows where ${from} is`);
-    yield* fetchSnapshot({
-      ...{ host: place.host, port: place.port },
-      hello: this.#helloTo(from),
-      security: this.#links?.get(from)?.channel === 'plain' ? null : this.#security,
-      meta,
-      clock: this.#options.clock,
-      limits: this.#limits,
-      signal,
-    });
   }
 
   /**

@@ -153,7 +153,6 @@ export class RaftCluster {
       logger: silentLogger,
       random: new SeededRandom(this.#seed),
       clock,
-      ...(snapshots !== null && { snapshots }),
     });
     const node = createRaftNode({
       config: {
@@ -170,7 +169,7 @@ export class RaftCluster {
       clock: this.#clock,
       logger: silentLogger,
       isLeaseOn: this.#isLeaseOn,
-      ...(snapshots !== null && { snapshots: { store: snapshots, source: transport } }),
+      ...(snapshots !== null && { snapshots }),
       onFatal: (error) => this.failures.push(`${id}: ${messageOf(error)}`),
     });
     const member = { id, node, transport, store };

@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import { expect } from 'vitest';
 import { fromUtf8, utf8 } from '../../base/bytes.ts';
 import { silentLogger } from '../../base/logger.ts';
-import { FileSnapshotStore, openLevelLogStore } from '../../log-store/index.ts';
+import { openLevelLogStore } from '../../log-store/index.ts';
 import {
   EntryKind,
   type LogIndex,
@@ -10,9 +10,9 @@ import {
   type NodeId,
   type Member as RaftMember,
   type SnapshotMeta,
-  type SnapshotStore,
 } from '../../raft/index.ts';
 import { temporaryDirectory } from '../log-store/support.ts';
+import { FileSnapshots } from '../support/file-snapshots.ts';
 import { type Member, RaftCluster, until } from './raft-cluster.ts';
 
 // Nodes in one process, on real TCP, logs in LevelDB and snapshots in files; the state is the list
@@ -47,17 +47,7 @@ export class TextState {
     void next().catch(() => undefined);
   }
 
-  async *content(): AsyncGenerator<Uint8Array> {
-    const bytes = utf8(JSON.stringify(this.texts));
-    for (let at = 0; at < bytes.length; at += 100_000) {
-      await Promise.resolve();
-      yield bytes.subarray(at, at + 100_000);
-    }
-  }
-
-  async restore(meta: SnapshotMeta, chunks: AsyncIterable<Uint8Array>): Promise<void> {
-    let text = '';
-    for await (const chunk of chunks) text += fromUtf8(chunk);
+  restore(meta: SnapshotMeta, text: string): void {
     if (meta.last.index <= this.applied) return;
     const texts: unknown = JSON.parse(text);
     this.texts = Array.isArray(texts) ? texts : [];
@@ -91,7 +81,7 @@ export interface Site extends AsyncDisposable {
 export async function openSite(): Promise<Site> {
   const directory = await temporaryDirectory();
   const states = new Map<NodeId, TextState>();
-  const stores = new Map<NodeId, SnapshotStore>();
+  const stores = new Map<NodeId, FileSnapshots>();
   const cluster = await RaftCluster.start({
     openStore: (id) =>
       openLevelLogStore({
@@ -100,18 +90,14 @@ export async function openSite(): Promise<Site> {
         nodeId: id,
         logger: silentLogger,
       }),
-    openSnapshots: async (id) => {
+    openSnapshots: (id) => {
       const state = new TextState();
-      const store = await FileSnapshotStore.open({
-        directory: join(directory.path, id, 'snapshots'),
-        bytesMax: 64 * 1024 * 1024,
-        restore: (meta, chunks) => state.restore(meta, chunks),
-      });
-      const held = store.describe();
-      if (held !== null) await state.restore(held, store.open(held));
+      const store = new FileSnapshots(join(directory.path, id), (meta, text) =>
+        state.restore(meta, text),
+      );
       states.set(id, state);
       stores.set(id, store);
-      return store;
+      return Promise.resolve(store);
     },
   });
   const follow = (member: Member): Member => {
@@ -138,8 +124,9 @@ export async function openSite(): Promise<Site> {
       const store = stores.get(id);
       if (state === undefined || store === undefined) throw new Error(`no state of ${id}`);
       const { applied } = state;
+      const text = JSON.stringify(state.texts);
       const meta = await until('the applied index', () => node.describeSnapshot(applied));
-      await store.install(meta, state.content());
+      await store.take(meta, text);
       node.compact(applied);
       await until('the compaction', () => node.status.firstIndex > applied);
     },

@@ -1,7 +1,6 @@
 import { join } from 'node:path';
 import { fromUtf8, utf8 } from '../../base/bytes.ts';
 import { SystemClock } from '../../base/clock.ts';
-import { FileSnapshotStore } from '../../log-store/index.ts';
 import {
   EntryKind,
   type LogIndex,
@@ -9,6 +8,7 @@ import {
   type RaftNode,
   type SnapshotMeta,
 } from '../../raft/index.ts';
+import { FileSnapshots } from '../support/file-snapshots.ts';
 import { openMemberNode } from '../support/member-node.ts';
 
 // A process of its own that is one Raft member with a state: a checksum over all that was proposed,
@@ -52,21 +52,10 @@ class Counter {
     if (payload !== null) this.sum = (this.sum * 31 + Number(fromUtf8(payload))) % 1_000_003;
   }
 
-  async *content(bytes: number): AsyncGenerator<Uint8Array> {
-    yield utf8(`${this.sum}\n`);
-    const chunk = new Uint8Array(64 * 1024).fill(0x2e);
-    for (let left = bytes; left > 0; left -= chunk.length) {
-      await Promise.resolve();
-      yield chunk;
-    }
-  }
-
-  async restore(meta: SnapshotMeta, chunks: AsyncIterable<Uint8Array>): Promise<void> {
-    let head = '';
-    for await (const chunk of chunks) if (!head.includes('\n')) head += fromUtf8(chunk);
+  restore(meta: SnapshotMeta, text: string): void {
     if (meta.last.index <= this.applied) return;
     this.applied = meta.last.index;
-    this.sum = Number(head.slice(0, head.indexOf('\n')));
+    this.sum = Number.parseInt(text, 10);
   }
 }
 
@@ -91,13 +80,9 @@ async function follow(node: RaftNode, state: Counter): Promise<void> {
 
 async function start(settings: SnapshotMemberSettings): Promise<void> {
   const state = new Counter();
-  const snapshots = await FileSnapshotStore.open({
-    directory: join(settings.directory, 'snapshots'),
-    bytesMax: 1024 * 1024 * 1024,
-    restore: (meta, chunks) => state.restore(meta, chunks),
-  });
-  const held = snapshots.describe();
-  if (held !== null) await state.restore(held, snapshots.open(held));
+  const snapshots = new FileSnapshots(settings.directory, (meta, text) =>
+    state.restore(meta, text),
+  );
   const node = await openMemberNode({
     ...settings,
     directory: join(settings.directory, 'log'),
@@ -129,14 +114,12 @@ function propose(node: RaftNode, count: number): void {
 async function compact(
   node: RaftNode,
   state: Counter,
-  ...[snapshots, settings]: [FileSnapshotStore, SnapshotMemberSettings]
+  ...[snapshots, settings]: [FileSnapshots, SnapshotMemberSettings]
 ): Promise<void> {
   const { applied, sum } = state;
   const meta = node.describeSnapshot(applied);
   if (meta === null) return;
-  const frozen = new Counter();
-  frozen.sum = sum;
-  await snapshots.install(meta, frozen.content(settings.snapshotBytes));
+  await snapshots.take(meta, String(sum).padEnd(settings.snapshotBytes));
   node.compact(applied);
 }
 

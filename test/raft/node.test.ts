@@ -449,18 +449,8 @@ test('a leader whose log write hangs gives leadership up (R11)', async () => {
 test('a snapshot store that hangs ends the node, which could not tell when its state changes (R11)', async () => {
   const { machine, clock, transport, fatal } = await open(followerStatus, {
     snapshots: {
-      store: {
-        describe: () => null,
-        open: () => {
-          throw new Error('nobody reads here');
-        },
-        install: () => new Promise(() => undefined),
-      },
-      source: {
-        async *fetch() {
-          yield await Promise.reject(new Error('nothing is asked for'));
-        },
-      },
+      describe: () => null,
+      install: () => new Promise(() => undefined),
       stallMsMax: 1000,
     },
   });

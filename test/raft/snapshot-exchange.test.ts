@@ -5,7 +5,7 @@ import type { Message } from '../../raft/core/messages.ts';
 import type { SnapshotMeta } from '../../raft/core/snapshot.ts';
 import { logIndex, term } from '../../raft/core/types.ts';
 import { SnapshotExchange } from '../../raft/snapshot-exchange.ts';
-import type { SnapshotSource, SnapshotStore } from '../../raft/snapshot-store.ts';
+import type { SnapshotOffer, SnapshotStore } from '../../raft/snapshot-store.ts';
 import { n2, settled } from './shell-fakes.ts';
 
 function meta(index: number): SnapshotMeta {
@@ -15,32 +15,21 @@ function meta(index: number): SnapshotMeta {
 /** Holds what a test says, and installs when a test says so. */
 class ScriptedStore implements SnapshotStore {
   held: SnapshotMeta | null = null;
-  readonly installs: { readonly meta: SnapshotMeta; readonly done: PromiseWithResolvers<void> }[] =
-    [];
+  readonly stallMsMax = 1000;
+  readonly installs: (SnapshotOffer & { readonly done: PromiseWithResolvers<SnapshotMeta> })[] = [];
 
   describe(): SnapshotMeta | null {
     return this.held;
   }
 
-  open(): AsyncIterable<Uint8Array> {
-    throw new Error('nobody reads here');
-  }
-
-  install(installed: SnapshotMeta, _chunks: AsyncIterable<Uint8Array>): Promise<void> {
-    const done = Promise.withResolvers<void>();
-    this.installs.push({ meta: installed, done });
+  install(offer: SnapshotOffer): Promise<SnapshotMeta> {
+    const done = Promise.withResolvers<SnapshotMeta>();
+    this.installs.push({ ...offer, done });
     return done.promise;
   }
 }
 
-const source: SnapshotSource = {
-  async *fetch() {
-    await Promise.resolve();
-    yield new Uint8Array(1);
-  },
-};
-
-function bench(store: ScriptedStore | null = new ScriptedStore(), from: SnapshotSource = source) {
+function bench(store: ScriptedStore | null = new ScriptedStore()) {
   const sent: Message[] = [];
   const inputs: Input[] = [];
   const warnings: string[] = [];
@@ -50,7 +39,7 @@ function bench(store: ScriptedStore | null = new ScriptedStore(), from: Snapshot
   const log = (event: string): void => void warnings.push(event);
   const logger = { debug: () => {}, info: () => {}, warn: log, error: log } as unknown as Logger;
   const exchange = new SnapshotExchange({
-    parts: store === null ? null : { store, source: from, stallMsMax: 1000 },
+    store,
     logger,
     send: (_to, message) => sent.push(message),
     onInput: (input) => inputs.push(input),
@@ -110,7 +99,7 @@ test('the machine is told when a snapshot is installed, and when it could not be
   const { store, inputs, fetch } = bench();
 
   fetch(7);
-  store?.installs[0]?.done.resolve();
+  store?.installs[0]?.done.resolve(meta(7));
   await settled();
   fetch(9);
   store?.installs[1]?.done.reject(new Error('cut'));
@@ -156,25 +145,28 @@ test('what fails because the node ends is not told of', async () => {
   expect(warnings).toEqual([]);
 });
 
-test('a snapshot that the log has overtaken meanwhile is not installed over the newer state', async () => {
-  const taken: string[] = [];
-  const { inputs, fetch, commit } = bench(
-    new (class extends ScriptedStore {
-      override async install(_meta: SnapshotMeta, chunks: AsyncIterable<Uint8Array>) {
-        for await (const chunk of chunks) {
-          taken.push(`${chunk.length} bytes`);
-          commit(5);
-        }
-        taken.push('in effect');
-      }
-    })(),
-  );
-
+test('a snapshot that the log has overtaken meanwhile is not installed over the newer state', () => {
+  const { store, fetch, commit } = bench();
   fetch(5);
+
+  commit(4);
+  store?.installs[0]?.check();
+  commit(5);
+
+  expect(() => store?.installs[0]?.check()).toThrow('the log has reached entry 5 by itself');
+});
+
+test('an older snapshot that the store took in its place ends the offer, and counts as what it is', async () => {
+  const { store, inputs, fetch } = bench();
+  fetch(9);
+
+  store?.installs[0]?.done.resolve(meta(7));
   await settled();
 
-  expect(taken).toEqual(['1 bytes']);
-  expect(inputs).toEqual([{ kind: 'snapshot-failed', meta: meta(5) }]);
+  expect(inputs).toEqual([
+    { kind: 'snapshot-failed', meta: meta(9) },
+    { kind: 'snapshot-installed', meta: meta(7) },
+  ]);
 });
 
 test('a store that never ends an installation ends the node, and says so before (R11)', async () => {
@@ -193,69 +185,26 @@ test('a store that never ends an installation ends the node, and says so before 
   expect(inputs).toEqual([]);
 });
 
-/** Takes one chunk after the other, each when the test says so. */
-class SlowStore extends ScriptedStore {
-  readonly #steps: PromiseWithResolvers<void>[] = [];
-  #isOver = false;
-
-  override async install(_meta: SnapshotMeta, chunks: AsyncIterable<Uint8Array>): Promise<void> {
-    for await (const _ of chunks) await this.#step();
-    await this.#step();
-    this.#isOver = true;
-  }
-
-  get isOver(): boolean {
-    return this.#isOver;
-  }
-
-  async finishStep(): Promise<void> {
-    this.#steps.shift()?.resolve();
-    await settled();
-  }
-
-  #step(): Promise<void> {
-    const step = Promise.withResolvers<void>();
-    this.#steps.push(step);
-    return step.promise;
-  }
-}
-
-test('a store that is slow and goes on is waited for, and so is the source', async () => {
-  const store = new SlowStore();
-  const chunk = Promise.withResolvers<void>();
-  const { inputs, fatal, fetch, tick } = bench(store, {
-    async *fetch() {
-      yield new Uint8Array(1);
-      await chunk.promise;
-      yield new Uint8Array(1);
-    },
-  });
+test('a store that is slow and goes on is waited for', async () => {
+  const { store, inputs, fatal, fetch, tick } = bench();
   fetch(7);
-  await settled();
 
-  tick(39);
-  await store.finishStep();
-  // Now it is the source's turn.
-  tick(500);
-  chunk.resolve();
+  for (let piece = 0; piece < 3; piece += 1) {
+    tick(39);
+    store?.installs[0]?.check();
+  }
+  store?.installs[0]?.done.resolve(meta(7));
   await settled();
-  tick(39);
-  await store.finishStep();
-  tick(39);
-  await store.finishStep();
-
-  expect(store.isOver).toBe(true);
   tick(500);
+
   expect(fatal).toEqual([]);
   expect(inputs).toEqual([{ kind: 'snapshot-installed', meta: meta(7) }]);
 });
 
-test('a store that hangs at the end, when it has all bytes, ends the node as well', async () => {
-  const store = new SlowStore();
-  const { fatal, fetch, tick } = bench(store);
+test('a store that hangs at the end, when it has all bytes, ends the node as well', () => {
+  const { store, fatal, fetch, tick } = bench();
   fetch(7);
-  await settled();
-  await store.finishStep();
+  store?.installs[0]?.check();
 
   tick(40);
 

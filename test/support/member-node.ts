@@ -2,7 +2,7 @@ import { flushCompileCache } from 'node:module';
 import { SystemClock } from '../../base/clock.ts';
 import { silentLogger } from '../../base/logger.ts';
 import { SeededRandom } from '../../base/random.ts';
-import { type FileSnapshotStore, openLevelLogStore } from '../../log-store/index.ts';
+import { openLevelLogStore } from '../../log-store/index.ts';
 import {
   createRaftNode,
   defaultRaftTimings,
@@ -11,6 +11,7 @@ import {
   type RaftNode,
   TcpTransport,
 } from '../../raft/index.ts';
+import type { SnapshotStore } from '../../raft/snapshot-store.ts';
 
 export interface MemberNodeOptions {
   readonly id: string;
@@ -21,7 +22,7 @@ export interface MemberNodeOptions {
   readonly seed: number;
   /** A long one where no leader is to be missed by mistake. */
   readonly tickMs?: number;
-  readonly snapshots?: FileSnapshotStore;
+  readonly snapshots?: SnapshotStore;
 }
 
 /**
@@ -52,14 +53,13 @@ export async function openMemberNode(options: MemberNodeOptions): Promise<RaftNo
     logger: silentLogger,
     random: new SeededRandom(seed),
     clock,
-    ...(snapshots !== undefined && { snapshots }),
   });
   const node = createRaftNode({
     config: { ...defaultRaftTimings, self, initialMembers: membershipOfVoters(voters).incoming },
     random: new SeededRandom(seed + 1),
     store,
     transport,
-    ...(snapshots !== undefined && { snapshots: { store: snapshots, source: transport } }),
+    ...(snapshots !== undefined && { snapshots }),
     clock,
     ...(options.tickMs !== undefined && { tickMs: options.tickMs }),
     logger: silentLogger,

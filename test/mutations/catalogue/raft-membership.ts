@@ -248,7 +248,7 @@ export const raftMembershipMutations: readonly Mutation[] = [
       'A witness drops entries that it and one voter committed, before another database has them.',
     edits: [
       {
-        file: 'raft/core/compaction-policy.ts',
+        file: 'test/simulation/raft/compaction-policy.ts',
         find: '(least, other) => Math.min(least, other.durablyAppliedIndex ?? 0),',
         replace:
           '(least, other) => facts.durablyAppliedIndex === null ? least : Math.min(least, other.durablyAppliedIndex ?? 0),',

@@ -176,22 +176,3 @@ test('nothing behind bytes that mean nothing is heard (S1)', async () => {
   await pair.ended;
   expect(pair.frames).toEqual([]);
 });
-
-test('room is waited for until the other side reads, or is gone', async () => {
-  await using pair = await ends();
-  pair.bare.pause();
-  while (pair.connection.write(FrameKind.messages, new Uint8Array(1024 * 1024))) {
-    await new Promise(setImmediate);
-  }
-  const room = pair.connection.room();
-  pair.bare.resume();
-  expect(await room).toBe(true);
-
-  pair.bare.pause();
-  while (pair.connection.write(FrameKind.messages, new Uint8Array(8 * 1024 * 1024))) {
-    await new Promise(setImmediate);
-  }
-  const none = pair.connection.room();
-  pair.bare.destroy();
-  expect(await none).toBe(false);
-});

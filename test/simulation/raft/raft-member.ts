@@ -7,6 +7,7 @@ import { decodeMembership } from '../../../raft/core/membership-codec.ts';
 import type { Message } from '../../../raft/core/messages.ts';
 import { type LogIndex, logIndex, type NodeId } from '../../../raft/core/types.ts';
 import { RaftNode } from '../../../raft/node.ts';
+import type { SnapshotStore } from '../../../raft/snapshot-store.ts';
 import type { RaftChecker } from '../checkers/raft-checker.ts';
 import {
   type Datagrams,
@@ -207,7 +208,7 @@ export class RaftMember implements OperatedNode {
       clock: process.clock,
       logger: simLogger(process, () => true),
       ...(!this.#isStateless && {
-        snapshots: { store: this.snapshots, source: this.#snapshotSource(process) },
+        snapshots: this.#snapshotStore(process),
       }),
       onFatal: (error) => this.#failed(process, error),
       tickMs,
@@ -282,9 +283,18 @@ export class RaftMember implements OperatedNode {
     );
   }
 
-  #snapshotSource(process: SimProcess): SimSnapshotSource {
+  #snapshotStore(process: SimProcess): SnapshotStore {
     const { network, snapshotsOf } = this.#world;
-    return new SimSnapshotSource({ process, network, snapshotsOf, processOf: processNameOf });
+    const source = new SimSnapshotSource({
+      process,
+      network,
+      snapshotsOf,
+      processOf: processNameOf,
+    });
+    return {
+      describe: () => this.snapshots.describe(),
+      install: (offer) => this.snapshots.install(offer, source.fetch(offer)),
+    };
   }
 
   /** The node ended itself. A disk that failed is a reason; anything else is a bug. */

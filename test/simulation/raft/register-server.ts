@@ -1,10 +1,10 @@
 import { utf8 } from '../../../base/bytes.ts';
 import { codeOf } from '../../../base/errors.ts';
-import { compactionIndex } from '../../../raft/core/compaction-policy.ts';
 import { allMembers, isWithoutState } from '../../../raft/core/membership.ts';
 import { type LogIndex, logIndex, type NodeId } from '../../../raft/core/types.ts';
 import type { ProposalReceipt, Raft, RaftStatus } from '../../../raft/raft-api.ts';
 import type { Connections, SimProcess, SimSocket } from '../kernel/index.ts';
+import { compactionIndex } from './compaction-policy.ts';
 import type { RegisterDatabase } from './register-database.ts';
 import type { RegisterSnapshots } from './register-snapshots.ts';
 

@@ -2,7 +2,7 @@ import { fromUtf8, utf8 } from '../../../base/bytes.ts';
 import { OperationalError } from '../../../base/errors.ts';
 import type { SnapshotMeta } from '../../../raft/core/snapshot.ts';
 import type { NodeId } from '../../../raft/core/types.ts';
-import type { SnapshotSource, SnapshotStore } from '../../../raft/snapshot-store.ts';
+import type { SnapshotOffer } from '../../../raft/snapshot-store.ts';
 import type { Network, SimProcess } from '../kernel/index.ts';
 import type { RegisterContent, RegisterDatabase } from './register-database.ts';
 
@@ -14,7 +14,7 @@ interface Snapshot {
 }
 
 /** The snapshots of one node's registers: the newest one, durable from the moment it is taken. */
-export class RegisterSnapshots implements SnapshotStore {
+export class RegisterSnapshots {
   readonly #database: RegisterDatabase;
   #newest: Snapshot | null = null;
 
@@ -43,14 +43,22 @@ export class RegisterSnapshots implements SnapshotStore {
     }
   }
 
-  async install(meta: SnapshotMeta, chunks: AsyncIterable<Uint8Array>): Promise<void> {
+  async install(
+    { meta, check }: SnapshotOffer,
+    chunks: AsyncIterable<Uint8Array>,
+  ): Promise<SnapshotMeta> {
     const parts: Uint8Array[] = [];
-    for await (const chunk of chunks) parts.push(chunk);
+    for await (const chunk of chunks) {
+      check();
+      parts.push(chunk);
+    }
+    check();
     const content: RegisterContent = JSON.parse(fromUtf8(Buffer.concat(parts)));
     // A node that is ahead of the snapshot already keeps what it has.
     if (content.appliedIndex > this.#database.appliedIndex) this.#database.install(content);
     else this.#database.flush();
     if (content.appliedIndex === this.#database.durableIndex) this.take(meta);
+    return meta;
   }
 }
 
@@ -58,16 +66,16 @@ export class RegisterSnapshots implements SnapshotStore {
  * Chunks of another node's snapshot, over the simulated network: each takes its time, and a cut or
  * a crash ends them.
  */
-export class SimSnapshotSource implements SnapshotSource {
+export class SimSnapshotSource {
   readonly #process: SimProcess;
   readonly #network: Network;
-  readonly #snapshotsOf: (node: NodeId) => SnapshotStore | null;
+  readonly #snapshotsOf: (node: NodeId) => RegisterSnapshots | null;
   readonly #processOf: (node: NodeId) => string;
 
   constructor(options: {
     readonly process: SimProcess;
     readonly network: Network;
-    readonly snapshotsOf: (node: NodeId) => SnapshotStore | null;
+    readonly snapshotsOf: (node: NodeId) => RegisterSnapshots | null;
     readonly processOf: (node: NodeId) => string;
   }) {
     this.#process = options.process;
@@ -76,7 +84,7 @@ export class SimSnapshotSource implements SnapshotSource {
     this.#processOf = options.processOf;
   }
 
-  async *fetch(from: NodeId, meta: SnapshotMeta, signal: AbortSignal): AsyncIterable<Uint8Array> {
+  async *fetch({ from, meta, signal }: SnapshotOffer): AsyncIterable<Uint8Array> {
     const peer = this.#network.findProcess(this.#processOf(from));
     const store = this.#snapshotsOf(from);
     if (peer === null || store === null) throw unavailable(from);

@@ -1,11 +1,11 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { logIndex, nodeId } from '../../../raft/core/types.ts';
 import {
   type CompactionFacts,
   type CompactionLimits,
   compactionIndex,
-} from '../../../raft/core/compaction-policy.ts';
-import { logIndex, nodeId } from '../../../raft/core/types.ts';
+} from './compaction-policy.ts';
 
 const limits: CompactionLimits = { entriesKept: 10, entriesMax: 100, bytesMax: 100_000 };
 

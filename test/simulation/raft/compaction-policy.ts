@@ -1,4 +1,4 @@
-import { type LogIndex, logIndex, type NodeId } from './types.ts';
+import { type LogIndex, logIndex, type NodeId } from '../../../raft/core/types.ts';
 
 /**
  * What each member is known to have in effect so that no crash takes it back; null while that is
