@@ -1,4 +1,5 @@
 import { hasQuorum } from './quorum.ts';
+import { isCounted } from './receive-append-response.ts';
 import { progressOf } from './replication.ts';
 import type { LeaderState } from './role-state.ts';
 import { becomeFollower } from './roles.ts';
@@ -13,6 +14,7 @@ export function tickCheckQuorum(state: RaftState, leader: LeaderState): boolean 
   const { self } = state.config;
   const isHeard = hasQuorum(state.voters, (voter) => {
     if (voter === self) return true;
+    if (!isCounted(state, leader, voter)) return false;
     const heardAt = progressOf(leader, voter).heardAtTick ?? leader.sinceTick;
     return state.tick - heardAt < state.electionTimeoutTicks;
   });

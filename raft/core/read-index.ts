@@ -79,13 +79,13 @@ function askAll(state: RaftState, leader: LeaderState): void {
 /** Answers the reads of every round that a quorum has echoed. The leader's own word counts. */
 export function confirmRounds(state: RaftState, leader: LeaderState): void {
   const { self } = state.config;
+  const echoed = (voter: NodeId): number =>
+    state.hasForgotten(voter) ? 0 : progressOf(leader, voter).readRound;
   const round = quorumReached(state.voters, (voter: NodeId) =>
-    voter === self ? leader.reads.opened : progressOf(leader, voter).readRound,
+    voter === self ? leader.reads.opened : echoed(voter),
   );
   leader.quick.confirmed(round, (asked) =>
-    allVoters(state.voters).filter(
-      (voter) => voter !== self && progressOf(leader, voter).readRound >= asked,
-    ),
+    allVoters(state.voters).filter((voter) => voter !== self && echoed(voter) >= asked),
   );
   for (const { reads, index } of leader.reads.confirm(round)) {
     for (const read of reads) answer(state, read, index);

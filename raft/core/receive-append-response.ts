@@ -57,15 +57,18 @@ export function advanceCommit(state: RaftState, leader: LeaderState): void {
   advanceMembership(state, leader);
 }
 
-/**
- * What a voter holds, if it comes with the disk that the configuration means by its name. An old
- * copy of that disk counts for nothing until its vote is taken from it. While that is impossible,
- * it counts by what it was sent since: a change under way may need it, and would never end.
- */
 function countedIndex(state: RaftState, leader: LeaderState, voter: NodeId): LogIndex {
+  return isCounted(state, leader, voter) ? progressOf(leader, voter).matchIndex : logIndex(0);
+}
+
+/**
+ * Whether a voter comes with the disk that the configuration means by its name. An old copy of that
+ * disk counts for nothing until its vote is taken from it. While that is impossible, it counts by
+ * what it was sent since: a change under way may need it, and would never end.
+ */
+export function isCounted(state: RaftState, leader: LeaderState, voter: NodeId): boolean {
   const isOldCopy = state.disks.get(voter)?.hasForgotten === true && mayChange(state, leader);
-  const isCounted = !isOldCopy && !state.hasOtherDisk(voter);
-  return isCounted ? progressOf(leader, voter).matchIndex : logIndex(0);
+  return !isOldCopy && !state.hasOtherDisk(voter);
 }
 
 /**

@@ -243,6 +243,11 @@ export class RaftState {
     return told !== undefined && meant !== undefined && meant !== told.id;
   }
 
+  /** It may have been in a later term, and voted there: its answers prove no leadership. */
+  hasForgotten(id: NodeId): boolean {
+    return this.hasOtherDisk(id) || this.disks.get(id)?.hasForgotten === true;
+  }
+
   isMember(id: NodeId): boolean {
     return id === this.config.self ? this.memberKind !== null : this.#peers.includes(id);
   }

@@ -33,8 +33,8 @@ export const peopleMutations: readonly Mutation[] = [
       },
       {
         file: 'raft/core/receive-append-response.ts',
-        find: 'return isCounted ? ',
-        replace: 'return isCounted !== null ? ',
+        find: 'return isCounted(state, leader, voter) ? ',
+        replace: 'return state !== null ? ',
       },
     ],
     scenario: 'cluster',

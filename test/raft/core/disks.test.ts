@@ -198,3 +198,22 @@ function goOn(leader: LoneNode, ticks: number): void {
     }
   }
 }
+
+test.each([
+  ['an empty folder', '7'],
+  ['an old copy of its folder', '2'],
+])('a member with %s has forgotten later terms, and confirms no leadership', (_, digit) => {
+  const n1 = node({ memberships: [born] });
+  n1.leadReady(['n2']);
+  n1.receive('n2', introduction(digit, { stage: 'born' }));
+  const { quorumRound } = n1.status;
+
+  for (let tick = 0; tick < 100 && n1.status.role === 'leader'; tick += 1) {
+    n1.acknowledge('n2', n1.status.lastIndex, n1.status.readRound);
+    expect(n1.status.quorumRound).toBeLessThanOrEqual(quorumRound);
+    n1.tick();
+    n1.persist();
+  }
+
+  expect(n1.status.role).toBe('follower');
+});

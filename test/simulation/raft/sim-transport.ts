@@ -14,6 +14,11 @@ export interface SimTransportOptions {
   readonly processOf: (peer: NodeId) => string;
   /** Whether the peer listens to this node; all do without it. */
   readonly isLetIn?: (peer: NodeId) => boolean;
+  /**
+   * Its disk was emptied or put back. Then it matters that a real link carries nothing before the
+   * node has heard that it is up, and has introduced itself.
+   */
+  readonly hasOtherDisk?: boolean;
   /** A message leaves the process. */
   readonly onSend: (to: NodeId, message: Message) => void;
 }
@@ -38,7 +43,13 @@ export class SimTransport implements Transport {
   open(events: TransportEvents): Promise<void> {
     const { process, datagrams } = this.#options;
     this.#isOpen = true;
-    datagrams.bind(process, ({ from, message }) => events.onMessage(nodeId(hostOf(from)), message));
+    const heard = new Set<NodeId>();
+    datagrams.bind(process, ({ from, message }) => {
+      const peer = nodeId(hostOf(from));
+      if (this.#options.hasOtherDisk === true && !heard.has(peer)) events.onPeer(peer, 'up');
+      heard.add(peer);
+      events.onMessage(peer, message);
+    });
     this.#stopProbing = process.clock.every(probeMs, () => this.#probe(events));
     return Promise.resolve();
   }
