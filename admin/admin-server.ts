@@ -6,7 +6,10 @@ import { codeOf, messageOf } from '../base/errors.ts';
 import { FatalError } from '../base/fatal.ts';
 import { addressText } from '../base/host.ts';
 import type { Logger } from '../base/logger.ts';
+import type { Donation } from '../mysql-bridge/snapshot/core/donor-choice.ts';
+import type { SnapshotCopy } from '../mysql-bridge/snapshot/snapshot-files.ts';
 import type { SessionList } from '../proxy/index.ts';
+import { SnapshotFetchError } from '../raft/errors.ts';
 import type { RequireTlsReport } from '../raft/index.ts';
 import { AdminListener } from './admin-listener.ts';
 import { transferCarefully } from './careful-transfer.ts';
@@ -15,7 +18,7 @@ import { summarize } from './cluster-summary.ts';
 import { lastWordsOf } from './last-words.ts';
 import { registerLatencyMetrics } from './latency-metrics.ts';
 import type { ClusterLatency, LatencyReport } from './latency-report.ts';
-import { logRoute } from './log-route.ts';
+import { backupRoute, logRoute } from './log-route.ts';
 import { type MemberReport, type MemberRequest, memberRequestOf } from './member-change.ts';
 import { registerMetrics } from './metrics.ts';
 import type {
@@ -26,11 +29,19 @@ import type {
   NodeStatus,
   UnreachableMember,
 } from './node-status.ts';
-import { type AdminPeer, type PeerAccess, type PeerRequest, requestPeer } from './peer-request.ts';
+import {
+  type AdminPeer,
+  type PeerAccess,
+  type PeerRequest,
+  requestPeer,
+  streamOfPeer,
+} from './peer-request.ts';
 import { type DialledPeer, reachRoute } from './reach-route.ts';
 import { type AdminAccess, RequestGuard } from './request-guard.ts';
 import type { ClusterSessions } from './session-report.ts';
 import { type SnapshotHost, snapshotRoute } from './snapshot-route.ts';
+import type { SnapshotLender } from './snapshot-transfer.ts';
+import { openRemoteCopy, transferRoute } from './snapshot-transfer.ts';
 import { type StatementRequest, statementRequestOf } from './statement-news.ts';
 
 /** How a transfer asked for over HTTP ended. */
@@ -70,7 +81,7 @@ export interface AdminServerOptions {
   /** Absent: this node takes no part in comparisons, as those of older versions. */
   readonly comparison?: CheckHost;
   /** Absent: this node takes none. */
-  readonly snapshots?: SnapshotHost;
+  readonly snapshots?: SnapshotHost & SnapshotLender;
   /** For backups. Absent: this node has no log that it could read. */
   readonly log?: FedLog;
   readonly logger: Logger;
@@ -116,9 +127,11 @@ export class AdminServer {
     registerLatencyMetrics(this.#registry, () => options.host.latency());
     this.#refusals();
     this.#routes();
-    const { comparison: host, log } = options;
+    const { comparison: host, log, snapshots: lender } = options;
     if (host !== undefined) checkRoutes(this.#http, { host, guard: this.#guard, logger });
     if (log !== undefined) logRoute(this.#http, { log, guard: this.#guard, clock });
+    if (lender !== undefined) transferRoute(this.#http, { lender, guard: this.#guard, clock });
+    if (lender !== undefined) backupRoute(this.#http, { lender, guard: this.#guard });
     this.#statementRoute();
     reachRoute(this.#http, { ...options, guard: this.#guard });
     snapshotRoute(this.#http, {
@@ -253,6 +266,18 @@ export class AdminServer {
       if (member.id !== self)
         void this.#passOn(member, '/statements', body, { isUrgentNews: true });
     }
+  }
+
+  /** A snapshot of another member. */
+  openCopy({ donor, snapshot }: Donation, signal: AbortSignal): Promise<SnapshotCopy> {
+    const { members, access } = this.#options;
+    const peer = members.find(({ id }) => id === donor);
+    if (peer === undefined) return Promise.reject(new SnapshotFetchError(`${donor} is no member`));
+    return openRemoteCopy(
+      snapshot,
+      (path, stop) => streamOfPeer(peer, { path, signal: stop }, access),
+      { clock, signal },
+    );
   }
 
   #nodesText(): string {

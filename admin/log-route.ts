@@ -1,9 +1,11 @@
 import { Readable } from 'node:stream';
 import type { FastifyInstance } from 'fastify';
+import { z } from 'zod';
 import { type FedLog, feedLog } from '../backup/log-feed.ts';
 import type { Clock } from '../base/clock.ts';
 import { logIndex } from '../raft/core/types.ts';
 import type { RequestGuard } from './request-guard.ts';
+import type { SnapshotLender } from './snapshot-transfer.ts';
 
 /** Each reads from the disk that commits wait for. */
 const streamsMax = 4;
@@ -53,4 +55,31 @@ function orderOf(
   const first = String(query.first);
   if (!/^[1-9]\d{0,14}$/.test(first)) return null;
   return { first: logIndex(Number(first)), isFollowed: 'follow' in query };
+}
+
+const placeSchema = z.strictObject({
+  // People are shown it on their terminals.
+  name: z.string().regex(/^[ -~]{1,200}$/),
+  index: z.int().nonnegative(),
+  snapshotIndex: z.int().positive().optional(),
+  provenAt: z.iso.datetime().nullable(),
+});
+
+/** `POST /backup`: a backup says how far it is, so that all nodes keep what it needs next. */
+export function backupRoute(
+  http: FastifyInstance,
+  {
+    lender,
+    guard,
+  }: { readonly lender: Pick<SnapshotLender, 'holdFor'>; readonly guard: RequestGuard },
+): void {
+  http.post('/backup', { onRequest: guard.for('order') }, (request, reply) => {
+    const place = placeSchema.safeParse(request.body).data;
+    if (place === undefined) {
+      const message = 'the body is {"name", "index", "provenAt"}, and perhaps "snapshotIndex"';
+      return reply.code(400).send({ code: 'ADMIN_BAD_REQUEST', message });
+    }
+    lender.holdFor({ ...place, name: `backup ${place.name}` });
+    return { outcome: 'noted' };
+  });
 }

@@ -1,5 +1,5 @@
 import type { CheckSummary } from '../mysql-bridge/compare/check-report.ts';
-import type { SnapshotStatus } from '../mysql-bridge/snapshot/snapshot-keeper.ts';
+import type { SnapshotStatus } from '../mysql-bridge/snapshot/core/snapshot-status.ts';
 import type { RaftStatus } from '../raft/raft-api.ts';
 import type { OwnProblem } from './problems.ts';
 import type { SuspectStatement } from './statement-news.ts';
@@ -192,4 +192,9 @@ export interface LastSeen {
   /** Wall clock, ISO 8601. */
   readonly at: string;
   readonly files: NodeFiles | null;
+}
+
+/** What those say that answer. */
+export function reachedOf({ nodes }: Pick<ClusterStatus, 'nodes'>): readonly NodeStatus[] {
+  return nodes.flatMap((member) => (member.kind === 'reached' ? [member.status] : []));
 }

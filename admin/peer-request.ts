@@ -94,11 +94,36 @@ function agentOf(
   return agent;
 }
 
+/** The body of a `GET` as it comes. Rejects unless the other node has TLS, and gives it. */
+export async function streamOfPeer(
+  peer: AdminPeer,
+  request: Pick<PeerRequest, 'path' | 'signal'>,
+  { tls }: PeerAccess,
+): Promise<AsyncIterable<Uint8Array>> {
+  if (tls === null) throw new Error('this node has no certificate');
+  const { checkServerIdentity, ...options } = tls.dialOptions(peer.id);
+  const agent = agentOf(tls, peer.id, checkServerIdentity);
+  const response = await responseOf({ ...options, agent }, peer, request);
+  if (response.statusCode === 200) return response;
+  throw new Error(
+    `${peer.id} answered with HTTP status ${response.statusCode}: ${await text(response)}`,
+  );
+}
+
 async function requestBy(
+  connection: RequestOptions,
+  peer: AdminPeer,
+  request: PeerRequest,
+): Promise<PeerAnswer> {
+  const response = await responseOf(connection, peer, request);
+  return answerOf(response.statusCode ?? 0, await text(response));
+}
+
+function responseOf(
   connection: RequestOptions,
   { host, adminPort: port }: AdminPeer,
   { path, body, headers, signal }: PeerRequest,
-): Promise<PeerAnswer> {
+): Promise<IncomingMessage> {
   const answered = Promise.withResolvers<IncomingMessage>();
   const question = requestHttps({
     ...connection,
@@ -109,8 +134,7 @@ async function requestBy(
   question.on('error', answered.reject);
   question.once('response', answered.resolve);
   question.end(body === undefined ? undefined : JSON.stringify(body));
-  const response = await answered.promise;
-  return answerOf(response.statusCode ?? 0, await text(response));
+  return answered.promise;
 }
 
 /** A password goes out with orders, and where it is asked for. */

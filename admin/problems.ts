@@ -25,6 +25,8 @@ export const problemCodes = [
   'password-file',
   'account-hosts',
   'not-admitted',
+  'seeding',
+  'no-snapshot',
   'tls-optional',
   'removed',
   'stands-still',
@@ -117,7 +119,7 @@ const remedies: Readonly<Record<ProblemCode, Remedy>> = {
     command: ({ files }) => `df -h ${wordOf(files?.data ?? '.')}`,
   },
   'disk-fills': {
-    advice: 'Add space before that: the log keeps all that was ever written. What there is:',
+    advice: 'Add space before that, or see above what holds the log. What there is:',
     command: ({ files }) => `df -h ${wordOf(files?.data ?? '.')}`,
   },
   'port-taken': {
@@ -156,6 +158,14 @@ const remedies: Readonly<Record<ProblemCode, Remedy>> = {
   'not-admitted': {
     advice: 'It goes on by itself when the nodes it needs are there. To see whether they are:',
     command: ask('status'),
+  },
+  seeding: {
+    advice: 'It goes on by itself, also after a restart. To see how far it is:',
+    command: ask('status'),
+  },
+  'no-snapshot': {
+    advice: 'It is tried again; until then the log grows. To try now:',
+    command: ask('snapshot'),
   },
   'tls-optional': {
     advice: 'Upgrade the nodes that are left, then have all of them require TLS:',

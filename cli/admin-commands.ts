@@ -3,9 +3,9 @@ import type { Clock } from '../base/clock.ts';
 import { OperationalError } from '../base/errors.ts';
 import { fetchCluster } from './admin-client.ts';
 import { requestTransfer } from './request-transfer.ts';
-import { renderSnapshots } from './snapshot.ts';
 import { renderStatus } from './status-table.ts';
 import { renderHeadline, renderProblems } from './status-text.ts';
+import { renderStorage } from './storage-text.ts';
 import type { Terminal } from './terminal.ts';
 
 /** An admin port, and who asks. */
@@ -37,8 +37,8 @@ export async function runStatus(
   if (options.json) terminal.line(JSON.stringify({ ...cluster, summary }, null, 2));
   else {
     terminal.line(`${renderHeadline(summary, look)}\n\n${renderStatus(cluster, look)}`);
-    const snapshots = renderSnapshots(cluster);
-    if (snapshots !== '') terminal.line(`\n${snapshots}`);
+    const storage = renderStorage(cluster, look);
+    if (storage !== '') terminal.line(`\n${storage}`);
     if (summary.problems.length > 0) terminal.line(`\n${renderProblems(summary.problems, look)}`);
   }
   return summary.areWritesPossible && summary.leaders.length === 1 ? 0 : exitNoWrites;

@@ -1,10 +1,10 @@
 import type { ClusterStatus, NodeStatus } from '../admin/node-status.ts';
 import type { SnapshotReport } from '../admin/snapshot-route.ts';
+import { sizeText } from '../admin/transfer-text.ts';
 import type { Clock } from '../base/clock.ts';
 import { OperationalError } from '../base/errors.ts';
 import { answerOf, askNode, fetchCluster } from './admin-client.ts';
 import type { AdminAddress } from './admin-commands.ts';
-import { wrap } from './status-text.ts';
 import type { Terminal } from './terminal.ts';
 
 const orderTimeoutMs = 15_000;
@@ -33,7 +33,7 @@ export async function runSnapshot(
         throw failed(`${node} took no snapshot: ${snapshots.fault ?? 'its disk has none'}`);
       const seconds = Math.round((clock.monotonicMs() - begunMs) / 1000);
       terminal.line(
-        `${node} has a snapshot of log index ${newest.index}: ${size(newest.bytes)}, after ${seconds} s.`,
+        `${node} has a snapshot of log index ${newest.index}: ${sizeText(newest.bytes)}, after ${seconds} s.`,
       );
       return;
     }
@@ -48,27 +48,4 @@ function statusOf(cluster: ClusterStatus, node: string): NodeStatus | null {
 
 function failed(message: string): OperationalError {
   return new OperationalError('ADMIN_SNAPSHOT_FAILED', message, { retryable: true });
-}
-
-/** The snapshots of all nodes in a sentence; empty without any. */
-export function renderSnapshots({ nodes }: ClusterStatus): string {
-  const texts = nodes.flatMap((member) => {
-    const held = member.kind === 'reached' ? (member.status.snapshots?.held ?? []) : [];
-    const newest = held.at(-1);
-    if (newest === undefined) return [];
-    const bytes = held.reduce((sum, one) => sum + one.bytes, 0);
-    return [`${member.id} ${held.length} (${size(bytes)}, newest ${minuteOf(newest.takenAt)})`];
-  });
-  return texts.length === 0 ? '' : wrap(`Snapshots: ${texts.join(', ')}.`, '  ').join('\n');
-}
-
-function minuteOf(time: string): string {
-  return `${time.slice(0, 16).replace('T', ' ')} UTC`;
-}
-
-function size(bytes: number): string {
-  const mebibytes = bytes / 1024 / 1024;
-  return mebibytes < 10_240
-    ? `${Math.round(mebibytes)} MiB`
-    : `${Math.round(mebibytes / 1024)} GiB`;
 }

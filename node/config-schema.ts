@@ -202,6 +202,10 @@ export const nodeSchema = z
       .strictObject({
         /** One is taken when the log has grown by so much; 0: only when told. */
         everyLogMiB: z.int().min(0).max(1_073_741_824).default(1024),
+        /** And when the newest is so old. */
+        everyHours: z.number().min(0.001).max(100_000).default(24),
+        /** So much of the log is kept for a member, a backup or a replica that is away. */
+        heldLogMiB: z.int().min(0).max(1_073_741_824).default(10_240),
         kept: z.int().min(1).max(100).default(2),
         mebibytesPerSecond: z.int().min(1).max(100_000).default(50),
       })

@@ -11,7 +11,7 @@ import { addressText } from '../base/host.ts';
 import type { TransactionLedger } from '../mysql-bridge/ledger/transaction-ledger.ts';
 import type { Bridge, BridgeStatus } from '../mysql-bridge/role/bridge.ts';
 import type { MySqlServer } from '../mysql-bridge/server/mysql-server.ts';
-import type { SnapshotStatus } from '../mysql-bridge/snapshot/snapshot-keeper.ts';
+import type { SnapshotStatus } from '../mysql-bridge/snapshot/core/snapshot-status.ts';
 import type { NodeProxy } from '../proxy/index.ts';
 import type { Raft, RaftStatus } from '../raft/raft-api.ts';
 import type { MemberConfig, NodeConfig } from './config-schema.ts';
@@ -30,7 +30,7 @@ export interface StatusFacts {
   readonly comparison: { readonly status: CheckStatus };
   readonly accounts: { readonly problem: string | null };
   readonly room: { readonly status: DiskStatus | null };
-  readonly snapshots: { readonly status: SnapshotStatus };
+  readonly snapshots: SnapshotStatus | undefined;
   readonly uptimeMs: number;
   readonly refusedStatements: readonly SuspectStatement[];
   readonly isGateOpen: boolean;
@@ -75,6 +75,8 @@ export function nodeStatus(facts: StatusFacts): NodeStatus {
         lostAccounts: facts.accounts.problem,
         secretProblem: facts.secretProblem,
         passwordFaults: facts.passwordFaults,
+        snapshots: facts.snapshots,
+        isSeeding: raft.status.installingIndex !== null,
         waitsFor: raft.status.waitsFor,
         disk: facts.room.status,
         // One voice is enough, and the leader carries out the command.
@@ -98,7 +100,7 @@ export function nodeStatus(facts: StatusFacts): NodeStatus {
     },
     disk: facts.room.status,
     check: facts.comparison.status,
-    snapshots: facts.snapshots.status,
+    ...(facts.snapshots && { snapshots: facts.snapshots }),
   };
 }
 
@@ -154,7 +156,6 @@ export function healthOf(
     case 'fencing':
     case 'backing-off':
     case 'condemning':
-    case 'quarantined':
     case 'rebuilding':
       return 'down';
     default:

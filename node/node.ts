@@ -36,7 +36,7 @@ import type { ClusterSecrets } from './secret-files.ts';
 import { derivePassword, deriveServerId, deriveUuid } from './secrets.ts';
 import { makeServerIdentity, type ServerIdentity } from './server-identity.ts';
 import { extraOptions, serverOptions } from './server-options.ts';
-import { createSnapshots, lateSupply, type NodeSnapshots, noSnapshots } from './snapshot-wiring.ts';
+import { NodeSnapshots } from './snapshot-wiring.ts';
 import { buildSource, sourceAccounts } from './source-wiring.ts';
 import { stageText } from './stage-text.ts';
 import { StatementWatch } from './statement-watch.ts';
@@ -79,7 +79,6 @@ interface Parts {
   readonly accounts: AccountWatch;
   readonly room: RoomWatch;
   readonly certificates: OwnCertificates;
-  readonly snapshots: NodeSnapshots;
 }
 
 /**
@@ -95,6 +94,7 @@ export class Node {
   readonly #timings: CommitTimings;
   readonly #accountFiles: AccountFiles;
   #parts: Parts | null = null;
+  #snapshots: NodeSnapshots | undefined;
   #openTerm: number | null = null;
   #version = '';
   #transport: NodeTransport | null = null;
@@ -139,9 +139,10 @@ export class Node {
     );
     this.#closers.push(() => store.close());
 
-    const observer = this.#timings;
+    this.#snapshots = await NodeSnapshots.open(this.#options);
     const { raft, transport, hasLeft } = buildRaft(store, {
-      ...{ config, world, logger, onFatal, observer },
+      ...{ config, world, logger, onFatal, observer: this.#timings },
+      ...(this.#snapshots && { snapshots: this.#snapshots.forRaft }),
       credentials: currentCredentials(certificates),
     });
     this.#transport = transport;
@@ -174,16 +175,15 @@ export class Node {
       ...{ clock, logger },
     });
     const watches = { watch, comparison, ...this.#watch({ server, proxy, bridge, admin }) };
-    const built = { raft, ledger, server, proxy, bridge, admin, certificates, ...watches };
-    const snapshots = createSnapshots({ ...this.#options, ...built, installation, account });
-    this.#parts = { ...built, snapshots };
+    this.#parts = { raft, ledger, server, proxy, bridge, admin, certificates, ...watches };
+    this.#snapshots?.build({ ...this.#parts, store, transport, source, installation, account });
 
     this.#options.observer?.built(this.#parts);
     await this.#openParts(source, this.#parts);
   }
 
   async #openParts(source: NodeSource, parts: Parts): Promise<void> {
-    const { admin, bridge, comparison, raft, server, snapshots, watch } = parts;
+    const { admin, bridge, comparison, raft, server, watch } = parts;
     const { world } = this.#options;
     await this.#openClientPorts(source, parts);
     raft.onChange(() => this.#publishView());
@@ -197,10 +197,11 @@ export class Node {
     await raft.open();
     void watch.run();
     this.#closers.push(() => Promise.resolve(watch.close()));
-    for (const part of [bridge, comparison, snapshots]) this.#closers.push(() => part.close());
+    for (const part of [bridge, comparison, this.#snapshots?.keeper])
+      this.#closers.push(async () => await part?.close());
     if (!world.exists(server.dataDirectory))
       this.#options.onProgress('initialising its data folder');
-    await snapshots.open();
+    this.#snapshots?.keeper.open();
     await bridge.open();
     comparison.open();
     this.#publishView();
@@ -280,6 +281,7 @@ export class Node {
       ...this.#parts,
       config,
       self: this.#self,
+      snapshots: this.#snapshots?.keeper.status,
       uptimeMs: clock.monotonicMs() - this.#startedMs,
       isGateOpen: this.#openTerm !== null,
       version: this.#version,
@@ -350,6 +352,7 @@ export class Node {
     const { config, logger, world, onFatal } = this.#options;
     return TransactionLedger.open({
       raft,
+      snapshots: this.#snapshots?.shelf,
       checkpointPath: join(config.dataDirectory, 'ledger.json'),
       ...(world.files !== undefined && { checkpointFiles: world.files.checkpoint }),
       ...(world.sizes !== undefined && { limits: world.sizes.ledger }),
@@ -419,7 +422,7 @@ export class Node {
           assert(this.#parts !== null, 'a bridge asks once its node is built');
           return otherServers(await this.#parts.admin.cluster(), parts.raft.status);
         },
-        snapshots: world.createSnapshots && lateSupply(() => this.#parts?.snapshots ?? noSnapshots),
+        snapshots: this.#snapshots?.forBridge,
         dumpServerId: deriveServerId(config.clusterId, `${config.node} dump`),
         dumpUuid: deriveUuid(config.clusterId, `${config.node} dump`),
         gate: {
@@ -474,7 +477,7 @@ export class Node {
         requireTls: () => requireTls(this.#transport),
       },
       comparison,
-      snapshots: { order: () => this.#parts?.snapshots.order() ?? noSnapshots.order() },
+      ...(this.#snapshots && { snapshots: this.#snapshots.forAdmin }),
       log: raft,
       logger,
     });

@@ -1,7 +1,9 @@
 import type { DiskStatus } from '../admin/node-status.ts';
 import type { OwnProblem, ProblemCode } from '../admin/problems.ts';
+import { transferText } from '../admin/transfer-text.ts';
 import type { BridgeStatus } from '../mysql-bridge/role/bridge.ts';
 import { isFull } from '../mysql-bridge/server/data-disk.ts';
+import type { SnapshotStatus } from '../mysql-bridge/snapshot/core/snapshot-status.ts';
 
 /** A server that is back sooner is no matter for a person. */
 const passingMsMax = 5000;
@@ -28,6 +30,9 @@ type Facts = Pick<BridgeStatus, 'complaints' | 'diskFault' | 'failure' | 'stands
   readonly waitsFor: readonly string[] | null;
   /** See `RoomWatch.status`. */
   readonly disk: DiskStatus | null;
+  readonly snapshots?: SnapshotStatus | undefined;
+  /** It lacks entries that the leader's log no longer has. */
+  readonly isSeeding?: boolean;
   /** Nodes may still speak without TLS. */
   readonly isTlsMissing: boolean;
 };
@@ -41,7 +46,7 @@ export function ownProblems(facts: Facts, nowMs: number): readonly OwnProblem[] 
   if (diskFault !== null && problems.every(({ code }) => code !== 'disk-full')) {
     problems.push({ code: isFull(diskFault) ? 'disk-full' : 'disk-fault', text: diskFault });
   }
-  problems.push(...roomProblem(facts));
+  problems.push(...roomProblem(facts), ...snapshotProblem(facts));
   for (const text of complaints) {
     if (text !== diskFault)
       problems.push({ code: isWaiting ? 'applier-waits' : 'stands-still', text });
@@ -66,6 +71,22 @@ function admissionProblem({ waitsFor }: Facts): readonly OwnProblem[] {
       ? 'its disk is new or was emptied: it has no vote until a leader that the others elected has admitted it'
       : `its disk is empty, and a cluster is born when all members have said so: nothing was heard of ${waitsFor.join(', ')}`;
   return [{ code: 'not-admitted', text }];
+}
+
+function snapshotProblem({ snapshots, isSeeding }: Facts): readonly OwnProblem[] {
+  if (snapshots === undefined) return [];
+  const { fetching, fault, wantedFrom, isTaking } = snapshots;
+  const why = fault === null ? '' : `: ${fault}`;
+  if (isSeeding === true || (wantedFrom !== null && fetching !== null)) {
+    const how = fetching === null ? '' : `, ${transferText(fetching)}`;
+    return [{ code: 'seeding', text: `it fetches a snapshot${how}${fetching?.donor ? '' : why}` }];
+  }
+  if (isTaking || (fault === null && wantedFrom === null)) return [];
+  const what =
+    wantedFrom === null
+      ? 'its last snapshot failed'
+      : 'it has no sound snapshot to build its MySQL from';
+  return [{ code: 'no-snapshot', text: `${what}${why}` }];
 }
 
 function roomProblem({ disk }: Facts): readonly OwnProblem[] {

@@ -6,6 +6,7 @@ import type { NodeId } from '../raft/core/types.ts';
 import { defaultRaftTimings, nodeId, type RequireTlsReport, voterMember } from '../raft/index.ts';
 import type { RaftStatus } from '../raft/raft-api.ts';
 import type { RaftObserver } from '../raft/raft-observer.ts';
+import type { SnapshotStore } from '../raft/snapshot-store.ts';
 import type { LinkSecurity } from '../raft/tcp/link-security.ts';
 import { clusterFingerprint, initialMembersFingerprint } from './config.ts';
 import type { MemberConfig, NodeConfig } from './config-schema.ts';
@@ -22,6 +23,7 @@ export interface RaftWiring {
   readonly logger: Logger;
   readonly onFatal: (error: unknown) => void;
   readonly observer?: RaftObserver;
+  readonly snapshots?: SnapshotStore;
   /** What this node shows to the others now; without it, it speaks to them without TLS. */
   readonly credentials?: (() => NodeCredentials) | null;
 }

@@ -1,7 +1,8 @@
 import { join } from 'node:path';
-import type { Logger } from '../base/logger.ts';
-import type { TransactionLedger } from '../mysql-bridge/ledger/transaction-ledger.ts';
-import type { Bridge } from '../mysql-bridge/role/bridge.ts';
+import type { ClusterStatus } from '../admin/node-status.ts';
+import type { SnapshotHost } from '../admin/snapshot-route.ts';
+import type { SnapshotLender } from '../admin/snapshot-transfer.ts';
+import { assert } from '../base/assert.ts';
 import type { SnapshotSupply } from '../mysql-bridge/role/bridge-parts.ts';
 import type {
   InternalAccount,
@@ -9,65 +10,151 @@ import type {
   MySqlServer,
 } from '../mysql-bridge/server/mysql-server.ts';
 import { SqlConnection } from '../mysql-bridge/server/sql-connection.ts';
-import type { SnapshotKeeper } from '../mysql-bridge/snapshot/snapshot-keeper.ts';
-import type { Raft } from '../raft/raft-api.ts';
+import type { SnapshotPeer } from '../mysql-bridge/snapshot/core/snapshot-status.ts';
+import type { SnapshotFolderOptions } from '../mysql-bridge/snapshot/snapshot-folder.ts';
+import { SnapshotKeeper } from '../mysql-bridge/snapshot/snapshot-keeper.ts';
+import type { SnapshotLimits, SnapshotParts } from '../mysql-bridge/snapshot/snapshot-parts.ts';
+import type { SnapshotShelf } from '../mysql-bridge/snapshot/snapshot-shelf.ts';
+import type { RaftStatus } from '../raft/raft-api.ts';
+import type { SnapshotStore } from '../raft/snapshot-store.ts';
 import type { NodeConfig } from './config-schema.ts';
-import type { RoomWatch } from './room-watch.ts';
-import type { NodeAdmin, World } from './world.ts';
+import type { NodeOptions } from './node.ts';
+import { deriveServerId } from './secrets.ts';
+import type { NodeAdmin, NodeLogStore, NodeSource, NodeTransport } from './world.ts';
 
-export type NodeSnapshots = SnapshotSupply &
-  Pick<SnapshotKeeper, 'open' | 'close' | 'order' | 'status'>;
+const mebibyte = 1024 * 1024;
+const lookMs = 5000;
 
-/** Of a node that takes none. */
-export const noSnapshots: NodeSnapshots = {
-  status: { isTaking: false, held: [], fault: null },
-  order: () => ({ outcome: 'refused', reason: 'it takes no snapshots now' }),
-  origin: () => Promise.resolve(null),
-  inPlaceOf: () => null,
-  open: () => Promise.resolve(),
-  close: () => Promise.resolve(),
-};
+/**
+ * The snapshots of a node. Raft, the ledger, the bridge and the admin port need them, and their
+ * keeper needs all of those: so it is built last, and they reach it through this.
+ */
+export class NodeSnapshots {
+  readonly shelf: SnapshotShelf;
+  readonly #options: Pick<NodeOptions, 'config' | 'logger' | 'world'>;
+  #keeper: SnapshotKeeper | null = null;
 
-/** For a bridge, which is built before the snapshots of its server. */
-export function lateSupply(supply: () => SnapshotSupply): SnapshotSupply {
+  /** Undefined in a world without snapshots. */
+  static open(
+    options: Pick<NodeOptions, 'config' | 'logger' | 'world'>,
+  ): Promise<NodeSnapshots> | undefined {
+    const { config, logger, world } = options;
+    const opening = world.openShelf?.(folderOptions(config, { clock: world.clock, logger }));
+    return opening?.then((shelf) => new NodeSnapshots(shelf, options));
+  }
+
+  private constructor(
+    shelf: SnapshotShelf,
+    options: Pick<NodeOptions, 'config' | 'logger' | 'world'>,
+  ) {
+    this.shelf = shelf;
+    this.#options = options;
+  }
+
+  get keeper(): SnapshotKeeper {
+    assert(this.#keeper !== null, 'nobody asks for snapshots before the node is built');
+    return this.#keeper;
+  }
+
+  get forRaft(): SnapshotStore {
+    return {
+      describe: () => this.keeper.describe(),
+      install: (offer) => this.keeper.install(offer),
+    };
+  }
+
+  get forBridge(): SnapshotSupply {
+    return {
+      origin: () => this.shelf.origin(),
+      distrust: (untilMs) => this.keeper.distrust(untilMs),
+      inPlaceOf: (condemned) => this.keeper.inPlaceOf(condemned),
+      discard: (copy) => this.keeper.discard(copy),
+    };
+  }
+
+  get forAdmin(): SnapshotHost & SnapshotLender {
+    return {
+      mebibytesPerSecond: this.#options.config.snapshots.mebibytesPerSecond,
+      order: () => this.keeper.order(),
+      lend: (wanted) => this.keeper.lend(wanted),
+      holdFor: (reader) => this.keeper.holdFor(reader),
+    };
+  }
+
+  build(
+    parts: Pick<SnapshotParts, 'bridge' | 'ledger' | 'raft'> & {
+      readonly store: NodeLogStore;
+      readonly transport: NodeTransport;
+      readonly source: NodeSource;
+      readonly server: MySqlServer;
+      readonly admin: NodeAdmin;
+      readonly installation: MySqlInstallation;
+      readonly account: InternalAccount;
+    },
+  ): void {
+    const { config, logger, world } = this.#options;
+    const { raft, ledger, bridge, admin, account, source } = parts;
+    const { clock, openSession } = world;
+    const endpoint = { kind: 'port', port: parts.server.adminPort } as const;
+    const ownId = deriveServerId(config.clusterId, config.node);
+    this.#keeper = new SnapshotKeeper({
+      ...{ raft, ledger, bridge, clock, logger, shelf: this.shelf },
+      limits: { ...snapshotLimits(config), ...world.sizes?.snapshots },
+      mysqlVersion: parts.installation.version,
+      connect: () => new SqlConnection({ ...account, endpoint }, clock, openSession),
+      logBytesBehind: (index) => parts.store.bytesBehind(index),
+      peers: async () => snapshotPeers(await admin.cluster(), raft.status),
+      openCopy: (donation, signal) => admin.openCopy(donation, signal),
+      replicas: () =>
+        (source.dumps ?? []).flatMap(({ replicaServerId: id, nextIndex, isOneShot }) =>
+          id === ownId || isOneShot || nextIndex === null
+            ? []
+            : [{ name: `replica ${id}`, index: nextIndex - 1 }],
+        ),
+      isFirstReleaseLetIn: () => parts.transport.plainLinks === 'allowed',
+    });
+  }
+}
+
+export function folderOptions(
+  { dataDirectory, snapshots }: NodeConfig,
+  around: Pick<SnapshotFolderOptions, 'clock' | 'logger'>,
+): SnapshotFolderOptions {
   return {
-    origin: () => supply().origin(),
-    inPlaceOf: (condemned, origin) => supply().inPlaceOf(condemned, origin),
+    ...around,
+    directory: join(dataDirectory, 'snapshots'),
+    serverDirectory: join(dataDirectory, 'mysql'),
+    mebibytesPerSecond: snapshots.mebibytesPerSecond,
   };
 }
 
-/** What takes and keeps the snapshots of a node, as its settings say. */
-export function createSnapshots(wiring: {
-  readonly config: NodeConfig;
-  readonly world: World;
-  readonly logger: Logger;
-  readonly raft: Raft;
-  readonly ledger: TransactionLedger;
-  readonly bridge: Bridge;
-  readonly server: MySqlServer;
-  readonly admin: Pick<NodeAdmin, 'cluster'>;
-  readonly room: RoomWatch;
-  readonly installation: MySqlInstallation;
-  readonly account: InternalAccount;
-}): NodeSnapshots {
-  const { config, world, logger, raft, ledger, bridge, server, account } = wiring;
-  const { clock, openSession } = world;
-  const endpoint = { kind: 'port', port: server.adminPort } as const;
-  const snapshots = world.createSnapshots?.({
-    ...{ raft, ledger, bridge, clock, logger },
-    directory: join(config.dataDirectory, 'snapshots'),
-    limits: config.snapshots,
-    dataDirectory: server.dataDirectory,
-    mysqlVersion: wiring.installation.version,
-    connect: () => new SqlConnection({ ...account, endpoint }, clock, openSession),
-    logBytes: () => wiring.room.status?.logBytes ?? null,
-    isAnotherTaking: async () =>
-      (await wiring.admin.cluster()).nodes.some(
-        (member) =>
-          member.kind === 'reached' &&
-          member.id !== config.node &&
-          member.status.snapshots?.isTaking === true,
-      ),
+export function snapshotLimits({ snapshots }: NodeConfig): SnapshotLimits {
+  return {
+    everyLogBytes: snapshots.everyLogMiB * mebibyte,
+    everyMs: snapshots.everyHours * 3_600_000,
+    kept: snapshots.kept,
+    heldLogBytes: snapshots.heldLogMiB * mebibyte,
+    bytesPerSecond: snapshots.mebibytesPerSecond * mebibyte,
+    lookMs,
+  };
+}
+
+/** All that answer, since a node that is seeded does not know the members yet; and who is away. */
+export function snapshotPeers({ nodes }: ClusterStatus, raft: RaftStatus): readonly SnapshotPeer[] {
+  const there = nodes.flatMap((member) => {
+    if (member.kind !== 'reached' || member.id === raft.id || member.status.node !== member.id)
+      return [];
+    const { raft: theirs, mysql, snapshots } = member.status;
+    if (snapshots === undefined) return [];
+    if (theirs.isRemoved && raft.peers.every(({ id }) => id !== member.id)) return [];
+    const { firstIndex, commitIndex, persistedIndex } = theirs;
+    const told = {
+      ...{ firstIndex, commitIndex, persistedIndex, snapshots, mysqlVersion: mysql.version },
+      isLeader: theirs.role === 'leader',
+      isReplica: mysql.role === 'replica' && mysql.rebuild === 'none' && mysql.standstill === null,
+    };
+    return [{ id: member.id, told }];
   });
-  return snapshots ?? noSnapshots;
+  const away = raft.peers.filter(({ id }) => there.every((peer) => peer.id !== id));
+  return [...there, ...away.map(({ id }) => ({ id, told: null }))];
 }

@@ -24,8 +24,6 @@ export function stageText(state: RoleState): string | null {
       return 'keeping MySQL down: why is being written to disk';
     case 'rebuilding':
       return 'building MySQL anew from the log';
-    case 'quarantined':
-      return 'keeping MySQL down: it holds what the log does not';
     case 'replica':
     case 'primary':
     case 'quiescing':

@@ -10,7 +10,7 @@ import { keepPassword } from '../mysql-bridge/server/account-mark.ts';
 import { bytesBelow, freeBytesOf } from '../mysql-bridge/server/data-folder.ts';
 import { openMysql2Session } from '../mysql-bridge/server/mysql2-session.ts';
 import { MysqldProcess } from '../mysql-bridge/server/mysqld-process.ts';
-import { SnapshotKeeper } from '../mysql-bridge/snapshot/snapshot-keeper.ts';
+import { SnapshotFolder } from '../mysql-bridge/snapshot/snapshot-folder.ts';
 import { SourceServer } from '../mysql-bridge/source/source-server.ts';
 import { systemPlatform } from '../proxy/node-proxy.ts';
 import { createRaftNode, TcpTransport } from '../raft/index.ts';
@@ -49,7 +49,11 @@ export function systemWorld(clock: Clock): World {
     createTransport: (options) => new TcpTransport(options),
     createRaft: createRaftNode,
     createServer: (options) => new MysqldProcess(options),
-    createSnapshots: (options) => new SnapshotKeeper(options),
+    openShelf: async (options) => {
+      const folder = await SnapshotFolder.open(options);
+      await folder.sweep();
+      return folder;
+    },
     openSession: openMysql2Session,
     openDump: (options) => DumpClient.open(options),
     createSource: (options) => new SourceServer(options),

@@ -11,7 +11,9 @@ import type { AppAccount } from '../mysql-bridge/server/app-account.ts';
 import type { MySqlServer } from '../mysql-bridge/server/mysql-server.ts';
 import type { MysqldOptions } from '../mysql-bridge/server/mysqld-process.ts';
 import type { OpenSqlSession } from '../mysql-bridge/server/sql-session.ts';
-import type { SnapshotKeeperOptions } from '../mysql-bridge/snapshot/snapshot-keeper.ts';
+import type { SnapshotFolderOptions } from '../mysql-bridge/snapshot/snapshot-folder.ts';
+import type { SnapshotLimits } from '../mysql-bridge/snapshot/snapshot-parts.ts';
+import type { SnapshotShelf } from '../mysql-bridge/snapshot/snapshot-shelf.ts';
 import type { SourceServer, SourceServerOptions } from '../mysql-bridge/source/source-server.ts';
 import type { ProxyPlatform } from '../proxy/node-proxy.ts';
 import type { TlsIdentity } from '../proxy/options.ts';
@@ -29,9 +31,12 @@ import type { AccountConfig, NodeConfig } from './config-schema.ts';
 import type { NodeCredentials } from './node-credentials.ts';
 import type { DiskUse } from './room-watch.ts';
 import type { ClusterSecrets } from './secret-files.ts';
-import type { NodeSnapshots } from './snapshot-wiring.ts';
 
-export type NodeLogStore = LogStore & { readonly disk: Disk; close(): Promise<void> };
+export type NodeLogStore = LogStore & {
+  readonly disk: Disk;
+  bytesBehind(index: number): Promise<number>;
+  close(): Promise<void>;
+};
 export type NodeTransport = Transport &
   Partial<Pick<TcpTransport, 'requireTls' | 'plainLinks'>> & {
     readonly peers: readonly PeerLinkStatus[];
@@ -39,8 +44,11 @@ export type NodeTransport = Transport &
 export type NodeRaft = RaftNode & Pick<ReadableLog, 'turn'>;
 export type NodeServer = MySqlServer & { readonly errorLogPath: string };
 export type NodeSource = { open(): Promise<unknown> } & Pick<SourceServer, 'close'> &
-  Partial<Pick<SourceServer, 'setAccounts' | 'setCertificate'>>;
-export type NodeAdmin = Pick<AdminServer, 'open' | 'close' | 'cluster' | 'tellStatements'>;
+  Partial<Pick<SourceServer, 'dumps' | 'setAccounts' | 'setCertificate'>>;
+export type NodeAdmin = Pick<
+  AdminServer,
+  'open' | 'close' | 'cluster' | 'openCopy' | 'tellStatements'
+>;
 
 /**
  * Everything outside of a node. `Node` builds the same parts in every world and wires them in the
@@ -66,8 +74,8 @@ export interface World {
   createTransport(options: TcpTransportOptions): NodeTransport;
   createRaft(options: Parameters<typeof createRaftNode>[0]): NodeRaft;
   createServer(options: MysqldOptions): NodeServer;
-  /** Without it a node takes no snapshots of its server. */
-  createSnapshots?(options: SnapshotKeeperOptions): NodeSnapshots;
+  /** Without it a node has no snapshots, and keeps its whole log. */
+  openShelf?(options: SnapshotFolderOptions): Promise<SnapshotShelf>;
   /** Statements on the node's own server. */
   readonly openSession: OpenSqlSession;
   /** The dump of its binlog. */
@@ -88,6 +96,7 @@ export interface World {
   /** Sizes that decide how often something rare happens. */
   readonly sizes?: {
     readonly ledger: Partial<LedgerLimits>;
+    readonly snapshots?: Partial<SnapshotLimits>;
     /** Event bytes per entry. */
     readonly fragmentBytesMax: number;
   };

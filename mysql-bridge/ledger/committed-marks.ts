@@ -43,6 +43,10 @@ export class CommittedMarks {
     this.#marks.push(mark);
   }
 
+  dropUpTo(index: LogIndex): void {
+    this.#marks = this.#marks.filter((mark) => mark.index > index);
+  }
+
   /** The newest mark all of whose transactions are in `executed`. */
   newestWithin(executed: GtidSet): CommittedMark | null {
     return this.#newestWhere(({ committed }) => committed.isSubsetOf(executed));

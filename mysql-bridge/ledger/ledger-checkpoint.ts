@@ -1,8 +1,7 @@
 import { mkdir, readFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { z } from 'zod';
-import { utf8 } from '../../base/bytes.ts';
-import { crc32 } from '../../base/crc32.ts';
+import { decodeChecked, encodeChecked } from '../../base/checked-json.ts';
 import { replaceFile } from '../../base/durable-files.ts';
 import { codeOf, messageOf } from '../../base/errors.ts';
 import { logIndex, term } from '../../raft/core/types.ts';
@@ -36,7 +35,6 @@ const checkpointSchema = z.object({
   marks: z.array(z.object({ index: count, committed: z.string() })),
 });
 
-/** One line of JSON, and its CRC-32 on a second line. */
 export function encodeCheckpoint(record: LedgerRecord): string {
   const { settled, committed, transactionCount, lastTransaction, marks } = record;
   const fields: z.input<typeof checkpointSchema> = {
@@ -53,17 +51,12 @@ export function encodeCheckpoint(record: LedgerRecord): string {
     committed: committed.toString(),
     marks: marks.all.map((mark) => ({ index: mark.index, committed: mark.committed.toString() })),
   };
-  const json = JSON.stringify(fields);
-  return `${json}\n${crc32(utf8(json))}\n`;
+  return encodeChecked(fields);
 }
 
 export function decodeCheckpoint(text: string, marksMax: number): CheckpointFinding {
   try {
-    const [json = '', checksum = ''] = text.split('\n');
-    if (String(crc32(utf8(json))) !== checksum) {
-      return { kind: 'unusable', reason: 'its checksum does not match' };
-    }
-    return { kind: 'found', record: fromFields(JSON.parse(json), marksMax) };
+    return { kind: 'found', record: fromFields(decodeChecked(text), marksMax) };
   } catch (cause) {
     return { kind: 'unusable', reason: messageOf(cause) };
   }
@@ -121,10 +114,13 @@ const realFiles: CheckpointFiles = {
 
 function fromFields(fields: unknown, marksMax: number): LedgerRecord {
   const parsed = checkpointSchema.parse(fields);
-  const marks = parsed.marks.map((mark) => ({
-    index: logIndex(mark.index),
-    committed: GtidSet.parse(mark.committed),
-  }));
+  // The ledger may have set more while the checkpoint waited for its turn.
+  const marks = parsed.marks
+    .filter(({ index }) => index <= parsed.index)
+    .map((mark) => ({
+      index: logIndex(mark.index),
+      committed: GtidSet.parse(mark.committed),
+    }));
   return {
     settled: {
       index: logIndex(parsed.index),

@@ -1,16 +1,17 @@
+import { assert } from '../../base/assert.ts';
 import { after, type Clock } from '../../base/clock.ts';
-import { crc32 } from '../../base/crc32.ts';
-import { messageOf } from '../../base/errors.ts';
+import { codeOf, messageOf } from '../../base/errors.ts';
 import { endOnAssertion } from '../../base/fatal.ts';
 import type { Logger } from '../../base/logger.ts';
 import { type LogIndex, logIndex } from '../../raft/core/types.ts';
 import type { Gtid } from '../binlog/gtid.ts';
-import type { GtidSet } from '../binlog/gtid-set.ts';
+import { GtidSet } from '../binlog/gtid-set.ts';
 import type { MissingTransaction } from '../role/bridge-parts.ts';
 import type { CommittedMark } from './committed-marks.ts';
 import { LedgerError } from './errors.ts';
-import { type CheckpointFiles, readCheckpoint, writeCheckpoint } from './ledger-checkpoint.ts';
-import { emptyRecord, type LedgerRecord, LedgerState, type MarkLimits } from './ledger-state.ts';
+import { type CheckpointFiles, writeCheckpoint } from './ledger-checkpoint.ts';
+import { installedRecord, markOf, markUpTo, purgedMark, startingRecord } from './ledger-start.ts';
+import { type LedgerRecord, LedgerState, type MarkLimits } from './ledger-state.ts';
 import { type ReadableLog, readLog } from './log-reader.ts';
 import { type LoggedTransaction, TransactionScan } from './transaction-scan.ts';
 
@@ -53,6 +54,8 @@ export interface TransactionLedgerOptions {
   readonly checkpointPath: string | null;
   /** For tests; the file system by default. */
   readonly checkpointFiles?: CheckpointFiles;
+  /** What ledgers knew where the snapshots of this node were taken, oldest first. */
+  readonly snapshots?: { readonly held: readonly { readonly ledger: string }[] } | undefined;
   readonly logger: Logger;
   readonly limits?: Partial<LedgerLimits>;
   /** Absent: each commit is followed at once. */
@@ -70,11 +73,11 @@ export class TransactionLedger {
   readonly #raft: ReadableLog;
   readonly #logger: Logger;
   readonly #limits: LedgerLimits;
-  readonly #checkpointPath: string | null;
-  readonly #checkpointFiles: CheckpointFiles | undefined;
-  readonly #onFailure: (error: unknown) => void;
+  readonly #options: TransactionLedgerOptions;
   readonly #pace: LedgerPace | null;
-  readonly #state: LedgerState;
+  #state: LedgerState;
+  /** What lies in front of the log, or is about to. */
+  #purged: CommittedMark;
   readonly #listeners = new Set<(ledgerIndex: LogIndex) => void>();
   readonly #waiting = new Set<{
     readonly index: LogIndex;
@@ -105,28 +108,22 @@ export class TransactionLedger {
    */
   static async open(options: TransactionLedgerOptions): Promise<TransactionLedger> {
     const limits = { ...defaultLedgerLimits, ...options.limits };
-    const record = await usableCheckpoint(options, limits);
-    const { firstIndex } = options.raft.status;
-    if (record === null && firstIndex > 1) {
-      throw new LedgerError(
-        'MYSQL_LEDGER_LOG_COMPACTED',
-        `the log begins at ${firstIndex} and no usable checkpoint covers what was before; rebuild this node`,
-      );
-    }
-    return new TransactionLedger(options, limits, record ?? emptyRecord(limits.marksMax));
+    const record = await startingRecord(options, limits.marksMax);
+    return new TransactionLedger(options, limits, record, await purgedMark(options.raft, record));
   }
 
   private constructor(
     options: TransactionLedgerOptions,
     limits: LedgerLimits,
     record: LedgerRecord,
+    purged: CommittedMark,
   ) {
     this.#raft = options.raft;
     this.#logger = options.logger;
     this.#limits = limits;
-    this.#checkpointPath = options.checkpointPath;
-    this.#checkpointFiles = options.checkpointFiles;
-    this.#onFailure = options.onFailure;
+    this.#options = options;
+    this.#purged = purged;
+    record.marks.dropUpTo(purged.index);
     this.#pace = options.pace ?? null;
     this.#state = new LedgerState(record, limits);
     this.#checkpointIndex = record.settled.index;
@@ -155,6 +152,11 @@ export class TransactionLedger {
   /** A copy. */
   get committed(): GtidSet {
     return this.#state.committed.clone();
+  }
+
+  /** Committed, and no longer in the log: only a snapshot has them. Never changed. */
+  get purged(): GtidSet {
+    return this.#purged.committed;
   }
 
   get lastTransaction(): LoggedTransaction | null {
@@ -206,7 +208,8 @@ export class TransactionLedger {
   /**
    * The highest index such that every transaction that begins at or below it is executed; entries
    * without a transaction count as applied, unfinished fragments at the end do not. Exact for any
-   * set, fast when `executed` grows between calls. Never above Raft's `commitIndex`.
+   * set, fast when `executed` grows between calls. Never above Raft's `commitIndex`; 0 for a set
+   * that lacks purged transactions.
    */
   async indexOfApplied(executed: GtidSet): Promise<LogIndex> {
     const mark = await this.#departureOf(executed);
@@ -236,7 +239,23 @@ export class TransactionLedger {
    * straddles; 0 is in front of all.
    */
   indexBefore(gtid: Gtid): LogIndex {
-    return this.#state.marks.newestWithout(gtid)?.index ?? logIndex(0);
+    if (this.purged.has(gtid)) return logIndex(0);
+    return (this.#state.marks.newestWithout(gtid) ?? this.#purged).index;
+  }
+
+  /**
+   * Gives up the entries up to `last`, or to the start of the transaction there. Answers how far
+   * the log may be compacted now.
+   */
+  async purge(last: LogIndex): Promise<LogIndex> {
+    assert(last <= this.#state.index, 'only what was read is purged');
+    const from = this.#state.marks.all.findLast(({ index }) => index <= last) ?? this.#purged;
+    const mark = await markUpTo(this.#raft, from, last);
+    // A start then needs no snapshot: people remove those when a disk is full.
+    this.#checkpoint();
+    await this.#checkpointing;
+    if (mark.index > this.#purged.index) this.#beginAt(mark);
+    return this.#purged.index;
   }
 
   /** Calls back each time `ledgerIndex` grew. Returns the unsubscribe. */
@@ -260,17 +279,46 @@ export class TransactionLedger {
     if (committed.isSubsetOf(executed)) {
       return { index: settled.index, committed: committed.clone() };
     }
+    if (!this.purged.isSubsetOf(executed)) return { index: logIndex(0), committed: new GtidSet() };
     const missing = this.#lastMissing;
-    if (missing !== null && !executed.has(missing.gtid)) {
+    if (
+      missing !== null &&
+      missing.mark.index >= this.#purged.index &&
+      !executed.has(missing.gtid)
+    ) {
       if (missing.mark.committed.isSubsetOf(executed)) return missing.mark;
     }
     const from = this.#newestMarkWithin(executed);
-    return await this.#scanForMissing(from, executed);
+    try {
+      return await this.#scanForMissing(from, executed);
+    } catch (thrown) {
+      if (codeOf(thrown) !== 'LOG_STORE_COMPACTED') throw thrown;
+      await this.caughtUpTo(logIndex(this.#raft.status.firstIndex - 1));
+      if (this.#purged.index <= from.index) throw thrown;
+      return await this.#departureOf(executed);
+    }
+  }
+
+  #beginAt(purged: CommittedMark): void {
+    this.#purged = purged;
+    this.#state.marks.dropUpTo(purged.index);
+  }
+
+  /** A snapshot of another node has taken the place of the log. */
+  get #isOvertaken(): boolean {
+    return this.#raft.status.firstIndex > this.#state.index + 1;
+  }
+
+  #leap(): void {
+    const record = installedRecord(this.#options, this.#limits.marksMax);
+    this.#state = new LedgerState(record, this.#limits);
+    this.#beginAt(markOf(record));
+    this.#checkpoint();
+    this.#advanced();
   }
 
   #newestMarkWithin(executed: GtidSet): CommittedMark {
-    const start = { index: logIndex(0), committed: emptyRecord(4).committed };
-    const marked = this.#state.marks.newestWithin(executed) ?? start;
+    const marked = this.#state.marks.newestWithin(executed) ?? this.#purged;
     const recent = this.#departure;
     if (recent === null || recent.index <= marked.index) return marked;
     return recent.committed.isSubsetOf(executed) ? recent : marked;
@@ -303,7 +351,9 @@ export class TransactionLedger {
     if (this.#endPause !== null && this.#waiting.size === 0) return;
     this.#pause();
     this.#following = this.#catchUp()
-      .catch((error: unknown) => this.#fail(error))
+      .catch((error: unknown) => {
+        if (codeOf(error) !== 'LOG_STORE_COMPACTED' || !this.#isOvertaken) this.#fail(error);
+      })
       .finally(() => {
         this.#following = null;
         this.#follow();
@@ -320,6 +370,7 @@ export class TransactionLedger {
   }
 
   async #catchUp(): Promise<void> {
+    if (this.#isOvertaken) this.#leap();
     const range = {
       first: logIndex(this.#state.index + 1),
       last: this.#raft.status.commitIndex,
@@ -353,13 +404,13 @@ export class TransactionLedger {
   }
 
   #checkpoint(): void {
-    const path = this.#checkpointPath;
+    const path = this.#options.checkpointPath;
     const { record } = this.#state;
     if (path === null || record.settled.index === this.#checkpointIndex) return;
     this.#checkpointIndex = record.settled.index;
     this.#checkpointBytes = this.#state.readBytes;
     this.#checkpointing = this.#checkpointing
-      .then(() => writeCheckpoint(path, record, this.#checkpointFiles))
+      .then(() => writeCheckpoint(path, record, this.#options.checkpointFiles))
       // A start without it takes longer, and nothing else.
       .catch((error: unknown) =>
         this.#logger.warn('ledger-checkpoint-not-written', { path, reason: messageOf(error) }),
@@ -370,7 +421,7 @@ export class TransactionLedger {
     const reason = `the log cannot be followed behind ${this.#state.index}: ${messageOf(error)}`;
     this.#stop(new LedgerError('MYSQL_LEDGER_STOPPED', reason, { cause: error }));
     endOnAssertion(error);
-    this.#onFailure(error);
+    this.#options.onFailure(error);
   }
 
   #stop(reason: LedgerError): void {
@@ -381,39 +432,4 @@ export class TransactionLedger {
     this.#listeners.clear();
     for (const { reached } of this.#waiting) reached.reject(reason);
   }
-}
-
-/**
- * The checkpoint, if there is one and it speaks of this log; null when the log must be read from
- * its start.
- */
-async function usableCheckpoint(
-  { raft, checkpointPath, checkpointFiles: files, logger }: TransactionLedgerOptions,
-  limits: LedgerLimits,
-): Promise<LedgerRecord | null> {
-  if (checkpointPath === null) return null;
-  const finding = await readCheckpoint(checkpointPath, { marksMax: limits.marksMax, files });
-  if (finding.kind === 'none') return null;
-  const fault = finding.kind === 'unusable' ? finding.reason : await mismatch(raft, finding.record);
-  if (finding.kind === 'found' && fault === null) return finding.record;
-  logger.warn('ledger-checkpoint-refused', { path: checkpointPath, reason: fault });
-  return null;
-}
-
-/** Why a checkpoint does not belong to this log; null when it does. */
-async function mismatch(raft: ReadableLog, { settled }: LedgerRecord): Promise<string | null> {
-  const { firstIndex, lastIndex } = raft.status;
-  const { index } = settled;
-  if (index > lastIndex) return `it covers log index ${index}, the log ends at ${lastIndex}`;
-  if (index < firstIndex - 1)
-    return `it covers log index ${index}, the log begins at ${firstIndex}`;
-  // What stood at `firstIndex - 1` is gone; the log was cut there because it was covered.
-  if (index === firstIndex - 1) return null;
-  const [entry] = await raft.read({ first: index, last: index, bytesMax: 1 });
-  if (entry?.term !== settled.term) {
-    return `log index ${index} is of term ${entry?.term}, not ${settled.term}`;
-  }
-  return crc32(entry.payload) === settled.payloadCrc32
-    ? null
-    : `the payload at log index ${index} is another`;
 }

@@ -8,7 +8,8 @@ import type { BinlogPosition } from '../binlog/position.ts';
 import type { AccountRow } from '../server/account-rows.ts';
 import type { AppAccount } from '../server/app-account.ts';
 import type { CondemnedMark, MySqlServer } from '../server/mysql-server.ts';
-import type { SnapshotCopy, SnapshotOrigin } from '../snapshot/install-snapshot.ts';
+import type { SnapshotOrigin } from '../snapshot/install-snapshot.ts';
+import type { SnapshotCopy } from '../snapshot/snapshot-files.ts';
 import type { ApplierFailure } from './core/applier-errors.ts';
 import type { SessionInTheWay } from './core/reader-holds.ts';
 import type { OtherServer } from './core/rebuild-turn.ts';
@@ -126,6 +127,8 @@ export interface MissingTransaction {
 /** What the log says about transactions. */
 export interface Ledger {
   readonly committed: GtidSet;
+  /** No longer in the log. */
+  readonly purged: GtidSet;
   readonly ledgerIndex: LogIndex;
   readonly logHash: string;
   hasTransaction(gtid: Gtid): boolean;
@@ -164,12 +167,18 @@ export interface ClientGate {
 export interface SnapshotSupply {
   /** What the present data began from; null: from the whole log. */
   origin(): Promise<SnapshotOrigin | null>;
-  /**
-   * What a server may begin from that takes the place of a condemned one; null: nothing here is
-   * surely without its fault.
-   */
-  inPlaceOf(condemned: CondemnedMark, origin: SnapshotOrigin | null): SnapshotCopy | null;
+  /** The present data was wrong at this time: so may its copies be, and what it began from. */
+  distrust(untilMs: number): Promise<void>;
+  /** What a server may begin from that takes the place of a condemned one, or of none. */
+  inPlaceOf(condemned: CondemnedMark | null): Promise<RebuildStart>;
+  /** Its files are damaged. */
+  discard(copy: SnapshotCopy): Promise<void>;
 }
+
+/** `copy` is null where the whole log makes the server. */
+export type RebuildStart =
+  | { readonly kind: 'ready'; readonly copy: SnapshotCopy | null }
+  | { readonly kind: 'wait'; readonly reason: string };
 
 export interface BridgeParts {
   readonly raft: Raft;

@@ -81,6 +81,11 @@ export class Bridge {
     return this.#machine.state;
   }
 
+  /** How many looks at the server have found nothing against it. */
+  get trustedPolls(): number {
+    return this.#watch.trustedPolls;
+  }
+
   get status(): BridgeStatus {
     return {
       state: this.#machine.state,
@@ -158,7 +163,7 @@ export class Bridge {
     const isWanted = (): boolean => !this.#isClosed && this.#isServerUp();
     this.#rebuilds.untilMayRebuild(isWanted).then(
       (mayRebuild) => {
-        if (mayRebuild) this.#tasks.feedErrant(reason);
+        if (mayRebuild) this.#tasks.feedErrant(reason, { isInCopies: true });
       },
       (thrown) => this.#parts.logger.warn('rebuild-not-asked', { reason: messageOf(thrown) }),
     );

@@ -132,6 +132,11 @@ export class ConnectedServer {
     return { executed, errant: this.#parts.ledger.errantOf(executed), vanished };
   }
 
+  /** What a server lacks that the log no longer has, as a GTID set. */
+  purgedOf(executed: GtidSet): string {
+    return this.#parts.ledger.purged.subtract(executed).toString();
+  }
+
   /** The server was built anew: what it had before says nothing about it. */
   dataIsNew(): void {
     this.#memory.forget();

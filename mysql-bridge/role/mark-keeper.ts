@@ -4,6 +4,7 @@ import { endOnAssertion } from '../../base/fatal.ts';
 import type { Logger } from '../../base/logger.ts';
 import type { CondemnedMark, MySqlServer } from '../server/mysql-server.ts';
 import type { Condemnation } from './core/role-types.ts';
+import { condemnationOf } from './core/role-types.ts';
 
 /**
  * A condemnation is in memory alone, and this node ends: the next start would judge anew, and may
@@ -39,8 +40,8 @@ export class MarkKeeper {
 
   /** Settles when the mark is durable, and rejects when it may not be. */
   async condemn(condemnation: Condemnation): Promise<void> {
-    const { reason, gtids, isFresh = false } = condemnation;
-    const mark = { reason, gtids, ...(isFresh && { isFresh }), atMs: this.#clock.wallMs() };
+    const { reason, gtids } = condemnation;
+    const mark = { ...condemnationOf(condemnation), atMs: this.#clock.wallMs() };
     this.#logger.error('server-condemned', { reason, gtids });
     this.#pending = mark;
     const written = this.#writing.then(() => this.#write(mark));

@@ -1,8 +1,9 @@
 import { messageOf } from '../../base/errors.ts';
 import { endOnAssertion } from '../../base/fatal.ts';
+import { SnapshotDamagedError } from '../../raft/errors.ts';
 import { GtidSet } from '../binlog/gtid-set.ts';
-import type { SnapshotCopy } from '../snapshot/install-snapshot.ts';
-import type { BridgeParts } from './bridge-parts.ts';
+import type { SnapshotCopy } from '../snapshot/snapshot-files.ts';
+import type { BridgeParts, SnapshotSupply } from './bridge-parts.ts';
 import {
   type OtherServer,
   patienceMs,
@@ -33,6 +34,8 @@ export class Rebuilds {
   /** The note of an earlier rebuild is damaged: whatever it was about must not happen again. */
   #isNoteLost = false;
   #isComplete = false;
+  /** Its data is no copy that others could count on: it waits for nobody. */
+  #isOutdated = false;
   /** It began from a snapshot: what it cannot apply, one built from the whole log may. */
   #isFromSnapshot = false;
   readonly #seen = new Map<string, { readonly sign: string; readonly sinceMs: number }>();
@@ -73,7 +76,8 @@ export class Rebuilds {
    * that had everything once, and cannot apply it now, was changed since.
    */
   covers(gtid: string): boolean {
-    if (this.#isComplete || this.#isFromSnapshot) return false;
+    const isLogWhole = this.#parts.raft.status.firstIndex === 1;
+    if (this.#isComplete || (this.#isFromSnapshot && isLogWhole)) return false;
     return this.#isNoteLost || GtidSet.parse(gtid).subtract(this.#replayed).isEmpty;
   }
 
@@ -136,16 +140,24 @@ export class Rebuilds {
   }
 
   /**
-   * Waits for room and for its turn. Rejects when the signal aborts before, or no data folder can
-   * be made.
+   * Waits for a snapshot if it needs one, for room and for its turn. Rejects when the signal aborts
+   * before, or no data folder can be made.
    */
   async run(signal: AbortSignal): Promise<void> {
+    const { clock, logger, server, snapshots } = this.#parts;
+    const copy = snapshots === undefined ? null : await this.#untilStart(snapshots, signal);
     while (!(await this.#hasTurn({ isRunning: false, stuckAt: null }))) {
-      await this.#parts.clock.delay(askEveryMs, { signal });
+      await clock.delay(askEveryMs, { signal });
     }
     signal.throwIfAborted();
     await this.#note(new GtidSet());
-    await this.#parts.server.rebuild(await this.#snapshot());
+    try {
+      await server.rebuild(copy);
+    } catch (thrown) {
+      if (copy !== null && thrown instanceof SnapshotDamagedError) await snapshots?.discard(copy);
+      throw thrown;
+    }
+    if (copy !== null) logger.warn('server-from-snapshot', { index: copy.note.index });
     await this.#lookAtOrigin();
     this.#isGranted = false;
     this.#isComplete = false;
@@ -158,17 +170,24 @@ export class Rebuilds {
     if (snapshots !== undefined) this.#isFromSnapshot = (await snapshots.origin()) !== null;
   }
 
-  async #snapshot(): Promise<SnapshotCopy | null> {
-    const { server, snapshots } = this.#parts;
-    if (snapshots === undefined) return null;
-    const condemned = await server.condemnedMark();
-    return condemned && snapshots.inPlaceOf(condemned, await snapshots.origin());
+  async #untilStart(snapshots: SnapshotSupply, signal: AbortSignal): Promise<SnapshotCopy | null> {
+    const condemned = await this.#parts.server.condemnedMark();
+    this.#isOutdated = condemned?.isOutdated === true;
+    if (condemned?.isInCopies === true) await snapshots.distrust(condemned.atMs);
+    for (;;) {
+      const start = await snapshots.inPlaceOf(condemned);
+      if (start.kind === 'ready') return start.copy;
+      // Others need not wait for one that cannot begin.
+      this.#isGranted = false;
+      this.#wait('wanted', start.reason);
+      await this.#parts.clock.delay(askEveryMs, { signal });
+    }
   }
 
   async #hasTurn(wish: Pick<RebuildWish, 'isRunning' | 'stuckAt'>): Promise<boolean> {
     if (this.#isGranted) return true;
     this.#asking = 'under-way';
-    const others = await this.#parts.otherServers();
+    const others = this.#isOutdated && !wish.isRunning ? [] : await this.#parts.otherServers();
     const turn = rebuildTurn({
       ...wish,
       self: this.#parts.raft.status.id,

@@ -6,6 +6,7 @@ import { GtidSet } from '../binlog/gtid-set.ts';
 import type { BridgeOptions, BridgeParts } from './bridge-parts.ts';
 import { type ConnectedServer, RoleTaskError, unackedPollMs } from './connected-server.ts';
 import type { Condemnation, RoleInput, RoleTask } from './core/role-types.ts';
+import { condemnationOf } from './core/role-types.ts';
 import {
   judgeEqual,
   judgeErrantWrite,
@@ -102,6 +103,7 @@ export class RoleTasks {
     this.#mustBeFine({ errant: '', vanished: vanished.toString() });
     if (!errant.isEmpty) await this.#settleErrant(executed, errant, signal);
     if (this.#parts.snapshots !== undefined) await this.#judgeOrigin(executed);
+    this.#mustBeFine({ errant: '', vanished: '', purged: this.#server.purgedOf(executed) });
     await this.#attachIntake(executed);
     await this.#server.reportApplied(executed);
   }
@@ -134,7 +136,7 @@ export class RoleTasks {
   }
 
   /** Ends a start before anything is applied to data that cannot stay. */
-  #mustBeFine(executed: { readonly errant: string; readonly vanished: string }): void {
+  #mustBeFine(executed: Omit<Parameters<typeof judgeExecuted>[0], 'unacked'>): void {
     const trust = judgeExecuted({ unacked: '', ...executed });
     if (trust.kind === 'fine') return;
     this.feedJudged(trust);
@@ -148,7 +150,9 @@ export class RoleTasks {
     const missing = GtidSet.parse(origin.gtids).subtract(executed);
     if (missing.isEmpty) return;
     const reason = `its data is from the snapshot of log index ${origin.index}, and lacks ${missing}`;
-    this.feedErrant(reason);
+    // Data that has had it all once was reset since.
+    const isInCopies = (await this.#parts.server.replay())?.isComplete !== true;
+    this.feedErrant(reason, { isInCopies });
     throw new RoleTaskError('MYSQL_GTID_GAP', reason);
   }
 
@@ -209,15 +213,13 @@ export class RoleTasks {
    * What the server holds cannot be made to fit the log; `gtids` are the transactions to blame, if
    * they can be named.
    */
-  feedErrant(reason: string, { gtids = '', isFresh = false }: Partial<Condemnation> = {}): void {
-    const canRebuild = this.#canRebuild;
-    const fresh = isFresh && { isFresh };
-    this.#events.feed({ kind: 'errant-found', reason, gtids, ...fresh, canRebuild });
+  feedErrant(reason: string, more: Partial<Condemnation> = {}): void {
+    this.#events.feed({ kind: 'errant-found', ...condemnationOf({ gtids: '', ...more, reason }) });
   }
 
   /** The mark that says so is on disk. */
   feedCondemned({ reason, gtids }: Condemnation): void {
-    this.#events.feed({ kind: 'condemned', reason, gtids, canRebuild: this.#canRebuild });
+    this.#events.feed({ kind: 'condemned', reason, gtids });
   }
 
   async #follow(): Promise<void> {
@@ -331,10 +333,5 @@ export class RoleTasks {
   async #killServer(): Promise<void> {
     this.#server.disconnect();
     await this.#parts.server.kill();
-  }
-
-  /** Nothing was compacted yet: the log alone makes a new server. */
-  get #canRebuild(): boolean {
-    return this.#parts.raft.status.firstIndex <= 1;
   }
 }

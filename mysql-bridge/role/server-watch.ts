@@ -37,6 +37,7 @@ export class ServerWatch {
   readonly #standstill = new StandstillPolls();
   #replicaFaults: readonly string[] = [];
   #diskFault: string | null = null;
+  #trustedPolls = 0;
 
   constructor(server: ConnectedServer, around: Surroundings) {
     const { parts, options, rebuilds, feed, feedJudged, onStandstill } = around;
@@ -69,6 +70,10 @@ export class ServerWatch {
   get complaints(): readonly string[] {
     const ofDisk = this.#diskFault === null ? [] : [this.#diskFault];
     return [...this.#applier.complaintsWith(this.#replicaFaults), ...ofDisk];
+  }
+
+  get trustedPolls(): number {
+    return this.#trustedPolls;
   }
 
   get diskFault(): string | null {
@@ -132,6 +137,7 @@ export class ServerWatch {
       unacked: unacked === null ? '' : formatGtid(unacked),
       errant: errant.toString(),
       vanished: vanished.toString(),
+      purged: this.#server.purgedOf(executed),
     });
     if (trust.kind !== 'fine') {
       await this.#onJudged(trust);
@@ -141,6 +147,7 @@ export class ServerWatch {
     await this.#around.rebuilds.executed(executed);
     await this.#server.reportApplied(executed);
     await this.#lookForMissing(executed);
+    this.#trustedPolls += 1;
   }
 
   async #lookForMissing(executed: GtidSet): Promise<void> {

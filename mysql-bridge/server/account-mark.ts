@@ -22,7 +22,7 @@ export async function writeAccountMark(dataDirectory: string, password: string):
   if ((await readAccountMark(dataDirectory, password)) === 'same') return;
   const salt = randomBytes(saltBytes).toString('base64url');
   const text = `${salt} ${digestOf(salt, password).toString('base64url')}\n`;
-  await writeFile(join(dataDirectory, markName), text, { mode: 0o600 });
+  await writeFile(join(dataDirectory, markName), text, { mode: 0o600, flush: true });
 }
 
 /** Whether this data was last used with this password; `unknown` where no version noted one. */

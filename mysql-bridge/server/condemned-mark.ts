@@ -1,10 +1,10 @@
 import { type FileHandle, lstat, open, readFile, rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { z } from 'zod';
-import { utf8 } from '../../base/bytes.ts';
-import { crc32 } from '../../base/crc32.ts';
+import { decodeChecked, encodeChecked } from '../../base/checked-json.ts';
 import { syncFolder } from '../../base/durable-files.ts';
 import { codeOf, messageOf } from '../../base/errors.ts';
+import { condemnationOf } from '../role/core/role-types.ts';
 import { MySqlServerError } from './errors.ts';
 import type { CondemnedMark } from './mysql-server.ts';
 
@@ -27,7 +27,9 @@ const markSchema = z.object({
   version: z.literal(version),
   reason: z.string(),
   gtids: z.string(),
-  isFresh: z.literal(true).optional(),
+  isFresh: z.boolean().optional(),
+  isOutdated: z.boolean().optional(),
+  isInCopies: z.boolean().optional(),
   at: z.string().refine((text) => !Number.isNaN(Date.parse(text))),
 });
 
@@ -110,24 +112,21 @@ async function readMark(path: string): Promise<CondemnedMark | null> {
   }
 }
 
-/** One line of JSON, and its CRC-32 on a second line. */
-function encodeMark({ reason, gtids, isFresh = false, atMs }: CondemnedMark): string {
+function encodeMark(mark: CondemnedMark): string {
+  const { reason, gtids, atMs } = mark;
   const fields: z.input<typeof markSchema> = {
     version,
+    ...condemnationOf(mark),
     reason: reason.slice(0, textCharactersMax),
     gtids: gtids.slice(0, textCharactersMax),
-    ...(isFresh && { isFresh }),
     at: timeText(atMs),
   };
-  const json = JSON.stringify(fields);
-  return `${json}\n${crc32(utf8(json))}\n`;
+  return encodeChecked(fields);
 }
 
 function decodeMark(text: string): CondemnedMark {
-  const [json = '', checksum = ''] = text.split('\n');
-  if (String(crc32(utf8(json))) !== checksum) throw new Error('its checksum does not match');
-  const { reason, gtids, isFresh = false, at } = markSchema.parse(JSON.parse(json));
-  return { reason, gtids, ...(isFresh && { isFresh }), atMs: Date.parse(at) };
+  const { at, ...found } = markSchema.parse(decodeChecked(text));
+  return { ...condemnationOf(found), atMs: Date.parse(at) };
 }
 
 function timeText(atMs: number): string {

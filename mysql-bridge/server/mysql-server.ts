@@ -1,5 +1,5 @@
 import type { Condemnation } from '../role/core/role-types.ts';
-import type { SnapshotCopy } from '../snapshot/install-snapshot.ts';
+import type { SnapshotCopy } from '../snapshot/snapshot-files.ts';
 
 /** A MySQL server program found on this machine, or fetched for the user. */
 export interface MySqlInstallation {
@@ -109,8 +109,8 @@ export interface MySqlServer {
   rebuildFault(): Promise<string | null>;
   /**
    * Moves the data folder aside and creates a fresh one, for everything in the log to be applied
-   * to. Of all that was moved aside the best copy is kept. Only while stopped. With a snapshot that
-   * is whole, the fresh one begins from it.
+   * to. Of all that was moved aside the best copy is kept. Only while stopped. With a snapshot,
+   * the fresh one begins from it; rejects with RAFT_SNAPSHOT_DAMAGED, and leaves no data folder.
    */
   rebuild(from?: SnapshotCopy | null): Promise<void>;
   /**

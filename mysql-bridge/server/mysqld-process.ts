@@ -6,7 +6,8 @@ import type { Clock } from '../../base/clock.ts';
 import { messageOf } from '../../base/errors.ts';
 import { FatalError } from '../../base/fatal.ts';
 import type { Logger } from '../../base/logger.ts';
-import { beginFromSnapshot, type SnapshotCopy } from '../snapshot/install-snapshot.ts';
+import { installSnapshot } from '../snapshot/install-snapshot.ts';
+import type { SnapshotCopy } from '../snapshot/snapshot-files.ts';
 import { judgeAccount, writeAccountMark } from './account-mark.ts';
 import { areAccountsWhole, isAccountRefused, repairAccounts } from './account-repair.ts';
 import { condemnedError, readCondemnedMark, writeCondemnedMark } from './condemned-mark.ts';
@@ -154,9 +155,8 @@ export class MysqldProcess implements MySqlServer {
     }
     this.#isReady = true;
     // It let us in. A note that cannot be made now is made at the next start.
-    await writeAccountMark(this.dataDirectory, this.#options.account.password).catch(
-      () => undefined,
-    );
+    const { password } = this.#options.account;
+    await writeAccountMark(this.dataDirectory, password).catch(() => undefined);
   }
 
   async #startOnce(endsAsked: number): Promise<void> {
@@ -210,7 +210,7 @@ export class MysqldProcess implements MySqlServer {
   async rebuild(from: SnapshotCopy | null = null): Promise<void> {
     assert(this.#run === null, 'a server is rebuilt while it is stopped');
     await moveDataFolderAside(this.#options.directory);
-    if (from !== null) await beginFromSnapshot(from, this.#options);
+    if (from !== null) await installSnapshot(from, this.#options);
     await this.#createDataFolder();
   }
 

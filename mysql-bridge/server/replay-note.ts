@@ -1,8 +1,7 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { z } from 'zod';
-import { utf8 } from '../../base/bytes.ts';
-import { crc32 } from '../../base/crc32.ts';
+import { decodeChecked, encodeChecked } from '../../base/checked-json.ts';
 import { replaceFile, syncFolder } from '../../base/durable-files.ts';
 import { codeOf } from '../../base/errors.ts';
 
@@ -33,8 +32,7 @@ export async function writeReplayNote(
     gtids,
     at: new Date(atMs).toISOString(),
   };
-  const json = JSON.stringify(fields);
-  await replaceFile(join(directory, noteName), `${json}\n${crc32(utf8(json))}\n`);
+  await replaceFile(join(directory, noteName), encodeChecked(fields));
   await syncFolder(directory);
 }
 
@@ -42,9 +40,7 @@ export async function writeReplayNote(
 export async function readReplayNote(directory: string): Promise<ReplayNote | null> {
   const path = join(directory, noteName);
   try {
-    const [json = '', checksum = ''] = (await readFile(path, 'utf8')).split('\n');
-    if (String(crc32(utf8(json))) !== checksum) throw new Error('its checksum does not match');
-    const { gtids, at } = noteSchema.parse(JSON.parse(json));
+    const { gtids, at } = noteSchema.parse(decodeChecked(await readFile(path, 'utf8')));
     return { gtids, atMs: Date.parse(at) };
   } catch (thrown) {
     if (codeOf(thrown) === 'ENOENT') return null;

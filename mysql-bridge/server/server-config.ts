@@ -127,7 +127,7 @@ function defaults(options: ServerConfigOptions): readonly Option[] {
     // Smaller files than by default: recovery reads the newest one whole.
     ['max_binlog_size', 256 * 1024 * 1024],
     // The Raft log is the record; the binlog must only outlive what the bridge has not read yet.
-    ['binlog_expire_logs_seconds', 24 * 60 * 60],
+    ['binlog_expire_logs_seconds', 10 * 60],
     ['max_allowed_packet', 1024 * 1024 * 1024],
     ['replica_net_timeout', 10],
     // A server meets its own transactions again when it was rebuilt, or when what was cut from its

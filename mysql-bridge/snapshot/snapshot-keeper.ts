@@ -1,89 +1,28 @@
-import { readFile } from 'node:fs/promises';
-import { dirname, join } from 'node:path';
-import { after, type Clock } from '../../base/clock.ts';
 import { messageOf } from '../../base/errors.ts';
 import { endOnAssertion } from '../../base/fatal.ts';
-import type { Logger } from '../../base/logger.ts';
-import { isWithoutState } from '../../raft/core/membership.ts';
 import type { SnapshotMeta } from '../../raft/core/snapshot.ts';
-import type { LogIndex } from '../../raft/core/types.ts';
-import type { Raft } from '../../raft/raft-api.ts';
-import { decodeCheckpoint, encodeCheckpoint } from '../ledger/ledger-checkpoint.ts';
-import type { TransactionLedger } from '../ledger/transaction-ledger.ts';
-import type { Bridge } from '../role/bridge.ts';
-import type { SnapshotSupply } from '../role/bridge-parts.ts';
-import {
-  bytesOfTables,
-  freeBytesOf,
-  rootPasswordName,
-  writeSecret,
-} from '../server/data-folder.ts';
+import { SnapshotFetchError } from '../../raft/errors.ts';
+import type { SnapshotOffer, SnapshotStore } from '../../raft/snapshot-store.ts';
+import type { RebuildStart, SnapshotSupply } from '../role/bridge-parts.ts';
 import type { CondemnedMark } from '../server/mysql-server.ts';
-import type { SqlConnection } from '../server/sql-connection.ts';
-import { cloneServer } from './clone-server.ts';
-import {
-  copyDeadlineMs,
-  copyFault,
-  grownBytes,
-  isResting,
-  isSnapshotDue,
-  keptSnapshots,
-  roomFault,
-} from './core/snapshot-policy.ts';
-import { startingSnapshot } from './core/starting-snapshot.ts';
-import { originOf, type SnapshotCopy, type SnapshotOrigin } from './install-snapshot.ts';
-import { settleFiles } from './settle-files.ts';
-import { SnapshotFolder } from './snapshot-folder.ts';
-import { bytesOf } from './snapshot-note.ts';
-
-const mebibyte = 1024 * 1024;
-/** Only the set of transactions is looked at. */
-const marksMax = 4;
-const lookEveryMs = 60_000;
-const applyPollMs = 100;
-/** A replica that follows is a moment behind its log; for one that catches up nobody waits. */
-const applyTimeoutMs = 60_000;
-
-export interface SnapshotLimits {
-  /** A snapshot is due when the log has grown by so much; 0: none is taken unasked. */
-  readonly everyLogMiB: number;
-  readonly kept: number;
-  readonly mebibytesPerSecond: number;
-}
-
-export interface SnapshotKeeperOptions {
-  readonly directory: string;
-  readonly limits: SnapshotLimits;
-  readonly raft: Pick<Raft, 'status' | 'describeSnapshot'>;
-  readonly ledger: Pick<TransactionLedger, 'record'>;
-  readonly bridge: Pick<Bridge, 'status' | 'state' | 'onState'>;
-  /** Of the server that is copied. */
-  readonly dataDirectory: string;
-  readonly mysqlVersion: string;
-  /** A connection to it with all privileges, not open yet. */
-  readonly connect: () => SqlConnection;
-  /** What the log takes on disk; null while nobody has looked. */
-  readonly logBytes: () => number | null;
-  /** Two at a time would slow down every commit of three nodes. */
-  readonly isAnotherTaking: () => Promise<boolean>;
-  readonly clock: Clock;
-  readonly logger: Logger;
-}
-
-/** The copies of its MySQL that a node has. */
-export interface SnapshotStatus {
-  readonly isTaking: boolean;
-  /** Oldest first. */
-  readonly held: readonly {
-    /** Newest entry of the log that is surely in it. */
-    readonly index: number;
-    /** Wall clock, ISO 8601. */
-    readonly takenAt: string;
-    readonly bytes: number;
-  }[];
-  /** Why the last attempt gave none; null when it did, or there was none. */
-  readonly fault: string | null;
-}
+import type { Donation } from './core/donor-choice.ts';
+import { ReplicaTrails } from './core/log-holds.ts';
+import { copyFault, isAwaited, isSnapshotDue, restMs } from './core/snapshot-policy.ts';
+import type {
+  ReaderPlace,
+  SnapshotLabel,
+  SnapshotPeer,
+  SnapshotStatus,
+} from './core/snapshot-status.ts';
+import { labelOf } from './core/snapshot-status.ts';
+import { canRunOn, startingSnapshot } from './core/snapshot-trust.ts';
+import { LogCompactor } from './log-compactor.ts';
+import { SnapshotFetcher } from './snapshot-fetcher.ts';
+import type { SnapshotCopy } from './snapshot-files.ts';
+import { SnapshotMemory } from './snapshot-memory.ts';
+import { bytesOf, metaOf } from './snapshot-note.ts';
+import type { SnapshotParts } from './snapshot-parts.ts';
+import { takeSnapshot } from './snapshot-taker.ts';
 
 /** Answer to an order: `begun` is over when `SnapshotStatus.isTaking` is false. */
 export interface SnapshotOrderReport {
@@ -91,196 +30,299 @@ export interface SnapshotOrderReport {
   readonly reason: string;
 }
 
-/** Takes snapshots of a node's own server, by itself and when told, and keeps the newest. */
-export class SnapshotKeeper implements SnapshotSupply {
-  readonly #options: SnapshotKeeperOptions;
-  readonly #folder: SnapshotFolder;
-  #taking: { readonly over: Promise<void>; readonly stop: AbortController } | null = null;
-  #fault: string | null = null;
-  #failedMs: number | null = null;
-  #isLooking = false;
-  #isClosed = false;
-  readonly #stops: (() => void)[] = [];
+/** The one thing at a time that is written to the shelf. */
+interface Job {
+  readonly kind: 'take' | 'fetch';
+  readonly stop: AbortController;
+  readonly over: Promise<unknown>;
+}
 
-  constructor(options: SnapshotKeeperOptions) {
-    this.#options = options;
-    this.#folder = new SnapshotFolder(options.directory, options.logger);
+/**
+ * Sees to it that this node has a snapshot from which its log goes on: takes one, or fetches one.
+ * Raft and the bridge get theirs from here.
+ */
+export class SnapshotKeeper implements Omit<SnapshotSupply, 'origin'>, SnapshotStore {
+  readonly #parts: SnapshotParts;
+  readonly #memory: SnapshotMemory;
+  readonly #fetcher: SnapshotFetcher;
+  readonly #compactor: LogCompactor;
+  readonly #trails = new ReplicaTrails();
+  readonly #closing = new AbortController();
+  readonly #openedAt: string;
+  #looking: Promise<void> = Promise.resolve();
+  /** As of the last look; null before the first. */
+  #peers: readonly SnapshotPeer[] | null = null;
+  #job: Job | null = null;
+  #failure: { readonly reason: string; readonly count: number; readonly atMs: number } | null =
+    null;
+
+  constructor(parts: SnapshotParts) {
+    this.#parts = parts;
+    this.#memory = new SnapshotMemory(parts);
+    this.#fetcher = new SnapshotFetcher(parts, this.#memory);
+    this.#compactor = new LogCompactor(parts, this.#memory);
+    this.#openedAt = this.#now;
   }
 
   get status(): SnapshotStatus {
-    const held = this.#folder.held.map((note) => ({
-      index: note.index,
-      takenAt: note.takenAt,
-      bytes: bytesOf(note),
-    }));
-    return { isTaking: this.#taking !== null, held, fault: this.#fault };
+    const { raft, shelf } = this.#parts;
+    return {
+      isTaking: this.#job?.kind === 'take',
+      held: shelf.held.map((note) => ({ ...labelOf(note), bytes: bytesOf(note) })),
+      fault: this.#failure?.reason ?? null,
+      fetching: this.#fetcher.progress,
+      wantedFrom: this.#isMissing ? raft.status.firstIndex - 1 : null,
+      ...this.#memory.known,
+      logHold: this.#compactor.hold,
+    };
   }
 
-  /** Removes what a crash has left, and begins to look whether a snapshot is due. */
-  async open(): Promise<void> {
-    const { bridge, clock } = this.#options;
-    await this.#folder.open();
-    this.#stops.push(
-      bridge.onState(() => {
-        const fault = this.#copyFault;
-        if (fault !== null) this.#taking?.stop.abort(new Error(fault));
-      }),
-      clock.every(lookEveryMs, () => void this.#look()),
-    );
+  /** Begins to look what is due. */
+  open(): void {
+    const unsubscribe = this.#parts.bridge.onState(({ kind }) => {
+      if (this.#job?.kind === 'take') this.#job.stop.abort(new Error(`its MySQL is ${kind} now`));
+    });
+    this.#looking = this.#keepLooking().finally(unsubscribe);
+  }
+
+  async close(): Promise<void> {
+    this.#closing.abort(new Error('this node is stopping'));
+    this.#job?.stop.abort(this.#closing.signal.reason);
+    await Promise.all([this.#job?.over, this.#looking]);
   }
 
   /** Never rejects. */
   order(): SnapshotOrderReport {
-    const fault = this.#isClosed ? 'this node is stopping' : this.#copyFault;
+    if (this.#job?.kind === 'take')
+      return { outcome: 'begun', reason: 'one is being taken already' };
+    const fault = this.#job === null ? this.#copyFault : 'it fetches one of another node';
     if (fault !== null) return { outcome: 'refused', reason: fault };
-    if (this.#taking !== null) return { outcome: 'begun', reason: 'one is being taken already' };
-    this.#begin();
+    this.#begin('take', (signal) => takeSnapshot(this.#parts, this.#memory, signal));
     return { outcome: 'begun', reason: '' };
   }
 
-  origin(): Promise<SnapshotOrigin | null> {
-    return originOf(this.#options.dataDirectory);
+  /** For another node or a backup; null when it is not held. */
+  lend({ index, takenAt }: Pick<SnapshotLabel, 'index' | 'takenAt'>): SnapshotCopy | null {
+    const { shelf } = this.#parts;
+    const note = shelf.held.find((one) => one.index === index && one.takenAt === takenAt);
+    return note === undefined ? null : shelf.copyOf(note);
   }
 
-  inPlaceOf(condemned: CondemnedMark, origin: SnapshotOrigin | null): SnapshotCopy | null {
-    const note = startingSnapshot(this.#folder.held, {
-      isFresh: condemned.isFresh === true,
-      foundMs: condemned.atMs,
-      builtFrom: origin?.index ?? null,
-      mysqlVersion: this.#options.mysqlVersion,
+  /** Somebody outside of the cluster needs the log behind this index. */
+  holdFor(reader: Omit<ReaderPlace, 'seenAt'>): void {
+    this.#memory.hear({ readers: [{ ...reader, seenAt: this.#now }] });
+  }
+
+  // For Raft.
+
+  describe(): SnapshotMeta | null {
+    const { raft, shelf } = this.#parts;
+    const note = shelf.held.findLast(({ index }) => index <= raft.status.lastIndex);
+    return note === undefined ? null : metaOf(note);
+  }
+
+  async install({ from: leader, meta, check }: SnapshotOffer): Promise<SnapshotMeta> {
+    const { clock, limits, raft, shelf } = this.#parts;
+    while (this.#job !== null) {
+      this.#job.stop.abort(new Error('the leader offers a snapshot'));
+      await this.#job.over;
+    }
+    const { outcome } = this.#begin('fetch', async (signal) => {
+      if (this.#failure !== null) await clock.delay(limits.lookMs / 5, { signal });
+      const peers = await this.#ask();
+      const to = meta.last.index;
+      const continued = (peers.find(({ id }) => id === leader)?.told?.firstIndex ?? to + 1) - 1;
+      const from = Math.max(continued, raft.status.commitIndex + 1);
+      const here = shelf.held.findLast(({ index }) => from <= index && index <= to);
+      if (here !== undefined) return here;
+      const donation = this.#fetcher.choose(peers, { from, to, takesUnsound: true });
+      if (donation === null)
+        throw new SnapshotFetchError('no node that has it answers at its admin port');
+      return await this.#fetcher.fetch(donation, signal, check);
     });
-    if (note === null) return null;
-    const ledger = decodeCheckpoint(note.ledger, marksMax);
-    if (ledger.kind !== 'found') return null;
-    const gtids = ledger.record.committed.toString();
-    return { index: note.index, files: note.files, gtids, directory: this.#folder.placeOf(note) };
+    return metaOf(await outcome);
   }
 
-  async close(): Promise<void> {
-    this.#isClosed = true;
-    for (const stop of this.#stops) stop();
-    this.#taking?.stop.abort(new Error('this node is stopping'));
-    await this.#taking?.over;
+  // For the bridge.
+
+  async distrust(untilMs: number): Promise<void> {
+    const { raft, shelf } = this.#parts;
+    const takenBy = raft.status.id;
+    const origin = await shelf.origin();
+    await this.#memory.suspect(
+      { takenBy, takenAt: new Date(untilMs).toISOString() },
+      ...shelf.held.filter((note) => note.takenBy === takenBy),
+      ...(origin === null ? [] : [origin]),
+    );
   }
 
-  get #copyFault(): string | null {
-    const { bridge, raft } = this.#options;
-    const { incoming, outgoing } = raft.status.membership;
-    const members = [...incoming, ...outgoing].filter((member) => !isWithoutState(member));
-    return copyFault({
-      role: bridge.state.kind,
-      isAlone: members.length === 1,
-      isRebuilding: bridge.status.rebuild !== 'none',
-    });
+  async inPlaceOf(condemned: CondemnedMark | null): Promise<RebuildStart> {
+    const { mysqlVersion, raft, shelf } = this.#parts;
+    const builtFrom = (await shelf.origin())?.index ?? null;
+    const { firstIndex } = raft.status;
+    const fault = { isLogWhole: firstIndex === 1, isFresh: condemned?.isFresh === true, builtFrom };
+    const note = startingSnapshot(this.#memory.sound, fault);
+    if (note !== 'none-fits') return { kind: 'ready', copy: note && shelf.copyOf(note) };
+    const reason = `the log begins at ${firstIndex}, and no sound snapshot for MySQL ${mysqlVersion} has come from another node yet`;
+    return { kind: 'wait', reason };
+  }
+
+  async discard({ note }: SnapshotCopy): Promise<void> {
+    const { shelf } = this.#parts;
+    await shelf.keep(shelf.held.filter((other) => other !== note).map(({ index }) => index));
+  }
+
+  // By itself.
+
+  async #keepLooking(): Promise<void> {
+    const { clock, limits, logger, raft } = this.#parts;
+    const { signal } = this.#closing;
+    while (!signal.aborted) {
+      try {
+        await clock.delay(limits.lookMs, { signal });
+        if (!raft.status.isRemoved) await this.#look();
+      } catch (thrown) {
+        endOnAssertion(thrown);
+        if (!signal.aborted) logger.warn('snapshots-not-judged', { reason: messageOf(thrown) });
+      }
+    }
   }
 
   async #look(): Promise<void> {
-    if (this.#isLooking || this.#taking !== null) return;
-    if (isResting(this.#failedMs, this.#options.clock.monotonicMs())) return;
-    this.#isLooking = true;
-    try {
-      if ((await this.#isDue()) && this.#taking === null && !this.#isClosed) this.#begin();
-    } catch (thrown) {
-      this.#options.logger.warn('snapshot-not-judged', { reason: messageOf(thrown) });
+    const { replicas, shelf } = this.#parts;
+    const peers = await this.#ask();
+    for (const replica of this.#trails.look(replicas())) this.holdFor(replica);
+    await shelf.refresh();
+    this.#closing.signal.throwIfAborted();
+    await this.#compactor.look(peers);
+    await this.#beginDue(peers);
+    await this.#memory.save();
+  }
+
+  async #beginDue(peers: readonly SnapshotPeer[]): Promise<void> {
+    const donation = await this.#dueDonation(peers);
+    const isCopyDue = donation === null && (await this.#isCopyDue(peers));
+    if (this.#job !== null || this.#isResting) return;
+    // A failure is no news once nothing is wanted.
+    if (donation === null && !isCopyDue && !this.#isMissing) this.#failure = null;
+    if (donation !== null) this.#begin('fetch', (signal) => this.#fetcher.fetch(donation, signal));
+    else if (this.#fetcher.isBegunStale) this.#begin('fetch', () => this.#parts.shelf.dropBegun());
+    else if (isCopyDue && this.#copyFault === null)
+      this.#begin('take', (signal) => this.#takeInTurn(signal));
+  }
+
+  /** A server that cannot be copied gets the snapshots of one replica, as that takes them. */
+  async #dueDonation(peers: readonly SnapshotPeer[]): Promise<Donation | null> {
+    const { bridge, limits, logBytesBehind, raft } = this.#parts;
+    const newest = this.#memory.sound.at(-1);
+    if (!this.#isMissing) {
+      if (bridge.state.kind !== 'primary' || limits.everyLogBytes === 0) return null;
+      if ((await logBytesBehind(0)) <= limits.everyLogBytes) return null;
     }
-    this.#isLooking = false;
+    const usual = peers.filter(
+      ({ id, told }) =>
+        id === newest?.takenBy && told?.isReplica === true && told.snapshots.fault === null,
+    );
+    const { firstIndex, commitIndex: to } = raft.status;
+    const from = newest === undefined ? firstIndex - 1 : newest.index + 1;
+    return this.#fetcher.choose(usual.length > 0 ? usual : peers, {
+      from,
+      to,
+      takesUnsound: false,
+    });
   }
 
-  async #isDue(): Promise<boolean> {
-    const { limits, raft, dataDirectory } = this.#options;
-    const bytes = this.#options.logBytes();
-    const everyLogBytes = limits.everyLogMiB * mebibyte;
-    if (bytes === null || this.#copyFault !== null) return false;
-    const { firstIndex, lastIndex } = raft.status;
-    const snapshotIndex = this.#folder.held.at(-1)?.index ?? 0;
-    const grown = grownBytes({ firstIndex, lastIndex, bytes, snapshotIndex });
+  async #isCopyDue(peers: readonly SnapshotPeer[]): Promise<boolean> {
+    const { clock, limits, logBytesBehind, shelf } = this.#parts;
+    if (this.#copyFault !== null || peers.some(({ told }) => told?.snapshots.isTaking))
+      return false;
+    const { index = 0, takenAt = this.#openedAt } = this.#memory.sound.at(-1) ?? {};
+    if (this.#isMissing || isAwaited(peers, index)) return true;
+    const since = {
+      ...limits,
+      grownBytes: await logBytesBehind(index),
+      ageMs: clock.wallMs() - Date.parse(takenAt),
+    };
     // Tables are only measured where it matters.
-    if (!isSnapshotDue({ grownBytes: grown, tableBytes: 0, everyLogBytes })) return false;
-    const tableBytes = await bytesOfTables(dataDirectory);
-    if (!isSnapshotDue({ grownBytes: grown, tableBytes, everyLogBytes })) return false;
-    return !(await this.#options.isAnotherTaking());
+    return (
+      isSnapshotDue({ ...since, tableBytes: 0 }) &&
+      isSnapshotDue({ ...since, tableBytes: await shelf.tableBytes() })
+    );
   }
 
-  #begin(): void {
+  /** Two at a time would slow down every commit of three nodes: the first name goes first. */
+  async #takeInTurn(signal: AbortSignal): Promise<void> {
+    const self = this.#parts.raft.status.id;
+    if ((await this.#ask()).some(({ id, told }) => id < self && told?.snapshots.isTaking)) return;
+    await takeSnapshot(this.#parts, this.#memory, signal);
+  }
+
+  #begin<Result>(
+    kind: Job['kind'],
+    work: (signal: AbortSignal) => Promise<Result>,
+  ): { readonly outcome: Promise<Result> } {
     const stop = new AbortController();
-    const over = this.#take(stop).then(
-      () => this.#over(null),
+    const outcome = Promise.resolve().then(() => {
+      this.#closing.signal.throwIfAborted();
+      return work(stop.signal);
+    });
+    const over = outcome.then(
+      () => this.#over(kind, null),
       (thrown: unknown) => {
         endOnAssertion(thrown);
-        this.#over(messageOf(stop.signal.aborted ? stop.signal.reason : thrown));
+        this.#over(kind, messageOf(stop.signal.aborted ? stop.signal.reason : thrown));
       },
     );
-    this.#taking = { over, stop };
+    this.#job = { kind, stop, over };
+    return { outcome };
   }
 
-  #over(fault: string | null): void {
-    this.#taking = null;
-    this.#failedMs = fault === null ? null : this.#options.clock.monotonicMs();
-    if (fault !== null && fault !== this.#fault)
-      this.#options.logger.warn('snapshot-not-taken', { reason: fault });
-    this.#fault = fault;
+  #over(kind: Job['kind'], reason: string | null): void {
+    const { clock, logger } = this.#parts;
+    this.#job = null;
+    if (reason !== null && reason !== this.#failure?.reason)
+      logger.warn(kind === 'take' ? 'snapshot-not-taken' : 'snapshot-not-fetched', { reason });
+    // A fetch goes on where it was, so another attempt costs nothing.
+    const count = kind === 'take' ? (this.#failure?.count ?? 0) + 1 : 1;
+    this.#failure = reason === null ? null : { reason, count, atMs: clock.monotonicMs() };
   }
 
-  async #take(stop: AbortController): Promise<void> {
-    const { clock, logger, limits, ledger, dataDirectory } = this.#options;
-    const { signal } = stop;
-    const begunMs = clock.monotonicMs();
-    // As text: the ledger goes on.
-    const { record } = ledger;
-    const { index, term } = record.settled;
-    const written = encodeCheckpoint(record);
-    if (index === 0) throw new Error('the log is empty');
-    // Nothing came since.
-    if (this.#folder.held.some((note) => note.index === index)) return;
-    const { membership } = await this.#untilApplied(index, signal);
-    const tableBytes = await bytesOfTables(dataDirectory);
-    const noRoom = roomFault({ freeBytes: await freeBytesOf(dataDirectory), tableBytes });
-    if (noRoom !== null) throw new Error(noRoom);
-
-    const place = await this.#folder.begin(index);
-    try {
-      const mebibytesPerSecond = limits.mebibytesPerSecond;
-      const bytesPerSecond = mebibytesPerSecond * mebibyte;
-      const deadlineMs = copyDeadlineMs(tableBytes, bytesPerSecond);
-      const endDeadline = after(clock, deadlineMs, () =>
-        stop.abort(new Error(`the copy was not done within ${Math.round(deadlineMs / 1000)} s`)),
-      );
-      await cloneServer(this.#options.connect, {
-        ...{ place, mebibytesPerSecond, deadlineMs, signal },
-      }).finally(endDeadline);
-      const copiedMs = clock.monotonicMs();
-      const files = await settleFiles(place, { bytesPerSecond, clock, signal });
-      const rootPassword = await readFile(join(dirname(dataDirectory), rootPasswordName), 'utf8');
-      await writeSecret(join(dirname(place), rootPasswordName), rootPassword);
-      await this.#folder.finish({
-        ...{ version: 1, index, term, ledger: written, membership, files: [...files] },
-        mysqlVersion: this.#options.mysqlVersion,
-        takenAt: new Date(clock.wallMs()).toISOString(),
-      });
-      logger.info('snapshot-taken', {
-        ...{ index, bytes: bytesOf({ files: [...files] }) },
-        copyMs: Math.round(copiedMs - begunMs),
-        settleMs: Math.round(clock.monotonicMs() - copiedMs),
-      });
-    } catch (thrown) {
-      await this.#folder.giveUp(index);
-      throw thrown;
-    }
-    const held = this.#folder.held.map((note) => note.index);
-    await this.#folder.keep(keptSnapshots(held, limits.kept));
+  async #ask(): Promise<readonly SnapshotPeer[]> {
+    const peers = await this.#parts.peers();
+    this.#peers = peers;
+    this.#memory.hear(...peers.map(({ told }) => told?.snapshots));
+    return peers;
   }
 
-  /** Everything up to `index` is in effect on the server that runs. */
-  async #untilApplied(index: LogIndex, signal: AbortSignal): Promise<SnapshotMeta> {
-    const { bridge, raft, clock } = this.#options;
-    const endsMs = clock.monotonicMs() + applyTimeoutMs;
-    for (;;) {
-      const { appliedIndex } = bridge.status;
-      const meta = appliedIndex >= index ? raft.describeSnapshot(index) : null;
-      if (meta !== null) return meta;
-      if (clock.monotonicMs() > endsMs)
-        throw new Error(`its MySQL is ${index - appliedIndex} entries behind the log`);
-      await clock.delay(applyPollMs, { signal });
-    }
+  get #isResting(): boolean {
+    const { clock, limits } = this.#parts;
+    if (this.#failure === null) return false;
+    // Who has none must not wait for long.
+    const count = this.#isMissing ? Math.min(this.#failure.count, 2) : this.#failure.count;
+    return clock.monotonicMs() - this.#failure.atMs < restMs(count, limits.lookMs);
+  }
+
+  /** No server could be built from this node's folder. */
+  get #isMissing(): boolean {
+    return this.#parts.raft.status.firstIndex > 1 && this.#memory.sound.length === 0;
+  }
+
+  get #copyFault(): string | null {
+    const { bridge, mysqlVersion, raft } = this.#parts;
+    if (this.#closing.signal.aborted) return 'this node is stopping';
+    const { rebuild, standstill } = bridge.status;
+    if (standstill !== null) return 'its MySQL cannot apply the log';
+    const hasReplica = this.#peers?.some(
+      ({ told }) => told?.isReplica === true && canRunOn(told, mysqlVersion),
+    );
+    return copyFault({
+      role: bridge.state.kind,
+      isAlone: !(hasReplica ?? raft.status.peers.length > 0),
+      isRebuilding: rebuild !== 'none',
+    });
+  }
+
+  get #now(): string {
+    return new Date(this.#parts.clock.wallMs()).toISOString();
   }
 }

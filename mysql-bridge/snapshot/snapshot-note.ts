@@ -1,5 +1,10 @@
 import { z } from 'zod';
+import { decodeChecked, encodeChecked } from '../../base/checked-json.ts';
 import type { SnapshotMeta } from '../../raft/core/snapshot.ts';
+import { logIndex, term } from '../../raft/core/types.ts';
+import { SnapshotDamagedError } from '../../raft/errors.ts';
+import { decodeCheckpoint } from '../ledger/ledger-checkpoint.ts';
+import type { LedgerRecord } from '../ledger/ledger-state.ts';
 
 const count = z.number().int().nonnegative();
 const member = z.looseObject({ id: z.string(), kind: z.string() });
@@ -15,10 +20,12 @@ function isBelow(path: string): boolean {
 }
 
 const noteSchema = z.object({
-  version: z.literal(1),
+  version: z.literal(2),
   /** Every transaction up to this entry of the log is in the copy, and perhaps some behind it. */
   index: count,
   term: count,
+  /** None behind this one is. */
+  reachesAtMost: count,
   /** What the ledger knew there, as `encodeCheckpoint` writes it. */
   ledger: z.string(),
   /** Of Raft there; null while no entry of the log says who the members are. */
@@ -29,12 +36,15 @@ const noteSchema = z.object({
     })
     .nullable(),
   mysqlVersion: z.string(),
+  takenBy: z.string(),
   takenAt: z.iso.datetime(),
+  /** As its file had it: the copy has the accounts of the server that was copied. */
+  rootPassword: z.string(),
   /**
    * All that is in `data/`, by its path there, in order. A folder ends with `/`: MySQL needs the
    * empty ones too.
    */
-  files: z.array(z.object({ path: z.string().refine(isBelow), bytes: count, crc32c: count })),
+  files: z.array(z.object({ path: z.string().refine(isBelow), bytes: count, crc32: count })),
 });
 
 /** What a snapshot says of itself, in `snapshot.json`. */
@@ -44,14 +54,31 @@ export type SnapshotNote = Omit<z.infer<typeof noteSchema>, 'membership'> &
 export type SnapshotFile = SnapshotNote['files'][number];
 
 export function encodeNote(note: SnapshotNote): string {
-  return `${JSON.stringify(note, null, 1)}\n`;
+  return encodeChecked(note);
 }
 
 /** Throws on whatever `encodeNote` did not write. */
 export function decodeNote(text: string): SnapshotNote {
-  return noteSchema.parse(JSON.parse(text)) as SnapshotNote;
+  return noteSchema.parse(decodeChecked(text)) as SnapshotNote;
 }
 
 export function bytesOf({ files }: Pick<SnapshotNote, 'files'>): number {
   return files.reduce((sum, { bytes }) => sum + bytes, 0);
+}
+
+/** What is known of a snapshot before the copy is made. */
+export type NoteHead = Omit<SnapshotNote, 'files' | 'reachesAtMost' | 'rootPassword'>;
+
+export function metaOf(note: SnapshotNote): SnapshotMeta {
+  return {
+    last: { index: logIndex(note.index), term: term(note.term) },
+    membership: note.membership,
+  };
+}
+
+/** What the log held at its index. Throws when the note is damaged. */
+export function recordOf(note: SnapshotNote): LedgerRecord {
+  const finding = decodeCheckpoint(note.ledger, 4);
+  if (finding.kind !== 'found') throw new SnapshotDamagedError(note.index, 'snapshot.json');
+  return finding.record;
 }

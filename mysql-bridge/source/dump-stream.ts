@@ -15,7 +15,7 @@ import { PacketWriter } from '../protocol/packet-writer.ts';
 import { type DumpTimeline, readLogicalClock } from './dump-timeline.ts';
 import { EventPackets } from './event-packets.ts';
 import { indexBehind } from './find-place.ts';
-import { fileAt, type LogPlace } from './log-place.ts';
+import { fileAt, type LogPlace, startOfLog } from './log-place.ts';
 import { fatalDumpError, retryableDumpError } from './source-error.ts';
 import type { DumpRequest } from './source-session.ts';
 
@@ -196,14 +196,18 @@ export class DumpStream {
       return purged(log.status.firstIndex);
     }
     const { firstIndex } = log.status;
+    // `mysqlbinlog` asks for a file, and gets what is left of it.
+    if (this.#isOneShot && executed.isEmpty && this.#options.request.file !== '')
+      this.#nextIndex = firstIndex;
     return this.#nextIndex < firstIndex ? purged(firstIndex) : null;
   }
 
   /** As `#seek`, for a client that knows no GTIDs. */
-  async #seekPlace(place: LogPlace): Promise<ErrPacket | null> {
+  async #seekPlace(asked: LogPlace): Promise<ErrPacket | null> {
     const { ledger, log, signal } = this.#options;
     if (this.#isOneShot) await ledger.caughtUpTo(log.status.commitIndex, { signal });
     const { firstIndex } = log.status;
+    const place = asked === startOfLog ? { ...asked, index: firstIndex } : asked;
     if (place.index < firstIndex) return purged(firstIndex);
     const known = ledger.ledgerIndex;
     const index = place.index > known + 1 ? null : await indexBehind(place, log, known);
@@ -369,7 +373,7 @@ function decodeExcluded(encoded: Uint8Array): GtidSet | null {
 
 function purged(firstIndex: LogIndex): ErrPacket {
   return fatalDumpError(
-    `Cannot replicate because this source has purged transactions that the replica needs: its log begins at ${firstIndex}. Rebuild the replica from another node`,
+    `Cannot replicate because this source has purged transactions that the replica needs: its log begins at ${firstIndex}. Begin the replica from a dump`,
   );
 }
 

@@ -37,6 +37,7 @@ const ownSessions = 2;
 /** What the source needs to know of the ledger. */
 export interface SourceLedger extends DumpLedger {
   readonly committed: GtidSet;
+  readonly purged: GtidSet;
   /** No transaction straddles it, and none is complete behind it. */
   readonly settledIndex: LogIndex;
 }
@@ -83,6 +84,8 @@ export interface SourceDumpStatus {
   readonly replicaServerId: number;
   /** The first log index that it has not looked at. */
   readonly nextIndex: number | null;
+  /** It ends with the log, and does not come back. */
+  readonly isOneShot: boolean;
 }
 
 /**
@@ -111,9 +114,10 @@ export class SourceServer implements AsyncDisposable {
   }
 
   get dumps(): readonly SourceDumpStatus[] {
-    return [...this.#dumps].map(([connection, { replicaUuid, serverId }]) => ({
-      replicaUuid,
-      replicaServerId: serverId,
+    return [...this.#dumps].map(([connection, request]) => ({
+      replicaUuid: request.replicaUuid,
+      replicaServerId: request.serverId,
+      isOneShot: isOneShot(request),
       nextIndex: connection.nextIndex,
     }));
   }
@@ -283,6 +287,7 @@ export class SourceServer implements AsyncDisposable {
     return {
       systemVariables: sourceVariables({
         ...{ serverId, serverUuid, port, version, executed, commandBytesMax },
+        purged: ledger.purged.toString(),
       }),
       files: [...indexes].map((index) => ({ file: fileAt(index), offset })),
     };

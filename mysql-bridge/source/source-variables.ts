@@ -5,6 +5,7 @@ export interface SourceIdentity {
   readonly port: number;
   readonly version: string;
   readonly executed: string;
+  readonly purged?: string;
   readonly commandBytesMax: number;
 }
 
@@ -34,7 +35,6 @@ const fixed: Readonly<Record<string, string>> = {
   collation_server: collation,
   enforce_gtid_consistency: 'ON',
   gtid_mode: 'ON',
-  gtid_purged: '',
   init_connect: '',
   interactive_timeout: '28800',
   license: 'GPL',
@@ -71,6 +71,7 @@ export function sourceVariables(identity: SourceIdentity): ReadonlyMap<string, s
   const all = {
     ...fixed,
     gtid_executed: identity.executed,
+    gtid_purged: identity.purged ?? '',
     max_allowed_packet: String(identity.commandBytesMax),
     port: String(identity.port),
     server_id: String(identity.serverId),

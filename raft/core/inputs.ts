@@ -46,7 +46,7 @@ export type Input =
   | { readonly kind: 'step-down' }
   /** The newest entry in effect on the local MySQL; goes back when its server was built anew. */
   | { readonly kind: 'applied'; readonly index: LogIndex }
-  /** Whether this node may campaign at all (a quarantined one may not). It votes either way. */
+  /** Whether this node may campaign at all (a condemned one may not). It votes either way. */
   | { readonly kind: 'set-electable'; readonly isElectable: boolean }
   /**
    * Whether the local MySQL runs: one that must be started first makes a failover as long as its

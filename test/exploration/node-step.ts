@@ -157,12 +157,11 @@ export class NodeStep {
   /** `RoleTasks.feedJudged`. Which words it uses is no state. */
   feedJudged({ kind }: Trust): void {
     if (kind === 'restart') this.feed({ kind: 'server-unsafe', reason: 'judged' });
-    else if (kind === 'rebuild')
-      this.feed({ kind: 'errant-found', reason: 'judged', gtids: '', canRebuild: true });
+    else if (kind === 'rebuild') this.feed({ kind: 'errant-found', reason: 'judged', gtids: '' });
   }
 
   feedCondemned(): void {
-    this.feed({ kind: 'condemned', reason: 'the mark is there', gtids: '', canRebuild: true });
+    this.feed({ kind: 'condemned', reason: 'the mark is there', gtids: '' });
   }
 
   #taskOf(task: RoleTask): Task {

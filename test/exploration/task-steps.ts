@@ -107,7 +107,7 @@ function pieceOf(step: NodeStep, task: Task, slot: TaskSlot): Ending {
 
 function cut(step: NodeStep): Ending {
   if (step.has('no-cut') || cutBinlog(step)) return 'done';
-  step.feed({ kind: 'errant-found', reason: 'no cut is right', gtids: '', canRebuild: true });
+  step.feed({ kind: 'errant-found', reason: 'no cut is right', gtids: '' });
   return 'failed';
 }
 

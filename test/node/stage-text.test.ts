@@ -13,7 +13,6 @@ const waiting: readonly RoleState[] = [
   { kind: 'backing-off', ticksLeft: 5 },
   { kind: 'condemning' },
   { kind: 'rebuilding' },
-  { kind: 'quarantined' },
 ];
 const settled: readonly RoleState[] = [
   { kind: 'replica' },

@@ -8,6 +8,7 @@ import type {
   RoleState,
   RoleTask,
 } from './role-types.ts';
+import { condemnationOf } from './role-types.ts';
 
 /** Ticks of 100 ms. A server that keeps failing is tried again after 0.2, 0.4, … 10 s. */
 export const backOffTicksMin = 2;
@@ -19,10 +20,6 @@ export const backOffTicksMax = 100;
 export const healthyTicks = 300;
 /** A mark that could not be written is tried again this much later. */
 export const condemnTicks = 10;
-
-interface Errant extends Condemnation {
-  readonly canRebuild: boolean;
-}
 
 /** A role in which the server is, or may be, writable: the term it belongs to. */
 export function writableTerm(state: RoleState): number | null {
@@ -75,7 +72,7 @@ export class RoleMachine {
   #lastWritableTerm = 0;
   #failures = 0;
   #ticksHealthy = 0;
-  #errant: Errant | null = null;
+  #errant: Condemnation | null = null;
   /** Of the mark that condemns the errant data. */
   #mark: 'none' | 'writing' | 'failed' | 'durable' = 'none';
   #markTicksLeft = 0;
@@ -199,7 +196,7 @@ export class RoleMachine {
   #leaveUndecided(): void {
     // Nothing of a condemned server is ever used again, whatever the log decides.
     if (this.#errant !== null) {
-      this.#quarantine(this.#errant);
+      this.#rebuild(this.#errant);
       return;
     }
     if (!this.#leadership.isTailDecided) return;
@@ -224,7 +221,7 @@ export class RoleMachine {
         // Found while no server ran, as by an answer that came late: what was cut says nothing
         // about the engine.
         if (this.#errant !== null) {
-          this.#quarantine(this.#errant);
+          this.#rebuild(this.#errant);
           return;
         }
         this.#enter({ kind: 'starting' }, 'the binlog holds committed transactions only');
@@ -278,7 +275,7 @@ export class RoleMachine {
     switch (state.kind) {
       case 'cutting':
         if (this.#errant !== null) {
-          this.#quarantine(this.#errant);
+          this.#rebuild(this.#errant);
           return;
         }
         this.#backOff(reason);
@@ -338,7 +335,7 @@ export class RoleMachine {
 
   #fenced(): void {
     if (this.#errant !== null) {
-      this.#quarantine(this.#errant);
+      this.#rebuild(this.#errant);
       return;
     }
     this.#backOff('mysqld is down');
@@ -357,19 +354,19 @@ export class RoleMachine {
   }
 
   /** The first condemnation stands: the rebuild that it leads to answers every other. */
-  #errantFound(found: Errant): void {
+  #errantFound(found: Condemnation): void {
     if (this.#errant !== null) return;
     this.#errant = found;
     this.#condemn(found);
     this.#keepDown(found.reason);
   }
 
-  #condemned({ reason, gtids, canRebuild }: Errant): void {
+  #condemned({ reason, gtids }: Condemnation): void {
     this.#mark = 'durable';
     const isNews = this.#errant === null;
-    this.#errant ??= { reason, gtids, canRebuild };
+    this.#errant ??= { reason, gtids };
     if (isNews) this.#keepDown(reason);
-    if (this.#state.kind === 'condemning') this.#quarantine(this.#errant);
+    if (this.#state.kind === 'condemning') this.#rebuild(this.#errant);
   }
 
   #condemnFailed(reason: string): void {
@@ -387,10 +384,9 @@ export class RoleMachine {
     if (this.#markTicksLeft <= 0 && this.#errant !== null) this.#condemn(this.#errant);
   }
 
-  #condemn({ reason, gtids, isFresh = false }: Condemnation): void {
+  #condemn(found: Condemnation): void {
     this.#mark = 'writing';
-    const condemnation = { reason, gtids, ...(isFresh && { isFresh }) };
-    this.#emit({ kind: 'condemn', condemnation });
+    this.#emit({ kind: 'condemn', condemnation: condemnationOf(found) });
   }
 
   #keepDown(reason: string): void {
@@ -398,13 +394,9 @@ export class RoleMachine {
     if (hasServer(this.#state.kind)) this.#fence(reason);
   }
 
-  #quarantine(errant: Errant): void {
+  #rebuild(errant: Condemnation): void {
     if (this.#mark !== 'durable') {
       this.#enter({ kind: 'condemning' }, errant.reason);
-      return;
-    }
-    if (!errant.canRebuild) {
-      this.#enter({ kind: 'quarantined' }, errant.reason);
       return;
     }
     this.#enter({ kind: 'rebuilding' }, errant.reason);

@@ -20,7 +20,6 @@ const serverIn: Readonly<Record<RoleState['kind'], 'none' | 'starting' | 'changi
   fencing: 'none',
   condemning: 'none',
   rebuilding: 'none',
-  quarantined: 'none',
 };
 /**
  * Other nodes tell their role in text: one of another version may have roles that are unknown here,

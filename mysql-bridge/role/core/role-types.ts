@@ -46,12 +46,7 @@ export type RoleState =
    */
   | { readonly kind: 'condemning' }
   /** Errant GTIDs were found: the data folder is moved aside and built anew from the log. */
-  | { readonly kind: 'rebuilding' }
-  /**
-   * Errant GTIDs were found and the log no longer reaches back to its beginning: an operator must
-   * rebuild this node.
-   */
-  | { readonly kind: 'quarantined' };
+  | { readonly kind: 'rebuilding' };
 
 /**
  * The one long-running order at a time; its end comes back as a `task-done` or `task-failed` input.
@@ -79,6 +74,26 @@ export interface Condemnation {
   readonly gtids: string;
   /** Found within seconds: the data was sound before. Absent: it may have been wrong for long. */
   readonly isFresh?: boolean;
+  /** No look at the server shows it, as with rows that differ: its snapshots may have it too. */
+  readonly isInCopies?: boolean;
+  /** Nothing is wrong with the data, but that the log no longer goes back to it. */
+  readonly isOutdated?: boolean;
+}
+
+/** Without whatever else its bearer has. */
+export function condemnationOf(
+  found: {
+    readonly [Field in keyof Condemnation]: Condemnation[Field] | undefined;
+  },
+): Condemnation {
+  const { reason = '', gtids = '', isFresh, isInCopies, isOutdated } = found;
+  return {
+    reason,
+    gtids,
+    ...(isFresh && { isFresh }),
+    ...(isInCopies && { isInCopies }),
+    ...(isOutdated && { isOutdated }),
+  };
 }
 
 /** What Raft says, as far as the role depends on it. */
@@ -119,12 +134,12 @@ export type RoleInput =
    * `gtid_executed` holds what the log does not, or the data does not fit the log for another
    * reason.
    */
-  | ({ readonly kind: 'errant-found'; readonly canRebuild: boolean } & Condemnation)
+  | ({ readonly kind: 'errant-found' } & Condemnation)
   /**
    * The mark of a condemned server is durable: it was just written, or an earlier life of this node
    * left it.
    */
-  | ({ readonly kind: 'condemned'; readonly canRebuild: boolean } & Condemnation)
+  | ({ readonly kind: 'condemned' } & Condemnation)
   | { readonly kind: 'condemn-failed'; readonly reason: string }
   | {
       readonly kind: 'transfer-requested';

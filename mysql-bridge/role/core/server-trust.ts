@@ -107,8 +107,10 @@ export function judgeExecuted(executed: {
    * time.
    */
   readonly vanished: string;
+  /** Not executed, and no longer in the log. */
+  readonly purged?: string;
 }): Trust {
-  const { unacked, errant, vanished } = executed;
+  const { unacked, errant, vanished, purged = '' } = executed;
   if (unacked !== '') return bypassed(`${unacked} is committed, and no ack was sent for it`);
   if (errant !== '') {
     return rebuildFresh(`errant transactions: ${errant} executed here, not in the log`, errant);
@@ -116,7 +118,11 @@ export function judgeExecuted(executed: {
   if (vanished !== '') {
     return rebuildFresh(`gtid_executed was reset: ${vanished} vanished from it`, vanished);
   }
-  return fine;
+  if (purged === '') return fine;
+  return {
+    ...rebuildFresh(`its data is older than the log: it lacks ${purged}`),
+    isOutdated: true,
+  };
 }
 
 /**
@@ -175,7 +181,7 @@ export function judgeApplierFailure(failure: ApplierFailure, remedy: Remedy): Tr
   const { gtid, number, error } = failure;
   if (remedy === 'rebuild') {
     const reason = `its data does not fit the log: ${gtid} cannot be applied, error ${number}, ${error}`;
-    return rebuild(reason, gtid);
+    return { ...rebuild(reason, gtid), isInCopies: true };
   }
   // A restart makes a new one.
   const isRelayLog = remedy === 'try-again' && judgeApplierError(failure).kind === 'relay-log';

@@ -1,7 +1,9 @@
+import type { LogHold, SnapshotPeer } from './snapshot-status.ts';
+
 // When this node copies its server, and which copies it keeps: rules over plain facts.
 
 const mebibyte = 1024 * 1024;
-const restMs = 30 * 60_000;
+const restMsMax = 30 * 60_000;
 /** What is left free besides, for the log and for MySQL itself. */
 const spareBytes = 256 * mebibyte;
 
@@ -9,7 +11,7 @@ const spareBytes = 256 * mebibyte;
 export function copyFault(facts: {
   /** Of the server, see `RoleState`. */
   readonly role: string;
-  /** It is the only member of the cluster. */
+  /** No other member has a replica that could be copied. */
   readonly isAlone: boolean;
   /** Built anew, and not done with the log yet. */
   readonly isRebuilding: boolean;
@@ -36,48 +38,56 @@ export function roomFault(room: {
 }
 
 /**
- * How much the log has grown since the newest snapshot, by the mean size of what it holds: it keeps
- * no sum of its own.
+ * A copy writes as much as the tables take. So large tables are copied less often: but for one in
+ * `everyMs`, what is written for snapshots never exceeds what is written to the log.
  */
-export function grownBytes(log: {
-  readonly firstIndex: number;
-  readonly lastIndex: number;
-  readonly bytes: number;
-  /** 0: there is no snapshot. */
-  readonly snapshotIndex: number;
-}): number {
-  const { firstIndex, lastIndex, bytes, snapshotIndex } = log;
-  const held = lastIndex - firstIndex + 1;
-  if (held <= 0) return 0;
-  const behind = Math.min(held, Math.max(0, lastIndex - snapshotIndex));
-  return (bytes * behind) / held;
-}
-
-/**
- * A copy writes as much as the tables take. So large tables are copied less often: what is written
- * for snapshots never exceeds what is written to the log.
- */
-export function isSnapshotDue(sizes: {
+export function isSnapshotDue(since: {
+  /** Of the log, behind the newest snapshot. */
   readonly grownBytes: number;
+  readonly ageMs: number;
   readonly tableBytes: number;
   /** 0: never by itself. */
   readonly everyLogBytes: number;
+  readonly everyMs: number;
 }): boolean {
-  const { everyLogBytes, tableBytes } = sizes;
-  return everyLogBytes > 0 && sizes.grownBytes >= Math.max(everyLogBytes, tableBytes);
+  const { grownBytes, everyLogBytes, tableBytes } = since;
+  if (everyLogBytes === 0 || grownBytes === 0) return false;
+  return grownBytes >= Math.max(everyLogBytes, tableBytes) || since.ageMs >= since.everyMs;
+}
+
+/** Whether another member waits for a snapshot that is newer than any sound one here. */
+export function isAwaited(peers: readonly SnapshotPeer[], newestIndex: number): boolean {
+  return peers.some(({ told }) => (told?.snapshots.wantedFrom ?? 0) > newestIndex);
 }
 
 /**
- * Whether none is taken unasked after an attempt that gave none: the next one may fail as well, and
+ * How long none is taken unasked after attempts that gave none: the next one may fail as well, and
  * costs the disk as much.
  */
-export function isResting(failedMs: number | null, nowMs: number): boolean {
-  return failedMs !== null && nowMs - failedMs < restMs;
+export function restMs(failures: number, lookMs: number): number {
+  return Math.min(restMsMax, lookMs * 4 ** (failures - 1));
 }
 
-/** The newest ones. */
-export function keptSnapshots(indexes: readonly number[], count: number): readonly number[] {
-  return indexes.toSorted((left, right) => right - left).slice(0, count);
+/**
+ * The newest sound ones, those that somebody fetches, and those that the log has yet to reach.
+ * Without a sound one nothing is removed: any copy is better than none.
+ */
+export function keptSnapshots(facts: {
+  /** Indexes, ascending. */
+  readonly held: readonly number[];
+  readonly sound: readonly number[];
+  readonly holds: readonly LogHold[];
+  /** The log is committed and durable up to here. */
+  readonly reachedIndex: number;
+  readonly count: number;
+}): readonly number[] {
+  const { held, sound, holds, reachedIndex, count } = facts;
+  const newest = sound.filter((index) => index <= reachedIndex).slice(-count);
+  if (newest.length === 0) return held;
+  return held.filter(
+    (index) =>
+      newest.includes(index) || index > reachedIndex || holds.some((hold) => hold.index === index),
+  );
 }
 
 /**

@@ -12,7 +12,7 @@ import { nodeOf, randomFollower } from './sql-faults.ts';
 
 const seenMs = 20_000;
 const codeOfVerdict = 'MYSQL_BINLOG_OFF';
-const downRoles: readonly string[] = ['condemning', 'rebuilding', 'quarantined'];
+const downRoles: readonly string[] = ['condemning', 'rebuilding'];
 
 /** On the server that serves: it has to give leadership away, and to be built anew. */
 export async function unloggedOnPrimary(

@@ -268,6 +268,7 @@ class FakeServer implements MySqlServer {
 
 class FakeLedger implements Ledger {
   committed: GtidSet = new GtidSet();
+  purged: GtidSet = new GtidSet();
   ledgerIndex: LogIndex = logIndex(0);
   logHash = '';
   indexOfApplied: Ledger['indexOfApplied'] = () => Promise.resolve(logIndex(0));

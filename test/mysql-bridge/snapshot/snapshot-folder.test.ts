@@ -1,46 +1,103 @@
-import { existsSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { SystemClock } from '../../../base/clock.ts';
-import { crc32c } from '../../../base/crc32c.ts';
+import { crc32 } from '../../../base/crc32.ts';
 import { silentLogger } from '../../../base/logger.ts';
-import { settleFiles } from '../../../mysql-bridge/snapshot/settle-files.ts';
+import { settleFiles } from '../../../mysql-bridge/snapshot/snapshot-files.ts';
 import { SnapshotFolder } from '../../../mysql-bridge/snapshot/snapshot-folder.ts';
 import type { SnapshotNote } from '../../../mysql-bridge/snapshot/snapshot-note.ts';
-import { voterMember } from '../../../raft/core/membership.ts';
-import { logIndex, nodeId } from '../../../raft/core/types.ts';
 import { temporaryFolder } from '../../support/temporary-folder.ts';
+import { madeSnapshot } from './made-snapshot.ts';
+
+const clock = new SystemClock();
+const order = { signal: new AbortController().signal, onPiece: () => undefined };
+const contents = { ibdata1: 'abc', 'mysql.ibd': 'defgh' };
 
 function noteOf(index: number): SnapshotNote {
-  return {
-    version: 1,
-    index,
-    term: 3,
-    ledger: '{}\n1\n',
-    membership: {
-      index: logIndex(2),
-      membership: { incoming: [voterMember(nodeId('n1'))], outgoing: [] },
-    },
-    mysqlVersion: '9.7.4',
-    takenAt: '2030-01-02T03:04:05.000Z',
-    files: [{ path: 'ibdata1', bytes: 3, crc32c: 7 }],
-  };
+  return madeSnapshot(contents, { index }).note;
 }
 
-/** As a server would copy itself. */
-async function take(folder: SnapshotFolder, index: number): Promise<void> {
-  const place = await folder.begin(index);
-  expect(existsSync(place)).toBe(false);
-  mkdirSync(place);
-  writeFileSync(join(place, 'ibdata1'), 'abc');
-  await folder.finish(noteOf(index));
+function take(folder: SnapshotFolder, index: number): Promise<void> {
+  return folder.fetch(madeSnapshot(contents, { index }), order);
 }
 
 async function reopened(directory: string): Promise<SnapshotFolder> {
-  const folder = new SnapshotFolder(directory, silentLogger);
-  await folder.open();
+  const folder = await SnapshotFolder.open({
+    directory,
+    serverDirectory: '',
+    mebibytesPerSecond: 100,
+    clock,
+    logger: silentLogger,
+  });
+  await folder.sweep();
   return folder;
 }
+
+/** A folder in which a fetch of snapshot 7 ended behind five bytes. */
+async function interrupted(directory: string): Promise<SnapshotFolder> {
+  let left = 5;
+  const onPiece = (): void => {
+    left -= 1;
+    if (left === 0) throw new Error('cut');
+  };
+  await expect(
+    (await reopened(directory)).fetch(madeSnapshot(contents), { ...order, onPiece }),
+  ).rejects.toThrow('cut');
+  return await reopened(directory);
+}
+
+test('a fetch goes on behind a restart at the byte where it was', async () => {
+  using temporary = temporaryFolder();
+  const folder = await interrupted(temporary.path);
+  expect(folder).toMatchObject({ held: [], begun: noteOf(7) });
+  const copy = madeSnapshot(contents);
+
+  await folder.fetch(copy, order);
+
+  expect(copy.reads).toEqual([[1, 2]]);
+  expect(readFileSync(join(temporary.path, '7', 'data', 'mysql.ibd'), 'utf8')).toBe('defgh');
+  expect(folder).toMatchObject({ held: [noteOf(7)], begun: null });
+});
+
+test('a file that a loss of power has spoilt is fetched again, and nothing else', async () => {
+  using temporary = temporaryFolder();
+  const folder = await interrupted(temporary.path);
+  writeFileSync(join(temporary.path, 'fetching', 'data', 'ibdata1'), '\0\0\0');
+  const copy = madeSnapshot(contents);
+
+  await folder.fetch(copy, order);
+
+  expect(copy.reads).toEqual([
+    [0, 0],
+    [1, 2],
+  ]);
+});
+
+test('a snapshot of another node at the same index is fetched from its start', async () => {
+  using temporary = temporaryFolder();
+  const folder = await interrupted(temporary.path);
+  const copy = madeSnapshot(contents, { takenBy: 'n3' });
+
+  await folder.fetch(copy, order);
+
+  expect(copy.reads).toEqual([
+    [0, 0],
+    [1, 0],
+  ]);
+});
+
+test('snapshots that somebody has removed are no longer held', async () => {
+  using temporary = temporaryFolder();
+  const directory = join(temporary.path, 'snapshots');
+  const folder = await reopened(directory);
+  await take(folder, 7);
+
+  rmSync(directory, { recursive: true });
+  await folder.refresh();
+
+  expect(folder.held).toEqual([]);
+});
 
 test('what was finished is found again, oldest first, and says the same of itself', async () => {
   using temporary = temporaryFolder();
@@ -58,11 +115,11 @@ test('what a crash left unfinished is removed at the next start, and before the 
   const directory = temporary.path;
   const folder = await reopened(directory);
   await take(folder, 7);
-  mkdirSync(await folder.begin(8));
+  mkdirSync(join(directory, 'copying'));
 
   expect((await reopened(directory)).held).toEqual([noteOf(7)]);
   expect(readdirSync(directory)).toEqual(['7']);
-  mkdirSync(await folder.begin(8));
+  mkdirSync(join(directory, 'fetching', 'data'), { recursive: true });
   await take(folder, 9);
   expect(readdirSync(directory).toSorted()).toEqual(['7', '9']);
 });
@@ -94,16 +151,12 @@ test('files are listed with size and checksum, empty folders too', async () => {
   writeFileSync(join(directory, 'shop', 'a.ibd'), large);
   writeFileSync(join(directory, 'ibdata1'), '');
 
-  const files = await settleFiles(directory, {
-    bytesPerSecond: 1e9,
-    clock: new SystemClock(),
-    signal: new AbortController().signal,
-  });
+  const files = await settleFiles(directory, () => undefined);
 
   expect(files).toEqual([
-    { path: 'ibdata1', bytes: 0, crc32c: 0 },
-    { path: 'mysql/', bytes: 0, crc32c: 0 },
-    { path: 'shop/', bytes: 0, crc32c: 0 },
-    { path: 'shop/a.ibd', bytes: 300_000, crc32c: crc32c(large) },
+    { path: 'ibdata1', bytes: 0, crc32: 0 },
+    { path: 'mysql/', bytes: 0, crc32: 0 },
+    { path: 'shop/', bytes: 0, crc32: 0 },
+    { path: 'shop/a.ibd', bytes: 300_000, crc32: crc32(large) },
   ]);
 });

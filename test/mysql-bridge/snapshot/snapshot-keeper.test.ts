@@ -7,12 +7,10 @@ import { emptyRecord } from '../../../mysql-bridge/ledger/ledger-state.ts';
 import type { RoleState } from '../../../mysql-bridge/role/core/role-types.ts';
 import { SqlConnection } from '../../../mysql-bridge/server/sql-connection.ts';
 import type { OpenSqlSession } from '../../../mysql-bridge/server/sql-session.ts';
-import {
-  SnapshotKeeper,
-  type SnapshotKeeperOptions,
-} from '../../../mysql-bridge/snapshot/snapshot-keeper.ts';
-import { membershipOfVoters } from '../../../raft/core/membership.ts';
-import { logIndex, nodeId, term } from '../../../raft/core/types.ts';
+import { SnapshotFolder } from '../../../mysql-bridge/snapshot/snapshot-folder.ts';
+import { SnapshotKeeper } from '../../../mysql-bridge/snapshot/snapshot-keeper.ts';
+import type { SnapshotParts } from '../../../mysql-bridge/snapshot/snapshot-parts.ts';
+import { logIndex, term } from '../../../raft/core/types.ts';
 import { eventually } from '../../support/eventually.ts';
 import { temporaryFolder } from '../../support/temporary-folder.ts';
 
@@ -20,7 +18,7 @@ import { temporaryFolder } from '../../support/temporary-folder.ts';
  * A keeper over a server that copies one small file, or waits until its statement is killed. The
  * state of the others is set by hand.
  */
-function keeperOf(directory: string, how: { copies: 'at once' | 'never' }) {
+async function keeperOf(directory: string, how: { copies: 'at once' | 'never' }) {
   const clock = new SystemClock();
   const statements: string[] = [];
   const listeners: ((state: RoleState) => void)[] = [];
@@ -51,17 +49,26 @@ function keeperOf(directory: string, how: { copies: 'at once' | 'never' }) {
   mkdirSync(join(directory, 'data'));
   writeFileSync(join(directory, 'root.password'), 'secret\n');
   const options = {
-    directory: join(directory, 'snapshots'),
-    dataDirectory: join(directory, 'data'),
-    limits: { everyLogMiB: 0, kept: 2, mebibytesPerSecond: 1000 },
+    shelf: await SnapshotFolder.open({
+      ...{ directory: join(directory, 'snapshots'), serverDirectory: directory },
+      ...{ mebibytesPerSecond: 1000, clock, logger: silentLogger },
+    }),
+    limits: { everyLogBytes: 0, kept: 2, lookMs: how.copies === 'never' ? 600_000 : 10 },
     raft: {
-      status: { membership: membershipOfVoters([nodeId('n1'), nodeId('n2'), nodeId('n3')]) },
+      status: {
+        id: 'n1',
+        firstIndex: 1,
+        commitIndex: 700,
+        persistedIndex: 700,
+        peers: [{ id: 'n2' }],
+      },
       describeSnapshot: (index: number) => ({
         last: { index: logIndex(index), term: term(1) },
         membership: null,
       }),
     },
     ledger: {
+      ledgerIndex: 700,
       get record() {
         const record = emptyRecord(4);
         return { ...record, settled: { ...record.settled, index: logIndex(node.index) } };
@@ -72,7 +79,10 @@ function keeperOf(directory: string, how: { copies: 'at once' | 'never' }) {
         return node.role;
       },
       get status() {
-        return { appliedIndex: node.index, rebuild: 'none' };
+        return { appliedIndex: node.index, rebuild: 'none', standstill: null };
+      },
+      get trustedPolls() {
+        return clock.monotonicMs();
       },
       onState: (listener: (state: RoleState) => void) => {
         listeners.push(listener);
@@ -86,11 +96,13 @@ function keeperOf(directory: string, how: { copies: 'at once' | 'never' }) {
         clock,
         openSession,
       ),
-    logBytes: () => null,
-    isAnotherTaking: () => Promise.resolve(false),
+    logBytesBehind: () => Promise.resolve(0),
+    peers: () => Promise.resolve([]),
+    replicas: () => [],
+    isFirstReleaseLetIn: () => false,
     clock,
     logger: silentLogger,
-  } as unknown as SnapshotKeeperOptions;
+  } as unknown as SnapshotParts;
   return { keeper: new SnapshotKeeper(options), node, become, statements };
 }
 
@@ -103,8 +115,8 @@ async function over(keeper: SnapshotKeeper): Promise<void> {
 
 test('an order copies the server at the place of the ledger, and the two newest copies stay', async () => {
   using folder = temporaryFolder();
-  const { keeper, node } = keeperOf(folder.path, { copies: 'at once' });
-  await keeper.open();
+  const { keeper, node } = await keeperOf(folder.path, { copies: 'at once' });
+  keeper.open();
 
   for (const index of [5, 5, 60, 700]) {
     node.index = index;
@@ -113,18 +125,22 @@ test('an order copies the server at the place of the ledger, and the two newest 
     expect(keeper.status.fault).toBeNull();
   }
 
+  await eventually(
+    async () => (keeper.status.held.length === 2 ? true : null),
+    'the oldest is removed',
+  );
+  await keeper.close();
   expect(keeper.status.held).toMatchObject([
     { index: 60, bytes: 3 },
     { index: 700, bytes: 3 },
   ]);
   expect(readdirSync(join(folder.path, 'snapshots')).toSorted()).toEqual(['60', '700']);
-  await keeper.close();
 });
 
 test('a replica that is to lead kills its copy, and nothing of it stays', async () => {
   using folder = temporaryFolder();
-  const { keeper, become, statements } = keeperOf(folder.path, { copies: 'never' });
-  await keeper.open();
+  const { keeper, become, statements } = await keeperOf(folder.path, { copies: 'never' });
+  keeper.open();
   keeper.order();
   await eventually(
     () => Promise.resolve(statements.some((sql) => sql.startsWith('CLONE')) ? true : null),

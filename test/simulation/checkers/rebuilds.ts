@@ -48,7 +48,7 @@ export class RebuildChecker {
   }
 
   changed(node: string, state: RoleState, reason: string): void {
-    if (state.kind !== 'rebuilding' && state.kind !== 'quarantined') return;
+    if (state.kind !== 'rebuilding' || reason.startsWith('its data is older than the log')) return;
     this.#count += 1;
     this.#simulation.check(
       this.#wasTampered,

@@ -88,6 +88,6 @@ export class UnloggedChecker {
   #isKnown({ mysqld, node }: Machine): boolean {
     if (mysqld.mark.text !== null) return true;
     const kind = node?.process.isDead === false ? node.bridge?.state.kind : undefined;
-    return ['fencing', 'condemning', 'rebuilding', 'quarantined'].includes(kind ?? '');
+    return ['fencing', 'condemning', 'rebuilding'].includes(kind ?? '');
   }
 }

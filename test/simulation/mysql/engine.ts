@@ -91,6 +91,11 @@ export class Engine {
   /** The files of a server that was stopped in order, as somebody copies them. */
   copy(): Engine {
     assert(this.#prepared.size === 0, 'a server that was stopped in order has decided everything');
+    return this.clone();
+  }
+
+  /** What is committed now. */
+  clone(): Engine {
     const copy = new Engine();
     for (const [name, { comment }] of this.#tables) {
       const rows = this.scan(name, null).map(

@@ -16,6 +16,7 @@ import { faultKinds, sequenceKinds } from './faults.ts';
 import { folderFaultKinds } from './folder-faults.ts';
 import { memberFaultKinds } from './member-faults.ts';
 import type { NodeSettings } from './sim-world.ts';
+import { snapshotFaultKinds } from './snapshot-faults.ts';
 
 /** For elections, data folders, tables. Times of faults count from its end. */
 export const warmUpMs = 6_000;
@@ -86,7 +87,23 @@ export function drawClusterPlan(scenario: string, seed: number, wishes: Wishes):
     ...operated,
     knobs: { ...operated.knobs, isConfirmedOnce, transactionReaders: 0 },
   };
-  return isFromTheStart ? fromTheStart(whole) : whole;
+  const compacting = random.below(0, 4) === 0 ? whole : withSnapshots(whole, random);
+  return isFromTheStart ? fromTheStart(compacting) : compacting;
+}
+
+/** Limits so small that the log is compacted every few seconds. */
+function withSnapshots(plan: RunPlan, random: SeededRandom): RunPlan {
+  const knobs = {
+    ...plan.knobs,
+    snapshotEveryBytes: pickFrom(random, [1, 5_000, 20_000]),
+    snapshotsKept: random.below(1, 3),
+    heldLogBytes: pickFrom(random, [0, 1, 1, 20_000]),
+    snapshotPieceMs: pickFrom(random, [5, 50, 300]),
+  };
+  return withSometimes({ ...plan, knobs }, random, snapshotFaultKinds, {
+    oneRunIn: 2,
+    everyMs: [8_000, 20_000],
+  });
 }
 
 /** People who get one node wrong at a time. */
@@ -190,6 +207,7 @@ export function nodeSettingsOf(plan: RunPlan): NodeSettings {
     confirmOnce: knobOf(plan, 'isConfirmedOnce') === 1 ? 'all' : [],
     fragmentBytesMax: knobOf(plan, 'fragmentBytesMax') || 1_048_576,
     checkpointEntries: knobOf(plan, 'checkpointEntries'),
+    snapshots: snapshotsOf(plan),
     diesWithParent: knobOf(plan, 'isOrphaning') === 0,
     probeTimeoutMs: 2_000,
     diskTimeoutMs: 5_000,
@@ -200,5 +218,17 @@ export function nodeSettingsOf(plan: RunPlan): NodeSettings {
       appendBytesMax: Math.min(usual.appendBytesMax, uncommittedBytesMax),
       uncommittedBytesMax,
     },
+  };
+}
+
+function snapshotsOf(plan: RunPlan): NodeSettings['snapshots'] {
+  const everyLogBytes = knobOf(plan, 'snapshotEveryBytes');
+  if (everyLogBytes === 0) return null;
+  return {
+    everyLogBytes,
+    kept: knobOf(plan, 'snapshotsKept') || 2,
+    heldLogBytes: knobOf(plan, 'heldLogBytes') || Infinity,
+    pieceMs: knobOf(plan, 'snapshotPieceMs') || 5,
+    lookMs: 1_000,
   };
 }

@@ -4,6 +4,7 @@ import { judgeHistories } from '../checkers/histories.ts';
 import { PrefixChecker } from '../checkers/prefix-reads.ts';
 import { RebuildChecker } from '../checkers/rebuilds.ts';
 import { SingleExecutionChecker } from '../checkers/single-execution.ts';
+import { SnapshotChecker, snapshotCounts } from '../checkers/snapshots.ts';
 import { UnloggedChecker } from '../checkers/unlogged-writes.ts';
 import { VisibilityChecker } from '../checkers/visibility.ts';
 import type { Fate } from '../clients/app.ts';
@@ -23,6 +24,7 @@ import { folderCounts, folderFaultKinds } from './folder-faults.ts';
 import type { Machine } from './machine.ts';
 import { memberFaultKinds } from './member-faults.ts';
 import { SimCluster } from './sim-cluster.ts';
+import { snapshotFaultKinds } from './snapshot-faults.ts';
 
 /**
  * A healed cluster must serve within so long (HAZARDS C10): back-offs of 10 s, an election, a
@@ -79,6 +81,8 @@ function missingIn(totals: Readonly<Record<string, number>>, runs: number): stri
           ...folderFaultKinds,
           ...folderCounts,
           ...churnCounts,
+          ...snapshotFaultKinds,
+          ...snapshotCounts,
         ];
   const missing = [...faultKinds, ...ofChurn]
     .filter((name) => of(name) === 0)
@@ -309,6 +313,16 @@ class ClusterRun {
 
   #buildCluster(): SimCluster {
     const plan = this.#plan;
+    const renewals = [...memberFaultKinds, ...folderFaultKinds];
+    const snapshots = new SnapshotChecker({
+      simulation: this.#simulation,
+      log: this.#log,
+      machineOf: (id) => this.#cluster.machines.find((machine) => machine.id === id),
+      isEverybodyHeld:
+        knobOf(plan, 'heldLogBytes') === 0 &&
+        plan.faults.every(({ kind }) => !renewals.includes(kind)),
+      count: (what) => this.#count(what),
+    });
     const cluster = new SimCluster({
       simulation: this.#simulation,
       nodeCount: plan.nodeCount,
@@ -328,8 +342,10 @@ class ClusterRun {
           applierFailed: (host, error) => this.#rebuilds.applierFailed(host.name, error),
         },
         dump: this.#visibility,
+        shelf: snapshots,
         statement: this.#statements,
         onRaft: (_, raft) => {
+          snapshots.watch(raft);
           let role = raft.status.role;
           raft.onChange((status) => {
             if (status.role === 'leader' && role !== 'leader') this.#elections += 1;

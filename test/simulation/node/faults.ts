@@ -10,6 +10,7 @@ import { editMembers, strikeFolder } from './folder-faults.ts';
 import type { Machine } from './machine.ts';
 import { changeMembers } from './member-faults.ts';
 import type { SimCluster } from './sim-cluster.ts';
+import { strikeSnapshots } from './snapshot-faults.ts';
 
 /**
  * What faults did: for the counts of a run, and for the check that they hit somebody (HAZARDS C11).
@@ -302,6 +303,7 @@ export class ClusterFaults {
     const count = (what: string): void => this.#count(what);
     if (strikeFolder(fault.kind, { cluster, machine, random, forUs, count })) return;
     if (strikeApplier(fault.kind, { cluster, machine, random, forUs })) return;
+    if (strikeSnapshots(fault.kind, { cluster, machine, forUs })) return;
     if (strikeServerDisk(fault.kind, { machine, nowUs, forUs })) return;
     const asRoot: ClusterFaults['asRoot'] = (one, statements) => this.asRoot(one, statements);
     if (strikeAsAdmin(fault.kind, { machine, nowUs, asRoot })) return;

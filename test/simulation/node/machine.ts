@@ -9,6 +9,7 @@ import type { OperatedNode } from '../raft/raft-cluster.ts';
 import { CheckpointFile } from './checkpoint-file.ts';
 import type { DataCopy, MysqldHost } from './mysqld-host.ts';
 import type { SimNode } from './sim-node.ts';
+import { ShelfDisk } from './sim-shelf.ts';
 
 /** A node that is stopped for good and does not close is switched off. */
 const closeUsMax = 10_000_000;
@@ -33,6 +34,7 @@ interface FolderCopy {
   readonly data: DataCopy;
   readonly replayed: string | null;
   readonly checkpoint: string | null;
+  readonly shelf: ShelfDisk;
 }
 
 /** One machine: what stays when its processes come and go. */
@@ -44,6 +46,7 @@ export class Machine implements OperatedNode {
   readonly disk: SimLogDisk;
   readonly mysqld: MysqldHost;
   readonly checkpoint: CheckpointFile;
+  shelf: ShelfDisk = new ShelfDisk();
   /** The life of the sidecar that is not over. */
   node: SimNode | null = null;
   /** Somebody is at its files: nobody starts it. */
@@ -121,6 +124,7 @@ export class Machine implements OperatedNode {
     this.mysqld.wipe();
     this.mysqld.replayed = null;
     this.disk.empty();
+    this.shelf = new ShelfDisk();
     this.checkpoint.putBack(null);
     this.#copy = null;
   }
@@ -130,7 +134,10 @@ export class Machine implements OperatedNode {
     const { mysqld, checkpoint } = this;
     const data = mysqld.copy();
     const { replayed } = mysqld;
-    this.#copy = data === null ? null : { data, replayed, checkpoint: checkpoint.text };
+    this.#copy =
+      data === null
+        ? null
+        : { data, replayed, checkpoint: checkpoint.text, shelf: this.shelf.copy() };
     if (this.#copy !== null) this.disk.takeCopy();
     return this.#copy !== null;
   }
@@ -143,6 +150,7 @@ export class Machine implements OperatedNode {
     this.mysqld.putBack(copy.data);
     this.mysqld.replayed = copy.replayed;
     this.checkpoint.putBack(copy.checkpoint);
+    this.shelf = copy.shelf.copy();
     return true;
   }
 

@@ -1,15 +1,17 @@
-import { assertNever } from '../../../base/assert.ts';
+import { assert, assertNever } from '../../../base/assert.ts';
 import type { Random } from '../../../base/random.ts';
 import type { GtidSet } from '../../../mysql-bridge/binlog/gtid-set.ts';
 import type { PacketPiece } from '../../../mysql-bridge/protocol/packet-piece.ts';
+import type { SnapshotOrigin } from '../../../mysql-bridge/snapshot/install-snapshot.ts';
 import { happens } from '../kernel/random-streams.ts';
 import type { SimHost } from '../kernel/sim-host.ts';
 import type { Processes, SimProcess } from '../kernel/sim-process.ts';
 import type { Simulation } from '../kernel/simulation.ts';
 import type { SimMysqlEffect, SimWork } from '../mysql/effects.ts';
+import type { Engine } from '../mysql/engine.ts';
 import type { SimSqlError } from '../mysql/fibers.ts';
 import type { SimMysqlInput } from '../mysql/inputs.ts';
-import type { SimMysqlDisk } from '../mysql/sim-mysql-disk.ts';
+import { SimMysqlDisk } from '../mysql/sim-mysql-disk.ts';
 import { SimMysqld } from '../mysql/sim-mysqld.ts';
 import type { SimAnswer, SimStatement } from '../mysql/statements.ts';
 import { MarkFile } from './mark-file.ts';
@@ -31,6 +33,13 @@ export interface DataCopy {
   readonly disk: SimMysqlDisk;
   /** The file that says so is in it. */
   readonly isReplayComplete: boolean;
+  readonly origin: SnapshotOrigin | null;
+}
+
+/** What CLONE takes of a server: no binlog and no identity, but whatever is wrong in its data. */
+export interface ServerClone {
+  readonly engine: Engine;
+  readonly applierFault: SimSqlError | null;
 }
 
 /** How the receiver of a server reaches its source. */
@@ -121,6 +130,8 @@ export class MysqldHost {
   replayed: string | null = null;
   /** In the data folder: it has applied all of that. */
   isReplayComplete = false;
+  /** In the data folder: the snapshot that it began from. */
+  origin: SnapshotOrigin | null = null;
 
   constructor(options: MysqldHostOptions) {
     this.#options = options;
@@ -201,6 +212,7 @@ export class MysqldHost {
   wipe(): void {
     this.#process?.kill('its data folder is gone');
     this.#program = null;
+    this.origin = null;
     this.#mark = this.#newMark();
   }
 
@@ -209,14 +221,33 @@ export class MysqldHost {
     const isWhole = this.#process === null && this.#mark.text === null;
     const disk = this.#program?.disk;
     if (!isWhole || disk?.engine.preparedXids.length !== 0) return null;
-    return { disk: disk.copy(), isReplayComplete: this.isReplayComplete };
+    return { disk: disk.copy(), isReplayComplete: this.isReplayComplete, origin: this.origin };
   }
 
   /** An old copy takes the place of the data folder, while no server runs. */
-  putBack({ disk, isReplayComplete }: DataCopy): void {
+  putBack({ disk, isReplayComplete, origin }: DataCopy): void {
     this.initialise();
     this.#program?.putBack(disk);
     this.isReplayComplete = isReplayComplete;
+    this.origin = origin;
+  }
+
+  clone(): ServerClone {
+    assert(this.#program !== null, 'a server that runs has data');
+    const { engine, applierFault } = this.#program.disk;
+    return {
+      engine: engine.clone(),
+      applierFault: applierFault === this.#lack ? null : applierFault,
+    };
+  }
+
+  /** A new data folder from a snapshot. */
+  beginFrom({ engine, applierFault }: ServerClone, origin: SnapshotOrigin): void {
+    this.initialise();
+    assert(this.#program !== null, 'it was initialised');
+    this.#program.putBack(new SimMysqlDisk(this.#program.disk.serverUuid, undefined, engine));
+    this.#program.disk.applierFault = applierFault ?? this.#lack;
+    this.origin = origin;
   }
 
   /** Executes mysqld; `onReady` listeners hear when it accepts connections. */

@@ -26,6 +26,7 @@ import { MysqldHost, type ServerObserver } from './mysqld-host.ts';
 import { raftCheckers } from './raft-checkers.ts';
 import { type DumpObserver, listenForDumps } from './sim-dump.ts';
 import { judgeEnd, SimNode } from './sim-node.ts';
+import type { ShelfObserver } from './sim-shelf.ts';
 import { sourceLinkOf } from './sim-source.ts';
 import { portNumbers } from './sim-workers.ts';
 import type { NodeSettings, Wires } from './sim-world.ts';
@@ -34,6 +35,7 @@ import { listenForClients, type StatementObserver } from './sql-front.ts';
 export interface ClusterObservers {
   readonly server: ServerObserver;
   readonly dump: DumpObserver;
+  readonly shelf: ShelfObserver;
   readonly statement: StatementObserver;
   /** A node has opened its log. */
   readonly onRaft: (node: SimNode, raft: RaftNode) => void;
@@ -206,6 +208,7 @@ export class SimCluster {
       disk: machine.disk,
       mysqld: machine.mysqld,
       checkpoint: machine.checkpoint,
+      shelf: { disk: machine.shelf, observer: observers.shelf },
       isWitness: machine.isWitness,
       initialMembers: this.#initialMembersOf(machine),
       addresses: machine.mistake ?? this.#addresses,

@@ -23,10 +23,12 @@ const newsEvents: ReadonlySet<string> = new Set([
   'binlog-cut',
   'abdicating',
   'stalled',
+  'log-compacted',
+  'rebuild-waits',
 ]);
 
 function isNews(event: string): boolean {
-  return newsEvents.has(event);
+  return newsEvents.has(event) || event.includes('snapshot');
 }
 
 export interface SimNodeOptions extends Omit<SimWorldOptions, 'onRaft'> {

@@ -8,10 +8,13 @@ import type {
 } from '../../../mysql-bridge/server/mysql-server.ts';
 import { readVariables } from '../../../mysql-bridge/server/server-facts.ts';
 import { SqlConnection } from '../../../mysql-bridge/server/sql-connection.ts';
+import { originFrom } from '../../../mysql-bridge/snapshot/install-snapshot.ts';
+import type { SnapshotCopy } from '../../../mysql-bridge/snapshot/snapshot-files.ts';
 import type { NodeServer } from '../../../node/world.ts';
 import type { SimProcess } from '../kernel/sim-process.ts';
 import { type AdminConnections, adminSessions } from './admin-port.ts';
 import type { MysqldHost } from './mysqld-host.ts';
+import { cloneIn } from './sim-shelf.ts';
 import { portNumbers } from './sim-workers.ts';
 
 const readyPollMs = 100;
@@ -165,10 +168,14 @@ export class SimServer implements NodeServer {
     if (this.#process.act()) this.#mysqld.isReplayComplete = true;
   }
 
-  async rebuild(): Promise<void> {
+  async rebuild(from: SnapshotCopy | null = null): Promise<void> {
     assert(this.#run === null, 'a server is rebuilt while it is stopped');
     // A crash in between leaves no data folder, and the next start makes one.
     this.#mysqld.wipe();
+    if (from !== null) {
+      await this.#process.clock.delay(initialiseMs);
+      this.#mysqld.beginFrom(await cloneIn(from), originFrom(from.note));
+    }
     await this.#createDataFolder();
   }
 

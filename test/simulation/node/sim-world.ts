@@ -1,4 +1,5 @@
 import type { CheckpointFiles } from '../../../mysql-bridge/ledger/ledger-checkpoint.ts';
+import type { SnapshotLimits } from '../../../mysql-bridge/snapshot/snapshot-parts.ts';
 import type { NodeConfig } from '../../../node/config-schema.ts';
 import { checkMembers } from '../../../node/known-members.ts';
 import type { NodeLogStore, World } from '../../../node/world.ts';
@@ -24,6 +25,8 @@ import type { Greetings } from './greetings.ts';
 import type { MysqldHost } from './mysqld-host.ts';
 import { type DumpConnections, type DumpObserver, SimDump } from './sim-dump.ts';
 import { SimServer } from './sim-server.ts';
+import type { SimShelfOptions } from './sim-shelf.ts';
+import { SimShelf } from './sim-shelf.ts';
 import { SimSource, type SourceConnections } from './sim-source.ts';
 import { type ProxyWires, simPlatform } from './sim-workers.ts';
 import { type StatusConnections, StatusPort } from './status-port.ts';
@@ -49,6 +52,8 @@ export interface NodeSettings {
   readonly fragmentBytesMax: number;
   /** Entries between two checkpoints of the ledger; 0 writes none. */
   readonly checkpointEntries: number;
+  /** Null: nodes have none. */
+  readonly snapshots: (Partial<SnapshotLimits> & Pick<SimShelfOptions, 'pieceMs'>) | null;
   readonly diesWithParent: boolean;
   readonly probeTimeoutMs: number;
   readonly diskTimeoutMs: number;
@@ -66,6 +71,7 @@ export interface SimWorldOptions {
   readonly disk: SimLogDisk;
   readonly mysqld: MysqldHost;
   readonly checkpoint: CheckpointFile;
+  readonly shelf: Pick<SimShelfOptions, 'disk' | 'observer'>;
   /** It votes and stores: Raft alone, without a server and a proxy. */
   readonly isWitness: boolean;
   readonly initialMembers: readonly Member[];
@@ -90,7 +96,7 @@ const noCheckpoint: CheckpointFiles = {
 export function simWorld(options: SimWorldOptions): World {
   const { process, mysqld, checkpoint, wires, settings } = options;
   const { simulation, clock, host } = process;
-  const { checkpointEntries, diesWithParent, fragmentBytesMax } = settings;
+  const { checkpointEntries, diesWithParent, fragmentBytesMax, snapshots } = settings;
   const server = mysqld.name;
   return {
     clock,
@@ -103,6 +109,9 @@ export function simWorld(options: SimWorldOptions): World {
     ...raftOf(options),
     createServer: () =>
       new SimServer({ process, mysqld, connections: wires.admin, diesWithParent }),
+    ...(snapshots && {
+      openShelf: async () => new SimShelf({ ...options.shelf, ...snapshots, process, mysqld }),
+    }),
     openSession: adminSessions({ process, connections: wires.admin, server }),
     openDump: ({ loginTimeoutMs, replicaUuid }) =>
       SimDump.open({
@@ -121,6 +130,7 @@ export function simWorld(options: SimWorldOptions): World {
       // Small ones, so that a scan for what a server lacks begins at a mark, too.
       ledger: { checkpointEntries: checkpointEntries || Infinity, markEntries: 16, marksMax: 32 },
       fragmentBytesMax,
+      snapshots: snapshots ?? {},
     },
   };
 }
@@ -131,7 +141,11 @@ function openLogStore(
 ): NodeLogStore {
   const store = new SimLogStore(process, disk);
   if (isFileWrong) checkMembers(store.opened, config);
-  return Object.assign(store, { disk: disk.identity });
+  const bytesBehind = (index: number): Promise<number> => {
+    const behind = disk.content.entries.filter((entry) => entry.index > index);
+    return Promise.resolve(behind.reduce((sum, { payload }) => sum + payload.length, 0));
+  };
+  return Object.assign(store, { disk: disk.identity, bytesBehind });
 }
 
 /** Raft with the checkers behind its back. */
@@ -152,6 +166,7 @@ function raftOf(options: SimWorldOptions): Pick<World, 'createRaft' | 'createTra
         network: wires.network,
         datagrams: wires.raft,
         processOf: (peer) => `${hostOf(peer)}/sidecar`,
+        hasOtherDisk: disk.former.length > 0,
         isLetIn: (peer) => wires.greetings.isLetIn(self, peer, hostOf(peer)),
         onSend: (to, message) => {
           if (machine === null) return;

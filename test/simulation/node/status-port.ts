@@ -1,21 +1,27 @@
 import type { AdminServerOptions } from '../../../admin/admin-server.ts';
 import type { ClusterStatus, MemberStatus, NodeStatus } from '../../../admin/node-status.ts';
 import { after } from '../../../base/clock.ts';
+import type { Donation } from '../../../mysql-bridge/snapshot/core/donor-choice.ts';
+import type { SnapshotLabel } from '../../../mysql-bridge/snapshot/core/snapshot-status.ts';
+import type { SnapshotCopy } from '../../../mysql-bridge/snapshot/snapshot-files.ts';
 import type { NodeAdmin } from '../../../node/world.ts';
+import { SnapshotFetchError, SnapshotGoneError } from '../../../raft/errors.ts';
 import type { Connections } from '../kernel/connections.ts';
 import type { SimProcess } from '../kernel/sim-process.ts';
 
-export interface StatusRequest {
-  readonly kind: 'status';
-}
-export type StatusConnections = Connections<StatusRequest, NodeStatus>;
+export type StatusRequest =
+  | { readonly kind: 'status' }
+  | { readonly kind: 'snapshot'; readonly label: SnapshotLabel };
+type StatusAnswer = NodeStatus | { readonly copy: SnapshotCopy | null };
+
+export type StatusConnections = Connections<StatusRequest, StatusAnswer>;
 
 /** As `AdminServer` waits. */
 const peerTimeoutMs = 1_500;
 
 /**
- * The admin port of a node, as far as other nodes depend on it: what its status is. Nobody changes
- * or compares anything by it, and nodes do not tell each other which statements ended a server.
+ * The admin port of a node, as far as other nodes depend on it: status and snapshots. Nobody
+ * changes or compares anything by it, and nodes do not tell which statements ended a server.
  */
 export class StatusPort implements NodeAdmin {
   readonly #process: SimProcess;
@@ -34,7 +40,13 @@ export class StatusPort implements NodeAdmin {
 
   open(): Promise<void> {
     this.#stopListening = this.#connections.listen(this.#process, (socket) => {
-      socket.onMessage = () => socket.send(this.#options.host.status());
+      const { host, snapshots } = this.#options;
+      socket.onMessage = (request) =>
+        socket.send(
+          request.kind === 'status'
+            ? host.status()
+            : { copy: snapshots?.lend(request.label) ?? null },
+        );
     });
     return Promise.resolve();
   }
@@ -56,29 +68,58 @@ export class StatusPort implements NodeAdmin {
 
   tellStatements(): void {}
 
-  #ask(id: string, host: string): Promise<MemberStatus> {
-    const process = this.#process;
-    return new Promise((resolve) => {
-      const unreachable = (reason: string): void =>
-        resolve({ kind: 'unreachable', id, address: host, reason });
-      const stop = after(process.clock, peerTimeoutMs, () => unreachable('no answer in time'));
-      this.#connections.connect(process, `${host}/sidecar`, (socket) => {
-        if (socket === null) {
-          stop();
-          unreachable('refused');
-          return;
+  /** The donor must answer for each piece. */
+  async openCopy({ donor, snapshot: label }: Donation): Promise<SnapshotCopy> {
+    const lent = (): Promise<SnapshotCopy> =>
+      new Promise((resolve, reject) =>
+        this.#call(donor, { kind: 'snapshot', label }, (answer) => {
+          if (typeof answer === 'string') reject(new SnapshotFetchError(answer));
+          else if ('copy' in answer && answer.copy !== null) resolve(answer.copy);
+          else reject(new SnapshotGoneError(label.index));
+        }),
+      );
+    const copy = await lent();
+    return {
+      note: copy.note,
+      async *read(file, from) {
+        for await (const piece of copy.read(file, from)) {
+          await lent();
+          yield piece;
         }
-        socket.onClose = (reason) => {
-          stop();
-          unreachable(reason);
-        };
-        socket.onMessage = (status) => {
-          stop();
-          socket.close();
-          resolve({ kind: 'reached', id, status });
-        };
-        socket.send({ kind: 'status' });
-      });
+      },
+    };
+  }
+
+  #ask(id: string, host: string): Promise<MemberStatus> {
+    return new Promise((resolve) =>
+      this.#call(host, { kind: 'status' }, (answer) => {
+        if (typeof answer === 'string')
+          resolve({ kind: 'unreachable', id, address: host, reason: answer });
+        else resolve({ kind: 'reached', id, status: answer as NodeStatus });
+      }),
+    );
+  }
+
+  /** Calls back with the answer, or with why there is none. */
+  #call(host: string, request: StatusRequest, end: (answer: StatusAnswer | string) => void): void {
+    const process = this.#process;
+    const stop = after(process.clock, peerTimeoutMs, () => end('no answer in time'));
+    this.#connections.connect(process, `${host}/sidecar`, (socket) => {
+      if (socket === null) {
+        stop();
+        end('refused');
+        return;
+      }
+      socket.onClose = (reason) => {
+        stop();
+        end(reason);
+      };
+      socket.onMessage = (answer) => {
+        stop();
+        socket.close();
+        end(answer);
+      };
+      socket.send(request);
     });
   }
 }

@@ -58,8 +58,8 @@ export class RoleHarness {
   }
 
   /** The mark is on disk. */
-  condemned(canRebuild = true): readonly RoleEffect[] {
-    return this.give({ kind: 'condemned', ...this.#takeCondemnation(), canRebuild });
+  condemned(): readonly RoleEffect[] {
+    return this.give({ kind: 'condemned', ...this.#takeCondemnation() });
   }
 
   condemnFailed(reason = 'the disk is full'): readonly RoleEffect[] {

@@ -112,13 +112,13 @@ function play(node: RoleHarness, each: Move): readonly RoleEffect[] {
     case 'unsafe':
       return node.give({ kind: 'server-unsafe', reason: 'setting' });
     case 'errant':
-      return node.give({ kind: 'errant-found', reason: 'errant', gtids: '', canRebuild: true });
+      return node.give({ kind: 'errant-found', reason: 'errant', gtids: '' });
     case 'marked':
       return node.condemning === null ? [] : node.condemned();
     case 'mark-failed':
       return node.condemning === null ? [] : node.condemnFailed();
     case 'mark-found':
-      return node.give({ kind: 'condemned', reason: 'found', gtids: '', canRebuild: true });
+      return node.give({ kind: 'condemned', reason: 'found', gtids: '' });
     default:
       return node.give({ kind: 'transfer-requested', target: null, deadlineMs: 100 });
   }

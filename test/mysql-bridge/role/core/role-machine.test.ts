@@ -191,7 +191,6 @@ const errant = {
   kind: 'errant-found',
   reason: 'errant: u:7',
   gtids: 'u:7',
-  canRebuild: true,
 } as const;
 
 test('errant transactions condemn the server: marked, killed, moved aside, built anew (G5)', () => {
@@ -318,19 +317,6 @@ test.for(['fencing', 'cutting'] as const)(
     expect(words(next)).toEqual(['rebuild']);
   },
 );
-
-test('without a whole log an errant node stays quarantined, and serves nothing (G5)', () => {
-  const node = new RoleHarness();
-  node.becomeReplica();
-  node.give({ ...errant, canRebuild: false });
-  node.condemned(false);
-  node.finish('kill-server');
-
-  const later = [...node.give({ kind: 'tick' }), ...node.lead(9)];
-
-  expect(node.machine.state.kind).toBe('quarantined');
-  expect(words(later)).toEqual([]);
-});
 
 test('a server that keeps failing is tried again ever more slowly, and does not keep leadership', () => {
   const node = new RoleHarness();

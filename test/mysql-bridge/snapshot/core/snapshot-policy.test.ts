@@ -1,10 +1,9 @@
 import { expect, test } from 'vitest';
 import {
   copyFault,
-  grownBytes,
-  isResting,
   isSnapshotDue,
   keptSnapshots,
+  restMs,
   roomFault,
 } from '../../../../mysql-bridge/snapshot/core/snapshot-policy.ts';
 
@@ -33,32 +32,36 @@ test('a copy leaves as much room as a server takes that is built anew', () => {
   );
 });
 
-test('the log has grown by the share of it that lies behind the newest snapshot', () => {
-  const log = { firstIndex: 1, lastIndex: 1000, bytes: 5000 };
-  expect(grownBytes({ ...log, snapshotIndex: 0 })).toBe(5000);
-  expect(grownBytes({ ...log, snapshotIndex: 800 })).toBe(1000);
-  expect(grownBytes({ ...log, snapshotIndex: 1000 })).toBe(0);
-  // A log that begins behind its snapshot has nothing else.
-  expect(grownBytes({ ...log, firstIndex: 901, snapshotIndex: 500 })).toBe(5000);
-  expect(grownBytes({ firstIndex: 1, lastIndex: 0, bytes: 5000, snapshotIndex: 0 })).toBe(0);
+test.each([
+  [{ grownBytes: 99 }, false],
+  [{ grownBytes: 100, tableBytes: 100 }, true],
+  [{ grownBytes: 499, tableBytes: 500 }, false],
+  [{ grownBytes: 500, tableBytes: 500 }, true],
+  [{ grownBytes: 1, ageMs: 1000 }, true],
+  [{ grownBytes: 0, ageMs: 1000 }, false],
+  [{ grownBytes: 1e12, ageMs: 1000, everyLogBytes: 0 }, false],
+])('with %j a snapshot is due: %s', (since, isDue) => {
+  expect(
+    isSnapshotDue({ everyLogBytes: 100, everyMs: 1000, ageMs: 0, tableBytes: 0, ...since }),
+  ).toBe(isDue);
 });
 
-test('large tables are copied when the log has grown by as much as they take', () => {
-  const everyLogBytes = 100;
-  expect(isSnapshotDue({ grownBytes: 99, tableBytes: 0, everyLogBytes })).toBe(false);
-  expect(isSnapshotDue({ grownBytes: 100, tableBytes: 100, everyLogBytes })).toBe(true);
-  expect(isSnapshotDue({ grownBytes: 499, tableBytes: 500, everyLogBytes })).toBe(false);
-  expect(isSnapshotDue({ grownBytes: 500, tableBytes: 500, everyLogBytes })).toBe(true);
-  expect(isSnapshotDue({ grownBytes: 1e12, tableBytes: 0, everyLogBytes: 0 })).toBe(false);
+test('the pause after attempts that failed grows to half an hour', () => {
+  expect([1, 2, 3, 99].map((failures) => restMs(failures, 5000))).toEqual([
+    5000, 20_000, 80_000, 1_800_000,
+  ]);
 });
 
-test('after an attempt that failed none is taken unasked for half an hour', () => {
-  expect(isResting(null, 5)).toBe(false);
-  expect(isResting(5, 1_800_004)).toBe(true);
-  expect(isResting(5, 1_800_005)).toBe(false);
-});
+test.each([
+  ['the newest ones', {}, [20, 100]],
+  ['one that is being sent', { count: 1, holds: [{ by: 'n2', index: 9 }] }, [9, 100]],
+  ['one that the log on disk continues', { count: 1, reachedIndex: 99 }, [20, 100]],
+  ['sound ones', { sound: [9] }, [9]],
+  ['all, where none is sound', { sound: [] }, [9, 20, 100]],
+])('kept: %s', (_, facts, kept) => {
+  const held = [9, 20, 100];
 
-test('the newest snapshots are kept', () => {
-  expect(keptSnapshots([9, 100, 20], 2)).toEqual([100, 20]);
-  expect(keptSnapshots([9], 2)).toEqual([9]);
+  expect(
+    keptSnapshots({ held, sound: held, holds: [], reachedIndex: 100, count: 2, ...facts }),
+  ).toEqual(kept);
 });

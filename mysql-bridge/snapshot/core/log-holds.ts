@@ -1,0 +1,132 @@
+import type { LogHold, ReaderPlace, SnapshotPeer } from './snapshot-status.ts';
+
+// Who else needs the log of this node, and for how long that counts.
+
+/** A transfer goes on where it was after a pause of so many looks: a quarter of an hour. */
+export const transferLooks = 180;
+/** A member that gets no further for so many looks counts as absent. */
+const progressLooks = 12;
+/** A nightly backup may miss a night, and a replica be off for a weekend. */
+const readerAwayMsMax = 3 * 24 * 3_600_000;
+const readersMax = 100;
+const backupSilenceMsMax = 15 * 60_000;
+const trailLooks = 60;
+/** With less, the log is kept for nobody else. */
+const freeBytesMin = 1024 ** 3;
+
+export interface HoldClaim extends LogHold {
+  /** It is being seeded or catches up. To cut it off would make it begin again, for ever. */
+  readonly isMoving: boolean;
+}
+
+interface MemberTrack {
+  readonly index: number;
+  readonly fetchingIndex: number | null;
+  readonly sign: string;
+  readonly stillLooks: number;
+}
+
+/** Remembers how far each member was last seen to be. */
+export class MemberHolds {
+  #tracks = new Map<string, MemberTrack>();
+
+  /** `baseIndex`: the entry in front of this node's log. */
+  look(peers: readonly SnapshotPeer[], baseIndex: number): readonly HoldClaim[] {
+    const tracked = peers.map((peer) => ({ peer, track: this.#track(peer, baseIndex) }));
+    this.#tracks = new Map(tracked.map(({ peer, track }) => [peer.id, track]));
+    return tracked.flatMap(
+      ({ peer: { id, told }, track: { index, fetchingIndex, stillLooks } }) => {
+        const by = told === null ? `${id}, which is away` : id;
+        const follows = { by, index, isMoving: told !== null && stillLooks < progressLooks };
+        if (fetchingIndex === null || stillLooks >= transferLooks) return [follows];
+        return [
+          follows,
+          { by: `${id}, which fetches a snapshot`, index: fetchingIndex, isMoving: true },
+        ];
+      },
+    );
+  }
+
+  #track({ id, told }: SnapshotPeer, baseIndex: number): MemberTrack {
+    // One that was never seen may need everything.
+    const last = this.#tracks.get(id) ?? {
+      index: baseIndex,
+      fetchingIndex: null,
+      sign: '',
+      stillLooks: 0,
+    };
+    if (told === null) return { ...last, stillLooks: last.stillLooks + 1 };
+    // A node that has just started does not know yet how much of its log is committed.
+    const index = Math.min(told.persistedIndex, Math.max(told.commitIndex, last.index, baseIndex));
+    const { fetching } = told.snapshots;
+    const sign = `${index} ${fetching?.bytes}`;
+    const stillLooks = sign === last.sign ? last.stillLooks + 1 : 0;
+    return { index, fetchingIndex: fetching?.index ?? null, sign, stillLooks };
+  }
+}
+
+/** The newest word of each reader, whichever node has seen it. */
+export function joinReaders(all: readonly ReaderPlace[], nowMs: number): readonly ReaderPlace[] {
+  const newest = new Map<string, ReaderPlace>();
+  const inOrder = all.toSorted((left, right) => Date.parse(right.seenAt) - Date.parse(left.seenAt));
+  for (const place of inOrder)
+    if (!newest.has(place.name) && nowMs - Date.parse(place.seenAt) < readerAwayMsMax)
+      newest.set(place.name, place);
+  return [...newest.values()].slice(0, readersMax);
+}
+
+export function claimsOf(
+  { name: by, index, snapshotIndex, seenAt }: ReaderPlace,
+  nowMs: number,
+): HoldClaim[] {
+  const isCopying = snapshotIndex !== undefined && nowMs - Date.parse(seenAt) < backupSilenceMsMax;
+  return [
+    { by, index, isMoving: false },
+    ...(isCopying ? [{ by, index: snapshotIndex, isMoving: true }] : []),
+  ];
+}
+
+/**
+ * What was sent to each replica some minutes ago. One that restarts asks again for what it had
+ * received and not applied.
+ */
+export class ReplicaTrails {
+  #trails = new Map<string, readonly number[]>();
+
+  look(sent: readonly Omit<ReaderPlace, 'seenAt'>[]): readonly Omit<ReaderPlace, 'seenAt'>[] {
+    this.#trails = new Map(
+      sent.map(({ name, index }) => [
+        name,
+        [...(this.#trails.get(name) ?? []), index].slice(-trailLooks),
+      ]),
+    );
+    return [...this.#trails].map(([name, trail]) => ({ name, index: Math.min(...trail) }));
+  }
+}
+
+/** Whether the log is kept for somebody who needs `bytes` of it. */
+export function isHeeded(
+  { isMoving }: HoldClaim,
+  sizes: { readonly bytes: number; readonly bytesMax: number; readonly freeBytes: number },
+): boolean {
+  return sizes.freeBytes >= freeBytesMin && (isMoving || sizes.bytes <= sizes.bytesMax);
+}
+
+/** Why the log of a node must go back as far as it does: it may be compacted up to that index. */
+export function oldestHold(facts: {
+  /** Nodes of the first release may be members, or come back. They cannot be seeded. */
+  readonly isFirstReleaseLetIn: boolean;
+  readonly logBytes: number;
+  /** 0: the log is kept whole. */
+  readonly everyLogBytes: number;
+  /** For its own sake. */
+  readonly own: readonly LogHold[];
+  readonly heeded: readonly LogHold[];
+}): LogHold {
+  const { logBytes, everyLogBytes, own, heeded } = facts;
+  if (everyLogBytes === 0 || logBytes <= everyLogBytes)
+    return { by: 'snapshots.everyLogMiB', index: 0 };
+  if (facts.isFirstReleaseLetIn)
+    return { by: 'the first release, until binraft require-tls', index: 0 };
+  return [...own, ...heeded].reduce((oldest, hold) => (hold.index < oldest.index ? hold : oldest));
+}

@@ -1,0 +1,110 @@
+import { SnapshotDamagedError, SnapshotFetchError } from '../../raft/errors.ts';
+import type { Donation, SnapshotWish } from './core/donor-choice.ts';
+import { chooseDonation } from './core/donor-choice.ts';
+import { transferLooks } from './core/log-holds.ts';
+import { roomFault } from './core/snapshot-policy.ts';
+import type { SnapshotPeer, TransferProgress } from './core/snapshot-status.ts';
+import { isSameSnapshot } from './core/snapshot-status.ts';
+import type { SnapshotMemory } from './snapshot-memory.ts';
+import type { SnapshotNote } from './snapshot-note.ts';
+import { bytesOf } from './snapshot-note.ts';
+import type { SnapshotParts } from './snapshot-parts.ts';
+
+/** A donor that restarts is back within so many looks. */
+const patienceLooks = 6;
+
+export type SnapshotRange = Pick<SnapshotWish, 'from' | 'to' | 'takesUnsound'>;
+
+/** Gets snapshots of other nodes onto the shelf, and says how far it is. */
+export class SnapshotFetcher {
+  readonly #parts: SnapshotParts;
+  readonly #memory: SnapshotMemory;
+  #progress: TransferProgress | null = null;
+  /** When bytes came last. */
+  #movedMs: number;
+
+  constructor(parts: SnapshotParts, memory: SnapshotMemory) {
+    this.#parts = parts;
+    this.#memory = memory;
+    this.#movedMs = parts.clock.monotonicMs();
+  }
+
+  /** Also between two attempts: the others keep the snapshot, and the log behind it. */
+  get progress(): TransferProgress | null {
+    const { begun } = this.#parts.shelf;
+    if (this.#progress?.donor) return this.#progress;
+    if (begun === null) return null;
+    const bytes = this.#progress?.bytes ?? 0;
+    return {
+      index: begun.index,
+      donor: null,
+      bytes,
+      totalBytes: bytesOf(begun),
+      bytesPerSecond: 0,
+    };
+  }
+
+  /** A donor that is gone is waited for as long as it would take to begin again. */
+  choose(peers: readonly SnapshotPeer[], range: SnapshotRange): Donation | null {
+    const { clock, limits, shelf } = this.#parts;
+    const spentMs = (1000 * (this.#progress?.bytes ?? 0)) / limits.bytesPerSecond;
+    return chooseDonation(peers, {
+      ...range,
+      isSound: (snapshot) => this.#memory.isSound(snapshot),
+      begun: shelf.begun,
+      isPatient: clock.monotonicMs() - this.#movedMs < patienceLooks * limits.lookMs + spentMs,
+    });
+  }
+
+  /** `check` is called for each piece, and may throw. */
+  async fetch(
+    donation: Donation,
+    signal: AbortSignal,
+    check = (): void => undefined,
+  ): Promise<SnapshotNote> {
+    const { clock, logger, shelf, openCopy } = this.#parts;
+    const { donor, snapshot } = donation;
+    const { index, bytes: totalBytes } = snapshot;
+    const isResumed = shelf.begun !== null && isSameSnapshot(shelf.begun, snapshot);
+    const noRoom = roomFault({
+      freeBytes: await shelf.freeBytes(),
+      tableBytes: isResumed ? 0 : totalBytes,
+    });
+    if (noRoom !== null) throw new SnapshotFetchError(noRoom);
+    const copy = await openCopy(donation, signal);
+    const progress = { index, donor, bytes: 0, totalBytes, bytesPerSecond: 0 };
+    this.#progress = progress;
+    logger.info('snapshot-fetching', { index, donor, totalBytes, isResumed });
+    const fresh = { bytes: 0, sinceMs: clock.monotonicMs() };
+    const onPiece = (bytes: number, isNew: boolean): void => {
+      check();
+      this.#movedMs = clock.monotonicMs();
+      progress.bytes = Math.min(totalBytes, progress.bytes + bytes);
+      if (isNew) fresh.bytes += bytes;
+      progress.bytesPerSecond = Math.round(
+        (1000 * fresh.bytes) / (this.#movedMs - fresh.sinceMs + 1),
+      );
+    };
+    try {
+      await shelf.fetch(copy, { signal, onPiece });
+      logger.info('snapshot-fetched', { index, donor, newBytes: fresh.bytes });
+      return copy.note;
+    } catch (thrown) {
+      if (thrown instanceof SnapshotDamagedError) {
+        await this.#memory.suspect(snapshot);
+        await shelf.dropBegun();
+      }
+      throw thrown;
+    } finally {
+      this.#progress = { ...progress, donor: null };
+    }
+  }
+
+  /** Whether what is here in part is of no use: there is a newer one, or the others gave it up. */
+  get isBegunStale(): boolean {
+    const { clock, limits, shelf } = this.#parts;
+    if (shelf.begun === null) return false;
+    const isOld = clock.monotonicMs() - this.#movedMs > transferLooks * limits.lookMs;
+    return isOld || shelf.begun.index <= (this.#memory.sound.at(-1)?.index ?? 0);
+  }
+}

@@ -1,0 +1,96 @@
+import { isDeepStrictEqual } from 'node:util';
+import { z } from 'zod';
+import { joinReaders } from './core/log-holds.ts';
+import type { SnapshotLabel, SnapshotStatus } from './core/snapshot-status.ts';
+import { canRunOn, isSuspect, joinSuspicions } from './core/snapshot-trust.ts';
+import type { SnapshotNote } from './snapshot-note.ts';
+import type { SnapshotParts } from './snapshot-parts.ts';
+
+/** Places of readers on disk may be so old: the log is then kept a little longer. */
+const saveMs = 60_000;
+
+const memorySchema = z.object({
+  suspicions: z.record(z.string(), z.string()),
+  readers: z.array(
+    z.object({
+      name: z.string(),
+      index: z.number(),
+      seenAt: z.string(),
+      provenAt: z.string().nullish(),
+    }),
+  ),
+});
+
+type Memory = Pick<SnapshotStatus, 'suspicions' | 'readers'>;
+
+/** What a damaged file said, the other nodes tell again. */
+export function decodeMemory(text: string | null): Memory {
+  try {
+    return memorySchema.parse(JSON.parse(text ?? ''));
+  } catch {
+    return { suspicions: {}, readers: [] };
+  }
+}
+
+/** What all nodes pass on to each other and keep: suspect snapshots, and who reads the log. */
+export class SnapshotMemory {
+  readonly #parts: Pick<SnapshotParts, 'clock' | 'mysqlVersion' | 'raft' | 'shelf'>;
+  #known: Memory;
+  #saved: { readonly known: Memory; readonly atMs: number };
+
+  constructor(parts: SnapshotParts) {
+    this.#parts = parts;
+    this.#known = decodeMemory(parts.shelf.memory);
+    this.#saved = { known: this.#known, atMs: parts.clock.monotonicMs() };
+  }
+
+  get known(): Memory {
+    return this.#known;
+  }
+
+  /** The snapshots here that a server can begin from and that the log continues, oldest first. */
+  get sound(): readonly SnapshotNote[] {
+    const { shelf, raft } = this.#parts;
+    return shelf.held.filter(
+      (note) => this.isSound(note) && note.index >= raft.status.firstIndex - 1,
+    );
+  }
+
+  isSound(snapshot: SnapshotLabel): boolean {
+    return (
+      !isSuspect(snapshot, this.#known.suspicions) && canRunOn(snapshot, this.#parts.mysqlVersion)
+    );
+  }
+
+  hear(...news: readonly (Partial<Memory> | undefined)[]): void {
+    const all = [...news, this.#known];
+    this.#known = {
+      suspicions: joinSuspicions(all.map((one) => one?.suspicions ?? {})),
+      readers: joinReaders(
+        all.flatMap((one) => one?.readers ?? []),
+        this.#parts.clock.wallMs(),
+      ),
+    };
+  }
+
+  /** These, and all that their nodes took before them. Durable when it settles. */
+  async suspect(
+    ...snapshots: readonly Pick<SnapshotLabel, 'takenBy' | 'takenAt'>[]
+  ): Promise<void> {
+    this.hear(...snapshots.map(({ takenBy, takenAt }) => ({ suspicions: { [takenBy]: takenAt } })));
+    await this.save();
+  }
+
+  async save(): Promise<void> {
+    const { clock, shelf } = this.#parts;
+    const [known, atMs] = [this.#known, clock.monotonicMs()];
+    const isDue = atMs - this.#saved.atMs >= saveMs;
+    const gist = ({ suspicions, readers }: Memory): unknown => [
+      suspicions,
+      isDue ? readers : readers.length,
+    ];
+    if (isDeepStrictEqual(gist(known), gist(this.#saved.known))) return;
+    await shelf.remember(JSON.stringify(known));
+    this.#saved = { known, atMs };
+  }
+}

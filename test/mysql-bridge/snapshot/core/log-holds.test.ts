@@ -1,0 +1,93 @@
+import { expect, test } from 'vitest';
+import {
+  isHeeded,
+  joinReaders,
+  MemberHolds,
+  oldestHold,
+  ReplicaTrails,
+} from '../../../../mysql-bridge/snapshot/core/log-holds.ts';
+import { toldPeer } from './told-peer.ts';
+
+const away = [{ id: 'n2', told: null }];
+const sizes = { bytes: 11, bytesMax: 10, freeBytes: 1e12 };
+
+test('a member that is away holds the log where it was last seen, or all of it', () => {
+  const holds = new MemberHolds();
+  expect(holds.look(away, 5)).toEqual([{ by: 'n2, which is away', index: 5, isMoving: false }]);
+
+  expect(holds.look([toldPeer('n2', 40)], 5)).toEqual([{ by: 'n2', index: 40, isMoving: true }]);
+
+  expect(holds.look(away, 5)).toMatchObject([{ index: 40, isMoving: false }]);
+});
+
+test('a member that has just started holds what it had, though it knows of no commit', () => {
+  const started = toldPeer('n2', 0, {}, { persistedIndex: 45 });
+
+  expect(new MemberHolds().look([started], 5)).toMatchObject([{ index: 5 }]);
+});
+
+test('a member that answers and gets no further counts as absent after a minute', () => {
+  const holds = new MemberHolds();
+
+  const looks = Array.from({ length: 14 }, () => holds.look([toldPeer('n2', 40)], 5)[0]?.isMoving);
+
+  expect(looks.indexOf(false)).toBe(12);
+});
+
+test('a transfer holds the log through ten minutes without network, and not for ever', () => {
+  const holds = new MemberHolds();
+  const fetching = { index: 30, donor: 'n3', bytes: 1, totalBytes: 8, bytesPerSecond: 1 };
+  holds.look([toldPeer('n2', 0, { fetching })], 5);
+
+  const looks = Array.from({ length: 200 }, () =>
+    holds.look(away, 5).filter((claim) => isHeeded(claim, sizes)),
+  );
+
+  expect(looks[600 / 5]).toMatchObject([{ index: 30 }]);
+  expect(looks.at(-1)).toEqual([]);
+});
+
+test('past the limit the log is kept only for who moves, and on a full disk for nobody', () => {
+  const claim = { by: 'n2', index: 1, isMoving: false };
+
+  expect(isHeeded(claim, { ...sizes, bytes: 10 })).toBe(true);
+  expect(isHeeded(claim, sizes)).toBe(false);
+  expect(isHeeded({ ...claim, isMoving: true }, sizes)).toBe(true);
+  expect(isHeeded({ ...claim, isMoving: true }, { ...sizes, freeBytes: 1e9 })).toBe(false);
+});
+
+test('the newest word of a reader counts, for three days', () => {
+  const at = (day: number) => ({
+    name: 'replica 7',
+    index: day,
+    seenAt: `2030-01-0${day}T00:00:00.000Z`,
+  });
+
+  expect(joinReaders([at(1), at(3), at(2)], Date.parse(at(5).seenAt))).toEqual([at(3)]);
+  expect(joinReaders([at(3)], Date.parse(at(6).seenAt))).toEqual([]);
+});
+
+test('a replica holds what was sent to it in the last five minutes', () => {
+  const trails = new ReplicaTrails();
+
+  const held = Array.from(
+    { length: 100 },
+    (_, index) => trails.look([{ name: 'replica 7', index }])[0]?.index,
+  );
+
+  expect([held[59], held[99]]).toEqual([0, 40]);
+});
+
+test.each([
+  [{}, 7],
+  [{ heeded: [] }, 9],
+  [{ isFirstReleaseLetIn: true }, 0],
+  [{ logBytes: 10 }, 0],
+  [{ everyLogBytes: 0 }, 0],
+])('with %j the log may be compacted up to %i', (facts, index) => {
+  const holds = { own: [{ by: 'a snapshot', index: 9 }], heeded: [{ by: 'n2', index: 7 }] };
+
+  expect(
+    oldestHold({ isFirstReleaseLetIn: false, logBytes: 11, everyLogBytes: 10, ...holds, ...facts }),
+  ).toMatchObject({ index });
+});
