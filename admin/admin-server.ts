@@ -14,12 +14,18 @@ import type { RequireTlsReport } from '../raft/index.ts';
 import { AdminListener } from './admin-listener.ts';
 import { transferCarefully } from './careful-transfer.ts';
 import { type CheckHost, checkRoutes } from './check-routes.ts';
-import { summarize } from './cluster-summary.ts';
+import { summarize, witnessRole } from './cluster-summary.ts';
 import { lastWordsOf } from './last-words.ts';
 import { registerLatencyMetrics } from './latency-metrics.ts';
 import type { ClusterLatency, LatencyReport } from './latency-report.ts';
 import { backupRoute, logRoute } from './log-route.ts';
-import { type MemberReport, type MemberRequest, memberRequestOf } from './member-change.ts';
+import {
+  bodyOfRequest,
+  type MemberReport,
+  type MemberRequest,
+  memberRequestOf,
+  newcomerFault,
+} from './member-change.ts';
 import { registerMetrics } from './metrics.ts';
 import type {
   ClusterStatus,
@@ -113,6 +119,8 @@ export class AdminServer {
   /** As a refusal names them. */
   readonly #known: string[] = [];
   readonly #lastSeen = new Map<string, LastSeen>();
+  /** Removed, and silent since: nobody waits for their answers any more. */
+  readonly #gone = new Set<string>();
   readonly #lastWords = new Map<string, LastWords>();
 
   constructor(options: AdminServerOptions) {
@@ -215,7 +223,7 @@ export class AdminServer {
     });
     this.#http.post('/members', { onRequest: this.#guard.for('order') }, (request, reply) => {
       const change = memberRequestOf(request.body);
-      if (change === null || !this.#isMember(change.node)) {
+      if (change === null || (change.address === undefined && !this.#isMember(change.node))) {
         const message = `the body is {"add": NODE} or {"remove": NODE}; ${this.#nodesText()}`;
         return reply.code(400).send({ code: 'ADMIN_BAD_REQUEST', message });
       }
@@ -309,10 +317,27 @@ export class AdminServer {
 
   async #changeMembers(request: MemberRequest, isPassedOn: boolean): Promise<MemberReport> {
     const leader = isPassedOn ? null : this.#leaderElsewhere();
-    if (leader === null) return await this.#options.host.changeMembers(request);
-    const body = { [request.kind]: request.node };
+    if (leader === null) return await this.#changeHere(request);
+    const body = bodyOfRequest(request);
     const passedOn = await this.#passOn<MemberReport>(leader, '/members', body);
     return passedOn.outcome === 'answered' ? passedOn.report : passedOn;
+  }
+
+  /** A newcomer is looked at first: a wrong address changes nothing. */
+  async #changeHere(request: MemberRequest): Promise<MemberReport> {
+    const { host, access } = this.#options;
+    const { node: id, address } = request;
+    if (address === undefined) return await host.changeMembers(request);
+    const asked = await askPeer<NodeStatus>(
+      { id, host: address.host, adminPort: address.port + 1 },
+      '/status',
+      access,
+    );
+    const answer = asked.kind === 'reached' ? { ...asked, status: asked.body } : asked;
+    const reason = newcomerFault(answer, { leader: host.status(), raftPort: address.port });
+    if (reason !== null) return { outcome: 'refused', reason };
+    const isWitness = asked.kind === 'reached' && asked.body.mysql.role === witnessRole;
+    return await host.changeMembers({ ...request, isWitness });
   }
 
   /** By the leader: no other one is sure to know all members. */
@@ -406,16 +431,25 @@ export class AdminServer {
     own: () => Body | Promise<Body>,
     reached: (answer: ReachedPeer<Body>) => Reached,
   ): Promise<readonly (Reached | UnreachableMember)[]> {
-    const { members, self } = this.#options;
-    return await Promise.all(
-      members.map(async (member) => {
-        const answer: ReachedPeer<Body> | UnreachableMember =
-          member.id === self
-            ? { kind: 'reached', id: self, body: await own() }
-            : await askPeer<Body>(member, path, this.#options.access);
-        return answer.kind === 'reached' ? reached(answer) : answer;
-      }),
+    const { access, members, self } = this.#options;
+    const hasLeft = (id: string): boolean => access.hasLeft?.(id) === true;
+    const answers = await Promise.all(
+      members
+        .filter(({ id }) => !(hasLeft(id) && this.#gone.has(id)))
+        .map(async (member) => {
+          const answer: ReachedPeer<Body> | UnreachableMember =
+            member.id === self
+              ? { kind: 'reached', id: self, body: await own() }
+              : await askPeer<Body>(member, path, this.#options.access);
+          if (answer.kind === 'unreachable' && hasLeft(member.id)) {
+            this.#gone.add(member.id);
+            return [];
+          }
+          this.#gone.delete(member.id);
+          return [answer.kind === 'reached' ? reached(answer) : answer];
+        }),
     );
+    return answers.flat();
   }
 }
 

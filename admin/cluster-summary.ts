@@ -31,6 +31,8 @@ export interface ClusterSummary {
 const passingMsMax = 60_000;
 /** `mysql.role` of a node that cannot run now: its process answers, and takes no part. */
 export const waitingRole = 'waiting';
+/** `mysql.role` of a member that has no server. */
+export const witnessRole = 'witness';
 /** A node that lacks more entries than this helps no majority soon. */
 const entriesBehindMax = 10_000;
 

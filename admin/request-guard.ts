@@ -9,6 +9,8 @@ import { isFromThisMachine, isOwnName, type RequestOrigin } from './request-orig
 export interface AdminAccess
   extends PeerAccess,
     Pick<AdministratorsOptions, 'account' | 'passwords'> {
+  /** Whether that node was removed from the cluster. */
+  readonly hasLeft?: ((id: string) => boolean) | undefined;
   /** Who may read without a password: everybody, or who is on this machine. */
   readonly openReads: 'everywhere' | 'loopback';
   /**

@@ -1,4 +1,5 @@
 import type { MemberStatus, MySqlStatus } from './node-status.ts';
+import { olderThan } from './version-order.ts';
 
 /**
  * A node that leadership may go to; `target` null leaves the choice to Raft, which knows who has
@@ -25,7 +26,11 @@ export function chooseSuccessor(
   const { self, target } = options;
   const judged = nodes
     .filter(({ id }) => id !== self && (target === null || id === target))
-    .map((node) => ({ id: node.id, ...judge(node, options.takeOverMsMax) }));
+    .map((node) => ({
+      id: node.id,
+      ...judge(node, options.takeOverMsMax),
+      ...tooNew(nodes, node.id),
+    }));
   const ready = judged.filter(({ obstacle }) => obstacle === null);
   if (ready.length === 0 && judged.length > 0) {
     const reason = judged.map(({ id, obstacle }) => `${id} cannot take over now: ${obstacle}`);
@@ -39,6 +44,13 @@ export function chooseSuccessor(
 interface Judgement {
   readonly takeOverMs: number;
   readonly obstacle: string | null;
+}
+
+function tooNew(nodes: readonly MemberStatus[], id: string): Pick<Judgement, 'obstacle'> | null {
+  const older = olderThan({ nodes }, id);
+  return (
+    older && { obstacle: `MySQL ${older.mysql.version} of ${older.node} cannot follow a newer one` }
+  );
 }
 
 function judge(node: MemberStatus, takeOverMsMax: number): Judgement {

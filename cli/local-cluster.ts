@@ -41,6 +41,8 @@ export interface LocalCluster {
   readonly directory: string;
   readonly clusterId: string;
   readonly nodes: readonly LocalNode[];
+  /** So many of them are members; the others are to be added. */
+  readonly memberCount: number;
   readonly appPasswordPath: string;
 }
 
@@ -103,7 +105,7 @@ export function portUses(node: LocalNode): PortUse[] {
 
 /**
  * What the folder holds, or would hold after a first start. Changes nothing, so that a start that
- * is refused leaves no trace. FatalError CONFIG_INVALID when it holds another number of nodes than
+ * is refused leaves no trace. FatalError CONFIG_INVALID when it holds more nodes than
  * asked for, DATA_FOREIGN when it is none of ours.
  */
 export function planLocalCluster(options: LocalClusterOptions): LocalCluster {
@@ -133,7 +135,13 @@ export function planLocalCluster(options: LocalClusterOptions): LocalCluster {
     };
   });
   const appPasswordPath = join(directory, 'app.password');
-  return { directory, clusterId: identity.clusterId, nodes, appPasswordPath };
+  return {
+    directory,
+    clusterId: identity.clusterId,
+    nodes,
+    memberCount: identity.members ?? identity.nodes,
+    appPasswordPath,
+  };
 }
 
 /** Makes the folder if it is not there. FatalError DATA_NOT_WRITABLE, DISK_FULL. */
@@ -146,20 +154,22 @@ export function makeClusterFolder(directory: string): void {
  * start.
  */
 export function writeLocalCluster(cluster: LocalCluster, options: LocalClusterOptions): void {
-  const { directory, clusterId, nodes } = cluster;
+  const { directory, clusterId, nodes, memberCount } = cluster;
   const identityPath = join(directory, identityFile);
   const isNew = !existsSync(identityPath);
-  const configs = nodes.map((node) => {
-    const written = nodeConfig(options, clusterId, nodes, node);
-    const config = withKeptSettings(node.configPath, written);
+  const configs = nodes.map((node, at) => {
+    const written =
+      at < memberCount
+        ? nodeConfig(options, clusterId, nodes.slice(0, memberCount), node)
+        : { ...nodeConfig(options, clusterId, nodes, node), newcomer: true };
+    // A node that is added gets what people have added to the first one.
+    const isAdded = at >= memberCount && !existsSync(node.configPath);
+    const config = withKeptSettings((isAdded ? (nodes[0] ?? node) : node).configPath, written);
     return { node, config: isNew ? joined(config, newClusterDefaults) : config };
   });
   writing(directory, () => {
-    if (isNew) {
-      keepSecret(join(directory, administratorFile), null);
-      const identity: ClusterIdentity = { clusterId, nodes: nodes.length };
-      writePrivateFile(identityPath, `${JSON.stringify(identity, null, 2)}\n`);
-    }
+    if (isNew) keepSecret(join(directory, administratorFile), null);
+    if (isNew || memberCount < nodes.length) writeClusterIdentity(cluster);
     keepSecret(join(directory, secretFile), null);
     keepSecret(cluster.appPasswordPath, options.appPassword);
     keepSecret(join(directory, 'binlog.password'), null);
@@ -168,6 +178,22 @@ export function writeLocalCluster(cluster: LocalCluster, options: LocalClusterOp
       writePrivateFile(node.configPath, `${configHead}${stringify(config)}`);
     }
   });
+}
+
+export function writeClusterIdentity({
+  directory,
+  clusterId,
+  nodes,
+  memberCount: members,
+}: LocalCluster): void {
+  const identity: ClusterIdentity = {
+    clusterId,
+    nodes: nodes.length,
+    ...(members < nodes.length && { members }),
+  };
+  writing(directory, () =>
+    writePrivateFile(join(directory, identityFile), `${JSON.stringify(identity, null, 2)}\n`),
+  );
 }
 
 /** Writes what clients verify the nodes with, and answers the path. */
@@ -181,6 +207,8 @@ export async function writeClusterAuthority(cluster: LocalCluster): Promise<stri
 interface ClusterIdentity {
   readonly clusterId: string;
   readonly nodes: number;
+  /** While it grows. */
+  readonly members?: number;
 }
 
 function clusterIdentity(options: LocalClusterOptions): ClusterIdentity {
@@ -195,6 +223,7 @@ function clusterIdentity(options: LocalClusterOptions): ClusterIdentity {
   const found = readIdentity(join(directory, identityFile));
   if (found === null) return { clusterId: randomUUID(), nodes: wanted };
   if (nodeCount === null || nodeCount === found.nodes) return found;
+  if (nodeCount > found.nodes) return { members: found.nodes, ...found, nodes: nodeCount };
   throw new FatalError(
     'CONFIG_INVALID',
     `${directory} holds a cluster of ${found.nodes} nodes, --nodes asks for ${nodeCount}; ` +
@@ -215,7 +244,8 @@ function readIdentity(path: string): ClusterIdentity | null {
   if (typeof found === 'object' && found !== null && 'clusterId' in found && 'nodes' in found) {
     const { clusterId, nodes } = found;
     const isKnown = typeof nodes === 'number' && nodeCounts.includes(nodes);
-    if (typeof clusterId === 'string' && isKnown) return { clusterId, nodes };
+    const growth = 'members' in found && { members: Number(found.members) };
+    if (typeof clusterId === 'string' && isKnown) return { clusterId, nodes, ...growth };
   }
   throw new FatalError('DATA_FOREIGN', `${path} names no cluster; give another --data-dir`);
 }

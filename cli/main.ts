@@ -1,4 +1,5 @@
 #!/usr/bin/env node
+
 import { resolve } from 'node:path';
 import { Command, CommanderError, InvalidArgumentError, Option } from 'commander';
 import { SystemClock } from '../base/clock.ts';
@@ -12,7 +13,6 @@ import { packageVersion } from '../node/version.ts';
 import { runStatus, runTransfer } from './admin-commands.ts';
 import { type AskingArguments, askedAddress, asking } from './asking.ts';
 import { addBackup, addRestore } from './backup/backup-commands.ts';
-import { runAdd, runRemove } from './change-members.ts';
 import { type CheckArguments, runCheckNodes } from './check.ts';
 import { checkConfig } from './check-config.ts';
 import { type CheckHistoryArguments, runCheckHistory } from './check-history.ts';
@@ -25,10 +25,10 @@ import { type ImportArguments, importCommand } from './import/import-command.ts'
 import { defaultLatencySeconds, type LatencyArguments, runLatency } from './latency.ts';
 import { defaultBasePort } from './local-cluster.ts';
 import { locateMySql, terminalLogger } from './locate-mysql.ts';
-import { portNumber, wholeNumber } from './numbers.ts';
-import { findConfigFile, usualConfigFiles } from './own-node.ts';
+import { addMemberCommands } from './members/member-commands.ts';
+import { wholeNumber } from './numbers.ts';
+import { configFileOf, findConfigFile, usualConfigFiles } from './own-node.ts';
 import { runRequireTls } from './require-tls.ts';
-import { runRescue } from './rescue.ts';
 import { runNode } from './run-node.ts';
 import { runSessions } from './sessions.ts';
 import { runSnapshot } from './snapshot.ts';
@@ -61,13 +61,12 @@ async function main(argv: readonly string[]): Promise<number> {
     exitStatus = status;
   };
   addHosts(program);
-  addRescue(program);
   addDoctor(program, end);
   addStatus(program, end);
   addSessions(program);
   addLatency(program);
   addTransfer(program);
-  addMemberChanges(program);
+  addMemberCommands(program, { terminal, clock });
   addSnapshot(program);
   addRequireTls(program);
   addCheck(program, end);
@@ -171,23 +170,16 @@ function addNode(program: Command): void {
     });
 }
 
-function addRescue(program: Command): void {
-  program
-    .command('rescue')
-    .description('run the MySQL of this node alone, read-only, when most nodes are lost for good')
-    .option('--config <file>', `its node.yaml (default: ${usualConfigFiles.join(', or ')})`)
-    .option('--port <number>', 'where it answers, on this host alone', portNumber, 7110)
-    .action((options: { readonly config?: string; readonly port: number }, command: Command) => {
-      const configFile = configFileOf(options.config, command);
-      return untilStopped(clock, (signal) =>
-        runRescue({ configFile, port: options.port }, { terminal, clock }, signal),
-      );
-    });
-}
-
 interface InitArguments {
   readonly config: string;
   readonly into?: string;
+  readonly witness: boolean;
+}
+
+interface InviteArguments {
+  readonly config?: string;
+  readonly host?: string;
+  readonly witness: boolean;
 }
 
 function addHosts(program: Command): void {
@@ -198,12 +190,14 @@ function addHosts(program: Command): void {
       .command('init')
       .description('make a cluster with a node on each of these hosts, and invite the others')
       .argument('<hosts...>', 'addresses or names of 1, 3, 5 or 7; this host is the first')
+      .option('--witness', 'the last host only votes and keeps the log, without MySQL', false)
       .option('--into <folder>', 'only write the files of all hosts there, a folder for each'),
   ).action((hosts: readonly string[], options: InitArguments) => {
-    const { config, into } = options;
-    if (into !== undefined) return runInitInto({ folder: resolve(into), hosts }, terminal);
+    const { config, into, witness: hasWitness } = options;
+    if (into !== undefined)
+      return runInitInto({ folder: resolve(into), hosts, hasWitness }, terminal);
     return untilStopped(clock, (signal) =>
-      runInit({ configFile: resolve(config), hosts }, { terminal, clock }, signal),
+      runInit({ configFile: resolve(config), hosts, hasWitness }, { terminal, clock }, signal),
     );
   });
   withPlace(
@@ -221,10 +215,22 @@ function addHosts(program: Command): void {
     .description('let other hosts of this cluster join, from the host of a node')
     .argument('[nodes...]', 'whom (default: all others)')
     .option('--config <file>', `the node.yaml here (default: ${usualConfigFiles.join(', or ')})`)
-    .action((names: readonly string[], options: { readonly config?: string }, command: Command) => {
+    .option('--host <host>', 'of a machine that is to be added under a new name')
+    .option('--witness', 'that one only votes and keeps the log, without MySQL', false)
+    .action((names: readonly string[], options: InviteArguments, command: Command) => {
+      const { host, witness: isWitness } = options;
+      if (host === undefined ? isWitness : names.length !== 1)
+        command.error(
+          'error: a new member has one name and a host, as in: invite n4 --host 10.0.0.4',
+        );
+      const newcomer = host === undefined ? {} : { newcomer: { host, isWitness } };
       const configFile = configFileOf(options.config, command);
       return untilStopped(clock, (signal) =>
-        runInvite({ configFile, names, port: invitationPort }, { terminal, clock }, signal),
+        runInvite(
+          { configFile, names, ...newcomer, port: invitationPort },
+          { terminal, clock },
+          signal,
+        ),
       );
     });
 }
@@ -238,15 +244,6 @@ function addDoctor(program: Command, end: (exitStatus: number) => void): void {
       const file = options.config === undefined ? findConfigFile() : resolve(options.config);
       end(await runDoctor(file, { terminal, clock }));
     });
-}
-
-/** Wrong usage when none is named and none is where it usually is. */
-function configFileOf(named: string | undefined, command: Command): string {
-  const file = named === undefined ? findConfigFile() : resolve(named);
-  if (file !== null) return file;
-  const places = usualConfigFiles.join(', and no ');
-  const ways = '`binraft init` and `binraft join` make one, and --config names another place';
-  return command.error(`error: there is no ${places}: ${ways}`);
 }
 
 /** Standard output is for the log, and a person reads the other one. */
@@ -316,25 +313,6 @@ function addSnapshot(program: Command): void {
       .argument('[node]', 'whose (default: the node that is asked, or another with a replica)'),
   ).action((node: string | undefined, options: AskingArguments) =>
     runSnapshot(askedAddress(options), node ?? null, { terminal, clock }),
-  );
-}
-
-function addMemberChanges(program: Command): void {
-  asking(
-    program
-      .command('remove')
-      .description('take a node out of the cluster, if the others can go on without it')
-      .argument('<node>', 'which one; it may be dead'),
-  ).action((node: string, options: AskingArguments) =>
-    runRemove(askedAddress(options), node, { terminal, clock }),
-  );
-  asking(
-    program
-      .command('add')
-      .description('take a node back that was removed, and wait until it votes')
-      .argument('<node>', 'which one, by its name in node.yaml'),
-  ).action((node: string, options: AskingArguments) =>
-    runAdd(askedAddress(options), node, { terminal, clock }),
   );
 }
 

@@ -1,5 +1,6 @@
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
+import type { Command } from 'commander';
 import type { PeerAccess } from '../admin/peer-request.ts';
 import { ownAddress } from '../base/host.ts';
 import { peerAccess } from '../node/admin-access.ts';
@@ -45,4 +46,13 @@ export async function accessOfHost(config: NodeConfig): Promise<PeerAccess> {
   const secrets = readSecrets(config.accounts.clusterSecretFile);
   const credentials = await makeNodeCredentials({ ...config, ...secrets });
   return peerAccess(config, { ...secrets, identity: null, credentials });
+}
+
+/** Wrong usage when none is named and none is where it usually is. */
+export function configFileOf(named: string | undefined, command: Command): string {
+  const file = named === undefined ? findConfigFile() : resolve(named);
+  if (file !== null) return file;
+  const places = usualConfigFiles.join(', and no ');
+  const ways = '`binraft init` and `binraft join` make one, and --config names another place';
+  return command.error(`error: there is no ${places}: ${ways}`);
 }

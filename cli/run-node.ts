@@ -5,10 +5,13 @@ import { codeOf, messageOf, OperationalError } from '../base/errors.ts';
 import type { Logger } from '../base/logger.ts';
 import { clusterFingerprint, configRefusal } from '../node/config.ts';
 import type { NodeConfig } from '../node/config-schema.ts';
+import { withCurrentMembers } from '../node/members-file.ts';
 import { fileFaults } from '../node/named-files.ts';
 import { Node } from '../node/node.ts';
+import { isWitness } from '../node/raft-wiring.ts';
 import { StandIn } from '../node/stand-in.ts';
 import { systemWorld } from '../node/system-world.ts';
+import { Witness } from '../node/witness.ts';
 import { aborted } from './aborted.ts';
 import { claimDataFolder, hasRoomToStart, isClaimed } from './data-folder.ts';
 import { boundHeapGrowth } from './heap-growth.ts';
@@ -96,7 +99,7 @@ async function tellOthers(
   words: { readonly code: string; readonly message: string },
 ): Promise<void> {
   try {
-    const others = config.members.filter(({ id }) => id !== config.node);
+    const others = withCurrentMembers(config).members.filter(({ id }) => id !== config.node);
     await sayLastWords(others, { node: config.node, ...words }, await accessOfHost(config));
   } catch {
     // Without the secret nobody would listen.
@@ -166,7 +169,12 @@ async function waitForRoom(
   const over = new AbortController();
   const stopped = Promise.race([aborted(signal), parent.stopped]).then(() => over.abort());
   const problem = { code: 'disk-full', text: message } as const;
-  const standIn = await StandIn.create({ ...options, problem, logger });
+  const standIn = await StandIn.create({
+    ...options,
+    config: withCurrentMembers(config),
+    problem,
+    logger,
+  });
   try {
     await standIn.open();
     const pause = (ms: number): Promise<void> =>
@@ -192,7 +200,7 @@ async function runClaimed(
   const closing = new AbortController();
   const fatal = Promise.withResolvers<never>();
   fatal.promise.catch(() => undefined);
-  const node = new Node({
+  const node = new (isWitness(options.config) ? Witness : Node)({
     ...options,
     world: systemWorld(options.clock),
     logger,
@@ -226,7 +234,7 @@ async function runClaimed(
 
 /** A node that is broken already ends with its first failure, whatever its end looks like. */
 async function closeInTime(
-  node: Node,
+  node: Pick<Node, 'close' | 'killServer'>,
   how: { readonly isAlone: boolean; readonly isBroken: boolean },
   around: RunNodeOptions & { readonly logger: Logger; readonly onHang: () => void },
 ): Promise<void> {

@@ -1,3 +1,4 @@
+import { witnessRole } from '../admin/cluster-summary.ts';
 import type { ClusterStatus } from '../admin/node-status.ts';
 import type { Clock } from '../base/clock.ts';
 import { FatalError } from '../base/fatal.ts';
@@ -5,8 +6,10 @@ import type { MySqlInstallation } from '../mysql-bridge/server/mysql-server.ts';
 import { readPassword } from '../node/secret-files.ts';
 import { aborted } from './aborted.ts';
 import { fetchCluster } from './admin-client.ts';
+import type { AdminAddress } from './admin-commands.ts';
 import { writeClientScript } from './client-script.ts';
 import { lockFolder } from './folder-lock.ts';
+import type { LocalNode } from './local-cluster.ts';
 import {
   defaultBasePort,
   type LocalCluster,
@@ -16,8 +19,10 @@ import {
   planLocalCluster,
   portUses,
   writeClusterAuthority,
+  writeClusterIdentity,
   writeLocalCluster,
 } from './local-cluster.ts';
+import { ensureMember } from './members/change-members.ts';
 import { NodeChild } from './node-child.ts';
 import { ownCommand } from './own-command.ts';
 import { checkPortsFree } from './ports.ts';
@@ -37,6 +42,7 @@ const loopback = '127.0.0.1';
 const stopDeadlineMs = 8000;
 /** Longer than a node waits for its mysqld, which may have to recover from a crash first. */
 const readyTimeoutMs = 12 * 60 * 1000;
+const startMsMax = 60_000;
 const pollMs = 100;
 
 /**
@@ -83,7 +89,7 @@ export async function runUp(options: UpOptions, signal: AbortSignal): Promise<vo
       );
       for (const child of children) child.start();
       const status = await Promise.race([
-        waitUntilWritable(cluster, clock, signal),
+        grown(cluster, options, signal).then(() => waitUntilWritable(cluster, clock, signal)),
         failure.promise,
       ]);
       stages.end();
@@ -119,6 +125,31 @@ class Stages {
   end(): void {
     this.#isEnded = true;
   }
+}
+
+/** Makes members of the nodes that `--nodes` has added, one after the other. */
+async function grown(cluster: LocalCluster, shell: UpOptions, signal: AbortSignal): Promise<void> {
+  const { nodes, memberCount } = cluster;
+  if (memberCount === nodes.length) return;
+  const adminOf = (node?: LocalNode): AdminAddress => ({
+    host: loopback,
+    port: node?.ports.admin ?? 0,
+  });
+  const { clock } = shell;
+  await waitUntilWritable({ ...cluster, nodes: nodes.slice(0, memberCount) }, clock, signal);
+  for (const node of nodes.slice(memberCount)) {
+    const endsMs = clock.monotonicMs() + startMsMax;
+    while (
+      !signal.aborted &&
+      clock.monotonicMs() < endsMs &&
+      !(await fetchCluster(adminOf(node)).catch(() => null))
+    )
+      await clock.delay(pollMs);
+    if (signal.aborted) return;
+    const newcomer = { node: node.id, address: { host: loopback, port: node.ports.raft } };
+    await Promise.race([ensureMember(adminOf(nodes[0]), newcomer, shell), aborted(signal)]);
+  }
+  if (!signal.aborted) writeClusterIdentity({ ...cluster, memberCount: nodes.length });
 }
 
 /** Null when aborted before writes were possible. */
@@ -157,7 +188,7 @@ function isServing(cluster: ClusterStatus): boolean {
     isComplete &&
     // Healthy too: the gate opens a moment before the account for applications is complete.
     statuses.some(({ proxy, mysql }) => proxy.isGateOpen && mysql.health === 'ok') &&
-    statuses.every((status) => status.mysql.role === 'primary' || status.mysql.role === 'replica')
+    statuses.every((status) => ['primary', 'replica', witnessRole].includes(status.mysql.role))
   );
 }
 

@@ -42,6 +42,7 @@ export function adminAccess(
       [shown.secret, shown.oldSecret ?? null]
         .filter((secret) => secret !== null)
         .map((secret) => derivePassword(secret, 'admin')),
+    hasLeft: around.hasLeft,
     account: around.administrator,
     openReads: config.admin.openReads,
     areTransfersGuarded: () => areTransfersGuarded(config),

@@ -2,7 +2,9 @@ import type { MemberReport, MemberRequest } from '../admin/member-change.ts';
 import { codeOf, messageOf } from '../base/errors.ts';
 import { nodeId } from '../raft/core/types.ts';
 import type { MemberChange, Raft } from '../raft/index.ts';
-import type { MemberConfig } from './config-schema.ts';
+import type { NodeConfig } from './config-schema.ts';
+
+type Settings = Pick<NodeConfig, 'members' | 'witnesses'>;
 
 /** Nothing says whether it came about. */
 const unsettledCodes: readonly (string | undefined)[] = [
@@ -17,7 +19,7 @@ const unsettledCodes: readonly (string | undefined)[] = [
  */
 export async function changeMembers(
   raft: Pick<Raft, 'changeMembership'>,
-  settings: readonly MemberConfig[],
+  settings: Settings,
   request: MemberRequest,
 ): Promise<MemberReport> {
   try {
@@ -29,10 +31,12 @@ export async function changeMembers(
   }
 }
 
-function changeOf(settings: readonly MemberConfig[], { kind, node }: MemberRequest): MemberChange {
+function changeOf({ members, witnesses }: Settings, request: MemberRequest): MemberChange {
+  const { kind, node } = request;
   const id = nodeId(node);
   if (kind === 'remove') return { kind, id };
-  const place = settings.find((member) => member.id === node);
-  const address = place === undefined ? null : { host: place.host, port: place.raftPort };
-  return { kind, member: { id, kind: 'learner', address, promotion: 'voter' } };
+  const place = members.find((member) => member.id === node);
+  const address = request.address ?? (place ? { host: place.host, port: place.raftPort } : null);
+  const promotion = (request.isWitness ?? witnesses.includes(node)) ? 'witness' : 'voter';
+  return { kind, member: { id, kind: 'learner', address, promotion } };
 }

@@ -11,13 +11,13 @@ const reasonLengthMax = 300;
 
 /**
  * Asks all nodes again and again what they know, so that this one can tell its clients why there is
- * no leader, and a person since when. Nothing is decided by it.
+ * no leader, and a person since when.
  */
 export class ClusterWatch {
   readonly #clock: Clock;
   readonly #logger: Logger;
   readonly #ask: () => Promise<ClusterStatus>;
-  readonly #onLook: () => void;
+  readonly #onLook: (cluster: ClusterStatus) => void;
   readonly #stop = new AbortController();
   #rest = new AbortController();
   #leaderId: string | null = null;
@@ -29,7 +29,7 @@ export class ClusterWatch {
     readonly logger: Logger;
     readonly ask: () => Promise<ClusterStatus>;
     /** All were asked; `reason` may be another one. */
-    readonly onLook: () => void;
+    readonly onLook: (cluster: ClusterStatus) => void;
   }) {
     this.#clock = options.clock;
     this.#logger = options.logger;
@@ -67,7 +67,7 @@ export class ClusterWatch {
       const { signal } = this.#rest;
       try {
         const cluster = await this.#ask();
-        if (!this.#stop.signal.aborted) this.#judge(summarize(cluster, this.#clock.wallMs()));
+        if (!this.#stop.signal.aborted) this.#judge(cluster);
       } catch (thrown) {
         this.#logger.warn('cluster-watch-failed', { reason: messageOf(thrown) });
       }
@@ -77,7 +77,8 @@ export class ClusterWatch {
     }
   }
 
-  #judge(summary: ClusterSummary): void {
+  #judge(cluster: ClusterStatus): void {
+    const summary = summarize(cluster, this.#clock.wallMs());
     const arePossible = summary.areWritesPossible;
     if (arePossible !== this.#writes.arePossible) {
       // Others may have noticed before.
@@ -86,7 +87,7 @@ export class ClusterWatch {
       this.#logger.info('writes', { arePossible, reason: summary.reason });
     }
     this.#reason = arePossible ? null : reasonText(summary);
-    this.#onLook();
+    this.#onLook(cluster);
   }
 }
 

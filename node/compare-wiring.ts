@@ -80,7 +80,8 @@ export class NodeComparison implements CheckHost {
       clock,
       logger: wiring.logger,
       pauseMs: config.check.pauseMinutes * 60_000,
-      isPrimary: () => bridge.state.kind === 'primary',
+      // Alone, there is nobody to compare with.
+      isPrimary: () => bridge.state.kind === 'primary' && wiring.raft.status.peers.length > 0,
       check: (signal) =>
         this.#run({
           ...{ wanted: [], signal, onProgress: () => undefined },
@@ -89,10 +90,9 @@ export class NodeComparison implements CheckHost {
     });
   }
 
-  /** Begins to compare by itself, unless that is turned off or there is nobody to compare with. */
+  /** Begins to compare by itself, unless that is turned off. */
   open(): void {
-    const { check, members } = this.#wiring.config;
-    if (check.percent > 0 && members.length > 1) this.#ended = this.#background.run();
+    if (this.#wiring.config.check.percent > 0) this.#ended = this.#background.run();
   }
 
   get status(): CheckStatus {

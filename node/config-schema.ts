@@ -25,7 +25,7 @@ const host = z
 const nodeIdText = z.string().refine(isNodeId, 'lower-case letters, digits and dashes, at most 32');
 const userName = z.string().min(1).max(32);
 
-const memberSchema = z
+export const memberSchema = z
   .strictObject({
     /** Names the node for ever. */
     id: nodeIdText,
@@ -80,7 +80,12 @@ export const nodeSchema = z
      */
     reads: z.enum(['read-index', 'lease']).default('read-index'),
 
+    /** Members that vote and keep the log, and run no MySQL. */
+    witnesses: z.array(nodeIdText).max(membersMax).readonly().default([]),
+
     // This node's own.
+    /** It is none of those that the cluster began with, and waits until it is added. */
+    newcomer: z.boolean().default(false),
     node: nodeIdText,
     dataDirectory: z.string().min(1),
     listen: z

@@ -104,7 +104,9 @@ export function clusterFingerprint(config: NodeConfig): string {
  * together.
  */
 export function initialMembersFingerprint(config: NodeConfig): string {
-  return digest(config.members.map(({ id, host: at, raftPort }) => [id, at, raftPort]));
+  if (config.newcomer) return '';
+  const places = config.members.map(({ id, host: at, raftPort }) => [id, at, raftPort]);
+  return digest([...places, ...config.witnesses.toSorted()]);
 }
 
 function digest(values: readonly unknown[]): string {

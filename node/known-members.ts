@@ -1,17 +1,21 @@
 import { FatalError } from '../base/fatal.ts';
-import { allMembers } from '../raft/core/membership.ts';
+import type { Member } from '../raft/core/membership.ts';
+import { allMembers, isWithoutState, memberOf } from '../raft/core/membership.ts';
 import { decodeMembership } from '../raft/core/membership-codec.ts';
+import { nodeId } from '../raft/core/types.ts';
 import type { LogStoreState } from '../raft/log-store.ts';
+import type { NodeConfig } from './config-schema.ts';
 
 /**
  * Who belongs to the cluster is in its log; `node.yaml` says where they are reached. FatalError
  * CONFIG_INVALID when the two name different nodes, with both lists: somebody means to change the
  * members by the file, which changes nothing but what this node believes. A file may still name who
- * was removed lately, since such a node may come back.
+ * was removed, and need not name who was added. `listedBefore`: whom it named at the last start.
  */
 export function checkMembers(
   log: Pick<LogStoreState, 'membershipEntries' | 'snapshot'>,
-  file: { readonly members: readonly { readonly id: string }[] },
+  file: Pick<NodeConfig, 'members' | 'node' | 'witnesses'>,
+  listedBefore: readonly string[] = [],
 ): void {
   const configurations = [
     ...(log.snapshot?.membership ? [log.snapshot.membership.membership] : []),
@@ -22,11 +26,22 @@ export function checkMembers(
   ];
   const current = configurations.at(-1);
   if (current === undefined) return;
+  const self = memberOf(current, nodeId(file.node));
+  if (self !== null && isWithoutState(self) !== file.witnesses.includes(file.node)) {
+    const message = `${file.node} is ${isWithoutState(self) ? 'a' : 'no'} witness by the log of this cluster: correct witnesses in node.yaml, or replace the node`;
+    throw new FatalError('CONFIG_INVALID', message);
+  }
   const members: readonly string[] = allMembers(current).map(({ id }) => id);
-  const known: readonly string[] = configurations.flatMap(allMembers).map(({ id }) => id);
+  const known: readonly string[] = [
+    ...listedBefore,
+    ...configurations.flatMap(allMembers).map(({ id }) => id),
+  ];
   const named = file.members.map(({ id }) => id);
+  const isAdded = ({ id, address }: Member): boolean =>
+    address !== null && !listedBefore.includes(id);
   const isSame =
-    members.every((id) => named.includes(id)) && named.every((id) => known.includes(id));
+    allMembers(current).every((member) => named.includes(member.id) || isAdded(member)) &&
+    named.every((id) => known.includes(id));
   if (isSame) return;
   throw new FatalError(
     'CONFIG_INVALID',

@@ -30,6 +30,8 @@ const port = z.number().catch(0);
  */
 const relatedFields = z.object({
   node: text,
+  newcomer: z.boolean().catch(false),
+  witnesses: z.array(text).catch([]),
   members: z
     .array(
       z.object({
@@ -53,18 +55,23 @@ export function memberIssues(input: unknown): readonly FieldIssue[] {
   return data === undefined ? [] : [...idIssues(data), ...addressIssues(data)];
 }
 
-function idIssues({ node, members }: RelatedFields): readonly FieldIssue[] {
+function idIssues({ node, members, newcomer, witnesses }: RelatedFields): readonly FieldIssue[] {
   const ids = members.map(({ id }) => id);
   const issues: FieldIssue[] = ids.flatMap((id, at) => {
     const first = ids.indexOf(id);
     if (id === '' || first === at) return [];
     return [{ path: ['members', at, 'id'], message: `must differ from members.${first}.id` }];
   });
-  if (ids.length % 2 === 0) {
+  if (ids.length % 2 === 0 && !newcomer) {
     const message =
       'must be odd: an even number of voters survives no more failures, and is slower';
     issues.push({ path: ['members'], message });
   }
+  if (
+    witnesses.some((id) => !ids.includes(id)) ||
+    (!newcomer && 2 * witnesses.length >= ids.length)
+  )
+    issues.push({ path: ['witnesses'], message: 'must be members, and fewer than half of them' });
   if (node !== '' && !ids.includes(node)) {
     issues.push({ path: ['node'], message: `must be one of the members: ${ids.join(', ')}` });
   }

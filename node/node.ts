@@ -14,7 +14,6 @@ import { Bridge } from '../mysql-bridge/role/bridge.ts';
 import type { MySqlInstallation } from '../mysql-bridge/server/mysql-server.ts';
 import { createProxy, type NodeProxy } from '../proxy/index.ts';
 import type { StatementNews } from '../proxy/options.ts';
-import { nodeId } from '../raft/index.ts';
 import { AccountFiles } from './account-files.ts';
 import { AccountWatch } from './account-watch.ts';
 import { adminAccess } from './admin-access.ts';
@@ -24,13 +23,21 @@ import { ClusterWatch } from './cluster-watch.ts';
 import { NodeComparison } from './compare-wiring.ts';
 import type { MemberConfig, NodeConfig } from './config-schema.ts';
 import { latencyReport } from './latency-report-view.ts';
+import { MemberBook } from './member-book.ts';
 import { currentCredentials } from './node-credentials.ts';
 import { nodeStatus } from './node-status-view.ts';
 import { otherServers } from './other-servers.ts';
 import { type Certificates, OwnCertificates } from './own-certificates.ts';
 import { internalUser, knownPasswords, proxyOptions, replicaUser } from './proxy-options.ts';
 import { proxyView } from './proxy-view.ts';
-import { buildRaft, otherNodesView, ownMember, requireTls } from './raft-wiring.ts';
+import {
+  buildRaft,
+  linkStatus,
+  openLog,
+  otherNodesView,
+  ownMember,
+  requireTls,
+} from './raft-wiring.ts';
 import { RoomWatch } from './room-watch.ts';
 import type { ClusterSecrets } from './secret-files.ts';
 import { derivePassword, deriveServerId, deriveUuid } from './secrets.ts';
@@ -41,6 +48,7 @@ import { buildSource, sourceAccounts } from './source-wiring.ts';
 import { stageText } from './stage-text.ts';
 import { StatementWatch } from './statement-watch.ts';
 import { ensureTimeZones } from './time-zones.ts';
+import { VersionWatch } from './version-watch.ts';
 import type { NodeAdmin, NodeRaft, NodeServer, NodeSource, NodeTransport, World } from './world.ts';
 
 export interface NodeOptions {
@@ -87,6 +95,7 @@ interface Parts {
  */
 export class Node {
   readonly #options: NodeOptions;
+  readonly #book: MemberBook;
   readonly #self: MemberConfig;
   readonly #closers: (() => Promise<void>)[] = [];
   readonly #intake: IntakeHolder = { current: null };
@@ -106,7 +115,8 @@ export class Node {
   /** FatalError CONFIG_INVALID when a password file cannot be read. */
   constructor(options: NodeOptions) {
     const { clock } = options.world;
-    this.#options = options;
+    this.#book = new MemberBook(options);
+    this.#options = { ...options, config: this.#book.config };
     this.#self = ownMember(options.config);
     this.#accountFiles = new AccountFiles(options);
     this.#serverIdentity = options.world.tlsIdentity ? makeServerIdentity() : null;
@@ -126,17 +136,7 @@ export class Node {
     const certificates = await OwnCertificates.make({ config, world, logger });
     const { secret } = certificates;
 
-    const store = await world.openLogStore(
-      {
-        directory: join(config.dataDirectory, 'log'),
-        clusterId: config.clusterId,
-        nodeId: nodeId(config.node),
-        logger,
-        clock,
-        onFailure: onFatal,
-      },
-      config,
-    );
+    const store = await openLog({ config, world, logger, onFatal });
     this.#closers.push(() => store.close());
 
     this.#snapshots = await NodeSnapshots.open(this.#options);
@@ -146,6 +146,7 @@ export class Node {
       credentials: currentCredentials(certificates),
     });
     this.#transport = transport;
+    this.#book.follow(raft, transport);
     this.#closers.push(() => raft.close());
 
     const ledger = await this.#openLedger(raft);
@@ -169,9 +170,13 @@ export class Node {
       ...{ account, access },
     });
     const admin = this.#buildAdmin(raft, access, comparison);
+    const versions = new VersionWatch({ bridge, clock, logger });
     const watch = new ClusterWatch({
       ask: () => admin.cluster(),
-      onLook: () => this.#publishView(),
+      onLook: (cluster) => {
+        this.#publishView();
+        versions.look(cluster);
+      },
       ...{ clock, logger },
     });
     const watches = { watch, comparison, ...this.#watch({ server, proxy, bridge, admin }) };
@@ -285,10 +290,7 @@ export class Node {
       uptimeMs: clock.monotonicMs() - this.#startedMs,
       isGateOpen: this.#openTerm !== null,
       version: this.#version,
-      refusals: (this.#transport?.peers ?? []).flatMap(({ id, lastRefusal }) =>
-        lastRefusal === null ? [] : [{ by: id, reason: lastRefusal.replace('refused: ', '') }],
-      ),
-      isTlsRequired: this.#transport?.plainLinks !== 'allowed',
+      ...linkStatus(this.#transport),
       writes: this.#parts.watch.writes,
       refusedStatements: this.#parts.statements.refused,
       ...this.#parts.certificates.secretStatus,
@@ -473,7 +475,7 @@ export class Node {
         sessions: async () => (await this.#parts?.proxy.sessions()) ?? { sessions: [], total: 0 },
         transfer: (target) => this.#transfer(target),
         heedStatements: (news) => this.#parts?.statements.take(news),
-        changeMembers: (request) => changeMembers(raft, config.members, request),
+        changeMembers: (request) => changeMembers(raft, config, request),
         requireTls: () => requireTls(this.#transport),
       },
       comparison,

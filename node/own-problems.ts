@@ -64,7 +64,7 @@ export function ownProblems(facts: Facts, nowMs: number): readonly OwnProblem[] 
   return problems;
 }
 
-function admissionProblem({ waitsFor }: Facts): readonly OwnProblem[] {
+export function admissionProblem({ waitsFor }: Pick<Facts, 'waitsFor'>): readonly OwnProblem[] {
   if (waitsFor === null) return [];
   const text =
     waitsFor.length === 0
@@ -89,7 +89,7 @@ function snapshotProblem({ snapshots, isSeeding }: Facts): readonly OwnProblem[]
   return [{ code: 'no-snapshot', text: `${what}${why}` }];
 }
 
-function roomProblem({ disk }: Facts): readonly OwnProblem[] {
+export function roomProblem({ disk }: Pick<Facts, 'disk'>): readonly OwnProblem[] {
   const hours = disk?.fullInHours ?? null;
   if (disk === null || hours === null || hours > fullInHoursMax) return [];
   const when = hours < 48 ? `${hours} hours` : `${Math.round(hours / 24)} days`;

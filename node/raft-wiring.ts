@@ -1,6 +1,9 @@
+import { join } from 'node:path';
+import type { NodeStatus } from '../admin/node-status.ts';
 import { assert } from '../base/assert.ts';
 import type { Logger } from '../base/logger.ts';
 import type { ProxyView } from '../proxy/proxy-api.ts';
+import type { Member } from '../raft/core/membership.ts';
 import { isJoint, memberOf } from '../raft/core/membership.ts';
 import type { NodeId } from '../raft/core/types.ts';
 import { defaultRaftTimings, nodeId, type RequireTlsReport, voterMember } from '../raft/index.ts';
@@ -33,6 +36,42 @@ export function ownMember(config: NodeConfig): MemberConfig {
   const self = config.members.find((member) => member.id === config.node);
   assert(self !== undefined, 'the configuration names this node');
   return self;
+}
+
+export function isWitness({ node, witnesses }: Pick<NodeConfig, 'node' | 'witnesses'>): boolean {
+  return witnesses.includes(node);
+}
+
+/** The members as the settings name them. */
+export function listedMembers({ members, witnesses }: NodeConfig): readonly Member[] {
+  return members.map(({ id, host, raftPort: port }) => ({
+    ...voterMember(nodeId(id), { host, port }),
+    ...(witnesses.includes(id) && { kind: 'witness' as const }),
+  }));
+}
+
+/** Rejects with FatalError. */
+export function openLog({
+  config,
+  world,
+  logger,
+  onFatal: onFailure,
+}: RaftWiring): Promise<NodeLogStore> {
+  const { clusterId, dataDirectory, node } = config;
+  const place = { directory: join(dataDirectory, 'log'), clusterId, nodeId: nodeId(node) };
+  return world.openLogStore({ ...place, logger, clock: world.clock, onFailure }, config);
+}
+
+/** The nodes that refuse this one, and whether it speaks TLS alone. */
+export function linkStatus(
+  transport: NodeTransport | null,
+): Required<Pick<NodeStatus, 'refusals' | 'isTlsRequired'>> {
+  return {
+    refusals: (transport?.peers ?? []).flatMap(({ id, lastRefusal }) =>
+      lastRefusal === null ? [] : [{ by: id, reason: lastRefusal.replace('refused: ', '') }],
+    ),
+    isTlsRequired: transport?.plainLinks !== 'allowed',
+  };
 }
 
 /** Raft on this log, and the connections to the other nodes, which it opens and closes. */
@@ -73,9 +112,8 @@ export function buildRaft(
       self: nodeId(config.node),
       disk: store.disk,
       birthTicks: Math.ceil(birthMs / tickMs),
-      initialMembers: config.members.map((member) =>
-        voterMember(nodeId(member.id), { host: member.host, port: member.raftPort }),
-      ),
+      initialMembers: config.newcomer ? [] : listedMembers(config),
+      isStateless: isWitness(config),
     },
     store,
     transport,

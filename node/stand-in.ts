@@ -4,9 +4,7 @@ import type { ClusterStatus, NodeStatus } from '../admin/node-status.ts';
 import type { OwnProblem } from '../admin/problems.ts';
 import { assert } from '../base/assert.ts';
 import type { Clock } from '../base/clock.ts';
-import { addressText } from '../base/host.ts';
 import type { Logger } from '../base/logger.ts';
-import { CommitTimings } from '../mysql-bridge/intake/commit-timings.ts';
 import { createProxy, type NodeProxy, type ProxyView } from '../proxy/index.ts';
 import { emptyMembership } from '../raft/core/membership.ts';
 import { logIndex, nodeId, term } from '../raft/core/types.ts';
@@ -15,11 +13,9 @@ import { adminAccess } from './admin-access.ts';
 import { ClusterWatch } from './cluster-watch.ts';
 import { readAppAccount } from './config.ts';
 import type { MemberConfig, NodeConfig } from './config-schema.ts';
-import { latencyReport } from './latency-report-view.ts';
 import { OwnCertificates } from './own-certificates.ts';
-import { proxyOptions } from './proxy-options.ts';
+import { noServer, passingProxy, serverlessHost, serverlessStatus } from './serverless.ts';
 import { systemSecrets } from './system-world.ts';
-import { packageVersion } from './version.ts';
 
 export interface StandInOptions {
   readonly config: NodeConfig;
@@ -57,17 +53,7 @@ export class StandIn {
     this.#self = self;
     this.#sinceMs = clock.wallMs();
     this.#startedMs = clock.monotonicMs();
-    this.#proxy = createProxy({
-      ...proxyOptions(config, self),
-      tls: options.certificates.identity,
-      nodeCredentials: options.certificates.credentials,
-      // Nothing is served here, so nobody asks.
-      host: { readIndex: () => Promise.resolve(logIndex(0)), leaseUntilMs: () => 0 },
-      killConnections: () => Promise.resolve(),
-      readAccounts: () => Promise.resolve([]),
-      clock,
-      logger,
-    });
+    this.#proxy = createProxy(passingProxy(options));
     this.#admin = this.#buildAdmin();
     this.#watch = new ClusterWatch({
       ask: async () => {
@@ -107,16 +93,10 @@ export class StandIn {
   }
 
   status(): NodeStatus {
-    const { config, problem, configFile, certificates, clock } = this.#options;
-    const { listen, mysql, accounts, dataDirectory } = config;
+    const { config, problem } = this.#options;
     const since = new Date(this.#sinceMs).toISOString();
-    const { secretCheck, oldSecretCheck } = certificates.secretStatus;
     return {
-      node: config.node,
-      clusterId: config.clusterId,
-      version: packageVersion,
-      pid: process.pid,
-      uptimeMs: Math.round(clock.monotonicMs() - this.#startedMs),
+      ...serverlessStatus(this.#options, { proxy: this.#proxy, startedMs: this.#startedMs }),
       raft: noRaft(config.node),
       mysql: {
         ...noServer,
@@ -125,34 +105,15 @@ export class StandIn {
         since,
         complaints: [problem.text],
       },
-      proxy: { ...this.#proxy.counts(), isGateOpen: false },
-      ports: {
-        readWrite: listen.readWritePort,
-        readOnly: listen.readOnlyPort,
-        binlog: listen.binlogPort,
-        raft: this.#self.raftPort,
-        admin: this.#self.adminPort,
-        mysql: mysql.port,
-      },
       problems: [problem],
       refusals: [],
-      secretCheck,
-      ...(oldSecretCheck !== undefined && { oldSecretCheck }),
       writes: this.#watch.writes,
-      admin: addressText(this.#self.host, this.#self.adminPort),
-      files: {
-        config: configFile,
-        data: dataDirectory,
-        clusterSecret: accounts.clusterSecretFile,
-        mysqldLog: `${dataDirectory}/mysql/log/mysqld.log`,
-      },
     };
   }
 
   #buildAdmin(): AdminServer {
     const { config, certificates, problem, clock, logger } = this.#options;
     const reason = `${config.node} cannot run now: ${problem.text}`;
-    const timings = new CommitTimings({ clock, onAck: () => undefined });
     const { administrator } = config.accounts;
     const account = administrator && readAppAccount(administrator);
     return new AdminServer({
@@ -160,24 +121,7 @@ export class StandIn {
       self: config.node,
       members: config.members,
       access: adminAccess(config, certificates, { administrator: () => account }),
-      host: {
-        status: () => this.status(),
-        sessions: () => this.#proxy.sessions(),
-        latency: () =>
-          latencyReport({
-            node: config.node,
-            raft: noRaft(config.node),
-            uptimeMs: clock.monotonicMs() - this.#startedMs,
-            timings: timings.snapshot(),
-            ackToClient: this.#proxy.timings.snapshot(),
-          }),
-        transfer: (to) =>
-          Promise.resolve({ outcome: 'refused', reason, from: config.node, to, durationMs: 0 }),
-        changeMembers: () => Promise.resolve({ outcome: 'refused', reason }),
-        requireTls: () => Promise.resolve({ outcome: 'refused', reason }),
-        // No server runs here that a statement could be kept from.
-        heedStatements: () => undefined,
-      },
+      host: serverlessHost(() => this.status(), { proxy: this.#proxy, clock, reason }),
       logger,
     });
   }
@@ -210,20 +154,6 @@ function remote(
   if (member === undefined) return null;
   return { kind: 'remote', nodeId: nodeId(member.id), host: member.host, port: member[port] };
 }
-
-const noServer = {
-  standstill: null,
-  rebuild: 'none',
-  health: 'down',
-  version: '',
-  pid: null,
-  gtidExecuted: '',
-  appliedIndex: 0,
-  entriesBehind: 0,
-  logHash: '',
-  logHashIndex: 0,
-  unackedTransactions: 0,
-} as const;
 
 /** What is in the log is not looked at: it may be what cannot be opened. */
 function noRaft(id: string): RaftStatus {

@@ -17,6 +17,7 @@ import { createRaftNode, TcpTransport } from '../raft/index.ts';
 import { authoritiesOf } from './authorities.ts';
 import { readAppAccount } from './config.ts';
 import { checkMembers } from './known-members.ts';
+import { readMembersFile, writeMembersFile } from './members-file.ts';
 import { makeNodeCredentials } from './node-credentials.ts';
 import type { OwnCertificatesOptions } from './own-certificates.ts';
 import { readSecrets } from './secret-files.ts';
@@ -39,13 +40,14 @@ export function systemWorld(clock: Clock): World {
     openLogStore: async (options, config) => {
       const store = await openLevelLogStore(options);
       try {
-        checkMembers(store.opened, config);
+        checkMembers(store.opened, config, readMembersFile(config).listed);
         return store;
       } catch (thrown) {
         await store.close();
         throw thrown;
       }
     },
+    keepMembers: writeMembersFile,
     createTransport: (options) => new TcpTransport(options),
     createRaft: createRaftNode,
     createServer: (options) => new MysqldProcess(options),

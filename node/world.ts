@@ -38,7 +38,7 @@ export type NodeLogStore = LogStore & {
   close(): Promise<void>;
 };
 export type NodeTransport = Transport &
-  Partial<Pick<TcpTransport, 'requireTls' | 'plainLinks'>> & {
+  Partial<Pick<TcpTransport, 'addressOf' | 'requireTls' | 'plainLinks'>> & {
     readonly peers: readonly PeerLinkStatus[];
   };
 export type NodeRaft = RaftNode & Pick<ReadableLog, 'turn'>;
@@ -71,6 +71,8 @@ export interface World {
   diskUse?(dataDirectory: string): Promise<DiskUse>;
   /** Rejects with CONFIG_INVALID when the log has other members than the settings. */
   openLogStore(options: LevelLogStoreOptions, config: NodeConfig): Promise<NodeLogStore>;
+  /** For the next start, and for commands on this host. */
+  keepMembers?(config: NodeConfig, current: Pick<NodeConfig, 'members' | 'witnesses'>): void;
   createTransport(options: TcpTransportOptions): NodeTransport;
   createRaft(options: Parameters<typeof createRaftNode>[0]): NodeRaft;
   createServer(options: MysqldOptions): NodeServer;

@@ -73,7 +73,8 @@ export class SnapshotExchange {
     const { to, term, coversAtLeast, logBase } = effect;
     const newest = store?.describe() ?? null;
     const isEnough = newest !== null && newest.last.index >= coversAtLeast;
-    const meta = isEnough ? newest : logBase;
+    // A witness gets as much of the log as there is: it may have to pass it on.
+    const meta = logBase ?? (isEnough ? newest : null);
     if (meta !== null) {
       send(to, { kind: 'install-snapshot', term, meta });
       return;

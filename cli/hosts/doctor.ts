@@ -4,6 +4,7 @@ import type { Clock } from '../../base/clock.ts';
 import { allOwnAddresses } from '../../base/own-addresses.ts';
 import { configOf, readNodeConfig } from '../../node/config.ts';
 import type { NodeConfig } from '../../node/config-schema.ts';
+import { withCurrentMembers } from '../../node/members-file.ts';
 import { ownMember } from '../../node/raft-wiring.ts';
 import { packageVersion } from '../../node/version.ts';
 import { accessOfHost } from '../own-node.ts';
@@ -72,7 +73,7 @@ async function examineMembers(
   },
 ): Promise<readonly Finding[]> {
   const { own } = options;
-  const others = config.members.filter(({ id }) => id !== config.node);
+  const others = withCurrentMembers(config).members.filter(({ id }) => id !== config.node);
   const facts = await Promise.all(
     others.map((member) => readMemberFacts(member, { ...options, self: config.node })),
   );

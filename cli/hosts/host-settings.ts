@@ -1,4 +1,6 @@
 import { isIP } from 'node:net';
+import type { MemberConfig, NodeConfig } from '../../node/config-schema.ts';
+import { membersMax } from '../../node/member-issues.ts';
 import { defaultBasePort, localPorts } from '../local-cluster.ts';
 
 /** A `node.yaml` as a record. */
@@ -22,6 +24,8 @@ export const invitationPort: number = ports.readWrite - 1;
 export function hostSettings(plan: {
   readonly clusterId: string;
   readonly hosts: readonly string[];
+  /** The last one is. */
+  readonly hasWitness?: boolean;
   readonly self: number;
   readonly listenHost: string;
 }): HostSettings {
@@ -38,6 +42,7 @@ export function hostSettings(plan: {
       forwardReadWritePort: ports.forwardReadWrite,
       forwardReadOnlyPort: ports.forwardReadOnly,
     })),
+    ...(plan.hasWitness === true && { witnesses: [`n${plan.hosts.length}`] }),
     node: `n${plan.self + 1}`,
     dataDirectory: dataFolder,
     listen: {
@@ -81,6 +86,21 @@ export function joinedSettings(
     mysql,
     accounts: { clusterSecretFile: accountFiles.clusterSecret, ...Object.fromEntries(accounts) },
   };
+}
+
+/**
+ * What guests are told once the members are no longer those of this host's file: who the members
+ * are now. Such a guest begins no cluster. Pure.
+ */
+export function laterSettings(
+  input: HostSettings,
+  now: Pick<NodeConfig, 'members' | 'node' | 'witnesses'>,
+  guests: readonly MemberConfig[],
+): HostSettings {
+  const self = now.members.filter(({ id }) => id === now.node);
+  const members = [...new Set([...self, ...guests, ...now.members])].slice(0, membersMax);
+  const witnesses = now.witnesses.filter((witness) => members.some(({ id }) => id === witness));
+  return { ...input, members, witnesses, newcomer: true };
 }
 
 function recordOf(value: unknown): HostSettings {

@@ -28,7 +28,11 @@ const secretBytes = 24;
  * CONFIG_INVALID for wrong hosts and where files are, HOST_UNFIT when no node could live here.
  */
 export async function runInit(
-  options: { readonly configFile: string; readonly hosts: readonly string[] },
+  options: {
+    readonly configFile: string;
+    readonly hosts: readonly string[];
+    readonly hasWitness?: boolean;
+  },
   shell: { readonly terminal: Terminal; readonly clock: Clock },
   signal: AbortSignal,
 ): Promise<void> {
@@ -37,7 +41,7 @@ export async function runInit(
   checkHosts(hosts);
   checkNoHostFiles(configFile);
   const listenHost = await ownListenHost(hosts);
-  const settings = hostSettings({ clusterId: randomUUID(), hosts, self: 0, listenHost });
+  const settings = hostSettings({ ...options, clusterId: randomUUID(), self: 0, listenHost });
   const config = configOf(settings, configFile);
   const findings = await examineHost(config, { ...shell, isRunning: false });
   terminal.line(`${renderFindings(findings, { colours: terminal.hasColours })}\n`);
@@ -54,7 +58,11 @@ export async function runInit(
  * whoever brings them there. No host is looked at.
  */
 export function runInitInto(
-  { folder, hosts }: { readonly folder: string; readonly hosts: readonly string[] },
+  {
+    folder,
+    hosts,
+    hasWitness = false,
+  }: { readonly folder: string; readonly hosts: readonly string[]; readonly hasWitness?: boolean },
   terminal: Terminal,
 ): void {
   checkHosts(hosts);
@@ -64,7 +72,7 @@ export function runInitInto(
     const configFile = join(folder, `n${self + 1}`, 'node.yaml');
     checkNoHostFiles(configFile);
     const settings = hostSettings({
-      ...{ clusterId, hosts, self },
+      ...{ clusterId, hosts, self, hasWitness },
       listenHost: listenHostOf(host, [], [host]),
     });
     configOf(settings, configFile);

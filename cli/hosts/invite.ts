@@ -3,17 +3,21 @@ import { peerPorts } from '../../admin/reach-route.ts';
 import type { Clock } from '../../base/clock.ts';
 import { OperationalError } from '../../base/errors.ts';
 import { FatalError } from '../../base/fatal.ts';
-import { configRefusal, judgeNodeConfig } from '../../node/config.ts';
+import { addressText } from '../../base/host.ts';
+import { configOf, configRefusal, judgeNodeConfig } from '../../node/config.ts';
 import type { MemberConfig, NodeConfig } from '../../node/config-schema.ts';
+import { usualMember } from '../../node/member-book.ts';
+import { withCurrentMembers } from '../../node/members-file.ts';
 import { ownMember } from '../../node/raft-wiring.ts';
 import { packageVersion } from '../../node/version.ts';
 import { aborted } from '../aborted.ts';
 import { lookForMySql } from '../locate-mysql.ts';
 import { asTyped } from '../own-command.ts';
 import { checkPortsFree } from '../ports.ts';
+import { quoteForShell } from '../shell-words.ts';
 import type { Terminal } from '../terminal.ts';
 import { PortGreeter } from './greeting.ts';
-import { accountFiles, type HostSettings } from './host-settings.ts';
+import { accountFiles, type HostSettings, laterSettings } from './host-settings.ts';
 import { Invitation } from './invitation.ts';
 
 const lifeMs = 60 * 60 * 1000;
@@ -27,17 +31,17 @@ export async function runInvite(
     readonly configFile: string;
     /** Whom; none: all others. */
     readonly names: readonly string[];
+    /** The one that is named is no member yet. */
+    readonly newcomer?: Newcomer;
     readonly port: number;
   },
   shell: { readonly terminal: Terminal; readonly clock: Clock },
   signal: AbortSignal,
 ): Promise<void> {
-  const { configFile, names, port } = options;
+  const { configFile, names, newcomer, port } = options;
   const { terminal, clock } = shell;
-  const { input, config, faults } = judgeNodeConfig(configFile);
-  if (config === null) throw configRefusal(configFile, faults);
+  const { config, guests, settings } = planInvitation(configFile, names, newcomer);
   const self = ownMember(config);
-  const guests = guestsOf(config, names);
   const missing = new Set(guests.map(({ id }) => id));
   const allJoined = Promise.withResolvers<void>();
   const mysqlVersion = await lookForMySql(config.mysql.mysqld).then(
@@ -52,7 +56,7 @@ export async function runInvite(
       guests,
       files: filesOf(config),
       welcome: () => ({
-        ...{ self: self.id, settings: input as HostSettings },
+        ...{ self: self.id, settings },
         ...{ programVersion: packageVersion, mysqlVersion, clockMs: clock.wallMs() },
       }),
       onJoined: (id) => {
@@ -81,6 +85,60 @@ export async function runInvite(
     throw new OperationalError('INVITATION_OVER', message);
   }
   if (outcome === 'stopped') terminal.line(`The line is worth nothing now; ${again}.`);
+  else if (newcomer !== undefined) {
+    const address = addressText(newcomer.host, self.raftPort);
+    terminal.line(
+      `Start its node, then type here: ${asTyped('binraft add')} ${names[0]} --host ${quoteForShell(address)}`,
+    );
+  }
+}
+
+interface Newcomer {
+  readonly host: string;
+  readonly isWitness: boolean;
+}
+
+/** Who is invited, and what they are told. FatalError CONFIG_INVALID. */
+function planInvitation(
+  configFile: string,
+  names: readonly string[],
+  newcomer: Newcomer | undefined,
+): {
+  readonly config: NodeConfig;
+  readonly guests: readonly MemberConfig[];
+  readonly settings: HostSettings;
+} {
+  const { input, config, faults } = judgeNodeConfig(configFile);
+  if (config === null) throw configRefusal(configFile, faults);
+  const now = withCurrentMembers(config);
+  const isSame = JSON.stringify(now.members) === JSON.stringify(config.members);
+  if (newcomer === undefined) {
+    const guests = guestsOf(
+      {
+        ...config,
+        members: [...new Set([...now.members, ...(names.length > 0 ? config.members : [])])],
+      },
+      names,
+    );
+    return {
+      config,
+      guests,
+      settings: isSame
+        ? (input as HostSettings)
+        : laterSettings(input as HostSettings, now, guests),
+    };
+  }
+  const [id = ''] = names;
+  if ([...now.members, ...config.members].some((member) => member.id === id))
+    throw new FatalError(
+      'CONFIG_INVALID',
+      `${id} is or was a member: give a new name, or leave --host out`,
+    );
+  const guests = [usualMember(id, { host: newcomer.host, port: ownMember(config).raftPort })];
+  const witnesses = [...now.witnesses, ...(newcomer.isWitness ? [id] : [])];
+  const settings = laterSettings(input as HostSettings, { ...now, witnesses }, guests);
+  configOf(settings, configFile);
+  return { config, guests, settings };
 }
 
 function invitationText(guests: readonly MemberConfig[], text: string): string {

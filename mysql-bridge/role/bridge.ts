@@ -46,6 +46,7 @@ export class Bridge {
   readonly #stateListeners = new Set<(state: RoleState) => void>();
   #isStepping = false;
   #isClosed = false;
+  #isDeferring = false;
   #stopTicks: () => void = () => undefined;
   #unsubscribe: () => void = () => undefined;
   #watching: Promise<void> = Promise.resolve();
@@ -167,6 +168,13 @@ export class Bridge {
       },
       (thrown) => this.#parts.logger.warn('rebuild-not-asked', { reason: messageOf(thrown) }),
     );
+  }
+
+  /** This node then campaigns as late as one without a server. */
+  letOthersGoFirst(isDeferring: boolean): void {
+    if (isDeferring === this.#isDeferring) return;
+    this.#isDeferring = isDeferring;
+    this.#tellRaft();
   }
 
   /** One at a time. Never rejects. */
@@ -371,7 +379,7 @@ export class Bridge {
   /** One that cannot apply the log could not serve as a primary: it lets others go first. */
   #tellRaft(): void {
     const isUp = this.#isServerUp() && this.#watch.standstill === null;
-    this.#parts.raft.setServerUp(isUp);
+    this.#parts.raft.setServerUp(isUp && !this.#isDeferring);
   }
 
   /** Not while it is being killed or started. */

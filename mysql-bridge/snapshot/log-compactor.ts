@@ -1,5 +1,6 @@
 import { logIndex } from '../../raft/core/types.ts';
 import { isServerReady } from '../role/core/role-servers.ts';
+import type { HoldClaim } from './core/log-holds.ts';
 import { claimsOf, isHeeded, MemberHolds, oldestHold } from './core/log-holds.ts';
 import { keptSnapshots } from './core/snapshot-policy.ts';
 import type { LogHold, SnapshotLabel, SnapshotPeer } from './core/snapshot-status.ts';
@@ -53,23 +54,27 @@ export class LogCompactor {
     logger.info('log-compacted', { upTo, heldBy: hold.by });
   }
 
-  /** The holds of others that count. */
   async #heeded(peers: readonly SnapshotPeer[]): Promise<readonly LogHold[]> {
-    const { limits, logBytesBehind, raft, shelf } = this.#parts;
-    const baseIndex = raft.status.firstIndex - 1;
-    const readers = this.#memory.known.readers.flatMap((place) =>
-      claimsOf(place, this.#parts.clock.wallMs()),
-    );
-    const claims = [...this.#members.look(peers, baseIndex), ...readers];
-    const room = { freeBytes: await shelf.freeBytes(), bytesMax: limits.heldLogBytes };
-    const heeded: LogHold[] = [];
-    for (const claim of claims.filter(({ index }) => index >= baseIndex)) {
-      const { by, index } = claim;
-      if (isHeeded(claim, { ...room, bytes: await logBytesBehind(index) }))
-        heeded.push({ by, index });
-    }
-    return heeded;
+    const { clock, raft, shelf } = this.#parts;
+    const readers = this.#memory.known.readers.flatMap((place) => claimsOf(place, clock.wallMs()));
+    const claims = [...this.#members.look(peers, raft.status.firstIndex - 1), ...readers];
+    return await heededHolds(claims, { ...this.#parts, freeBytes: await shelf.freeBytes() });
   }
+}
+
+/** The claims that count. What the log has lost already is held by nobody. */
+export async function heededHolds(
+  claims: readonly HoldClaim[],
+  node: Pick<SnapshotParts, 'limits' | 'logBytesBehind' | 'raft'> & { readonly freeBytes: number },
+): Promise<readonly LogHold[]> {
+  const { limits, logBytesBehind, raft, freeBytes } = node;
+  const heeded: LogHold[] = [];
+  for (const claim of claims.filter(({ index }) => index >= raft.status.firstIndex - 1)) {
+    const { by, index } = claim;
+    const sizes = { freeBytes, bytesMax: limits.heldLogBytes, bytes: await logBytesBehind(index) };
+    if (isHeeded(claim, sizes)) heeded.push({ by, index });
+  }
+  return heeded;
 }
 
 function indexesOf(snapshots: readonly SnapshotLabel[]): number[] {

@@ -118,6 +118,11 @@ export class TcpTransport implements Transport {
     links.open();
   }
 
+  /** Where a member is called, or another node that has called. */
+  addressOf(id: NodeId): MemberAddress | null {
+    return this.#links?.addressOf(id) ?? null;
+  }
+
   setMembers(members: readonly PeerPlace[], membershipIndex: LogIndex): void {
     this.#membershipIndex = membershipIndex;
     this.#links?.setMembers(members);

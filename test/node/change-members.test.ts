@@ -28,7 +28,11 @@ test('a node that comes back is a learner, found where the settings say, and bec
     },
   };
 
-  const report = await changeMembers(raft, [member], { kind: 'add', node: 'n3' });
+  const report = await changeMembers(
+    raft,
+    { members: [member], witnesses: [] },
+    { kind: 'add', node: 'n3' },
+  );
 
   expect(report).toEqual({ outcome: 'changed', reason: 'committed at index 9' });
   const address = { host: 'db3.example', port: 7101 };
@@ -45,7 +49,11 @@ test.for([
 ] as const)('%s ends a change as %s', async ([error, outcome]) => {
   const raft = { changeMembership: () => Promise.reject(error) };
 
-  const report = await changeMembers(raft, [member], { kind: 'remove', node: 'n3' });
+  const report = await changeMembers(
+    raft,
+    { members: [member], witnesses: [] },
+    { kind: 'remove', node: 'n3' },
+  );
 
   expect(report).toEqual({ outcome, reason: error.message });
 });

@@ -81,7 +81,7 @@ test('the newest snapshot is offered, if it goes far enough', () => {
   expect(sent).toEqual([{ kind: 'install-snapshot', term: 3, meta: meta(5) }]);
 });
 
-test('a peer without a state is offered what the log begins behind where no snapshot goes so far', () => {
+test('a peer without a state is offered what the log begins behind, whatever snapshots there are', () => {
   const { store, sent, warnings, offer } = bench();
   const without = bench(null);
 
@@ -90,7 +90,7 @@ test('a peer without a state is offered what the log begins behind where no snap
   offer(5, meta(5));
   without.offer(5, meta(6));
 
-  expect(sent).toMatchObject([{ meta: meta(5) }, { meta: meta(7) }]);
+  expect(sent).toMatchObject([{ meta: meta(5) }, { meta: meta(5) }]);
   expect(without.sent).toMatchObject([{ meta: meta(6) }]);
   expect([...warnings, ...without.warnings]).toEqual([]);
 });

@@ -128,5 +128,21 @@ export function oldestHold(facts: {
     return { by: 'snapshots.everyLogMiB', index: 0 };
   if (facts.isFirstReleaseLetIn)
     return { by: 'the first release, until binraft require-tls', index: 0 };
-  return [...own, ...heeded].reduce((oldest, hold) => (hold.index < oldest.index ? hold : oldest));
+  return oldestOf([...own, ...heeded]);
+}
+
+/** A witness has no snapshot to give, so its log goes back as far as that of each server. */
+export function witnessHold(peers: readonly SnapshotPeer[], heeded: readonly LogHold[]): LogHold {
+  const logs = peers.flatMap(({ id, told }) =>
+    told === null || told.mysqlVersion === ''
+      ? []
+      : [{ by: `that of ${id}`, index: told.firstIndex - 1 }],
+  );
+  return logs.length === 0
+    ? { by: 'members that are away', index: 0 }
+    : oldestOf([...logs, ...heeded]);
+}
+
+function oldestOf(holds: readonly LogHold[]): LogHold {
+  return holds.reduce((oldest, hold) => (hold.index < oldest.index ? hold : oldest));
 }

@@ -4,9 +4,10 @@ import type { RoleState } from '../../../mysql-bridge/role/core/role-types.ts';
 import type { MySqlInstallation } from '../../../mysql-bridge/server/mysql-server.ts';
 import { type MemberConfig, type NodeConfig, nodeSchema } from '../../../node/config-schema.ts';
 import { Node } from '../../../node/node.ts';
-import { buildRaft } from '../../../node/raft-wiring.ts';
+import { Witness } from '../../../node/witness.ts';
 import type { World } from '../../../node/world.ts';
-import { defaultRaftTimings, nodeId, type RaftNode } from '../../../raft/index.ts';
+import { isWithoutState } from '../../../raft/core/membership.ts';
+import { defaultRaftTimings, type RaftNode } from '../../../raft/index.ts';
 import { simLogger } from '../kernel/sim-logger.ts';
 import type { SimProcess } from '../kernel/sim-process.ts';
 import { simulatedVersion } from './admin-sql.ts';
@@ -61,8 +62,8 @@ export function judgeEnd(process: SimProcess, error: unknown, isFileWrong: boole
 }
 
 /**
- * One life of one sidecar: the product's `Node` in a simulated world, or for a witness its Raft
- * alone. Ends when its process does.
+ * One life of one sidecar: the product's `Node` or `Witness` in a simulated world.
+ * Ends when its process does.
  */
 export class SimNode {
   readonly id: string;
@@ -80,7 +81,13 @@ export class SimNode {
     this.#options = options;
     this.process = process;
     this.id = process.host.name;
-    this.#config = configOf(this.id, addresses, settings);
+    const founders = options.initialMembers.filter(isWithoutState);
+    this.#config = {
+      ...configOf(this.id, addresses, settings),
+      witnesses: [
+        ...new Set([...founders.map(({ id }) => id), ...(options.isWitness ? [this.id] : [])]),
+      ],
+    };
     this.#world = simWorld({
       ...options,
       onRaft: (raft) => {
@@ -107,7 +114,7 @@ export class SimNode {
 
   /** Rejects as `Node.open` does; the process must end then. */
   async open(): Promise<void> {
-    this.#opened = this.#options.isWitness ? this.#openWitness() : this.#openNode();
+    this.#opened = this.#openNode();
     await this.#opened;
   }
 
@@ -129,7 +136,7 @@ export class SimNode {
 
   async #openNode(): Promise<() => Promise<void>> {
     const { process, checkpoint, onRole, onGate } = this.#options;
-    const node = new Node({
+    const node = new (this.#options.isWitness ? Witness : Node)({
       config: this.#config,
       world: this.#world,
       logger: simLogger(process, isNews),
@@ -151,24 +158,6 @@ export class SimNode {
     });
     await node.open();
     return () => node.close({ isAlone: false, isBroken: false });
-  }
-
-  /** The product has no node without a server yet. */
-  async #openWitness(): Promise<() => Promise<void>> {
-    const { process } = this.#options;
-    const config = this.#config;
-    const world = this.#world;
-    const logger = simLogger(process, isNews);
-    const { clock } = world;
-    const place = { directory: '', clusterId: config.clusterId, nodeId: nodeId(this.id) };
-    const store = await world.openLogStore({ ...place, logger, clock }, config);
-    const onFatal = (error: unknown): void => judgeEnd(process, error, false);
-    const { raft } = buildRaft(store, { config, world, logger, onFatal });
-    await raft.open();
-    return async () => {
-      await raft.close();
-      await store.close();
-    };
   }
 }
 

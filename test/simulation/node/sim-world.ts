@@ -72,7 +72,7 @@ export interface SimWorldOptions {
   readonly mysqld: MysqldHost;
   readonly checkpoint: CheckpointFile;
   readonly shelf: Pick<SimShelfOptions, 'disk' | 'observer'>;
-  /** It votes and stores: Raft alone, without a server and a proxy. */
+  /** It votes and stores, without a server. */
   readonly isWitness: boolean;
   readonly initialMembers: readonly Member[];
   /**

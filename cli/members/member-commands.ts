@@ -1,0 +1,96 @@
+import type { Command } from 'commander';
+import { InvalidArgumentError } from 'commander';
+import { summarize } from '../../admin/cluster-summary.ts';
+import type { MemberRequest } from '../../admin/member-change.ts';
+import type { Clock } from '../../base/clock.ts';
+import { isHost, readAddress } from '../../base/host.ts';
+import type { MemberAddress } from '../../raft/core/membership.ts';
+import { fetchCluster } from '../admin-client.ts';
+import type { AskingArguments } from '../asking.ts';
+import { askedAddress, asking } from '../asking.ts';
+import { defaultBasePort, localPorts } from '../local-cluster.ts';
+import { portNumber } from '../numbers.ts';
+import { configFileOf, usualConfigFiles } from '../own-node.ts';
+import type { Terminal } from '../terminal.ts';
+import { untilStopped } from '../until-stopped.ts';
+import { runAdd, runRemove, runReplace } from './change-members.ts';
+import { runRescue } from './rescue.ts';
+import { upgradePlan } from './upgrade-plan.ts';
+
+interface Shell {
+  readonly terminal: Terminal;
+  readonly clock: Clock;
+}
+
+type AddArguments = AskingArguments & { readonly host?: MemberAddress };
+
+/** The commands by which nodes come and go. */
+export function addMemberCommands(program: Command, shell: Shell): void {
+  const withHost = (command: Command): Command =>
+    asking(command).option(
+      '--host <host[:port]>',
+      'where a node with a new name runs, and its Raft port',
+      raftAddress,
+    );
+  const placed = ({ host }: AddArguments): Pick<MemberRequest, 'address'> =>
+    host ? { address: host } : {};
+  asking(
+    program
+      .command('remove')
+      .description('take a node out of the cluster, if the others can go on without it')
+      .argument('<node>', 'which one; it may be dead'),
+  ).action((node: string, options: AskingArguments) =>
+    runRemove(askedAddress(options), node, shell),
+  );
+  withHost(
+    program
+      .command('add')
+      .description('make a node a member, and wait until it has all data and votes')
+      .argument('<node>', 'its name: a new one, or one that was removed'),
+  ).action((node: string, options: AddArguments) =>
+    runAdd(askedAddress(options), { node, ...placed(options) }, shell),
+  );
+  withHost(
+    program
+      .command('replace')
+      .description('add a node, then remove another one')
+      .argument('<old>', 'the one that goes; it may be dead')
+      .argument('<new>', 'the one that comes'),
+  ).action((old: string, node: string, options: AddArguments) =>
+    runReplace(askedAddress(options), { old, node, ...placed(options) }, shell),
+  );
+  asking(
+    program
+      .command('upgrade')
+      .description('say in which order to upgrade MySQL, and until when one can go back'),
+  )
+    .requiredOption('--plan', 'change nothing')
+    .action(async (options: AskingArguments) => {
+      const cluster = await fetchCluster(askedAddress(options));
+      shell.terminal.line(upgradePlan(cluster, summarize(cluster, shell.clock.wallMs())));
+    });
+  addRescue(program, shell);
+}
+
+function addRescue(program: Command, { terminal, clock }: Shell): void {
+  program
+    .command('rescue')
+    .description('run the MySQL of this node alone, read-only, when most nodes are lost for good')
+    .option('--config <file>', `its node.yaml (default: ${usualConfigFiles.join(', or ')})`)
+    .option('--port <number>', 'where it answers, on this host alone', portNumber, 7110)
+    .action((options: { readonly config?: string; readonly port: number }, command: Command) => {
+      const configFile = configFileOf(options.config, command);
+      return untilStopped(clock, (signal) =>
+        runRescue({ configFile, port: options.port }, { terminal, clock }, signal),
+      );
+    });
+}
+
+function raftAddress(text: string): MemberAddress {
+  const { host = null, port = 0 } = readAddress(text) ?? {
+    host: text,
+    port: localPorts(defaultBasePort, 1).raft,
+  };
+  if (host === null || !isHost(host)) throw new InvalidArgumentError('HOST or HOST:PORT is needed');
+  return { host, port };
+}

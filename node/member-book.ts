@@ -1,0 +1,76 @@
+import { messageOf } from '../base/errors.ts';
+import type { MemberAddress, Membership } from '../raft/core/membership.ts';
+import { allMembers, isWithoutState, memberOf } from '../raft/core/membership.ts';
+import { nodeId } from '../raft/core/types.ts';
+import type { RaftStatus } from '../raft/raft-api.ts';
+import type { MemberConfig, NodeConfig } from './config-schema.ts';
+import type { NodeOptions } from './node.ts';
+import type { NodeRaft, NodeTransport } from './world.ts';
+
+/** The other ports of a member that the log alone names lie beside its Raft port, as usual. */
+export function usualMember(id: string, { host, port }: MemberAddress): MemberConfig {
+  return {
+    id,
+    host,
+    raftPort: port,
+    adminPort: port + 1,
+    forwardReadWritePort: port + 4,
+    forwardReadOnlyPort: port + 5,
+  };
+}
+
+/** Where nodes are: those that `node.yaml` names, and those that were added since. */
+export class MemberBook {
+  readonly #options: Pick<NodeOptions, 'config' | 'logger' | 'world'>;
+  readonly #places: MemberConfig[];
+  readonly #witnesses: string[];
+  /** The settings, with lists of members that grow in place: all parts of a node share them. */
+  readonly config: NodeConfig;
+
+  constructor(options: Pick<NodeOptions, 'config' | 'logger' | 'world'>) {
+    this.#options = options;
+    this.#places = [...options.config.members];
+    this.#witnesses = [...options.config.witnesses];
+    this.config = { ...options.config, members: this.#places, witnesses: this.#witnesses };
+  }
+
+  /** Call it before anybody else listens to Raft. */
+  follow(raft: NodeRaft, transport: NodeTransport): void {
+    let seen: RaftStatus | null = null;
+    const look = (status: RaftStatus): void => {
+      const { membership, leaderId } = status;
+      if (membership === seen?.membership && leaderId === seen.leaderId) return;
+      for (const member of allMembers(membership)) {
+        this.#note(member.id, member.address);
+        if (isWithoutState(member) && !this.#witnesses.includes(member.id))
+          this.#witnesses.push(member.id);
+      }
+      // A node that was away for long, or emptied, may not know its leader from any log.
+      if (leaderId !== null) this.#note(leaderId, transport.addressOf?.(leaderId) ?? null);
+      if (membership !== seen?.membership) this.#keep(membership);
+      seen = status;
+    };
+    raft.onChange(look);
+    look(raft.status);
+  }
+
+  #note(id: string, address: MemberAddress | null): void {
+    const listed = this.#options.config.members.find((member) => member.id === id);
+    const place = listed ?? (address && usualMember(id, address));
+    const at = this.#places.findIndex((member) => member.id === id);
+    if (place !== null) this.#places[at === -1 ? this.#places.length : at] = place;
+  }
+
+  #keep(membership: Membership): void {
+    const { config, logger, world } = this.#options;
+    const isCurrent = ({ id }: MemberConfig): boolean => memberOf(membership, nodeId(id)) !== null;
+    try {
+      world.keepMembers?.(config, {
+        members: this.#places.filter(isCurrent),
+        witnesses: this.#witnesses,
+      });
+    } catch (thrown) {
+      logger.warn('members-not-kept', { reason: messageOf(thrown) });
+    }
+  }
+}

@@ -1,0 +1,47 @@
+import { readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { z } from 'zod';
+import type { NodeConfig } from './config-schema.ts';
+import { memberSchema } from './config-schema.ts';
+
+// What a node remembers of members outside of its log. Nothing that safety rests on.
+
+const fileSchema = z.object({
+  /** Whom `node.yaml` named at the last start. */
+  listed: z.array(z.string()),
+  /** The members by the log, for commands that cannot open it. */
+  members: z.array(memberSchema),
+  witnesses: z.array(z.string()),
+});
+
+export function readMembersFile({
+  dataDirectory,
+}: Pick<NodeConfig, 'dataDirectory'>): z.infer<typeof fileSchema> {
+  try {
+    return fileSchema.parse(JSON.parse(readFileSync(join(dataDirectory, 'members.json'), 'utf8')));
+  } catch {
+    return { listed: [], members: [], witnesses: [] };
+  }
+}
+
+export function writeMembersFile(
+  config: NodeConfig,
+  current: Pick<NodeConfig, 'members' | 'witnesses'>,
+): void {
+  const path = join(config.dataDirectory, 'members.json');
+  const known = { listed: config.members.map(({ id }) => id), ...current };
+  if (JSON.stringify(known) === JSON.stringify(readMembersFile(config))) return;
+  writeFileSync(`${path}.new`, `${JSON.stringify(known)}\n`, { mode: 0o600, flush: true });
+  renameSync(`${path}.new`, path);
+}
+
+/** The settings with the members that the node knew last, and the node itself. */
+export function withCurrentMembers(config: NodeConfig): NodeConfig {
+  const { members: current, witnesses } = readMembersFile(config);
+  if (current.length === 0) return config;
+  const listed = config.members.filter(
+    ({ id }) => id === config.node || current.some((member) => member.id === id),
+  );
+  const added = current.filter(({ id }) => listed.every((member) => member.id !== id));
+  return { ...config, witnesses, members: [...listed, ...added] };
+}
