@@ -16,13 +16,17 @@ const piecesKept = 4;
  */
 export class ArchiveLog implements ReadableLog {
   readonly status: ReadableLog['status'];
-  readonly #archive: Pick<Archive, 'directory' | 'pieces'>;
+  readonly #archive: Pick<Archive, 'store' | 'pieces'>;
   readonly #kept = new Map<number, Promise<readonly Entry[]>>();
 
-  constructor(archive: Pick<Archive, 'directory' | 'pieces'>, last: LogIndex) {
+  constructor(
+    archive: Pick<Archive, 'store' | 'pieces'>,
+    last: LogIndex,
+    first: number = archive.pieces[0]?.first ?? 1,
+  ) {
     this.#archive = archive;
     this.status = {
-      firstIndex: logIndex(archive.pieces[0]?.first ?? 1),
+      firstIndex: logIndex(first),
       lastIndex: last,
       commitIndex: last,
       leaderReadyIndex: last,
@@ -81,10 +85,12 @@ export function pieceAt(pieces: readonly PieceRecord[], index: number): PieceRec
 
 /** What a ledger knows of the log up to `last`, read from the piece that has it. */
 export async function ledgerAt(
-  archive: Pick<Archive, 'directory' | 'pieces'>,
+  archive: Pick<Archive, 'store' | 'pieces'>,
   last: LogIndex,
 ): Promise<LedgerState> {
-  const piece = pieceAt(archive.pieces, last);
+  // Behind a snapshot, a piece may be all that tells of the entry in front of it.
+  const next = archive.pieces.find((one) => one.first === last + 1);
+  const piece = next ?? pieceAt(archive.pieces, last);
   const before = decodeBefore(piece);
   if (before === null) {
     const message = `${pieceName(piece.first)}.json does not say what was before it`;

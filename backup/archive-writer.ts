@@ -1,99 +1,103 @@
-import { type FileHandle, open, truncate } from 'node:fs/promises';
-import { join } from 'node:path';
+import { randomUUID } from 'node:crypto';
+import { assert } from '../base/assert.ts';
+import { concatBytes } from '../base/bytes.ts';
 import { crc32 } from '../base/crc32.ts';
-import { replaceFile, syncFolder } from '../base/durable-files.ts';
-import { makeFolder } from '../base/make-folder.ts';
 import { emptyRecord, LedgerState } from '../mysql-bridge/ledger/ledger-state.ts';
+import type { SnapshotNote } from '../mysql-bridge/snapshot/snapshot-note.ts';
+import { recordOf } from '../mysql-bridge/snapshot/snapshot-note.ts';
 import type { Entry } from '../raft/core/entry.ts';
 import { logIndex } from '../raft/core/types.ts';
-import { findArchive, identityName } from './archive.ts';
+import type { Archive } from './archive.ts';
+import { findArchive, identityName, readPieceBytes } from './archive.ts';
 import { ledgerAt } from './archive-log.ts';
+import { snapshotName } from './archived-snapshot.ts';
 import { BackupError } from './errors.ts';
 import { encodeFrames } from './log-frames.ts';
+import type { ArchiveIdentity, PieceRecord } from './piece-record.ts';
 import {
+  decodeArchiveIdentity,
   encodeArchiveIdentity,
   encodeBefore,
   encodePieceRecord,
   noMarks,
-  type PieceRecord,
+  partName,
   pieceName,
 } from './piece-record.ts';
 import { commitTimeOf } from './read-entry.ts';
+import type { ObjectStore } from './store/object-store.ts';
+import { severalAtOnce } from './store/object-store.ts';
 
-const privateMode = 0o600;
-/** A piece ends with the entry that makes it as long as this. */
+/** A piece ends with the entry that makes it as long as this, or when it has so many parts. */
 const defaultPieceBytes = 64 * 1024 * 1024;
-const writeBytes = 1024 * 1024;
+const partsMax = 600;
 
 export interface ArchiveWriterOptions {
-  readonly directory: string;
+  readonly store: ObjectStore;
   readonly clusterId: string;
   /** See `defaultPieceBytes`. */
   readonly pieceBytes?: number;
 }
 
 /** What is known of the open piece, besides what its ledger tells. */
-interface OpenPiece {
-  readonly first: number;
-  readonly before: string;
-  readonly file: FileHandle;
-  /** It has a manifest. */
-  isListed: boolean;
+interface OpenPiece extends Pick<PieceRecord, 'before' | 'first' | 'previousLast'> {
+  /** As they lie in the store. */
+  readonly parts: { readonly offset: number; readonly bytes: Uint8Array }[];
   bytes: number;
   crc32: number;
-  earliestMs: number | null;
-  latestMs: number | null;
+  earliestCommit: string | null;
+  latestCommit: string | null;
 }
 
 /**
  * Appends committed entries to an archive. What is written counts once the manifest of its piece
- * says so, which is replaced whole: a kill or a power cut leaves no half piece.
+ * says so, which is replaced whole: a kill or a power cut leaves no half piece. After a rejection,
+ * open it anew.
  */
 export class ArchiveWriter {
-  readonly clusterId: string;
-  readonly #directory: string;
+  readonly #store: ObjectStore;
   readonly #pieceBytes: number;
-  readonly #ledger: LedgerState;
-  #piece: OpenPiece | null;
+  #identity: ArchiveIdentity;
+  #pieces: readonly PieceRecord[] = [];
+  #ledger = new LedgerState(emptyRecord(noMarks.marksMax), noMarks);
+  #piece: OpenPiece | null = null;
   #waiting: Entry[] = [];
   #waitingBytes = 0;
-  #completeUntil: string | null;
+  #completeUntil: string | null = null;
+  #noted: Promise<unknown> = Promise.resolve();
 
   /**
-   * Goes on with the archive that is there. Rejects with BACKUP_FOREIGN when the folder has
+   * Goes on with the archive that is there. Rejects with BACKUP_FOREIGN when the store has
    * another cluster's, or something else; with BACKUP_DAMAGED when its end cannot be read.
    */
   static async open(options: ArchiveWriterOptions): Promise<ArchiveWriter> {
-    const { directory, clusterId } = options;
-    const found = await findArchive(directory);
+    const { store, clusterId } = options;
+    const found = await findArchive(store);
     if (found !== null && found.identity.clusterId !== clusterId) {
-      const message = `${directory} has the backup of cluster ${found.identity.clusterId}, this one is ${clusterId}: give another folder`;
+      const message = `${store.place} has the backup of cluster ${found.identity.clusterId}, this one is ${clusterId}: give another place`;
       throw new BackupError('BACKUP_FOREIGN', message);
     }
     const [fault] = found?.faults ?? [];
-    if (fault !== undefined) throw new BackupError('BACKUP_DAMAGED', `${directory}: ${fault.what}`);
-    const newest = found?.pieces.at(-1) ?? null;
-    if (found === null || newest === null) {
-      makeFolder(directory);
-      const ledger = new LedgerState(emptyRecord(noMarks.marksMax), noMarks);
-      const writer = new ArchiveWriter(options, ledger, null);
-      await writer.#writeIdentity(0);
-      return writer;
-    }
-    const ledger = await ledgerAt(found, logIndex(newest.last));
-    const piece = await reopen(directory, newest);
-    const writer = new ArchiveWriter(options, ledger, piece);
-    writer.#completeUntil = newest.completeUntil;
+    if (fault !== undefined)
+      throw new BackupError('BACKUP_DAMAGED', `${store.place}: ${fault.what}`);
+    const writer = new ArchiveWriter(options, found?.identity);
+    await store.put(identityName, encodeArchiveIdentity(writer.#identity));
+    if (found !== null) await writer.#resume(found);
     return writer;
   }
 
-  private constructor(options: ArchiveWriterOptions, ledger: LedgerState, piece: OpenPiece | null) {
-    this.#directory = options.directory;
-    this.clusterId = options.clusterId;
-    this.#pieceBytes = options.pieceBytes ?? defaultPieceBytes;
-    this.#ledger = ledger;
-    this.#piece = piece;
-    this.#completeUntil = null;
+  private constructor(
+    { store, clusterId, pieceBytes }: ArchiveWriterOptions,
+    found?: ArchiveIdentity,
+  ) {
+    this.#store = store;
+    this.#pieceBytes = pieceBytes ?? defaultPieceBytes;
+    const empty = { oldestPiece: 1, newestPiece: 0, snapshots: [], suspicions: {}, provenAt: null };
+    this.#identity = { version: 1, clusterId, ...empty, ...found, writer: randomUUID() };
+  }
+
+  /** As far as it is saved. */
+  get archive(): Archive {
+    return { store: this.#store, identity: this.#identity, pieces: this.#pieces, faults: [] };
   }
 
   /** All that the archive knows of the log so far. */
@@ -101,106 +105,137 @@ export class ArchiveWriter {
     return this.#ledger;
   }
 
-  /** Up to when the archive has everything, once saved. */
-  get completeUntil(): string | null {
-    return this.#completeUntil;
-  }
-
   /** The next entry of the log. It counts once `save` has settled. */
   async add(entry: Entry): Promise<void> {
-    const piece = await this.#pieceFor(entry);
+    // A piece that is long enough ends only now: until then it tells up to when all is there.
+    const { bytes = 0, parts = [] } = this.#piece ?? {};
+    if (bytes + this.#waitingBytes >= this.#pieceBytes || parts.length >= partsMax)
+      await this.#endPiece();
+    const piece = this.#piece ?? this.#beginPiece();
     this.#ledger.take(entry);
     const commitMs = commitTimeOf(entry);
     if (commitMs !== null) {
-      piece.earliestMs = Math.min(piece.earliestMs ?? commitMs, commitMs);
-      piece.latestMs = Math.max(piece.latestMs ?? commitMs, commitMs);
+      const time = new Date(commitMs).toISOString();
+      if (time <= (piece.earliestCommit ?? time)) piece.earliestCommit = time;
+      if (time >= (piece.latestCommit ?? time)) piece.latestCommit = time;
     }
     this.#waiting.push(entry);
     this.#waitingBytes += entry.payload.length;
-    if (this.#waitingBytes >= writeBytes) await this.#write(piece);
   }
 
   /** `completeAtMs`: whatever was acknowledged before it has been added; null: nobody knows. */
   async save(completeAtMs: number | null): Promise<void> {
-    if (completeAtMs !== null) this.#completeUntil = timeText(completeAtMs);
+    if (completeAtMs !== null) this.#completeUntil = new Date(completeAtMs).toISOString();
     const piece = this.#piece;
     if (piece === null) return;
-    await this.#write(piece);
-    await piece.file.datasync();
-    const record = encodePieceRecord(this.#recordOf(piece));
-    await replaceFile(join(this.#directory, `${pieceName(piece.first)}.json`), record);
-    if (piece.isListed) return;
-    await this.#writeIdentity(piece.first);
-    piece.isListed = true;
-  }
-
-  /** What was not saved is written again by the next one. */
-  async close(): Promise<void> {
-    await this.#piece?.file.close();
-    this.#piece = null;
-  }
-
-  /** A piece that is long enough ends only now: until then it tells up to when all is there. */
-  async #pieceFor({ index }: Entry): Promise<OpenPiece> {
-    const full = this.#piece;
-    if (full !== null && full.bytes + this.#waitingBytes < this.#pieceBytes) return full;
-    if (full !== null) {
-      await this.save(null);
-      await full.file.close();
+    await this.#checkOwner();
+    const bytes = encodeFrames(this.#waiting);
+    if (bytes.length > 0) {
+      await this.#store.put(partName(piece.first, piece.bytes), bytes);
+      piece.parts.push({ offset: piece.bytes, bytes });
+      piece.bytes += bytes.length;
+      piece.crc32 = crc32(bytes, piece.crc32);
+      [this.#waiting, this.#waitingBytes] = [[], 0];
     }
-    const file = await open(join(this.#directory, `${pieceName(index)}.log`), 'w', privateMode);
-    const before = encodeBefore(this.#ledger.record);
-    const sums = { bytes: 0, crc32: 0, earliestMs: null, latestMs: null };
-    this.#piece = { first: index, before, file, isListed: false, ...sums };
+    const { parts: _parts, ...sums } = piece;
+    const { index: last, logHash, committed } = this.#ledger;
+    const record: PieceRecord = {
+      ...sums,
+      version: 1,
+      last,
+      logHash,
+      committed: committed.toString(),
+      completeUntil: this.#completeUntil,
+    };
+    await this.#store.put(`${pieceName(piece.first)}.json`, encodePieceRecord(record));
+    this.#pieces = [...this.#pieces.filter(({ first }) => first !== piece.first), record];
+    if (this.#identity.newestPiece !== piece.first)
+      await this.note(() => ({ newestPiece: piece.first }));
+  }
+
+  /** No node has the next entry: the log goes on behind a snapshot that the archive has. */
+  async leapTo(note: SnapshotNote): Promise<void> {
+    assert(note.index > this.#ledger.index, 'an archive leaps forward');
+    await this.#endPiece();
+    const previousLast = this.#pieces.at(-1)?.last;
+    if (previousLast === undefined) await this.note(() => ({ oldestPiece: note.index + 1 }));
+    this.#ledger = new LedgerState(recordOf(note), noMarks);
+    this.#piece = { ...this.#beginPiece(), previousLast };
+    this.#completeUntil = null;
+    await this.save(null);
+  }
+
+  /** Changes `archive.json`. May be called at any time, also while entries are added. */
+  note(change: (identity: ArchiveIdentity) => Partial<ArchiveIdentity>): Promise<void> {
+    const noted = this.#noted.then(async () => {
+      const identity = { ...this.#identity, ...change(this.#identity) };
+      await this.#checkOwner();
+      await this.#store.put(identityName, encodeArchiveIdentity(identity));
+      this.#identity = identity;
+      this.#pieces = this.#pieces.filter(({ first }) => first >= identity.oldestPiece);
+    });
+    this.#noted = noted.catch(() => undefined);
+    return noted;
+  }
+
+  /** Removes the objects that no longer count. Not while a snapshot is being archived. */
+  async sweep(): Promise<void> {
+    const { oldestPiece, snapshots } = this.#identity;
+    const isDead = (name: string): boolean =>
+      name.startsWith('snapshot.')
+        ? !snapshots.some((snapshot) => name.startsWith(`${snapshotName(snapshot)}.`))
+        : /^\d{15}\./.test(name) && Number(name.slice(0, 15)) < oldestPiece;
+    await severalAtOnce((await this.#store.list()).filter(isDead), (name) =>
+      this.#store.remove(name),
+    );
+  }
+
+  /** Without what stands behind its manifest's end: that will come again. */
+  async #resume(found: Archive): Promise<void> {
+    const newest = found.pieces.at(-1);
+    if (newest === undefined) return await this.note(() => ({ oldestPiece: 1 }));
+    this.#pieces = found.pieces;
+    this.#ledger = await ledgerAt(found, logIndex(newest.last));
+    this.#completeUntil = newest.completeUntil;
+    const bytes = await readPieceBytes(this.#store, newest);
+    this.#piece = { ...newest, parts: bytes.length === 0 ? [] : [{ offset: 0, bytes }] };
+    const isPart = (name: string): boolean =>
+      new RegExp(`^${pieceName(newest.first)}\\.\\d+\\.log$`).test(name);
+    await this.#join(newest.first, bytes, (await this.#store.list()).filter(isPart));
+  }
+
+  #beginPiece(): OpenPiece {
+    const sums = { bytes: 0, crc32: 0, earliestCommit: null, latestCommit: null };
+    this.#piece = {
+      first: this.#ledger.index + 1,
+      before: encodeBefore(this.#ledger.record),
+      parts: [],
+      ...sums,
+    };
     return this.#piece;
   }
 
-  async #write(piece: OpenPiece): Promise<void> {
-    const bytes = encodeFrames(this.#waiting);
-    this.#waiting = [];
-    this.#waitingBytes = 0;
-    await piece.file.appendFile(bytes);
-    piece.bytes += bytes.length;
-    piece.crc32 = crc32(bytes, piece.crc32);
+  async #endPiece(): Promise<void> {
+    await this.save(null);
+    const { first = 0, parts = [] } = this.#piece ?? {};
+    const later = parts.slice(1).map(({ offset }) => partName(first, offset));
+    if (later.length > 0)
+      await this.#join(first, concatBytes(parts.map(({ bytes }) => bytes)), later);
+    this.#piece = null;
   }
 
-  #recordOf(piece: OpenPiece): PieceRecord {
-    const { index, logHash, committed } = this.#ledger;
-    return {
-      version: 1,
-      first: piece.first,
-      last: index,
-      bytes: piece.bytes,
-      crc32: piece.crc32,
-      logHash,
-      earliestCommit: piece.earliestMs === null ? null : timeText(piece.earliestMs),
-      latestCommit: piece.latestMs === null ? null : timeText(piece.latestMs),
-      completeUntil: this.#completeUntil,
-      committed: committed.toString(),
-      before: piece.before,
-    };
+  /** The first part becomes the whole piece. A reader then asks for no other. */
+  async #join(first: number, bytes: Uint8Array, later: readonly string[]): Promise<void> {
+    await this.#store.put(partName(first, 0), bytes);
+    await severalAtOnce(later, (name) => this.#store.remove(name));
   }
 
-  async #writeIdentity(newestPiece: number): Promise<void> {
-    const identity = { version: 1, clusterId: this.clusterId, newestPiece } as const;
-    await replaceFile(join(this.#directory, identityName), encodeArchiveIdentity(identity));
-    await syncFolder(this.#directory);
+  /** A store has no locks. Rejects with BACKUP_FOREIGN. */
+  async #checkOwner(): Promise<void> {
+    const found = decodeArchiveIdentity(await this.#store.get(identityName));
+    if (found?.writer === this.#identity.writer) return;
+    const what =
+      found === null ? 'is gone or damaged' : 'is written by another `binraft backup` now';
+    throw new BackupError('BACKUP_FOREIGN', `${this.#store.place} ${what}`);
   }
-}
-
-/** Without what stands behind its manifest's end: it will come again. */
-async function reopen(directory: string, record: PieceRecord): Promise<OpenPiece> {
-  const path = join(directory, `${pieceName(record.first)}.log`);
-  await truncate(path, record.bytes);
-  const { first, before, bytes, earliestCommit, latestCommit } = record;
-  return {
-    ...{ first, before, bytes, crc32: record.crc32, isListed: true },
-    file: await open(path, 'a', privateMode),
-    earliestMs: earliestCommit === null ? null : Date.parse(earliestCommit),
-    latestMs: latestCommit === null ? null : Date.parse(latestCommit),
-  };
-}
-
-function timeText(ms: number): string {
-  return new Date(ms).toISOString();
 }

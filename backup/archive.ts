@@ -1,82 +1,97 @@
-import { readdir, readFile } from 'node:fs/promises';
-import { join } from 'node:path';
-import { BytesError } from '../base/bytes.ts';
+import { BytesError, concatBytes } from '../base/bytes.ts';
 import { crc32 } from '../base/crc32.ts';
-import { codeOf, messageOf } from '../base/errors.ts';
+import { messageOf } from '../base/errors.ts';
 import type { Entry } from '../raft/core/entry.ts';
-import { type ArchivePlan, type ListedPiece, planArchive } from './archive-plan.ts';
+import type { ArchivePlan } from './archive-plan.ts';
+import { planArchive } from './archive-plan.ts';
 import { BackupError } from './errors.ts';
 import { FrameCutter } from './log-frames.ts';
+import type { ArchiveIdentity, PieceRecord } from './piece-record.ts';
 import {
-  type ArchiveIdentity,
   decodeArchiveIdentity,
   decodePieceRecord,
   firstOfPiece,
-  type PieceRecord,
+  partName,
   pieceName,
 } from './piece-record.ts';
+import type { ObjectStore } from './store/object-store.ts';
+import { severalAtOnce } from './store/object-store.ts';
 
 export const identityName = 'archive.json';
 
-/** A backup as it lies in its folder. */
+/** A backup as it lies in its store. */
 export interface Archive extends ArchivePlan {
-  readonly directory: string;
+  readonly store: ObjectStore;
   readonly identity: ArchiveIdentity;
 }
 
 /** Null when nothing is there. Rejects with BACKUP_FOREIGN when something else is. */
-export async function findArchive(directory: string): Promise<Archive | null> {
-  const names = await readdir(directory).catch((thrown: unknown): string[] => {
-    if (codeOf(thrown) === 'ENOENT') return [];
-    throw new BackupError('BACKUP_FOREIGN', `cannot read ${directory}: ${messageOf(thrown)}`);
-  });
+export async function findArchive(store: ObjectStore): Promise<Archive | null> {
+  // In this order: a backup that runs names a piece after it has written it.
+  const told = await store.get(identityName);
+  const names = await store.list();
   if (names.length === 0) return null;
-  const identity = names.includes(identityName)
-    ? decodeArchiveIdentity(await readFile(join(directory, identityName), 'utf8'))
-    : null;
+  const identity = decodeArchiveIdentity(told);
   if (identity === null) {
-    const fault = names.includes(identityName) ? 'is damaged' : 'is not there';
-    const message = `${directory} is no backup: ${identityName} ${fault}`;
+    const message = `${store.place} is no backup: ${identityName} ${told === null ? 'is not there' : 'is damaged'}`;
     throw new BackupError('BACKUP_FOREIGN', message);
   }
-  const listed: ListedPiece[] = [];
-  for (const name of names) {
-    const first = firstOfPiece(name);
-    if (first === null) continue;
-    const record = decodePieceRecord(await readFile(join(directory, name), 'utf8'));
-    listed.push({ first, record: record?.first === first ? record : null });
-  }
-  return { directory, identity, ...planArchive(listed, identity.newestPiece) };
+  const firsts = names.map(firstOfPiece).filter((first) => first !== null);
+  const listed = await severalAtOnce(firsts, async (first) => {
+    const record = decodePieceRecord(await store.get(`${pieceName(first)}.json`));
+    return { first, record: record?.first === first ? record : null };
+  });
+  return { store, identity, ...planArchive(listed, identity) };
 }
 
 /** Rejects with BACKUP_FOREIGN when there is none. */
-export async function openArchive(directory: string): Promise<Archive> {
-  const archive = await findArchive(directory);
+export async function openArchive(store: ObjectStore): Promise<Archive> {
+  const archive = await findArchive(store);
   if (archive !== null) return archive;
-  throw new BackupError('BACKUP_FOREIGN', `there is no backup in ${directory}`);
+  throw new BackupError('BACKUP_FOREIGN', `there is no backup in ${store.place}`);
 }
 
 /** The entries of a piece, all of them right. Rejects with BACKUP_DAMAGED. */
 export async function readPiece(
-  { directory }: Pick<Archive, 'directory'>,
+  { store }: Pick<Archive, 'store'>,
   piece: PieceRecord,
 ): Promise<readonly Entry[]> {
-  const name = `${pieceName(piece.first)}.log`;
+  const bytes = await readPieceBytes(store, piece);
   try {
-    const all = await readFile(join(directory, name));
-    if (all.length < piece.bytes)
-      throw new BytesError(`it has ${all.length} of ${piece.bytes} bytes`);
-    const bytes = new Uint8Array(all.buffer, all.byteOffset, piece.bytes);
-    if (crc32(bytes) !== piece.crc32) throw new BytesError('its checksum is wrong');
     const entries = new FrameCutter()
       .push(bytes)
       .flatMap((frame) => (frame.kind === 'entry' ? [frame.entry] : []));
     const isWhole = entries.every(({ index }, at) => index === piece.first + at);
-    if (!isWhole || entries.at(-1)?.index !== piece.last)
-      throw new BytesError('it does not hold what its manifest says');
-    return entries;
+    if (isWhole && entries.length === piece.last - piece.first + 1) return entries;
+    throw new BytesError('it does not hold what its manifest says');
   } catch (cause) {
-    const message = `${name} is damaged: ${messageOf(cause)}`;
-    throw new BackupError('BACKUP_DAMAGED', message, cause);
+    throw damaged(piece, messageOf(cause));
   }
+}
+
+/** Rejects with BACKUP_DAMAGED. */
+export async function readPieceBytes(store: ObjectStore, piece: PieceRecord): Promise<Uint8Array> {
+  let all = await readParts(store, piece);
+  // A backup that runs may have joined the parts meanwhile.
+  if (all.length < piece.bytes) all = await readParts(store, piece);
+  if (all.length < piece.bytes)
+    throw damaged(piece, `it has ${all.length} of ${piece.bytes} bytes`);
+  const bytes = new Uint8Array(all.buffer, all.byteOffset, piece.bytes);
+  if (crc32(bytes) !== piece.crc32) throw damaged(piece, 'its checksum is wrong');
+  return bytes;
+}
+
+async function readParts(store: ObjectStore, { first, bytes }: PieceRecord): Promise<Uint8Array> {
+  const parts: Uint8Array[] = [];
+  for (let offset = 0; offset < bytes; ) {
+    const part = await store.get(partName(first, offset));
+    if (part === null || part.length === 0) break;
+    parts.push(part);
+    offset += part.length;
+  }
+  return concatBytes(parts);
+}
+
+function damaged({ first }: PieceRecord, reason: string): BackupError {
+  return new BackupError('BACKUP_DAMAGED', `${partName(first, 0)} is damaged: ${reason}`);
 }

@@ -8,7 +8,7 @@ import type { Entry } from '../raft/core/entry.ts';
 import { type LogIndex, logIndex } from '../raft/core/types.ts';
 import type { Archive } from './archive.ts';
 import { ArchiveLog } from './archive-log.ts';
-import { endOf } from './archive-plan.ts';
+import { endOf, spanOf, stretchesOf } from './archive-plan.ts';
 import { BackupError } from './errors.ts';
 import { decodeBefore, type PieceRecord } from './piece-record.ts';
 import { commitTimeOf, statementOf } from './read-entry.ts';
@@ -52,10 +52,16 @@ function endOfLog({ pieces }: Archive): LogIndex {
   return logIndex(pieces.at(-1)?.last ?? 0);
 }
 
-async function findTime(archive: Archive, ms: number): Promise<LogIndex> {
-  const until = endOf(archive.pieces.at(-1) ?? null);
-  if (until === null || ms > Date.parse(until))
-    throw unknown(`the backup ends at ${until ?? 'its beginning'}`);
+async function findTime(whole: Archive, ms: number): Promise<LogIndex> {
+  const pieces = stretchesOf(whole.pieces).find(
+    (one) => ms <= Date.parse(endOf(one.at(-1) ?? null) ?? ''),
+  );
+  if (pieces === undefined)
+    throw unknown(`the backup ends at ${endOf(whole.pieces.at(-1) ?? null) ?? 'its beginning'}`);
+  const archive = { ...whole, pieces };
+  const since = spanOf(pieces, whole.identity)?.since ?? null;
+  if (since !== null && ms < Date.parse(since))
+    throw unknown(`the backup has nothing of then: it goes on from ${since}`);
   const isLater = ({ latestCommit }: PieceRecord): boolean =>
     latestCommit !== null && Date.parse(latestCommit) > ms;
   const later = await search(archive, isLater, ({ at }) => Date.parse(at) > ms);
@@ -83,8 +89,9 @@ function gtidIn(text: string): GtidSet {
 
 async function findStatement(archive: Archive, wanted: string): Promise<FoundTransaction> {
   const found: FoundTransaction[] = [];
-  for await (const each of transactionsFrom(archive, logIndex(1), wanted))
-    if (each.statement !== '') found.push(each);
+  for (const [piece] of stretchesOf(archive.pieces))
+    for await (const each of transactionsFrom(archive, logIndex(piece?.first ?? 1), wanted))
+      if (each.statement !== '') found.push(each);
   const [only, ...others] = found;
   if (only === undefined) {
     const hint = 'changes of rows are not there as statements: give --to-time';
@@ -120,7 +127,8 @@ async function* transactionsFrom(
   first: LogIndex,
   wanted: string | null,
 ): AsyncGenerator<FoundTransaction> {
-  const last = logIndex(archive.pieces.at(-1)?.last ?? 0);
+  const ends = stretchesOf(archive.pieces).map((stretch) => stretch.at(-1)?.last ?? 0);
+  const last = logIndex(ends.find((end) => end >= first - 1) ?? 0);
   const scan = new TransactionScan(logIndex(first - 1));
   let begun = { at: '', statement: '' };
   for await (const entries of readLog(new ArchiveLog(archive, last), { first, last })) {

@@ -1,30 +1,41 @@
 import { z } from 'zod';
-import { utf8 } from '../base/bytes.ts';
-import { crc32 } from '../base/crc32.ts';
+import { fromUtf8, utf8 } from '../base/bytes.ts';
+import { decodeChecked, encodeChecked } from '../base/checked-json.ts';
 import { CommittedMarks } from '../mysql-bridge/ledger/committed-marks.ts';
 import { decodeCheckpoint, encodeCheckpoint } from '../mysql-bridge/ledger/ledger-checkpoint.ts';
 import type { LedgerRecord, MarkLimits } from '../mysql-bridge/ledger/ledger-state.ts';
 
-/** What an archive says of itself, in `archive.json`. */
-export interface ArchiveIdentity {
-  readonly version: 1;
-  readonly clusterId: string;
-  /** First log index of the newest piece: without that one, the end is missing. */
-  readonly newestPiece: number;
-}
-
 const count = z.number().int().nonnegative();
 const time = z.iso.datetime().nullable();
+const snapshotSchema = z.object({
+  ...{ index: count, reachesAtMost: count, bytes: count },
+  ...{ takenBy: z.string(), takenAt: z.iso.datetime(), mysqlVersion: z.string() },
+});
 const identitySchema = z.object({
   version: z.literal(1),
   clusterId: z.string(),
+  /** First log index of the newest piece: without that one, the end is missing. */
   newestPiece: count,
+  /** That of the oldest. Older ones do not count, and are being removed. */
+  oldestPiece: count.default(1),
+  /** Those that are whole, oldest first. */
+  snapshots: z.array(snapshotSchema).readonly().default([]),
+  suspicions: z.record(z.string(), z.string()).default({}),
+  provenAt: time.default(null),
+  /** Drawn by the backup that was started last: any other one must stop. */
+  writer: z.string().default(''),
 });
+
+/** What an archive says of itself, in `archive.json`. */
+export type ArchiveIdentity = Readonly<z.infer<typeof identitySchema>>;
+export type ArchivedSnapshot = Readonly<z.infer<typeof snapshotSchema>>;
 const pieceSchema = z.object({
   version: z.literal(1),
   /** Log indexes, both included. */
   first: count,
   last: count,
+  /** Where the piece before ends, if no node had the entries in between any more. */
+  previousLast: count.optional(),
   /** Of the piece; what stands behind them does not count. */
   bytes: count,
   crc32: count,
@@ -55,27 +66,32 @@ export function pieceName(first: number): string {
   return String(first).padStart(15, '0');
 }
 
+/** The object with the bytes of a piece from `offset` on. */
+export function partName(first: number, offset: number): string {
+  return `${pieceName(first)}${offset === 0 ? '' : `.${offset}`}.log`;
+}
+
 export function firstOfPiece(fileName: string): number | null {
   const [, digits] = /^(\d{15})\.json$/.exec(fileName) ?? [];
   return digits === undefined ? null : Number(digits);
 }
 
-export function encodePieceRecord(record: PieceRecord): string {
-  return withChecksum(record);
+export function encodePieceRecord(record: PieceRecord): Uint8Array {
+  return utf8(encodeChecked(record));
 }
 
 /** Null when it is damaged. */
-export function decodePieceRecord(text: string): PieceRecord | null {
-  return pieceSchema.safeParse(checked(text)).data ?? null;
+export function decodePieceRecord(bytes: Uint8Array | null): PieceRecord | null {
+  return pieceSchema.safeParse(checked(bytes)).data ?? null;
 }
 
-export function encodeArchiveIdentity(identity: ArchiveIdentity): string {
-  return withChecksum(identity);
+export function encodeArchiveIdentity(identity: ArchiveIdentity): Uint8Array {
+  return utf8(encodeChecked(identity));
 }
 
 /** Null when it is damaged. */
-export function decodeArchiveIdentity(text: string): ArchiveIdentity | null {
-  return identitySchema.safeParse(checked(text)).data ?? null;
+export function decodeArchiveIdentity(bytes: Uint8Array | null): ArchiveIdentity | null {
+  return identitySchema.safeParse(checked(bytes)).data ?? null;
 }
 
 export function encodeBefore(record: LedgerRecord): string {
@@ -88,13 +104,10 @@ export function decodeBefore({ before }: PieceRecord): LedgerRecord | null {
   return finding.kind === 'found' ? finding.record : null;
 }
 
-/** One line of JSON, and its CRC-32 on a second line. */
-function withChecksum(value: object): string {
-  const json = JSON.stringify(value);
-  return `${json}\n${crc32(utf8(json))}\n`;
-}
-
-function checked(text: string): unknown {
-  const [json = '', checksum = ''] = text.split('\n');
-  return String(crc32(utf8(json))) === checksum ? JSON.parse(json) : null;
+function checked(bytes: Uint8Array | null): unknown {
+  try {
+    return bytes && decodeChecked(fromUtf8(bytes));
+  } catch {
+    return null;
+  }
 }

@@ -15,7 +15,7 @@ export async function syncFolder(path: string): Promise<void> {
  * its name, which `syncFolder` takes care of. Each attempt writes a new file: after a failed sync
  * the pages of the old one may count as written although they are not.
  */
-export async function replaceFile(path: string, text: string): Promise<void> {
+export async function replaceFile(path: string, text: string | Uint8Array): Promise<void> {
   const unfinished = `${path}.unfinished`;
   await rm(unfinished, { force: true });
   await writeFile(unfinished, text, { mode: 0o600, flag: 'wx', flush: true });

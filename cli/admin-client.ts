@@ -45,6 +45,8 @@ async function read(address: AdminAddress, path: string): Promise<unknown> {
 export interface AdminQuestion {
   readonly body?: object;
   readonly timeoutMs?: number;
+  /** In place of a time-out. */
+  readonly signal?: AbortSignal;
 }
 
 /**
@@ -77,7 +79,7 @@ async function authorizationOfHere(address: AdminAddress): Promise<string> {
 async function send(
   { authority, host, port }: AdminAddress,
   path: string,
-  { body, timeoutMs }: AdminQuestion,
+  { body, timeoutMs, signal }: AdminQuestion,
   headers: Readonly<Record<string, string>>,
 ): Promise<Response> {
   const order = {
@@ -87,6 +89,7 @@ async function send(
   } as const;
   const question = {
     ...(body === undefined ? ({ method: 'GET', headers } as const) : order),
+    ...(signal !== undefined && { signal }),
     ...(timeoutMs !== undefined && { signal: AbortSignal.timeout(timeoutMs) }),
   };
   try {

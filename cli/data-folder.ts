@@ -6,7 +6,8 @@ import { makeFolder } from '../base/make-folder.ts';
 
 /** Whose folder it is; written once, compared at every start. */
 export interface DataIdentity {
-  readonly formatVersion: 1;
+  /** `retired`: by a recovery. No release starts on a format that it does not know. */
+  readonly formatVersion: 1 | 'retired';
   readonly clusterId: string;
   readonly node: string;
 }
@@ -18,6 +19,8 @@ export interface DataIdentity {
 export const freeBytesMin: number = 256 * 1024 * 1024;
 
 const identityFile = 'node.json';
+/** A folder, while a restore makes this node the first of a new cluster. */
+export const restoringName = 'restoring';
 
 /**
  * Makes or checks the data folder of a node. FatalError DATA_NOT_WRITABLE, DATA_FOREIGN (another
@@ -34,6 +37,11 @@ export function claimDataFolder(directory: string, identity: DataIdentity): void
   if (found !== null) {
     checkSame(directory, found, identity);
   }
+  if (existsSync(join(directory, restoringName)))
+    throw new FatalError(
+      'DATA_FOREIGN',
+      `a restore into ${directory} is not done: type its command again`,
+    );
   checkWritable(directory);
   checkSpace(directory);
   if (found === null) writeIdentity(directory, identity);
@@ -42,7 +50,8 @@ export function claimDataFolder(directory: string, identity: DataIdentity): void
 /** FatalError DATA_FOREIGN when it is another cluster's or node's. Changes nothing. */
 export function checkDataFolder(directory: string, identity: DataIdentity): void {
   const found = readIdentity(directory);
-  if (found !== null) checkSame(directory, found, identity);
+  // Its data can still be rescued.
+  if (found !== null && found.formatVersion !== 'retired') checkSame(directory, found, identity);
 }
 
 /** It is a node's already: this one's, or another's. */
@@ -57,7 +66,7 @@ export function writePrivateFile(path: string, text: string): void {
   renameSync(temporary, path);
 }
 
-function readIdentity(directory: string): DataIdentity | null {
+export function readIdentity(directory: string): DataIdentity | null {
   const path = join(directory, identityFile);
   let found: unknown;
   try {
@@ -83,6 +92,10 @@ function isIdentity(value: unknown): value is DataIdentity {
 }
 
 function checkSame(directory: string, found: DataIdentity, wanted: DataIdentity): void {
+  if (found.formatVersion === 'retired') {
+    const message = `${directory} was recovered into a new cluster: its node must never run again, or there would be two`;
+    throw new FatalError('DATA_FOREIGN', message);
+  }
   if (found.formatVersion !== wanted.formatVersion) {
     throw new FatalError(
       'DATA_FOREIGN',
@@ -128,7 +141,7 @@ function freeBytesOf(directory: string): number {
   return bavail * bsize;
 }
 
-function writeIdentity(directory: string, identity: DataIdentity): void {
+export function writeIdentity(directory: string, identity: DataIdentity): void {
   writePrivateFile(join(directory, identityFile), `${JSON.stringify(identity, null, 2)}\n`);
 }
 

@@ -1,5 +1,7 @@
 import { join } from 'node:path';
-import { type ClusterSummary, summarize } from '../admin/cluster-summary.ts';
+import { type ClusterSummary, summarize, waitingRole } from '../admin/cluster-summary.ts';
+import type { ClusterStatus } from '../admin/node-status.ts';
+import { reachedOf } from '../admin/node-status.ts';
 import type { Clock } from '../base/clock.ts';
 import { addressText } from '../base/host.ts';
 import type { NodeConfig } from '../node/config-schema.ts';
@@ -26,7 +28,7 @@ export async function tellWhenReady(
     // A node that opens its ports, or waits for room, cannot say anything yet.
     const cluster = await fetchCluster(adminAddressOf(config)).catch(() => null);
     const summary = cluster && summarize(cluster, clock.wallMs());
-    const obstacle = summary && obstacleOf(summary);
+    const obstacle = summary && (isStranger(cluster) ? strangerText(config) : obstacleOf(summary));
     if (summary !== null && obstacle === null) {
       if (!signal.aborted) terminal.line(readyText(config, summary));
       return;
@@ -36,6 +38,20 @@ export async function tellWhenReady(
     told = reason;
     await clock.delay(pollMs, { signal }).catch(() => undefined);
   }
+}
+
+function isStranger(cluster: ClusterStatus | null): boolean {
+  const own = cluster && reachedOf(cluster).find(({ node }) => node === cluster.askedNode);
+  return (
+    own?.raft.membership.incoming.length === 0 &&
+    own.raft.leaderId === null &&
+    own.mysql.role !== waitingRole
+  );
+}
+
+function strangerText(config: NodeConfig): string {
+  const { id, host, raftPort } = ownMember(config);
+  return `this node waits to be added; on a member, type ${ownCommand} add ${id} --host ${addressText(host, raftPort)}`;
 }
 
 /** Why an application cannot write yet. A new primary takes writes before it has its accounts. */

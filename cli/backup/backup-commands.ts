@@ -1,13 +1,19 @@
 import { resolve } from 'node:path';
-import { Command, InvalidArgumentError, Option } from 'commander';
+import { type Command, InvalidArgumentError, Option } from 'commander';
 import type { WantedMoment } from '../../backup/find-moment.ts';
 import type { Clock } from '../../base/clock.ts';
 import { environment } from '../../node/config.ts';
 import { type AskingArguments, askedAddress, asking } from '../asking.ts';
 import { locateMySql, terminalLogger } from '../locate-mysql.ts';
-import { portNumber } from '../numbers.ts';
+import { portNumber, wholeNumber } from '../numbers.ts';
 import type { Terminal } from '../terminal.ts';
 import { untilStopped } from '../until-stopped.ts';
+import type { CareOptions } from './archive-care.ts';
+import type { LogCopyShell } from './copy-log.ts';
+import type { StoreArguments } from './open-store.ts';
+import { openStore } from './open-store.ts';
+import { proveArchive } from './prove.ts';
+import type { RestoreShell } from './restoration.ts';
 import { runBackup } from './run-backup.ts';
 import { runRestore } from './run-restore.ts';
 import { runVerify } from './run-verify.ts';
@@ -19,41 +25,94 @@ export interface BackupCommandShell {
   end(status: number): void;
 }
 
+const keyOption = ['--key-file <file>', 'its first line encrypts the backup'] as const;
+const targetText = 'a folder, or s3://BUCKET/PREFIX';
+
+export interface ServerArguments {
+  readonly port: number;
+  readonly mysqld?: string;
+}
+
+/** For a command that runs a server of its own. */
+export function withServer(command: Command, port = 7120): Command {
+  return command
+    .option(
+      '--port <number>',
+      'where a restored server answers, on this host alone',
+      portNumber,
+      port,
+    )
+    .option('--mysqld <path>', 'server to run (default: as of up)');
+}
+
+export function restoreShell(
+  { terminal, clock }: LogCopyShell,
+  { mysqld }: ServerArguments,
+): RestoreShell {
+  const program = mysqld ?? environment.mysqld ?? '';
+  return {
+    terminal,
+    clock,
+    findMySql: () => locateMySql(program, { logger: terminalLogger(terminal), terminal }),
+  };
+}
+
+interface BackupArguments extends AskingArguments, ServerArguments, StoreArguments {
+  readonly follow: boolean;
+  readonly keepDays?: number;
+  readonly proveIn?: string;
+}
+
 /** `binraft backup TARGET`, and `binraft backup verify TARGET`. */
 export function addBackup(program: Command, shell: BackupCommandShell): void {
-  const { clock } = shell;
-  const verify = new Command('verify')
-    .description('read a backup whole, and say up to when it can restore: 0 whole, 1 damaged')
-    .argument('<folder>', 'that of the backup')
-    .action(async (folder: string) => shell.end(await runVerify(resolve(folder), shell)));
-  asking(
-    program
-      .command('backup')
-      .description('copy everything that was ever committed into a folder, or what is new there')
-      .argument('<folder>', 'a new one, or that of an earlier backup of this cluster'),
-  )
+  const backup = program
+    .command('backup')
+    .description('copy a snapshot and the log, or what is new since the last time')
+    .argument('<target>', targetText);
+  withServer(asking(backup), 7130)
     .option('--follow', 'go on with what commits later, a second or two behind', false)
-    .addCommand(verify)
-    .action((folder: string, options: AskingArguments & { readonly follow: boolean }) =>
-      untilStopped(clock, (signal) =>
-        runBackup(
-          { directory: resolve(folder), admin: askedAddress(options), isFollowed: options.follow },
-          shell,
-          signal,
-        ),
-      ),
+    .option(...keyOption)
+    .option('--keep-days <number>', 'remove what no moment of so many days needs', wholeNumber)
+    .option('--prove-in <folder>', 'restore it there once a day, and compare')
+    .action(async (target: string, options: BackupArguments) => {
+      const { follow: isFollowed, keepDays, proveIn, port } = options;
+      const prove: CareOptions['prove'] =
+        proveIn === undefined
+          ? undefined
+          : (archive, signal) =>
+              proveArchive(
+                archive,
+                { directory: resolve(proveIn), port },
+                restoreShell(shell, options),
+                signal,
+              );
+      const order = {
+        store: await openStore(target, options),
+        admin: askedAddress(options),
+        isFollowed,
+        keepDays,
+        prove,
+      };
+      await untilStopped(shell.clock, (signal) => runBackup(order, shell, signal));
+    });
+  backup
+    .command('verify')
+    .description('read a backup whole, and say which moments it can restore: 0 whole, 1 damaged')
+    .argument('<target>', targetText)
+    .option(...keyOption)
+    .action(async (target: string, _options: unknown, command: Command) =>
+      shell.end(await runVerify(await openStore(target, command.optsWithGlobals()), shell)),
     );
 }
 
-interface RestoreArguments extends AskingArguments {
+interface RestoreArguments extends AskingArguments, ServerArguments, StoreArguments {
   readonly into: string;
   readonly toTime?: number;
   readonly toGtid?: string;
   readonly beforeGtid?: string;
   readonly before?: string;
-  readonly port: number;
   readonly exit: boolean;
-  readonly mysqld?: string;
+  readonly cluster: boolean;
 }
 
 /** `binraft restore TARGET --into FOLDER`. */
@@ -67,10 +126,9 @@ export function addRestore(
     return option.conflicts(moments.filter((name) => name !== option.attributeName()));
   };
   asking(
-    program
-      .command('restore')
+    withServer(program.command('restore'))
       .description('run a MySQL server with what the cluster held at a moment (default: the last)')
-      .argument('<folder>', 'that of the backup'),
+      .argument('<target>', targetText),
   )
     .requiredOption('--into <folder>', 'a new folder, for the server that is made')
     .addOption(
@@ -82,19 +140,17 @@ export function addRestore(
     .addOption(moment('--to-gtid <gtid>', 'with this transaction as the last one'))
     .addOption(moment('--before-gtid <gtid>', 'with everything before this transaction'))
     .addOption(moment('--before <statement>', "such as 'DROP TABLE shop.orders'"))
-    .option('--port <number>', 'where the server answers, on this host alone', portNumber, 7120)
     .option('--exit', 'end once it is restored, and do not run it', false)
-    .option('--mysqld <path>', 'server to run (default: as of up)')
-    .action((folder: string, options: RestoreArguments) => {
-      const { into, port, exit: isEnding } = options;
-      const mysqld = options.mysqld ?? environment.mysqld ?? '';
-      const findMySql = (): ReturnType<typeof locateMySql> =>
-        locateMySql(mysqld, { logger: terminalLogger(terminal), terminal });
-      const order = { into: resolve(into), moment: momentOf(options), port, isEnding };
-      return untilStopped(clock, (signal) =>
+    .option('--cluster', 'make a new cluster there: for `up`, or that of its node.yaml', false)
+    .option(...keyOption)
+    .action(async (target: string, options: RestoreArguments) => {
+      const { into, port, exit: isEnding, cluster: isCluster } = options;
+      const order = { into: resolve(into), moment: momentOf(options), port, isEnding, isCluster };
+      const store = await openStore(target, options);
+      await untilStopped(clock, (signal) =>
         runRestore(
-          { ...order, archive: resolve(folder), admin: askedAddress(options) },
-          { terminal, clock, findMySql },
+          { ...order, store, admin: askedAddress(options) },
+          restoreShell({ terminal, clock }, options),
           signal,
         ),
       );

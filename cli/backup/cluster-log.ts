@@ -1,8 +1,17 @@
+import { waitingRole, witnessRole } from '../../admin/cluster-summary.ts';
 import type { NodeStatus } from '../../admin/node-status.ts';
+import { reachedOf } from '../../admin/node-status.ts';
+import { openRemoteCopy } from '../../admin/snapshot-transfer.ts';
 import { FrameCutter, type LogFrame } from '../../backup/log-frames.ts';
 import { after, type Clock } from '../../base/clock.ts';
 import { readAddress } from '../../base/host.ts';
-import { askNode, fetchCluster, refusalOf } from '../admin-client.ts';
+import type {
+  ReaderPlace,
+  SnapshotLabel,
+  SnapshotStatus,
+} from '../../mysql-bridge/snapshot/core/snapshot-status.ts';
+import type { SnapshotCopy } from '../../mysql-bridge/snapshot/snapshot-files.ts';
+import { answerOf, askNode, fetchCluster, refusalOf } from '../admin-client.ts';
 import type { AdminAddress } from '../admin-commands.ts';
 
 /** A node says each second that it is there, and that it still hears of a leader. */
@@ -13,6 +22,9 @@ export interface LogNode {
   readonly id: string;
   readonly clusterId: string;
   readonly address: AdminAddress;
+  /** Where its log begins. */
+  readonly firstIndex: number;
+  readonly snapshots: SnapshotStatus | undefined;
 }
 
 /**
@@ -27,13 +39,22 @@ export async function findLogNodes(known: Map<string, AdminAddress>): Promise<re
   const { admin, cluster } = await Promise.any(attempts).catch((thrown: AggregateError) => {
     throw thrown.errors[0];
   });
-  const statuses = cluster.nodes.flatMap((member) =>
-    member.kind === 'reached' ? [member.status] : [],
+  const statuses = reachedOf(cluster).filter(
+    ({ mysql, raft }) =>
+      ![witnessRole, waitingRole].includes(mysql.role) &&
+      raft.installingIndex === null &&
+      !raft.isRemoved,
   );
   const nodes = statuses.toSorted(byEase).map((status) => {
     // Who was asked is reached as it was; its own name for itself may mean nothing here.
     const address = status.node === cluster.askedNode ? admin : addressOf(status, admin);
-    return { id: status.node, clusterId: status.clusterId, address };
+    return {
+      id: status.node,
+      clusterId: status.clusterId,
+      address,
+      firstIndex: status.raft.firstIndex,
+      snapshots: status.snapshots,
+    };
   });
   for (const { address } of nodes) known.set(`${address.host} ${address.port}`, address);
   return nodes;
@@ -79,4 +100,28 @@ export async function* readNodeLog(
     signal.removeEventListener('abort', stop);
     stop();
   }
+}
+
+/** A snapshot that the node holds. */
+export function openNodeCopy(
+  { address }: LogNode,
+  snapshot: SnapshotLabel,
+  around: Parameters<typeof openRemoteCopy>[2],
+): Promise<SnapshotCopy> {
+  const get = async (path: string, signal: AbortSignal): Promise<AsyncIterable<Uint8Array>> => {
+    const response = await askNode(address, path, { signal });
+    if (!response.ok || response.body === null) throw await refusalOf(response);
+    return response.body;
+  };
+  return openRemoteCopy(snapshot, get, around);
+}
+
+/** Has the cluster keep what the backup needs next. Never rejects: it is said again and again. */
+export async function tellPlace(
+  { address }: LogNode,
+  place: Omit<ReaderPlace, 'seenAt'>,
+): Promise<void> {
+  await askNode(address, '/backup', { body: place, timeoutMs: silenceMs })
+    .then(answerOf)
+    .catch(() => undefined);
 }

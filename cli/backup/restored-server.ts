@@ -1,17 +1,18 @@
 import { randomBytes } from 'node:crypto';
 import { open } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { ArchiveLog } from '../../backup/archive-log.ts';
 import { BackupError } from '../../backup/errors.ts';
 import type { Clock } from '../../base/clock.ts';
 import type { Logger } from '../../base/logger.ts';
 import { decodeEventHeader, eventHeaderBytes } from '../../mysql-bridge/binlog/event-header.ts';
 import { GtidSet } from '../../mysql-bridge/binlog/gtid-set.ts';
+import type { ReadableLog } from '../../mysql-bridge/ledger/log-reader.ts';
 import { TransactionLedger } from '../../mysql-bridge/ledger/transaction-ledger.ts';
 import { MySqlAdmin } from '../../mysql-bridge/server/mysql-admin.ts';
 import type { MySqlInstallation } from '../../mysql-bridge/server/mysql-server.ts';
 import { MysqldProcess } from '../../mysql-bridge/server/mysqld-process.ts';
 import { defaultTuning } from '../../mysql-bridge/server/server-config.ts';
+import type { SnapshotNote } from '../../mysql-bridge/snapshot/snapshot-note.ts';
 import { SourceServer } from '../../mysql-bridge/source/source-server.ts';
 import { internalUser, replicaUser } from '../../node/proxy-options.ts';
 import { deriveServerId, deriveUuid } from '../../node/secrets.ts';
@@ -48,13 +49,15 @@ export function restoredServer(options: RestoredServerOptions): MysqldProcess {
 }
 
 /**
- * Feeds the whole archive to the server, as a node feeds its own, and answers with what the server
+ * Feeds the whole log to the server, as a node feeds its own, and answers with what the server
  * has then. Rejects with RESTORE_INCOMPLETE or BACKUP_DAMAGED, or with the signal's reason.
  */
 export async function feedServer(
   server: MysqldProcess,
   feed: RestoredServerOptions & {
-    readonly log: ArchiveLog;
+    readonly log: ReadableLog;
+    /** What the log begins behind, unless it is whole. */
+    readonly start: SnapshotNote | null;
     readonly wanted: GtidSet;
     readonly onProgress: (executed: GtidSet) => void;
   },
@@ -66,6 +69,7 @@ export async function feedServer(
   const ledger = await TransactionLedger.open({
     raft: log,
     checkpointPath: null,
+    snapshots: { held: feed.start === null ? [] : [feed.start] },
     logger,
     onFailure: broken.reject,
   });
@@ -76,6 +80,12 @@ export async function feedServer(
     version: installation.version,
   });
   closers.use(admin);
+  const executed = GtidSet.parse(await admin.executedGtids());
+  const lacking = ledger.purged.subtract(executed);
+  if (!lacking.isEmpty) throw incomplete(`its snapshot lacks ${lacking}`);
+  if (feed.wanted.isSubsetOf(executed) || !executed.isSubsetOf(feed.wanted)) return executed;
+  // The source refuses a server that has more than its ledger.
+  await Promise.race([ledger.caughtUpTo(log.status.commitIndex, { signal }), broken.promise]);
   const account = { user: replicaUser, password: randomBytes(24).toString('base64url') };
   const binlog = join(server.dataDirectory, (await admin.binlogEnd()).file);
   const source = await openSource(binlog, { ...feed, ledger, account });
@@ -104,7 +114,7 @@ async function untilApplied(
 async function openSource(
   binlog: string,
   options: Pick<RestoredServerOptions, 'clusterId' | 'installation' | 'clock' | 'logger'> & {
-    readonly log: ArchiveLog;
+    readonly log: ReadableLog;
     readonly ledger: TransactionLedger;
     readonly account: { readonly user: string; readonly password: string };
   },

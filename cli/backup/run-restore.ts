@@ -1,30 +1,27 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { type Archive, openArchive } from '../../backup/archive.ts';
-import { ArchiveLog, ledgerAt } from '../../backup/archive-log.ts';
+import { openArchive } from '../../backup/archive.ts';
+import { endOf } from '../../backup/archive-plan.ts';
 import { BackupError } from '../../backup/errors.ts';
 import { findMoment, type WantedMoment } from '../../backup/find-moment.ts';
 import { tableOf } from '../../backup/statement-search.ts';
-import type { Clock } from '../../base/clock.ts';
-import { GtidSet } from '../../mysql-bridge/binlog/gtid-set.ts';
+import type { ObjectStore } from '../../backup/store/object-store.ts';
 import type { MySqlInstallation } from '../../mysql-bridge/server/mysql-server.ts';
+import { isSuspect } from '../../mysql-bridge/snapshot/core/snapshot-trust.ts';
 import { aborted } from '../aborted.ts';
 import { fetchCluster } from '../admin-client.ts';
 import type { AdminAddress } from '../admin-commands.ts';
 import { writeClientScript } from '../client-script.ts';
 import { writePrivateFile } from '../data-folder.ts';
-import { lockFolder } from '../folder-lock.ts';
-import { terminalLogger } from '../locate-mysql.ts';
-import { checkPortsFree } from '../ports.ts';
 import { quoteForShell, shortPath } from '../shell-words.ts';
-import type { Terminal } from '../terminal.ts';
-import { claimRestoreFolder } from './restore-folder.ts';
-import { feedServer, restoredServer } from './restored-server.ts';
-
-const stopDeadlineMs = 60_000;
+import { foundCluster } from './found-cluster.ts';
+import type { RestoreShell } from './restoration.ts';
+import { archiveSource, restore } from './restoration.ts';
 
 export interface RestoreOptions {
-  readonly archive: string;
+  readonly store: ObjectStore;
+  /** As a new cluster, instead of a server of its own. */
+  readonly isCluster: boolean;
   /** The folder of the server that is made. */
   readonly into: string;
   readonly moment: WantedMoment;
@@ -35,70 +32,36 @@ export interface RestoreOptions {
   readonly admin: AdminAddress;
 }
 
-export interface RestoreShell {
-  readonly terminal: Terminal;
-  readonly clock: Clock;
-  findMySql(): Promise<MySqlInstallation>;
-}
-
 /** `binraft restore`: a server of its own with what the cluster held at a moment. */
 export async function runRestore(
   options: RestoreOptions,
   shell: RestoreShell,
   signal: AbortSignal,
 ): Promise<void> {
-  const { into, moment, port } = options;
-  const { terminal, clock } = shell;
-  const archive = await openArchive(options.archive);
-  const last = await findMoment(soundPartOf(archive, moment), moment);
-  const wanted = last === 0 ? new GtidSet() : (await ledgerAt(archive, last)).committed.clone();
-  const { clusterId } = archive.identity;
-  const { password } = claimRestoreFolder(into, clusterId);
-  const inUse = `another \`binraft restore\` uses ${into}; stop it, or give another folder`;
-  const lock = await lockFolder(into, 'restore', inUse);
-  try {
-    await checkPortsFree('127.0.0.1', [
-      { port, purpose: 'MySQL' },
-      { port: port + 1, purpose: 'MySQL, for binraft' },
-    ]);
-    const installation = await shell.findMySql();
-    const logger = terminalLogger(terminal);
-    const log = new ArchiveLog(archive, last);
-    const parts = { directory: into, clusterId, password, port, installation, clock, logger };
-    const server = restoredServer(parts);
-    await server.prepare();
-    await server.start();
-    const ended = Promise.withResolvers<void>();
-    server.onExit(() => ended.resolve());
-    try {
-      const onProgress = (executed: GtidSet): void =>
-        terminal.progress('restoring', Number(executed.count) / Number(wanted.count || 1n));
-      const reached = await feedServer(server, { ...parts, log, wanted, onProgress }, signal);
-      terminal.line(`wanted:  ${wanted.toString()}\nreached: ${reached.toString()}`);
-      if (!reached.equals(wanted)) {
-        const message = `${into} holds transactions that came later: give a new folder`;
-        throw new BackupError('RESTORE_INCOMPLETE', message);
-      }
-      terminal.line(await farewell(options, { installation, socket: server.socketPath }));
-      if (!options.isEnding) await Promise.race([aborted(signal), ended.promise]);
-    } finally {
-      await server.stop({ deadlineMs: stopDeadlineMs });
-    }
-  } finally {
-    lock.close();
-  }
-}
+  const { store, into, moment, port } = options;
+  const { terminal } = shell;
+  const archive = await openArchive(store);
+  // To restore to the end of what is left would lose the rest without a word.
+  const lostEnd = archive.faults.find(({ to }) => to === null);
+  if (moment.kind === 'end' && lostEnd !== undefined)
+    throw new BackupError('BACKUP_DAMAGED', `${store.place}: ${lostEnd.what}`);
+  if (archive.pieces.length === 0)
+    throw new BackupError('RESTORE_MOMENT_UNKNOWN', `the backup in ${store.place} has nothing yet`);
+  const source = await archiveSource(archive, await findMoment(archive, moment));
+  if (moment.kind === 'end')
+    terminal.line(
+      `The backup has all that was acknowledged until ${endOf(archive.pieces.at(-1) ?? null)}.`,
+    );
+  const [start] = source.starts;
+  if (start && isSuspect(start, archive.identity.suspicions))
+    terminal.line(
+      `Only a snapshot of ${start.takenBy} leads there, whose data was later found to differ: check what you restore.`,
+    );
+  if (options.isCluster) return await foundCluster(source, options, shell, signal);
 
-/**
- * What is in front of the first fault. To restore to the end of a damaged archive would lose what
- * comes behind without a word.
- */
-function soundPartOf(archive: Archive, { kind }: WantedMoment): Archive {
-  const [fault] = archive.faults;
-  if (fault === undefined) return archive;
-  if (kind === 'end')
-    throw new BackupError('BACKUP_DAMAGED', `${archive.directory}: ${fault.what}`);
-  return { ...archive, pieces: archive.pieces.filter(({ last }) => last < fault.from) };
+  await using restored = await restore(source, { directory: into, port }, shell, signal);
+  terminal.line(await farewell(options, { ...restored, socket: restored.server.socketPath }));
+  if (!options.isEnding) await Promise.race([aborted(signal), restored.ended]);
 }
 
 async function farewell(

@@ -85,7 +85,7 @@ export async function runInvite(
     throw new OperationalError('INVITATION_OVER', message);
   }
   if (outcome === 'stopped') terminal.line(`The line is worth nothing now; ${again}.`);
-  else if (newcomer !== undefined) {
+  if (outcome === 'joined' && newcomer !== undefined) {
     const address = addressText(newcomer.host, self.raftPort);
     terminal.line(
       `Start its node, then type here: ${asTyped('binraft add')} ${names[0]} --host ${quoteForShell(address)}`,

@@ -1,3 +1,4 @@
+import { resolve } from 'node:path';
 import type { Command } from 'commander';
 import { InvalidArgumentError } from 'commander';
 import { summarize } from '../../admin/cluster-summary.ts';
@@ -8,12 +9,15 @@ import type { MemberAddress } from '../../raft/core/membership.ts';
 import { fetchCluster } from '../admin-client.ts';
 import type { AskingArguments } from '../asking.ts';
 import { askedAddress, asking } from '../asking.ts';
+import type { ServerArguments } from '../backup/backup-commands.ts';
+import { restoreShell, withServer } from '../backup/backup-commands.ts';
 import { defaultBasePort, localPorts } from '../local-cluster.ts';
 import { portNumber } from '../numbers.ts';
 import { configFileOf, usualConfigFiles } from '../own-node.ts';
 import type { Terminal } from '../terminal.ts';
 import { untilStopped } from '../until-stopped.ts';
 import { runAdd, runRemove, runReplace } from './change-members.ts';
+import { runRecover } from './recover.ts';
 import { runRescue } from './rescue.ts';
 import { upgradePlan } from './upgrade-plan.ts';
 
@@ -69,7 +73,37 @@ export function addMemberCommands(program: Command, shell: Shell): void {
       const cluster = await fetchCluster(askedAddress(options));
       shell.terminal.line(upgradePlan(cluster, summarize(cluster, shell.clock.wallMs())));
     });
+  addRecover(program, shell);
   addRescue(program, shell);
+}
+
+interface RecoverArguments extends ServerArguments {
+  readonly plan: boolean;
+  readonly apply?: string;
+  readonly into?: string;
+}
+
+function addRecover(program: Command, shell: Shell): void {
+  withServer(program.command('recover'))
+    .description('make a new cluster from the nodes that are left, when most are lost for good')
+    .argument('<folders...>', 'their data folders')
+    .option('--plan', 'say which is newest and what may be lost, and change nothing', false)
+    .option('--apply <plan>', 'carry that plan out')
+    .option('--into <folder>', 'a new one for `up`, or that of the node.yaml of a new cluster')
+    .action((folders: readonly string[], options: RecoverArguments, command: Command) => {
+      const { apply: plan, into, port } = options;
+      const apply =
+        plan === undefined || into === undefined ? null : { plan, into: resolve(into), port };
+      if (options.plan === (apply !== null))
+        command.error('error: give --plan, or --apply and --into');
+      return untilStopped(shell.clock, (signal) =>
+        runRecover(
+          { folders: folders.map((folder) => resolve(folder)), apply },
+          restoreShell(shell, options),
+          signal,
+        ),
+      );
+    });
 }
 
 function addRescue(program: Command, { terminal, clock }: Shell): void {

@@ -6,7 +6,10 @@ import { wrap } from '../status-text.ts';
 import { renderTable } from '../table.ts';
 
 /** `binraft upgrade --plan`: in which order MySQL is upgraded, and until when one can go back. */
-export function upgradePlan(cluster: ClusterStatus, summary: ClusterSummary): string {
+export function upgradePlan(
+  cluster: ClusterStatus,
+  summary: Pick<ClusterSummary, 'failuresSurvived' | 'primary'>,
+): string {
   const servers = serversOf(cluster);
   const [oldest = '', newest = ''] = [servers[0], servers.at(-1)].map(
     (status) => status?.mysql.version,

@@ -24,7 +24,7 @@ import { decodeNote, encodeNote } from './snapshot-note.ts';
 import type { CopyOrder, SnapshotShelf } from './snapshot-shelf.ts';
 import { Throttle } from './throttle.ts';
 
-const noteName = 'snapshot.json';
+export const noteName = 'snapshot.json';
 const memoryName = 'memory.json';
 const finishedName = /^[1-9][0-9]*$/;
 /** Nothing in these is worth anything after a crash. */

@@ -36,6 +36,7 @@ export function decodeMemory(text: string | null): Memory {
 export class SnapshotMemory {
   readonly #parts: Pick<SnapshotParts, 'clock' | 'mysqlVersion' | 'raft' | 'shelf'>;
   #known: Memory;
+  #outgrownIndex = 0;
   #saved: { readonly known: Memory; readonly atMs: number };
 
   constructor(parts: SnapshotParts) {
@@ -50,10 +51,19 @@ export class SnapshotMemory {
 
   /** The snapshots here that a server can begin from and that the log continues, oldest first. */
   get sound(): readonly SnapshotNote[] {
-    const { shelf, raft } = this.#parts;
-    return shelf.held.filter(
-      (note) => this.isSound(note) && note.index >= raft.status.firstIndex - 1,
+    return this.#parts.shelf.held.filter(
+      (note) => this.isSound(note) && note.index >= this.oldestIndex,
     );
+  }
+
+  /** An older snapshot is of no use here. */
+  get oldestIndex(): number {
+    return Math.max(this.#parts.raft.status.firstIndex - 1, this.#outgrownIndex);
+  }
+
+  /** A server that begins behind this entry cannot fail on what is in front of it again. */
+  outgrow(index: number): void {
+    this.#outgrownIndex = index;
   }
 
   isSound(snapshot: SnapshotLabel): boolean {

@@ -6,6 +6,7 @@ import { afterAll, expect, test } from 'vitest';
 import { findArchive, openArchive } from '../../backup/archive.ts';
 import { ArchiveLog } from '../../backup/archive-log.ts';
 import { ArchiveWriter } from '../../backup/archive-writer.ts';
+import { folderStore } from '../../backup/store/folder-store.ts';
 import { verifyArchive } from '../../backup/verify.ts';
 import { emptyRecord, LedgerState } from '../../mysql-bridge/ledger/ledger-state.ts';
 import { readLog } from '../../mysql-bridge/ledger/log-reader.ts';
@@ -32,14 +33,13 @@ async function write(
   entries: readonly Entry[],
   completeAtMs: number | null = 1000,
 ): Promise<void> {
-  const writer = await ArchiveWriter.open({ directory, ...small });
+  const writer = await ArchiveWriter.open({ store: folderStore(directory), ...small });
   for (const entry of entries.slice(writer.ledger.index)) await writer.add(entry);
   await writer.save(completeAtMs);
-  await writer.close();
 }
 
 async function readBack(directory: string): Promise<readonly Entry[]> {
-  const archive = await openArchive(directory);
+  const archive = await openArchive(folderStore(directory));
   const last = logIndex(archive.pieces.at(-1)?.last ?? 0);
   const found: Entry[] = [];
   const log = new ArchiveLog(archive, last);
@@ -48,7 +48,7 @@ async function readBack(directory: string): Promise<readonly Entry[]> {
 }
 
 const verify = async (directory: string): ReturnType<typeof verifyArchive> =>
-  await verifyArchive(await openArchive(directory), () => undefined);
+  await verifyArchive(await openArchive(folderStore(directory)), () => undefined);
 
 /** Twenty transactions, and then one of three fragments. */
 const { entries: twenty } = buildLog(
@@ -69,12 +69,11 @@ test('an archive holds the log without gap or double, wherever its writer was ki
       const { entries } = buildLog(plan, eventPayload);
       const directory = newFolder();
       for (const { added, unsaved } of kills) {
-        const writer = await ArchiveWriter.open({ directory, ...small });
+        const writer = await ArchiveWriter.open({ store: folderStore(directory), ...small });
         const rest = entries.slice(writer.ledger.index);
         for (const entry of rest.slice(0, added)) await writer.add(entry);
         await writer.save(null);
         for (const entry of rest.slice(added, added + unsaved)) await writer.add(entry);
-        await writer.close();
       }
       await write(directory, entries);
       expect(await readBack(directory)).toEqual(entries);
@@ -101,7 +100,7 @@ test('only its owner may read what the log holds', async () => {
 test('a damaged piece is named, and what is before it can be restored', async () => {
   const directory = newFolder();
   await write(directory, twenty);
-  const { pieces } = await openArchive(directory);
+  const { pieces } = await openArchive(folderStore(directory));
   const [first, second] = pieces;
   const path = join(directory, `${String(second?.first).padStart(15, '0')}.log`);
   const bytes = readFileSync(path);
@@ -131,7 +130,9 @@ test.each([
     [Number(gone.slice(0, 15)), `${gone.slice(0, 15)} is missing`],
   ]);
   expect(restorableTo).toBe(Number(gone.slice(0, 15)) - 1);
-  await expect(ArchiveWriter.open({ directory, ...small })).rejects.toMatchObject({
+  await expect(
+    ArchiveWriter.open({ store: folderStore(directory), ...small }),
+  ).rejects.toMatchObject({
     code: 'BACKUP_DAMAGED',
   });
 });
@@ -139,13 +140,13 @@ test.each([
 test('a folder of another cluster, or of anything else, is refused and left alone', async () => {
   const directory = newFolder();
   await write(directory, twenty);
-  const other = { directory, clusterId: 'other' };
+  const other = { store: folderStore(directory), clusterId: 'other' };
   await expect(ArchiveWriter.open(other)).rejects.toMatchObject({ code: 'BACKUP_FOREIGN' });
   const note = join(folder, 'note');
   writeFileSync(note, 'mine');
-  await expect(ArchiveWriter.open({ ...small, directory: folder })).rejects.toMatchObject({
+  await expect(ArchiveWriter.open({ ...small, store: folderStore(folder) })).rejects.toMatchObject({
     code: 'BACKUP_FOREIGN',
   });
   expect(readFileSync(note, 'utf8')).toBe('mine');
-  expect(await findArchive(join(folder, 'nothing'))).toBe(null);
+  expect(await findArchive(folderStore(join(folder, 'nothing')))).toBe(null);
 });

@@ -156,10 +156,23 @@ test.each([
   expect(readdirSync(folder.path)).toEqual([]);
 });
 
-test('another number of nodes than the folder holds is refused', () => {
+test('more nodes than the folder holds wait to be added, also after an interruption', () => {
   using folder = temporaryFolder();
   plannedAndWritten(optionsFor(folder.path, { nodeCount: 3 }));
-  expect(() => planLocalCluster(optionsFor(folder.path, { nodeCount: 5 }))).toThrow(
+
+  plannedAndWritten(optionsFor(folder.path, { nodeCount: 5 }));
+
+  const { nodes, memberCount } = planLocalCluster(optionsFor(folder.path, { nodeCount: null }));
+  const configs = nodes.map(({ configPath }) => readNodeConfig(configPath));
+  expect(memberCount).toBe(3);
+  expect(configs.map(({ members }) => members.length)).toEqual([3, 3, 3, 5, 5]);
+  expect(configs[4]).toMatchObject({ newcomer: true, accounts: configs[0]?.accounts });
+});
+
+test('fewer nodes than the folder holds are refused', () => {
+  using folder = temporaryFolder();
+  plannedAndWritten(optionsFor(folder.path, { nodeCount: 3 }));
+  expect(() => planLocalCluster(optionsFor(folder.path, { nodeCount: 1 }))).toThrow(
     expect.objectContaining({
       code: 'CONFIG_INVALID',
       message: expect.stringContaining('holds a cluster of 3 nodes'),

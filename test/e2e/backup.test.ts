@@ -1,5 +1,5 @@
 import { type ChildProcess, execFile, spawn } from 'node:child_process';
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -7,6 +7,7 @@ import { promisify } from 'node:util';
 import { type Connection, createConnection } from 'mysql2/promise';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { openArchive } from '../../backup/archive.ts';
+import { folderStore } from '../../backup/store/folder-store.ts';
 import { BinraftCluster } from '../support/binraft-cluster.ts';
 import { basePortOf } from '../support/cluster-ports.ts';
 import { eventually } from '../support/eventually.ts';
@@ -76,7 +77,7 @@ async function checksums(connection: Connection, ...tables: readonly string[]): 
 async function caughtUp(): Promise<void> {
   const now = new Date().toISOString();
   await eventually(async () => {
-    const { pieces } = await openArchive(archive);
+    const { pieces } = await openArchive(folderStore(archive));
     return (pieces.at(-1)?.completeUntil ?? '') > now ? true : null;
   }, 'the backup has caught up');
 }
@@ -147,4 +148,54 @@ test('a backup outlives leaders and itself, and brings back what was before a DR
     copy.destroy();
   });
   connection.destroy();
+});
+
+test('all nodes are destroyed: the backup becomes a new cluster, which grows, and is backed up and restored again', async () => {
+  const port = ['--port', String(basePort + 50)];
+  const succeeds = async (...args: readonly string[]): Promise<string> => {
+    const { status, output } = await runCommand(args);
+    expect(status, output).toBe(0);
+    return output;
+  };
+  await succeeds('snapshot', ...admin());
+  const proof = await succeeds('backup', archive, '--prove-in', folder, ...port, ...admin());
+  expect(proof).toContain('tables equal in restores from two starts: 2');
+  expect(await succeeds('status', ...admin())).toMatch(/last\s+proven\s+restorable/);
+  const backup = follow();
+  await addRows(20);
+  const old = await connect();
+  const orders = await checksums(old, 'shop.orders').finally(() => old.destroy());
+  await caughtUp();
+  await cluster[Symbol.asyncDispose]();
+  await killAndAwait(backup.pid ?? 0);
+
+  const directory = join(folder, 'new');
+  const restored = await succeeds('restore', archive, '--cluster', '--into', directory, ...port);
+  expect(restored).toMatch(/all that was acknowledged until 2.*copying the snapshot/s);
+  cluster = await BinraftCluster.start({ basePort, directory, isFirstStart: true, nodeCount: 5 });
+
+  const { raft } = await cluster.leader();
+  expect(raft.membership.incoming.map(({ kind }) => kind)).toEqual(Array(5).fill('voter'));
+  const connection = await connect();
+  expect(await checksums(connection, 'shop.orders').finally(() => connection.destroy())).toEqual(
+    orders,
+  );
+  expect((await runCommand(['backup', archive, ...admin()])).output).toContain('BACKUP_FOREIGN');
+
+  writeFileSync(join(folder, 'key'), 'a key of our own\n');
+  const second = [join(folder, 'second'), '--key-file', join(folder, 'key')];
+  await addRows(5);
+  await succeeds('backup', ...second, ...admin());
+  expect(await succeeds('backup', 'verify', ...second)).toContain('any moment from about');
+  const [{ gtidExecuted = '?' } = {}] = (await cluster.settled()).map(({ mysql }) => mysql);
+  const again = await succeeds(
+    'restore',
+    ...second,
+    '--into',
+    join(folder, 'again'),
+    '--exit',
+    ...port,
+    ...admin(),
+  );
+  expect(again).toContain(`reached: ${gtidExecuted}\n`);
 });

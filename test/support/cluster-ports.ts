@@ -4,7 +4,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 // to outgoing connections (from 32768 on Linux): a connection of anything else could have one of
 // theirs when they start.
 
-const lowest = 18_000;
+const lowest = 17_500;
 /** Five nodes use `base + 101` to `base + 509`. */
 const portsEach = 500;
 
@@ -35,6 +35,7 @@ const users = [
   'power-cut',
   'read-only-port',
   'same-on-all-nodes',
+  'snapshots',
   'sql-guard',
   'stale-read',
   'status-explains',

@@ -7,6 +7,7 @@ import { type Connection, createConnection } from 'mysql2/promise';
 import { parse, stringify } from 'yaml';
 import type { NodeStatus } from '../../admin/node-status.ts';
 import { addressText } from '../../base/host.ts';
+import { joined } from '../../cli/kept-settings.ts';
 import {
   type LocalClusterOptions,
   localPorts,
@@ -86,6 +87,12 @@ export class LoneNodes implements AsyncDisposable {
     delete config.mysql.timeZones;
     config.listen.host = this.#hostOf(id);
     writeFileSync(path, stringify({ ...config, members }));
+  }
+
+  /** As somebody who adds to the file, or changes a value. */
+  configure(id: string, settings: Record<string, unknown>): void {
+    const path = join(this.folder(id), 'node.yaml');
+    writeFileSync(path, stringify(joined(settings, parse(readFileSync(path, 'utf8')))));
   }
 
   /** `program` is the `main.ts` of another release, if not of this one. */

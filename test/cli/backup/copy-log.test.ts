@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, expect, test } from 'vitest';
 import { type AdminHost, AdminServer } from '../../../admin/admin-server.ts';
+import { folderStore } from '../../../backup/store/folder-store.ts';
 import { SystemClock } from '../../../base/clock.ts';
 import { silentLogger } from '../../../base/logger.ts';
 import { LogCopy } from '../../../cli/backup/copy-log.ts';
@@ -60,7 +61,7 @@ async function copy(port: number): Promise<number | undefined> {
     progress: () => undefined,
   };
   const admin = { host, port, authorization: 'Bearer right' };
-  const order = { directory, admin, isFollowed: false };
+  const order = { store: folderStore(directory), admin, isFollowed: false };
   const { signal } = new AbortController();
   const written = await new LogCopy(order, { terminal, clock: new SystemClock() }).run(signal);
   return written?.ledger.index;

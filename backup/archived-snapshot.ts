@@ -1,0 +1,149 @@
+import { promisify } from 'node:util';
+import { constants, zstdCompress, zstdDecompress } from 'node:zlib';
+import { BytesError, concatBytes, fromUtf8, utf8 } from '../base/bytes.ts';
+import { crc32 } from '../base/crc32.ts';
+import type { SnapshotLabel } from '../mysql-bridge/snapshot/core/snapshot-status.ts';
+import { labelOf } from '../mysql-bridge/snapshot/core/snapshot-status.ts';
+import type { SnapshotCopy } from '../mysql-bridge/snapshot/snapshot-files.ts';
+import { bytesOf, decodeNote, encodeNote } from '../mysql-bridge/snapshot/snapshot-note.ts';
+import { SnapshotDamagedError } from '../raft/errors.ts';
+import type { ArchivedSnapshot } from './piece-record.ts';
+import { pieceName } from './piece-record.ts';
+import type { ObjectStore } from './store/object-store.ts';
+
+// A snapshot in an archive: its note, and its files one behind the other, in compressed blocks.
+
+const blockBytes = 16 * 1024 * 1024;
+const compression = { chunkSize: 1024 * 1024, params: { [constants.ZSTD_c_compressionLevel]: 1 } };
+
+export function snapshotName({ index, takenAt }: SnapshotLabel): string {
+  return `snapshot.${pieceName(index)}.${Date.parse(takenAt)}`;
+}
+
+/** Goes on behind the blocks that are there. Rejects with RAFT_SNAPSHOT_DAMAGED. */
+export async function archiveSnapshot(
+  store: ObjectStore,
+  copy: SnapshotCopy,
+  onProgress: (bytes: number) => void,
+): Promise<ArchivedSnapshot> {
+  const { note } = copy;
+  const name = snapshotName(note);
+  const names = new Set(await store.list());
+  let block = 0;
+  while (names.has(`${name}.${block}.zst`)) block += 1;
+  const queue = { pieces: [] as Uint8Array[], bytes: 0, written: Promise.resolve() };
+  // One block is written while the next one comes.
+  const flush = async (): Promise<void> => {
+    const all = concatBytes(queue.pieces);
+    const [bytes, rest, object] = [
+      all.subarray(0, blockBytes),
+      all.subarray(blockBytes),
+      `${name}.${block}.zst`,
+    ];
+    await queue.written;
+    const written = promisify(zstdCompress)(bytes, compression).then((packed) =>
+      store.put(object, packed),
+    );
+    written.catch(() => undefined);
+    Object.assign(queue, { pieces: [rest], bytes: rest.length, written });
+    onProgress(block * blockBytes + bytes.length);
+    block += 1;
+  };
+  try {
+    for await (const piece of checkedBytes(copy, block * blockBytes)) {
+      queue.pieces.push(piece);
+      queue.bytes += piece.length;
+      while (queue.bytes > blockBytes) await flush();
+    }
+    if (queue.bytes > 0) await flush();
+  } finally {
+    await queue.written;
+  }
+  await store.put(`${name}.json`, utf8(encodeNote(note)));
+  const archived = { ...labelOf(note), reachesAtMost: note.reachesAtMost, bytes: bytesOf(note) };
+  // A file that two attempts have brought was checked by neither.
+  if (names.has(`${name}.0.zst`)) await readWhole(await openArchivedSnapshot(store, archived));
+  return archived;
+}
+
+/** Rejects, and so does each read, with RAFT_SNAPSHOT_DAMAGED. */
+export async function openArchivedSnapshot(
+  store: ObjectStore,
+  snapshot: SnapshotLabel,
+): Promise<SnapshotCopy> {
+  const load = async <Content>(
+    suffix: string,
+    decode: (bytes: Uint8Array) => Content | Promise<Content>,
+  ): Promise<Content> => {
+    const name = `${snapshotName(snapshot)}.${suffix}`;
+    const bytes = await store.get(name);
+    try {
+      return await decode(bytes ?? new Uint8Array(0));
+    } catch {
+      throw new SnapshotDamagedError(snapshot.index, name);
+    }
+  };
+  const note = await load('json', (bytes) => decodeNote(fromUtf8(bytes)));
+  const total = bytesOf(note);
+  const blocks = new Map<number, Promise<Uint8Array>>();
+  const blockAt = (block: number): Promise<Uint8Array> => {
+    const length = Math.min(blockBytes, total - block * blockBytes);
+    const loading = blocks.get(block) ?? load(`${block}.zst`, (packed) => unpack(packed, length));
+    blocks.set(block, loading).delete(block - 2);
+    return loading;
+  };
+  let end = 0;
+  const places = note.files.map(({ bytes }) => {
+    end += bytes;
+    return { start: end - bytes, end };
+  });
+  return {
+    note,
+    async *read(file, from) {
+      const place = places[file] ?? { start: 0, end: 0 };
+      for (let at = place.start + from; at < place.end; ) {
+        const block = Math.floor(at / blockBytes);
+        const bytes = await blockAt(block);
+        if ((block + 1) * blockBytes < total) blockAt(block + 1).catch(() => undefined);
+        const piece = bytes.subarray(at - block * blockBytes, place.end - block * blockBytes);
+        at += piece.length;
+        yield piece;
+      }
+    },
+  };
+}
+
+/** Rejects with RAFT_SNAPSHOT_DAMAGED unless each file is as the note says. */
+export async function readWhole(
+  copy: SnapshotCopy,
+  onBytes = (_bytes: number): void => undefined,
+): Promise<void> {
+  for await (const piece of checkedBytes(copy, 0)) onBytes(piece.length);
+}
+
+async function unpack(packed: Uint8Array, length: number): Promise<Uint8Array> {
+  const bytes = await promisify(zstdDecompress)(packed, {
+    chunkSize: blockBytes,
+    maxOutputLength: blockBytes,
+  });
+  if (bytes.length !== length) throw new BytesError(`it has ${bytes.length} of ${length} bytes`);
+  return bytes;
+}
+
+/** All files one behind the other, from this byte on. */
+async function* checkedBytes(copy: SnapshotCopy, skipped: number): AsyncGenerator<Uint8Array> {
+  let start = 0;
+  for (const [at, file] of copy.note.files.entries()) {
+    const from = Math.max(0, skipped - start);
+    start += file.bytes;
+    if (from >= file.bytes) continue;
+    const sum = { bytes: from, crc32: 0 };
+    for await (const piece of copy.read(at, from)) {
+      sum.bytes += piece.length;
+      sum.crc32 = crc32(piece, sum.crc32);
+      yield piece;
+    }
+    if (sum.bytes !== file.bytes || (from === 0 && sum.crc32 !== file.crc32))
+      throw new SnapshotDamagedError(copy.note.index, file.path);
+  }
+}

@@ -1,0 +1,160 @@
+import { readdirSync } from 'node:fs';
+import { expect, test, vi } from 'vitest';
+import { openArchive } from '../../backup/archive.ts';
+import { startsFor } from '../../backup/archive-plan.ts';
+import { ArchiveWriter } from '../../backup/archive-writer.ts';
+import { archiveSnapshot, snapshotName } from '../../backup/archived-snapshot.ts';
+import { findMoment } from '../../backup/find-moment.ts';
+import { firstOfPiece, noMarks } from '../../backup/piece-record.ts';
+import { retained } from '../../backup/retention.ts';
+import { folderStore } from '../../backup/store/folder-store.ts';
+import { verifyArchive } from '../../backup/verify.ts';
+import { utf8 } from '../../base/bytes.ts';
+import { encodeCheckpoint } from '../../mysql-bridge/ledger/ledger-checkpoint.ts';
+import { emptyRecord, LedgerState } from '../../mysql-bridge/ledger/ledger-state.ts';
+import { EntryKind } from '../../raft/core/entry.ts';
+import { logIndex, term } from '../../raft/core/types.ts';
+import { gtidOf } from '../mysql-bridge/ledger/log-arbitrary.ts';
+import { madeSnapshot } from '../mysql-bridge/snapshot/made-snapshot.ts';
+import { temporaryFolder } from '../support/temporary-folder.ts';
+import { statementPayload } from './statement-payload.ts';
+
+// Archives with snapshots. Transaction n stands at log index n, and committed in second 10 n.
+
+const entries = Array.from({ length: 20 }, (_, at) => ({
+  ...{ term: term(1), index: logIndex(at + 1), kind: EntryKind.data },
+  payload: statementPayload(gtidOf(at + 1), 10 * (at + 1), `DROP TABLE t${at + 1}`),
+}));
+
+/** It may have the next transaction too. */
+function snapshotAt(index: number) {
+  const ledger = new LedgerState(emptyRecord(4), noMarks);
+  for (const entry of entries.slice(0, index)) ledger.take(entry);
+  const takenAt = new Date(10_000 * index + 1000).toISOString();
+  const told = {
+    index,
+    reachesAtMost: index + 1,
+    takenAt,
+    ledger: encodeCheckpoint(ledger.record),
+  };
+  return madeSnapshot(
+    { empty: '', ibdata1: 'abc', 'shop/': '', 'shop/a.ibd': `rows ${index}` },
+    told,
+  );
+}
+
+async function addSnapshot(writer: ArchiveWriter, index: number): Promise<void> {
+  const archived = await archiveSnapshot(writer.archive.store, snapshotAt(index), () => undefined);
+  await writer.note(({ snapshots }) => ({ snapshots: [...snapshots, archived] }));
+}
+
+/** A snapshot of index `from`, and the log behind it up to `to`, saved entry by entry. */
+async function addStretch(path: string, from: number, to: number): Promise<ArchiveWriter> {
+  const open = () =>
+    ArchiveWriter.open({ store: folderStore(path), clusterId: 'shop', pieceBytes: 400 });
+  const first = await open();
+  await addSnapshot(first, from);
+  await first.leapTo(snapshotAt(from).note);
+  const writer = await open();
+  for (const entry of entries.slice(from, to)) {
+    await writer.add(entry);
+    await writer.save(10_000 * entry.index + 5000);
+  }
+  return writer;
+}
+
+/** The last index, and the snapshots that lead there. */
+async function wayTo(path: string, second: number): Promise<string> {
+  const archive = await openArchive(folderStore(path));
+  const last = await findMoment(archive, { kind: 'to-time', ms: 1000 * second });
+  return `${last} from ${startsFor(last, archive.pieces, archive.identity).map((start) => start?.index)}`;
+}
+
+async function verified(path: string) {
+  return await verifyArchive(await openArchive(folderStore(path)), () => undefined);
+}
+
+test('a backup that the log has left behind goes on from a snapshot, and restores nothing in between', async () => {
+  using folder = temporaryFolder();
+  await addStretch(folder.path, 2, 8);
+  const { archive } = await addStretch(folder.path, 14, 20);
+
+  expect(await verified(folder.path)).toMatchObject({
+    faults: [],
+    spans: [{ end: { last: 8 } }, { end: { last: 20 } }],
+  });
+  expect(await wayTo(folder.path, 84)).toBe('8 from 2');
+  expect(await wayTo(folder.path, 155)).toBe('15 from 14');
+  expect(await findMoment(archive, { kind: 'before', statement: 'DROP TABLE t17' })).toBe(16);
+  for (const second of [15, 110])
+    await expect(wayTo(folder.path, second)).rejects.toThrow('has nothing of then');
+});
+
+test('no restore begins from a snapshot that may hold what came later, or from a suspect one first', async () => {
+  using folder = temporaryFolder();
+  const writer = await addStretch(folder.path, 2, 12);
+  await addSnapshot(writer, 10);
+
+  expect(await wayTo(folder.path, 105)).toBe('10 from 2');
+  expect(await wayTo(folder.path, 115)).toBe('11 from 10,2');
+  await writer.note(({ snapshots }) => ({
+    snapshots: snapshots.map((one) => ({ ...one, takenBy: `n${one.index}` })),
+    suspicions: { n10: '2030-01-01T00:00:00.000Z' },
+  }));
+  expect(await wayTo(folder.path, 115)).toBe('11 from 2,10');
+});
+
+test('retention never removes what a promised moment needs, and in the end all else', async () => {
+  using folder = temporaryFolder();
+  const writer = await addStretch(folder.path, 2, 20);
+  for (const index of [7, 12, 17]) await addSnapshot(writer, index);
+
+  for (let second = 35; second <= 205; second += 10) {
+    const kept = retained(writer.archive, 1000 * second);
+    if (kept !== null) await writer.note(() => kept).then(() => writer.sweep());
+    expect(await wayTo(folder.path, second)).toMatch(new RegExp(`^${(second - 5) / 10} from \\d`));
+  }
+
+  expect(await verified(folder.path)).toMatchObject({
+    faults: [],
+    damagedSnapshots: [],
+    restorableTo: 20,
+  });
+  const names = readdirSync(folder.path);
+  expect(names.filter((name) => name.startsWith('snapshot.'))).toHaveLength(2);
+  expect(names.filter((name) => (firstOfPiece(name) ?? 99) < 15)).toEqual([]);
+});
+
+test('a damaged snapshot is named, each object is read once, and a later snapshot still restores', async () => {
+  using folder = temporaryFolder();
+  const writer = await addStretch(folder.path, 2, 12);
+  await addSnapshot(writer, 10);
+  const { store } = writer.archive;
+  const name = `${snapshotName(snapshotAt(2).note)}.0.zst`;
+  await store.put(name, utf8('else'));
+  const get = vi.spyOn(store, 'get');
+
+  const report = await verifyArchive(await openArchive(store), () => undefined);
+
+  expect(report.damagedSnapshots).toEqual([expect.stringContaining(name)]);
+  expect(report.spans).toMatchObject([{ since: snapshotAt(10).note.takenAt }]);
+  expect(get.mock.calls.flat().toSorted()).toEqual(readdirSync(folder.path).toSorted());
+});
+
+test('a snapshot that is damaged at its node does not count in the archive', async () => {
+  using folder = temporaryFolder();
+  const copy = { ...snapshotAt(3), note: snapshotAt(2).note };
+
+  await expect(archiveSnapshot(folderStore(folder.path), copy, () => undefined)).rejects.toThrow(
+    'shop/a.ibd of snapshot 2 is damaged',
+  );
+});
+
+test('of two backups into one place, the older one stops', async () => {
+  using folder = temporaryFolder();
+  const older = await addStretch(folder.path, 2, 3);
+
+  await ArchiveWriter.open({ store: folderStore(folder.path), clusterId: 'shop' });
+
+  await expect(older.save(1)).rejects.toThrow('is written by another');
+});
