@@ -3,7 +3,6 @@ import type { NodeStatus } from '../admin/node-status.ts';
 import { messageOf } from '../base/errors.ts';
 import { MemberHolds, witnessHold } from '../mysql-bridge/snapshot/core/log-holds.ts';
 import type { LogHold } from '../mysql-bridge/snapshot/core/snapshot-status.ts';
-import { heededHolds } from '../mysql-bridge/snapshot/log-compactor.ts';
 import { createProxy } from '../proxy/index.ts';
 import type { NodeProxy } from '../proxy/node-proxy.ts';
 import { logIndex } from '../raft/core/types.ts';
@@ -20,10 +19,9 @@ import { RoomWatch } from './room-watch.ts';
 import type { ServerlessParts } from './serverless.ts';
 import { noServer, passingProxy, serverlessHost, serverlessStatus } from './serverless.ts';
 import { snapshotLimits, snapshotPeers } from './snapshot-wiring.ts';
-import type { NodeAdmin, NodeLogStore, NodeRaft, NodeTransport } from './world.ts';
+import type { NodeAdmin, NodeRaft, NodeTransport } from './world.ts';
 
 interface Parts extends ServerlessParts {
-  readonly store: NodeLogStore;
   readonly raft: NodeRaft;
   readonly transport: NodeTransport;
   readonly proxy: NodeProxy;
@@ -73,7 +71,7 @@ export class Witness {
       read: world.diskUse?.bind(world, config.dataDirectory),
     });
     closers.defer(() => room.close());
-    const parts = { ...shown, store, raft, transport, proxy, room };
+    const parts = { ...shown, raft, transport, proxy, room };
     const reason = `${config.node} is a witness, and no other node leads`;
     const admin = world.createAdmin({
       ...{ self: config.node, members: config.members, logger },
@@ -109,16 +107,11 @@ export class Witness {
     return Promise.resolve();
   }
 
-  /** Its log may be the only one with an entry, so it drops none that a server's node still has. */
-  #keepCompacting({ config, clock, logger, raft, store, room }: Parts, admin: NodeAdmin): void {
+  #keepCompacting({ config, clock, logger, raft }: Parts, admin: NodeAdmin): void {
     const limits = { ...snapshotLimits(config), ...this.#options.world.sizes?.snapshots };
     const look = async (): Promise<void> => {
       const peers = snapshotPeers(await admin.cluster(), raft.status);
-      const heeded = await heededHolds(this.#holds.look(peers, raft.status.firstIndex - 1), {
-        ...{ raft, limits, freeBytes: room.status?.freeBytes ?? Infinity },
-        logBytesBehind: (index) => store.bytesBehind(index),
-      });
-      this.#logHold = witnessHold(peers, heeded);
+      this.#logHold = witnessHold(peers, this.#holds.look(peers, raft.status.firstIndex - 1));
       raft.compact(logIndex(this.#logHold.index));
     };
     const warn = (thrown: unknown): void =>

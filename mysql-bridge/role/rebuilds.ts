@@ -36,7 +36,7 @@ export class Rebuilds {
   #isComplete = false;
   /** Its data is no copy that others could count on: it waits for nobody. */
   #isOutdated = false;
-  /** It began from a snapshot: what it cannot apply, one built from the whole log may. */
+  /** It began from a snapshot: what it cannot apply, the whole log or a later one may cure. */
   #isFromSnapshot = false;
   readonly #seen = new Map<string, { readonly sign: string; readonly sinceMs: number }>();
 
@@ -76,8 +76,7 @@ export class Rebuilds {
    * that had everything once, and cannot apply it now, was changed since.
    */
   covers(gtid: string): boolean {
-    const isLogWhole = this.#parts.raft.status.firstIndex === 1;
-    if (this.#isComplete || (this.#isFromSnapshot && isLogWhole)) return false;
+    if (this.#isComplete || this.#isFromSnapshot) return false;
     return this.#isNoteLost || GtidSet.parse(gtid).subtract(this.#replayed).isEmpty;
   }
 

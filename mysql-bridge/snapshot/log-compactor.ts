@@ -63,7 +63,7 @@ export class LogCompactor {
 }
 
 /** The claims that count. What the log has lost already is held by nobody. */
-export async function heededHolds(
+async function heededHolds(
   claims: readonly HoldClaim[],
   node: Pick<SnapshotParts, 'limits' | 'logBytesBehind' | 'raft'> & { readonly freeBytes: number },
 ): Promise<readonly LogHold[]> {

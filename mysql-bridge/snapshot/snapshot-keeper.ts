@@ -65,13 +65,13 @@ export class SnapshotKeeper implements Omit<SnapshotSupply, 'origin'>, SnapshotS
   }
 
   get status(): SnapshotStatus {
-    const { raft, shelf } = this.#parts;
+    const { shelf } = this.#parts;
     return {
       isTaking: this.#job?.kind === 'take',
       held: shelf.held.map((note) => ({ ...labelOf(note), bytes: bytesOf(note) })),
       fault: this.#failure?.reason ?? null,
       fetching: this.#fetcher.progress,
-      wantedFrom: this.#isMissing ? raft.status.firstIndex - 1 : null,
+      wantedFrom: this.#isMissing ? this.#memory.oldestIndex : null,
       ...this.#memory.known,
       logHold: this.#compactor.hold,
     };
@@ -148,6 +148,7 @@ export class SnapshotKeeper implements Omit<SnapshotSupply, 'origin'>, SnapshotS
   async distrust(untilMs: number): Promise<void> {
     const { raft, shelf } = this.#parts;
     const takenBy = raft.status.id;
+    this.#memory.outgrow(this.#parts.ledger.record.settled.index);
     const origin = await shelf.origin();
     await this.#memory.suspect(
       { takenBy, takenAt: new Date(untilMs).toISOString() },
@@ -223,8 +224,8 @@ export class SnapshotKeeper implements Omit<SnapshotSupply, 'origin'>, SnapshotS
       ({ id, told }) =>
         id === newest?.takenBy && told?.isReplica === true && told.snapshots.fault === null,
     );
-    const { firstIndex, commitIndex: to } = raft.status;
-    const from = newest === undefined ? firstIndex - 1 : newest.index + 1;
+    const to = raft.status.commitIndex;
+    const from = newest === undefined ? this.#memory.oldestIndex : newest.index + 1;
     return this.#fetcher.choose(usual.length > 0 ? usual : peers, {
       from,
       to,

@@ -25,6 +25,8 @@ export async function takeSnapshot(
   const until = async (isSo: () => boolean): Promise<void> => {
     const endsMs = clock.monotonicMs() + waitMsMax;
     while (!isSo() || bridge.status.appliedIndex < index) {
+      // No other node takes one meanwhile, and this one may need theirs.
+      if (bridge.status.standstill !== null) throw new Error('its MySQL cannot apply the log');
       if (clock.monotonicMs() > endsMs)
         throw new Error(
           `its MySQL is ${index - bridge.status.appliedIndex} entries behind the log`,

@@ -15,8 +15,8 @@ const trailLooks = 60;
 const freeBytesMin = 1024 ** 3;
 
 export interface HoldClaim extends LogHold {
-  /** It is being seeded or catches up. To cut it off would make it begin again, for ever. */
-  readonly isMoving: boolean;
+  /** No byte limit applies. One that is seeded or catches up would begin again, for ever. */
+  readonly isUnlimited: boolean;
 }
 
 interface MemberTrack {
@@ -24,6 +24,7 @@ interface MemberTrack {
   readonly fetchingIndex: number | null;
   readonly sign: string;
   readonly stillLooks: number;
+  readonly isWitness: boolean;
 }
 
 /** Remembers how far each member was last seen to be. */
@@ -34,17 +35,18 @@ export class MemberHolds {
   look(peers: readonly SnapshotPeer[], baseIndex: number): readonly HoldClaim[] {
     const tracked = peers.map((peer) => ({ peer, track: this.#track(peer, baseIndex) }));
     this.#tracks = new Map(tracked.map(({ peer, track }) => [peer.id, track]));
-    return tracked.flatMap(
+    const claims = tracked.flatMap(
       ({ peer: { id, told }, track: { index, fetchingIndex, stillLooks } }) => {
         const by = told === null ? `${id}, which is away` : id;
-        const follows = { by, index, isMoving: told !== null && stillLooks < progressLooks };
+        const follows = { by, index, isUnlimited: told !== null && stillLooks < progressLooks };
         if (fetchingIndex === null || stillLooks >= transferLooks) return [follows];
         return [
           follows,
-          { by: `${id}, which fetches a snapshot`, index: fetchingIndex, isMoving: true },
+          { by: `${id}, which fetches a snapshot`, index: fetchingIndex, isUnlimited: true },
         ];
       },
     );
+    return [...claims, ...secondCopy(this.#tracks)];
   }
 
   #track({ id, told }: SnapshotPeer, baseIndex: number): MemberTrack {
@@ -54,6 +56,7 @@ export class MemberHolds {
       fetchingIndex: null,
       sign: '',
       stillLooks: 0,
+      isWitness: false,
     };
     if (told === null) return { ...last, stillLooks: last.stillLooks + 1 };
     // A node that has just started does not know yet how much of its log is committed.
@@ -61,8 +64,20 @@ export class MemberHolds {
     const { fetching } = told.snapshots;
     const sign = `${index} ${fetching?.bytes}`;
     const stillLooks = sign === last.sign ? last.stillLooks + 1 : 0;
-    return { index, fetchingIndex: fetching?.index ?? null, sign, stillLooks };
+    const isWitness = told.mysqlVersion === '';
+    return { index, fetchingIndex: fetching?.index ?? null, sign, stillLooks, isWitness };
   }
+}
+
+/**
+ * What was committed with witnesses alone is in no other server, and their logs seed nobody. So it
+ * stays in this log, whatever its size, until the next best server has it.
+ */
+function secondCopy(tracks: ReadonlyMap<string, MemberTrack>): readonly HoldClaim[] {
+  const servers = [...tracks].filter(([, { isWitness }]) => !isWitness);
+  const [best] = servers.toSorted(([, left], [, right]) => right.index - left.index);
+  if (best === undefined || servers.length === tracks.size) return [];
+  return [{ by: `${best[0]}, the only other copy`, index: best[1].index, isUnlimited: true }];
 }
 
 /** The newest word of each reader, whichever node has seen it. */
@@ -81,8 +96,8 @@ export function claimsOf(
 ): HoldClaim[] {
   const isCopying = snapshotIndex !== undefined && nowMs - Date.parse(seenAt) < backupSilenceMsMax;
   return [
-    { by, index, isMoving: false },
-    ...(isCopying ? [{ by, index: snapshotIndex, isMoving: true }] : []),
+    { by, index, isUnlimited: false },
+    ...(isCopying ? [{ by, index: snapshotIndex, isUnlimited: true }] : []),
   ];
 }
 
@@ -106,10 +121,10 @@ export class ReplicaTrails {
 
 /** Whether the log is kept for somebody who needs `bytes` of it. */
 export function isHeeded(
-  { isMoving }: HoldClaim,
+  { isUnlimited }: HoldClaim,
   sizes: { readonly bytes: number; readonly bytesMax: number; readonly freeBytes: number },
 ): boolean {
-  return sizes.freeBytes >= freeBytesMin && (isMoving || sizes.bytes <= sizes.bytesMax);
+  return sizes.freeBytes >= freeBytesMin && (isUnlimited || sizes.bytes <= sizes.bytesMax);
 }
 
 /** Why the log of a node must go back as far as it does: it may be compacted up to that index. */
@@ -131,8 +146,11 @@ export function oldestHold(facts: {
   return oldestOf([...own, ...heeded]);
 }
 
-/** A witness has no snapshot to give, so its log goes back as far as that of each server. */
-export function witnessHold(peers: readonly SnapshotPeer[], heeded: readonly LogHold[]): LogHold {
+/**
+ * A witness has no snapshot. What it commits with one server has its second copy in this log alone,
+ * so no limit applies: it drops only what every member has, and what no server's log still has.
+ */
+export function witnessHold(peers: readonly SnapshotPeer[], claims: readonly LogHold[]): LogHold {
   const logs = peers.flatMap(({ id, told }) =>
     told === null || told.mysqlVersion === ''
       ? []
@@ -140,7 +158,7 @@ export function witnessHold(peers: readonly SnapshotPeer[], heeded: readonly Log
   );
   return logs.length === 0
     ? { by: 'members that are away', index: 0 }
-    : oldestOf([...logs, ...heeded]);
+    : oldestOf([...logs, ...claims.map(({ by, index }) => ({ by, index }))]);
 }
 
 function oldestOf(holds: readonly LogHold[]): LogHold {

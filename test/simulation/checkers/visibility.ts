@@ -30,6 +30,8 @@ export class VisibilityChecker implements DumpObserver {
   readonly #dumps = new Map<string, Dumped>();
   /** By server: the log index of the newest transaction in this life. */
   readonly #newest = new Map<string, number>();
+  readonly #unjudged: { host: MysqldHost; program: MysqldHost['program']; claim: () => void }[] =
+    [];
   #visible = 0;
   #acks = 0;
   #forced = 0;
@@ -50,6 +52,8 @@ export class VisibilityChecker implements DumpObserver {
   committed(
     host: MysqldHost,
     { gtid, content, by }: Extract<SimMysqlEffect, { readonly kind: 'committed' }>,
+    /** Of the log of its node. */
+    firstIndex = 1,
   ): void {
     this.#visible += 1;
     if (gtid === null) {
@@ -66,6 +70,16 @@ export class VisibilityChecker implements DumpObserver {
       host.process?.log(`forced ${name}`);
       return;
     }
+    // The cut cannot compare what was compacted. Nobody sees it before the server is judged.
+    if (by === 'recovery' && (this.#log.find(name)?.finalIndex ?? Infinity) < firstIndex) {
+      const { program } = host;
+      this.#unjudged.push({
+        host,
+        program,
+        claim: () => this.#log.claim(name, 'G2', { who: `${host.name} serves`, content }),
+      });
+      return;
+    }
     this.#log.claim(name, 'G2', { who: `${host.name} made visible by ${by}`, content });
     const index = this.#log.find(name)?.finalIndex;
     if (index === undefined || by === 'recovery') return;
@@ -76,6 +90,12 @@ export class VisibilityChecker implements DumpObserver {
       () => `${host.name} committed ${name} of log index ${index} behind log index ${before}`,
     );
     this.#newest.set(host.name, index);
+  }
+
+  /** The node has found its server fit to serve. */
+  trusted(node: string): void {
+    for (const { host, program, claim } of this.#unjudged)
+      if (host.host.name === node && host.program === program) claim();
   }
 
   attached(server: string): void {

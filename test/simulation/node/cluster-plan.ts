@@ -85,11 +85,18 @@ export function drawClusterPlan(scenario: string, seed: number, wishes: Wishes):
   const isConfirmedOnce = random.below(0, 3) === 0 ? 1 : 0;
   const whole = {
     ...operated,
-    knobs: { ...operated.knobs, isConfirmedOnce, transactionReaders: 0 },
+    knobs: { ...operated.knobs, ...noSnapshots, isConfirmedOnce, transactionReaders: 0 },
   };
   const compacting = random.below(0, 4) === 0 ? whole : withSnapshots(whole, random);
   return isFromTheStart ? fromTheStart(compacting) : compacting;
 }
+
+const noSnapshots = {
+  snapshotEveryBytes: 0,
+  snapshotsKept: 0,
+  heldLogBytes: 0,
+  snapshotPieceMs: 0,
+};
 
 /** Limits so small that the log is compacted every few seconds. */
 function withSnapshots(plan: RunPlan, random: SeededRandom): RunPlan {

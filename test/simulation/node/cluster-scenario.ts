@@ -336,7 +336,12 @@ class ClusterRun {
         server: {
           committed: (host, effect) => {
             if (effect.gtid === null && this.#unlogged.wrote(host)) return;
-            this.#visibility.committed(host, effect);
+            const machine = this.#cluster.machines.find(({ mysqld }) => mysqld === host);
+            this.#visibility.committed(
+              host,
+              effect,
+              (machine?.raft?.status ?? machine?.disk.content)?.firstIndex,
+            );
           },
           started: (host) => this.#visibility.started(host),
           applierFailed: (host, error) => this.#rebuilds.applierFailed(host.name, error),
@@ -353,8 +358,10 @@ class ClusterRun {
           });
         },
         onGate: (node) => this.#gates.look(node),
-        onRole: (node, state) =>
-          this.#rebuilds.changed(node.id, state, node.bridge?.status.reason ?? ''),
+        onRole: (node, state) => {
+          if (state.kind === 'joining') this.#visibility.trusted(node.id);
+          this.#rebuilds.changed(node.id, state, node.bridge?.status.reason ?? '');
+        },
       },
       count: (what) => this.#count(what),
     });

@@ -126,6 +126,8 @@ export class MysqldHost {
   #diskHangsUntilUs = 0;
   /** What this machine lacks, whatever data its server has; null: nothing. */
   #lack: SimSqlError | null = null;
+  /** The data of a server that takes writes is right by definition, and so are its copies. */
+  #faultOfPrimary: SimSqlError | null = null;
   /** Beside the data folder: from what log the server was built anew. */
   replayed: string | null = null;
   /** In the data folder: it has applied all of that. */
@@ -237,7 +239,7 @@ export class MysqldHost {
     const { engine, applierFault } = this.#program.disk;
     return {
       engine: engine.clone(),
-      applierFault: applierFault === this.#lack ? null : applierFault,
+      applierFault: [this.#lack, this.#faultOfPrimary].includes(applierFault) ? null : applierFault,
     };
   }
 
@@ -401,6 +403,8 @@ export class MysqldHost {
         this.#options.source.close(effect.connection);
         return;
       case 'committed':
+        if (effect.by === 'session')
+          this.#faultOfPrimary = this.#program?.disk.applierFault ?? null;
         this.#options.observer.committed(this, effect);
         return;
       case 'applier-failed':

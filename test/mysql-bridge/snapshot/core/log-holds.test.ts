@@ -5,6 +5,7 @@ import {
   MemberHolds,
   oldestHold,
   ReplicaTrails,
+  witnessHold,
 } from '../../../../mysql-bridge/snapshot/core/log-holds.ts';
 import { toldPeer } from './told-peer.ts';
 
@@ -13,11 +14,22 @@ const sizes = { bytes: 11, bytesMax: 10, freeBytes: 1e12 };
 
 test('a member that is away holds the log where it was last seen, or all of it', () => {
   const holds = new MemberHolds();
-  expect(holds.look(away, 5)).toEqual([{ by: 'n2, which is away', index: 5, isMoving: false }]);
+  expect(holds.look(away, 5)).toEqual([{ by: 'n2, which is away', index: 5, isUnlimited: false }]);
 
-  expect(holds.look([toldPeer('n2', 40)], 5)).toEqual([{ by: 'n2', index: 40, isMoving: true }]);
+  expect(holds.look([toldPeer('n2', 40)], 5)).toEqual([{ by: 'n2', index: 40, isUnlimited: true }]);
 
-  expect(holds.look(away, 5)).toMatchObject([{ index: 40, isMoving: false }]);
+  expect(holds.look(away, 5)).toMatchObject([{ index: 40, isUnlimited: false }]);
+});
+
+test('beside a witness, the only other server holds the log past the limit', () => {
+  const heeded = (third: object) =>
+    new MemberHolds()
+      .look([...away, toldPeer('n3', 90, {}, third)], 5)
+      .filter((claim) => isHeeded(claim, sizes))
+      .map(({ index }) => index);
+
+  expect(heeded({})).toEqual([90]);
+  expect(heeded({ mysqlVersion: '' })).toEqual([90, 5]);
 });
 
 test('a member that has just started holds what it had, though it knows of no commit', () => {
@@ -29,7 +41,10 @@ test('a member that has just started holds what it had, though it knows of no co
 test('a member that answers and gets no further counts as absent after a minute', () => {
   const holds = new MemberHolds();
 
-  const looks = Array.from({ length: 14 }, () => holds.look([toldPeer('n2', 40)], 5)[0]?.isMoving);
+  const looks = Array.from(
+    { length: 14 },
+    () => holds.look([toldPeer('n2', 40)], 5)[0]?.isUnlimited,
+  );
 
   expect(looks.indexOf(false)).toBe(12);
 });
@@ -48,12 +63,12 @@ test('a transfer holds the log through ten minutes without network, and not for 
 });
 
 test('past the limit the log is kept only for who moves, and on a full disk for nobody', () => {
-  const claim = { by: 'n2', index: 1, isMoving: false };
+  const claim = { by: 'n2', index: 1, isUnlimited: false };
 
   expect(isHeeded(claim, { ...sizes, bytes: 10 })).toBe(true);
   expect(isHeeded(claim, sizes)).toBe(false);
-  expect(isHeeded({ ...claim, isMoving: true }, sizes)).toBe(true);
-  expect(isHeeded({ ...claim, isMoving: true }, { ...sizes, freeBytes: 1e9 })).toBe(false);
+  expect(isHeeded({ ...claim, isUnlimited: true }, sizes)).toBe(true);
+  expect(isHeeded({ ...claim, isUnlimited: true }, { ...sizes, freeBytes: 1e9 })).toBe(false);
 });
 
 test('the newest word of a reader counts, for three days', () => {
@@ -90,4 +105,12 @@ test.each([
   expect(
     oldestHold({ isFirstReleaseLetIn: false, logBytes: 11, everyLogBytes: 10, ...holds, ...facts }),
   ).toMatchObject({ index });
+});
+
+test('a witness keeps what a member that is away lacks, however far the others have compacted', () => {
+  const holds = new MemberHolds();
+  holds.look([toldPeer('n2', 40)], 5);
+  const peers = [toldPeer('n1', 900, {}, { firstIndex: 800 }), ...away];
+
+  expect(witnessHold(peers, holds.look(peers, 5))).toEqual({ by: 'n2, which is away', index: 40 });
 });
