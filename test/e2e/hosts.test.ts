@@ -19,6 +19,7 @@ const [init = '', joining = '', node = ''] = [...section.matchAll(/^(binraft .*?
   ([, command = '']) => command,
 );
 const addresses = init.split(' ').slice(2);
+const spare = '10.0.0.4';
 let folder: string;
 let network: HostNetwork;
 let typed = 0;
@@ -31,8 +32,8 @@ beforeAll(async () => {
   const mysql = (await testInstallation()).mysqlCommand ?? [];
   const quoted = mysql.map((word) => `'${word}'`).join(' ');
   writeFileSync(join(bin, 'mysql'), `#!/bin/sh\nexec ${quoted} "$@"\n`, { mode: 0o755 });
-  for (const address of addresses) mkdirSync(join(folder, address));
-  network = await HostNetwork.make(addresses);
+  for (const address of [...addresses, spare]) mkdirSync(join(folder, address));
+  network = await HostNetwork.make([...addresses, spare]);
 });
 
 afterAll(async () => {
@@ -151,4 +152,22 @@ test('a machine that was lost is replaced by a new one under its name', async ()
     const { output } = await typedToEnd(last, 'binraft status');
     return /n3 +follower .* replica +ok/.test(output) ? true : null;
   }, 'the new machine holds everything');
+});
+
+test('a machine with a new name becomes a member by the commands that are printed, and no other file changes', async () => {
+  const [first = ''] = addresses;
+  const settings = readFileSync(join(folder, first, 'node.yaml'), 'utf8');
+
+  const inviting = new Typed(first, `binraft invite n4 --host ${spare} --witness`);
+  const line = await inviting.shows(/ join (\S+)\n/);
+  expect(await typedToEnd(spare, `binraft join ${line}`)).toMatchObject({ status: 0 });
+  const add = await inviting.shows(/then type here: .*( add .*)\n/);
+  const started = new Typed(spare, node);
+  await started.shows(/waits to be added/);
+  const added = await typedToEnd(first, `binraft${add}`);
+
+  expect(added.output).toContain('n4 is a member and votes');
+  await started.shows(/n4 is ready/);
+  expect((await typedToEnd(first, 'binraft doctor')).output).toMatch(/to n4 +ok +all 4/);
+  expect(readFileSync(join(folder, first, 'node.yaml'), 'utf8')).toBe(settings);
 });

@@ -3,6 +3,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { NodeStatus } from '../../admin/node-status.ts';
 import { basePortOf } from '../support/cluster-ports.ts';
 import { eventually } from '../support/eventually.ts';
+import { fillLog } from '../support/fill-log.ts';
 import { LoneNodes } from '../support/lone-nodes.ts';
 import { ReleasedProgram } from '../support/released-program.ts';
 import { type Ended, runCommand } from '../support/run-command.ts';
@@ -80,6 +81,32 @@ test('one command ends links without TLS, also for a node whose folder is emptie
   nodes.start(follower);
   await settled();
   expect(await isTlsRequired()).toEqual([true, true, true]);
+});
+
+test('data of the first release is snapshotted, and its log compacted', async () => {
+  const leader = (await settled()).find(({ proxy }) => proxy.isGateOpen)?.node ?? '';
+  const follower = ids.findLast((id) => id !== leader) ?? '';
+  await nodes.stop(follower);
+  nodes.configure(follower, { snapshots: { everyLogMiB: 1 } });
+  nodes.start(follower);
+  await using app = await nodes.connect(leader);
+  await fillLog(app, 6);
+
+  await eventually(async () => {
+    const { status } = await runCommand([
+      'snapshot',
+      follower,
+      '--admin',
+      nodes.adminAddress(follower),
+    ]);
+    return status === 0 ? true : null;
+  }, 'it takes a snapshot');
+
+  const { snapshots, raft } = await eventually(async () => {
+    const status = await nodes.status(follower);
+    return status.raft.firstIndex > 1 ? status : null;
+  }, 'its log is compacted');
+  expect(snapshots?.held[0]?.index).toBeGreaterThanOrEqual(raft.firstIndex - 1);
 });
 
 function requireTls(): Promise<Ended> {

@@ -8,6 +8,7 @@ import { applierFaultKinds } from '../simulation/node/applier-faults.ts';
 import { faultKinds, sequenceKinds } from '../simulation/node/faults.ts';
 import { folderFaultKinds } from '../simulation/node/folder-faults.ts';
 import { memberFaultKinds } from '../simulation/node/member-faults.ts';
+import { snapshotFaultKinds } from '../simulation/node/snapshot-faults.ts';
 import { faultKinds as raftFaults } from '../simulation/raft/raft-faults.ts';
 import { scenarioOf } from '../simulation/scenarios.ts';
 import { type TextEdit, withEdits } from '../support/planted-source.ts';
@@ -25,6 +26,7 @@ const clusterFaults = [
   ...folderFaultKinds,
   ...applierFaultKinds,
   ...memberFaultKinds,
+  ...snapshotFaultKinds,
 ];
 
 test.each(mutations)(

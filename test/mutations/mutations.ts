@@ -5,6 +5,7 @@ import { raftMembershipMutations } from './catalogue/raft-membership.ts';
 import { raftReadMutations } from './catalogue/raft-reads.ts';
 import { raftReplicationMutations } from './catalogue/raft-replication.ts';
 import { raftVoteMutations } from './catalogue/raft-votes.ts';
+import { snapshotMutations } from './catalogue/snapshots.ts';
 import { wiringMutations } from './catalogue/wiring.ts';
 import type { Mutation } from './mutation.ts';
 
@@ -18,6 +19,7 @@ export const mutations: readonly Mutation[] = [
   ...proxyMutations,
   ...wiringMutations,
   ...peopleMutations,
+  ...snapshotMutations,
 ];
 
 export function mutationOf(id: string): Mutation {

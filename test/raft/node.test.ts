@@ -572,3 +572,11 @@ test('a closed node is silent', async () => {
   await expect(node.readIndex()).rejects.toMatchObject({ code: 'RAFT_SHUTTING_DOWN' });
   expect(node.leaseUntilMs()).toBe(0);
 });
+
+test('nothing is read in front of the log, whatever the disk still holds there', async () => {
+  const { node } = await open({ ...followerStatus, firstIndex: logIndex(10) });
+
+  const reading = node.read({ first: logIndex(9), last: logIndex(10), bytesMax: 1 });
+
+  await expect(reading).rejects.toMatchObject({ code: 'LOG_STORE_COMPACTED' });
+});

@@ -84,6 +84,8 @@ function writeHosts(
     mysql: { ...config.mysql, timeZones: false },
     // Whoever watches is on another host than the nodes.
     admin: { openReads: 'everywhere' },
+    // A minute of a run is a day in the life of a cluster.
+    ...{ snapshots: { everyLogMiB: 1, everyHours: 1 / 60, kept: 1, heldLogMiB: 32 } },
     ...(confirmsOnce && { proxy: { confirmOnce: 'all' } }),
   };
   writePrivateFile(configPath, stringify(placed));

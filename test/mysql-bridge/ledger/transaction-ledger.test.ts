@@ -5,6 +5,7 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { silentLogger } from '../../../base/logger.ts';
 import { GtidSet } from '../../../mysql-bridge/binlog/gtid-set.ts';
+import { encodeCheckpoint } from '../../../mysql-bridge/ledger/ledger-checkpoint.ts';
 import {
   type LedgerLimits,
   type LedgerPace,
@@ -40,6 +41,7 @@ async function openLedger(
     readonly checkpointPath?: string;
     readonly onFailure?: (error: unknown) => void;
     readonly pace?: LedgerPace;
+    readonly snapshots?: readonly string[];
   } = {},
 ): Promise<TransactionLedger> {
   return await TransactionLedger.open({
@@ -47,6 +49,7 @@ async function openLedger(
     checkpointPath: options.checkpointPath ?? null,
     logger: silentLogger,
     limits: smallLimits,
+    snapshots: { held: (options.snapshots ?? []).map((ledger) => ({ ledger })) },
     ...(options.pace !== undefined && { pace: options.pace }),
     onFailure: options.onFailure ?? refuseFailure,
   });
@@ -441,4 +444,49 @@ test('a ledger that is closed in a pause reads nothing more', async () => {
   await settle();
 
   expect(advances).toEqual([1]);
+});
+
+test('a ledger knows what its log has lost wherever it is compacted, and after a start too', async () => {
+  await fc.assert(
+    fc.asyncProperty(steps, fc.nat(), async (plan, draw) => {
+      const { entries, transactions } = buildLog(plan);
+      const raft = new ArrayRaft(entries);
+      raft.commit();
+      const ledger = await openLedger(raft);
+      await ledger.caughtUpTo(logIndex(entries.length));
+      const wanted = logIndex(draw % (entries.length + 1));
+
+      const upTo = await ledger.purge(wanted);
+      raft.change({ firstIndex: logIndex(upTo + 1) });
+      const restarted = await openLedger(raft, { snapshots: [encodeCheckpoint(ledger.record)] });
+
+      const purged = new GtidSet();
+      for (const { gtid } of transactions.filter(({ finalIndex }) => finalIndex <= wanted))
+        purged.add(gtid);
+      const next = transactions.find(({ finalIndex }) => finalIndex > wanted);
+      for (const one of [ledger, restarted]) {
+        expect(one.purged.toString()).toBe(purged.toString());
+        if (next !== undefined) expect(await one.firstIndexToSend(purged)).toBe(next.firstIndex);
+        if (!purged.isEmpty) expect(await one.indexOfApplied(new GtidSet())).toBe(0);
+        await one.close();
+      }
+    }),
+    { numRuns: 50 },
+  );
+});
+
+test('a ledger goes on from a snapshot that has taken the place of its log, with the hash of the others', async () => {
+  const [whole, seeded] = [logOf(30), logOf(30)];
+  const donor = await openLedger(whole);
+  whole.commit(20);
+  await donor.caughtUpTo(logIndex(20));
+  seeded.change({ lastIndex: logIndex(3), commitIndex: logIndex(3) });
+  const ledger = await openLedger(seeded, { snapshots: [encodeCheckpoint(donor.record)] });
+
+  seeded.change({ firstIndex: logIndex(21), lastIndex: logIndex(30), commitIndex: logIndex(30) });
+  whole.commit();
+  await Promise.all([ledger, donor].map((one) => one.caughtUpTo(logIndex(30))));
+
+  expect(ledger.logHash).toBe(donor.logHash);
+  expect(ledger.purged.toString()).toBe(`${serverA}:1-20`);
 });

@@ -1,0 +1,262 @@
+import { execFileSync } from 'node:child_process';
+import { existsSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { createConnection } from 'mysql2/promise';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import type { NodeStatus } from '../../admin/node-status.ts';
+import { BinraftCluster } from '../support/binraft-cluster.ts';
+import { basePortOf } from '../support/cluster-ports.ts';
+import { eventually } from '../support/eventually.ts';
+import { fillLog } from '../support/fill-log.ts';
+import { LoneNodes } from '../support/lone-nodes.ts';
+import type { Ended } from '../support/run-command.ts';
+import { runCommand } from '../support/run-command.ts';
+import { verify } from '../support/verify.ts';
+import { Workload } from '../support/workload.ts';
+
+// One cluster through its years, with writers all along: its log ends somewhere, machines die and
+// others come, and in the end most of it is lost.
+
+const basePort = basePortOf('snapshots');
+const table = 'years.writes';
+const snapshots = { everyLogMiB: 1, kept: 1, heldLogMiB: 24, mebibytesPerSecond: 200 };
+let nodes: LoneNodes;
+let writers: Workload;
+/** Those that run, with a server. */
+let servers = ['n1', 'n2', 'n3'];
+
+beforeAll(async () => {
+  nodes = await LoneNodes.prepared(basePort);
+  for (const id of servers) {
+    nodes.configure(id, { snapshots });
+    nodes.start(id);
+  }
+  await using app = await nodes.connect('n1');
+  await app.query('CREATE DATABASE years');
+  await app.query(`CREATE TABLE ${table} (id VARCHAR(40) PRIMARY KEY, writer_note VARCHAR(80))`);
+  const ports = [...servers, 'n4', 'n5'].map((id) => nodes.ports(id).readWrite);
+  writers = new Workload({
+    ports,
+    user: 'app',
+    password: 'secret',
+    writers: 2,
+    table,
+    restMs: 100,
+  });
+});
+
+afterAll(async () => {
+  await writers?.stop();
+  await nodes?.[Symbol.asyncDispose]();
+});
+
+/** The primary first, once all servers are well. */
+function healthy(): Promise<string[]> {
+  return eventually(async () => {
+    const statuses = await Promise.all(servers.map((id) => nodes.status(id)));
+    const primary = statuses.find(({ proxy }) => proxy.isGateOpen);
+    const isWell = statuses.every(
+      ({ mysql }) =>
+        mysql.health === 'ok' && mysql.appliedIndex + 20 > (primary?.raft.commitIndex ?? 0),
+    );
+    return primary && isWell ? [...new Set([primary.node, ...servers])] : null;
+  }, `${servers} are healthy`);
+}
+
+function seen(
+  id: string,
+  what: string,
+  isSo: (status: NodeStatus) => unknown,
+): Promise<NodeStatus> {
+  return eventually(async () => {
+    const status = await nodes.status(id);
+    return isSo(status) ? status : null;
+  }, `${id} ${what}`);
+}
+
+function order(at: string, ...args: readonly string[]): Promise<Ended> {
+  return runCommand([...args, '--admin', nodes.adminAddress(at)]);
+}
+
+/** Answers an index that the newest snapshot of each replica has. */
+async function growAndSnapshot(mebibytes: number): Promise<number> {
+  return await eventually(async () => {
+    const [primary = '', ...replicas] = await healthy();
+    await using app = await nodes.connect(primary);
+    await fillLog(app, mebibytes);
+    const { commitIndex } = (await nodes.status(primary)).raft;
+    for (const ended of await Promise.all(replicas.map((id) => order(primary, 'snapshot', id))))
+      expect(ended.status, ended.output).toBe(0);
+    return commitIndex;
+  }, 'the replicas have snapshots');
+}
+
+test('every node compacts its log behind a snapshot, the primary behind one of a replica', async () => {
+  const index = await growAndSnapshot(8);
+
+  for (const id of servers) await seen(id, 'compacts', ({ raft }) => raft.firstIndex > index);
+
+  const [primary = ''] = await healthy();
+  const { output } = await order(primary, 'status');
+  expect(output).toContain('is held by');
+  const password = readFileSync(join(nodes.directory, 'binlog.password'), 'utf8').trim();
+  const source = await createConnection({
+    host: '127.0.0.1',
+    port: nodes.ports(primary).binlog,
+    user: 'binlog',
+    password,
+  });
+  const [purged] = await source
+    .query('SELECT @@GLOBAL.gtid_purged AS purged')
+    .finally(() => source.destroy());
+  expect(purged).toEqual([{ purged: expect.stringMatching(/:1-\d+/) }]);
+});
+
+test('a member that is away holds the log up to the limit, and is seeded when it returns later', async () => {
+  const [primary = '', away = ''] = await healthy();
+  await nodes.stop(away, 'SIGKILL');
+  servers = servers.filter((id) => id !== away);
+  const index = await growAndSnapshot(6);
+  const held = await seen(
+    primary,
+    'waits',
+    (status) => status.snapshots?.logHold?.by === `${away}, which is away`,
+  );
+  expect(held.raft.firstIndex).toBeLessThan(index);
+
+  await using app = await nodes.connect(primary);
+  await fillLog(app, 30);
+  for (const id of servers)
+    await seen(id, 'gives up waiting', ({ raft }) => raft.firstIndex > index);
+  nodes.start(away);
+  servers.push(away);
+
+  await healthy();
+  expect(nodes.outputOf(away)).toContain('server-from-snapshot');
+});
+
+test('a wrong address changes nothing', async () => {
+  const [primary = ''] = await healthy();
+  const { membershipIndex } = (await nodes.status(primary)).raft;
+
+  const nobody = await order(primary, 'add', 'n4', '--host', `127.0.0.1:${nodes.ports('n4').raft}`);
+  const another = await order(
+    primary,
+    'add',
+    'n4',
+    '--host',
+    `127.0.0.1:${nodes.ports('n2').raft}`,
+  );
+
+  for (const ended of [nobody, another])
+    expect(ended).toEqual({ status: 1, output: expect.stringContaining('nothing was changed') });
+  expect((await nodes.status(primary)).raft).toMatchObject({ membershipIndex });
+});
+
+test('a dead machine is replaced under a new name, in one attempt, though both ends of the transfer are killed', async () => {
+  const [primary = '', dead = '', donor = ''] = await healthy();
+  await nodes.stop(dead, 'SIGKILL');
+  nodes.editMembers('n4', ['n1', 'n2', 'n3', 'n4']);
+  nodes.configure('n4', { newcomer: true, snapshots: { ...snapshots, mebibytesPerSecond: 2 } });
+  nodes.start('n4');
+  await seen('n4', 'answers', () => true);
+
+  const replacing = order(
+    primary,
+    'replace',
+    dead,
+    'n4',
+    '--host',
+    `127.0.0.1:${nodes.ports('n4').raft}`,
+  );
+  const begun = await seen('n4', 'fetches', (now) => (now.snapshots?.fetching?.bytes ?? 0) > 4e6);
+  expect(begun.snapshots?.fetching?.donor).toBe(donor);
+  nodes.configure('n4', { snapshots });
+  for (const id of [donor, 'n4']) {
+    await nodes.stop(id, 'SIGKILL');
+    nodes.start(id);
+  }
+
+  const { status, output } = await replacing;
+  expect(status, output).toBe(0);
+  expect(output).toMatch(/n4 fetches a snapshot .* MiB from n\d/);
+  expect(output).toContain(`${dead} is no member any more. 1 more node may fail.`);
+  const [, newBytes] = /"newBytes":(\d+)/.exec(nodes.outputOf('n4')) ?? [];
+  expect(Number(newBytes)).toBeLessThan((begun.snapshots?.fetching?.totalBytes ?? 0) - 4e6);
+  servers = [primary, donor, 'n4'];
+  await healthy();
+  expect((await order(donor, 'status')).output).not.toContain(dead);
+  await eventually(
+    async () => ((await order(donor, 'transfer', 'n4')).status === 0 ? true : null),
+    'n4 leads',
+  );
+  await using app = await nodes.connect(donor);
+  await fillLog(app, 1);
+  expect(await order(donor, 'check')).toMatchObject({ status: 0 });
+});
+
+test('a witness takes the place of a server, and one server with it takes writes', async () => {
+  const [primary = '', leaving = '', last = ''] = await healthy();
+  nodes.editMembers('n5', [...servers, 'n5']);
+  nodes.configure('n5', { newcomer: true, witnesses: ['n5'] });
+  nodes.empty('n5');
+  nodes.start('n5');
+  await seen('n5', 'answers', () => true);
+
+  const ended = await order(
+    primary,
+    'replace',
+    leaving,
+    'n5',
+    '--host',
+    `127.0.0.1:${nodes.ports('n5').raft}`,
+  );
+  expect(ended.status, ended.output).toBe(0);
+  for (const id of [leaving, primary]) await nodes.stop(id, 'SIGKILL');
+  servers = [last];
+
+  await healthy();
+  await writers.progress(20);
+  await using app = await nodes.connect('n5');
+  await fillLog(app, 1);
+  expect(existsSync(join(nodes.folder('n5'), 'mysql'))).toBe(false);
+  expect((await order('n5', 'status')).output).toMatch(/n5 +follower .* witness +ok/);
+});
+
+test('what is left of a cluster becomes a new one with every acknowledged write, and never runs again', async () => {
+  const [last = ''] = servers;
+  const recover = [
+    'recover',
+    nodes.folder(last),
+    nodes.folder('n5'),
+    '--port',
+    String(basePort + 50),
+  ];
+  expect(await runCommand([...recover, '--plan'])).toEqual({
+    status: 1,
+    output: expect.stringContaining('stop every node'),
+  });
+  const stopped = writers.stop();
+  for (const id of [last, 'n5']) await nodes.stop(id, 'SIGKILL');
+  const files = (): string =>
+    execFileSync('find', [nodes.folder(last), '-printf', '%p %s %T@\n'], { encoding: 'utf8' });
+  const before = files();
+
+  const { output } = await runCommand([...recover, '--plan']);
+  expect(files()).toBe(before);
+  const [, plan = output] = /--apply (\w+)/.exec(output) ?? [];
+  const directory = join(nodes.directory, 'new');
+  expect(await runCommand([...recover, '--apply', 'another', '--into', directory])).toMatchObject({
+    status: 1,
+  });
+  const applied = await runCommand([...recover, '--apply', plan, '--into', directory]);
+
+  expect(applied.status, applied.output).toBe(0);
+  nodes.start(last);
+  expect((await nodes.ended(last)).output).toContain('was recovered into a new cluster');
+  const history = await stopped;
+  await using cluster = await BinraftCluster.start({ basePort, directory, isFirstStart: true });
+  const { violations, acked } = await verify(cluster, table, [history]);
+  expect(violations).toEqual([]);
+  expect(acked).toBeGreaterThan(100);
+});

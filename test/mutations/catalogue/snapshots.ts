@@ -1,0 +1,118 @@
+import type { Emphasis, Mutation } from '../mutation.ts';
+
+const folder = 'mysql-bridge/snapshot';
+
+/** The log is compacted every second or two, and kept for nobody who is away. */
+function compacting(
+  kinds: readonly string[],
+  knobs: Emphasis['knobs'] = {},
+  everyMs = 4000,
+): Pick<Mutation, 'scenario' | 'emphasis'> {
+  const usual = {
+    snapshotEveryBytes: 1,
+    snapshotsKept: 1,
+    heldLogBytes: 1,
+    snapshotPieceMs: 5,
+    hasWitness: 0,
+  };
+  return {
+    scenario: 'cluster',
+    emphasis: { nodeCount: 3, knobs: { ...usual, ...knobs }, faults: { kinds, everyMs } },
+  };
+}
+
+/** Snapshots of MySQL, and what the log may lose for them. */
+export const snapshotMutations: readonly Mutation[] = [
+  {
+    id: 'compacted-past-the-snapshot',
+    rule: 'G10',
+    breaks: 'A node compacts what its server has applied, and could build no other.',
+    edits: [{ file: `${folder}/log-compactor.ts`, find: 'oldest ?? 0', replace: 'reachedIndex' }],
+    ...compacting(['transfer']),
+  },
+  {
+    id: 'absent-member-holds-nothing',
+    rule: 'G10',
+    breaks: 'The log is not kept for a member that is away, whatever its limit.',
+    edits: [
+      {
+        file: `${folder}/core/log-holds.ts`,
+        find: 'sizes.bytes <= sizes.bytesMax',
+        replace: 'false',
+      },
+    ],
+    ...compacting(['long-absence'], { heldLogBytes: 0 }),
+  },
+  {
+    id: 'copy-counts-unseen',
+    rule: 'G10, H10',
+    breaks: 'A copy counts before its server was looked at again.',
+    edits: [{ file: `${folder}/snapshot-taker.ts`, find: 'bridge.trustedPolls + 2', replace: '0' }],
+    ...compacting(['unlogged-write'], {}, 2500),
+  },
+  {
+    id: 'copied-before-applied',
+    rule: 'G10',
+    breaks: 'A server is copied before it has applied the index of the snapshot.',
+    edits: [
+      {
+        file: `${folder}/snapshot-taker.ts`,
+        find: 'await until(() => raft.describeSnapshot(index) !== null);\n  const meta = raft.describeSnapshot(index);',
+        replace: 'const meta = raft.describeSnapshot(raft.status.appliedIndex);',
+      },
+    ],
+    ...compacting(['applier-waits', 'pause-mysqld']),
+  },
+  {
+    id: 'outdated-server-kept',
+    rule: 'C10',
+    breaks: 'A server that lacks what the log has lost is not built anew.',
+    edits: [
+      {
+        file: 'mysql-bridge/role/core/server-trust.ts',
+        find: "if (purged === '') return fine;",
+        replace: 'return fine;',
+      },
+    ],
+    ...compacting(['long-absence']),
+  },
+  {
+    id: 'purged-forgotten-at-a-start',
+    rule: 'G6',
+    breaks: 'After a start, a ledger takes the beginning of its log for that of the cluster.',
+    edits: [
+      {
+        file: 'mysql-bridge/ledger/ledger-start.ts',
+        find: 'if (index === 0) return',
+        replace: 'return',
+      },
+    ],
+    ...compacting(['long-absence', 'crash-both'], {}, 1200),
+  },
+  {
+    id: 'wrong-copies-trusted',
+    rule: 'G8',
+    breaks: 'A server whose data differs is built anew from a copy of that data.',
+    edits: [
+      {
+        file: 'mysql-bridge/role/rebuilds.ts',
+        find: 'condemned?.isInCopies === true',
+        replace: 'false',
+      },
+    ],
+    ...compacting(['data-differs'], { thinkMs: 6000 }),
+  },
+  {
+    id: 'witness-forgets-the-absent',
+    rule: 'G3',
+    breaks: 'A witness drops entries that one server alone has.',
+    edits: [
+      {
+        file: 'node/witness.ts',
+        find: 'this.#holds.look(peers, raft.status.firstIndex - 1)',
+        replace: '[]',
+      },
+    ],
+    ...compacting(['long-absence', 'empty-folder'], { hasWitness: 1 }),
+  },
+];
