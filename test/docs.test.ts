@@ -63,13 +63,24 @@ test('docs/configuration.md has a whole node.yaml, and every field with its defa
 });
 
 test('every command has its page, with all of its options', () => {
-  const ownPages = ['backup', 'check-history', 'import'];
-  const [, ...commands] = read('cli/main.ts').split(/\.command\('/);
-  const missing = commands.flatMap((text) => {
+  const ownPages = ['check-history', 'import'];
+  const commands = Object.entries({
+    operate: 'cli/main.ts',
+    members: 'cli/members/member-commands.ts',
+    backup: 'cli/backup/backup-commands.ts',
+  }).flatMap(([topic, file]) =>
+    read(file)
+      .split(/\.command\('/)
+      .slice(1)
+      .map((text) => ({ topic, text })),
+  );
+  const missing = commands.flatMap(({ topic, text }) => {
     const name = text.slice(0, text.indexOf("'"));
-    const ownPage = name === 'restore' ? 'backup' : name;
-    const page = read(`docs/${ownPages.includes(ownPage) ? ownPage : 'operate'}.md`);
-    const words = [`binraft ${name}`, ...namesOf(text, /'(--[a-z-]+)/g)];
+    const page = read(`docs/${ownPages.includes(name) ? name : topic}.md`);
+    const words = [
+      `binraft ${name === 'verify' ? 'backup verify' : name}`,
+      ...namesOf(text, /'(--[a-z-]+)/g),
+    ];
     return words.filter((word) => !page.includes(word)).map((word) => `${name}: ${word}`);
   });
   expect(commands.length).toBeGreaterThan(5);
