@@ -18,6 +18,9 @@ const ownQuestion = new RegExp(
     '^kill\\b',
   ].join('|'),
 );
+const variableList = /^select @@[\w.]+(?: ?, ?@@[\w.]+)+$/;
+/** A dump has what any server has committed, though no server logs that of another. */
+const replicaUpdates = /@@(?:global\.)?log_(?:replica|slave)_updates\b/i;
 const endQuestion = /^show (?:binary log status|master status|(?:binary|master) logs)$/;
 const grantsQuestion = /^show grants(?: for current_user(?: ?\(\))?)?$/;
 /** Tools look for the right to read a binlog. The account has it at this port, and at no server. */
@@ -30,6 +33,8 @@ export function routeOf(sql: string): QueryRoute {
   const words = plainStatement(sql)?.toLowerCase().split(/\s+/).join(' ') ?? '';
   if (ownQuestion.test(words)) return { kind: 'source' };
   if (endQuestion.test(words)) return { kind: 'end-of-log' };
+  if (variableList.test(words) && replicaUpdates.test(words))
+    return { kind: 'primary-instead', sql: sql.replace(replicaUpdates, '1 AS `$&`') };
   return grantsQuestion.test(words)
     ? { kind: 'primary-instead', sql: grantsHere }
     : { kind: 'primary' };

@@ -16,3 +16,10 @@ test.each([
 ])('statement %# of a tool goes to whoever has the right answer', (sql, kind) => {
   expect(routeOf(sql).kind).toBe(kind);
 });
+
+test('among other variables too, the source says that it has the updates of all servers', () => {
+  expect(routeOf('SELECT @@global.log_bin,\n @@GLOBAL.log_slave_updates')).toEqual({
+    kind: 'primary-instead',
+    sql: 'SELECT @@global.log_bin,\n 1 AS `@@GLOBAL.log_slave_updates`',
+  });
+});
