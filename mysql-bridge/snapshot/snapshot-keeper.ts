@@ -53,6 +53,7 @@ export class SnapshotKeeper implements Omit<SnapshotSupply, 'origin'>, SnapshotS
   /** As of the last look; null before the first. */
   #peers: readonly SnapshotPeer[] | null = null;
   #job: Job | null = null;
+  #takenMs = -Infinity;
   #failure: { readonly reason: string; readonly count: number; readonly atMs: number } | null =
     null;
 
@@ -234,14 +235,16 @@ export class SnapshotKeeper implements Omit<SnapshotSupply, 'origin'>, SnapshotS
   }
 
   async #isCopyDue(peers: readonly SnapshotPeer[]): Promise<boolean> {
-    const { clock, limits, logBytesBehind, shelf } = this.#parts;
+    const { clock, ledger, limits, logBytesBehind, shelf } = this.#parts;
     if (this.#copyFault !== null || peers.some(({ told }) => told?.snapshots.isTaking))
       return false;
     const { index = 0, takenAt = this.#openedAt } = this.#memory.sound.at(-1) ?? {};
     if (this.#isMissing || isAwaited(peers, index)) return true;
     const since = {
       ...limits,
-      grownBytes: await logBytesBehind(index),
+      // The store counts bytes only once they have left its memory.
+      grownBytes: Math.max(await logBytesBehind(index), ledger.record.settled.index - index),
+      restedLooks: (clock.monotonicMs() - this.#takenMs) / limits.lookMs,
       ageMs: clock.wallMs() - Date.parse(takenAt),
     };
     // Tables are only measured where it matters.
@@ -281,6 +284,7 @@ export class SnapshotKeeper implements Omit<SnapshotSupply, 'origin'>, SnapshotS
   #over(kind: Job['kind'], reason: string | null): void {
     const { clock, logger } = this.#parts;
     this.#job = null;
+    if (kind === 'take') this.#takenMs = clock.monotonicMs();
     if (reason !== null && reason !== this.#failure?.reason)
       logger.warn(kind === 'take' ? 'snapshot-not-taken' : 'snapshot-not-fetched', { reason });
     // A fetch goes on where it was, so another attempt costs nothing.

@@ -45,6 +45,8 @@ export function isSnapshotDue(since: {
   /** Of the log, behind the newest snapshot. */
   readonly grownBytes: number;
   readonly ageMs: number;
+  /** Since this node's last attempt. */
+  readonly restedLooks: number;
   readonly tableBytes: number;
   /** 0: never by itself. */
   readonly everyLogBytes: number;
@@ -52,6 +54,8 @@ export function isSnapshotDue(since: {
 }): boolean {
   const { grownBytes, everyLogBytes, tableBytes } = since;
   if (everyLogBytes === 0 || grownBytes === 0) return false;
+  // One right behind the other would leave no turn to other nodes, whose logs would never end.
+  if (since.restedLooks < 1.5) return false;
   return grownBytes >= Math.max(everyLogBytes, tableBytes) || since.ageMs >= since.everyMs;
 }
 

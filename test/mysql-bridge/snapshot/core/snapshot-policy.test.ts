@@ -37,12 +37,20 @@ test.each([
   [{ grownBytes: 100, tableBytes: 100 }, true],
   [{ grownBytes: 499, tableBytes: 500 }, false],
   [{ grownBytes: 500, tableBytes: 500 }, true],
+  [{ grownBytes: 1e12, restedLooks: 1 }, false],
   [{ grownBytes: 1, ageMs: 1000 }, true],
   [{ grownBytes: 0, ageMs: 1000 }, false],
   [{ grownBytes: 1e12, ageMs: 1000, everyLogBytes: 0 }, false],
 ])('with %j a snapshot is due: %s', (since, isDue) => {
   expect(
-    isSnapshotDue({ everyLogBytes: 100, everyMs: 1000, ageMs: 0, tableBytes: 0, ...since }),
+    isSnapshotDue({
+      everyLogBytes: 100,
+      everyMs: 1000,
+      ageMs: 0,
+      tableBytes: 0,
+      restedLooks: 2,
+      ...since,
+    }),
   ).toBe(isDue);
 });
 
