@@ -4,6 +4,7 @@ import { compileFunction } from 'node:vm';
 import { assert, assertNever } from '../../base/assert.ts';
 import { judgeApplierError } from '../../mysql-bridge/role/core/applier-errors.ts';
 import { hasServer } from '../../mysql-bridge/role/core/role-servers.ts';
+import { condemnationOf } from '../../mysql-bridge/role/core/role-types.ts';
 import { unloggedWrite } from '../../mysql-bridge/role/core/unlogged-writes.ts';
 import { type TextEdit, withEdits } from '../support/planted-source.ts';
 
@@ -25,6 +26,7 @@ const root = new URL('../../', import.meta.url);
 const runtimeImports: Readonly<Record<string, unknown>> = {
   assert,
   assertNever,
+  condemnationOf,
   hasServer,
   judgeApplierError,
   unloggedWrite,

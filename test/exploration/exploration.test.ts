@@ -30,7 +30,7 @@ test.for(testedBounds)(
   },
 );
 
-test('every role was reached but the one for a compacted log, and clients heard everything they can hear (C11)', () => {
+test('every role was reached, and clients heard everything they can hear (C11)', () => {
   const roles: readonly RoleState['kind'][] = [
     'undecided',
     'cutting',

@@ -47,6 +47,7 @@ export class RealDriver implements MysqlUnderTest, AsyncDisposable {
   #source: RealSource | null = null;
   #isUpstreamOwn = false;
   #isFollowing = false;
+  #wasReset = false;
 
   private constructor(mysql: TestMySql, control: Connection, serverUuid: string) {
     this.#mysql = mysql;
@@ -66,6 +67,12 @@ export class RealDriver implements MysqlUnderTest, AsyncDisposable {
   async prepare({ beginsEmpty }: { readonly beginsEmpty: boolean }): Promise<void> {
     await this.#endCase();
     if (this.#mysql.server.state === 'stopped') await this.#startServer();
+    if (this.#wasReset) {
+      // Its dump is doomed, though it may not have ended yet.
+      await this.#bridge?.close();
+      await this.#untilClients(0);
+      [this.#bridge, this.#wasReset] = [null, false];
+    }
     if (this.#bridge === null || this.#bridge.isEnded) await this.#attachBridge();
     this.acknowledgeAll(true);
     const statements = [
@@ -302,6 +309,7 @@ export class RealDriver implements MysqlUnderTest, AsyncDisposable {
   #say(name: string, statement: SimStatement): RealCall {
     const connection = this.#session(name);
     if (statement.kind === 'follow') this.#isFollowing = true;
+    if (statement.kind === 'reset-binary-logs') this.#wasReset = true;
     return new RealCall({
       threadId: connection.threadId,
       hasPlainState: statement.kind === 'flush-binary-logs',
