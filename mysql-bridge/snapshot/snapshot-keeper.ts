@@ -170,8 +170,13 @@ export class SnapshotKeeper implements Omit<SnapshotSupply, 'origin'>, SnapshotS
   }
 
   async discard({ note }: SnapshotCopy): Promise<void> {
-    const { shelf } = this.#parts;
-    await shelf.keep(shelf.held.filter((other) => other !== note).map(({ index }) => index));
+    const { raft, shelf } = this.#parts;
+    const { firstIndex, lastIndex } = raft.status;
+    const others = shelf.held.filter((other) => other !== note).map(({ index }) => index);
+    if (firstIndex === 1 || others.some((index) => firstIndex - 1 <= index && index <= lastIndex))
+      return await shelf.keep(others);
+    // Its note may be all that tells the next start what was before the log: it stays, unused.
+    await this.#memory.suspect(note);
   }
 
   // By itself.
