@@ -1,4 +1,5 @@
-import { readdir, readFile } from 'node:fs/promises';
+import { glob, readdir, readFile, rm } from 'node:fs/promises';
+import { join } from 'node:path';
 import type { Clock } from '../../base/clock.ts';
 import { codeOf } from '../../base/errors.ts';
 import { pathExists } from './machine.ts';
@@ -82,4 +83,13 @@ function sendSignal(pid: number, signal: NodeJS.Signals | 0): boolean {
     if (codeOf(error) === 'ESRCH') return false;
     throw error;
   }
+}
+
+/**
+ * An applier that starts makes a file there to see whether it can, and removes it. If its server is
+ * killed in between, no later one starts: "File exists".
+ */
+export async function removeApplierFiles(temporaryDirectory: string): Promise<void> {
+  for await (const name of glob('SQL_LOAD-*', { cwd: temporaryDirectory }))
+    await rm(join(temporaryDirectory, name), { force: true });
 }

@@ -60,3 +60,8 @@ export async function programsOnPath(name: string, searchPath: string): Promise<
   const found = await Promise.all(candidates.map((path) => pathExists(path)));
   return candidates.filter((_path, index) => found[index]);
 }
+
+/** mysqld runs as root only when it is told to. */
+export function runAs(): 'root' | null {
+  return process.getuid?.() === 0 ? 'root' : null;
+}

@@ -29,7 +29,8 @@ import { fatalCauseOf } from './explain-failure.ts';
 import { writeIdentity } from './identity-file.ts';
 import { isEnding } from './is-ending.ts';
 import { deathLauncher } from './launcher.ts';
-import { dataDirectoryArgument, killLeftBehind } from './left-behind.ts';
+import { dataDirectoryArgument, killLeftBehind, removeApplierFiles } from './left-behind.ts';
+import { runAs } from './machine.ts';
 import type {
   CondemnedMark,
   InternalAccount,
@@ -144,6 +145,7 @@ export class MysqldProcess implements MySqlServer {
       throw this.#otherSecret;
     await this.#writeConfig();
     await rotateErrorLog(this.errorLogPath);
+    await removeApplierFiles(this.#temporaryDirectory);
     await removeSocketFiles(this.socketPath);
     try {
       await this.#startOnce(endsAsked);
@@ -504,8 +506,4 @@ interface Run {
 
 function endedWhileStarting(): MySqlServerError {
   return new MySqlServerError('MYSQL_START_FAILED', 'mysqld was ended while it started');
-}
-
-function runAs(): 'root' | null {
-  return process.getuid?.() === 0 ? 'root' : null;
 }

@@ -247,6 +247,16 @@ test('what SET PERSIST left does not come back at the next start (HAZARDS H10)',
   expect(mysql.server.state).toBe('running');
 });
 
+test('the file of an applier that was killed as it started is gone at the next start', async () => {
+  await using mysql = await startTestMySql();
+  await mysql.server.kill();
+  await writeFile(join(mysql.directory, 'tmp', 'SQL_LOAD-of-its-uuid'), '');
+
+  await mysql.server.start();
+
+  expect(await readdir(join(mysql.directory, 'tmp'))).not.toContain('SQL_LOAD-of-its-uuid');
+});
+
 test('a mysqld that an earlier sidecar left behind is killed before anything else', async () => {
   await using mysql = await startTestMySql();
   const left = mysql.server.pid ?? 0;
