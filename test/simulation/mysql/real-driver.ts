@@ -193,7 +193,6 @@ export class RealDriver implements MysqlUnderTest, AsyncDisposable {
   }
 
   async attach({ isSemisync, excludes, name }: AttachOptions): Promise<RealDump> {
-    const semisync = await this.#clients();
     const dump = await RealDump.open({
       mysql: this.#mysql,
       serverId: 4_000_000 + [...name].reduce((sum, character) => sum + character.charCodeAt(0), 0),
@@ -202,7 +201,8 @@ export class RealDriver implements MysqlUnderTest, AsyncDisposable {
       excludesExecuted: excludes === 'executed',
       nameOf: (gtid) => executedWords(GtidSet.of(gtid), this.#names),
     });
-    if (isSemisync) await this.#untilClients(semisync + 1);
+    // The server counts a replica before it sends to it. The count is no sign: another may leave.
+    await this.#until(() => Promise.resolve(dump.isBegun || dump.isEnded));
     return dump;
   }
 

@@ -35,6 +35,7 @@ export class RealDump implements DumpUnderTest {
   /** Of the present case. */
   transactions: DumpedTransaction[] = [];
   isAcknowledging = false;
+  isBegun = false;
   isEnded = false;
 
   private constructor(client: DumpClient, options: RealDumpOptions) {
@@ -60,6 +61,7 @@ export class RealDump implements DumpUnderTest {
     const dump = new RealDump(client, options);
     client.start(exclude.encode(), {
       onPieces: (pieces) => {
+        dump.isBegun = true;
         for (const piece of pieces) dump.#take(piece);
       },
       onEnd: (error) => dump.#end(error),

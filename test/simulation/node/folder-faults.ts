@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util';
 import type { Random } from '../../../base/random.ts';
 import type { MemberConfig } from '../../../node/config-schema.ts';
 import { pickFrom } from '../kernel/random-streams.ts';
@@ -65,6 +66,8 @@ export function editMembers({
   if (machine.mistake !== null) return;
   const right = cluster.addressesFor(machine);
   const mistake = mistakenList(right, machine, random);
+  // New nodes that agree on a list rightly begin a cluster with it.
+  if (cluster.machines.some((other) => isDeepStrictEqual(other.mistake, mistake))) return;
   if (mistake === null) return;
   const names = mistake.map(({ id, host }) => (id === host ? id : `${id} at ${host}`)).join(', ');
   cluster.simulation.log('operator', `has ${machine.id} name ${names}`, 'news');
