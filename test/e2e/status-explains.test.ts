@@ -59,13 +59,18 @@ afterAll(async () => {
 });
 
 test('of a healthy cluster it says that writes are possible, since when, and how much may fail', async () => {
+  for (const { id } of cluster.nodes)
+    await eventually(
+      async () => (await cluster.nodeStatus(id)).disk ?? null,
+      `${id} knows its disk`,
+    );
   const leader = await cluster.leader();
   const { status, output } = await statusFrom(anotherThan(leader.node));
   expect(status).toBe(0);
   expect(output).toMatch(
     new RegExp(
       `^Writes are possible on ${leader.node} since \\d\\d:\\d\\d UTC \\(.*\\)\\. 1 more node may fail\\.\\n\\n` +
-        'node .*(\\n.+){3}\\n$',
+        'node +raft .*(\\n.+){3}\\n\\nnode +data .*(\\nn\\d +\\d+ MiB .+){3}(\\nThe log of .+)*\\n$',
     ),
   );
 });

@@ -78,11 +78,11 @@ test('up names the port that is taken and who has it, and leaves the folder as i
   }
 });
 
-test('up refuses a folder that holds another number of nodes, and one whose identity is unreadable', async () => {
+test('up refuses a folder that holds more nodes, and one whose identity is unreadable', async () => {
   mkdirSync(data());
   const identity = join(data(), 'cluster.json');
   writeFileSync(identity, '{"clusterId":"11111111-2222","nodes":3}');
-  expect(await up('--nodes', '5')).toMatchObject({ status: 10 });
+  expect(await up('--nodes', '1')).toMatchObject({ status: 10 });
   writeFileSync(identity, '{broken');
   expect(await up()).toMatchObject({ status: 12 });
   expect(readdirSync(data())).toEqual(['cluster.json']);
