@@ -122,6 +122,8 @@ async function killServerWith(sql: string, lastPid: number | null): Promise<numb
 }
 
 test('a statement that ran while two servers died does not get to the third, until somebody allows it', async () => {
+  // A node that is still down from the test before would not hear of the first death.
+  await cluster.settled();
   const first = await killServerWith('SELECT SLEEP(600) AS deadly', null);
   await killServerWith('SELECT SLEEP(601) AS deadly', first);
 
