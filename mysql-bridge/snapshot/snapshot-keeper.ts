@@ -66,10 +66,9 @@ export class SnapshotKeeper implements Omit<SnapshotSupply, 'origin'>, SnapshotS
   }
 
   get status(): SnapshotStatus {
-    const { shelf } = this.#parts;
     return {
       isTaking: this.#job?.kind === 'take',
-      held: shelf.held.map((note) => ({ ...labelOf(note), bytes: bytesOf(note) })),
+      held: this.#memory.intact.map((note) => ({ ...labelOf(note), bytes: bytesOf(note) })),
       fault: this.#failure?.reason ?? null,
       fetching: this.#fetcher.progress,
       wantedFrom: this.#isMissing ? this.#memory.oldestIndex : null,
@@ -176,7 +175,7 @@ export class SnapshotKeeper implements Omit<SnapshotSupply, 'origin'>, SnapshotS
     if (firstIndex === 1 || others.some((index) => firstIndex - 1 <= index && index <= lastIndex))
       return await shelf.keep(others);
     // Its note may be all that tells the next start what was before the log: it stays, unused.
-    await this.#memory.suspect(note);
+    this.#memory.damagedIndex = note.index;
   }
 
   // By itself.
@@ -289,6 +288,7 @@ export class SnapshotKeeper implements Omit<SnapshotSupply, 'origin'>, SnapshotS
   #over(kind: Job['kind'], reason: string | null): void {
     const { clock, logger } = this.#parts;
     this.#job = null;
+    if (reason === null) this.#memory.damagedIndex = null;
     if (kind === 'take') this.#takenMs = clock.monotonicMs();
     if (reason !== null && reason !== this.#failure?.reason)
       logger.warn(kind === 'take' ? 'snapshot-not-taken' : 'snapshot-not-fetched', { reason });

@@ -37,6 +37,8 @@ export class SnapshotMemory {
   readonly #parts: Pick<SnapshotParts, 'clock' | 'mysqlVersion' | 'raft' | 'shelf'>;
   #known: Memory;
   #outgrownIndex = 0;
+  /** Of a copy here, until another has come. It is no suspicion: those of other nodes are good. */
+  damagedIndex: number | null = null;
   #saved: { readonly known: Memory; readonly atMs: number };
 
   constructor(parts: SnapshotParts) {
@@ -49,11 +51,13 @@ export class SnapshotMemory {
     return this.#known;
   }
 
+  get intact(): readonly SnapshotNote[] {
+    return this.#parts.shelf.held.filter(({ index }) => index !== this.damagedIndex);
+  }
+
   /** The snapshots here that a server can begin from and that the log continues, oldest first. */
   get sound(): readonly SnapshotNote[] {
-    return this.#parts.shelf.held.filter(
-      (note) => this.isSound(note) && note.index >= this.oldestIndex,
-    );
+    return this.intact.filter((note) => this.isSound(note) && note.index >= this.oldestIndex);
   }
 
   /** An older snapshot is of no use here. */
