@@ -21,6 +21,7 @@ export class ShelfDisk {
   damaged: readonly SnapshotNote[] = [];
   /** Somebody removed or damaged snapshots here. */
   wasTampered = false;
+  wasEmptied = false;
 
   copy(): ShelfDisk {
     return Object.assign(new ShelfDisk(), this);

@@ -19,7 +19,8 @@ const faultsByKind: FaultTable<SnapshotFaultContext> = {
   'snapshots-damaged': ({ cluster, machine }) => {
     const { shelf } = machine;
     // Of one machine: with all copies of the data gone, nobody can help.
-    if (cluster.machines.some((other) => other !== machine && other.shelf.wasTampered)) return;
+    const others = cluster.machines.filter((other) => other !== machine);
+    if (others.some((other) => other.shelf.wasTampered || other.shelf.wasEmptied)) return;
     shelf.wasTampered = true;
     shelf.damaged = shelf.held;
   },
