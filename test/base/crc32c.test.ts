@@ -23,6 +23,14 @@ test('equals the bit-by-bit definition for any bytes', () => {
   );
 });
 
+test('equals it for long views at any alignment, which the processor takes in blocks', () => {
+  const bytes = Uint8Array.from({ length: 70_000 }, (_, index) => (index * index) % 251);
+  for (let from = 0; from < 9; from += 1) {
+    const view = bytes.subarray(from, bytes.length - from * 8191);
+    expect(crc32c(view)).toBe(bitByBit(view));
+  }
+});
+
 test('can be continued at any cut', () => {
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 100 }), fc.nat(100), (bytes, cut) => {
