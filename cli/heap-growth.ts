@@ -11,6 +11,17 @@ const heapGrowingPercent = 50;
 /** For every heap of this process, worker threads included. To be called before much is alive. */
 export function boundHeapGrowth(): void {
   setFlagsFromString(`--heap-growing-percent=${heapGrowingPercent}`);
+  collectBuffersYoung();
+}
+
+/**
+ * By default each 64 MiB of buffers that pass cost a full collection: a third of the processor time
+ * of a node that replicates large transactions. So they count like the heap, and a quarter of that
+ * brings on a collection of the young generation.
+ */
+export function collectBuffersYoung(): void {
+  setFlagsFromString('--external-memory-accounted-in-global-limit');
+  setFlagsFromString('--scavenger-max-new-space-capacity-mb=4');
 }
 
 /**

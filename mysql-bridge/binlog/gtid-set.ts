@@ -59,10 +59,13 @@ export class GtidSet {
 
   /** By UUID, then tag, as MySQL orders them. */
   get sources(): readonly GtidSource[] {
-    return [...this.#sources.keys()].sort().flatMap((key) => {
-      const source = this.#sources.get(key);
-      return source === undefined ? [] : [{ ...source, intervals: source.intervals.intervals }];
-    });
+    return [...this.#sources]
+      .sort(([left], [right]) => (left < right ? -1 : 1))
+      .map(([, { serverUuid, tag, intervals }]) => ({
+        serverUuid,
+        tag,
+        intervals: intervals.intervals,
+      }));
   }
 
   clone(): GtidSet {

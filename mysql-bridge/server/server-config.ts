@@ -24,7 +24,8 @@ export interface ServerTuning {
 export const defaultTuning: ServerTuning = {
   bufferPoolBytes: 128 * 1024 * 1024,
   maxConnections: 500,
-  replicaWorkers: 4,
+  // Transactions come in bunches, and the coordinator spins while no worker is free.
+  replicaWorkers: 16,
   performanceSchema: false,
   extraOptions: {},
 };

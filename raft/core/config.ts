@@ -64,7 +64,8 @@ export const defaultRaftTimings: Omit<RaftConfig, 'self' | 'initialMembers'> = {
   inflightAppendsMax: 64,
   appendEntriesMax: 1024,
   appendBytesMax: 2 * 1024 * 1024,
-  uncommittedBytesMax: 16 * 1024 * 1024,
+  // Less than the cache of entries, or the leader reads from disk what it has just committed.
+  uncommittedBytesMax: 8 * 1024 * 1024,
 };
 
 /** Relations between limits are checked, not described. */
