@@ -41,7 +41,7 @@ export class SessionMachine {
   readonly #greeting: GreetingReader;
   readonly #gatherer: PacketGatherer;
   readonly #cursors = new StatementCursors();
-  readonly #steps = new TransactionSteps();
+  readonly #steps = new TransactionSteps(() => this.#options.confirmsOnce?.(this.user) === true);
   #effects: SessionEffect[] = [];
   #phase: SessionPhase = 'greeting';
   #response = new ResponseStream(0);
@@ -356,15 +356,11 @@ export class SessionMachine {
       this.#phase = 'gather';
     } else {
       const head = headOf(run.bytes.subarray(wireHeaderBytes), this.inTransaction);
-      this.#beginTurn(verdict, { head, isStep: this.#isStep(run) });
+      const isStep = this.#steps.begin(run, this.#guard.textOf(run), this.#response);
+      this.#beginTurn(verdict, { head, isStep });
       this.#isSending = true;
     }
     this.#takeRun(run);
-  }
-
-  #isStep(run: Run): boolean {
-    const isWanted = this.#options.confirmsOnce?.(this.user) === true;
-    return isWanted && this.#steps.begin(run, this.#guard.textOf(run), this.#response);
   }
 
   /** The client has sent all of a command that does not pass. */

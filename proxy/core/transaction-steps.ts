@@ -1,4 +1,6 @@
+import { fromUtf8 } from '../../base/bytes.ts';
 import { CommandCode } from '../../mysql-bridge/protocol/constants.ts';
+import { beginsWithSet } from './guard/sql-lexer.ts';
 import type { Run } from './wire-cutter.ts';
 
 /**
@@ -22,6 +24,10 @@ const inner: ReadonlySet<string> = new Set([
 ]);
 const opening: ReadonlySet<string> = new Set(['begin', 'start']);
 
+/** A plain MySQL takes it too. Any other way to set the variable switches it off. */
+const choiceName = /@binraft_confirm_once\b/i;
+const choiceOn = /^\s*set\s+@binraft_confirm_once\s*:?=\s*(?:1|true)[\s;]*$/i;
+
 type Step = 'inner' | 'opening' | null;
 
 /** The answer to a command, once it is whole. */
@@ -44,6 +50,13 @@ export class TransactionSteps {
   readonly #prepared = new Map<number, Step>();
   #preparing: Step = null;
   #isStep = false;
+  /** What the session has chosen; null: as its account. */
+  #choice: boolean | null = null;
+  readonly #isOfAccount: () => boolean;
+
+  constructor(isOfAccount: () => boolean) {
+    this.#isOfAccount = isOfAccount;
+  }
 
   /**
    * True: the answer to this command may leave at once, if a transaction is open behind it. `text`:
@@ -54,6 +67,9 @@ export class TransactionSteps {
     text: Uint8Array | null,
     before: { readonly inTransaction: boolean; readonly isAutocommit: boolean },
   ): boolean {
+    if (run.code === CommandCode.resetConnection) this.clear();
+    if (run.code === CommandCode.query && text !== null && beginsWithSet(text)) this.#choose(text);
+    if (!(this.#choice ?? this.#isOfAccount())) return false;
     const isPrepare = run.code === CommandCode.stmtPrepare;
     const step = text === null ? this.#preparedStep(run) : stepOf(text);
     this.#preparing = isPrepare ? step : null;
@@ -79,13 +95,18 @@ export class TransactionSteps {
     if (this.#prepared.size > preparedMax && oldest !== undefined) this.#prepared.delete(oldest);
   }
 
-  /** The server has dropped all statements of the session. */
+  /** The server has dropped all statements and variables of the session. */
   clear(): void {
     this.#prepared.clear();
+    this.#choice = null;
+  }
+
+  #choose(text: Uint8Array): void {
+    const sql = fromUtf8(text);
+    if (choiceName.test(sql)) this.#choice = choiceOn.test(sql);
   }
 
   #preparedStep({ bytes, code, headerBytes }: Run): Step {
-    if (code === CommandCode.resetConnection) this.clear();
     const idAt = headerBytes + 1;
     if (code !== CommandCode.stmtExecute || bytes.length < idAt + 4) return null;
     const id = new DataView(bytes.buffer, bytes.byteOffset).getUint32(idAt, true);
@@ -94,7 +115,7 @@ export class TransactionSteps {
 }
 
 function stepOf(text: Uint8Array): Step {
-  const head = String.fromCharCode(...text.subarray(0, wordBytesMax));
+  const head = fromUtf8(text.subarray(0, wordBytesMax));
   const word = firstWord.exec(head)?.[1]?.toLowerCase() ?? '';
   if (inner.has(word)) return 'inner';
   return opening.has(word) ? 'opening' : null;

@@ -16,6 +16,7 @@ import type { Run } from '../wire-cutter.ts';
 import { withoutAnsi } from './ansi-mode.ts';
 import { KeyChange, mayBeWritten } from './key-change.ts';
 import type { Refusal } from './refusal.ts';
+import { beginsWithSet } from './sql-lexer.ts';
 import type { GuardContext } from './statement.ts';
 import { StatementGuard } from './statement-guard.ts';
 
@@ -203,10 +204,10 @@ export class CommandGuard {
   }
 }
 
-/** Most commands are told by their first letter. */
+/** Most commands are told by their first letters. */
 function isOpening(text: Uint8Array): boolean {
-  const first = text.find((byte) => byte > 0x20) ?? 0;
-  return '#-/AaSs'.includes(String.fromCharCode(first)) && mayBeWritten(fromBytes(text));
+  const first = String.fromCharCode(text.find((byte) => byte > 0x20) ?? 0);
+  return ('#-/Aa'.includes(first) || beginsWithSet(text)) && mayBeWritten(fromBytes(text));
 }
 
 function isWholeErr(packet: Uint8Array): boolean {

@@ -1,3 +1,5 @@
+import { closingQuoteAt } from '../../../base/quoted-text.ts';
+
 /** A piece of a statement. */
 export interface SqlToken {
   /**
@@ -42,6 +44,7 @@ const versionDigits = 5;
 const tokenBytesMax = 64 * 1024;
 
 const byte = (character: string): number => character.charCodeAt(0);
+const setWord: readonly number[] = [...'set'].map(byte);
 const quoteKinds: ReadonlyMap<number, SqlToken['kind']> = new Map([
   [byte("'"), 'text'],
   [byte('"'), 'either'],
@@ -54,6 +57,10 @@ const classes = Uint8Array.from({ length: 256 }, (_, code) => {
   if (isBlank) return 2;
   return code >= 0x80 || /[\w$]/.test(String.fromCharCode(code)) ? 1 : 0;
 });
+
+const blanks = classes.map((kind) => Number(kind === 2));
+/** 1: it neither ends a statement, nor begins or ends what is quoted or commented out. */
+const inert = classes.map((_, code) => Number(!`;/*-#'"\``.includes(String.fromCharCode(code))));
 
 /**
  * Cuts SQL into tokens as MySQL does (`sql/sql_lex.cc`), however the bytes are cut: nothing but the
@@ -124,8 +131,8 @@ export class SqlLexer {
   #code(bytes: Uint8Array, from: number): number {
     let at = from;
     // What is skipped over need not be cut into words.
-    const skipped = this.isSkipping ? 1 : 2;
-    while (at < bytes.length && (classes[bytes[at] ?? 0] ?? 0) >= skipped) at += 1;
+    const passed = this.isSkipping ? inert : blanks;
+    while (at < bytes.length && passed[bytes[at] ?? 0] === 1) at += 1;
     if (at === bytes.length) return at;
     const code = bytes[at] ?? 0;
     if (classes[code] === 1) {
@@ -152,15 +159,14 @@ export class SqlLexer {
   }
 
   #quoted(bytes: Uint8Array, from: number): number {
-    const backslash = this.hasEscapes && this.#quote !== byte('`') ? byte('\\') : -1;
     const quote = this.#quote;
-    let at = from;
-    while (at < bytes.length && bytes[at] !== quote && bytes[at] !== backslash) at += 1;
-    this.#keep(bytes, from, at);
-    if (at === bytes.length) return at;
-    const isEscape = bytes[at] === backslash;
-    this.#place = isEscape ? 'escaped' : 'closing';
-    return isEscape ? this.#keep(bytes, at, at + 1) : at + 1;
+    const at = closingQuoteAt(bytes, from, {
+      quote,
+      hasEscapes: this.hasEscapes && quote !== byte('`'),
+    });
+    this.#keep(bytes, from, Math.min(at, bytes.length));
+    if (at !== bytes.length) this.#place = at < bytes.length ? 'closing' : 'escaped';
+    return at + 1;
   }
 
   #closing(bytes: Uint8Array, at: number): number {
@@ -276,6 +282,12 @@ export class SqlLexer {
   #mark(text: string): void {
     if (!this.isSkipping || text === ';') this.#onToken({ kind: 'mark', text });
   }
+}
+
+/** Tells SET from SELECT without making a string: each statement is asked. */
+export function beginsWithSet(text: Uint8Array): boolean {
+  const at = text.findIndex((code) => code > 0x20);
+  return setWord.every((code, place) => ((text[at + place] ?? 0) | 0x20) === code);
 }
 
 /** The tokens of a whole text that was a token itself. */

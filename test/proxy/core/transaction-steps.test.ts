@@ -90,3 +90,22 @@ test('other accounts wait for each answer', () => {
   session.gate.mayLeave = false;
   expect(isHeld(session, query('SELECT 1'), row(open).bytes)).toBe(true);
 });
+
+const on = query('SET @binraft_confirm_once = 1');
+
+test.each([
+  ['switches it on', false, [on], false],
+  ['switches it off', true, [query(' set @BINRAFT_confirm_once=0')], true],
+  ['sets something else later', false, [on, query('SET NAMES utf8mb4')], false],
+  ['computes the value', false, [on, query('SET @a = 1, @binraft_confirm_once = 1 - @a')], true],
+  ['only quotes it', false, [query(`SET @a = 'SET @binraft_confirm_once = 1'`)], true],
+  ['is reset by its pool', false, [on, command(CommandCode.resetConnection)], true],
+])('a session that %s', (_, isOfAccount, commands, waits) => {
+  const session = SessionUnderTest.loggedIn(modern, { confirmsOnce: () => isOfAccount });
+  for (const asked of commands) {
+    session.client(asked);
+    session.server(ok(open));
+  }
+  session.gate.mayLeave = false;
+  expect(isHeld(session, query('SELECT 1'), row(open).bytes)).toBe(waits);
+});
