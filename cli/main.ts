@@ -29,7 +29,6 @@ import { addMemberCommands } from './members/member-commands.ts';
 import { wholeNumber } from './numbers.ts';
 import { configFileOf, findConfigFile, usualConfigFiles } from './own-node.ts';
 import { runRequireTls } from './require-tls.ts';
-import { runNode } from './run-node.ts';
 import { runSessions } from './sessions.ts';
 import { runSnapshot } from './snapshot.ts';
 import { createTerminal, type Terminal } from './terminal.ts';
@@ -158,16 +157,20 @@ function addNode(program: Command): void {
     .description('run the node of this host, in the foreground')
     .option('--config <file>', `its node.yaml (default: ${usualConfigFiles.join(', or ')})`)
     .option('--check', 'only judge that file and the files it names, and start nothing', false)
-    .action((options: { readonly config?: string; readonly check: boolean }, command: Command) => {
-      const configFile = configFileOf(options.config, command);
-      if (options.check) return checkConfig(configFile, terminal);
-      return untilStopped(clock, (signal) =>
-        runNode(
-          { config: readNodeConfig(configFile), configFile, clock, terminal: onlooker() },
-          signal,
-        ),
-      );
-    });
+    .action(
+      async (options: { readonly config?: string; readonly check: boolean }, command: Command) => {
+        const configFile = configFileOf(options.config, command);
+        if (options.check) return checkConfig(configFile, terminal);
+        // Other commands need not wait until a whole node is loaded.
+        const { runNode } = await import('./run-node.ts');
+        return untilStopped(clock, (signal) =>
+          runNode(
+            { config: readNodeConfig(configFile), configFile, clock, terminal: onlooker() },
+            signal,
+          ),
+        );
+      },
+    );
 }
 
 interface InitArguments {

@@ -12,10 +12,8 @@ import type { CareOptions } from './archive-care.ts';
 import type { LogCopyShell } from './copy-log.ts';
 import type { StoreArguments } from './open-store.ts';
 import { openStore } from './open-store.ts';
-import { proveArchive } from './prove.ts';
 import type { RestoreShell } from './restoration.ts';
 import { runBackup } from './run-backup.ts';
-import { runRestore } from './run-restore.ts';
 import { runVerify } from './run-verify.ts';
 
 export interface BackupCommandShell {
@@ -79,8 +77,8 @@ export function addBackup(program: Command, shell: BackupCommandShell): void {
       const prove: CareOptions['prove'] =
         proveIn === undefined
           ? undefined
-          : (archive, signal) =>
-              proveArchive(
+          : async (archive, signal) =>
+              (await import('./prove.ts')).proveArchive(
                 archive,
                 { directory: resolve(proveIn), port },
                 restoreShell(shell, options),
@@ -147,6 +145,7 @@ export function addRestore(
       const { into, port, exit: isEnding, cluster: isCluster } = options;
       const order = { into: resolve(into), moment: momentOf(options), port, isEnding, isCluster };
       const store = await openStore(target, options);
+      const { runRestore } = await import('./run-restore.ts');
       await untilStopped(clock, (signal) =>
         runRestore(
           { ...order, store, admin: askedAddress(options) },

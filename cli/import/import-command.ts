@@ -1,5 +1,6 @@
 import { resolve } from 'node:path';
 import { readExactPassword } from '../../node/secret-files.ts';
+import { collectBuffersYoung } from '../heap-growth.ts';
 import { askSecret } from './ask-secret.ts';
 import { type OldServerAddress, parseSource } from './old-server.ts';
 import { type ImportShell, runImport } from './run-import.ts';
@@ -20,6 +21,7 @@ export async function importCommand(
     TargetOptions & { readonly from: string; readonly schemas: readonly string[] },
   shell: Omit<ImportShell, 'target'>,
 ): Promise<void> {
+  collectBuffersYoung();
   const target = await findTarget({
     ...options,
     passwordFile: options.passwordFile && resolve(options.passwordFile),

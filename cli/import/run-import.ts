@@ -51,8 +51,13 @@ export interface ImportShell {
   findMySql(): Promise<MySqlInstallation>;
 }
 
-/** Two hide the waits of each other for the quorum; more only wait for the same server. */
-const rowSessions = 2;
+/** They hide the waits of each other for the quorum. */
+const rowSessions = 4;
+/** No statement waits for a quorum round behind the rows of others. Keys are sorted in memory. */
+const rowGreeting = [
+  'SET @binraft_confirm_once = 1',
+  '/*!80027 SET innodb_ddl_buffer_size = 67108864 */',
+];
 /** From here on it takes less time to make the keys of a table at the end. */
 const largeBytes = 8 * 1024 * 1024;
 
@@ -240,6 +245,7 @@ async function copyOnce(
   const judge = new DumpJudge({ ...judgeOptions, large: new Set(large.map(([name]) => name)) });
   const sessions = Array.from({ length: rowSessions }, () => new ClusterSession(target, clock));
   try {
+    await Promise.all(sessions.map((one) => one.greet(rowGreeting)));
     for (const name of look.unmadeSchemas)
       await session.run(`CREATE DATABASE IF NOT EXISTS ${quoteName(name)}`);
     const onProgress = importProgress(terminal, clock, { ...source.size, label: 'copying' });

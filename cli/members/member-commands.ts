@@ -17,8 +17,6 @@ import { configFileOf, usualConfigFiles } from '../own-node.ts';
 import type { Terminal } from '../terminal.ts';
 import { untilStopped } from '../until-stopped.ts';
 import { runAdd, runRemove, runReplace } from './change-members.ts';
-import { runRecover } from './recover.ts';
-import { runRescue } from './rescue.ts';
 import { upgradePlan } from './upgrade-plan.ts';
 
 interface Shell {
@@ -96,8 +94,8 @@ function addRecover(program: Command, shell: Shell): void {
         plan === undefined || into === undefined ? null : { plan, into: resolve(into), port };
       if (options.plan === (apply !== null))
         command.error('error: give --plan, or --apply and --into');
-      return untilStopped(shell.clock, (signal) =>
-        runRecover(
+      return untilStopped(shell.clock, async (signal) =>
+        (await import('./recover.ts')).runRecover(
           { folders: folders.map((folder) => resolve(folder)), apply },
           restoreShell(shell, options),
           signal,
@@ -114,8 +112,12 @@ function addRescue(program: Command, { terminal, clock }: Shell): void {
     .option('--port <number>', 'where it answers, on this host alone', portNumber, 7110)
     .action((options: { readonly config?: string; readonly port: number }, command: Command) => {
       const configFile = configFileOf(options.config, command);
-      return untilStopped(clock, (signal) =>
-        runRescue({ configFile, port: options.port }, { terminal, clock }, signal),
+      return untilStopped(clock, async (signal) =>
+        (await import('./rescue.ts')).runRescue(
+          { configFile, port: options.port },
+          { terminal, clock },
+          signal,
+        ),
       );
     });
 }

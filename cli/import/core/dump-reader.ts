@@ -1,4 +1,5 @@
 import { concatBytes } from '../../../base/bytes.ts';
+import { closingQuoteAt } from '../../../base/quoted-text.ts';
 
 /** A statement of a dump without its delimiter, or a comment line between two of them. */
 export type DumpPart =
@@ -10,7 +11,6 @@ type Place = 'between' | 'code' | 'quoted' | 'block-comment' | 'line-comment';
 
 const byte = (character: string): number => character.charCodeAt(0);
 const newline = byte('\n');
-const backslash = byte('\\');
 const star = byte('*');
 const slash = byte('/');
 const dash = byte('-');
@@ -164,13 +164,12 @@ export class DumpReader {
 
   /** A doubled quote ends the text and begins it anew. */
   #skipQuoted(end: number): void {
-    const data = this.#data;
+    const { length } = this.#data;
     const quote = this.#quote;
-    const mark = quote === byte('`') ? -1 : backslash;
-    let at = this.#at;
-    while (at < end && data[at] !== quote) at += data[at] === mark ? 2 : 1;
-    if (at < end) this.#place = 'code';
-    this.#at = Math.min(at < end ? at + 1 : at, data.length);
+    const at = closingQuoteAt(this.#data, this.#at, { quote, hasEscapes: quote !== byte('`') });
+    if (at < length) this.#place = 'code';
+    // A last backslash is read again, with the byte that it escapes.
+    this.#at = at > length ? Math.max(length - 1, end) : Math.min(at + 1, length);
   }
 
   #statement(end: number): DumpPart {
