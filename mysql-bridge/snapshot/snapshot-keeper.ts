@@ -195,8 +195,10 @@ export class SnapshotKeeper implements Omit<SnapshotSupply, 'origin'>, SnapshotS
   }
 
   async #look(): Promise<void> {
-    const { replicas, shelf } = this.#parts;
+    const { raft, replicas, shelf } = this.#parts;
     const peers = await this.#ask();
+    // Without a leader no later snapshot comes, and this node may be the only one that can lead.
+    if (raft.status.leaderId === null) this.#memory.outgrow(0);
     for (const replica of this.#trails.look(replicas())) this.holdFor(replica);
     await shelf.refresh();
     this.#closing.signal.throwIfAborted();
@@ -219,7 +221,7 @@ export class SnapshotKeeper implements Omit<SnapshotSupply, 'origin'>, SnapshotS
 
   /** A server that cannot be copied gets the snapshots of one replica, as that takes them. */
   async #dueDonation(peers: readonly SnapshotPeer[]): Promise<Donation | null> {
-    const { bridge, limits, logBytesBehind, raft } = this.#parts;
+    const { bridge, ledger, limits, logBytesBehind, raft } = this.#parts;
     const newest = this.#memory.sound.at(-1);
     if (!this.#isMissing) {
       if (bridge.state.kind !== 'primary' || limits.everyLogBytes === 0) return null;
@@ -229,7 +231,7 @@ export class SnapshotKeeper implements Omit<SnapshotSupply, 'origin'>, SnapshotS
       ({ id, told }) =>
         id === newest?.takenBy && told?.isReplica === true && told.snapshots.fault === null,
     );
-    const to = raft.status.commitIndex;
+    const to = Math.max(raft.status.commitIndex, ledger.ledgerIndex);
     const from = newest === undefined ? this.#memory.oldestIndex : newest.index + 1;
     return this.#fetcher.choose(usual.length > 0 ? usual : peers, {
       from,
