@@ -31,6 +31,7 @@ const lookEveryMs = 5_000;
 const workerFlags = [
   '--min-semi-space-size=32',
   '--max-semi-space-size=64',
+  '--single-threaded-gc',
   '--stack-trace-limit=0',
 ];
 const workerPath = new URL('worker.ts', import.meta.url).pathname;

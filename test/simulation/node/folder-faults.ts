@@ -23,7 +23,7 @@ const faultsByKind: FaultTable<FolderFaultContext> = {
   'edit-members': editMembers,
   'empty-folder': ({ cluster, machine, forUs }) => {
     // Alone in its file it would begin a cluster of one, see `mistakenList`.
-    if (machine.mistake?.length === 1 || !cluster.operator.mayRuin(machine)) return;
+    if (machine.mistake?.length === 1 || !cluster.mayRuin(machine)) return;
     // Snapshots are lost on one machine at a time: with all copies gone, nobody can help.
     const isDamaged = ({ shelf }: Machine): boolean =>
       shelf.held.some((one) => shelf.damaged.includes(one));
@@ -142,7 +142,7 @@ function putBack({ cluster, machine, count }: FolderFaultContext): void {
 function mayForget(cluster: SimCluster, machine: Machine): boolean {
   const { entries, hardState } = machine.disk.content;
   const newest = entries.at(-1);
-  if (newest === undefined || !cluster.operator.mayRuin(machine)) return false;
+  if (newest === undefined || !cluster.mayRuin(machine)) return false;
   return cluster.machines.every((other) => {
     if (other === machine) return true;
     const status = other.raft?.status;

@@ -23,7 +23,7 @@ const faultsByKind: FaultTable<MemberFaultContext> = {
   'member-swap': ({ cluster, machine }) => cluster.operator.swap(machine.id),
   'member-replace': ({ cluster, machine }) => cluster.operator.replace(machine.id),
   'lose-node': ({ cluster, machine }) => {
-    if (hasBegun(cluster) && cluster.operator.mayRuin(machine)) machine.loseDisks();
+    if (hasBegun(cluster) && cluster.mayRuin(machine)) machine.loseDisks();
   },
 };
 

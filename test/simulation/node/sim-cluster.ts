@@ -143,6 +143,14 @@ export class SimCluster {
     return best;
   }
 
+  /** A log that is compacted builds no server: then another one must have the right data. */
+  mayRuin(victim: Machine): boolean {
+    const others = this.machines.filter((other) => other !== victim && !other.isWitness);
+    const isCopy = ({ isWhole, mysqld, shelf }: Machine): boolean =>
+      shelf.held.length === 0 || (isWhole && mysqld.canApply && mysqld.mark.text === null);
+    return this.operator.mayRuin(victim) && others.some(isCopy);
+  }
+
   /** The machine whose gate is open under the newest term. */
   get primary(): Machine | null {
     let best: Machine | null = null;
