@@ -6,6 +6,10 @@ export type QueryRoute =
   | { readonly kind: 'source' | 'end-of-log' | 'primary' }
   | { readonly kind: 'primary-instead'; readonly sql: string };
 
+/** Numbers in greetings of this port: none that a server will have given to somebody else. */
+export const ownConnectionIds = { first: 2_000_000_000, count: 100_000_000 } as const;
+const killed = /^kill (?:connection |query )?(\d+)$/;
+
 /** The primary has other values than the source that a dump comes from. */
 const ownVariable =
   '(?:server_id|server_uuid|port|gtid_purged|log_(?:replica|slave)_updates|rpl_semi_sync_[\\w%]+)';
@@ -14,8 +18,7 @@ const ownQuestion = new RegExp(
     `^select @@(?:global\\.)?${ownVariable}$`,
     `^show (?:global )?variables (?:like|where variable_name (?:=|in)) ?\\(?['"]${ownVariable}['"]`,
     '^show (?:replica|slave) status$',
-    // A client takes the number from the greeting. At the primary that is somebody else's.
-    '^kill\\b',
+    '^flush binary logs$',
   ].join('|'),
 );
 const variableList = /^select @@[\w.]+(?: ?, ?@@[\w.]+)+$/;
@@ -23,8 +26,8 @@ const variableList = /^select @@[\w.]+(?: ?, ?@@[\w.]+)+$/;
 const replicaUpdates = /@@(?:global\.)?log_(?:replica|slave)_updates\b/i;
 const endQuestion = /^show (?:binary log status|master status|(?:binary|master) logs)$/;
 const grantsQuestion = /^show grants(?: for current_user(?: ?\(\))?)?$/;
-/** Tools look for the right to read a binlog. The account has it at this port, and at no server. */
-const grantsHere = `SELECT CONCAT('GRANT REPLICATION SLAVE, ', GROUP_CONCAT(privilege_type SEPARATOR ', '),
+/** Tools look for the rights to read and flush a binlog. The account has them only here. */
+const grantsHere = `SELECT CONCAT('GRANT RELOAD, REPLICATION SLAVE, ', GROUP_CONCAT(privilege_type SEPARATOR ', '),
     ' ON *.* TO ', grantee) AS Grants
   FROM information_schema.user_privileges
   WHERE REPLACE(grantee, '''', '') = CURRENT_USER() GROUP BY grantee`;
@@ -32,6 +35,7 @@ const grantsHere = `SELECT CONCAT('GRANT REPLICATION SLAVE, ', GROUP_CONCAT(priv
 export function routeOf(sql: string): QueryRoute {
   const words = plainStatement(sql)?.toLowerCase().split(/\s+/).join(' ') ?? '';
   if (ownQuestion.test(words)) return { kind: 'source' };
+  if (Number(killed.exec(words)?.[1]) >= ownConnectionIds.first) return { kind: 'source' };
   if (endQuestion.test(words)) return { kind: 'end-of-log' };
   if (variableList.test(words) && replicaUpdates.test(words))
     return { kind: 'primary-instead', sql: sql.replace(replicaUpdates, '1 AS `$&`') };

@@ -54,7 +54,7 @@ export function primaryNotReached(reason: string): ErrPacket {
 export const nothingToKill: ErrPacket = {
   number: 1094,
   sqlState: generalState,
-  message: 'Unknown thread id: the binlog port ends no sessions. Send KILL to the read-write port',
+  message: 'Unknown thread id: the binlog port ends none of its own sessions',
 };
 
 export function unknownVariable(name: string): ErrPacket {

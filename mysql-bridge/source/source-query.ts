@@ -52,6 +52,8 @@ export function answerQuery(
   if (show !== undefined) return answerShow(show, facts) ?? refuse(unsupportedQuery());
   const set = /^set\s+(.+)$/is.exec(text)?.[1];
   if (set !== undefined) return answerSet(set, facts);
+  // The end of the log is the beginning of a file anyway.
+  if (/^flush\s+binary\s+logs$/i.test(text)) return { kind: 'variables-set', variables: new Map() };
   return refuse(/^kill\b/i.test(text) ? nothingToKill : unsupportedQuery());
 }
 

@@ -20,6 +20,7 @@ import { type DumpLedger, DumpStream } from './dump-stream.ts';
 import { DumpTimeline } from './dump-timeline.ts';
 import { forOtherServers } from './for-other-servers.ts';
 import { fileAt } from './log-place.ts';
+import { ownConnectionIds } from './query-route.ts';
 import { SourceConnection } from './source-connection.ts';
 import { replicaReplaced, tooManySessions } from './source-error.ts';
 import { checkSourceLimits, defaultSourceLimits, type SourceLimits } from './source-limits.ts';
@@ -102,7 +103,7 @@ export class SourceServer implements AsyncDisposable {
   #accounts: readonly (SourceAccount & InternalAccount)[] = [];
   #relayCount = 0;
   #tls: TlsAcceptor | null = null;
-  #nextConnectionId = 1;
+  #connectionCount = 0;
 
   constructor(options: SourceServerOptions) {
     this.#options = options;
@@ -176,8 +177,8 @@ export class SourceServer implements AsyncDisposable {
       socket.end(encodePacket(writeErr(tooManySessions(this.#limits.sessionsMax)), 0));
       return;
     }
-    const connectionId = this.#nextConnectionId;
-    this.#nextConnectionId = (connectionId % 0xffff_ffff) + 1;
+    const connectionId = ownConnectionIds.first + (this.#connectionCount % ownConnectionIds.count);
+    this.#connectionCount += 1;
     const logger = this.#options.logger.child({ connectionId, peer: socket.remoteAddress });
     const connection: SourceConnection = new SourceConnection({
       socket,

@@ -4,6 +4,7 @@ import { createPool, type Pool, type RowDataPacket } from 'mysql2/promise';
 import { eventually } from '../support/eventually.ts';
 import type { Answer, Site, ToolLogin } from './checks.ts';
 import type { Answers } from './matrix.ts';
+import { changeAsSpirit } from './spirit-way.ts';
 
 // A tool changes a table while an application writes to it, and the primary goes away in the middle
 // of its copy. Each transaction writes the same to a twin: in the end both must be equal.
@@ -14,17 +15,21 @@ const rowCount = 1000;
 const runMsMax = 300_000;
 
 export interface SchemaTool {
-  /** Its program, too. */
+  /** Its program too, unless it is played. */
   readonly name: string;
+  readonly isPlayed?: boolean;
   readonly debian?: readonly string[];
   /** The table that it fills. */
   readonly copy: string;
   /** What somebody types whose first run has ended early. */
   readonly tidying: readonly string[];
-  args(login: ToolLogin): readonly string[];
+  change(login: ToolLogin): Promise<unknown>;
 }
 
-const change = '--alter=ADD note INT';
+const alteration = 'ADD note INT';
+const change = `--alter=${alteration}`;
+const runProgram = (name: string, args: readonly string[]) =>
+  run(name, args, { timeout: runMsMax });
 
 export const schemaTools: readonly SchemaTool[] = [
   {
@@ -34,27 +39,37 @@ export const schemaTools: readonly SchemaTool[] = [
     tidying: ['del', 'ins', 'upd'].map(
       (kind) => `DROP TRIGGER IF EXISTS changed.pt_osc_changed_t_${kind}`,
     ),
-    args: ({ port, user, password }) => [
-      ...[change, '--execute', '--recursion-method=none', '--no-version-check'],
-      ...['--chunk-size=20', '--sleep=0.05'],
-      `h=${host},P=${port},u=${user},p=${password},D=changed,t=t`,
-    ],
+    change: ({ port, user, password }) =>
+      runProgram('pt-online-schema-change', [
+        ...[change, '--execute', '--recursion-method=none', '--no-version-check'],
+        ...['--chunk-size=20', '--sleep=0.05'],
+        `h=${host},P=${port},u=${user},p=${password},D=changed,t=t`,
+      ]),
   },
   {
     // No package has it: it is tried where it is on the PATH.
     name: 'gh-ost',
     copy: '_t_gho',
     tidying: [],
-    args: ({ binlogPort, user, password }) => [
-      ...[change, '--execute', '--allow-on-master', '--assume-rbr', '--database=changed'],
-      ...['--table=t', '--chunk-size=20', '--nice-ratio=3', '--initially-drop-socket-file'],
-      ...[`--host=${host}`, `--port=${binlogPort}`, `--user=${user}`, `--password=${password}`],
-    ],
+    change: ({ binlogPort, user, password }) =>
+      runProgram('gh-ost', [
+        ...[change, '--execute', '--allow-on-master', '--assume-rbr', '--database=changed'],
+        ...['--table=t', '--chunk-size=20', '--nice-ratio=3', '--initially-drop-socket-file'],
+        ...[`--host=${host}`, `--port=${binlogPort}`, `--user=${user}`, `--password=${password}`],
+      ]),
+  },
+  {
+    name: 'spirit',
+    isPlayed: true,
+    copy: '_t_new',
+    tidying: [],
+    change: (login) => changeAsSpirit(login, alteration),
   },
 ];
 
 /** Null when it is not installed. */
-export async function toolVersion({ name }: SchemaTool): Promise<string | null> {
+export async function toolVersion({ isPlayed, name }: SchemaTool): Promise<string | null> {
+  if (isPlayed) return 'played';
   const printed = await run(name, ['--version']).catch(() => null);
   return printed && (/\d+(?:\.\d+)+/.exec(printed.stdout)?.[0] ?? 'unknown');
 }
@@ -83,8 +98,7 @@ async function changeDuring(
   const { port, user, password } = login;
   const pool = createPool({ host, port, user, password, database: 'changed' });
   const ask = async (sql: string) => (await pool.query<RowDataPacket[]>(sql))[0];
-  const runTool = (): Promise<string | null> =>
-    run(tool.name, tool.args(login), { timeout: runMsMax }).then(() => null, String);
+  const runTool = (): Promise<string | null> => tool.change(login).then(() => null, String);
   const ending = new AbortController();
   const writing = keepWriting(pool, ending.signal);
   try {

@@ -108,8 +108,11 @@ test('a tool of the administrator has tables and binlog at one address', async (
   expect((await ask("SELECT REPEAT('x', 20000000) AS text"))?.['text']).toHaveLength(20_000_000);
   expect(await ask(`SELECT LENGTH('${'y'.repeat(3_000_000)}') AS n`)).toEqual({ n: 3_000_000 });
   expect(await ask('SELECT @@port')).toEqual({ '@@port': port });
-  expect((await ask('SHOW GRANTS'))?.['Grants']).toMatch(/REPLICATION SLAVE, .*ALTER.* ON \*\.\*/);
+  expect((await ask('SHOW GRANTS'))?.['Grants']).toMatch(
+    /RELOAD, REPLICATION SLAVE, .*ALTER.* ON \*\.\*/,
+  );
   await expect(ask(`KILL ${tool.threadId}`)).rejects.toMatchObject({ errno: 1094 });
+  await tool.query('FLUSH BINARY LOGS');
   await expect(ask('SET GLOBAL read_only = 1')).rejects.toThrow(/PROXY_SETTING_REFUSED/);
   await expect(replica.query('SELECT * FROM t')).rejects.toThrow(/only what a replica asks/);
   replica.destroy();

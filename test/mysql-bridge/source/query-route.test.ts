@@ -10,7 +10,9 @@ test.each([
   ['SELECT @@GLOBAL.SERVER_UUID', 'source'],
   ['select /* tool */@@global.log_slave_updates', 'source'],
   ["SHOW VARIABLES LIKE 'rpl_semi_sync_master_enabled';", 'source'],
-  ['/* tool */ KILL QUERY 7', 'source'],
+  ['/* tool */ KILL QUERY 2000000007', 'source'],
+  ['KILL 7', 'primary'],
+  ['FLUSH BINARY LOGS', 'source'],
   ['SHOW  MASTER\nSTATUS', 'end-of-log'],
   ['show /* tool */ grants for current_user()', 'primary-instead'],
 ])('statement %# of a tool goes to whoever has the right answer', (sql, kind) => {
