@@ -1,5 +1,6 @@
 import type { SysbenchReport } from './core/sysbench-report.ts';
 import type { Turn } from './environment.ts';
+import { MemberWork } from './member-work.ts';
 import { readSettings, withSql } from './sql.ts';
 import { database, type Link, prepareTables, runLoad, type SysbenchTest } from './sysbench.ts';
 import type { RunningSystem, StartSystem } from './systems/system.ts';
@@ -73,8 +74,10 @@ async function measure(
 ): Promise<void> {
   const { test, threads, link } = load;
   turn.doing(`${test.replace('oltp_', '')} ${threads}`);
+  const work = await MemberWork.ofContender();
   const report = await runLoad(turn, system.endpoints, load);
   const behindMs = load.awaitsFollowers ? await catchUpMs(turn, system) : null;
+  const { cpuMicroseconds } = await work.per(report.transactions);
   if (report.reconnects > 0) {
     turn.note(`${report.reconnects} sessions were lost and opened again during ${test}`);
   }
@@ -83,6 +86,7 @@ async function measure(
     x: threads,
     metrics: {
       throughput: report.transactionsPerSecond,
+      cpuMicroseconds,
       ignoredErrors: report.ignoredErrors,
       ...(behindMs === null ? {} : catchUpMetrics(report, behindMs)),
     },

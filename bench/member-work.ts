@@ -1,6 +1,6 @@
 import { readFile } from 'node:fs/promises';
+import { descendantsOf } from '../test/support/processes.ts';
 import { type ProcessWork, parseProcessWork } from './core/process-text.ts';
-import type { Metric } from './core/sample.ts';
 import { BenchError } from './errors.ts';
 
 /** `USER_HZ`: what proc(5) counts in on every architecture of Linux that Node runs on. */
@@ -22,7 +22,12 @@ export class MemberWork {
     return new MemberWork(pids, await workOf(pids));
   }
 
-  async per(count: number): Promise<Partial<Record<Metric, number>>> {
+  /** Of all that the benchmark has started and that runs now: one contender, without its load. */
+  static async ofContender(): Promise<MemberWork> {
+    return await MemberWork.begin(descendantsOf(process.pid));
+  }
+
+  async per(count: number): Promise<Record<'cpuMicroseconds' | 'diskKiB' | 'writtenKiB', number>> {
     const now = await workOf(this.#pids);
     const before = this.#before;
     return {

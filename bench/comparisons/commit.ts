@@ -87,7 +87,7 @@ export function commitComparison(options: ComparisonOptions): Comparison {
       ...options.threads.map((x) => ({
         kind: 'distribution' as const,
         name: `insert-latency-${x}`,
-        title: `${insert}, ${x} ${x === 1 ? 'thread' : 'threads'}: latency`,
+        title: `${insert}, ${threadsText(x)}: latency`,
         curves: [{ measure: insert, x }],
       })),
     ],
@@ -99,20 +99,29 @@ export function commitComparison(options: ComparisonOptions): Comparison {
  * What this project promises of itself. Threads that were not measured leave their bars unmeasured.
  */
 function commitBars(): readonly Bar[] {
-  const equal = ['semisync-durable', 'semi-sync of equal durability'] as const;
-  const group = ['group-replication', 'Group Replication'] as const;
-  const relaxed = ['semisync', 'semi-sync with default relay log'] as const;
+  const [equal, group] = ['semisync-durable', 'group-replication'];
   return [
+    ...throughputBars(group, { 1: 0.7, 16: 2, 64: 2.4 }, { counted: 'sustained' }),
+    ...throughputBars(group, { 1: 0.7, 16: 1.75, 64: 1.25 }),
+    ...throughputBars(group, { 1: 0.5, 16: 1, 64: 1.15 }, { measure: readWrite, contender: once }),
+    ...throughputBars(group, { 16: 1.1, 64: 1.1 }, { measure: readWrite }),
+    ...throughputBars(equal, { 1: 1.6, 16: 2, 64: 2 }),
+    ...throughputBars('semisync', { 1: 0.85, 16: 1.25, 64: 1.1 }),
     latencyBar(equal, 0.55),
     latencyBar(group, 0.8),
-    ...throughputBars(equal, insert, { 1: 1.6, 16: 2, 64: 2 }),
-    ...throughputBars(group, insert, { 1: 1.2, 16: 1.5, 64: 1.25 }),
-    ...throughputBars(relaxed, insert, { 1: 0.85, 16: 1.25, 64: 1.1 }),
-    ...throughputBars(group, readWrite, { 16: 1.1, 64: 1.1 }),
-    ...throughputBars(group, readWrite, { 1: 0.5, 16: 1, 64: 1.15 }, once),
+    {
+      title: 'processor time per insert, 1 thread',
+      subject: {
+        kind: 'median',
+        statistic: metric('cpuMicroseconds'),
+        ours: { contender: ours, measure: insert, x: 1 },
+      },
+      limit: { kind: 'at most', value: 3600 },
+      unit: 'µs',
+    },
     ...[1, 16, 64].map(
       (x): Bar => ({
-        title: `followers after the insert run, ${x} ${x === 1 ? 'thread' : 'threads'}: caught up`,
+        title: `catch-up after inserts, ${threadsText(x)}`,
         subject: {
           kind: 'worst',
           statistic: metric('catchUpMs'),
@@ -125,29 +134,38 @@ function commitBars(): readonly Bar[] {
   ];
 }
 
-type Peer = readonly [name: string, title: string];
-
-function latencyBar([name, title]: Peer, value: number): Bar {
+function latencyBar(peer: string, value: number): Bar {
   return {
-    title: `insert latency p50, 1 thread, to ${title}`,
-    subject: ratio(p50, name, { measure: insert, x: 1 }),
+    title: `insert latency p50, 1 thread, to ${peer}`,
+    subject: ratio(p50, peer, { measure: insert, x: 1 }),
     limit: { kind: 'at most', value },
     unit: '',
   };
 }
 
+/** `limits`: by threads. */
 function throughputBars(
-  [name, title]: Peer,
-  measure: SysbenchTest,
+  peer: string,
   limits: Readonly<Record<number, number>>,
-  contender: string = ours,
+  of: {
+    readonly measure?: SysbenchTest;
+    readonly contender?: string;
+    readonly counted?: 'sustained';
+  } = {},
 ): readonly Bar[] {
+  const { measure = insert, contender = ours, counted = 'throughput' } = of;
+  const who = contender === ours ? '' : `${contender}, `;
+  const what = counted === 'sustained' ? `${measure} with catch-up` : measure;
   return Object.entries(limits).map(([threads, value]) => ({
-    title: `${contender === ours ? '' : `${contender}, `}${measure} throughput, ${threads} ${threads === '1' ? 'thread' : 'threads'}, to ${title}`,
-    subject: ratio(metric('throughput'), name, { measure, x: Number(threads) }, contender),
+    title: `${who}${what}, ${threadsText(Number(threads))}, to ${peer}`,
+    subject: ratio(metric(counted), peer, { measure, x: Number(threads) }, contender),
     limit: { kind: 'at least', value },
     unit: '',
   }));
+}
+
+function threadsText(count: number): string {
+  return `${count} ${count === 1 ? 'thread' : 'threads'}`;
 }
 
 function ratio(

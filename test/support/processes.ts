@@ -20,6 +20,16 @@ export function processesNaming(text: string): number[] {
   return readdirProc().filter((pid) => commandLine(pid).includes(text));
 }
 
+/** Its children, theirs, and so on. */
+export function descendantsOf(ancestor: number): number[] {
+  const children = Map.groupBy(readdirProc(), (pid) =>
+    Number(statOf(`/proc/${pid}/stat`)?.[parentField]),
+  );
+  const below = (pid: number): number[] =>
+    (children.get(pid) ?? []).flatMap((child) => [child, ...below(child)]);
+  return below(ancestor);
+}
+
 function readdirProc(): number[] {
   return readdirSync('/proc')
     .filter((name) => /^\d+$/.test(name))
@@ -99,6 +109,7 @@ export function processorSecondsOf(pid: number): number | null {
 
 /** Fields of a stat file of proc(5) behind the name, which may hold anything. */
 const stateField = 0;
+const parentField = 1;
 const userTicksField = 11;
 const kernelTicksField = 12;
 const startTimeField = 19;
