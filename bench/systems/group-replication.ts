@@ -1,4 +1,5 @@
 import { messageOf } from '../../base/errors.ts';
+import { defaultTuning } from '../../mysql-bridge/server/server-config.ts';
 import type { Turn } from '../environment.ts';
 import { BenchError } from '../errors.ts';
 import { type SqlEndpoint, withSql } from '../sql.ts';
@@ -111,7 +112,7 @@ async function check(
       await requireGlobals('group member', query, 'VARIABLES', {
         ...durableSettings,
         group_replication_single_primary_mode: 'ON',
-        replica_parallel_workers: '4',
+        replica_parallel_workers: String(defaultTuning.replicaWorkers),
       });
     });
     const members = await membersOf(turn, member);

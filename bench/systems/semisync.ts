@@ -1,3 +1,4 @@
+import { defaultTuning } from '../../mysql-bridge/server/server-config.ts';
 import type { Turn } from '../environment.ts';
 import { BenchError } from '../errors.ts';
 import { type SqlEndpoint, withSql } from '../sql.ts';
@@ -118,7 +119,7 @@ async function check(parts: {
         ...durableSettings,
         ...relayLog,
         super_read_only: 'ON',
-        replica_parallel_workers: '4',
+        replica_parallel_workers: String(defaultTuning.replicaWorkers),
       });
       await requireGlobals('semi-sync replica', query, 'STATUS', {
         Rpl_semi_sync_replica_status: 'ON',
