@@ -16,6 +16,7 @@ import { addBackup, addRestore } from './backup/backup-commands.ts';
 import { type CheckArguments, runCheckNodes } from './check.ts';
 import { checkConfig } from './check-config.ts';
 import { type CheckHistoryArguments, runCheckHistory } from './check-history.ts';
+import { admitNewcomer } from './hosts/admit-newcomer.ts';
 import { runDoctor } from './hosts/doctor.ts';
 import { invitationPort } from './hosts/host-settings.ts';
 import { runInit, runInitInto } from './hosts/init.ts';
@@ -220,7 +221,7 @@ function addHosts(program: Command): void {
     .option('--config <file>', `the node.yaml here (default: ${usualConfigFiles.join(', or ')})`)
     .option('--host <host>', 'of a machine that is to be added under a new name')
     .option('--witness', 'that one only votes and keeps the log, without MySQL', false)
-    .action((names: readonly string[], options: InviteArguments, command: Command) => {
+    .action(async (names: readonly string[], options: InviteArguments, command: Command) => {
       const { host, witness: isWitness } = options;
       if (host === undefined ? isWitness : names.length !== 1)
         command.error(
@@ -228,13 +229,13 @@ function addHosts(program: Command): void {
         );
       const newcomer = host === undefined ? {} : { newcomer: { host, isWitness } };
       const configFile = configFileOf(options.config, command);
-      return untilStopped(clock, (signal) =>
-        runInvite(
-          { configFile, names, ...newcomer, port: invitationPort },
-          { terminal, clock },
-          signal,
-        ),
-      );
+      const shell = { terminal, clock };
+      await untilStopped(clock, async (signal) => {
+        await runInvite({ configFile, names, ...newcomer, port: invitationPort }, shell, signal);
+        const [node = ''] = names;
+        if (host !== undefined && !signal.aborted)
+          await admitNewcomer(configFile, { node, host }, { ...shell, signal });
+      });
     });
 }
 

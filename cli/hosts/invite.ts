@@ -3,7 +3,6 @@ import { peerPorts } from '../../admin/reach-route.ts';
 import type { Clock } from '../../base/clock.ts';
 import { OperationalError } from '../../base/errors.ts';
 import { FatalError } from '../../base/fatal.ts';
-import { addressText } from '../../base/host.ts';
 import { configOf, configRefusal, judgeNodeConfig } from '../../node/config.ts';
 import type { MemberConfig, NodeConfig } from '../../node/config-schema.ts';
 import { usualMember } from '../../node/member-book.ts';
@@ -14,7 +13,6 @@ import { aborted } from '../aborted.ts';
 import { lookForMySql } from '../locate-mysql.ts';
 import { asTyped } from '../own-command.ts';
 import { checkPortsFree } from '../ports.ts';
-import { quoteForShell } from '../shell-words.ts';
 import type { Terminal } from '../terminal.ts';
 import { PortGreeter } from './greeting.ts';
 import { accountFiles, type HostSettings, laterSettings } from './host-settings.ts';
@@ -85,12 +83,6 @@ export async function runInvite(
     throw new OperationalError('INVITATION_OVER', message);
   }
   if (outcome === 'stopped') terminal.line(`The line is worth nothing now; ${again}.`);
-  if (outcome === 'joined' && newcomer !== undefined) {
-    const address = addressText(newcomer.host, self.raftPort);
-    terminal.line(
-      `Start its node, then type here: ${asTyped('binraft add')} ${names[0]} --host ${quoteForShell(address)}`,
-    );
-  }
 }
 
 interface Newcomer {

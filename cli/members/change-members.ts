@@ -17,9 +17,11 @@ const pollMs = 500;
 /** A node that has not answered the leader by then is off, or somewhere else. */
 const arrivalMs = 10_000;
 
-interface Shell {
+export interface MemberShell {
   readonly terminal: Terminal;
   readonly clock: Clock;
+  /** Ends the waiting for a new member, which goes on by itself. */
+  readonly signal?: AbortSignal;
 }
 
 /**
@@ -28,7 +30,7 @@ interface Shell {
 export async function runRemove(
   admin: AdminAddress,
   node: string,
-  { terminal, clock }: Shell,
+  { terminal, clock }: MemberShell,
 ): Promise<void> {
   const cluster = await fetchCluster(admin);
   if (summarize(cluster, clock.wallMs()).areWritesPossible) {
@@ -49,7 +51,7 @@ export async function runRemove(
 export async function runAdd(
   admin: AdminAddress,
   newcomer: Omit<MemberRequest, 'kind'>,
-  shell: Shell,
+  shell: MemberShell,
 ): Promise<void> {
   await change(admin, { ...newcomer, kind: 'add' });
   await untilVoting(admin, newcomer.node, shell);
@@ -59,7 +61,7 @@ export async function runAdd(
 export async function ensureMember(
   admin: AdminAddress,
   newcomer: Omit<MemberRequest, 'kind'>,
-  shell: Shell,
+  shell: MemberShell,
 ): Promise<void> {
   if (isMember(await fetchCluster(admin), newcomer.node))
     await untilVoting(admin, newcomer.node, shell);
@@ -70,7 +72,7 @@ export async function ensureMember(
 export async function runReplace(
   admin: AdminAddress,
   { old, ...newcomer }: Omit<MemberRequest, 'kind'> & { readonly old: string },
-  shell: Shell,
+  shell: MemberShell,
 ): Promise<void> {
   if (old === newcomer.node)
     throw failed(`${old} keeps its name: start it with an empty folder, and it is seeded`);
@@ -83,12 +85,12 @@ export async function runReplace(
 async function untilVoting(
   admin: AdminAddress,
   node: string,
-  { terminal, clock }: Shell,
+  { terminal, clock, signal }: MemberShell,
 ): Promise<void> {
   const begunMs = clock.monotonicMs();
   let answeredMs = begunMs;
   let isHere = false;
-  for (; ; await clock.delay(pollMs)) {
+  for (; signal?.aborted !== true; await clock.delay(pollMs)) {
     // The node that is asked may be the donor, and restart.
     const cluster = await fetchCluster(admin).catch((thrown: unknown) => {
       if (clock.monotonicMs() - answeredMs > orderTimeoutMs) throw thrown;

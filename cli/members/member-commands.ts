@@ -3,7 +3,6 @@ import type { Command } from 'commander';
 import { InvalidArgumentError } from 'commander';
 import { summarize } from '../../admin/cluster-summary.ts';
 import type { MemberRequest } from '../../admin/member-change.ts';
-import type { Clock } from '../../base/clock.ts';
 import { isHost, readAddress } from '../../base/host.ts';
 import type { MemberAddress } from '../../raft/core/membership.ts';
 import { fetchCluster } from '../admin-client.ts';
@@ -14,20 +13,15 @@ import { restoreShell, withServer } from '../backup/backup-commands.ts';
 import { defaultBasePort, localPorts } from '../local-cluster.ts';
 import { portNumber } from '../numbers.ts';
 import { configFileOf, usualConfigFiles } from '../own-node.ts';
-import type { Terminal } from '../terminal.ts';
 import { untilStopped } from '../until-stopped.ts';
+import type { MemberShell } from './change-members.ts';
 import { runAdd, runRemove, runReplace } from './change-members.ts';
 import { upgradePlan } from './upgrade-plan.ts';
-
-interface Shell {
-  readonly terminal: Terminal;
-  readonly clock: Clock;
-}
 
 type AddArguments = AskingArguments & { readonly host?: MemberAddress };
 
 /** The commands by which nodes come and go. */
-export function addMemberCommands(program: Command, shell: Shell): void {
+export function addMemberCommands(program: Command, shell: MemberShell): void {
   const withHost = (command: Command): Command =>
     asking(command).option(
       '--host <host[:port]>',
@@ -81,7 +75,7 @@ interface RecoverArguments extends ServerArguments {
   readonly into?: string;
 }
 
-function addRecover(program: Command, shell: Shell): void {
+function addRecover(program: Command, shell: MemberShell): void {
   withServer(program.command('recover'))
     .description('make a new cluster from the nodes that are left, when most are lost for good')
     .argument('<folders...>', 'their data folders')
@@ -104,7 +98,7 @@ function addRecover(program: Command, shell: Shell): void {
     });
 }
 
-function addRescue(program: Command, { terminal, clock }: Shell): void {
+function addRescue(program: Command, { terminal, clock }: MemberShell): void {
   program
     .command('rescue')
     .description('run the MySQL of this node alone, read-only, when most nodes are lost for good')

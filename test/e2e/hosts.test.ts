@@ -154,19 +154,18 @@ test('a machine that was lost is replaced by a new one under its name', async ()
   }, 'the new machine holds everything');
 });
 
-test('a machine with a new name becomes a member by the commands that are printed, and no other file changes', async () => {
+test('a machine with a new name becomes a member by its invitation, and no other file changes', async () => {
   const [first = ''] = addresses;
   const settings = readFileSync(join(folder, first, 'node.yaml'), 'utf8');
 
   const inviting = new Typed(first, `binraft invite n4 --host ${spare} --witness`);
   const line = await inviting.shows(/ join (\S+)\n/);
   expect(await typedToEnd(spare, `binraft join ${line}`)).toMatchObject({ status: 0 });
-  const add = await inviting.shows(/then type here: .*( add .*)\n/);
+  await inviting.shows(/Start its node/);
   const started = new Typed(spare, node);
-  await started.shows(/waits to be added/);
-  const added = await typedToEnd(first, `binraft${add}`);
 
-  expect(added.output).toContain('n4 is a member and votes');
+  expect(await inviting.ended, inviting.output).toBe(0);
+  expect(inviting.output).toContain('n4 is a member and votes');
   await started.shows(/n4 is ready/);
   expect((await typedToEnd(first, 'binraft doctor')).output).toMatch(/to n4 +ok +all 4/);
   expect(readFileSync(join(folder, first, 'node.yaml'), 'utf8')).toBe(settings);
