@@ -47,7 +47,8 @@ export async function loadTurn(turn: Turn, start: StartSystem, plan: LoadPlan): 
   await prepareTables(turn, system.primary);
   await catchUpMs(turn, system);
   turn.doing('warm up');
-  const seconds = plan.warmUpSeconds / plan.tests.length;
+  // sysbench takes whole seconds.
+  const seconds = Math.ceil(plan.warmUpSeconds / plan.tests.length);
   for (const test of plan.tests) {
     await runLoad(turn, system.endpoints, { test, threads: warmUpThreads, seconds });
   }
