@@ -143,12 +143,19 @@ export class SimCluster {
     return best;
   }
 
-  /** A log that is compacted builds no server: then another one must have the right data. */
   mayRuin(victim: Machine): boolean {
-    const others = this.machines.filter((other) => other !== victim && !other.isWitness);
-    const isCopy = ({ isWhole, mysqld, shelf }: Machine): boolean =>
-      shelf.held.length === 0 || (isWhole && mysqld.canApply && mysqld.mark.text === null);
-    return this.operator.mayRuin(victim) && others.some(isCopy);
+    return this.operator.mayRuin(victim) && this.hasCopyBesides(victim);
+  }
+
+  /** A compacted log builds no server: with every copy of the data gone, nobody can help. */
+  hasCopyBesides(victim: Machine): boolean {
+    const isCopy = ({ disk, mysqld, shelf }: Machine): boolean =>
+      disk.content.entries[0]?.index === 1 ||
+      (mysqld.canApply &&
+        mysqld.mark.text === null &&
+        shelf.held.some((one) => !shelf.damaged.includes(one)));
+    const others = this.machines.filter((one) => one !== victim && one.isWhole && !one.isWitness);
+    return this.machines.every(({ shelf }) => shelf.held.length === 0) || others.some(isCopy);
   }
 
   /** The machine whose gate is open under the newest term. */

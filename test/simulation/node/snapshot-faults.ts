@@ -21,6 +21,7 @@ const faultsByKind: FaultTable<SnapshotFaultContext> = {
     // Of one machine: with all copies of the data gone, nobody can help.
     const others = cluster.machines.filter((other) => other !== machine);
     if (others.some((other) => other.shelf.wasTampered || other.shelf.wasEmptied)) return;
+    if (others.some(({ ruin }) => ruin !== null) && !cluster.hasCopyBesides(machine)) return;
     shelf.wasTampered = true;
     shelf.damaged = shelf.held;
   },
