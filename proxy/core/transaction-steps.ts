@@ -24,9 +24,10 @@ const inner: ReadonlySet<string> = new Set([
 ]);
 const opening: ReadonlySet<string> = new Set(['begin', 'start']);
 
-/** A plain MySQL takes it too. Any other way to set the variable switches it off. */
+/** A plain MySQL takes it too. Any other statement that names the variable switches it off. */
 const choiceName = /@binraft_confirm_once\b/i;
 const choiceOn = /^\s*set\s+@binraft_confirm_once\s*:?=\s*(?:1|true)[\s;]*$/i;
+const atSign = 0x40;
 
 type Step = 'inner' | 'opening' | null;
 
@@ -68,8 +69,8 @@ export class TransactionSteps {
     before: { readonly inTransaction: boolean; readonly isAutocommit: boolean },
   ): boolean {
     if (run.code === CommandCode.resetConnection) this.clear();
-    if (run.code === CommandCode.query && text !== null && beginsWithSet(text)) this.#choose(text);
-    if (!(this.#choice ?? this.#isOfAccount())) return false;
+    if (text !== null) this.#choose(run, text);
+    if (!this.#isOn) return false;
     const isPrepare = run.code === CommandCode.stmtPrepare;
     const step = text === null ? this.#preparedStep(run) : stepOf(text);
     this.#preparing = isPrepare ? step : null;
@@ -101,9 +102,14 @@ export class TransactionSteps {
     this.#choice = null;
   }
 
-  #choose(text: Uint8Array): void {
+  get #isOn(): boolean {
+    return this.#choice ?? this.#isOfAccount();
+  }
+
+  #choose({ code }: Run, text: Uint8Array): void {
+    if (!(this.#isOn ? text.includes(atSign) : beginsWithSet(text))) return;
     const sql = fromUtf8(text);
-    if (choiceName.test(sql)) this.#choice = choiceOn.test(sql);
+    if (choiceName.test(sql)) this.#choice = code === CommandCode.query && choiceOn.test(sql);
   }
 
   #preparedStep({ bytes, code, headerBytes }: Run): Step {
