@@ -45,7 +45,7 @@ export interface HostNeeds {
 const mebibyte = 1024 * 1024;
 const gibibyte = 1024 * mebibyte;
 /** Of a node and its server, besides the buffer pool. */
-const memoryMiB = 700;
+const memoryMiB = 830;
 /** The log keeps everything. */
 const freeBytesAdvised = 10 * gibibyte;
 const syncMsAdvised = 10;

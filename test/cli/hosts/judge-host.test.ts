@@ -46,7 +46,7 @@ test('what keeps a node from starting has failed; what only hurts it later is a 
     expect.stringMatching(/^warning: disk space: 1\.0 GiB free/),
   ]);
   expect(complaints({ openFilesMax: 1024, memoryBytes: gibibyte / 2 })).toEqual([
-    expect.stringMatching(/^warning: memory: 512 MiB: .* 828 MiB/),
+    expect.stringMatching(/^warning: memory: 512 MiB: .* 958 MiB/),
     expect.stringMatching(/^warning: open files: at most 1024: .* needs 8000/),
   ]);
 });
