@@ -3,8 +3,8 @@ import type { Donation, SnapshotWish } from './core/donor-choice.ts';
 import { chooseDonation } from './core/donor-choice.ts';
 import { transferLooks } from './core/log-holds.ts';
 import { roomFault } from './core/snapshot-policy.ts';
-import type { SnapshotPeer, TransferProgress } from './core/snapshot-status.ts';
-import { isSameSnapshot } from './core/snapshot-status.ts';
+import type { DamagedCopy, SnapshotPeer, TransferProgress } from './core/snapshot-status.ts';
+import { isSameSnapshot, labelOf } from './core/snapshot-status.ts';
 import type { SnapshotMemory } from './snapshot-memory.ts';
 import type { SnapshotNote } from './snapshot-note.ts';
 import { bytesOf } from './snapshot-note.ts';
@@ -20,6 +20,7 @@ export class SnapshotFetcher {
   readonly #parts: SnapshotParts;
   readonly #memory: SnapshotMemory;
   #progress: TransferProgress | null = null;
+  #damaged: DamagedCopy | null = null;
   /** When bytes came last. */
   #movedMs: number;
 
@@ -44,11 +45,27 @@ export class SnapshotFetcher {
     };
   }
 
+  get damaged(): DamagedCopy | null {
+    return this.#damaged;
+  }
+
+  /** Who finds a copy damaged says so, and its donor takes it out of its offer. */
+  hear(peers: readonly SnapshotPeer[]): void {
+    for (const { id, told } of peers) {
+      if (told === null) continue;
+      const { damaged, held } = told.snapshots;
+      if (damaged?.donor === this.#parts.raft.status.id) this.#memory.judgeCopy(damaged, 'damaged');
+      const own = this.#damaged;
+      if (own?.donor === id && !held.some((one) => isSameSnapshot(one, own))) this.#damaged = null;
+    }
+  }
+
   /** A donor that is gone is waited for as long as it would take to begin again. */
   choose(peers: readonly SnapshotPeer[], range: SnapshotRange): Donation | null {
     const { clock, limits, shelf } = this.#parts;
     const spentMs = (1000 * (this.#progress?.bytes ?? 0)) / limits.bytesPerSecond;
-    return chooseDonation(peers, {
+    const donors = peers.filter(({ id }) => id !== this.#damaged?.donor);
+    return chooseDonation(donors, {
       ...range,
       isSound: (snapshot) => this.#memory.isSound(snapshot),
       begun: shelf.begun,
@@ -87,11 +104,12 @@ export class SnapshotFetcher {
     };
     try {
       await shelf.fetch(copy, { signal, onPiece });
+      this.#memory.judgeCopy(snapshot, 'intact');
       logger.info('snapshot-fetched', { index, donor, newBytes: fresh.bytes });
       return copy.note;
     } catch (thrown) {
       if (thrown instanceof SnapshotDamagedError) {
-        await this.#memory.suspect(snapshot);
+        this.#damaged = { ...labelOf(snapshot), donor };
         await shelf.dropBegun();
       }
       throw thrown;

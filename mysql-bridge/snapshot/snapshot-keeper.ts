@@ -71,6 +71,7 @@ export class SnapshotKeeper implements Omit<SnapshotSupply, 'origin'>, SnapshotS
       held: this.#memory.intact.map((note) => ({ ...labelOf(note), bytes: bytesOf(note) })),
       fault: this.#failure?.reason ?? null,
       fetching: this.#fetcher.progress,
+      damaged: this.#fetcher.damaged,
       wantedFrom: this.#isMissing ? this.#memory.oldestIndex : null,
       ...this.#memory.known,
       logHold: this.#compactor.hold,
@@ -175,7 +176,7 @@ export class SnapshotKeeper implements Omit<SnapshotSupply, 'origin'>, SnapshotS
     if (firstIndex === 1 || others.some((index) => firstIndex - 1 <= index && index <= lastIndex))
       return await shelf.keep(others);
     // Its note may be all that tells the next start what was before the log: it stays, unused.
-    this.#memory.damagedIndex = note.index;
+    this.#memory.judgeCopy(note, 'damaged');
   }
 
   // By itself.
@@ -290,7 +291,6 @@ export class SnapshotKeeper implements Omit<SnapshotSupply, 'origin'>, SnapshotS
   #over(kind: Job['kind'], reason: string | null): void {
     const { clock, logger } = this.#parts;
     this.#job = null;
-    if (reason === null) this.#memory.damagedIndex = null;
     if (kind === 'take') this.#takenMs = clock.monotonicMs();
     if (reason !== null && reason !== this.#failure?.reason)
       logger.warn(kind === 'take' ? 'snapshot-not-taken' : 'snapshot-not-fetched', { reason });
@@ -303,6 +303,7 @@ export class SnapshotKeeper implements Omit<SnapshotSupply, 'origin'>, SnapshotS
     const peers = await this.#parts.peers();
     this.#peers = peers;
     this.#memory.hear(...peers.map(({ told }) => told?.snapshots));
+    this.#fetcher.hear(peers);
     return peers;
   }
 

@@ -2,6 +2,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { z } from 'zod';
 import { joinReaders } from './core/log-holds.ts';
 import type { SnapshotLabel, SnapshotStatus } from './core/snapshot-status.ts';
+import { isSameSnapshot } from './core/snapshot-status.ts';
 import { canRunOn, isSuspect, joinSuspicions } from './core/snapshot-trust.ts';
 import type { SnapshotNote } from './snapshot-note.ts';
 import type { SnapshotParts } from './snapshot-parts.ts';
@@ -37,8 +38,8 @@ export class SnapshotMemory {
   readonly #parts: Pick<SnapshotParts, 'clock' | 'mysqlVersion' | 'raft' | 'shelf'>;
   #known: Memory;
   #outgrownIndex = 0;
-  /** Of a copy here, until another has come. It is no suspicion: those of other nodes are good. */
-  damagedIndex: number | null = null;
+  /** Copies here. That is no suspicion: those of other nodes are good. */
+  #damaged: readonly SnapshotLabel[] = [];
   #saved: { readonly known: Memory; readonly atMs: number };
 
   constructor(parts: SnapshotParts) {
@@ -52,7 +53,17 @@ export class SnapshotMemory {
   }
 
   get intact(): readonly SnapshotNote[] {
-    return this.#parts.shelf.held.filter(({ index }) => index !== this.damagedIndex);
+    return this.#parts.shelf.held.filter(
+      (note) => !this.#damaged.some((one) => isSameSnapshot(one, note)),
+    );
+  }
+
+  /** What was found of this node's copy of a snapshot. */
+  judgeCopy(snapshot: SnapshotLabel, found: 'damaged' | 'intact'): void {
+    const { intact } = this;
+    this.#damaged = this.#parts.shelf.held.filter((note) =>
+      isSameSnapshot(note, snapshot) ? found === 'damaged' : !intact.includes(note),
+    );
   }
 
   /** The snapshots here that a server can begin from and that the log continues, oldest first. */

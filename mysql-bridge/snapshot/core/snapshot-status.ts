@@ -10,6 +10,11 @@ export interface SnapshotLabel {
   readonly mysqlVersion: string;
 }
 
+/** The copy of a snapshot on one node. */
+export interface DamagedCopy extends SnapshotLabel {
+  readonly donor: string;
+}
+
 /** By node: its snapshots up to this time may hold wrong data. */
 export type Suspicions = Readonly<Record<string, string>>;
 
@@ -49,6 +54,8 @@ export interface SnapshotStatus {
   /** Why the last attempt to take or fetch one failed; null when it did not, or there was none. */
   readonly fault: string | null;
   readonly fetching: TransferProgress | null;
+  /** What it has fetched and found damaged, until the donor offers that no more. */
+  readonly damaged?: DamagedCopy | null;
   /** It lacks a sound snapshot of this index or a later one; null: it lacks none. */
   readonly wantedFrom: number | null;
   readonly suspicions: Suspicions;
