@@ -10,7 +10,9 @@ import { DeadlyStatements } from './deadly-statements.ts';
 /** What sessions lost so shortly before a server was seen to end, they lost by it. */
 const beforeMs = 5000;
 /** So long the last of them may take to say so. */
-const afterMs = 200;
+const afterMs = 1000;
+/** Those that say so together are told together. */
+const gatherMs = 5;
 const cutsMax = 10_000;
 const expiryMs = 10_000;
 
@@ -40,7 +42,7 @@ export class StatementWatch {
       options.server.onExit((exit) => {
         // Who asks a server to end, by SHUTDOWN say, did no harm to it.
         if (exit.isSudden === true && exit.status !== 0) void this.#serverDied();
-      }),
+      }, 'at-once'),
       // A refusal ends without anybody saying so.
       options.clock.every(expiryMs, () => {
         if (this.#deadly.all.length > 0) this.#merge([]);
@@ -70,14 +72,16 @@ export class StatementWatch {
 
   /**
    * The next leader may serve within a fraction of a second: what is known is told at once, and the
-   * rest when it has come.
+   * rest as it comes.
    */
   async #serverDied(): Promise<void> {
     const { clock } = this.#options;
     const diedMs = clock.monotonicMs();
-    const blamed = this.#blame(diedMs, new Set());
-    await clock.delay(afterMs);
-    this.#blame(diedMs, blamed);
+    let blamed = this.#blame(diedMs, new Set());
+    while (clock.monotonicMs() - diedMs < afterMs) {
+      await clock.delay(gatherMs);
+      blamed = blamed.union(this.#blame(diedMs, blamed));
+    }
   }
 
   /**

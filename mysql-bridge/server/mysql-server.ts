@@ -127,5 +127,9 @@ export interface MySqlServer {
    * Says in the data folder that it has had all that was noted: from now on it is worth keeping.
    */
   markComplete(): Promise<void>;
-  onExit(listener: (exit: MySqlExit) => void): () => void;
+  onExit(
+    listener: (exit: MySqlExit) => void,
+    /** Before its error log is read and its files are removed, which wait for the disk. */
+    when?: 'at-once',
+  ): () => void;
 }

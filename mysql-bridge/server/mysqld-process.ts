@@ -86,7 +86,7 @@ export class MysqldProcess implements MySqlServer {
   /** What mysqld says; the logs of runs before are beside it. */
   readonly errorLogPath: string;
   readonly #temporaryDirectory: string;
-  readonly #listeners = new Set<(exit: MySqlExit) => void>();
+  readonly #listeners = new Map<(exit: MySqlExit) => void, boolean>();
   readonly #disk: DataDisk;
   #launcher: readonly string[] = [];
   #run: Run | null = null;
@@ -229,8 +229,8 @@ export class MysqldProcess implements MySqlServer {
     await markComplete(this.dataDirectory);
   }
 
-  onExit(listener: (exit: MySqlExit) => void): () => void {
-    this.#listeners.add(listener);
+  onExit(listener: (exit: MySqlExit) => void, when?: 'at-once'): () => void {
+    this.#listeners.set(listener, when === 'at-once');
     return () => this.#listeners.delete(listener);
   }
 
@@ -327,16 +327,18 @@ export class MysqldProcess implements MySqlServer {
     if (run.isOver) return;
     run.isOver = true;
     run.stopTrimming();
+    const { exitCode: status, signalCode: signal } = run.child;
+    const isSudden = run.isSudden || !run.isEndWanted;
+    const early = { status, signal, wanted: run.isEndWanted, isSudden, lastErrors: words };
+    for (const [listener, isEarly] of this.#listeners) if (isEarly) listener(early);
     const lastErrors = [...(await lastErrorsOf(this.errorLogPath).catch(() => [])), ...words];
     await removeSocketFiles(this.socketPath).catch(() => undefined);
     // Only now, or the next start could lose its new socket to this clean-up.
     this.#run = null;
     this.#isReady = false;
-    const { exitCode: status, signalCode: signal } = run.child;
-    const isSudden = run.isSudden || !run.isEndWanted;
-    const exit = { status, signal, wanted: run.isEndWanted, isSudden, lastErrors };
+    const exit = { ...early, wanted: run.isEndWanted, lastErrors };
     run.exited.resolve(exit);
-    for (const listener of this.#listeners) listener(exit);
+    for (const [listener, isEarly] of this.#listeners) if (!isEarly) listener(exit);
   }
 
   async #end(signal: 'SIGKILL' | 'SIGTERM', deadlineMs: number | null): Promise<void> {

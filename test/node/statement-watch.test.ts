@@ -40,7 +40,7 @@ function node() {
     clock.advance(1000);
     await settle();
   };
-  return { watch, die, told, published };
+  return { watch, die, told, published, clock, exit: () => exited(crash) };
 }
 
 test('what ran when two servers died is refused here, and the other nodes are told each time', async () => {
@@ -68,4 +68,15 @@ test('a suspect that any server has lived through is cleared on all nodes', asyn
   watch.hear({ kind: 'ended', digest });
   expect(published.at(-1)).toEqual([]);
   expect(told.at(-1)).toEqual({ kind: 'allow', digest });
+});
+
+test('a session that tells only after the death is passed on before another node can serve', async () => {
+  const { clock, exit, told, watch } = node();
+  exit();
+  for (const _ of ['one session', 'another']) {
+    watch.hear({ kind: 'cut', digest });
+    clock.advance(10);
+    await settle();
+    expect(told).toMatchObject([{ suspects: [{ digest, deaths: 1 }] }]);
+  }
 });
