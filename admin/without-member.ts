@@ -1,5 +1,7 @@
+import { isServerReady } from '../mysql-bridge/role/core/role-servers.ts';
 import type { Membership } from '../raft/core/membership.ts';
 import type { ClusterStatus, NodeStatus } from './node-status.ts';
+import { reachedOf } from './node-status.ts';
 
 /**
  * The same cluster once this node is no member: to be judged by `summarize` before anything
@@ -14,6 +16,14 @@ export function withoutMember(cluster: ClusterStatus, id: string): ClusterStatus
         member.kind === 'reached' ? { ...member, status: without(member.status, id) } : member,
       ),
   };
+}
+
+/** Whether no other node has a MySQL that could be the primary, or be copied. */
+export function hasLastServer(cluster: ClusterStatus, id: string): boolean {
+  const servers = reachedOf(cluster).filter(
+    ({ mysql: { role, standstill = null } }) => isServerReady(role) && standstill === null,
+  );
+  return servers.length === 1 && servers[0]?.node === id;
 }
 
 /** One that leads hands leadership on before it goes: until then it says how the others are. */

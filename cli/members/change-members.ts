@@ -4,7 +4,7 @@ import { bodyOfRequest } from '../../admin/member-change.ts';
 import type { ClusterStatus, NodeStatus } from '../../admin/node-status.ts';
 import { reachedOf } from '../../admin/node-status.ts';
 import { transferText } from '../../admin/transfer-text.ts';
-import { withoutMember } from '../../admin/without-member.ts';
+import { hasLastServer, withoutMember } from '../../admin/without-member.ts';
 import type { Clock } from '../../base/clock.ts';
 import { OperationalError } from '../../base/errors.ts';
 import { answerOf, askNode, fetchCluster } from '../admin-client.ts';
@@ -39,6 +39,8 @@ export async function runRemove(
       throw failed(`without ${node} nobody could write: ${after.reason}. Start the others first`);
     }
   }
+  if (hasLastServer(cluster, node))
+    throw failed(`${node} has the only MySQL that works: wait until another node has its data`);
   await change(admin, { kind: 'remove', node });
   const { failuresSurvived } = summarize(await fetchCluster(admin), clock.wallMs());
   terminal.line(`${node} is no member any more. ${mayFail(failuresSurvived)}`);

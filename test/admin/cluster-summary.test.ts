@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { summarize } from '../../admin/cluster-summary.ts';
 import type { ClusterStatus, MemberStatus, NodeStatus } from '../../admin/node-status.ts';
-import { withoutMember } from '../../admin/without-member.ts';
+import { hasLastServer, withoutMember } from '../../admin/without-member.ts';
 import { emptyMembership, membershipOfVoters } from '../../raft/core/membership.ts';
 import { logIndex, nodeId, term } from '../../raft/core/types.ts';
 import { nodeStatus } from '../support/node-status.ts';
@@ -322,4 +322,12 @@ test.each([
   const connected = others === dead ? ['n2'] : ['n2', 'n3'];
   const after = summarize(withoutMember(clusterOf(leader('n1', connected), ...others), id), nowMs);
   expect(after).toMatchObject({ areWritesPossible: isPossible, failuresSurvived: 0 });
+});
+
+test('the only node whose server works is known, though the others vote', () => {
+  const rebuilding = (id: string) => node(id, { mysql: { role: 'rebuilding' } });
+  const first = leader('n1', ['n2', 'n3']);
+  const alone = clusterOf(first, rebuilding('n2'), rebuilding('n3'));
+  expect(['n1', 'n2'].filter((id) => hasLastServer(alone, id))).toEqual(['n1']);
+  expect(hasLastServer(clusterOf(first, rebuilding('n2'), node('n3')), 'n1')).toBe(false);
 });

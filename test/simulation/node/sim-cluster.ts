@@ -148,13 +148,15 @@ export class SimCluster {
   }
 
   /** A compacted log builds no server: with every copy of the data gone, nobody can help. */
-  hasCopyBesides(victim: Machine): boolean {
+  hasCopyBesides(...victims: readonly Machine[]): boolean {
     const isCopy = ({ disk, mysqld, shelf }: Machine): boolean =>
       disk.content.entries[0]?.index === 1 ||
       (mysqld.canApply &&
         mysqld.mark.text === null &&
         shelf.held.some((one) => !shelf.damaged.includes(one)));
-    const others = this.machines.filter((one) => one !== victim && one.isWhole && !one.isWitness);
+    const others = this.machines.filter(
+      (one) => !victims.includes(one) && one.isWhole && !one.isWitness,
+    );
     return this.machines.every(({ shelf }) => shelf.held.length === 0) || others.some(isCopy);
   }
 
