@@ -137,8 +137,9 @@ export class SqlSession implements Disposable {
     }
   }
 
+  /** It closes by itself. Destroyed, it would leave a statement under way to its time limit. */
   #forget(connection: Connection): void {
-    if (this.#connection === connection) this.drop();
+    if (this.#connection === connection) this.#connection = null;
   }
 
   /** A connection on which that fails is given up, and the server rolls back when it is gone. */
