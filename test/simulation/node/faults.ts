@@ -77,7 +77,12 @@ const faultsByKind: Readonly<Record<string, Fault>> = {
   'reset-binlog': (faults, { machine }) => faults.asRoot(machine, [{ kind: 'reset-binary-logs' }]),
   transfer: (faults, { random }) => faults.transfer(random),
   'stop-node': (_, { machine }) => void machine.node?.close().catch(() => undefined),
-  'wipe-mysqld': (_, { machine }) => {
+  'wipe-mysqld': ({ cluster }, { machine }) => {
+    // Its own snapshots may be copies of that server, and suspect with it.
+    const hasWrongServer = cluster.machines.some(
+      (other) => other !== machine && other.mysqld.mark.text?.isInCopies === true,
+    );
+    if (hasWrongServer && !cluster.hasCopyBesides(machine)) return;
     machine.node?.process.kill('SIGKILL');
     machine.mysqld.wipe();
   },
