@@ -110,6 +110,8 @@ function mistakenList(
 function copyFolder(context: FolderFaultContext): void {
   const { cluster, machine, forUs } = context;
   if (machine.isWitness || !machine.isWhole) return;
+  // Only an operator knows of such a write once its server has ended (docs/sql.md).
+  if (machine.mysqld.program?.disk.engine.current('schema', 'unlogged')) return;
   cluster.hold(machine, 'its folder is copied');
   const isCopied = machine.copyFolder();
   cluster.simulation.after(copyUs, () => {
