@@ -68,6 +68,11 @@ export function leadersOf(statuses: readonly NodeStatus[]): readonly NodeStatus[
     .toSorted((left, right) => right.raft.term - left.raft.term);
 }
 
+/** Its MySQL could be the primary. An earlier version tells of no standstill. */
+export function hasWorkingServer({ mysql: { role, standstill = null } }: NodeStatus): boolean {
+  return isServerReady(role) && standstill === null;
+}
+
 /** Who is there, and what they are to each other. */
 class ClusterView {
   readonly reached: readonly NodeStatus[];
@@ -127,9 +132,7 @@ class ClusterView {
   get failuresSurvived(): number {
     const votes = this.quorum((id) => this.#isHealthy(id)).spare;
     const servers = this.reached.filter(
-      // An earlier version tells of no standstill.
-      ({ node, mysql: { role, standstill = null } }) =>
-        this.#isHealthy(node) && isServerReady(role) && standstill === null,
+      (one) => this.#isHealthy(one.node) && hasWorkingServer(one),
     );
     return Math.max(0, Math.min(votes, servers.length - 1));
   }

@@ -1,5 +1,5 @@
-import { isServerReady } from '../mysql-bridge/role/core/role-servers.ts';
 import type { Membership } from '../raft/core/membership.ts';
+import { hasWorkingServer } from './cluster-summary.ts';
 import type { ClusterStatus, NodeStatus } from './node-status.ts';
 import { reachedOf } from './node-status.ts';
 
@@ -20,9 +20,7 @@ export function withoutMember(cluster: ClusterStatus, id: string): ClusterStatus
 
 /** Whether no other node has a MySQL that could be the primary, or be copied. */
 export function hasLastServer(cluster: ClusterStatus, id: string): boolean {
-  const servers = reachedOf(cluster).filter(
-    ({ mysql: { role, standstill = null } }) => isServerReady(role) && standstill === null,
-  );
+  const servers = reachedOf(cluster).filter(hasWorkingServer);
   return servers.length === 1 && servers[0]?.node === id;
 }
 
