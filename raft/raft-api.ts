@@ -77,6 +77,7 @@ export interface Raft {
   abdicate(reason: string): void;
   /** The newest entry in effect on the local MySQL; goes back when its server was built anew. */
   setApplied(index: LogIndex): void;
+  /** A node that is not electable leads only when no other was elected for long, and hands on. */
   setElectable(isElectable: boolean): void;
   /**
    * Whether the local MySQL runs. While it does not, this node waits longer before it campaigns, as

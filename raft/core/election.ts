@@ -1,4 +1,5 @@
 import { claimedAppliedIndex, patienceTicks } from './apply-lag.ts';
+import { lastResortTimeouts } from './limits.ts';
 import type { Message, PreVoteResponse, TimeoutNow, VoteResponse } from './messages.ts';
 import { allVoters, voteOutcome } from './quorum.ts';
 import type { CandidateState, PreCandidateState } from './role-state.ts';
@@ -19,7 +20,7 @@ export function tickElection(state: RaftState): void {
   }
   // A node whose disk hangs must not campaign: nobody could rely on its vote or its log.
   if (!isDiskAtRest(state)) return;
-  if (!state.isElectable) {
+  if (!state.isElectable && !isLastResort(state)) {
     state.resetElectionTimer();
     return;
   }
@@ -106,6 +107,11 @@ function askVoters(state: RaftState): void {
     if (voter === state.config.self) continue;
     if (!role.votes.has(voter)) state.send(voter, questionOf(state, role), 'everything');
   }
+}
+
+/** Its log may be the longest and its vote needed: then nobody else can be elected. */
+function isLastResort({ config, leaderSilenceTicks }: RaftState): boolean {
+  return leaderSilenceTicks > lastResortTimeouts * config.electionTicksMax;
 }
 
 function isDiskAtRest(state: RaftState): boolean {

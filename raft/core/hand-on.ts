@@ -5,15 +5,17 @@ import { becomeFollower } from './roles.ts';
 import type { RaftState } from './state.ts';
 
 /**
- * Some lead who may not stay. A witness is elected when its log is the longest, and cannot serve. A
- * leader that is no voter by a committed configuration removed itself (Raft thesis §4.2.2, HAZARDS
- * R15): until then it replicated without counting itself. Both hand on to the best voter, who gets
- * what it lacks first. Returns whether this node still leads.
+ * Some lead who may not stay. A witness, or a node that is not electable, is elected when its log
+ * is the longest, and cannot serve. A leader that is no voter by a committed configuration removed
+ * itself (Raft thesis §4.2.2, HAZARDS R15): until then it replicated without counting itself. All
+ * hand on to the best voter, who gets what it lacks first. Returns whether this node still leads.
  */
 export function tickHandOn(state: RaftState, leader: LeaderState): boolean {
-  if (!mustHandOn(state) || leader.transfer !== null) return true;
+  const isRemoved = hasRemovedItself(state);
+  const mayStay = state.isElectable && !state.isWitness && !isRemoved;
+  if (mayStay || leader.transfer !== null) return true;
   const target = bestTarget(state, leader);
-  if (state.isWitness) {
+  if (!isRemoved) {
     // What it alone holds must reach a voter before anybody else can be elected: it does not give
     // up.
     if (target !== null) beginTransfer(state, leader, { target, transferId: null });
@@ -28,9 +30,9 @@ export function tickHandOn(state: RaftState, leader: LeaderState): boolean {
   return false;
 }
 
-function mustHandOn(state: RaftState): boolean {
+function hasRemovedItself(state: RaftState): boolean {
   const { index, membership } = state.memberships.current;
-  if (state.isWitness) return true;
+  if (state.isWitness) return false;
   const kind = memberOf(membership, state.config.self)?.kind;
   return kind !== 'voter' && !isJoint(membership) && index <= state.log.commitIndex;
 }

@@ -22,6 +22,9 @@ export const rememberedSizesMax = 65_536;
  */
 export const lagDenialsMax = 3;
 
+/** Longest election timeouts without a leader before a node that is not electable campaigns. */
+export const lastResortTimeouts = 10;
+
 /** An entry of unknown size counts as this share of an append's byte limit. */
 export const unknownSizeShare = 16;
 

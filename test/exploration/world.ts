@@ -186,7 +186,8 @@ export class World {
     const candidate = this.nodeAt(state, self);
     const voter = this.nodeAt(state, position);
     if (!candidate.isUp || !voter.isUp) return;
-    if (candidate.isLeader || !candidate.isElectable) return;
+    // Also one that is not electable: it is the last resort.
+    if (candidate.isLeader) return;
     const term = Math.max(candidate.term, voter.term) + 1;
     if (term > this.#options.termMax || !raft.isUpToDate(candidate, voter)) return;
     const outcome = this.#pair(

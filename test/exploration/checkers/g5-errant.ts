@@ -16,8 +16,8 @@ const servingKinds: readonly RoleState['kind'][] = [
 /**
  * HAZARDS G5: a node whose engine holds what the log does not never serves, on neither port. An
  * administrator's write that went through the log, because it waited when its server was promoted,
- * is a write like every other. A node that knows it is errant keeps its gate shut and does not
- * stand for election.
+ * is a write like every other. A node that knows it is errant keeps its gate shut and leaves
+ * elections to others.
  */
 export const g5Errant: Checker = {
   property: 'G5',

@@ -1,5 +1,9 @@
 import { expect, test } from 'vitest';
-import { entryOverheadBytes, waitingReadsMax } from '../../../raft/core/limits.ts';
+import {
+  entryOverheadBytes,
+  lastResortTimeouts,
+  waitingReadsMax,
+} from '../../../raft/core/limits.ts';
 import { RaftMachine } from '../../../raft/core/machine.ts';
 import { membershipOfVoters, voterMember } from '../../../raft/core/membership.ts';
 import { logIndex, nodeId, term } from '../../../raft/core/types.ts';
@@ -23,7 +27,7 @@ test('a node that may not be elected gives up its campaign, begins none, and sti
 
   node.step({ kind: 'set-electable', isElectable: false });
   expect(node.status.role).toBe('follower');
-  node.tick(10 * config.electionTicksMax);
+  node.tick((lastResortTimeouts - 1) * config.electionTicksMax);
   node.receive('n2', { kind: 'timeout-now', term: term(0) });
   expect(node.status.role).toBe('follower');
   node.takeSent();
@@ -33,6 +37,20 @@ test('a node that may not be elected gives up its campaign, begins none, and sti
 
   node.step({ kind: 'set-electable', isElectable: true });
   node.campaign();
+});
+
+test('a node that may not be elected leads when nobody else has for long, and hands on', () => {
+  const node = new LoneNode();
+  node.step({ kind: 'set-electable', isElectable: false });
+  node.tick(lastResortTimeouts * config.electionTicksMax);
+  expect(node.takeSent()).toEqual([]);
+
+  node.leadReady();
+  node.tick();
+
+  expect(node.takeSent()).toContainEqual(
+    expect.objectContaining({ to: 'n2', message: { kind: 'timeout-now', term: 1 } }),
+  );
 });
 
 test('a node that may not be elected goes on leading: giving up is a decision of its own', () => {
