@@ -77,9 +77,11 @@ function standStill(
   cluster.simulation.after(forUs, () => machine.mysqld.mendApplier());
 }
 
-function mayStandStill(cluster: SimCluster, { mysqld }: Machine): boolean {
+function mayStandStill(cluster: SimCluster, victim: Machine): boolean {
+  const { mysqld } = victim;
   return (
     cluster.machines.every((machine) => machine.isWitness || machine.mysqld.canApply) &&
-    (mysqld.replayed === null || mysqld.isReplayComplete)
+    (mysqld.replayed === null || mysqld.isReplayComplete) &&
+    cluster.lastCopy.outlives('lineage', victim)
   );
 }

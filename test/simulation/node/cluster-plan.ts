@@ -85,7 +85,13 @@ export function drawClusterPlan(scenario: string, seed: number, wishes: Wishes):
   const isConfirmedOnce = random.below(0, 3) === 0 ? 1 : 0;
   const whole = {
     ...operated,
-    knobs: { ...operated.knobs, ...noSnapshots, isConfirmedOnce, transactionReaders: 0 },
+    knobs: {
+      ...operated.knobs,
+      ...noSnapshots,
+      isConfirmedOnce,
+      transactionReaders: 0,
+      isCopyUnguarded: 0,
+    },
   };
   const compacting = random.below(0, 4) === 0 ? whole : withSnapshots(whole, random);
   return isFromTheStart ? fromTheStart(compacting) : compacting;

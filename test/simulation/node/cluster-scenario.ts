@@ -327,6 +327,7 @@ class ClusterRun {
       simulation: this.#simulation,
       nodeCount: plan.nodeCount,
       hasWitness: knobOf(plan, 'hasWitness') === 1,
+      isCopyUnguarded: knobOf(plan, 'isCopyUnguarded') === 1,
       disk: diskOf(plan),
       settings: nodeSettingsOf(plan),
       binlogBytesMax: knobOf(plan, 'binlogBytesMax') || 1_073_741_824,

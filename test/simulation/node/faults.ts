@@ -77,12 +77,7 @@ const faultsByKind: Readonly<Record<string, Fault>> = {
   'reset-binlog': (faults, { machine }) => faults.asRoot(machine, [{ kind: 'reset-binary-logs' }]),
   transfer: (faults, { random }) => faults.transfer(random),
   'stop-node': (_, { machine }) => void machine.node?.close().catch(() => undefined),
-  'wipe-mysqld': ({ cluster }, { machine }) => {
-    // Its own snapshots may be copies of that server, and suspect with it.
-    const hasWrongServer = cluster.machines.some(
-      (other) => other !== machine && other.mysqld.mark.text?.isInCopies === true,
-    );
-    if (hasWrongServer && !cluster.hasCopyBesides(machine)) return;
+  'wipe-mysqld': (_, { machine }) => {
     machine.node?.process.kill('SIGKILL');
     machine.mysqld.wipe();
   },
@@ -124,6 +119,25 @@ const sequencesByKind: Readonly<Record<string, Fault>> = {
 };
 
 export const sequenceKinds: readonly string[] = Object.keys(sequencesByKind);
+
+/** Faults after which a server may have to be built anew. */
+const ruinousKinds: readonly string[] = [
+  'errant-write',
+  'polite-shutdown',
+  'reset-binlog',
+  'shutdown-while-hung',
+  'unlogged-write',
+  'wipe-mysqld',
+];
+
+function mayStrike(kind: string, { lastCopy }: SimCluster, machine: Machine): boolean {
+  // A reset during a rebuild looks like a snapshot that lacks transactions.
+  const { origin, isReplayComplete } = machine.mysqld;
+  const blamesOrigin = kind === 'reset-binlog' && origin !== null && !isReplayComplete;
+  return (
+    !ruinousKinds.includes(kind) || lastCopy.risk(blamesOrigin ? 'lineage' : 'server', machine)
+  );
+}
 
 const crashAgainMsMax = 2_500;
 const killEveryUs = 7_000;
@@ -298,6 +312,7 @@ export class ClusterFaults {
     const leader = cluster.primary ?? cluster.leader;
     const isAtLeader = happens(random, 500) && leader !== null;
     const machine = isAtLeader ? leader : pickFrom(random, cluster.machines);
+    if (!mayStrike(fault.kind, cluster, machine)) return;
     cluster.simulation.log('fault', `${fault.kind} ${machine.id} ${fault.forMs} ms`, 'news');
     this.#count(fault.kind);
     this.#onStruck(fault.kind);

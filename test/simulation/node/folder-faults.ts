@@ -24,13 +24,8 @@ const faultsByKind: FaultTable<FolderFaultContext> = {
   'empty-folder': ({ cluster, machine, forUs }) => {
     // Alone in its file it would begin a cluster of one, see `mistakenList`.
     if (machine.mistake?.length === 1 || !cluster.mayRuin(machine)) return;
-    // Snapshots are lost on one machine at a time: with all copies gone, nobody can help.
-    const isDamaged = ({ shelf }: Machine): boolean =>
-      shelf.held.some((one) => shelf.damaged.includes(one));
-    if (cluster.machines.some((other) => other !== machine && isDamaged(other))) return;
     cluster.hold(machine, 'its folder is emptied');
     machine.emptyFolder();
-    machine.shelf.wasEmptied = true;
     cluster.simulation.after(forUs, () => cluster.release(machine));
   },
   'old-folder': copyFolder,

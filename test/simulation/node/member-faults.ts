@@ -18,17 +18,18 @@ const faultsByKind: FaultTable<MemberFaultContext> = {
   'member-add': ({ cluster }) => cluster.operator.add('voter'),
   'member-witness': ({ cluster }) => cluster.operator.add('witness'),
   'member-remove': ({ cluster, machine }) => {
-    if (cluster.hasCopyBesides(machine)) cluster.operator.remove([machine.id]);
+    if (cluster.lastCopy.risk('machine', machine)) cluster.operator.remove([machine.id]);
   },
   'member-shrink': ({ cluster, machine, random }) => {
     const second = pickFrom(random, cluster.machines);
-    if (cluster.hasCopyBesides(machine, second)) cluster.operator.remove([machine.id, second.id]);
+    if (cluster.lastCopy.risk('machine', machine, second))
+      cluster.operator.remove([machine.id, second.id]);
   },
   'member-swap': ({ cluster, machine }) => {
-    if (cluster.hasCopyBesides(machine)) cluster.operator.swap(machine.id);
+    if (cluster.lastCopy.risk('machine', machine)) cluster.operator.swap(machine.id);
   },
   'member-replace': ({ cluster, machine }) => {
-    if (cluster.hasCopyBesides(machine)) cluster.operator.replace(machine.id);
+    if (cluster.lastCopy.risk('machine', machine)) cluster.operator.replace(machine.id);
   },
   'lose-node': ({ cluster, machine }) => {
     if (hasBegun(cluster) && cluster.mayRuin(machine)) machine.loseDisks();

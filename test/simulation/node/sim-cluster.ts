@@ -21,6 +21,7 @@ import { listenForAdmin } from './admin-port.ts';
 import type { ByteConnections } from './byte-socket.ts';
 import type { CommittedLog } from './committed-log.ts';
 import { Greetings } from './greetings.ts';
+import { LastCopy, type LastCopyOptions } from './last-copy.ts';
 import { Machine } from './machine.ts';
 import { MysqldHost, type ServerObserver } from './mysqld-host.ts';
 import { raftCheckers } from './raft-checkers.ts';
@@ -43,7 +44,7 @@ export interface ClusterObservers {
   readonly onRole: (node: SimNode, state: RoleState) => void;
 }
 
-export interface SimClusterOptions {
+export interface SimClusterOptions extends LastCopyOptions {
   readonly simulation: Simulation;
   readonly nodeCount: number;
   /** Whether the last of the first nodes keeps the log only. */
@@ -78,6 +79,7 @@ export class SimCluster {
   readonly operator: RaftCluster<Machine>;
   /** Ends the transactions of people who never do. */
   readonly readers: (() => void)[] = [];
+  readonly lastCopy: LastCopy;
   readonly #options: SimClusterOptions;
   /** Where each node's ports are. Everybody's settings name every node there ever will be. */
   readonly #addresses: MemberConfig[] = [];
@@ -88,6 +90,7 @@ export class SimCluster {
   constructor(options: SimClusterOptions) {
     const { simulation, nodeCount, hasWitness, count } = options;
     this.#options = options;
+    this.lastCopy = new LastCopy(this, options);
     this.#diskConditions = options.disk;
     this.simulation = simulation;
     this.processes = new Processes(simulation);
@@ -144,20 +147,7 @@ export class SimCluster {
   }
 
   mayRuin(victim: Machine): boolean {
-    return this.operator.mayRuin(victim) && this.hasCopyBesides(victim);
-  }
-
-  /** A compacted log builds no server: with every copy of the data gone, nobody can help. */
-  hasCopyBesides(...victims: readonly Machine[]): boolean {
-    const isCopy = ({ disk, mysqld, shelf }: Machine): boolean =>
-      disk.content.entries[0]?.index === 1 ||
-      (mysqld.canApply &&
-        mysqld.mark.text === null &&
-        shelf.held.some((one) => !shelf.damaged.includes(one)));
-    const others = this.machines.filter(
-      (one) => !victims.includes(one) && one.isWhole && !one.isWitness,
-    );
-    return this.machines.every(({ shelf }) => shelf.held.length === 0) || others.some(isCopy);
+    return this.operator.mayRuin(victim) && this.lastCopy.outlives('machine', victim);
   }
 
   /** The machine whose gate is open under the newest term. */

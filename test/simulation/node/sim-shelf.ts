@@ -21,7 +21,6 @@ export class ShelfDisk {
   damaged: readonly SnapshotNote[] = [];
   /** Somebody removed or damaged snapshots here. */
   wasTampered = false;
-  wasEmptied = false;
 
   copy(): ShelfDisk {
     return Object.assign(new ShelfDisk(), this);

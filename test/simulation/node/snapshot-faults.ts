@@ -18,10 +18,7 @@ const faultsByKind: FaultTable<SnapshotFaultContext> = {
   },
   'snapshots-damaged': ({ cluster, machine }) => {
     const { shelf } = machine;
-    // Of one machine: with all copies of the data gone, nobody can help.
-    const others = cluster.machines.filter((other) => other !== machine);
-    if (others.some((other) => other.shelf.wasTampered || other.shelf.wasEmptied)) return;
-    if (others.some(({ ruin }) => ruin !== null) && !cluster.hasCopyBesides(machine)) return;
+    if (!cluster.lastCopy.outlives('snapshots', machine)) return;
     shelf.wasTampered = true;
     shelf.damaged = shelf.held;
   },

@@ -1,0 +1,112 @@
+import { isSuspect } from '../../../mysql-bridge/snapshot/core/snapshot-trust.ts';
+import { decodeMemory } from '../../../mysql-bridge/snapshot/snapshot-memory.ts';
+import type { SnapshotNote } from '../../../mysql-bridge/snapshot/snapshot-note.ts';
+import type { Machine } from './machine.ts';
+import type { SimCluster } from './sim-cluster.ts';
+
+/** What a fault may cost. `lineage`: the server, and the trust in every snapshot of its data. */
+type Loss = 'server' | 'lineage' | 'snapshots' | 'machine';
+
+interface Risk {
+  readonly loss: Loss;
+  readonly machine: Machine;
+  readonly isOver: () => boolean;
+}
+
+export interface LastCopyOptions {
+  /** For kept plans that go further than this rule allows, and are known to leave a copy. */
+  readonly isCopyUnguarded: boolean;
+  readonly count: (what: string) => void;
+}
+
+/** A removal that was asked for has taken effect by then, or never will. */
+const removalUs = 15_000_000;
+
+/**
+ * A compacted log builds no server: with every trusted copy of the data gone, a cluster rightly
+ * waits for a restore. So each fault that can cost a copy asks here first.
+ */
+export class LastCopy {
+  readonly #cluster: SimCluster;
+  readonly #options: LastCopyOptions;
+  /** Of faults whose harm shows only later. */
+  #risks: readonly Risk[] = [];
+
+  constructor(cluster: SimCluster, options: LastCopyOptions) {
+    this.#cluster = cluster;
+    this.#options = options;
+  }
+
+  /** Whether a copy remains after this loss. */
+  outlives(loss: Loss, ...victims: readonly Machine[]): boolean {
+    if (this.#options.isCopyUnguarded || this.#remains(loss, victims)) return true;
+    this.#options.count('last copies spared');
+    return false;
+  }
+
+  /** As `outlives`, for a loss that may come later: from now on it is reckoned with. */
+  risk(loss: Exclude<Loss, 'snapshots'>, ...victims: readonly Machine[]): boolean {
+    if (!this.outlives(loss, ...victims)) return false;
+    const { simulation } = this.#cluster;
+    const untilUs = simulation.nowUs + removalUs;
+    const risks = victims.map((machine) => {
+      const { program } = machine.mysqld;
+      const isOver = (): boolean =>
+        loss === 'machine' ? simulation.nowUs > untilUs : machine.mysqld.program !== program;
+      return { loss, machine, isOver };
+    });
+    this.#risks = [...this.#risks, ...risks];
+    return true;
+  }
+
+  #remains(loss: Loss, victims: readonly Machine[]): boolean {
+    const { machines } = this.#cluster;
+    if (machines.every(({ shelf }) => shelf.held.length === 0)) return true;
+    const loses = (machine: Machine, what: Loss): boolean =>
+      (what === loss && victims.includes(machine)) || this.#isLosing(machine, what);
+    const wrong = machines.filter((machine) => loses(machine, 'lineage'));
+    const staying = machines.filter((machine) => !loses(machine, 'machine'));
+    const logStart = Math.max(...staying.map(({ disk }) => disk.content.firstIndex));
+    return staying.some((machine) => {
+      const { disk, node, shelf } = machine;
+      const { firstIndex, lastIndex } = disk.content;
+      if (machine.isWitness || lastIndex < logStart - 1) return false;
+      const isSound = (note: SnapshotNote): boolean =>
+        !loses(machine, 'snapshots') &&
+        !shelf.damaged.includes(note) &&
+        note.index >= firstIndex - 1 &&
+        this.#isTrusted(note, wrong);
+      // A whole log is compacted as soon as there is a snapshot, sound or not.
+      if (shelf.held.some(isSound) || (firstIndex === 1 && shelf.held.length === 0)) return true;
+      const role = node?.bridge?.state.kind;
+      const isServing = role === 'primary' || role === 'replica';
+      return isServing && !loses(machine, 'server') && !wrong.includes(machine);
+    });
+  }
+
+  #isLosing(machine: Machine, loss: Loss): boolean {
+    if (this.#risks.some((one) => one.machine === machine && one.loss === loss && !one.isOver()))
+      return true;
+    const { canApply, mark, program } = machine.mysqld;
+    if (loss === 'lineage')
+      return mark.text?.isInCopies === true || (program !== null && !canApply);
+    return loss === 'machine' && !(machine.isWhole && this.#isMember(machine));
+  }
+
+  /** By the newest configuration that a running node has. */
+  #isMember({ id }: Machine): boolean {
+    const [newest] = this.#cluster.machines
+      .flatMap(({ raft }) => raft?.status ?? [])
+      .toSorted((left, right) => right.membershipIndex - left.membershipIndex);
+    return newest?.membership.incoming.some((member) => member.id === id) ?? true;
+  }
+
+  #isTrusted(note: SnapshotNote, wrong: readonly Machine[]): boolean {
+    const isOf = ({ id, mysqld: { origin } }: Machine): boolean =>
+      note.takenBy === id ||
+      (origin !== null && isSuspect(note, { [origin.takenBy]: origin.takenAt }));
+    const isSuspected = ({ shelf }: Machine): boolean =>
+      isSuspect(note, decodeMemory(shelf.memory).suspicions);
+    return !wrong.some(isOf) && !this.#cluster.machines.some(isSuspected);
+  }
+}
