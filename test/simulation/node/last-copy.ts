@@ -76,11 +76,15 @@ export class LastCopy {
         !shelf.damaged.includes(note) &&
         note.index >= firstIndex - 1 &&
         this.#isTrusted(note, wrong);
+      // The last server that runs is never given up (docs/standstill.md): another must begin anew.
+      if (wrong.includes(machine))
+        return shelf.held.some((note) => isSound(note) && note.index >= logStart - 1);
       // A whole log is compacted as soon as there is a snapshot, sound or not.
       if (shelf.held.some(isSound) || (firstIndex === 1 && shelf.held.length === 0)) return true;
       const role = node?.bridge?.state.kind;
       const isServing = role === 'primary' || role === 'replica';
-      return isServing && !loses(machine, 'server') && !wrong.includes(machine);
+      // Without a quorum it would not start again.
+      return isServing && !loses(machine, 'server') && this.#cluster.primary !== null;
     });
   }
 
