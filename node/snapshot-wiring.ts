@@ -151,6 +151,7 @@ export function snapshotPeers({ nodes }: ClusterStatus, raft: RaftStatus): reado
     const told = {
       ...{ firstIndex, commitIndex, persistedIndex, snapshots, mysqlVersion: mysql.version },
       isLeader: theirs.role === 'leader',
+      isPrimary: mysql.role === 'primary',
       isReplica: mysql.role === 'replica' && mysql.rebuild === 'none' && mysql.standstill === null,
     };
     return [{ id: member.id, told }];

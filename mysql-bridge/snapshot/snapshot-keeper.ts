@@ -7,7 +7,13 @@ import type { RebuildStart, SnapshotSupply } from '../role/bridge-parts.ts';
 import type { CondemnedMark } from '../server/mysql-server.ts';
 import type { Donation } from './core/donor-choice.ts';
 import { ReplicaTrails } from './core/log-holds.ts';
-import { copyFault, isAwaited, isSnapshotDue, restMs } from './core/snapshot-policy.ts';
+import {
+  copyFault,
+  isAwaited,
+  isSnapshotDue,
+  mayLaterOneCome,
+  restMs,
+} from './core/snapshot-policy.ts';
 import type {
   ReaderPlace,
   SnapshotLabel,
@@ -198,8 +204,7 @@ export class SnapshotKeeper implements Omit<SnapshotSupply, 'origin'>, SnapshotS
   async #look(): Promise<void> {
     const { raft, replicas, shelf } = this.#parts;
     const peers = await this.#ask();
-    // Without a leader no later snapshot comes, and this node may be the only one that can lead.
-    if (raft.status.leaderId === null) this.#memory.outgrow(0);
+    if (!mayLaterOneCome(peers, raft.status.leaderId !== null)) this.#memory.outgrow(0);
     for (const replica of this.#trails.look(replicas())) this.holdFor(replica);
     await shelf.refresh();
     this.#closing.signal.throwIfAborted();
@@ -310,9 +315,10 @@ export class SnapshotKeeper implements Omit<SnapshotSupply, 'origin'>, SnapshotS
   get #isResting(): boolean {
     const { clock, limits } = this.#parts;
     if (this.#failure === null) return false;
-    // Who has none must not wait for long.
-    const count = this.#isMissing ? Math.min(this.#failure.count, 2) : this.#failure.count;
-    return clock.monotonicMs() - this.#failure.atMs < restMs(count, limits.lookMs);
+    const { atMs, count } = this.#failure;
+    const newestIndex = this.#memory.sound.at(-1)?.index ?? 0;
+    const isNeeded = this.#isMissing || isAwaited(this.#peers ?? [], newestIndex);
+    return clock.monotonicMs() - atMs < restMs(count, limits.lookMs, isNeeded);
   }
 
   /** No server could be built from this node's folder. */

@@ -82,8 +82,8 @@ export function rebuildTurn(wish: RebuildWish): RebuildTurn {
 
 /**
  * How long a condemned server waits for a member that says nothing, or gets no further. Its node
- * does not lead meanwhile, and may be the only one with the log to: so without a primary it waits
- * for little longer than a failover takes.
+ * does not serve meanwhile, and may be the only one that could: so without a primary it waits for
+ * little longer than a failover takes.
  */
 export function patienceMs(others: readonly OtherServer[]): number {
   return others.some(({ server }) => server?.isPrimary === true) ? 60_000 : 10_000;

@@ -70,13 +70,15 @@ export class MemberHolds {
 }
 
 /**
- * What was committed with witnesses alone is in no other server, and their logs seed nobody. So it
- * stays in this log, whatever its size, until the next best server has it.
+ * What was committed with witnesses alone, or with a node that has lost its folder, is in no other
+ * server. So it stays in this log, whatever its size, until the next best server has it: else all
+ * would hang on one snapshot.
  */
 function secondCopy(tracks: ReadonlyMap<string, MemberTrack>): readonly HoldClaim[] {
   const servers = [...tracks].filter(([, { isWitness }]) => !isWitness);
   const [best] = servers.toSorted(([, left], [, right]) => right.index - left.index);
-  if (best === undefined || servers.length === tracks.size) return [];
+  // One that gets on holds the log already.
+  if (best === undefined || tracks.size < 2 || best[1].stillLooks === 0) return [];
   return [{ by: `${best[0]}, the only other copy`, index: best[1].index, isUnlimited: true }];
 }
 

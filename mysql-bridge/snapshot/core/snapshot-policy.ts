@@ -64,12 +64,17 @@ export function isAwaited(peers: readonly SnapshotPeer[], newestIndex: number): 
   return peers.some(({ told }) => (told?.snapshots.wantedFrom ?? 0) > newestIndex);
 }
 
+/** Whether another member could take a snapshot of what the log holds now. */
+export function mayLaterOneCome(peers: readonly SnapshotPeer[], hasLeader: boolean): boolean {
+  return hasLeader && peers.some(({ told }) => told !== null && (told.isPrimary || told.isReplica));
+}
+
 /**
  * How long none is taken unasked after attempts that gave none: the next one may fail as well, and
- * costs the disk as much.
+ * costs the disk as much. A node that has none, this or another, must not wait for long.
  */
-export function restMs(failures: number, lookMs: number): number {
-  return Math.min(restMsMax, lookMs * 4 ** (failures - 1));
+export function restMs(failures: number, lookMs: number, isNeeded = false): number {
+  return Math.min(isNeeded ? 4 * lookMs : restMsMax, lookMs * 4 ** (failures - 1));
 }
 
 /**

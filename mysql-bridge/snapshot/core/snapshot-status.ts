@@ -70,6 +70,7 @@ export interface SnapshotPeer {
   /** Null when it does not answer, or knows nothing of snapshots. */
   readonly told: {
     readonly isLeader: boolean;
+    readonly isPrimary: boolean;
     /** Its server is a replica that follows, and so can be copied. */
     readonly isReplica: boolean;
     readonly mysqlVersion: string;

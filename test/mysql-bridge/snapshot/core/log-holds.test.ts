@@ -32,6 +32,12 @@ test('beside a witness, the only other server holds the log past the limit', () 
   expect(heeded({ mysqlVersion: '' })).toEqual([90, 5]);
 });
 
+test('beside an emptied node, the server that is away holds the log past the limit', () => {
+  const claims = new MemberHolds().look([...away, toldPeer('n3', 0)], 5);
+
+  expect(claims).toContainEqual({ by: 'n2, the only other copy', index: 5, isUnlimited: true });
+});
+
 test('a member that has just started holds what it had, though it knows of no commit', () => {
   const started = toldPeer('n2', 0, {}, { persistedIndex: 45 });
 

@@ -16,7 +16,7 @@ export function toldPeer(
 ): SnapshotPeer {
   const quiet = { isTaking: false, held: [], fault: null, fetching: null, wantedFrom: null };
   const told = {
-    ...{ isLeader: false, isReplica: true, mysqlVersion: '9.7.4' },
+    ...{ isLeader: false, isPrimary: false, isReplica: true, mysqlVersion: '9.7.4' },
     ...{ firstIndex: 1, commitIndex: index, persistedIndex: index, ...more },
     snapshots: { ...quiet, suspicions: {}, readers: [], logHold: null, ...snapshots },
   };
