@@ -80,6 +80,9 @@ export const nodeSchema = z
      */
     reads: z.enum(['read-index', 'lease']).default('read-index'),
 
+    /** Followers that commits do not wait for get their entries once per tick. */
+    thrifty: z.boolean().default(true),
+
     /** Members that vote and keep the log, and run no MySQL. */
     witnesses: z.array(nodeIdText).max(membersMax).readonly().default([]),
 

@@ -109,6 +109,7 @@ export function buildRaft(
     config: {
       ...defaultRaftTimings,
       ...timings,
+      isThrifty: config.thrifty,
       self: nodeId(config.node),
       disk: store.disk,
       birthTicks: Math.ceil(birthMs / tickMs),

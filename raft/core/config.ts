@@ -28,6 +28,11 @@ export interface RaftConfig {
    * false.
    */
   readonly isStateless?: boolean;
+  /**
+   * Followers that the last commit did not need get new entries once per tick, and are spared a
+   * wake-up and a synced write per commit. Default: false.
+   */
+  readonly isThrifty?: boolean;
   /** A leader sends at least this often. */
   readonly heartbeatTicks: number;
   /** An election timeout is drawn from `[electionTicksMin, electionTicksMax)`. */

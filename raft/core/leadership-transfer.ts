@@ -1,7 +1,7 @@
 import { assert } from '../../base/assert.ts';
 import type { Effect } from './effects.ts';
 import { memberOf } from './membership.ts';
-import { progressOf, wasHeardLately } from './replication.ts';
+import { progressOf, sendHeldBack, wasHeardLately } from './replication.ts';
 import type { LeaderState, Transfer } from './role-state.ts';
 import type { RaftState } from './state.ts';
 import type { NodeId } from './types.ts';
@@ -37,6 +37,7 @@ export function beginTransfer(
 ): void {
   assert(leader.transfer === null, 'one transfer at a time');
   leader.transfer = { ...options, sinceTick: state.tick };
+  sendHeldBack(state, leader);
   continueTransfer(state, leader);
 }
 

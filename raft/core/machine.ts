@@ -41,7 +41,7 @@ import {
 } from './receive-snapshot.ts';
 import { receivePreVoteRequest, receiveVoteRequest } from './receive-vote.ts';
 import { receiveRemovedNotice, tellIfRemoved } from './removal.ts';
-import { broadcastCommitNews, repeatOffers } from './replication.ts';
+import { broadcastCommitNews, repeatOffers, sendHeldBack } from './replication.ts';
 import type { LeaderState } from './role-state.ts';
 import { becomeFollower } from './roles.ts';
 import type { SnapshotMeta } from './snapshot.ts';
@@ -172,6 +172,7 @@ function tickLeader(state: RaftState, leader: LeaderState): void {
   tickLagHandOn(state, leader);
   admitDisks(state, leader);
   promoteLearner(state, leader);
+  sendHeldBack(state, leader);
   tickRounds(state, leader);
   leader.ticksSinceHeartbeat += 1;
   if (leader.ticksSinceHeartbeat < state.config.heartbeatTicks) {

@@ -38,6 +38,10 @@ export class Progress {
   #heardAtTick: number | null = null;
   /** The commit index it was last told. */
   sentCommitIndex: LogIndex = logIndex(0);
+  /** When it was last sent entries. */
+  sentAtTick: number | null = null;
+  /** Whether it held the newest committed entry when that was committed. */
+  wasInQuorum = true;
 
   constructor(config: RaftConfig, nextIndex: LogIndex) {
     this.#config = config;

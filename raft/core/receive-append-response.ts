@@ -53,6 +53,8 @@ export function advanceCommit(state: RaftState, leader: LeaderState): void {
   if (reached <= state.log.commitIndex || state.log.termAt(reached) !== state.term) return;
   state.commitTo(reached);
   leader.uncommitted.commitTo(reached);
+  for (const progress of leader.followers.values())
+    progress.wasInQuorum = progress.matchIndex >= reached;
   openRoundForWaiting(state, leader);
   advanceMembership(state, leader);
 }

@@ -1,6 +1,7 @@
-import { shouldLeadInstead } from './apply-lag.ts';
+import { patienceTicks, shouldLeadInstead } from './apply-lag.ts';
 import { campaignInstead } from './election.ts';
 import type { PreVoteRequest, VoteRequest } from './messages.ts';
+import { allVoters } from './quorum.ts';
 import { becomeFollower } from './roles.ts';
 import type { RaftState } from './state.ts';
 import type { EntryId, NodeId } from './types.ts';
@@ -34,6 +35,8 @@ export function receivePreVoteRequest(
     { kind: 'pre-vote-response', term: granted ? message.term : state.term, granted },
     'hard-state',
   );
+  if (!isOver && !isUpToDate(state, message.last) && takesTurnOfAsker(state))
+    campaignInstead(state);
   if (!isDeniedForLag) return;
   state.lagDenials += 1;
   campaignInstead(state);
@@ -59,6 +62,18 @@ export function receiveVoteRequest(state: RaftState, from: NodeId, message: Vote
     state.resetElectionTimer();
   }
   respond(state, from, granted);
+}
+
+/**
+ * A thrifty leader leaves some followers a tick behind. If one of those misses it first, a failover
+ * would wait for a second timeout. Nodes that let others go first still do.
+ */
+function takesTurnOfAsker(state: RaftState): boolean {
+  const { isThrifty = false, electionTicksMax } = state.config;
+  // Among more voters several would campaign at once, and split the votes.
+  if (!isThrifty || allVoters(state.voters).length > 3) return false;
+  const isHoldingOff = state.electionTimeoutTicks >= electionTicksMax || patienceTicks(state) > 0;
+  return state.isElectable && state.mayCampaign && !isHoldingOff;
 }
 
 /**

@@ -47,12 +47,32 @@ export function sendAppends(state: RaftState, leader: LeaderState, peer: NodeId)
         return;
       }
       while (!mode.window.isFull && progress.nextIndex <= state.log.lastIndex) {
+        if (mayHoldBack(state, leader, progress)) return;
         sendEntries(state, leader, peer);
       }
       return;
     default:
       assertNever(mode);
   }
+}
+
+/** Sends what `isThrifty` has held back, once it may wait no longer. */
+export function sendHeldBack(state: RaftState, leader: LeaderState): void {
+  if (state.config.isThrifty !== true) return;
+  for (const [peer, { mode }] of leader.followers) {
+    if (mode.kind === 'replicate') sendAppends(state, leader, peer);
+  }
+}
+
+/**
+ * To everybody else this is a slow link, so it does not touch safety. If a follower of the quorum
+ * stalls, commits wait for the next tick; whoever answers first then takes its place.
+ */
+function mayHoldBack(state: RaftState, leader: LeaderState, progress: Progress): boolean {
+  if (state.config.isThrifty !== true || leader.transfer !== null) return false;
+  if (progress.wasInQuorum || progress.sentAtTick !== state.tick) return false;
+  // A full append gains nothing by waiting.
+  return cutAppend(state, progress.nextIndex).lastIndex === state.log.lastIndex;
 }
 
 /**
@@ -138,6 +158,7 @@ function sendEntries(state: RaftState, leader: LeaderState, peer: NodeId): void 
   const progress = progressOf(leader, peer);
   const firstIndex = progress.nextIndex;
   const { lastIndex, bytes } = cutAppend(state, firstIndex);
+  progress.sentAtTick = state.tick;
   progress.sentCommitIndex = state.log.commitIndex;
   state.emit({
     kind: 'send-entries',

@@ -94,7 +94,9 @@ export function drawClusterPlan(scenario: string, seed: number, wishes: Wishes):
     },
   };
   const compacting = random.below(0, 4) === 0 ? whole : withSnapshots(whole, random);
-  return isFromTheStart ? fromTheStart(compacting) : compacting;
+  const isThrifty = random.below(0, 4) === 0 ? 0 : 1;
+  const drawn = { ...compacting, knobs: { ...compacting.knobs, isThrifty } };
+  return isFromTheStart ? fromTheStart(drawn) : drawn;
 }
 
 const noSnapshots = {
@@ -216,6 +218,7 @@ export function nodeSettingsOf(plan: RunPlan): NodeSettings {
   return {
     tickMs: 25,
     readMode: knobOf(plan, 'isLeaseOn') === 1 ? 'lease' : 'read-index',
+    isThrifty: knobOf(plan, 'isThrifty') === 1,
     workers: knobOf(plan, 'workers') || 1,
     confirmOnce: knobOf(plan, 'isConfirmedOnce') === 1 ? 'all' : [],
     fragmentBytesMax: knobOf(plan, 'fragmentBytesMax') || 1_048_576,

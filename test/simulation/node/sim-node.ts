@@ -184,6 +184,7 @@ function configOf(
     members: own,
     timings: { tickMs, heartbeatTicks, electionTicksMin, electionTicksMax },
     reads: readMode,
+    thrifty: settings.isThrifty,
     node: id,
     dataDirectory: 'node',
     listen: {

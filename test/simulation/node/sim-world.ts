@@ -47,6 +47,7 @@ export interface Wires {
 export interface NodeSettings {
   readonly tickMs: number;
   readonly readMode: ReadMode;
+  readonly isThrifty: boolean;
   readonly workers: number;
   readonly confirmOnce: ConfirmedOnce;
   readonly fragmentBytesMax: number;

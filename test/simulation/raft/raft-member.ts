@@ -36,6 +36,7 @@ export interface MemberSettings {
   readonly appendEntriesMax: number;
   readonly appendBytesMax: number;
   readonly cacheBytesMax: number;
+  readonly isThrifty: boolean;
   readonly isLeaseOn: boolean;
   readonly applyMsMax: number;
   readonly flushEvery: number;
@@ -228,6 +229,7 @@ export class RaftMember implements OperatedNode {
       inflightAppendsMax,
       appendEntriesMax,
       appendBytesMax,
+      isThrifty: this.#world.settings.isThrifty,
       uncommittedBytesMax: 16 * appendBytesMax,
       self: this.id,
       initialMembers: this.#initialMembers,

@@ -45,6 +45,8 @@ export function drawRaftPlan(scenario: string, seed: number, wishes: Wishes): Ru
     // With leases the clocks stay within the drift bound that they are told of.
     clockSkewPermille: some(isLeaseOn === 1 ? 45 : 300),
     isLeaseOn,
+    // Not drawn: a seed keeps the rest of its plan.
+    isThrifty: seed % 2,
     inflightAppendsMax: random.below(1, 16),
     appendEntriesMax: random.below(1, 64),
     appendBytesMax: random.below(500, 40_000),
@@ -79,6 +81,7 @@ export function memberSettingsOf(plan: RunPlan): MemberSettings {
     appendEntriesMax: or('appendEntriesMax', 1024),
     appendBytesMax: or('appendBytesMax', 100_000),
     cacheBytesMax: or('cacheBytesMax', 1_000_000),
+    isThrifty: knobOf(plan, 'isThrifty') === 1,
     isLeaseOn: knobOf(plan, 'isLeaseOn') === 1,
     applyMsMax: knobOf(plan, 'applyMsMax'),
     flushEvery: or('flushEvery', 1),
