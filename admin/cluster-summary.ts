@@ -24,6 +24,8 @@ export interface ClusterSummary {
   readonly leaders: readonly string[];
   /** So many more nodes may fail, whichever they are, and writes stay possible. */
   readonly failuresSurvived: number;
+  /** What the best replica has left to apply before it could take over; absent without one. */
+  readonly takeOverSeconds?: number;
   readonly problems: readonly Problem[];
 }
 
@@ -42,6 +44,9 @@ export function summarize(cluster: ClusterStatus, nowMs: number): ClusterSummary
   const { leader, leaders, primary } = view;
   const quorum = view.quorum((id) => view.isConnected(id));
   const areWritesPossible = primary !== null && quorum.spare >= 0;
+  const takeOvers = view.reached
+    .filter((one) => one !== leader && one.raft.memberKind === 'voter' && hasWorkingServer(one))
+    .map(({ mysql }) => mysql.takeOverSeconds ?? 0);
   return {
     areWritesPossible,
     since: areWritesPossible ? primary.mysql.since : lostSince(view.reached),
@@ -49,6 +54,7 @@ export function summarize(cluster: ClusterStatus, nowMs: number): ClusterSummary
     primary: primary?.node ?? null,
     leaders: leaders.map(({ node }) => node),
     failuresSurvived: areWritesPossible ? view.failuresSurvived : 0,
+    ...(takeOvers.length > 0 && { takeOverSeconds: Math.min(...takeOvers) }),
     problems: [
       ...leaderProblems(leaders),
       ...view.reached.flatMap((status) => ownProblems(status, nowMs)),

@@ -31,7 +31,15 @@ function headline(summary: ClusterSummary, nowMs: number): string {
   }
   const since = sinceText(summary.since, nowMs);
   if (!areWritesPossible) return `No writes${since}: ${reason ?? 'the reason is unknown'}.`;
-  return `Writes are possible on ${primary}${since}. ${mayFail(failuresSurvived)}`;
+  return `Writes are possible on ${primary}${since}. ${mayFail(failuresSurvived)}${slowFailover(summary)}`;
+}
+
+/** Less is no news beside the election. */
+const takeOverSecondsMin = 2;
+
+function slowFailover({ takeOverSeconds = 0 }: ClusterSummary): string {
+  if (takeOverSeconds < takeOverSecondsMin) return '';
+  return ` Replicas are behind: a failover now would wait about ${duration(1000 * takeOverSeconds)}.`;
 }
 
 export function mayFail(nodes: number): string {

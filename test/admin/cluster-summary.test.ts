@@ -331,3 +331,17 @@ test('the only node whose server works is known, though the others vote', () => 
   expect(['n1', 'n2'].filter((id) => hasLastServer(alone, id))).toEqual(['n1']);
   expect(hasLastServer(clusterOf(first, rebuilding('n2'), node('n3')), 'n1')).toBe(false);
 });
+
+test.each<[Change, number]>([
+  [{ mysql: { takeOverSeconds: 3 } }, 3],
+  [{ mysql: { role: 'rebuilding' } }, 9],
+  [{ raft: { memberKind: 'learner' } }, 9],
+])('a failover waits for the best replica that may lead %#', (third, seconds) => {
+  const statuses = [
+    leader('n1', ids),
+    node('n2', { mysql: { takeOverSeconds: 9 } }),
+    node('n3', third),
+  ];
+
+  expect(summarize(clusterOf(...statuses), nowMs).takeOverSeconds).toBe(seconds);
+});

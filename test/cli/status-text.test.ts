@@ -22,6 +22,11 @@ test.each<[Partial<ClusterSummary>, string]>([
     { failuresSurvived: 0, since: '2026-12-11T17:52:00Z' },
     'Writes are possible on n2 since 2026-12-11 17:52 UTC (7 d). No further node may fail.',
   ],
+  [{ since: null, takeOverSeconds: 1.9 }, 'Writes are possible on n2. 1 more node may fail.'],
+  [
+    { since: null, takeOverSeconds: 12.3 },
+    'Writes are possible on n2. 1 more node may fail. Replicas are behind: a failover now would wait about 12 s.',
+  ],
   [lost, 'No writes since 17:52 UTC (5 min): nobody leads.'],
   [{ ...lost, since: null }, 'No writes: nobody leads.'],
   [{ leaders: ['n1', 'n2'] }, '2 nodes lead, n1 and n2: read below before you trust a write.'],
