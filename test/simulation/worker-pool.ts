@@ -24,6 +24,8 @@ export interface WorkerStart {
  */
 const processorSecondsMax = 120;
 const lookEveryMs = 5_000;
+/** The heap of a worker grows with its runs, and so does each collection. */
+const runsPerWorker = 200;
 /**
  * A run leaves much garbage and keeps little, so a young generation that is large is collected
  * seldom and cheaply. Nobody reads the stacks of a run in a worker: a report carries messages.
@@ -32,6 +34,7 @@ const workerFlags = [
   '--min-semi-space-size=32',
   '--max-semi-space-size=64',
   '--single-threaded-gc',
+  '--external-memory-accounted-in-global-limit',
   '--stack-trace-limit=0',
 ];
 const workerPath = new URL('worker.ts', import.meta.url).pathname;
@@ -44,6 +47,7 @@ const workerPath = new URL('worker.ts', import.meta.url).pathname;
 export class WorkerPool implements AsyncDisposable {
   readonly #idle: ChildProcess[] = [];
   readonly #all = new Set<ChildProcess>();
+  readonly #runs = new WeakMap<ChildProcess, number>();
   readonly #start: WorkerStart;
 
   constructor(jobs: number, start: WorkerStart = {}) {
@@ -79,7 +83,7 @@ export class WorkerPool implements AsyncDisposable {
         if (!this.#idle.includes(next)) this.#idle.push(next);
         resolve(result);
       };
-      const onMessage = (result: TaskResult): void => end(result, worker);
+      const onMessage = (result: TaskResult): void => end(result, this.#successorOf(worker));
       const onExit = (status: number | null): void => {
         this.#all.delete(worker);
         const how =
@@ -102,6 +106,15 @@ export class WorkerPool implements AsyncDisposable {
     for (const worker of this.#all) worker.kill('SIGKILL');
     this.#all.clear();
     return Promise.resolve();
+  }
+
+  #successorOf(worker: ChildProcess): ChildProcess {
+    const runs = (this.#runs.get(worker) ?? 0) + 1;
+    this.#runs.set(worker, runs);
+    if (runs < runsPerWorker) return worker;
+    this.#all.delete(worker);
+    worker.kill('SIGKILL');
+    return this.#startWorker();
   }
 
   #startWorker(): ChildProcess {
