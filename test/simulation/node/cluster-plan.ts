@@ -95,7 +95,8 @@ export function drawClusterPlan(scenario: string, seed: number, wishes: Wishes):
   };
   const compacting = random.below(0, 4) === 0 ? whole : withSnapshots(whole, random);
   const isThrifty = random.below(0, 4) === 0 ? 0 : 1;
-  const drawn = { ...compacting, knobs: { ...compacting.knobs, isThrifty } };
+  const largeEventMs = pickFrom(random, [0, 5, 60, 300]);
+  const drawn = { ...compacting, knobs: { ...compacting.knobs, isThrifty, largeEventMs } };
   return isFromTheStart ? fromTheStart(drawn) : drawn;
 }
 

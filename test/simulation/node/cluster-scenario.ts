@@ -332,6 +332,7 @@ class ClusterRun {
       settings: nodeSettingsOf(plan),
       binlogBytesMax: knobOf(plan, 'binlogBytesMax') || 1_073_741_824,
       applierWorkers: knobOf(plan, 'applierWorkers') || 4,
+      largeEventMs: knobOf(plan, 'largeEventMs'),
       log: this.#log,
       observers: {
         server: {

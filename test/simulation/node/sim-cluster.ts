@@ -54,6 +54,8 @@ export interface SimClusterOptions extends LastCopyOptions {
   readonly settings: NodeSettings;
   readonly binlogBytesMax: number;
   readonly applierWorkers: number;
+  /** What a dump needs for a large event. */
+  readonly largeEventMs: number;
   readonly log: CommittedLog;
   readonly observers: ClusterObservers;
   /** Counts what the operator did. */
@@ -256,7 +258,7 @@ export class SimCluster {
   }
 
   #buildMachine(member: Member, initialMembers: readonly Member[]): Machine {
-    const { simulation, observers, binlogBytesMax, applierWorkers } = this.#options;
+    const { simulation, observers, binlogBytesMax, applierWorkers, largeEventMs } = this.#options;
     const { id, kind, promotion } = member;
     const host = new SimHost(simulation, id);
     const mysqld = new MysqldHost({
@@ -271,7 +273,7 @@ export class SimCluster {
     });
     mysqld.onReady((process) => {
       listenForAdmin(mysqld, process, this.wires.admin);
-      listenForDumps(mysqld, process, this.wires.dump);
+      listenForDumps(mysqld, process, { connections: this.wires.dump, largeEventMs });
       const parts = { connections: this.wires.proxy.mysql, observer: observers.statement };
       listenForClients(mysqld, process, parts);
     });

@@ -26,18 +26,36 @@ export interface DumpObserver {
   attached(server: string): void;
 }
 
-/** The replication port of a server: one dump per connection. */
+/** More than any event of a small transaction has. */
+const largeEventBytes = 500;
+
+/**
+ * The replication port of a server: one dump per connection. It needs `largeEventMs` for a large
+ * event, so that anything may happen while a part of a transaction is proposed.
+ */
 export function listenForDumps(
   mysqld: MysqldHost,
   process: SimProcess,
-  connections: DumpConnections,
+  { connections, largeEventMs }: { connections: DumpConnections; largeEventMs: number },
 ): void {
   connections.listen(process, (socket) => {
+    const unsent: PacketPiece[] = [];
+    let isBusy = false;
+    const send = (): void => {
+      const large = unsent.findIndex(({ bytes }) => bytes.length > largeEventBytes);
+      isBusy = largeEventMs > 0 && large >= 0;
+      const pieces = unsent.splice(0, isBusy ? large + 1 : unsent.length);
+      if (pieces.length > 0) socket.send({ kind: 'events', pieces });
+      if (isBusy) process.simulation.after(largeEventMs * 1000, () => process.enter(send));
+    };
     const session = mysqld.openSession({
       connected: () => socket.send({ kind: 'greeting' }),
       answer: () => undefined,
       closed: () => socket.close(),
-      events: (pieces) => socket.send({ kind: 'events', pieces }),
+      events: (pieces) => {
+        for (const piece of pieces) unsent.push(piece);
+        if (!isBusy) send();
+      },
       dumpRefused: (_, message) => {
         socket.send({ kind: 'err', message });
         socket.close();
