@@ -1,6 +1,9 @@
 import type { Effect } from '../../../raft/core/effects.ts';
-import type { Entry } from '../../../raft/core/entry.ts';
+import { type Entry, EntryKind } from '../../../raft/core/entry.ts';
 import type { Input } from '../../../raft/core/inputs.ts';
+import { birthIndex } from '../../../raft/core/membership-history.ts';
+import type { Message } from '../../../raft/core/messages.ts';
+import type { NodeId } from '../../../raft/core/types.ts';
 import {
   entryName,
   isSameEntry,
@@ -28,11 +31,24 @@ export class LogMatching implements RaftChecker {
     this.#judge = judge;
   }
 
-  stepped(node: RaftView, _input: Input, effects: readonly Effect[]): void {
+  stepped(node: RaftView, input: Input, effects: readonly Effect[]): void {
+    const isFromLeader = input.kind === 'message' && input.message.kind === 'append-request';
     for (const effect of effects) {
       if (effect.kind !== 'persist') continue;
-      for (const entry of effect.entries) this.#compare(node, entry);
+      for (const entry of effect.entries) {
+        if (isFromLeader || !isBirth(entry)) this.#compare(node, entry);
+      }
     }
+  }
+
+  /**
+   * No durable vote stands behind a birth. So one that reached neither a disk nor a peer never
+   * was, and one counts from when its node tells of it.
+   */
+  sent(node: RaftView, _to: NodeId, message: Message): void {
+    if (message.kind !== 'introduction' || message.birth === null) return;
+    const first = node.log.at(birthIndex);
+    if (first !== undefined && isBirth(first)) this.#compare(node, first);
   }
 
   #compare(node: RaftView, entry: Entry): void {
@@ -55,4 +71,8 @@ export class LogMatching implements RaftChecker {
         `${node.id} has ${entryName(entry)} behind term ${previousTerm}, another ${known.previousTerm}`,
     );
   }
+}
+
+function isBirth({ index, kind }: Entry): boolean {
+  return index === birthIndex && kind === EntryKind.membership;
 }
