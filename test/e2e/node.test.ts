@@ -82,16 +82,19 @@ test('latency shows where the time of commits went: a sample per commit and stag
   const admin = `127.0.0.1:${leader.ports.admin}`;
   const json = await runCommand(['latency', '--seconds', '0', '--json', '--admin', admin]);
   const { nodes } = JSON.parse(json.output) as ClusterLatency;
+  const followerWrites: number[] = [];
   for (const member of nodes) {
-    // A follower writes the same entries, in fewer writes where they come together.
     expect(member).toMatchObject({
       kind: 'reached',
       report: { logWrite: { sumUs: expect.any(Number) } },
     });
-    expect(member.kind === 'reached' && member.report.logWrite.count).toBeGreaterThan(
-      timedInserts / 4,
-    );
+    const count = member.kind === 'reached' ? member.report.logWrite.count : 0;
+    if (member.id === leader.node) expect(count).toBeGreaterThan(timedInserts / 4);
+    else followerWrites.push(count);
   }
+  // Each lone commit waited for a write of one follower. The other gets its entries once per tick.
+  expect(Math.min(...followerWrites)).toBeGreaterThan(0);
+  expect(followerWrites.reduce((sum, count) => sum + count)).toBeGreaterThan(timedInserts);
   const table = await runCommand(['latency', '--seconds', '0', '--admin', admin]);
   expect(table.output).toMatch(
     new RegExp(`commits on ${leader.node} .*ack → client +\\d{3}.*█`, 's'),
