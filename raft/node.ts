@@ -184,12 +184,12 @@ export class RaftNode implements Raft {
     return this.#status;
   }
 
-  propose(payloads: readonly Uint8Array[]): ProposalReceipt {
+  propose(payloads: readonly Uint8Array[], { hasMore = false } = {}): ProposalReceipt {
     assert(!this.#isStepping, 'a proposal is made outside of the machine');
     if (this.#isOver) throw new ShuttingDownError();
     // What already arrived comes first: it may say that this node no longer leads.
     this.#stepWaiting();
-    const answer = this.#step({ kind: 'propose', payloads }).find(isProposalAnswer);
+    const answer = this.#step({ kind: 'propose', payloads, hasMore }).find(isProposalAnswer);
     assert(answer !== undefined, 'a proposal is answered in its step');
     this.#wake();
     if (answer.kind === 'proposal-rejected') throw proposalError(answer);

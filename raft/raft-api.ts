@@ -1,5 +1,6 @@
 import type { Entry } from './core/entry.ts';
 import type { MemberChange } from './core/member-changes.ts';
+import type { Proposal } from './core/proposals.ts';
 import type { SnapshotMeta } from './core/snapshot.ts';
 import type { MemberView, PeerProgress } from './core/status.ts';
 import type { LogIndex, NodeId, Term } from './core/types.ts';
@@ -35,9 +36,10 @@ export interface Raft {
    * Appends payloads, all or none, and answers at once; what is proposed commits in this order. The
    * caller learns of the commit from `status.commitIndex` while `status.term` is still the
    * receipt's term. Throws RAFT_NOT_LEADER, RAFT_TRANSFERRING, RAFT_TOO_MANY_IN_FLIGHT: then
-   * nothing was appended.
+   * nothing was appended. With `hasMore` the next proposal of this term gets the very next index,
+   * and changes of members wait for it.
    */
-  propose(payloads: readonly Uint8Array[]): ProposalReceipt;
+  propose(payloads: readonly Uint8Array[], options?: Pick<Proposal, 'hasMore'>): ProposalReceipt;
   /**
    * Settles with the commit index captured, once a quorum round begun after this call confirmed
    * leadership. Calls share rounds. Rejects RAFT_NOT_LEADER, RAFT_SHUTTING_DOWN.

@@ -29,8 +29,8 @@ export interface EntryPayloadHeader {
  * What a `data` entry of the Raft log means: a whole binlog transaction, or one fragment of a large
  * one. The fragments of a transaction are consecutive `data` entries **of one term**, numbered from
  * 0, the last one marked. Fragments followed by anything else (a no-op of a new leader, another
- * transaction) are abandoned: their transaction never committed. A transaction is committed when
- * its final entry is (HAZARDS G9).
+ * transaction, a configuration) are abandoned: their transaction never committed. A transaction is
+ * committed when its final entry is (HAZARDS G9).
  */
 export interface EntryPayload extends EntryPayloadHeader {
   /** This entry's part of the raw events, as in the binlog file of the server that wrote them. */

@@ -192,8 +192,8 @@ export class BinlogIntake implements Intake {
       kind: 'propose',
       term,
       acks: new AckQueue({ term: inTerm }),
-      outbox: new ProposalOutbox(inTerm, (payloads) => {
-        const propose = (): ProposalReceipt => raft.propose(payloads);
+      outbox: new ProposalOutbox(inTerm, (payloads, options) => {
+        const propose = (): ProposalReceipt => raft.propose(payloads, options);
         return commitRounds === undefined ? propose() : commitRounds.propose(propose);
       }),
     };

@@ -1,6 +1,7 @@
+import { assert } from '../../base/assert.ts';
 import { codeOf } from '../../base/errors.ts';
 import type { LogIndex, Term } from '../../raft/core/types.ts';
-import type { ProposalReceipt } from '../../raft/raft-api.ts';
+import type { ProposalReceipt, Raft } from '../../raft/raft-api.ts';
 import type { BinlogPosition } from '../binlog/position.ts';
 
 /** Where a whole transaction ends in the server's binlog, and whether its commit waits there. */
@@ -41,13 +42,15 @@ const batchPayloadsMax = 1024;
  * proposals as limits allow; nothing is lost or reordered when Raft says no.
  */
 export class ProposalOutbox {
-  readonly #propose: (payloads: readonly Uint8Array[]) => ProposalReceipt;
+  readonly #propose: Raft['propose'];
   readonly #term: Term;
   readonly #waiting: Waiting[] = [];
   #bytes = 0;
   #isFlushing = false;
+  /** Where the next fragment must stand; null between transactions. */
+  #nextIndex: number | null = null;
 
-  constructor(term: Term, propose: (payloads: readonly Uint8Array[]) => ProposalReceipt) {
+  constructor(term: Term, propose: Raft['propose']) {
     this.#term = term;
     this.#propose = propose;
   }
@@ -88,9 +91,13 @@ export class ProposalOutbox {
   #flush(onProposed: (transaction: ProposedTransaction) => void): FlushOutcome {
     while (this.#waiting.length > 0) {
       const batch = this.#nextBatch();
+      const hasMore = batch.at(-1)?.end === null;
       let receipt: ProposalReceipt;
       try {
-        receipt = this.#propose(batch.map((each) => each.encoded));
+        receipt = this.#propose(
+          batch.map((each) => each.encoded),
+          { hasMore },
+        );
       } catch (thrown) {
         const code = codeOf(thrown);
         if (code === 'RAFT_TOO_MANY_IN_FLIGHT') return { kind: 'waiting' };
@@ -109,6 +116,7 @@ export class ProposalOutbox {
           reason: `proposed in term ${receipt.term}, not ${this.#term}`,
         };
       }
+      this.#checkPlace(receipt, hasMore);
       this.#waiting.splice(0, batch.length);
       batch.forEach((each, offset) => {
         this.#bytes -= each.encoded.length;
@@ -120,14 +128,27 @@ export class ProposalOutbox {
     return { kind: 'empty' };
   }
 
+  /**
+   * Invariant (HAZARDS G9): no entry stands between two fragments. Readers of the log would take
+   * the transaction for abandoned, and its ack would be for nothing.
+   */
+  #checkPlace({ firstIndex, count }: ProposalReceipt, hasMore: boolean): void {
+    const expected = this.#nextIndex ?? firstIndex;
+    assert(firstIndex === expected, `a fragment stands at index ${firstIndex}, not ${expected}`);
+    this.#nextIndex = hasMore ? firstIndex + count : null;
+  }
+
+  /** Ends with a transaction where it can: only there may Raft change its members. */
   #nextBatch(): readonly Waiting[] {
     let bytes = 0;
     let length = 0;
-    for (const { encoded } of this.#waiting.slice(0, batchPayloadsMax)) {
+    let wholeLength = 0;
+    for (const { encoded, end } of this.#waiting.slice(0, batchPayloadsMax)) {
       bytes += encoded.length;
       if (length > 0 && bytes > batchBytesMax) break;
       length += 1;
+      if (end !== null) wholeLength = length;
     }
-    return this.#waiting.slice(0, length);
+    return this.#waiting.slice(0, wholeLength || length);
   }
 }

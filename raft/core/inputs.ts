@@ -1,5 +1,6 @@
 import type { MemberChange } from './member-changes.ts';
 import type { Message } from './messages.ts';
+import type { Proposal } from './proposals.ts';
 import type { SnapshotMeta } from './snapshot.ts';
 import type { LogIndex, NodeId } from './types.ts';
 
@@ -7,8 +8,8 @@ import type { LogIndex, NodeId } from './types.ts';
 export type Input =
   | { readonly kind: 'tick' }
   | { readonly kind: 'message'; readonly from: NodeId; readonly message: Message }
-  /** Payloads to append as `data` entries, in order, all or none. Answered in the same step. */
-  | { readonly kind: 'propose'; readonly payloads: readonly Uint8Array[] }
+  /** Answered in the same step. */
+  | ({ readonly kind: 'propose' } & Proposal)
   /** All `persist` effects up to and including `ioId` are durable. */
   | { readonly kind: 'persisted'; readonly ioId: number }
   /**

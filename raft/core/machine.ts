@@ -28,9 +28,9 @@ import { Invariants } from './invariants.ts';
 import { continueTransfer, requestTransfer, tickTransfer } from './leadership-transfer.ts';
 import { promoteLearner } from './learner-promotion.ts';
 import type { RestoredState } from './log.ts';
-import { changeMembership } from './membership-change.ts';
+import { advanceMembership, changeMembership, resumeChange } from './membership-change.ts';
 import type { Message } from './messages.ts';
-import { propose } from './proposals.ts';
+import { type Proposal, propose } from './proposals.ts';
 import { followerUnreachable, openRound, receiveRead, tickRounds } from './read-index.ts';
 import { receiveAppendRequest } from './receive-append.ts';
 import { advanceCommit, receiveAppendResponse } from './receive-append-response.ts';
@@ -104,7 +104,7 @@ function receive(state: RaftState, input: Input): void {
       receiveMessage(state, input.from, input.message);
       break;
     case 'propose':
-      propose(state, input.payloads);
+      receiveProposal(state, input);
       break;
     case 'persisted':
       receivePersisted(state, input.ioId);
@@ -182,6 +182,18 @@ function tickLeader(state: RaftState, leader: LeaderState): void {
   openRound(state, leader);
   repeatOffers(state, leader);
   continueTransfer(state, leader);
+}
+
+/** Changes of members that waited come at once: the next proposal may keep them waiting again. */
+function receiveProposal(state: RaftState, proposal: Proposal): void {
+  const { leader } = state;
+  const wasAwaited = leader?.awaitsMore === true;
+  propose(state, proposal);
+  if (!wasAwaited || leader.awaitsMore) return;
+  advanceMembership(state, leader);
+  resumeChange(state, leader);
+  admitDisks(state, leader);
+  promoteLearner(state, leader);
 }
 
 function receiveMessage(state: RaftState, from: NodeId, message: Message): void {

@@ -8,6 +8,11 @@ export type MemberChange =
   | { readonly kind: 'update'; readonly member: Member }
   | { readonly kind: 'remove'; readonly id: NodeId };
 
+export interface ChangeRequest {
+  readonly changeId: number;
+  readonly changes: readonly MemberChange[];
+}
+
 export type ChangedMembers =
   | { readonly kind: 'members'; readonly members: readonly Member[] }
   | {

@@ -3,7 +3,7 @@ import { isCaughtUp } from './catch-up.ts';
 import type { MembershipRejection } from './effects.ts';
 import { EntryKind } from './entry.ts';
 import { memberChangesMax } from './limits.ts';
-import { applyChanges, type MemberChange } from './member-changes.ts';
+import { applyChanges, type ChangeRequest } from './member-changes.ts';
 import {
   haveSameVoters,
   isJoint,
@@ -32,11 +32,6 @@ interface Refusal {
   readonly detail: string;
 }
 
-export interface ChangeRequest {
-  readonly changeId: number;
-  readonly changes: readonly MemberChange[];
-}
-
 export function changeMembership(state: RaftState, request: ChangeRequest): void {
   const refusal = refusalNow(state) ?? beginChange(state, request);
   if (refusal === null) return;
@@ -45,6 +40,13 @@ export function changeMembership(state: RaftState, request: ChangeRequest): void
     changeId: request.changeId,
     end: { kind: 'rejected', ...refusal, leaderId: state.leaderId },
   });
+}
+
+/** Judges a change that had to wait as if it were asked for now. */
+export function resumeChange(state: RaftState, leader: LeaderState): void {
+  const request = leader.waitingChange;
+  leader.waitingChange = null;
+  if (request !== null) changeMembership(state, request);
 }
 
 /**
@@ -63,10 +65,10 @@ export function moveTo(state: RaftState, leader: LeaderState, incoming: readonly
 /**
  * Whether the configuration may change now: an entry of the own term is committed, so no other
  * leader can still commit under an older configuration (HAZARDS R4), and so is the configuration in
- * effect, which is not joint (HAZARDS R5).
+ * effect, which is not joint (HAZARDS R5). Nor may it part proposals that belong together (G9).
  */
 export function mayChange(state: RaftState, leader: LeaderState): boolean {
-  return isOwnTermCommitted(state, leader) && !isChanging(state);
+  return isOwnTermCommitted(state, leader) && !isChanging(state) && !leader.awaitsMore;
 }
 
 /**
@@ -78,6 +80,7 @@ export function advanceMembership(state: RaftState, leader: LeaderState): void {
   const { index, membership } = state.memberships.current;
   if (!isOwnTermCommitted(state, leader) || index > state.log.commitIndex) return;
   if (isJoint(membership)) {
+    if (leader.awaitsMore) return;
     appendMembership(state, leader, { incoming: membership.incoming, outgoing: [] });
     return;
   }
@@ -87,11 +90,15 @@ export function advanceMembership(state: RaftState, leader: LeaderState): void {
   state.emit({ kind: 'membership-change-ended', changeId, end: { kind: 'committed', index } });
 }
 
-/** Leadership is gone: what was begun may be finished by another leader, or undone. */
+/**
+ * Leadership is gone: what waited is refused; what was begun may be finished by another leader, or
+ * undone.
+ */
 export function abandonChange(
   state: RaftState,
   options: { readonly of: LeaderState; readonly leaderId: NodeId | null },
 ): void {
+  resumeChange(state, options.of);
   const { changeId } = options.of;
   if (changeId === null) return;
   options.of.changeId = null;
@@ -116,13 +123,14 @@ function refusalNow(state: RaftState): Refusal | null {
   if (!isOwnTermCommitted(state, leader)) {
     return { reason: 'not-ready', detail: 'no entry of this term is committed yet' };
   }
-  if (isChanging(state)) {
+  if (isChanging(state) || leader.waitingChange !== null) {
     return { reason: 'change-in-progress', detail: 'the change before has not ended' };
   }
   return null;
 }
 
-function beginChange(state: RaftState, { changeId, changes }: ChangeRequest): Refusal | null {
+function beginChange(state: RaftState, request: ChangeRequest): Refusal | null {
+  const { changeId, changes } = request;
   const { leader } = state;
   assert(leader !== null, 'who does not lead was refused before');
   if (changes.length > memberChangesMax) {
@@ -138,6 +146,10 @@ function beginChange(state: RaftState, { changeId, changes }: ChangeRequest): Re
   if (fault !== null) return { reason: 'unusable', detail: fault };
   const refusal = quorumRefusal(state, leader, members);
   if (refusal !== null) return refusal;
+  if (leader.awaitsMore) {
+    leader.waitingChange = request;
+    return null;
+  }
   leader.changeId = changeId;
   moveTo(state, leader, members);
   return null;

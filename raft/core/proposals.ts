@@ -8,8 +8,15 @@ import type { LeaderState } from './role-state.ts';
 import type { RaftState } from './state.ts';
 import { logIndex } from './types.ts';
 
+export interface Proposal {
+  /** To append as `data` entries, in order. */
+  readonly payloads: readonly Uint8Array[];
+  /** The next proposal of this term belongs to it: no other entry may come between them. */
+  readonly hasMore?: boolean;
+}
+
 /** Appends all payloads or none, and answers in the same step. */
-export function propose(state: RaftState, payloads: readonly Uint8Array[]): void {
+export function propose(state: RaftState, { payloads, hasMore = false }: Proposal): void {
   assert(payloads.length > 0, 'a proposal carries something');
   const { leader } = state;
   // A witness cannot serve, and leads only to hand on.
@@ -34,6 +41,7 @@ export function propose(state: RaftState, payloads: readonly Uint8Array[]): void
     payload,
   }));
   leader.uncommitted.add({ lastIndex: logIndex(firstIndex + entries.length - 1), bytes });
+  leader.awaitsMore = hasMore;
   appendAsLeader(state, leader, entries);
   state.emit({ kind: 'proposal-accepted', term: state.term, firstIndex, count: entries.length });
 }

@@ -1,4 +1,5 @@
 import type { CatchUp } from './catch-up.ts';
+import type { ChangeRequest } from './member-changes.ts';
 import type { Progress } from './progress.ts';
 import type { QuickQuorum } from './quick-quorum.ts';
 import type { ReadRounds } from './read-rounds.ts';
@@ -53,6 +54,10 @@ export interface LeaderState {
   readonly offersUntaken: Map<NodeId, number>;
   /** Of the change of membership that was asked for and has not ended. */
   changeId: number | null;
+  /** The latest proposal said `hasMore`: no configuration is appended before the rest. */
+  awaitsMore: boolean;
+  /** Asked for meanwhile. */
+  waitingChange: ChangeRequest | null;
   /** It is no voter any more, and has looked for a successor. */
   hasTriedToHandOn: boolean;
   /**

@@ -76,6 +76,8 @@ export function becomeLeader(state: RaftState): void {
     transfer: null,
     offersUntaken: new Map(),
     changeId: null,
+    awaitsMore: false,
+    waitingChange: null,
     hasTriedToHandOn: false,
     hasOfferedLeadership: false,
   };

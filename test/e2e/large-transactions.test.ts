@@ -1,4 +1,7 @@
+import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { readSecret } from '../../node/secret-files.ts';
+import { derivePassword } from '../../node/secrets.ts';
 import { BinraftCluster } from '../support/binraft-cluster.ts';
 import { basePortOf } from '../support/cluster-ports.ts';
 import {
@@ -12,7 +15,9 @@ import {
   largeViolations,
   prepareLarge,
   runLarge,
+  whileUnderWay,
 } from '../support/large-transactions.ts';
+import { requestMemberChange } from '../support/request-member-change.ts';
 
 // Goal: the size of a transaction is no reason to lose it, to see half of it, to change the leader,
 // or to grow without bound. Method: real sizes on a real cluster, memory of every sidecar sampled
@@ -74,6 +79,32 @@ test('a row of 40 MiB given to a prepared statement reaches every node', async (
   expect(found[0]).toMatchObject({ rows: 1, bytes: value.length });
   expect(new Set(found.map((digest) => digest.checksum)).size).toBe(1);
   expect(largeViolations(report, growthMiBMax)).toEqual([]);
+});
+
+test('a transaction that is on its way when members change commits, under the same leader (G3, G9)', async () => {
+  const before = await cluster.leader();
+  const node = cluster.nodes.find(({ id }) => id !== before.node)?.id ?? '';
+  const password = derivePassword(readSecret(join(cluster.directory, 'cluster.secret')), 'admin');
+  const admin = { host: '127.0.0.1', port: before.ports.admin, password };
+  const outcomes: string[] = [];
+  let transactions = 0;
+
+  for (const kind of ['remove', 'add'] as const) {
+    let told: string | null = null;
+    while (told === null) {
+      transactions += 1;
+      told = await whileUnderWay(cluster, insertBlobs('beside_change', 2, 64), async () => {
+        outcomes.push((await requestMemberChange(admin, { kind, node })).outcome);
+      });
+    }
+    outcomes.push(told);
+  }
+
+  const found = await digests(cluster, 'beside_change');
+  expect(found.map(({ rows }) => rows)).toEqual(cluster.nodes.map(() => 2 * transactions));
+  expect(new Set(found.map((digest) => digest.checksum)).size).toBe(1);
+  expect(outcomes).toEqual(['changed', 'acked', 'changed', 'acked']);
+  expect((await cluster.leader()).raft.term).toBe(before.raft.term);
 });
 
 test('a transaction of 256 MiB whose leader is killed in the middle is nowhere, or everywhere whole (G3, G4, G9)', async () => {

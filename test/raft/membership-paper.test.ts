@@ -638,3 +638,64 @@ test('a node that is being added and still reads the configurations from before 
   });
   expect(node.status).toMatchObject({ commitIndex: 3, memberKind: null, isRemoved: true });
 });
+
+function proposePart(node: LoneNode): void {
+  node.step({ kind: 'propose', payloads: [Uint8Array.of(1)], hasMore: true });
+}
+
+function commitAll(node: LoneNode): void {
+  node.persist();
+  for (const peer of ['n2', 'n3', 'n4']) node.acknowledge(peer, node.status.lastIndex);
+}
+
+test('G9 both steps of a change wait for the rest of a proposal, and come right behind it', () => {
+  const node = new LoneNode();
+  node.leadReady();
+  proposePart(node);
+
+  node.change(1, { kind: 'remove', id: n3 });
+  node.change(2, { kind: 'remove', id: n2 });
+  proposePart(node);
+  expect(node.status).toMatchObject({ lastIndex: 3, membershipIndex: 0 });
+  node.propose('the rest');
+  expect(node.status).toMatchObject({ lastIndex: 5, membershipIndex: 5 });
+  proposePart(node);
+  commitAll(node);
+  expect(node.status).toMatchObject({ lastIndex: 6, commitIndex: 6, membershipIndex: 5 });
+  node.propose('the rest');
+  commitAll(node);
+
+  expect(node.status.membership).toEqual(voters(n1, n2));
+  expect(node.takeEffectsOf('membership-change-ended')).toMatchObject([
+    { changeId: 2, end: { kind: 'rejected', reason: 'change-in-progress' } },
+    { changeId: 1, end: { kind: 'committed', index: 8 } },
+  ]);
+});
+
+test('G9 a change that waits is refused when leadership ends', () => {
+  const node = new LoneNode();
+  node.leadReady();
+  proposePart(node);
+  node.change(1, { kind: 'remove', id: n3 });
+
+  node.step({ kind: 'step-down' });
+
+  expect(node.takeEffectsOf('membership-change-ended')).toMatchObject([
+    { changeId: 1, end: { kind: 'rejected', reason: 'not-leader' } },
+  ]);
+});
+
+test('G9 a learner is promoted behind the rest of a proposal', () => {
+  const node = leaderWithLearner('voter');
+  proposePart(node);
+  for (let tick = 0; tick < config.electionTicksMax; tick += 1) {
+    node.tick();
+    commitAll(node);
+  }
+  expect(node.status).toMatchObject({ lastIndex: 3, membershipIndex: 2 });
+
+  node.propose('the rest');
+
+  expect(node.status.membershipIndex).toBe(5);
+  expect(node.status.membership.incoming).toEqual(voters(n1, n2, n3, n4).incoming);
+});

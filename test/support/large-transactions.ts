@@ -1,7 +1,7 @@
 import type { RowDataPacket } from 'mysql2/promise';
 import { renderTable } from '../../cli/table.ts';
 import { connectApp } from './app-connection.ts';
-import type { BinraftCluster } from './binraft-cluster.ts';
+import type { BinraftCluster, ServingNode } from './binraft-cluster.ts';
 import { eventually } from './eventually.ts';
 import { type MemoryRise, MemoryWatch } from './process-memory.ts';
 import { kill } from './processes.ts';
@@ -11,7 +11,7 @@ import { kill } from './processes.ts';
 
 const mebibyte = 1024 * 1024;
 /** A leader's log has grown by so many entries: the transaction is in the middle of its way. */
-const entriesBeforeKill = 40;
+const entriesUnderWay = 40;
 
 export const largeDatabase = 'large';
 
@@ -37,7 +37,7 @@ export async function prepareLarge(cluster: BinraftCluster): Promise<void> {
   const { ports } = await cluster.leader();
   await using session = await connectApp(cluster, ports.readWrite);
   await session.query(`CREATE DATABASE ${largeDatabase}`);
-  for (const table of ['blobs', 'long_rows', 'killed']) {
+  for (const table of ['blobs', 'long_rows', 'killed', 'beside_change']) {
     await session.query(
       `CREATE TABLE ${largeDatabase}.${table} (id INT AUTO_INCREMENT PRIMARY KEY, value LONGBLOB)`,
     );
@@ -107,18 +107,22 @@ export async function killInTheMiddle(
 ): Promise<KilledTransaction> {
   for (;;) {
     const rowsBefore = (await digests(cluster, 'killed'))[0]?.rows ?? 0;
-    const told = await killUnderWay(cluster, statement);
+    const told = await whileUnderWay(cluster, statement, ({ pid }) => kill(pid, 'SIGKILL'));
     if (told !== null) return { told, rowsBefore };
   }
 }
 
-/** Null when it ended first, and nothing was killed. */
-async function killUnderWay(
+/**
+ * Acts once the leader's log holds a part of the transaction, and answers what its client was told.
+ * Null when it ended first, and nothing was done.
+ */
+export async function whileUnderWay(
   cluster: BinraftCluster,
   statement: string,
+  act: (leader: ServingNode) => unknown,
 ): Promise<KilledTransaction['told'] | null> {
   const leader = await cluster.leader();
-  const lastIndexMin = leader.raft.lastIndex + entriesBeforeKill;
+  const lastIndexMin = leader.raft.lastIndex + entriesUnderWay;
   await using session = await connectApp(cluster, leader.ports.readWrite);
   const outcome = session.query(statement).then(
     () => 'acked' as const,
@@ -134,7 +138,7 @@ async function killUnderWay(
     return raft.lastIndex >= lastIndexMin ? true : null;
   }, 'the transaction is on its way');
   if (!isUnderWay) return null;
-  kill(leader.pid, 'SIGKILL');
+  await act(leader);
   return await outcome;
 }
 

@@ -51,6 +51,20 @@ export const bridgeMutations: readonly Mutation[] = [
     scenario: 'cluster',
   },
   {
+    id: 'members-change-between-fragments',
+    rule: 'G9',
+    breaks: 'A configuration is appended between two fragments, and their transaction is acked.',
+    edits: [
+      { file: 'raft/core/proposals.ts', find: '  leader.awaitsMore = hasMore;\n', replace: '' },
+      {
+        file: 'mysql-bridge/intake/proposal-outbox.ts',
+        find: '      this.#checkPlace(receipt, hasMore);\n',
+        replace: '',
+      },
+    ],
+    scenario: 'cluster',
+  },
+  {
     id: 'gate-open-before-apply',
     rule: 'G7, C8',
     breaks: 'Responses leave a new primary when it begins to catch up.',

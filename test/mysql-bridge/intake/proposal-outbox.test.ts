@@ -13,14 +13,16 @@ import type { ProposalReceipt } from '../../../raft/raft-api.ts';
 class Log {
   readonly taken: number[] = [];
   readonly batches: number[] = [];
+  readonly hasMore: boolean[] = [];
   refusal: Error | null = null;
   inTerm = 3;
 
-  readonly propose = (batch: readonly Uint8Array[]): ProposalReceipt => {
+  readonly propose = (batch: readonly Uint8Array[], { hasMore = false } = {}): ProposalReceipt => {
     if (this.refusal !== null) throw this.refusal;
     const firstIndex = logIndex(this.taken.length + 1);
     this.taken.push(...batch.map((bytes) => bytes[0] ?? 0));
     this.batches.push(batch.length);
+    this.hasMore.push(hasMore);
     return { term: term(this.inTerm), firstIndex, count: batch.length };
   };
 }
@@ -44,6 +46,35 @@ test('all that waits goes in as one proposal, and each transaction gets the inde
     [3, 3n],
   ]);
   expect(outbox.bytes).toBe(0);
+});
+
+test('Raft is told where a transaction goes on, and of each place at which none does (G9)', () => {
+  const log = new Log();
+  const outbox = new ProposalOutbox(term(3), log.propose);
+  outbox.add(payload(1));
+  outbox.flush(() => undefined);
+  outbox.add(payload(2));
+  outbox.endTransaction(end(2));
+  outbox.add(payload(3));
+
+  outbox.flush(() => undefined);
+
+  expect(log.batches).toEqual([1, 1, 1]);
+  expect(log.hasMore).toEqual([true, false, true]);
+});
+
+test('a transaction with another entry between its fragments is never reported as proposed (G9)', () => {
+  const log = new Log();
+  const outbox = new ProposalOutbox(term(3), log.propose);
+  outbox.add(payload(1));
+  outbox.flush(() => undefined);
+  log.taken.push(0);
+  outbox.add(payload(2));
+  outbox.endTransaction(end(2));
+
+  expect(() => outbox.flush(() => expect.unreachable('it would be acked'))).toThrow(
+    'a fragment stands at index 3, not 2',
+  );
 });
 
 test('when Raft has too much in flight everything waits, in order, and counts', () => {

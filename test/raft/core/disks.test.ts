@@ -186,6 +186,20 @@ test('a learner gets its vote once the configuration names its disk', () => {
   });
 });
 
+test('a member with a new disk is admitted behind proposals that belong together (G9)', () => {
+  const n1 = node({ memberships: [born] });
+  n1.leadReady(['n2']);
+  n1.step({ kind: 'propose', payloads: [Uint8Array.of(1)], hasMore: true });
+  n1.receive('n3', introduction('7'));
+  goOn(n1, 20);
+  const { lastIndex, membershipIndex } = n1.status;
+
+  n1.propose('the rest');
+
+  expect(membershipIndex).toBe(1);
+  expect(n1.status.membershipIndex).toBe(lastIndex + 2);
+});
+
 /** The others acknowledge all that the leader writes. */
 function goOn(leader: LoneNode, ticks: number): void {
   for (let tick = 0; tick < ticks; tick += 1) {
