@@ -17,7 +17,8 @@ export function transferText({
 }: TransferProgress): string {
   const share = `${sizeText(bytes)} of ${sizeText(totalBytes)}`;
   if (donor === null) return `${share}, waiting for a donor`;
-  if (bytesPerSecond === 0) return `${share} from ${donor}`;
+  // The first small files say nothing about the rate.
+  if (bytesPerSecond === 0 || bytes < 1024 * 1024) return `${share} from ${donor}`;
   const seconds = Math.ceil((totalBytes - bytes) / bytesPerSecond);
   const left = seconds < 120 ? `${seconds} s` : `${Math.round(seconds / 60)} min`;
   return `${share} from ${donor}, ${sizeText(bytesPerSecond)}/s, ${left} left`;
