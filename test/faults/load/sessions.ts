@@ -73,9 +73,11 @@ export async function runSession(
       return recorded;
     },
   });
-  while (!signal.aborted) {
-    if ((await session.ready(signal)) === 'new' && kind.isProcessPerConnection) recorder.renew();
-    if (await pacer.turn()) await step();
+  // The turn comes first: a connection that waits for one may end meanwhile.
+  while (await pacer.turn()) {
+    const connection = await session.ready(signal);
+    if (connection === 'new' && kind.isProcessPerConnection) recorder.renew();
+    if (connection !== 'stopped') await step();
   }
   session.drop();
 }
