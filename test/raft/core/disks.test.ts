@@ -186,6 +186,27 @@ test('a learner gets its vote once the configuration names its disk', () => {
   });
 });
 
+test('a learner is promoted only once its log alone lets it vote, as after a restart', () => {
+  const n1 = node({ memberships: [born] });
+  n1.leadReady(['n2']);
+  const added: Member = { ...voterMember(nodeId('n4')), kind: 'learner', promotion: 'voter' };
+  n1.change(1, { kind: 'add', member: added });
+  goOn(n1, 200);
+  n1.takeEffectsOf('membership-changed');
+  const fourth = (): readonly string[] =>
+    n1
+      .takeEffectsOf('membership-changed')
+      .flatMap(({ membership: { incoming } }) => incoming.filter(({ id }) => id === 'n4'))
+      .map((member) => `${member.kind} ${member.disk?.[0]}`);
+
+  n1.receive('n4', introduction('4', { stage: 'born' }));
+  goOn(n1, 5, ['n2', 'n3']);
+  expect(fourth()).toEqual(['learner 4']);
+
+  goOn(n1, 100);
+  expect(fourth()).toEqual(['learner 4', 'voter 4', 'voter 4']);
+});
+
 test('a member with a new disk is admitted behind proposals that belong together (G9)', () => {
   const n1 = node({ memberships: [born] });
   n1.leadReady(['n2']);
@@ -201,12 +222,12 @@ test('a member with a new disk is admitted behind proposals that belong together
 });
 
 /** The others acknowledge all that the leader writes. */
-function goOn(leader: LoneNode, ticks: number): void {
+function goOn(leader: LoneNode, ticks: number, others = ['n2', 'n3', 'n4']): void {
   for (let tick = 0; tick < ticks; tick += 1) {
     leader.tick();
     leader.persist();
     for (const { readRound } of leader.takeSentOf('append-request').slice(-1)) {
-      for (const other of ['n2', 'n3', 'n4']) {
+      for (const other of others) {
         leader.acknowledge(other, leader.status.lastIndex, readRound);
       }
     }
