@@ -1,5 +1,6 @@
 import { spawn } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
+import { assert } from '../../base/assert.ts';
 
 const main = fileURLToPath(new URL('../../cli/main.ts', import.meta.url));
 
@@ -26,6 +27,13 @@ export async function runCommand(args: readonly string[]): Promise<Ended> {
   child.stderr.on('data', read);
   const status = await new Promise<number | null>((resolve) => child.once('close', resolve));
   return { status, output };
+}
+
+/** What it printed; throws that when it fails. */
+export async function mustSucceed(args: readonly string[]): Promise<string> {
+  const { status, output } = await runCommand(args);
+  assert(status === 0, `binraft ${args[0]} ended with ${status}: ${output}`);
+  return output;
 }
 
 /** `binraft` with arguments, as a person watches it: until it has said something, then Ctrl-C. */

@@ -1,0 +1,115 @@
+import { type ChildProcess, spawn } from 'node:child_process';
+import { join } from 'node:path';
+import { setTimeout as delay } from 'node:timers/promises';
+import { fileURLToPath } from 'node:url';
+import { parseArgs } from 'node:util';
+import { openArchive } from '../../backup/archive.ts';
+import { folderStore } from '../../backup/store/folder-store.ts';
+import { assert } from '../../base/assert.ts';
+import { connectApp } from '../support/app-connection.ts';
+import { BinraftCluster } from '../support/binraft-cluster.ts';
+import { eventually } from '../support/eventually.ts';
+import { fillLog } from '../support/fill-log.ts';
+import { killAndAwait } from '../support/processes.ts';
+import { mustSucceed } from '../support/run-command.ts';
+import { allNodesBack, strikeLeader } from '../support/strike-leader.ts';
+import { temporaryFolder } from '../support/temporary-folder.ts';
+import { verify } from '../support/verify.ts';
+import { createWritesTable, Workload, WriteHistory } from '../support/workload.ts';
+
+// A backup follows a cluster through transfers and kills, its own too. Then all nodes are destroyed
+// under load, and what is restored must hold every write but those of the last two seconds.
+// `node test/load/backup-faults.ts [--faults 100]`
+
+const { values } = parseArgs({
+  options: {
+    faults: { type: 'string', default: '100' },
+    'base-port': { type: 'string', default: '16000' },
+  },
+});
+
+const main = fileURLToPath(new URL('../../cli/main.ts', import.meta.url));
+const faults = ['transfer', 'sidecar', 'transfer', 'mysqld', 'transfer', 'both', 'backup'] as const;
+const behindMsMax = 2000;
+const table = 'kept.writes';
+const basePort = Number(values['base-port']);
+
+using folder = temporaryFolder();
+const archive = join(folder.path, 'archive');
+await using cluster = await BinraftCluster.start({
+  basePort,
+  settings: 'snapshots: { everyLogMiB: 16, everyHours: 0.02, kept: 1 }',
+});
+await createWritesTable(cluster, table);
+const ports = cluster.nodes.map(({ readWritePort }) => readWritePort);
+const login = { user: 'app', password: cluster.appPassword };
+await using writers = new Workload({ ports, ...login, writers: 4, table });
+let backup = follow();
+process.once('exit', () => backup.kill('SIGKILL'));
+
+for (let done = 0; done < Number(values.faults); done += 1) {
+  const fault = faults[done % faults.length] ?? 'transfer';
+  // Transactions of several fragments are on their way, and may be cut off.
+  const filling = fill().catch(() => undefined);
+  await writers.progress(50);
+  if (fault === 'backup') {
+    await killAndAwait(backup.pid ?? 0);
+    backup = follow();
+  } else await eventually(() => strikeLeader(cluster, fault).then(() => true), fault);
+  await filling;
+  await allNodesBack(cluster);
+  process.stderr.write(`${done + 1}/${values.faults} ${fault}\n`);
+}
+
+await eventually(
+  async () => Date.now() - (await completeUntilMs()) < behindMsMax || null,
+  'it follows',
+);
+await delay(10_000 + Math.random() * behindMsMax);
+const destroyedMs = Date.now();
+await cluster.killEverything();
+const history = await writers.stop();
+await killAndAwait(backup.pid ?? 0);
+const untilMs = await completeUntilMs();
+
+process.stdout.write(await mustSucceed(['backup', 'verify', archive]));
+const directory = join(folder.path, 'new');
+const into = ['--cluster', '--into', directory, '--port', String(basePort + 50)];
+await mustSucceed(['restore', archive, ...into]);
+await using restored = await BinraftCluster.start({ basePort, directory, isFirstStart: true });
+const { acked, rows, violations } = await verify(restored, table, [promised(history, untilMs)]);
+const behindMs = destroyedMs - untilMs;
+process.stdout.write(
+  `${history.count('acked')} writes acknowledged, ${acked} of them promised, ${rows} restored; ` +
+    `the backup was ${behindMs} ms behind\n`,
+);
+assert(violations.length === 0, violations.join('\n'));
+assert(behindMs <= behindMsMax, `more than ${behindMsMax} ms`);
+
+function follow(): ChildProcess {
+  const admin = ['--admin', String(cluster.nodes[0]?.adminPort)];
+  return spawn(process.execPath, [main, 'backup', archive, '--follow', ...admin], {
+    stdio: ['ignore', 'ignore', 'inherit'],
+  });
+}
+
+async function fill(): Promise<void> {
+  await using app = await connectApp(cluster, (await cluster.leader()).ports.readWrite);
+  await fillLog(app, 4);
+}
+
+async function completeUntilMs(): Promise<number> {
+  const { pieces } = await openArchive(folderStore(archive));
+  return Date.parse(pieces.at(-1)?.completeUntil ?? '');
+}
+
+/** What was acknowledged later may be there or not. */
+function promised({ outcomes, ackTimesMs }: WriteHistory, wallMs: number): WriteHistory {
+  let left = ackTimesMs.filter((ms) => performance.timeOrigin + ms < wallMs).length;
+  const cut = new WriteHistory();
+  for (const [id, outcome] of outcomes) {
+    cut.record(id, outcome === 'acked' && left <= 0 ? 'unknown' : outcome);
+    if (outcome === 'acked') left -= 1;
+  }
+  return cut;
+}

@@ -1,0 +1,97 @@
+import { setTimeout as delay } from 'node:timers/promises';
+import { parseArgs } from 'node:util';
+import { assert } from '../../base/assert.ts';
+import { eventually } from '../support/eventually.ts';
+import { fillLog } from '../support/fill-log.ts';
+import { LoneNodes } from '../support/lone-nodes.ts';
+import { mustSucceed } from '../support/run-command.ts';
+
+// A new member is seeded more slowly than the log grows, the log is short, and the donor is killed.
+// It must become a healthy voter with one snapshot. `node test/load/seeding.ts [--written 20]`
+
+const { values } = parseArgs({
+  options: {
+    /** MiB per second, both. */
+    seeded: { type: 'string', default: '5' },
+    written: { type: 'string', default: '20' },
+    'base-port': { type: 'string', default: '16000' },
+  },
+});
+
+const snapshots = { everyLogMiB: 64, heldLogMiB: 32, mebibytesPerSecond: 200 };
+await using nodes = await LoneNodes.prepared(Number(values['base-port']));
+const founders = ['n1', 'n2', 'n3'];
+for (const id of founders) {
+  // The primary stays, though the processors are full.
+  nodes.configure(id, { snapshots, timings: { tickMs: 200 } });
+  nodes.start(id);
+}
+const primary = await eventually(async () => (await nodes.primaries())[0] ?? null, 'one leads');
+const admin = ['--admin', nodes.adminAddress(primary)];
+let writtenMiB = 0;
+const enough = new AbortController();
+const writing = write();
+await eventually(
+  async () => (await nodes.status(primary)).raft.firstIndex > 1 || null,
+  'the log is compacted',
+);
+
+nodes.editMembers('n4', [...founders, 'n4']);
+const slowly = { ...snapshots, mebibytesPerSecond: Number(values.seeded) };
+nodes.configure('n4', { newcomer: true, snapshots: slowly, timings: { tickMs: 200 } });
+nodes.start('n4');
+await eventually(() => nodes.status('n4'), 'n4 answers');
+const before = { atMs: performance.now(), writtenMiB };
+const adding = mustSucceed([
+  'add',
+  'n4',
+  '--host',
+  `127.0.0.1:${nodes.ports('n4').raft}`,
+  ...admin,
+]);
+const donor = await eventually(async () => {
+  const { bytes = 0, donor: from = null } = (await nodes.status('n4')).snapshots?.fetching ?? {};
+  return bytes > 2e7 ? from : null;
+}, 'n4 has a part of a snapshot');
+await nodes.stop(donor, 'SIGKILL');
+nodes.start(donor);
+await eventually(
+  async () => nodes.outputOf('n4').includes('server-from-snapshot') || null,
+  'seeded',
+);
+const seconds = (performance.now() - before.atMs) / 1000;
+const rate = (writtenMiB - before.writtenMiB) / seconds;
+enough.abort();
+await writing;
+process.stdout.write(await adding);
+
+await eventually(async () => {
+  const statuses = await Promise.all([...founders, 'n4'].map((id) => nodes.status(id)));
+  return (
+    statuses.every(
+      ({ mysql, raft }) =>
+        mysql.health === 'ok' &&
+        raft.memberKind === 'voter' &&
+        mysql.appliedIndex === raft.commitIndex,
+    ) || null
+  );
+}, 'four voters are healthy');
+process.stdout.write(await mustSucceed(['check', ...admin]));
+const attempts = nodes.outputOf('n4').split('server-from-snapshot').length - 1;
+process.stdout.write(
+  `seeded in ${seconds.toFixed(0)} s while ${rate.toFixed(1)} MiB/s were written and ${donor} was ` +
+    `killed; attempts: ${attempts}\n`,
+);
+assert(attempts === 1, 'one snapshot is enough');
+
+async function write(): Promise<void> {
+  for (let dueMs = performance.now(); !enough.signal.aborted; writtenMiB += 4) {
+    await eventually(async () => {
+      await using app = await nodes.connect(primary);
+      await fillLog(app, 4);
+      return true;
+    }, 'it is written');
+    dueMs += 4000 / Number(values.written);
+    await delay(Math.max(0, dueMs - performance.now()));
+  }
+}
