@@ -20,6 +20,11 @@ export class Greetings {
     this.#clusters.delete(host);
   }
 
+  /** Both run, and would not speak to each other. */
+  isRefused(from: NodeId, to: NodeId): boolean {
+    return this.#clusters.has(from) && this.#clusters.has(to) && !this.isLetIn(from, to, to);
+  }
+
   /** `from` calls `host`, where it takes `to` to be. */
   isLetIn(from: NodeId, to: NodeId, host: string): boolean {
     const [caller, called] = [this.#clusters.get(from)?.(), this.#clusters.get(host)?.()];

@@ -169,6 +169,7 @@ function raftOf(options: SimWorldOptions): Pick<World, 'createRaft' | 'createTra
         processOf: (peer) => `${hostOf(peer)}/sidecar`,
         hasOtherDisk: disk.former.length > 0,
         isLetIn: (peer) => wires.greetings.isLetIn(self, peer, hostOf(peer)),
+        refuses: (peer) => wires.greetings.isRefused(peer, self),
         onSend: (to, message) => {
           if (machine === null) return;
           for (const checker of raftCheckers) checker.sent?.(machine, to, message);

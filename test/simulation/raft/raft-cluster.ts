@@ -1,4 +1,4 @@
-import type { MemberChange } from '../../../raft/core/member-changes.ts';
+import { applyChanges, type MemberChange } from '../../../raft/core/member-changes.ts';
 import {
   isJoint,
   isVoting,
@@ -58,6 +58,8 @@ export class RaftCluster<Node extends OperatedNode> {
    * What each node had in effect when it was last seen up: nobody can be asked while all are down.
    */
   readonly #memberships = new Map<NodeId, Membership>();
+  /** What was asked for and not answered: it may wait for a large transaction. */
+  readonly #asked = new Set<Membership>();
   /** Those that came later and had a vote. */
   readonly #joined = new Set<NodeId>();
 
@@ -120,7 +122,7 @@ export class RaftCluster<Node extends OperatedNode> {
     const known = this.members
       .map(({ id }) => this.#memberships.get(id))
       .filter((membership) => membership !== undefined);
-    const sets = [this.initial, ...known]
+    const sets = [this.initial, ...known, ...this.#asked]
       .flatMap(({ incoming, outgoing }) => [incoming, outgoing])
       .filter((set) => set.length > 0);
     const isVoter = sets.some((set) =>
@@ -218,11 +220,15 @@ export class RaftCluster<Node extends OperatedNode> {
       .map((change) => (change.kind === 'remove' ? `-${change.id}` : `+${change.member.id}`))
       .join(' ');
     simulation.log('operator', `asks ${node.status.id} for ${text}`, 'news');
-    node.changeMembership(changes).then(
-      () => count('member-changes'),
-      // Refused or unsettled: whoever was to be added is stopped in time, or is a member after all.
-      () => count('member-changes-failed'),
-    );
+    const changed = applyChanges(node.status.membership.incoming, changes);
+    const asked = { incoming: changed.kind === 'members' ? changed.members : [], outgoing: [] };
+    this.#asked.add(asked);
+    const ended = (how: string) => (): void => {
+      this.#asked.delete(asked);
+      count(how);
+    };
+    // Refused or unsettled: whoever was to be added is stopped in time, or is a member after all.
+    node.changeMembership(changes).then(ended('member-changes'), ended('member-changes-failed'));
   }
 
   // The operator.

@@ -14,6 +14,8 @@ export interface SimTransportOptions {
   readonly processOf: (peer: NodeId) => string;
   /** Whether the peer listens to this node; all do without it. */
   readonly isLetIn?: (peer: NodeId) => boolean;
+  /** What was on its way to an earlier life of this node has passed no handshake with this one. */
+  readonly refuses?: (peer: NodeId) => boolean;
   /**
    * Its disk was emptied or put back. Then it matters that a real link carries nothing before the
    * node has heard that it is up, and has introduced itself.
@@ -46,6 +48,7 @@ export class SimTransport implements Transport {
     const heard = new Set<NodeId>();
     datagrams.bind(process, ({ from, message }) => {
       const peer = nodeId(hostOf(from));
+      if (this.#options.refuses?.(peer) === true) return;
       if (this.#options.hasOtherDisk === true && !heard.has(peer)) events.onPeer(peer, 'up');
       heard.add(peer);
       events.onMessage(peer, message);
