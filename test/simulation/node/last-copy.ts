@@ -66,7 +66,8 @@ export class LastCopy {
       (what === loss && victims.includes(machine)) || this.#isLosing(machine, what);
     const wrong = machines.filter((machine) => loses(machine, 'lineage'));
     const staying = machines.filter((machine) => !loses(machine, 'machine'));
-    const logStart = Math.max(...staying.map(({ disk }) => disk.content.firstIndex));
+    // Also of those that leave: what they have compacted is committed, and a copy must reach it.
+    const logStart = Math.max(...machines.map(({ disk }) => disk.content.firstIndex));
     return staying.some((machine) => {
       const { disk, node, shelf } = machine;
       const { firstIndex, lastIndex } = disk.content;
