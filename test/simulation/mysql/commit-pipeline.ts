@@ -18,6 +18,7 @@ interface Commit {
   lastCommitted: number;
   /** From the flush on. */
   engine: EngineTransaction | null;
+  /** Also from the flush on, unless its session gave one. */
   gtid: Gtid | null;
   end: BinlogPlace | null;
   isDone: boolean;
@@ -81,14 +82,18 @@ export class CommitPipeline {
    * Returns when the engine has it. Nothing interrupts that: a KILL is noticed afterwards
    * (`cases/commit-cases.ts`).
    */
-  *commit(content: TransactionContent, onEngineCommit: () => void): Steps<Gtid> {
+  *commit(
+    content: TransactionContent,
+    onEngineCommit: () => void,
+    given: Gtid | null,
+  ): Steps<Gtid> {
     const commit: Commit = {
       content,
       fiber: this.#life.fibers.current,
       onEngineCommit,
       lastCommitted: this.#committedSequence,
       engine: null,
-      gtid: null,
+      gtid: given,
       end: null,
       isDone: false,
     };
@@ -190,13 +195,13 @@ export class CommitPipeline {
 
   #write(commit: Commit): void {
     const life = this.#life;
-    const gtid = this.#gtids.generate();
+    const gtid = commit.gtid ?? this.#gtids.generate();
     const xid = life.nextXid();
     this.#sequence += 1;
     const bytes = buildTransaction(commit.content, {
       serverId: life.identity.serverId,
       timestampSeconds: life.identity.timestampSeconds,
-      serverUuid: this.#uuid,
+      serverUuid: commit.gtid === null ? this.#uuid : encodeServerUuid(gtid.serverUuid),
       number: Number(gtid.number),
       // The clock of a file before means nothing in this one.
       lastCommitted: Math.min(commit.lastCommitted, this.#sequence - 1),

@@ -134,12 +134,20 @@ export class DumpSenders {
 
   /**
    * Its file was deleted. A dump goes by the name: if the first file was being sent, the new one is
-   * taken for it, and is waited for until it is longer than what was sent of the other.
+   * taken for it, and is waited for until it is longer than what was sent of the other. If it is
+   * rotated before that, the dump goes on with the second file.
    */
   #goOnAfterReset(sender: Sender): void {
-    const { newest } = this.#life.disk.binlog;
-    const waits = newest?.name === sender.file.name && newest.syncedLength <= sender.offset;
-    if (!waits) this.#onLost(sender.session, fatal('could not find next log'));
+    const [first, second] = this.#life.disk.binlog.all;
+    const isTakenForIt = first?.name === sender.file.name;
+    if (isTakenForIt && second !== undefined) {
+      sender.file = second;
+      sender.nextChunk = 0;
+      sender.offset = 0;
+      this.#send(sender);
+    } else if (!isTakenForIt || first.syncedLength > sender.offset) {
+      this.#onLost(sender.session, fatal('could not find next log'));
+    }
   }
 
   /** The newest file whose PREVIOUS_GTIDS the replica has all of. */

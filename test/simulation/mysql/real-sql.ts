@@ -1,5 +1,6 @@
 import type { Connection, ResultSetHeader, RowDataPacket } from 'mysql2/promise';
 import { assert } from '../../../base/assert.ts';
+import { formatGtid } from '../../../mysql-bridge/binlog/gtid.ts';
 import { schemaChangeText } from './sql-text.ts';
 import {
   type GlobalSettings,
@@ -112,6 +113,11 @@ function sqlOf(statement: SimStatement): readonly string[] {
       return [`SET sql_log_bin = ${onOff(statement.isOn)}`];
     case 'write':
       return [writeSql(statement.table, statement.changes)];
+    case 'replay':
+      return [
+        `SET gtid_next = '${formatGtid(statement.gtid)}'`,
+        writeSql(statement.table, statement.changes),
+      ];
     case 'create-table':
     case 'drop-table':
     case 'alter-table':

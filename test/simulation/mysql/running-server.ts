@@ -66,7 +66,7 @@ export class RunningServer {
     this.#sessionEnded = new WaitList(fibers);
     this.sessions = new Sessions({
       life,
-      own: new SessionStatements(life, pipeline),
+      own: new SessionStatements(life, pipeline, state),
       server: new ServerStatements({ life, pipeline, gtids: state, semisync, receiver, applier }),
       dumps,
       shutDown: () => this.shutDown(),

@@ -2,12 +2,19 @@ import { formatGtid } from '../../../mysql-bridge/binlog/gtid.ts';
 import { type CommitPipeline, flushRedo } from './commit-pipeline.ts';
 import type { TransactionContent } from './event-bytes.ts';
 import { SimSqlError, type Steps } from './fibers.ts';
+import type { GtidState } from './gtid-state.ts';
 import { type AcquireOptions, globalReadLock, LockOwner } from './lock-table.ts';
 import { checkSchemaChange, takeSchemaLocks } from './schema-locks.ts';
 import type { ServerLife } from './server-life.ts';
 import type { Session } from './session.ts';
 import type { SchemaChange } from './sql-text.ts';
-import { type RowChange, type SimAnswer, SimError, type SimRow } from './statements.ts';
+import {
+  type RowChange,
+  type SimAnswer,
+  SimError,
+  type SimRow,
+  type SimStatement,
+} from './statements.ts';
 import { Transaction } from './transaction.ts';
 
 export const nothingDone: SimAnswer = { kind: 'ok', affected: 0, gtid: null };
@@ -20,8 +27,10 @@ export const nothingDone: SimAnswer = { kind: 'ok', affected: 0, gtid: null };
 export class SessionStatements {
   readonly #life: ServerLife;
   readonly #pipeline: CommitPipeline;
+  readonly #gtids: GtidState;
 
-  constructor(life: ServerLife, pipeline: CommitPipeline) {
+  constructor(life: ServerLife, pipeline: CommitPipeline, gtids: GtidState) {
+    this.#gtids = gtids;
     this.#life = life;
     this.#pipeline = pipeline;
   }
@@ -88,6 +97,20 @@ export class SessionStatements {
       return { kind: 'ok', affected, gtid };
     } finally {
       this.#life.locks.releaseAll(statement);
+    }
+  }
+
+  *replay(
+    session: Session,
+    { gtid, table, changes }: Extract<SimStatement, { kind: 'replay' }>,
+  ): Steps<SimAnswer> {
+    if (!this.#gtids.own(gtid)) return nothingDone;
+    session.gtidNext = gtid;
+    try {
+      return yield* this.write(session, table, changes);
+    } finally {
+      session.gtidNext = null;
+      this.#gtids.disown(gtid);
     }
   }
 
@@ -182,7 +205,7 @@ export class SessionStatements {
   ): Steps<string | null> {
     session.isCommitting = true;
     if (session.isLogged) {
-      const gtid = yield* this.#pipeline.commit(content, onEngineCommit);
+      const gtid = yield* this.#pipeline.commit(content, onEngineCommit, session.gtidNext);
       session.isCommitting = false;
       return formatGtid(gtid);
     }

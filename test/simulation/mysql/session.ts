@@ -1,3 +1,4 @@
+import type { Gtid } from '../../../mysql-bridge/binlog/gtid.ts';
 import type { Fiber } from './fibers.ts';
 import type { Isolation } from './statements.ts';
 import type { Transaction } from './transaction.ts';
@@ -9,6 +10,8 @@ export class Session {
   isolation: Isolation = 'repeatable-read';
   /** `sql_log_bin`. */
   isLogged = true;
+  /** `gtid_next`; null for `AUTOMATIC`. */
+  gtidNext: Gtid | null = null;
   transaction: Transaction | null = null;
   /** The statement that runs; null between statements. */
   fiber: Fiber | null = null;

@@ -213,6 +213,8 @@ export class Sessions {
         return yield* own.scan(session, statement.table);
       case 'write':
         return yield* own.write(session, statement.table, statement.changes);
+      case 'replay':
+        return yield* own.replay(session, statement);
       case 'create-table':
       case 'drop-table':
       case 'alter-table':

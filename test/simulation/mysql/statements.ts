@@ -1,3 +1,4 @@
+import type { Gtid } from '../../../mysql-bridge/binlog/gtid.ts';
 import type { GtidSet } from '../../../mysql-bridge/binlog/gtid-set.ts';
 
 // What a session may ask of the simulated server. Statements are data, not text: the proxy and the
@@ -91,6 +92,16 @@ export type SessionStatement =
    * on (1213 ends it).
    */
   | { readonly kind: 'write'; readonly table: string; readonly changes: readonly RowChange[] }
+  /**
+   * A write under `SET gtid_next`, as `mysqlbinlog` prints it: skipped if that GTID is executed.
+   * The session writes nothing else afterwards.
+   */
+  | {
+      readonly kind: 'replay';
+      readonly gtid: Gtid;
+      readonly table: string;
+      readonly changes: readonly RowChange[];
+    }
   /** Atomic DDL: commits the open transaction first. */
   | { readonly kind: 'create-table'; readonly table: string }
   | { readonly kind: 'drop-table'; readonly table: string }

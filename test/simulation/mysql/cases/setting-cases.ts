@@ -1,3 +1,4 @@
+import type { SimStatement } from '../statements.ts';
 import {
   askAcknowledged,
   binlogPlace,
@@ -12,6 +13,11 @@ import {
 
 const readOnly = { kind: 'set-global', settings: { superReadOnly: true } } as const;
 const writable = { kind: 'set-global', settings: { readOnly: false } } as const;
+
+function replayed(key: string, number = 1n): SimStatement {
+  const gtid = { serverUuid: 'eeeeeeee-0000-0000-0000-000000000001', tag: '', number };
+  return { kind: 'replay', gtid, table: 't', changes: [{ kind: 'insert', key, value: '1' }] };
+}
 
 export const settingCases: readonly ModelCase[] = [
   {
@@ -252,6 +258,52 @@ export const settingCases: readonly ModelCase[] = [
       note(`first: ${words(await first.answer())}`);
       note(`second: ${words(await second.answer())}`);
       await next.close();
+    },
+  },
+  {
+    name: 'a dump of the first file goes on behind RESET and FLUSH, and brings a GTID a second time',
+    beginsEmpty: true,
+    expected: ['executed before: ok 0', 'received: own+1 source:1 source:1', 'again: ok 1'],
+    async run(mysql, note) {
+      await prepareTable(mysql, 't');
+      for (const name of ['first', 'skipped', 'again', 'admin']) await mysql.connect(name);
+      await askAcknowledged(mysql, 'first', replayed('a'));
+      note(`executed before: ${words(await mysql.ask('skipped', replayed('b')))}`);
+      await mysql.ask('admin', { kind: 'reset-binary-logs' });
+      await mysql.ask('admin', { kind: 'flush-binary-logs' });
+      const again = await mysql.begin('again', replayed('c'));
+      const received = await mysql.bridge.received(3);
+      note(`received: ${received.map(({ gtid }) => gtid).join(' ')}`);
+      await mysql.stillWaits(again);
+      mysql.bridge.ack(3);
+      note(`again: ${words(await again.answer())}`);
+      // Later cases know nothing of the source yet.
+      await mysql.ask('admin', { kind: 'reset-binary-logs' });
+    },
+  },
+  {
+    name: 'behind RESET and FLUSH, a GTID that a dump was told to leave out is not sent; the ack of a later one commits it',
+    beginsEmpty: true,
+    expected: ['received: own+2 source:2', 'again: ok 1', 'later: ok 1'],
+    async run(mysql, note) {
+      await prepareTable(mysql, 't');
+      for (const name of ['first', 'again', 'later', 'admin']) await mysql.connect(name);
+      await askAcknowledged(mysql, 'first', replayed('a'));
+      const late = await mysql.attach({ isSemisync: true, excludes: 'executed', name: 'late' });
+      // Until it has sent this, the dump may still be on its way through the file.
+      await askAcknowledged(mysql, 'admin', say.insert('t', 'c'));
+      await late.received(1);
+      await mysql.ask('admin', { kind: 'reset-binary-logs' });
+      await mysql.ask('admin', { kind: 'flush-binary-logs' });
+      const again = await mysql.begin('again', replayed('b'));
+      await mysql.stillWaits(again);
+      const later = await mysql.begin('later', replayed('d', 2n));
+      note(`received: ${(await late.received(2)).map(({ gtid }) => gtid).join(' ')}`);
+      late.ack(2);
+      note(`again: ${words(await again.answer())}`);
+      note(`later: ${words(await later.answer())}`);
+      await late.close();
+      await mysql.ask('admin', { kind: 'reset-binary-logs' });
     },
   },
   {
