@@ -5,7 +5,7 @@ import { ackQueueFile, roleMachineFile, serverTrustFile } from '../exploration/c
 import { plantedBugs, redundantRules } from '../exploration/planted-bugs.ts';
 import { adminFaultKinds } from '../simulation/node/admin-faults.ts';
 import { applierFaultKinds } from '../simulation/node/applier-faults.ts';
-import { faultKinds, sequenceKinds } from '../simulation/node/faults.ts';
+import { faultKinds, sequenceKinds, stagedKinds } from '../simulation/node/faults.ts';
 import { folderFaultKinds } from '../simulation/node/folder-faults.ts';
 import { memberFaultKinds } from '../simulation/node/member-faults.ts';
 import { snapshotFaultKinds } from '../simulation/node/snapshot-faults.ts';
@@ -23,6 +23,7 @@ const clusterFaults = [
   ...faultKinds,
   ...adminFaultKinds,
   ...sequenceKinds,
+  ...stagedKinds,
   ...folderFaultKinds,
   ...applierFaultKinds,
   ...memberFaultKinds,

@@ -43,14 +43,12 @@ export const wiringMutations: readonly Mutation[] = [
       },
     ],
     scenario: 'cluster',
-    // A server that was primary before is it again, and an administrator resets its GTIDs.
+    // A server leads behind another one, and an administrator gives it a GTID of that one again.
     emphasis: {
       nodeCount: 3,
-      knobs: { thinkMs: 30 },
-      faults: { kinds: ['reset-binlog', 'transfer'], everyMs: 700 },
+      knobs: { thinkMs: 300 },
+      faults: { kinds: ['reset-and-replay', 'transfer'], everyMs: 3000 },
     },
-    survives:
-      'A dump ends when the files behind it are reset, or waits for one as long as the last; and a server that lacks a GTID of the log is not promoted.',
   },
   {
     id: 'writable-for-administrators-alone',

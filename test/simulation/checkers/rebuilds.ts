@@ -10,6 +10,7 @@ export const rebuildCauses: readonly string[] = [
   'data-differs',
   'errant-write',
   'polite-shutdown',
+  'reset-and-replay',
   'reset-binlog',
   'server-lacks',
   'shutdown-while-hung',

@@ -120,10 +120,21 @@ const sequencesByKind: Readonly<Record<string, Fault>> = {
 
 export const sequenceKinds: readonly string[] = Object.keys(sequencesByKind);
 
+/**
+ * No seed draws these: they need a server that leads in its first life, behind another leader.
+ * Mutations name them.
+ */
+const stagedByKind: Readonly<Record<string, Fault>> = {
+  'reset-and-replay': (faults, { machine }) => faults.resetAndReplay(machine),
+};
+
+export const stagedKinds: readonly string[] = Object.keys(stagedByKind);
+
 /** Faults after which a server may have to be built anew. */
 const ruinousKinds: readonly string[] = [
   'errant-write',
   'polite-shutdown',
+  'reset-and-replay',
   'reset-binlog',
   'shutdown-while-hung',
   'unlogged-write',
@@ -281,6 +292,28 @@ export class ClusterFaults {
     ]);
   }
 
+  /**
+   * An administrator on the socket resets the GTIDs and loads a binlog of another server, with the
+   * GTIDs that stand in it (HAZARDS G6). Not on data from a snapshot: its dump leaves those GTIDs
+   * out, which makes this a write past the log, as `unlogged-write` is.
+   */
+  resetAndReplay(machine: Machine): void {
+    if (machine.mysqld.origin !== null) return;
+    const disk = machine.mysqld.program?.disk;
+    const other = disk?.engine.gtids.sources.find(
+      ({ serverUuid }) => serverUuid !== disk.serverUuid,
+    );
+    const number = other?.intervals.at(-1)?.last;
+    if (other === undefined || number === undefined) return;
+    const gtid = { serverUuid: other.serverUuid, tag: other.tag, number };
+    const changes = [{ kind: 'put', key: 'errant', value: 'replayed' }] as const;
+    this.asRoot(machine, [
+      { kind: 'reset-binary-logs' },
+      { kind: 'flush-binary-logs' },
+      { kind: 'replay', gtid, table: 'schema', changes },
+    ]);
+  }
+
   transfer(random: Random): void {
     const primary = this.cluster.primary ?? this.cluster.leader;
     const target = happens(random, 500) ? null : pickFrom(random, this.cluster.ids);
@@ -327,7 +360,8 @@ export class ClusterFaults {
     if (strikeServerDisk(fault.kind, { machine, nowUs, forUs })) return;
     const asRoot: ClusterFaults['asRoot'] = (one, statements) => this.asRoot(one, statements);
     if (strikeAsAdmin(fault.kind, { machine, nowUs, asRoot })) return;
-    const strike = faultsByKind[fault.kind] ?? sequencesByKind[fault.kind];
+    const strike =
+      faultsByKind[fault.kind] ?? sequencesByKind[fault.kind] ?? stagedByKind[fault.kind];
     strike?.(this, { random, machine, forUs });
   }
 
