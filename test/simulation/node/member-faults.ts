@@ -32,7 +32,7 @@ const faultsByKind: FaultTable<MemberFaultContext> = {
     if (cluster.lastCopy.risk('machine', machine)) cluster.operator.replace(machine.id);
   },
   'lose-node': ({ cluster, machine }) => {
-    if (hasBegun(cluster) && cluster.mayRuin(machine)) machine.loseDisks();
+    if (hasBegunBeside(machine, cluster) && cluster.mayRuin(machine)) machine.loseDisks();
   },
 };
 
@@ -43,7 +43,10 @@ export function changeMembers(kind: string, context: MemberFaultContext): boolea
   return strikeOf(faultsByKind, kind, context);
 }
 
-/** Until it has, a cluster waits for each of its members: there is no leader to replace one. */
-function hasBegun({ machines }: SimCluster): boolean {
-  return machines.some(({ disk }) => disk.content.lastIndex > 0);
+/**
+ * Until it has begun, a cluster waits for each of its members: there is no leader to replace one.
+ * A first entry that only the lost machine had is no beginning.
+ */
+function hasBegunBeside(lost: Machine, { machines }: SimCluster): boolean {
+  return machines.some((machine) => machine !== lost && machine.disk.content.lastIndex > 0);
 }
