@@ -141,9 +141,7 @@ export class DumpSenders {
     const [first, second] = this.#life.disk.binlog.all;
     const isTakenForIt = first?.name === sender.file.name;
     if (isTakenForIt && second !== undefined) {
-      sender.file = second;
-      sender.nextChunk = 0;
-      sender.offset = 0;
+      turnTo(sender, second);
       this.#send(sender);
     } else if (!isTakenForIt || first.syncedLength > sender.offset) {
       this.#onLost(sender.session, fatal('could not find next log'));
@@ -170,9 +168,7 @@ export class DumpSenders {
       }
       const next = this.#fileAfter(sender.file);
       if (next === null) break;
-      sender.file = next;
-      sender.nextChunk = 0;
-      sender.offset = 0;
+      turnTo(sender, next);
     }
     // Before it waits it says where it is, if the replica cannot know.
     if (sender.hasGap) this.#sendHeartbeat(sender, pieces);
@@ -246,6 +242,12 @@ export function previousGtids(file: BinlogFile): GtidSet {
   const head = file.chunks[0] ?? new Uint8Array();
   const eventAt = binlogMagic.length + eventSizeAt(head, binlogMagic.length);
   return GtidSet.decode(head.subarray(eventAt + eventHeaderBytes, -eventChecksumBytes));
+}
+
+function turnTo(sender: Sender, file: BinlogFile): void {
+  sender.file = file;
+  sender.nextChunk = 0;
+  sender.offset = 0;
 }
 
 function withoutInUse(format: Uint8Array): Uint8Array {

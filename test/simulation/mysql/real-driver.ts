@@ -11,6 +11,7 @@ import {
   type DumpUnderTest,
   executedWords,
   type MysqlUnderTest,
+  sourceUuid,
 } from './cases/mysql-under-test.ts';
 import { RealCall } from './real-call.ts';
 import { RealDump } from './real-dump.ts';
@@ -21,7 +22,6 @@ import { Upstream } from './upstream.ts';
 
 const clock = new SystemClock();
 const serverId = 1;
-const sourceUuid = 'eeeeeeee-0000-0000-0000-000000000001';
 /**
  * The redo log is written by commits alone, so that what a kill leaves of it does not depend on the
  * moment.

@@ -8,6 +8,7 @@ import {
   type DumpUnderTest,
   executedWords,
   type MysqlUnderTest,
+  sourceUuid,
 } from './cases/mysql-under-test.ts';
 import type { SimMysqlEffect } from './effects.ts';
 import type { SimMysqlInput } from './inputs.ts';
@@ -55,7 +56,7 @@ export class SimDriver implements MysqlUnderTest {
   #lastSession = 0;
   #bridge: SimDump | null = null;
   #acknowledgesAll = false;
-  #upstream = new Upstream({ serverUuid: 'eeeeeeee-0000-0000-0000-000000000001', serverId: 7 });
+  #upstream = new Upstream({ serverUuid: sourceUuid, serverId: 7 });
   #source: { readonly connection: number; sent: GtidSet } | null = null;
   #isFollowing = false;
 

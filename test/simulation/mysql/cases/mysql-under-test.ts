@@ -1,6 +1,9 @@
 import type { GtidSet } from '../../../../mysql-bridge/binlog/gtid-set.ts';
 import type { SimAnswer, SimStatement } from '../statements.ts';
 
+/** Of the server that the one under test follows; cases call its GTIDs `source:1`. */
+export const sourceUuid = 'eeeeeeee-0000-0000-0000-000000000001';
+
 /** A statement under way. */
 export interface Call {
   readonly isAnswered: boolean;

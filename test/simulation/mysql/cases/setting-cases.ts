@@ -4,8 +4,10 @@ import {
   binlogPlace,
   fieldOf,
   type ModelCase,
+  type MysqlUnderTest,
   prepareTable,
   say,
+  sourceUuid,
   words,
 } from './mysql-under-test.ts';
 
@@ -15,8 +17,14 @@ const readOnly = { kind: 'set-global', settings: { superReadOnly: true } } as co
 const writable = { kind: 'set-global', settings: { readOnly: false } } as const;
 
 function replayed(key: string, number = 1n): SimStatement {
-  const gtid = { serverUuid: 'eeeeeeee-0000-0000-0000-000000000001', tag: '', number };
+  const gtid = { serverUuid: sourceUuid, tag: '', number };
   return { kind: 'replay', gtid, table: 't', changes: [{ kind: 'insert', key, value: '1' }] };
+}
+
+/** Leaves a server without GTIDs, at its second binlog file. */
+async function resetAndFlush(mysql: MysqlUnderTest): Promise<void> {
+  await mysql.ask('admin', { kind: 'reset-binary-logs' });
+  await mysql.ask('admin', { kind: 'flush-binary-logs' });
 }
 
 export const settingCases: readonly ModelCase[] = [
@@ -269,8 +277,7 @@ export const settingCases: readonly ModelCase[] = [
       for (const name of ['first', 'skipped', 'again', 'admin']) await mysql.connect(name);
       await askAcknowledged(mysql, 'first', replayed('a'));
       note(`executed before: ${words(await mysql.ask('skipped', replayed('b')))}`);
-      await mysql.ask('admin', { kind: 'reset-binary-logs' });
-      await mysql.ask('admin', { kind: 'flush-binary-logs' });
+      await resetAndFlush(mysql);
       const again = await mysql.begin('again', replayed('c'));
       const received = await mysql.bridge.received(3);
       note(`received: ${received.map(({ gtid }) => gtid).join(' ')}`);
@@ -293,8 +300,7 @@ export const settingCases: readonly ModelCase[] = [
       // Until it has sent this, the dump may still be on its way through the file.
       await askAcknowledged(mysql, 'admin', say.insert('t', 'c'));
       await late.received(1);
-      await mysql.ask('admin', { kind: 'reset-binary-logs' });
-      await mysql.ask('admin', { kind: 'flush-binary-logs' });
+      await resetAndFlush(mysql);
       const again = await mysql.begin('again', replayed('b'));
       await mysql.stillWaits(again);
       const later = await mysql.begin('later', replayed('d', 2n));
