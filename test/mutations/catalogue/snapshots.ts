@@ -113,6 +113,7 @@ export const snapshotMutations: readonly Mutation[] = [
         replace: '[]',
       },
     ],
-    ...compacting(['long-absence', 'empty-folder'], { hasWitness: 1 }),
+    // Its harm is the loss of the last copy, which faults would spare.
+    ...compacting(['long-absence', 'empty-folder'], { hasWitness: 1, isCopyUnguarded: 1 }),
   },
 ];

@@ -14,7 +14,7 @@ interface Risk {
 }
 
 export interface LastCopyOptions {
-  /** For kept plans that go further than this rule allows, and are known to leave a copy. */
+  /** For kept plans and mutations that must go further than this rule allows. */
   readonly isCopyUnguarded: boolean;
   readonly count: (what: string) => void;
 }
