@@ -1,4 +1,6 @@
 import { FatalError, type FatalReason } from '../../base/fatal.ts';
+import { MySqlServerError } from './errors.ts';
+import type { MySqlExit } from './mysql-server.ts';
 
 const causes: readonly (readonly [pattern: RegExp, reason: FatalReason, advice: string])[] = [
   [
@@ -25,4 +27,29 @@ export function fatalCauseOf(errors: readonly string[], where: string): FatalErr
       return new FatalError(reason, `${where}: ${advice}; mysqld says: ${found}`);
   }
   return null;
+}
+
+/** Of a server that ended before it was ready. */
+export function startFailureOf(
+  exit: MySqlExit,
+  server: { readonly port: number; readonly adminPort: number; readonly directory: string },
+): Error {
+  if (exit.wanted) return endedWhileStarting();
+  const errors = exit.lastErrors.join('\n');
+  if (/Address already in use|server running on port/.test(errors)) {
+    const ports = `${server.port} or ${server.adminPort}`;
+    return new FatalError('PORT_TAKEN', `port ${ports} is taken by another process: ${errors}`);
+  }
+  const how = exit.signal === null ? `status ${exit.status}` : exit.signal;
+  return (
+    fatalCauseOf(exit.lastErrors, server.directory) ??
+    new MySqlServerError(
+      'MYSQL_START_FAILED',
+      `mysqld ended with ${how} while it started:\n${errors || 'its log holds no error'}`,
+    )
+  );
+}
+
+export function endedWhileStarting(): MySqlServerError {
+  return new MySqlServerError('MYSQL_START_FAILED', 'mysqld was ended while it started');
 }

@@ -25,7 +25,7 @@ import {
 } from './data-folder.ts';
 import { lastErrorsOf, rotateErrorLog, trimErrorLog } from './error-log.ts';
 import { MySqlServerError } from './errors.ts';
-import { fatalCauseOf } from './explain-failure.ts';
+import { endedWhileStarting, startFailureOf } from './explain-failure.ts';
 import { writeIdentity } from './identity-file.ts';
 import { isEnding } from './is-ending.ts';
 import { deathLauncher } from './launcher.ts';
@@ -41,6 +41,7 @@ import type {
 } from './mysql-server.ts';
 import { type MySqlVersion, parseVersion } from './mysql-version.ts';
 import { readReplayNote, writeReplayNote } from './replay-note.ts';
+import { limitRows } from './row-limit.ts';
 import { noteComponents, writeInitFile } from './server-components.ts';
 import { extrasOf, type ServerTuning, serverConfig } from './server-config.ts';
 import { readVariables } from './server-facts.ts';
@@ -374,10 +375,11 @@ export class MysqldProcess implements MySqlServer {
     let problem: string | null = null;
     try {
       while (clock.monotonicMs() < until) {
-        if (run.isOver) throw this.#startFailure(await run.exited.promise);
+        if (run.isOver) throw startFailureOf(await run.exited.promise, this.#options);
         problem = await this.#problemOf(connection);
         if (problem === null) {
           await this.#noteComponents(connection);
+          await limitRows(connection, { ...this.#options, version: this.#version });
           return;
         }
         await clock.delay(readyPollMs);
@@ -471,23 +473,6 @@ export class MysqldProcess implements MySqlServer {
     const message = `the cluster secret in ${secretFile} is not the one that this node's data was made with`;
     return new MySqlServerError('MYSQL_ACCESS_DENIED', message);
   }
-
-  #startFailure(exit: MySqlExit): Error {
-    if (exit.wanted) return endedWhileStarting();
-    const errors = exit.lastErrors.join('\n');
-    if (/Address already in use|server running on port/.test(errors)) {
-      const ports = `${this.port} or ${this.adminPort}`;
-      return new FatalError('PORT_TAKEN', `port ${ports} is taken by another process: ${errors}`);
-    }
-    const how = exit.signal === null ? `status ${exit.status}` : exit.signal;
-    return (
-      fatalCauseOf(exit.lastErrors, this.#options.directory) ??
-      new MySqlServerError(
-        'MYSQL_START_FAILED',
-        `mysqld ended with ${how} while it started:\n${errors || 'its log holds no error'}`,
-      )
-    );
-  }
 }
 
 /** The server runs, and does not let this node in, or not do its work. */
@@ -504,8 +489,4 @@ interface Run {
   /** It ended by itself, whatever was wanted later. */
   isSudden: boolean;
   isOver: boolean;
-}
-
-function endedWhileStarting(): MySqlServerError {
-  return new MySqlServerError('MYSQL_START_FAILED', 'mysqld was ended while it started');
 }

@@ -15,6 +15,8 @@ import type { SqlRow } from './sql-session.ts';
 const digestsMax = 500;
 /** The newest statements, whole. */
 const historyMax = 1000;
+/** The server names its own kinds of memory first; `row-limit.ts` needs one of them. */
+const memoryKindsMax = 128;
 
 /**
  * The first two only lead to the others: the server knows what a statement is once it has parsed
@@ -61,7 +63,6 @@ const unusedSizes: readonly string[] = [
   'max_file_instances',
   'max_index_stat',
   'max_logger_classes',
-  'max_memory_classes',
   'max_meter_classes',
   'max_metric_classes',
   'max_mutex_classes',
@@ -95,6 +96,7 @@ export function traceOptions(isWhole: boolean): readonly (readonly [string, stri
     ...unusedConsumers.map((name) => [consumerOption(name), 'OFF'] as const),
     ['performance_schema_digests_size', digestsMax],
     ['performance_schema_events_statements_history_long_size', historyMax],
+    ['performance_schema_max_memory_classes', memoryKindsMax],
     ...unusedSizes.map((name) => [`loose_performance_schema_${name}`, 0] as const),
   ];
 }

@@ -1,4 +1,6 @@
 import { parseArgs } from 'node:util';
+import { messageOf } from '../../base/errors.ts';
+import { connectApp } from '../support/app-connection.ts';
 import { BinraftCluster } from '../support/binraft-cluster.ts';
 import {
   digests,
@@ -6,6 +8,7 @@ import {
   insertMany,
   killInTheMiddle,
   type LargeReport,
+  largeDatabase,
   largeTable,
   largeViolations,
   prepareLarge,
@@ -37,6 +40,7 @@ const violations: string[] = [];
     ...(values['data-dir'] !== undefined && { directory: values['data-dir'] }),
   });
   await prepareLarge(cluster);
+  await refuseRow(cluster);
   await measure(cluster, 'blobs', insertBlobs('blobs', blobRows, rowMiB));
   await measure(cluster, 'many', insertMany(Number(values.rows)));
   for (let round = 0; round < Number(values.kills); round += 1) await killOnce(cluster, round);
@@ -49,6 +53,22 @@ async function measure(cluster: BinraftCluster, table: string, statement: string
   const report = await runLarge(cluster, table, (session) => session.query(statement));
   reports.push(report);
   violations.push(...largeViolations(report, growthMiBMax), ...(await differences(cluster, table)));
+}
+
+/** One that no binlog event can carry ends its own session, and nobody else notices. */
+async function refuseRow(cluster: BinraftCluster): Promise<void> {
+  const { ports, raft } = await cluster.leader();
+  await using session = await connectApp(cluster, ports.readWrite);
+  await session.query(`CREATE TABLE ${largeDatabase}.wide (a LONGBLOB, b LONGBLOB)`);
+  const half = `REPEAT('x', ${520 * 2 ** 20})`;
+  const begunMs = performance.now();
+  const told = await session
+    .query(`INSERT INTO ${largeDatabase}.wide VALUES (${half}, ${half})`)
+    .then(() => 'acked', messageOf);
+  print(`a row of 1040 MiB, after ${Math.round(performance.now() - begunMs)} ms: ${told}`);
+  if (!told.includes('memory limit')) violations.push('that row was not refused with the limit');
+  if ((await cluster.settled()).some((status) => status.raft.term !== raft.term))
+    violations.push('that row cost a failover');
 }
 
 /**

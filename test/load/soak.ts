@@ -7,7 +7,7 @@ import { MixedLoad } from './mixed-load.ts';
 
 // Hours of work in minutes: `npm run test:soak -- [--minutes 10] [--threads 16]`. Memory and open
 // handles of every sidecar must be flat: the average of the last quarter within ten percent of that
-// of the second. Prints what grows on disk, too.
+// of the second; below 3 minutes caches still fill. Prints what grows on disk, too.
 
 const { values } = parseArgs({
   options: {
