@@ -91,7 +91,11 @@ export class TransactionLedger {
    * applied the question comes again every second, and a transaction of hundreds of MiB must not be
    * read from disk for each answer.
    */
-  #lastMissing: { readonly mark: CommittedMark; readonly gtid: Gtid } | null = null;
+  #lastMissing: {
+    readonly mark: CommittedMark;
+    readonly gtid: Gtid;
+    readonly bytes: number;
+  } | null = null;
   #checkpointIndex: LogIndex;
   /** Read by then. */
   #checkpointBytes = 0;
@@ -217,6 +221,11 @@ export class TransactionLedger {
     return logIndex(Math.min(mark.index, this.#raft.status.commitIndex));
   }
 
+  /** Of the transaction behind the last answer of `indexOfApplied`; 0 when none was missing. */
+  bytesBehind(appliedIndex: LogIndex): number {
+    return this.#lastMissing?.mark.index === appliedIndex ? this.#lastMissing.bytes : 0;
+  }
+
   /** The first transaction of the log that is missing in `executed`; null when there is none. */
   async missingIn(executed: GtidSet): Promise<MissingTransaction | null> {
     const mark = await this.#departureOf(executed);
@@ -329,13 +338,16 @@ export class TransactionLedger {
     const scan = new TransactionScan(from.index);
     const committed = from.committed.clone();
     const last = this.#state.index;
+    let bytes = 0;
     for await (const entries of readLog(this.#raft, { first: logIndex(from.index + 1), last })) {
       for (const entry of entries) {
         const transaction = scan.take(entry);
+        if (entry.index === (transaction?.firstIndex ?? scan.openFrom)) bytes = 0;
+        bytes += entry.payload.length;
         if (transaction === null) continue;
         if (!executed.has(transaction.gtid)) {
           const mark = { index: logIndex(transaction.firstIndex - 1), committed };
-          this.#lastMissing = { mark, gtid: transaction.gtid };
+          this.#lastMissing = { mark, gtid: transaction.gtid, bytes };
           return mark;
         }
         committed.add(transaction.gtid);

@@ -1,8 +1,7 @@
 import type { Clock } from '../../base/clock.ts';
 import type { Logger } from '../../base/logger.ts';
-import type { LogIndex } from '../../raft/core/types.ts';
 import type { ClientGate, ServerAdmin } from './bridge-parts.ts';
-import { ApplierPace } from './core/applier-pace.ts';
+import { ApplierPace, type ApplierSample } from './core/applier-pace.ts';
 import { ReaderHolds } from './core/reader-holds.ts';
 
 /**
@@ -50,10 +49,7 @@ export class ApplierWatch {
   }
 
   /** Asked of a replica several times a second. */
-  async look(
-    admin: ServerAdmin,
-    place: { readonly appliedIndex: LogIndex; readonly commitIndex: LogIndex },
-  ): Promise<void> {
+  async look(admin: ServerAdmin, place: Omit<ApplierSample, 'nowMs'>): Promise<void> {
     const { clock } = this.#options;
     const nowMs = clock.monotonicMs();
     this.#pace.look({ nowMs, ...place });

@@ -20,6 +20,7 @@ const { values } = parseArgs({
   },
 });
 
+const lookMs = 300;
 const smallInsert = 'INSERT INTO side.small VALUES ()';
 const largeInsert = `INSERT INTO side.large
   WITH RECURSIVE numbers (n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM numbers WHERE n < ${Number(values.rows)})
@@ -35,15 +36,25 @@ for (let round = 1; round <= Number(values.rounds); round += 1) {
   const { node, pid, ports } = await cluster.leader();
   const replicated = await sideBySide(() => connectApp(cluster, ports.readWrite));
   const [other] = cluster.nodes.filter(({ id }) => id !== node);
+  const committedMs = performance.now();
+  const forecast = await forecastSeconds(other?.id ?? '');
   kill(pid, 'SIGKILL');
   const write = async () => {
     await using session = await connectApp(cluster, other?.readWritePort ?? 0);
     return await session.query(smallInsert);
   };
-  const gap = await secondsOf(eventually(write, 'writes are back'));
-  table.push([...alone, ...replicated, gap].map((seconds) => `${seconds.toFixed(2)} s`));
+  await eventually(write, 'writes are back');
+  const gap = (performance.now() - committedMs) / 1000;
+  table.push([...alone, ...replicated, forecast, gap].map((seconds) => `${seconds.toFixed(2)} s`));
 }
-const headers = ['plain: large', 'slowest small', 'binraft: large', 'slowest small', 'writes back'];
+const headers = [
+  'plain: large',
+  'slowest small',
+  'binraft: large',
+  'slowest small',
+  'status said',
+  'writes back',
+];
 process.stdout.write(`${renderTable(headers, table, { colours: false })}\n`);
 
 /** Seconds of the large transaction, and of the slowest small one. */
@@ -63,6 +74,12 @@ async function sideBySide(connect: () => Promise<Connection>): Promise<readonly 
   large.destroy();
   small.destroy();
   return [await whole, slowest];
+}
+
+/** What a failover would wait for, once a replica has had a look at all that is committed. */
+async function forecastSeconds(id: string): Promise<number> {
+  await delay(lookMs);
+  return (await cluster.nodeStatus(id)).mysql.takeOverSeconds ?? 0;
 }
 
 async function secondsOf(work: Promise<unknown>): Promise<number> {

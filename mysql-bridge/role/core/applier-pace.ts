@@ -5,15 +5,19 @@ export interface ApplierSample {
   readonly nowMs: number;
   readonly appliedIndex: LogIndex;
   readonly commitIndex: LogIndex;
+  /** Of the transaction that it applies now. */
+  readonly nextBytes: number;
 }
 
 /** How much of the newest pace counts: after some ten looks little is left of an earlier one. */
 const newestShare = 0.2;
+/** One thread applies a transaction, and shows no progress: this is a slow one, with small rows. */
+const transactionBytesPerMs = 10_000;
 
 /**
  * How long this server would need to become the primary: what it has still to apply, at the pace in
  * which it applied lately. While nothing moves it is in one long transaction or schema change, and
- * is taken to need as long again as it has taken.
+ * is taken to need as long again as it has taken, or what its size lets expect.
  */
 export class ApplierPace {
   #last: ApplierSample | null = null;
@@ -32,7 +36,8 @@ export class ApplierPace {
     const behind = this.#last.commitIndex - this.#last.appliedIndex;
     if (behind <= 0) return 0;
     const atPace = this.#entriesPerMs === null ? 0 : behind / this.#entriesPerMs;
-    return Math.round(Math.max(atPace, this.standstillMs));
+    const bySize = this.#last.nextBytes / transactionBytesPerMs;
+    return Math.round(Math.max(atPace, this.standstillMs, bySize));
   }
 
   look(sample: ApplierSample): void {

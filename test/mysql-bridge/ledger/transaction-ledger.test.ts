@@ -88,6 +88,9 @@ test('what is committed and how far it is applied agree with a naive reading of 
       const applied = await ledger.indexOfApplied(executed);
       if (missing !== undefined) expect(applied).toBe(missing.firstIndex - 1);
       else expect(applied).toBe(beforeUnfinished(log, commitIndex));
+      const next = log.entries.slice(applied, missing?.finalIndex ?? 0);
+      const nextBytes = next.reduce((sum, { payload }) => sum + payload.length, 0);
+      expect(ledger.bytesBehind(applied)).toBe(nextBytes);
       await ledger.close();
     }),
     { numRuns: 150 },

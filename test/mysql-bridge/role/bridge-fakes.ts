@@ -277,6 +277,9 @@ class FakeLedger implements Ledger {
   hasTransaction(gtid: Gtid): boolean {
     return this.committed.has(gtid);
   }
+  bytesBehind(): number {
+    return 0;
+  }
   caughtUpTo(): Promise<void> {
     return Promise.resolve();
   }

@@ -3,11 +3,11 @@ import { ApplierPace } from '../../../../mysql-bridge/role/core/applier-pace.ts'
 import { logIndex } from '../../../../raft/core/types.ts';
 
 /** Looks every 100 ms at a replica that has come so far. */
-function paceAfter(commitIndex: number, applied: readonly number[]): ApplierPace {
+function paceAfter(commitIndex: number, applied: readonly number[], nextBytes = 0): ApplierPace {
   const pace = new ApplierPace();
   for (const [look, index] of applied.entries()) {
     const place = { appliedIndex: logIndex(index), commitIndex: logIndex(commitIndex) };
-    pace.look({ nowMs: look * 100, ...place });
+    pace.look({ nowMs: look * 100, nextBytes, ...place });
   }
   return pace;
 }
@@ -24,6 +24,10 @@ test('one long transaction is taken to need as long again as it has taken', () =
   const pace = paceAfter(101, [0, 100, 100, 100, 100, 100]);
   expect(pace.standstillMs).toBe(400);
   expect(pace.takeOverMs).toBe(400);
+});
+
+test('a large transaction is expected by its size, before any of that time has passed', () => {
+  expect(paceAfter(200, [0, 100], 100e6).takeOverMs).toBe(10_000);
 });
 
 test('a replica with nothing to apply does not stand still', () => {
