@@ -1,23 +1,20 @@
-import { type ChildProcess, execFile, spawn } from 'node:child_process';
+import { type ChildProcess, execFile } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { type Connection, createConnection } from 'mysql2/promise';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { openArchive } from '../../backup/archive.ts';
-import { folderStore } from '../../backup/store/folder-store.ts';
 import { BinraftCluster } from '../support/binraft-cluster.ts';
 import { basePortOf } from '../support/cluster-ports.ts';
 import { eventually } from '../support/eventually.ts';
+import { completeUntilMs, followWithBackup } from '../support/following-backup.ts';
 import { killAndAwait } from '../support/processes.ts';
 import { runCommand, whileRunning } from '../support/run-command.ts';
 import { allNodesBack, strikeLeader } from '../support/strike-leader.ts';
 
 // The minute before a DROP TABLE comes back, row for row.
 
-const main = fileURLToPath(new URL('../../cli/main.ts', import.meta.url));
 const basePort = basePortOf('backup');
 const folder = mkdtempSync(join(tmpdir(), 'binraft-backup-test-'));
 const archive = join(folder, 'archive');
@@ -37,9 +34,7 @@ afterAll(async () => {
 const admin = (): readonly string[] => ['--admin', `127.0.0.1:${cluster.nodes[0]?.adminPort}`];
 
 function follow(): ChildProcess {
-  following = spawn(process.execPath, [main, 'backup', archive, '--follow', ...admin()], {
-    stdio: 'ignore',
-  });
+  following = followWithBackup(archive, admin());
   return following;
 }
 
@@ -75,11 +70,11 @@ async function checksums(connection: Connection, ...tables: readonly string[]): 
 
 /** The archive has everything up to now, while it is being written. */
 async function caughtUp(): Promise<void> {
-  const now = new Date().toISOString();
-  await eventually(async () => {
-    const { pieces } = await openArchive(folderStore(archive));
-    return (pieces.at(-1)?.completeUntil ?? '') > now ? true : null;
-  }, 'the backup has caught up');
+  const nowMs = Date.now();
+  await eventually(
+    async () => (await completeUntilMs(archive)) > nowMs || null,
+    'the backup has caught up',
+  );
 }
 
 test('a backup outlives leaders and itself, and brings back what was before a DROP TABLE', async () => {

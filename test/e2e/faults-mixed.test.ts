@@ -19,7 +19,7 @@ const program = fileURLToPath(new URL('../faults/run.ts', import.meta.url));
  * They need a node to be built anew, or seconds of writing: more than three minutes have room for.
  * The command does them.
  */
-const leftOut: readonly string[] = ['keyless', 'operators', 'lag'];
+const leftOut: readonly string[] = ['keyless', 'operators', 'lag', 'replace'];
 const nemeses = catalogue.filter(({ name }) => !leftOut.includes(name));
 /** Draws each of them at least once. */
 const seed = 144;

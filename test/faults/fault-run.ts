@@ -4,6 +4,7 @@ import { join, resolve } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { unlessAborted } from '../support/unless-aborted.ts';
 import { conduct } from './conduct.ts';
+import { BackupTrial } from './judge/backup-trial.ts';
 import { isSound } from './judge/check.ts';
 import type { ControlRun } from './judge/control-run.ts';
 import { judgeRun, type RunRecord } from './judge/judge-run.ts';
@@ -13,7 +14,7 @@ import { startLoad } from './load/start-load.ts';
 import { type WorkloadName, workloadNames } from './load/workload.ts';
 import type { Family } from './nemesis/catalogue.ts';
 import { commandLine, type FaultOptions } from './options.ts';
-import { planFaults } from './plan.ts';
+import { type PlannedFault, planFaults } from './plan.ts';
 import { ProgressLine } from './progress-line.ts';
 import { verdictTable } from './report/verdict-table.ts';
 import { writeReport } from './report/write-report.ts';
@@ -55,7 +56,7 @@ export async function runFaults(given: FaultOptions, controls: RunControls): Pro
   // As the kernel names it in its list of mounts.
   const out = realpathSync(made);
   const place: RunPlace = { run, out, cluster: join(out, 'cluster') };
-  const folders = [place.cluster, join(out, 'control'), join(out, 'probe')];
+  const folders = [place.cluster, ...['control', 'probe', 'backup'].map((name) => join(out, name))];
   noteRun(run, { folders, temporary: given.out === null ? out : null });
   const dismissGuard = startGuard(run);
   try {
@@ -85,7 +86,9 @@ async function runIn(place: RunPlace, given: FaultOptions, controls: RunControls
   if (control !== null) {
     print(`one plain server shows ${control.anomalies.join(', ') || 'no anomaly'}`);
   }
-  const record = await observe(place, { given, possible, control }, signal);
+  const { seed, minutes } = given;
+  const plan = planFaults({ seed, durationMs: minutes * 60_000, nemeses: possible.nemeses });
+  const record = await observe(place, { given, possible, plan, control }, signal);
   const remains = await remainsOf(run);
   if (remains.length > 0) print(`left behind: ${remains.join(', ')}`);
   controls.onNothingLeft();
@@ -96,12 +99,13 @@ async function runIn(place: RunPlace, given: FaultOptions, controls: RunControls
 interface Asked {
   readonly given: FaultOptions;
   readonly possible: Possible;
+  readonly plan: readonly PlannedFault[];
   readonly control: ControlRun | null;
 }
 
 /** Faults and load on a cluster that is gone when this settles. */
 async function observe(place: RunPlace, asked: Asked, signal: AbortSignal): Promise<RunRecord> {
-  const { given, possible } = asked;
+  const { given, possible, plan } = asked;
   const has = (family: Family): boolean =>
     possible.nemeses.some((entry) => entry.family === family);
   print(`starting ${given.nodes} nodes`);
@@ -109,6 +113,7 @@ async function observe(place: RunPlace, asked: Asked, signal: AbortSignal): Prom
     {
       run: place.run,
       nodeCount: given.nodes,
+      withSpare: plan.some(({ nemesis }) => nemesis === 'replace'),
       directory: place.cluster,
       basePort: given.basePort,
       tickMs: given.tickMs,
@@ -130,11 +135,10 @@ async function observe(place: RunPlace, asked: Asked, signal: AbortSignal): Prom
 
 async function strikeAndRecord(
   site: RunningSite,
-  { given, possible, control }: Asked,
+  { given, plan, control }: Asked,
   { out, signal }: { readonly out: string; readonly signal: AbortSignal },
 ): Promise<RunRecord> {
   const durationMs = given.minutes * 60_000;
-  const plan = planFaults({ seed: given.seed, durationMs, nemeses: possible.nemeses });
   writeFileSync(join(out, 'plan.json'), `${JSON.stringify(plan, null, 2)}\n`);
   const workloads = workloadsOf(given);
   const { ratePerSecond, seed } = given;
@@ -143,6 +147,8 @@ async function strikeAndRecord(
     ...{ workloads, ratePerSecond, seed, out, signal },
     plannedMs: durationMs,
   });
+  const backupPlace = { folder: join(out, 'backup'), port: given.basePort + 50 };
+  using backup = given.withBackup ? new BackupTrial(site, backupPlace) : null;
   await using watch = new LeaderWatch(site);
   const events: FaultEvent[] = [];
   const originMs = performance.now();
@@ -167,11 +173,13 @@ async function strikeAndRecord(
   await delay(Math.max(0, endMs - performance.now()), undefined, { signal });
   progress[Symbol.dispose]();
   const concluded = await unlessAborted(signal, concludeLoad({ site, load, events }));
+  const leaders = [...watch.sightings];
+  const restored = backup === null ? [] : [await unlessAborted(signal, backup.conclude())];
   return {
     ...concluded,
-    ...{ events, control, ratePerSecond, workloads },
+    others: [...concluded.others, ...restored],
+    ...{ events, control, ratePerSecond, workloads, leaders },
     schedule: given.nemeses.length === 0 ? null : { planned: plan.length, leftOut },
-    leaders: watch.sightings,
   };
 }
 

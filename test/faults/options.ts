@@ -21,13 +21,15 @@ export interface FaultOptions {
   readonly tickMs: number | null;
   /** Transactions are confirmed once, at their end: `proxy.confirmOnce`. */
   readonly confirmsOnce: boolean;
+  /** A backup follows the run, and must outlive the cluster. */
+  readonly withBackup: boolean;
   /** Null: namespaces where they can be made, link proxies elsewhere. */
   readonly network: 'namespaces' | 'link-proxies' | null;
 }
 
 export const usage: string = `usage: npm run test:faults -- [--nodes 3|5] [--minutes M] [--workload W,…|all] [--nemesis N,…|all|kills|none]
        [--rate R] [--seed S] [--out DIR] [--base-port P] [--network namespaces|link-proxies] [--tick-ms T]
-       [--confirm-once]
+       [--confirm-once] [--backup]
 nemeses: ${catalogue.map(({ name }) => name).join(', ')}; one variant alone: partition:ring`;
 
 const minutesMax = 24 * 60;
@@ -73,6 +75,7 @@ export function parseOptions(
     out: values.out ?? null,
     network,
     confirmsOnce: values['confirm-once'],
+    withBackup: values.backup,
     basePort: Math.floor(number('base-port', values['base-port'], [1024, basePortMax])),
     tickMs:
       values['tick-ms'] === undefined
@@ -98,6 +101,7 @@ export function commandLine(options: FaultOptions): string {
     ...(network === null ? [] : [`--network ${network}`]),
     ...(tickMs === null ? [] : [`--tick-ms ${tickMs}`]),
     ...(options.confirmsOnce ? ['--confirm-once'] : []),
+    ...(options.withBackup ? ['--backup'] : []),
   ].join(' ');
 }
 
@@ -113,6 +117,7 @@ function readArgs(args: readonly string[]): {
   readonly network?: string;
   readonly 'tick-ms'?: string;
   readonly 'confirm-once': boolean;
+  readonly backup: boolean;
 } {
   return parseArgs({
     args: [...args],
@@ -127,6 +132,7 @@ function readArgs(args: readonly string[]): {
       network: { type: 'string' },
       'tick-ms': { type: 'string' },
       'confirm-once': { type: 'boolean', default: false },
+      backup: { type: 'boolean', default: false },
       'base-port': { type: 'string', default: '24000' },
     },
   }).values;

@@ -59,6 +59,13 @@ test('faults that overlap are two, say so, and are of different families', () =>
   expect(overlaps).toBeGreaterThan(10);
 });
 
+test('nothing comes beside the replacement of a machine', () => {
+  const replacements = mixed(5, 4 * hourMs).filter(({ nemesis }) => nemesis === 'replace');
+
+  expect(replacements.length).toBeGreaterThan(10);
+  expect(replacements.filter(({ overlaps }) => overlaps)).toEqual([]);
+});
+
 test('a follower is left far behind in long runs, and in short ones where that is all they do', () => {
   const lag = catalogue.filter(({ name }) => name === 'lag');
   const isLagging = (planned: readonly PlannedFault[]): boolean =>

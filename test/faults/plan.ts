@@ -104,8 +104,10 @@ class Draw {
    * Null when there is none.
    */
   otherFamily({ entry, variant }: Drawn): Drawn | null {
-    const others = this.#nemeses.filter(({ family }) => family !== entry.family);
-    if (others.length === 0 || !isGentle(variant)) return null;
+    const others = this.#nemeses.filter(
+      ({ family, isAlone }) => family !== entry.family && !isAlone,
+    );
+    if (others.length === 0 || entry.isAlone || !isGentle(variant)) return null;
     const other = others[this.#random.below(0, others.length)];
     return other === undefined ? null : this.#variantOf(other);
   }

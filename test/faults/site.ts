@@ -11,6 +11,8 @@ export interface FaultNode {
   readonly readWritePort: number;
   readonly readOnlyPort: number;
   readonly adminPort: number;
+  /** Where the other nodes reach it, as `--host` takes it. */
+  readonly raftAddress: string;
   /**
    * Its data and its log, as `binraft node` keeps them; the socket and the password of root are
    * found from here.
@@ -23,6 +25,7 @@ export interface FaultNode {
  * behind but files.
  */
 export interface FaultSite extends AsyncDisposable {
+  /** The members of the moment. */
   readonly nodes: readonly FaultNode[];
   readonly appUser: string;
   readonly appPassword: string;
@@ -51,6 +54,15 @@ export interface FaultSite extends AsyncDisposable {
   stop(id: string): Promise<void>;
   /** Starts a node that has given up or was stopped, as an operator would. */
   revive(id: string): void;
+  /**
+   * Kills a node and empties its disks, and starts one with a new name on the spare machine. Its
+   * `snapshots` are those of the others, but for these. Nobody has added it yet.
+   */
+  replaceMachine(id: string, snapshots: Readonly<Record<string, number>>): Promise<FaultNode>;
+  /** The options by which a command asks this node, as an administrator on another host. */
+  asking(id: string): readonly string[];
+  /** All that a node has logged. */
+  logOf(id: string): string;
 }
 
 /** What is done to what one node sends another, in that direction alone. */

@@ -1,21 +1,24 @@
-import { type ChildProcess, spawn } from 'node:child_process';
+import type { ChildProcess } from 'node:child_process';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
-import { openArchive } from '../../backup/archive.ts';
-import { folderStore } from '../../backup/store/folder-store.ts';
 import { assert } from '../../base/assert.ts';
 import { connectApp } from '../support/app-connection.ts';
 import { BinraftCluster } from '../support/binraft-cluster.ts';
 import { eventually } from '../support/eventually.ts';
 import { fillLog } from '../support/fill-log.ts';
+import {
+  behindMsMax,
+  completeUntilMs,
+  followWithBackup,
+  promisedUntil,
+} from '../support/following-backup.ts';
 import { killAndAwait } from '../support/processes.ts';
 import { mustSucceed } from '../support/run-command.ts';
 import { allNodesBack, strikeLeader } from '../support/strike-leader.ts';
 import { temporaryFolder } from '../support/temporary-folder.ts';
 import { verify } from '../support/verify.ts';
-import { createWritesTable, Workload, WriteHistory } from '../support/workload.ts';
+import { createWritesTable, Workload } from '../support/workload.ts';
 
 // A backup follows a cluster through transfers and kills, its own too. Then all nodes are destroyed
 // under load, and what is restored must hold every write but those of the last two seconds.
@@ -28,9 +31,7 @@ const { values } = parseArgs({
   },
 });
 
-const main = fileURLToPath(new URL('../../cli/main.ts', import.meta.url));
 const faults = ['transfer', 'sidecar', 'transfer', 'mysqld', 'transfer', 'both', 'backup'] as const;
-const behindMsMax = 2000;
 const table = 'kept.writes';
 const basePort = Number(values['base-port']);
 
@@ -62,7 +63,7 @@ for (let done = 0; done < Number(values.faults); done += 1) {
 }
 
 await eventually(
-  async () => Date.now() - (await completeUntilMs()) < behindMsMax || null,
+  async () => Date.now() - (await completeUntilMs(archive)) < behindMsMax || null,
   'it follows',
 );
 await delay(10_000 + Math.random() * behindMsMax);
@@ -70,14 +71,16 @@ const destroyedMs = Date.now();
 await cluster.killEverything();
 const history = await writers.stop();
 await killAndAwait(backup.pid ?? 0);
-const untilMs = await completeUntilMs();
+const untilMs = await completeUntilMs(archive);
 
 process.stdout.write(await mustSucceed(['backup', 'verify', archive]));
 const directory = join(folder.path, 'new');
 const into = ['--cluster', '--into', directory, '--port', String(basePort + 50)];
 await mustSucceed(['restore', archive, ...into]);
 await using restored = await BinraftCluster.start({ basePort, directory, isFirstStart: true });
-const { acked, rows, violations } = await verify(restored, table, [promised(history, untilMs)]);
+const { acked, rows, violations } = await verify(restored, table, [
+  promisedUntil(history, untilMs),
+]);
 const behindMs = destroyedMs - untilMs;
 process.stdout.write(
   `${history.count('acked')} writes acknowledged, ${acked} of them promised, ${rows} restored; ` +
@@ -87,29 +90,10 @@ assert(violations.length === 0, violations.join('\n'));
 assert(behindMs <= behindMsMax, `more than ${behindMsMax} ms`);
 
 function follow(): ChildProcess {
-  const admin = ['--admin', String(cluster.nodes[0]?.adminPort)];
-  return spawn(process.execPath, [main, 'backup', archive, '--follow', ...admin], {
-    stdio: ['ignore', 'ignore', 'inherit'],
-  });
+  return followWithBackup(archive, ['--admin', String(cluster.nodes[0]?.adminPort)], 'inherit');
 }
 
 async function fill(): Promise<void> {
   await using app = await connectApp(cluster, (await cluster.leader()).ports.readWrite);
   await fillLog(app, 4);
-}
-
-async function completeUntilMs(): Promise<number> {
-  const { pieces } = await openArchive(folderStore(archive));
-  return Date.parse(pieces.at(-1)?.completeUntil ?? '');
-}
-
-/** What was acknowledged later may be there or not. */
-function promised({ outcomes, ackTimesMs }: WriteHistory, wallMs: number): WriteHistory {
-  let left = ackTimesMs.filter((ms) => performance.timeOrigin + ms < wallMs).length;
-  const cut = new WriteHistory();
-  for (const [id, outcome] of outcomes) {
-    cut.record(id, outcome === 'acked' && left <= 0 ? 'unknown' : outcome);
-    if (outcome === 'acked') left -= 1;
-  }
-  return cut;
 }

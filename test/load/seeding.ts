@@ -1,8 +1,7 @@
-import { setTimeout as delay } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { assert } from '../../base/assert.ts';
 import { eventually } from '../support/eventually.ts';
-import { fillLog } from '../support/fill-log.ts';
+import { LogFlood } from '../support/fill-log.ts';
 import { LoneNodes } from '../support/lone-nodes.ts';
 import { mustSucceed } from '../support/run-command.ts';
 
@@ -28,9 +27,7 @@ for (const id of founders) {
 }
 const primary = await eventually(async () => (await nodes.primaries())[0] ?? null, 'one leads');
 const admin = ['--admin', nodes.adminAddress(primary)];
-let writtenMiB = 0;
-const enough = new AbortController();
-const writing = write();
+const flood = new LogFlood(() => nodes.connect(primary), Number(values.written));
 await eventually(
   async () => (await nodes.status(primary)).raft.firstIndex > 1 || null,
   'the log is compacted',
@@ -41,7 +38,7 @@ const slowly = { ...snapshots, mebibytesPerSecond: Number(values.seeded) };
 nodes.configure('n4', { newcomer: true, snapshots: slowly, timings: { tickMs: 200 } });
 nodes.start('n4');
 await eventually(() => nodes.status('n4'), 'n4 answers');
-const before = { atMs: performance.now(), writtenMiB };
+const [begunMs, meter] = [performance.now(), flood.meter()];
 const adding = mustSucceed([
   'add',
   'n4',
@@ -59,10 +56,9 @@ await eventually(
   async () => nodes.outputOf('n4').includes('server-from-snapshot') || null,
   'seeded',
 );
-const seconds = (performance.now() - before.atMs) / 1000;
-const rate = (writtenMiB - before.writtenMiB) / seconds;
-enough.abort();
-await writing;
+const seconds = (performance.now() - begunMs) / 1000;
+const rate = meter();
+await flood.stop();
 process.stdout.write(await adding);
 
 await eventually(async () => {
@@ -83,15 +79,3 @@ process.stdout.write(
     `killed; attempts: ${attempts}\n`,
 );
 assert(attempts === 1, 'one snapshot is enough');
-
-async function write(): Promise<void> {
-  for (let dueMs = performance.now(); !enough.signal.aborted; writtenMiB += 4) {
-    await eventually(async () => {
-      await using app = await nodes.connect(primary);
-      await fillLog(app, 4);
-      return true;
-    }, 'it is written');
-    dueMs += 4000 / Number(values.written);
-    await delay(Math.max(0, dueMs - performance.now()));
-  }
-}

@@ -39,7 +39,8 @@ export function openSession(
   const { random, ratePerSecond } = given;
   const account =
     kind.account === 'changer' ? changer : { user: site.appUser, password: site.appPassword };
-  const session = new SqlSession({ ...kind, ...account, nodes: site.nodes, random });
+  const nodes = [...site.nodes, ...(site.spares ?? [])];
+  const session = new SqlSession({ ...kind, ...account, nodes, random });
   const recorder = new Recorder({ log, tally, numbers: processNumbers });
   const context: SessionContext = {
     session,

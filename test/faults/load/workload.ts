@@ -29,6 +29,8 @@ export interface LoadNode {
 
 export interface LoadSite {
   readonly nodes: readonly LoadNode[];
+  /** Machines on which a node may run later: clients try them, too. */
+  readonly spares?: readonly LoadNode[];
   readonly appUser: string;
   readonly appPassword: string;
 }

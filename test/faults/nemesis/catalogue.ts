@@ -18,6 +18,8 @@ export interface NemesisEntry {
   readonly variants: readonly string[];
   /** How long one lasts, in milliseconds. */
   readonly lastsMs: readonly [low: number, high: number];
+  /** No other fault comes beside it: it changes which nodes there are. */
+  readonly isAlone?: boolean;
 }
 
 export const partitionVariants = [
@@ -109,6 +111,13 @@ export const catalogue: readonly NemesisEntry[] = [
     family: 'membership',
     variants: operatorVariants,
     lastsMs: [5_000, 10_000],
+  },
+  {
+    name: 'replace',
+    family: 'membership',
+    variants: ['follower', 'leader', 'donor-killed'],
+    lastsMs: [30_000, 60_000],
+    isAlone: true,
   },
 ];
 

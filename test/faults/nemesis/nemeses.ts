@@ -6,6 +6,7 @@ import { delays, loss, partition, sessions } from './network.ts';
 import { operators } from './operators.ts';
 import { keyless, people } from './people.ts';
 import { kill, pause, terminate } from './processes.ts';
+import { replace } from './replace.ts';
 import { sql } from './sql.ts';
 import { transfer } from './transfer.ts';
 
@@ -21,6 +22,7 @@ export const nemeses: Readonly<Record<string, Nemesis>> = {
   lag: pause,
   transfer,
   membership,
+  replace,
   sql,
   people,
   keyless,

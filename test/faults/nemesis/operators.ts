@@ -1,8 +1,8 @@
-import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parse, stringify } from 'yaml';
 import { eventually } from '../../support/eventually.ts';
-import { dataFolders } from '../site/cluster-files.ts';
+import { emptyDataFolder } from '../site/cluster-files.ts';
 import type { FaultNode } from '../site.ts';
 import { operatorVariants } from './catalogue.ts';
 import { allPlayRoles } from './everyone-back.ts';
@@ -34,23 +34,13 @@ export const operators: Nemesis = {
 async function emptyFolder({ site }: Strike, follower: FaultNode): Promise<StruckFault> {
   const atMs = performance.now();
   await site.stop(follower.id);
-  const { log, mysql } = dataFolders(follower);
-  // Disks of their own may be mounted there: the folders stay, and so do the files that the disks
-  // are in.
-  for (const folder of [log, mysql]) empty(folder, () => false);
-  empty(follower.directory, (name) => /^(?:node\.(?:yaml|log)|(?:log|mysql)(?:\..+)?)$/.test(name));
+  emptyDataFolder(follower);
   site.revive(follower.id);
   return {
     ...{ atMs, confirmed: true, isMajorityWhole: true },
     detail: `${follower.id} was stopped, its folder emptied but for node.yaml, and it was started`,
     end: () => allPlayRoles(site),
   };
-}
-
-function empty(folder: string, isKept: (name: string) => boolean): void {
-  for (const name of readdirSync(folder)) {
-    if (!isKept(name)) rmSync(join(folder, name), { recursive: true, force: true });
-  }
 }
 
 interface Config {

@@ -75,6 +75,8 @@ function dropScript(rules: readonly string[]): string {
 export class Namespaces {
   readonly #run: RunIdentity;
   readonly #ids: readonly string[];
+  /** Of nodes with new names: whose place each has. */
+  readonly #places = new Map<string, string>();
   #subnet = 0;
 
   private constructor({ run, ids }: NamespacePlan) {
@@ -89,7 +91,12 @@ export class Namespaces {
   }
 
   host(id: string): string {
-    return `10.93.${this.#subnet}.${this.#ids.indexOf(id) + 1}`;
+    return `10.93.${this.#subnet}.${this.#ids.indexOf(this.#placeOf(id)) + 1}`;
+  }
+
+  /** A node with a new name runs where another one did. */
+  succeed(old: string, id: string): void {
+    this.#places.set(id, this.#placeOf(old));
   }
 
   /**
@@ -101,7 +108,11 @@ export class Namespaces {
   }
 
   name(id: string): string {
-    return `${this.#run.name}-${id}`;
+    return `${this.#run.name}-${this.#placeOf(id)}`;
+  }
+
+  #placeOf(id: string): string {
+    return this.#places.get(id) ?? id;
   }
 
   async #make(): Promise<void> {

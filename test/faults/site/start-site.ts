@@ -1,5 +1,6 @@
 import { type ChildProcess, spawn } from 'node:child_process';
-import { readFileSync } from 'node:fs';
+import { readFileSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import type { NodeStatus } from '../../../admin/node-status.ts';
@@ -8,12 +9,17 @@ import { FatalReason } from '../../../base/fatal.ts';
 import { silentLogger } from '../../../base/logger.ts';
 import { locateMySql } from '../../../cli/locate-mysql.ts';
 import { NodeChild } from '../../../cli/node-child.ts';
-import { eventually } from '../../support/eventually.ts';
+import { eventually, until } from '../../support/eventually.ts';
 import { kill, processesNaming } from '../../support/processes.ts';
 import { unlessAborted } from '../../support/unless-aborted.ts';
 import type { FaultDisks, FaultNetwork, FaultSite } from '../site.ts';
 import { Clocks } from './clocks.ts';
-import { type SiteNode, writeClusterFiles } from './cluster-files.ts';
+import {
+  emptyDataFolder,
+  type SiteNode,
+  writeClusterFiles,
+  writeNewcomer,
+} from './cluster-files.ts';
 import { removeRun, thawAll } from './leftovers.ts';
 import { LinkProxies, proxyHost } from './link-proxies.ts';
 import { NamespaceNetwork, Namespaces } from './namespaces.ts';
@@ -23,6 +29,8 @@ import { Volumes } from './volumes.ts';
 export interface SiteOptions {
   readonly run: RunIdentity;
   readonly nodeCount: number;
+  /** One machine more, so that a dead one can be replaced. */
+  readonly withSpare: boolean;
   /** Made if it is not there; kept. */
   readonly directory: string;
   readonly basePort: number;
@@ -53,25 +61,26 @@ export async function startSite(options: SiteOptions, signal: AbortSignal): Prom
   try {
     // Fetched now if there is none: nodes in namespaces reach nobody but each other.
     await unlessAborted(signal, locateMySql('', { logger: silentLogger, terminal: null }));
-    const ids = Array.from({ length: nodeCount }, (_, index) => `n${index + 1}`);
+    const spareCount = Number(options.withSpare);
+    const ids = Array.from({ length: nodeCount + spareCount }, (_, index) => `n${index + 1}`);
     const namespaces =
       options.network === 'namespaces' ? await Namespaces.create({ run, ids }) : null;
     signal.throwIfAborted();
-    const { nodes, appPassword, adminPassword } = writeClusterFiles({
+    const { machines, appPassword, adminPassword } = await writeClusterFiles({
       directory,
       nodeCount,
+      spareCount,
       basePort,
       tickMs,
       confirmsOnce,
       hosts: (id) => placeOf(id, ids, namespaces),
     });
-    const disks = options.withDisks ? await Volumes.create(nodes, signal) : null;
-    const clocks = options.withClocks ? new Clocks(nodes) : null;
-    const proxies = new LinkProxies(nodes, (id) => site.sidecarPid(id));
+    const disks = options.withDisks ? await Volumes.create(machines, signal) : null;
+    const clocks = options.withClocks ? new Clocks(machines) : null;
+    const proxies = new LinkProxies(machines, (id) => site.sidecarPid(id));
     const site: RunningSite = new RunningSite(options, {
-      ...{ nodes, disks, clocks, appPassword, adminPassword },
-      network: namespaces === null ? proxies : new NamespaceNetwork(namespaces, nodes),
-      launcher: (id) => namespaces?.launcher(id) ?? [],
+      ...{ machines, disks, clocks, appPassword, adminPassword, namespaces },
+      network: namespaces === null ? proxies : new NamespaceNetwork(namespaces, machines),
     });
     try {
       if (namespaces === null) await proxies.open();
@@ -99,22 +108,20 @@ function placeOf(
 }
 
 interface SiteParts {
-  readonly nodes: readonly SiteNode[];
+  /** Those of the nodes first. All parts know a machine by the same object, whatever its name. */
+  readonly machines: readonly SiteNode[];
   readonly appPassword: string;
   readonly adminPassword: string;
   readonly network: FaultNetwork;
   readonly disks: FaultDisks | null;
   readonly clocks: Clocks | null;
-  launcher(id: string): readonly string[];
+  readonly namespaces: Namespaces | null;
 }
 
 /** The processes of a cluster, supervised as under `binraft up`, and what is between them. */
 export class RunningSite implements FaultSite {
-  readonly nodes: readonly (SiteNode & {
-    readonly readWritePort: number;
-    readonly readOnlyPort: number;
-    readonly adminPort: number;
-  })[];
+  nodes: readonly SiteNode[];
+  spares: readonly SiteNode[];
   readonly appUser = 'app';
   readonly appPassword: string;
   readonly adminPassword: string;
@@ -125,13 +132,13 @@ export class RunningSite implements FaultSite {
   readonly #children: Map<string, NodeChild>;
   readonly #processes = new Map<string, ChildProcess>();
   readonly #exits = new Map<string, string[]>();
-  readonly #launcher: SiteParts['launcher'];
+  readonly #namespaces: Namespaces | null;
   readonly #givenUp = new Set<string>();
   #isOpen = false;
 
   constructor(
     options: SiteOptions,
-    { nodes, appPassword, adminPassword, network, disks, clocks, launcher }: SiteParts,
+    { machines, appPassword, adminPassword, network, disks, clocks, namespaces }: SiteParts,
   ) {
     this.#options = options;
     this.appPassword = appPassword;
@@ -139,14 +146,10 @@ export class RunningSite implements FaultSite {
     this.network = network;
     this.disks = disks;
     this.clocks = clocks;
-    this.nodes = nodes.map((node) => ({
-      ...node,
-      readWritePort: node.ports.readWrite,
-      readOnlyPort: node.ports.readOnly,
-      adminPort: node.ports.admin,
-    }));
-    this.#launcher = launcher;
-    this.#children = new Map(nodes.map((node) => [node.id, this.#supervise(node)]));
+    this.nodes = machines.slice(0, options.nodeCount);
+    this.spares = machines.slice(options.nodeCount);
+    this.#namespaces = namespaces;
+    this.#children = new Map(this.nodes.map((node) => [node.id, this.#supervise(node)]));
   }
 
   /** Settles when one node serves and all others follow it. */
@@ -203,6 +206,47 @@ export class RunningSite implements FaultSite {
     if (this.#givenUp.delete(id)) this.#children.get(id)?.start();
   }
 
+  /** As a machine that burns: no goodbye, no data, and nobody starts it again. */
+  async destroy(id: string): Promise<void> {
+    const node = this.node(id);
+    this.#processes.get(id)?.kill('SIGKILL');
+    await this.#children.get(id)?.stop(0);
+    await until(() => processesNaming(`${node.directory}/`).length === 0, `all of ${id} is gone`);
+    emptyDataFolder(node);
+  }
+
+  async replaceMachine(id: string, snapshots: Readonly<Record<string, number>>): Promise<SiteNode> {
+    const dead = this.node(id);
+    const [machine] = this.spares;
+    if (machine === undefined) throw new Error('there is no spare machine');
+    await this.destroy(id);
+    // Every node that there ever was has its child.
+    const name = `n${this.#children.size + 1}`;
+    this.#namespaces?.succeed(machine.id, name);
+    machine.id = name;
+    rmSync(machine.logPath, { force: true });
+    writeNewcomer(machine, [...this.nodes, machine], snapshots);
+    this.nodes = [...this.nodes.filter((node) => node !== dead), machine];
+    this.spares = [dead];
+    const child = this.#supervise(machine);
+    this.#children.set(name, child);
+    child.start();
+    return machine;
+  }
+
+  asking(id: string): readonly string[] {
+    const { host, adminPort } = this.node(id);
+    const at = (name: string): string => join(this.#options.directory, name);
+    return [
+      ...['--admin', `${host}:${adminPort}`, '--ca-file', at('ca.pem')],
+      ...['--password-file', at('administrator.password')],
+    ];
+  }
+
+  logOf(id: string): string {
+    return readFileSync(this.node(id).logPath, 'utf8');
+  }
+
   async [Symbol.asyncDispose](): Promise<void> {
     await this.close(stopDeadlineMs);
   }
@@ -224,7 +268,7 @@ export class RunningSite implements FaultSite {
     await removeRun(this.#options.run);
   }
 
-  node(id: string): RunningSite['nodes'][number] {
+  node(id: string): SiteNode {
     const found = this.nodes.find((node) => node.id === id);
     if (found === undefined) throw new Error(`no node ${id}`);
     return found;
@@ -245,16 +289,17 @@ export class RunningSite implements FaultSite {
           onLine(`${id} stopped for good: ${code}: ${message}`);
         },
       },
-      ({ id, configPath }, log) => this.#spawn(this.#launcher(id), { id, configPath, log }),
+      ({ id, configPath }, log) => this.#spawn({ id, configPath, log }),
     );
   }
 
-  #spawn(
-    launcher: readonly string[],
-    node: { readonly id: string; readonly configPath: string; readonly log: number },
-  ): ChildProcess {
+  #spawn(node: {
+    readonly id: string;
+    readonly configPath: string;
+    readonly log: number;
+  }): ChildProcess {
     const [program = '', ...args] = [
-      ...launcher,
+      ...(this.#namespaces?.launcher(node.id) ?? []),
       ...[process.execPath, ...(this.clocks?.nodeOptions ?? [])],
       ...[main, 'node', '--config', node.configPath],
     ];
@@ -281,7 +326,7 @@ export class RunningSite implements FaultSite {
 
   #explain(): Promise<string> {
     const [id = ''] = this.#givenUp;
-    const lines = readFileSync(this.node(id).logPath, 'utf8').trim().split('\n').slice(-5);
+    const lines = this.logOf(id).trim().split('\n').slice(-5);
     return Promise.resolve(`${id} stopped for good:\n${lines.join('\n')}`);
   }
 }

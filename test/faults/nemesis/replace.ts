@@ -1,0 +1,105 @@
+import { messageOf } from '../../../base/errors.ts';
+import { eventually } from '../../support/eventually.ts';
+import { LogFlood } from '../../support/fill-log.ts';
+import { kill } from '../../support/processes.ts';
+import { mustSucceed } from '../../support/run-command.ts';
+import type { FaultNode, FaultSite } from '../site.ts';
+import { allPlayRoles } from './everyone-back.ts';
+import type { Nemesis, Observation, StruckFault } from './nemesis.ts';
+import { servingLeader } from './serving-leader.ts';
+import { appSession, nodeOf, randomFollower } from './sql-faults.ts';
+
+// A machine dies for good, and an empty one takes its place under a new name, by `binraft replace`.
+
+/** Of the hardest variant: the log grows faster than the snapshot comes, and soon by its limit. */
+const seededMiBPerSecond = 5;
+const writtenMiBPerSecond = 20;
+const partBytes = 1e7;
+
+/** By the names of the catalogue. */
+export const replace: Nemesis = {
+  async strike(strike): Promise<StruckFault> {
+    const { site, variant } = strike;
+    const isHard = variant === 'donor-killed';
+    const leader = await servingLeader(site);
+    await eventually(
+      async () => ((await site.status(leader.id))?.raft.firstIndex ?? 1) > 1 || null,
+      'the log is compacted, so that a new node needs a snapshot',
+    );
+    const dead = variant === 'leader' ? nodeOf(site, leader.id) : randomFollower(strike, leader);
+    const old = dead.id;
+    const atMs = performance.now();
+    const newcomer = await site.replaceMachine(
+      old,
+      isHard ? { mebibytesPerSecond: seededMiBPerSecond } : {},
+    );
+    const replaced = Promise.all([
+      order(site, old, newcomer),
+      isHard ? hinder(site, newcomer) : '',
+    ]);
+    const outcome = replaced.then(
+      ([, hindrance]) => ({ hindrance, fault: null }),
+      (thrown: unknown) => ({ hindrance: '', fault: messageOf(thrown) }),
+    );
+    return {
+      atMs,
+      confirmed: true,
+      // Of three nodes, the dead one and the donor are most.
+      isMajorityWhole: !isHard || site.nodes.length > 3,
+      detail: `${old} was killed and its disks emptied; ${newcomer.id} was started on another machine`,
+      end: async () => await seenReplaced(site, { old, id: newcomer.id, ...(await outcome) }),
+    };
+  },
+};
+
+async function order(site: FaultSite, old: string, newcomer: FaultNode): Promise<void> {
+  await eventually(() => site.status(newcomer.id), `${newcomer.id} answers`);
+  const { id } = await servingLeader(site);
+  const host = ['--host', newcomer.raftAddress];
+  await mustSucceed(['replace', old, newcomer.id, ...host, ...site.asking(id)]);
+}
+
+/** Floods the log until the newcomer has its snapshot, and kills the donor on the way. */
+async function hinder(site: FaultSite, { id }: FaultNode): Promise<string> {
+  const connect = async () => await appSession(site, (await servingLeader(site)).id);
+  const flood = new LogFlood(connect, writtenMiBPerSecond);
+  const rate = flood.meter();
+  try {
+    const donor = await eventually(async () => {
+      const fetching = (await site.status(id))?.snapshots?.fetching;
+      return fetching && fetching.bytes > partBytes ? fetching.donor : null;
+    }, `${id} has a part of a snapshot`);
+    const pid = site.sidecarPid(donor);
+    if (pid === null) throw new Error(`the donor ${donor} does not run`);
+    kill(pid, 'SIGKILL');
+    await eventually(async () => seedings(site, id) > 0 || null, `${id} is seeded`);
+    return `, while ${rate().toFixed(1)} MiB/s were written and its donor ${donor} was killed`;
+  } finally {
+    await flood.stop();
+  }
+}
+
+async function seenReplaced(
+  site: FaultSite,
+  seen: Readonly<Record<'old' | 'id' | 'hindrance', string>> & { readonly fault: string | null },
+): Promise<Observation> {
+  const { old, id, hindrance, fault } = seen;
+  const all = await allPlayRoles(site);
+  const leader = await site.status((await servingLeader(site)).id);
+  const members = leader?.raft.membership.incoming ?? [];
+  const voters = members.filter(({ kind }) => kind === 'voter').map((member) => String(member.id));
+  const isSwapped =
+    members.length === site.nodes.length && site.nodes.every((node) => voters.includes(node.id));
+  const attempts = seedings(site, id);
+  return {
+    atMs: performance.now(),
+    confirmed: fault === null && isSwapped && attempts === 1 && all.confirmed,
+    detail:
+      fault ??
+      `${id} for ${old}, seeded in ${attempts} attempt${hindrance}; ${voters.join(', ')} vote`,
+  };
+}
+
+function seedings(site: FaultSite, id: string): number {
+  return site.logOf(id).split('server-from-snapshot').length - 1;
+}

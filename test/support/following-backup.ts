@@ -1,0 +1,41 @@
+import { type ChildProcess, spawn } from 'node:child_process';
+import { fileURLToPath } from 'node:url';
+import { openArchive } from '../../backup/archive.ts';
+import { folderStore } from '../../backup/store/folder-store.ts';
+import { WriteHistory } from './workload.ts';
+
+const main = fileURLToPath(new URL('../../cli/main.ts', import.meta.url));
+
+/** What a backup that follows may lack. */
+export const behindMsMax = 2000;
+
+/** `binraft backup --follow`; `asking` are the options that name a node. */
+export function followWithBackup(
+  archive: string,
+  asking: readonly string[],
+  log: 'ignore' | 'inherit' | number = 'ignore',
+): ChildProcess {
+  return spawn(process.execPath, [main, 'backup', archive, '--follow', ...asking], {
+    stdio: ['ignore', 'ignore', log],
+  });
+}
+
+/** By the wall clock: the archive says it has all that was acknowledged until then. */
+export async function completeUntilMs(archive: string): Promise<number> {
+  const { pieces } = await openArchive(folderStore(archive));
+  return Date.parse(pieces.at(-1)?.completeUntil ?? '');
+}
+
+/** What was acknowledged later may be there or not. */
+export function promisedUntil(
+  { outcomes, ackTimesMs }: WriteHistory,
+  wallMs: number,
+): WriteHistory {
+  let left = ackTimesMs.filter((ms) => performance.timeOrigin + ms < wallMs).length;
+  const cut = new WriteHistory();
+  for (const [id, outcome] of outcomes) {
+    cut.record(id, outcome === 'acked' && left <= 0 ? 'unknown' : outcome);
+    if (outcome === 'acked') left -= 1;
+  }
+  return cut;
+}
