@@ -91,11 +91,7 @@ export class TransactionLedger {
    * applied the question comes again every second, and a transaction of hundreds of MiB must not be
    * read from disk for each answer.
    */
-  #lastMissing: {
-    readonly mark: CommittedMark;
-    readonly gtid: Gtid;
-    readonly bytes: number;
-  } | null = null;
+  #lastMissing: { readonly mark: CommittedMark; readonly gtid: Gtid } | null = null;
   #checkpointIndex: LogIndex;
   /** Read by then. */
   #checkpointBytes = 0;
@@ -221,9 +217,9 @@ export class TransactionLedger {
     return logIndex(Math.min(mark.index, this.#raft.status.commitIndex));
   }
 
-  /** Of the transaction behind the last answer of `indexOfApplied`; 0 when none was missing. */
-  bytesBehind(appliedIndex: LogIndex): number {
-    return this.#lastMissing?.mark.index === appliedIndex ? this.#lastMissing.bytes : 0;
+  /** See `LedgerState.longBytesBehind`. */
+  longBytesBehind(index: LogIndex): number {
+    return this.#state.longBytesBehind(index);
   }
 
   /** The first transaction of the log that is missing in `executed`; null when there is none. */
@@ -338,16 +334,13 @@ export class TransactionLedger {
     const scan = new TransactionScan(from.index);
     const committed = from.committed.clone();
     const last = this.#state.index;
-    let bytes = 0;
     for await (const entries of readLog(this.#raft, { first: logIndex(from.index + 1), last })) {
       for (const entry of entries) {
         const transaction = scan.take(entry);
-        if (entry.index === (transaction?.firstIndex ?? scan.openFrom)) bytes = 0;
-        bytes += entry.payload.length;
         if (transaction === null) continue;
         if (!executed.has(transaction.gtid)) {
           const mark = { index: logIndex(transaction.firstIndex - 1), committed };
-          this.#lastMissing = { mark, gtid: transaction.gtid, bytes };
+          this.#lastMissing = { mark, gtid: transaction.gtid };
           return mark;
         }
         committed.add(transaction.gtid);

@@ -134,7 +134,7 @@ export interface Ledger {
   hasTransaction(gtid: Gtid): boolean;
   caughtUpTo(index: LogIndex, options?: { readonly signal?: AbortSignal }): Promise<void>;
   indexOfApplied(executed: GtidSet): Promise<LogIndex>;
-  bytesBehind(appliedIndex: LogIndex): number;
+  longBytesBehind(appliedIndex: LogIndex): number;
   missingIn(executed: GtidSet): Promise<MissingTransaction | null>;
   errantOf(executed: GtidSet): GtidSet;
 }

@@ -157,8 +157,8 @@ export class ConnectedServer {
     this.#seen = { ...this.#seen, appliedIndex };
     this.#parts.raft.setApplied(appliedIndex);
     const { commitIndex } = this.#parts.raft.status;
-    const nextBytes = this.#parts.ledger.bytesBehind(appliedIndex);
-    await this.applier.look(admin, { appliedIndex, commitIndex, nextBytes });
+    const longBytes = this.#parts.ledger.longBytesBehind(appliedIndex);
+    await this.applier.look(admin, { appliedIndex, commitIndex, longBytes });
   }
 
   /**

@@ -5,8 +5,8 @@ export interface ApplierSample {
   readonly nowMs: number;
   readonly appliedIndex: LogIndex;
   readonly commitIndex: LogIndex;
-  /** Of the transaction that it applies now. */
-  readonly nextBytes: number;
+  /** Of the long transactions that it has still to apply. */
+  readonly longBytes: number;
 }
 
 /** How much of the newest pace counts: after some ten looks little is left of an earlier one. */
@@ -36,7 +36,7 @@ export class ApplierPace {
     const behind = this.#last.commitIndex - this.#last.appliedIndex;
     if (behind <= 0) return 0;
     const atPace = this.#entriesPerMs === null ? 0 : behind / this.#entriesPerMs;
-    const bySize = this.#last.nextBytes / transactionBytesPerMs;
+    const bySize = this.#last.longBytes / transactionBytesPerMs;
     return Math.round(Math.max(atPace, this.standstillMs, bySize));
   }
 

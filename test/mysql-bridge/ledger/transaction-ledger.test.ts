@@ -88,9 +88,13 @@ test('what is committed and how far it is applied agree with a naive reading of 
       const applied = await ledger.indexOfApplied(executed);
       if (missing !== undefined) expect(applied).toBe(missing.firstIndex - 1);
       else expect(applied).toBe(beforeUnfinished(log, commitIndex));
-      const next = log.entries.slice(applied, missing?.finalIndex ?? 0);
-      const nextBytes = next.reduce((sum, { payload }) => sum + payload.length, 0);
-      expect(ledger.bytesBehind(applied)).toBe(nextBytes);
+      for (const { firstIndex, finalIndex } of committed) {
+        const long = finalIndex > firstIndex ? log.entries.slice(firstIndex - 1, finalIndex) : [];
+        const behind = (index: number): number => ledger.longBytesBehind(logIndex(index));
+        expect(behind(firstIndex - 1) - behind(finalIndex)).toBe(
+          long.reduce((sum, { payload }) => sum + payload.length, 0),
+        );
+      }
       await ledger.close();
     }),
     { numRuns: 150 },

@@ -277,7 +277,7 @@ class FakeLedger implements Ledger {
   hasTransaction(gtid: Gtid): boolean {
     return this.committed.has(gtid);
   }
-  bytesBehind(): number {
+  longBytesBehind(): number {
     return 0;
   }
   caughtUpTo(): Promise<void> {

@@ -3,11 +3,11 @@ import { ApplierPace } from '../../../../mysql-bridge/role/core/applier-pace.ts'
 import { logIndex } from '../../../../raft/core/types.ts';
 
 /** Looks every 100 ms at a replica that has come so far. */
-function paceAfter(commitIndex: number, applied: readonly number[], nextBytes = 0): ApplierPace {
+function paceAfter(commitIndex: number, applied: readonly number[], longBytes = 0): ApplierPace {
   const pace = new ApplierPace();
   for (const [look, index] of applied.entries()) {
     const place = { appliedIndex: logIndex(index), commitIndex: logIndex(commitIndex) };
-    pace.look({ nowMs: look * 100, nextBytes, ...place });
+    pace.look({ nowMs: look * 100, longBytes, ...place });
   }
   return pace;
 }
