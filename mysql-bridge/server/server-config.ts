@@ -126,7 +126,7 @@ function defaults(options: ServerConfigOptions): readonly Option[] {
     // Rows, not statements, are replicated: a function cannot give other results elsewhere.
     ['log_bin_trust_function_creators', 'ON'],
     // Smaller files than by default: each start reads the newest two whole, at some 15 MB/s.
-    ['max_binlog_size', 32 * 1024 * 1024],
+    ['max_binlog_size', 16 * 1024 * 1024],
     // The Raft log is the record; the binlog must only outlive what the bridge has not read yet.
     ['binlog_expire_logs_seconds', 10 * 60],
     ['max_allowed_packet', 1024 * 1024 * 1024],
