@@ -1,6 +1,8 @@
+import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { renderTable } from '../../cli/table.ts';
+import { bytesOfTables } from '../../mysql-bridge/server/data-folder.ts';
 import { connectApp, runAsApp } from '../support/app-connection.ts';
 import { BinraftCluster } from '../support/binraft-cluster.ts';
 import { eventually } from '../support/eventually.ts';
@@ -8,22 +10,30 @@ import { diskUseOf } from '../support/node-metrics.ts';
 import { killAndAwait } from '../support/processes.ts';
 
 // Inserts at a steady rate: what grows on disk, what a snapshot costs commits, and how long a node
-// then needs to start. `node test/load/steady.ts [--minutes 60] [--rate 1000]`
+// then needs to start. Larger data is copied less often, so the log grows with it; with `--emptied`
+// the table stays small, and all must be flat.
+// `node test/load/steady.ts [--minutes 60] [--rate 1000]`
 
 const { values } = parseArgs({
   options: {
     minutes: { type: 'string', default: '60' },
     rate: { type: 'string', default: '1000' },
+    /** The more there are, the more commits share a sync. */
+    sessions: { type: 'string', default: '128' },
+    emptied: { type: 'boolean', default: false },
     'every-log-mib': { type: 'string', default: '128' },
     'base-port': { type: 'string', default: '16000' },
+    /** Kept, logs and all; a temporary folder otherwise. */
+    'data-dir': { type: 'string' },
   },
 });
 
-const sessions = 32;
+const sessions = Number(values.sessions);
 const rowsOfTable = 12;
 
 await using cluster = await BinraftCluster.start({
   basePort: Number(values['base-port']),
+  ...(values['data-dir'] !== undefined && { directory: values['data-dir'] }),
   settings: `snapshots: { everyLogMiB: ${Number(values['every-log-mib'])} }`,
 });
 await runAsApp(cluster, [
@@ -49,12 +59,23 @@ for (let row = 1; row <= rowsOfTable; row += 1) {
   const most = (what: string): number => Math.max(...uses.map((use) => use.get(what) ?? 0));
   const rate = ((inserts() - before) * 1000 * rowsOfTable) / spanMs;
   const figures = [(row * spanMs) / rowsOfTable / 60_000, rate];
+  figures.push(
+    (await bytesOfTables(join(cluster.node(leader.node).directory, 'mysql', 'data'))) / 2 ** 20,
+  );
   figures.push(...['Raft log', 'binlogs', 'relay logs'].map(most));
   rows.push(figures.map((figure) => figure.toFixed(0)));
-  process.stderr.write(`${row}/${rowsOfTable}\n`);
+  process.stderr.write(`${row}/${rowsOfTable}: ${rows.at(-1)?.join(' ')}\n`);
+  if (values.emptied) await runAsApp(cluster, ['TRUNCATE steady.t']);
 }
 await writing;
-const headers = ['minute', 'inserts/s', 'Raft log MiB', 'binlogs MiB', 'relay logs MiB'];
+const headers = [
+  'minute',
+  'inserts/s',
+  'data MiB',
+  'Raft log MiB',
+  'binlogs MiB',
+  'relay logs MiB',
+];
 print(renderTable(headers, rows, { colours: false }));
 const [calm, snapshot] = [p99(latenciesMs.calm), p99(latenciesMs.snapshot)];
 print(
