@@ -11,6 +11,7 @@ import {
   writeClusterAuthority,
   writeLocalCluster,
 } from '../../../cli/local-cluster.ts';
+import { usualMember } from '../../../node/member-book.ts';
 import { readSecret } from '../../../node/secret-files.ts';
 import { derivePassword } from '../../../node/secrets.ts';
 import type { FaultNode } from '../site.ts';
@@ -118,12 +119,9 @@ export function writeNewcomer(
   const { readWrite: readWritePort, readOnly: readOnlyPort, binlog: binlogPort } = ports;
   const config = {
     ...{ ...model, node: id, newcomer: true },
-    members: members.map((member) => ({
-      ...{ id: member.id, host: member.peerHost },
-      ...{ raftPort: member.ports.raft, adminPort: member.ports.admin },
-      forwardReadWritePort: member.ports.forwardReadWrite,
-      forwardReadOnlyPort: member.ports.forwardReadOnly,
-    })),
+    members: members.map((one) =>
+      usualMember(one.id, { host: one.peerHost, port: one.ports.raft }),
+    ),
     listen: { host, readWritePort, readOnlyPort, binlogPort },
     mysql: { ...model.mysql, port: ports.mysql, adminPort: ports.mysqlAdmin },
     snapshots: { ...usualSnapshots, ...snapshots },
