@@ -8,6 +8,7 @@ import { decodeEventHeader, eventHeaderBytes } from '../../mysql-bridge/binlog/e
 import { GtidSet } from '../../mysql-bridge/binlog/gtid-set.ts';
 import type { ReadableLog } from '../../mysql-bridge/ledger/log-reader.ts';
 import { TransactionLedger } from '../../mysql-bridge/ledger/transaction-ledger.ts';
+import { statementRefused } from '../../mysql-bridge/role/core/applier-errors.ts';
 import { MySqlAdmin } from '../../mysql-bridge/server/mysql-admin.ts';
 import type { MySqlInstallation } from '../../mysql-bridge/server/mysql-server.ts';
 import { MysqldProcess } from '../../mysql-bridge/server/mysqld-process.ts';
@@ -106,7 +107,9 @@ async function untilApplied(
   while (!(await admin.waitForExecuted(wanted.toString(), lookMs))) {
     if (signal.aborted) throw incomplete('it was stopped; the same command goes on');
     const failure = await admin.applierFailure();
-    if (failure !== null) throw incomplete(`${failure.gtid}: ${failure.number} ${failure.error}`);
+    if (failure?.number === statementRefused) await admin.applyAgain();
+    else if (failure !== null)
+      throw incomplete(`${failure.gtid}: ${failure.number} ${failure.error}`);
     onProgress(GtidSet.parse(await admin.executedGtids()));
   }
 }

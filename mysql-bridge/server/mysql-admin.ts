@@ -1,16 +1,16 @@
-import { escape as quote } from 'mysql2';
 import { assert } from '../../base/assert.ts';
 import type { Clock } from '../../base/clock.ts';
 import { messageOf } from '../../base/errors.ts';
 import type { BinlogPosition } from '../binlog/position.ts';
 import type { Bypasses, ServerAdmin, SourceAddress } from '../role/bridge-parts.ts';
-import type { ApplierFailure } from '../role/core/applier-errors.ts';
+import { type ApplierFailure, statementRefused } from '../role/core/applier-errors.ts';
 import type { SessionInTheWay } from '../role/core/reader-holds.ts';
 import { type AccountRow, readAccounts, readOpenAccounts } from './account-rows.ts';
 import { type AppAccount, ensureAppAccount } from './app-account.ts';
 import { MySqlServerError } from './errors.ts';
 import type { InternalAccount } from './mysql-server.ts';
 import { type MySqlVersion, parseVersion } from './mysql-version.ts';
+import { channelStatements, mayTakeRowsOnly } from './replica-channel.ts';
 import {
   type ReplicaStatus,
   readApplierFailure,
@@ -56,8 +56,6 @@ const stopTimeoutMs = 60_000;
 const answerGraceMs = 1_000;
 const queryInterrupted = 1317;
 const unknownThread = 1094;
-/** At one a second, more than a century: the source is this very process. */
-const connectRetriesMax = 4_294_967_295;
 
 /**
  * The statements of the sidecar on its own server, for one life of that server. Every connection is
@@ -78,7 +76,8 @@ export class MySqlAdmin implements ServerAdmin, AsyncDisposable {
   readonly #accounts: SqlConnection;
   readonly #traces: StatementTraces;
   #role: CheckedRole | 'changing' = 'replica';
-  #isFollowing = false;
+  /** Whom the server follows. */
+  #source: SourceAddress | null = null;
 
   private constructor(options: MySqlAdminOptions, version: MySqlVersion) {
     const endpoint = { kind: 'port', port: options.adminPort } as const;
@@ -138,32 +137,16 @@ export class MySqlAdmin implements ServerAdmin, AsyncDisposable {
    * dropped.
    */
   async follow(source: SourceAddress): Promise<void> {
-    const clauses = [
-      `SOURCE_HOST = ${quote(source.host)}`,
-      `SOURCE_PORT = ${source.port}`,
-      `SOURCE_USER = ${quote(source.user)}`,
-      `SOURCE_PASSWORD = ${quote(source.password)}`,
-      'SOURCE_AUTO_POSITION = 1',
-      'SOURCE_CONNECT_RETRY = 1',
-      `SOURCE_RETRY_COUNT = ${connectRetriesMax}`,
-      'SOURCE_HEARTBEAT_PERIOD = 2',
-      'SOURCE_SSL = 0',
-      'GET_SOURCE_PUBLIC_KEY = 0',
-    ];
     await this.stopFollowing();
-    const timeoutMs = statementTimeoutMs;
-    // What an earlier life left of relay logs and worker positions is worth nothing, as the log has
-    // it all; and a kill at the wrong moment leaves it so that START REPLICA refuses ever after
-    // (ER_REPLICA_RLI_INIT_REPOSITORY).
-    await this.#control.query('RESET REPLICA ALL', { timeoutMs });
-    await this.#control.query(`CHANGE REPLICATION SOURCE TO ${clauses.join(', ')}`, { timeoutMs });
-    await this.#control.query('START REPLICA', { timeoutMs });
-    this.#isFollowing = true;
+    const takes = mayTakeRowsOnly(this.#version) ? 'rows' : 'everything';
+    for (const sql of channelStatements(source, takes))
+      await this.#control.query(sql, { timeoutMs: statementTimeoutMs });
+    this.#source = source;
   }
 
   /** One statement: two would save some 2 ms, and could leave one half running. */
   async stopFollowing(): Promise<void> {
-    this.#isFollowing = false;
+    this.#source = null;
     await this.#control.query('STOP REPLICA', { timeoutMs: stopTimeoutMs });
   }
 
@@ -171,10 +154,17 @@ export class MySqlAdmin implements ServerAdmin, AsyncDisposable {
     return await readApplierFailure(this.#facts, { timeoutMs: statementTimeoutMs });
   }
 
+  /** A channel that has refused a statement takes everything from now on. */
   async applyAgain(): Promise<void> {
+    const source = this.#source;
+    if (source === null) return;
+    const statements =
+      (await this.applierFailure())?.number === statementRefused
+        ? ['STOP REPLICA', ...channelStatements(source, 'everything')]
+        : ['START REPLICA'];
     // On the connection of every other change of this: one that comes later takes effect later.
-    if (this.#isFollowing)
-      await this.#control.query('START REPLICA', { timeoutMs: statementTimeoutMs });
+    for (const sql of statements)
+      if (this.#isFollowing) await this.#control.query(sql, { timeoutMs: statementTimeoutMs });
   }
 
   /**
@@ -321,6 +311,10 @@ export class MySqlAdmin implements ServerAdmin, AsyncDisposable {
   [Symbol.asyncDispose](): Promise<void> {
     this.close();
     return Promise.resolve();
+  }
+
+  get #isFollowing(): boolean {
+    return this.#source !== null;
   }
 
   get #connections(): readonly SqlConnection[] {

@@ -10,6 +10,7 @@ import { basePortOf } from '../support/cluster-ports.ts';
 import { eventually } from '../support/eventually.ts';
 import { completeUntilMs, followWithBackup } from '../support/following-backup.ts';
 import { killAndAwait } from '../support/processes.ts';
+import { connectRoot } from '../support/root-connection.ts';
 import { runCommand, whileRunning } from '../support/run-command.ts';
 import { allNodesBack, strikeLeader } from '../support/strike-leader.ts';
 
@@ -63,6 +64,15 @@ async function addRows(count: number): Promise<void> {
   }, `${count} rows are added`);
 }
 
+/** Followers and a restored server expect rows, and must take this all the same. */
+async function addRowByStatement(): Promise<void> {
+  await eventually(async () => {
+    await using root = await connectRoot(cluster.node((await cluster.leader()).node));
+    await root.query('SET SESSION binlog_format = STATEMENT');
+    return await root.query("INSERT INTO shop.orders (note) VALUES ('by statement')");
+  }, 'a statement is logged');
+}
+
 async function checksums(connection: Connection, ...tables: readonly string[]): Promise<unknown> {
   const [rows] = await connection.query(`CHECKSUM TABLE ${tables.join(', ')}`);
   return rows;
@@ -87,6 +97,7 @@ test('a backup outlives leaders and itself, and brings back what was before a DR
   const first = follow();
   await addRows(50);
   await caughtUp();
+  await addRowByStatement();
   const striking = addRows(500);
   await strikeLeader(cluster, 'both');
   await killAndAwait(first.pid ?? 0);

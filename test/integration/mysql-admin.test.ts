@@ -2,7 +2,9 @@ import { inspect } from 'node:util';
 import { type Connection, createConnection } from 'mysql2/promise';
 import { expect, test } from 'vitest';
 import { type Clock, SystemClock } from '../../base/clock.ts';
+import { judgeApplierError } from '../../mysql-bridge/role/core/applier-errors.ts';
 import { MySqlAdmin } from '../../mysql-bridge/server/mysql-admin.ts';
+import { isApplierError } from '../../mysql-bridge/server/replica-status.ts';
 import { startTestMySql, type TestMySql, testAccount } from '../support/mysql-server.ts';
 import { kill, pause } from '../support/processes.ts';
 
@@ -95,6 +97,29 @@ test('a replica follows by GTID, is promoted without a restart, and follows agai
   expect((await reader.query('SELECT id FROM d.t'))[0]).toEqual([{ id: 1 }]);
   // It wrote no binlog of its own while it followed.
   expect((await reader.query('SHOW BINARY LOGS'))[0]).toEqual(binlogsBefore);
+
+  // Nor positions, which it can leave out only while it takes no statements.
+  const channel = 'SELECT GTID_ONLY FROM performance_schema.replication_connection_configuration';
+  expect((await reader.query(channel))[0]).toEqual([{ GTID_ONLY: '1' }]);
+  await writer.query('SET SESSION binlog_format = STATEMENT; INSERT INTO d.t VALUES (2)');
+  await until(async () => (await admin.replicaFaults()).some(isApplierError));
+  expect(judgeApplierError((await admin.applierFailure()) ?? { number: 0, error: '' })).toEqual({
+    kind: 'passing',
+    lacks: 'another try',
+  });
+  await admin.applyAgain();
+  expect(await admin.waitForExecuted(await sourceAdmin.executedGtids(), 60_000)).toBe(true);
+  expect((await reader.query('SELECT id FROM d.t'))[0]).toEqual([{ id: 1 }, { id: 2 }]);
+
+  // A server that is promoted meanwhile stays stopped.
+  await admin.follow(address);
+  await writer.query('INSERT INTO d.t VALUES (3)');
+  await until(async () => (await admin.replicaFaults()).some(isApplierError));
+  await Promise.all([admin.applyAgain(), admin.stopFollowing()]);
+  expect(await admin.replicaStatus()).toMatchObject({
+    receiver: { state: 'stopped' },
+    applier: { state: 'stopped' },
+  });
 });
 
 test('waiting for what is not executed ends at its deadline', async () => {

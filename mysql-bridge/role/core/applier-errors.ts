@@ -14,6 +14,12 @@ export interface ApplierFailure {
 export const room = 'room on its disk';
 const memory = 'memory';
 
+/**
+ * CLIENT_QUERY_FAILURE_INVALID_NON_ROW_FORMAT: a session with all privileges has logged a statement
+ * instead of its rows. It passes at the next try.
+ */
+export const statementRefused = 3944;
+
 export type ApplierErrorKind =
   /** Room, memory, a lock: the same transaction passes later, on the same data. */
   | { readonly kind: 'passing'; readonly lacks: string }
@@ -42,7 +48,7 @@ const passing: readonly (readonly [lacks: string, numbers: readonly number[]])[]
   ['a quieter moment', [1799]],
   // SERVER_SHUTDOWN, ABORTING_CONNECTION, QUERY_INTERRUPTED, QUERY_TIMEOUT: somebody ended the
   // worker.
-  ['another try', [1053, 1152, 1317, 3024]],
+  ['another try', [1053, 1152, 1317, 3024, statementRefused]],
 ];
 
 /**
