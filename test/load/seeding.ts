@@ -13,10 +13,14 @@ const { values } = parseArgs({
     /** MiB per second, both. */
     seeded: { type: 'string', default: '5' },
     written: { type: 'string', default: '20' },
+    /** Removes a follower first, which leaves a third more processor time to the others. */
+    'from-two': { type: 'boolean', default: false },
     'base-port': { type: 'string', default: '16000' },
   },
 });
 
+/** One alone waits for disks more than it writes. */
+const sessions = 4;
 const snapshots = { everyLogMiB: 64, heldLogMiB: 32, mebibytesPerSecond: 200 };
 await using nodes = await LoneNodes.prepared(Number(values['base-port']));
 const founders = ['n1', 'n2', 'n3'];
@@ -27,13 +31,19 @@ for (const id of founders) {
 }
 const primary = await eventually(async () => (await nodes.primaries())[0] ?? null, 'one leads');
 const admin = ['--admin', nodes.adminAddress(primary)];
-const flood = new LogFlood(() => nodes.connect(primary), Number(values.written));
+const removed = values['from-two'] ? founders.find((id) => id !== primary) : undefined;
+const members = [...founders.filter((id) => id !== removed), 'n4'];
+if (removed !== undefined) {
+  await eventually(() => mustSucceed(['remove', removed, ...admin]), `${removed} is removed`);
+  await nodes.stop(removed);
+}
+const flood = new LogFlood(() => nodes.connect(primary), Number(values.written), sessions);
 await eventually(
   async () => (await nodes.status(primary)).raft.firstIndex > 1 || null,
   'the log is compacted',
 );
 
-nodes.editMembers('n4', [...founders, 'n4']);
+nodes.editMembers('n4', members);
 const slowly = { ...snapshots, mebibytesPerSecond: Number(values.seeded) };
 nodes.configure('n4', { newcomer: true, snapshots: slowly, timings: { tickMs: 200 } });
 nodes.start('n4');
@@ -62,7 +72,7 @@ await flood.stop();
 process.stdout.write(await adding);
 
 await eventually(async () => {
-  const statuses = await Promise.all([...founders, 'n4'].map((id) => nodes.status(id)));
+  const statuses = await Promise.all(members.map((id) => nodes.status(id)));
   return (
     statuses.every(
       ({ mysql, raft }) =>
@@ -71,7 +81,7 @@ await eventually(async () => {
         mysql.appliedIndex === raft.commitIndex,
     ) || null
   );
-}, 'four voters are healthy');
+}, 'all voters are healthy');
 process.stdout.write(await mustSucceed(['check', ...admin]));
 const attempts = nodes.outputOf('n4').split('server-from-snapshot').length - 1;
 process.stdout.write(
