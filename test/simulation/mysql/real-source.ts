@@ -1,4 +1,5 @@
 import { TransactionAssembler } from '../../../mysql-bridge/binlog/transaction-assembler.ts';
+import { channelStatements } from '../../../mysql-bridge/server/replica-channel.ts';
 import { term } from '../../../raft/core/types.ts';
 import {
   replicationAccount,
@@ -35,15 +36,8 @@ export class RealSource implements AsyncDisposable {
 
   /** What makes a server follow it. */
   get followSql(): readonly string[] {
-    const { user, password } = replicationAccount;
-    return [
-      'STOP REPLICA',
-      'RESET REPLICA ALL',
-      `CHANGE REPLICATION SOURCE TO SOURCE_HOST = '127.0.0.1', SOURCE_PORT = ${this.#source.port},
-       SOURCE_USER = '${user}', SOURCE_PASSWORD = '${password}', SOURCE_SSL = 0, SOURCE_AUTO_POSITION = 1,
-       SOURCE_CONNECT_RETRY = 1, SOURCE_HEARTBEAT_PERIOD = 0.2`,
-      'START REPLICA',
-    ];
+    const source = { host: '127.0.0.1', port: this.#source.port, ...replicationAccount };
+    return ['STOP REPLICA', ...channelStatements(source, 'rows')];
   }
 
   async commit(statement: SimStatement): Promise<void> {
