@@ -102,7 +102,8 @@ async function insert(session: number): Promise<void> {
   const everyMs = (1000 * sessions) / Number(values.rate);
   let dueMs = begunMs + (session * everyMs) / sessions;
   for (; performance.now() < begunMs + spanMs; dueMs += everyMs) {
-    if (dueMs > performance.now()) await delay(dueMs - performance.now());
+    const earlyMs = dueMs - performance.now();
+    if (earlyMs > 0) await delay(earlyMs);
     const sentMs = performance.now();
     await app.query('INSERT INTO steady.t (note) VALUES (UUID())');
     latenciesMs[phase].push(performance.now() - sentMs);
