@@ -6,10 +6,10 @@ import { isAtLeast, type MySqlVersion } from './mysql-version.ts';
 const connectRetriesMax = 4_294_967_295;
 
 /**
- * By default an applier notes its position in a table with every transaction, which is a third of
- * its work on small ones, and is never read here. MySQL leaves that out (`GTID_ONLY`) only for a
- * channel that takes no statements. Older servers may refuse one in the receiver, with no error
- * that tells it from others.
+ * By default an applier notes its position in a table with every transaction, which is a tenth to
+ * a third of its work on small ones, and is never read here. MySQL leaves that out (`GTID_ONLY`)
+ * only for a channel that takes no statements. Older servers may refuse one in the receiver, with
+ * no error that tells it from others.
  */
 export function mayTakeRowsOnly(version: MySqlVersion): boolean {
   return isAtLeast(version, '8.4.0');
