@@ -44,6 +44,7 @@ import {
 } from './peer-request.ts';
 import { type DialledPeer, reachRoute } from './reach-route.ts';
 import { type AdminAccess, RequestGuard } from './request-guard.ts';
+import { type RetireOptions, retireRoute } from './retire-route.ts';
 import type { ClusterSessions } from './session-report.ts';
 import { type SnapshotHost, snapshotRoute } from './snapshot-route.ts';
 import type { SnapshotLender } from './snapshot-transfer.ts';
@@ -78,7 +79,7 @@ export interface AdminHost {
   heedStatements(request: StatementRequest): void;
 }
 
-export interface AdminServerOptions {
+export interface AdminServerOptions extends RetireOptions {
   readonly listen: { readonly host: string; readonly port: number };
   readonly self: string;
   readonly members: readonly (AdminPeer | DialledPeer)[];
@@ -142,6 +143,7 @@ export class AdminServer {
     if (lender !== undefined) backupRoute(this.#http, { lender, guard: this.#guard });
     this.#statementRoute();
     reachRoute(this.#http, { ...options, guard: this.#guard });
+    retireRoute(this.#http, { ...options, guard: this.#guard });
     snapshotRoute(this.#http, {
       ...options,
       host: options.snapshots ?? null,

@@ -1,5 +1,6 @@
 import { existsSync, readFileSync, renameSync, rmSync, statfsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { syncFolder } from '../base/durable-files.ts';
 import { codeOf, messageOf } from '../base/errors.ts';
 import { FatalError } from '../base/fatal.ts';
 import { makeFolder } from '../base/make-folder.ts';
@@ -92,10 +93,7 @@ function isIdentity(value: unknown): value is DataIdentity {
 }
 
 function checkSame(directory: string, found: DataIdentity, wanted: DataIdentity): void {
-  if (found.formatVersion === 'retired') {
-    const message = `${directory} was recovered into a new cluster: its node must never run again, or there would be two`;
-    throw new FatalError('DATA_FOREIGN', message);
-  }
+  if (found.formatVersion === 'retired') throw retiredError(directory);
   if (found.formatVersion !== wanted.formatVersion) {
     throw new FatalError(
       'DATA_FOREIGN',
@@ -141,7 +139,21 @@ function freeBytesOf(directory: string): number {
   return bavail * bsize;
 }
 
-export function writeIdentity(directory: string, identity: DataIdentity): void {
+/** No node starts on it again. Durable when it settles. */
+export async function retireFolder(
+  directory: string,
+  { clusterId, node }: Pick<DataIdentity, 'clusterId' | 'node'>,
+): Promise<void> {
+  writeIdentity(directory, { formatVersion: 'retired', clusterId, node });
+  await syncFolder(directory);
+}
+
+export function retiredError(directory: string): FatalError {
+  const message = `the cluster of ${directory} was recovered into a new cluster: this node must never run again, or there would be two; \`binraft rescue\` reads its data`;
+  return new FatalError('DATA_FOREIGN', message);
+}
+
+function writeIdentity(directory: string, identity: DataIdentity): void {
   writePrivateFile(join(directory, identityFile), `${JSON.stringify(identity, null, 2)}\n`);
 }
 

@@ -8,12 +8,20 @@ import type { NodeConfig } from '../node/config-schema.ts';
 import { withCurrentMembers } from '../node/members-file.ts';
 import { fileFaults } from '../node/named-files.ts';
 import { Node } from '../node/node.ts';
+import { readPredecessor } from '../node/predecessor-file.ts';
+import { PredecessorWatch } from '../node/predecessor-watch.ts';
 import { isWitness } from '../node/raft-wiring.ts';
 import { StandIn } from '../node/stand-in.ts';
 import { systemWorld } from '../node/system-world.ts';
 import { Witness } from '../node/witness.ts';
 import { aborted } from './aborted.ts';
-import { claimDataFolder, hasRoomToStart, isClaimed } from './data-folder.ts';
+import {
+  claimDataFolder,
+  hasRoomToStart,
+  isClaimed,
+  retiredError,
+  retireFolder,
+} from './data-folder.ts';
 import { boundHeapGrowth } from './heap-growth.ts';
 import { locateMySql } from './locate-mysql.ts';
 import { accessOfHost } from './own-node.ts';
@@ -68,6 +76,7 @@ export async function runNode(options: RunNodeOptions, signal: AbortSignal): Pro
     logger.error('node-bug', { origin, message: messageOf(error), stack: error.stack });
   process.on('uncaughtExceptionMonitor', logBug);
   try {
+    await using _watch = watchPredecessor(options, logger);
     const pause = new RestartDelay();
     for (;;) {
       const begunMs = options.clock.monotonicMs();
@@ -91,6 +100,15 @@ export async function runNode(options: RunNodeOptions, signal: AbortSignal): Pro
     parent.close();
     process.off('uncaughtExceptionMonitor', logBug);
   }
+}
+
+function watchPredecessor(
+  { config, clock }: RunNodeOptions,
+  logger: Logger,
+): PredecessorWatch | null {
+  const { dataDirectory, clusterId: into } = config;
+  const predecessor = readPredecessor(dataDirectory);
+  return predecessor && new PredecessorWatch({ predecessor, into, dataDirectory, clock, logger });
 }
 
 /** Whoever looks for a node that is gone asks another one. Never rejects. */
@@ -199,13 +217,23 @@ async function runClaimed(
   const { terminal } = options;
   const closing = new AbortController();
   const fatal = Promise.withResolvers<never>();
-  fatal.promise.catch(() => undefined);
+  // Heeded once the node is open, which is before it serves: a half-open one cannot close in order.
+  const retired = Promise.withResolvers<never>();
+  for (const { promise } of [fatal, retired]) promise.catch(() => undefined);
   const node = new (isWitness(options.config) ? Witness : Node)({
     ...options,
     world: systemWorld(options.clock),
     logger,
     locateServer: () => locateMySql(options.config.mysql.mysqld, { logger, terminal }),
     onFatal: (error) => fatal.reject(error),
+    onRetire: async ({ into }) => {
+      const { dataDirectory } = options.config;
+      logger.error('node-retired', { into });
+      // It ends also when its disk does not take the mark.
+      await retireFolder(dataDirectory, options.config).finally(() =>
+        retired.reject(retiredError(dataDirectory)),
+      );
+    },
     onProgress: (text) => {
       parent.tell({ kind: 'progress', text });
       terminal?.line(`… ${text}`);
@@ -220,7 +248,7 @@ async function runClaimed(
     parent.tell({ kind: 'open' });
     if (terminal !== null)
       void tellWhenReady(options.config, { ...options, terminal }, closing.signal);
-    await Promise.race([aborted(signal), parent.stopped, fatal.promise]);
+    await Promise.race([aborted(signal), parent.stopped, fatal.promise, retired.promise]);
   } catch (thrown) {
     isBroken = true;
     throw thrown;

@@ -4,6 +4,7 @@ import type { TransferReport } from '../admin/admin-server.ts';
 import type { LatencyReport } from '../admin/latency-report.ts';
 import type { NodeStatus } from '../admin/node-status.ts';
 import type { AdminAccess } from '../admin/request-guard.ts';
+import type { RetireOptions } from '../admin/retire-route.ts';
 import { assert } from '../base/assert.ts';
 import { ownAddress } from '../base/host.ts';
 import type { Logger } from '../base/logger.ts';
@@ -51,7 +52,7 @@ import { ensureTimeZones } from './time-zones.ts';
 import { VersionWatch } from './version-watch.ts';
 import type { NodeAdmin, NodeRaft, NodeServer, NodeSource, NodeTransport, World } from './world.ts';
 
-export interface NodeOptions {
+export interface NodeOptions extends RetireOptions {
   readonly config: NodeConfig;
   readonly world: World;
   readonly logger: Logger;
@@ -463,7 +464,7 @@ export class Node {
   }
 
   #buildAdmin(raft: NodeRaft, access: AdminAccess, comparison: NodeComparison): NodeAdmin {
-    const { config, logger, world } = this.#options;
+    const { config, logger, world, onRetire } = this.#options;
     return world.createAdmin({
       listen: { host: config.listen.host, port: this.#self.adminPort },
       self: config.node,
@@ -481,6 +482,7 @@ export class Node {
       comparison,
       ...(this.#snapshots && { snapshots: this.#snapshots.forAdmin }),
       log: raft,
+      onRetire,
       logger,
     });
   }

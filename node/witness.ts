@@ -46,7 +46,7 @@ export class Witness {
 
   /** Rejects with FatalError or OperationalError; `close` is due in any case. */
   async open(): Promise<void> {
-    const { world, logger, onFatal, configFile } = this.#options;
+    const { world, logger, onFatal, onRetire, configFile } = this.#options;
     const { clock } = world;
     const closers = this.#closers;
     const book = new MemberBook(this.#options);
@@ -74,7 +74,7 @@ export class Witness {
     const parts = { ...shown, raft, transport, proxy, room };
     const reason = `${config.node} is a witness, and no other node leads`;
     const admin = world.createAdmin({
-      ...{ self: config.node, members: config.members, logger },
+      ...{ self: config.node, members: config.members, logger, onRetire },
       listen: { host: config.listen.host, port: ownMember(config).adminPort },
       access: adminAccess(config, certificates, {
         administrator: () => accounts.current.administrator,

@@ -73,6 +73,7 @@ interface RecoverArguments extends ServerArguments {
   readonly plan: boolean;
   readonly apply?: string;
   readonly into?: string;
+  readonly config?: string;
 }
 
 function addRecover(program: Command, shell: MemberShell): void {
@@ -82,15 +83,17 @@ function addRecover(program: Command, shell: MemberShell): void {
     .option('--plan', 'say which is newest and what may be lost, and change nothing', false)
     .option('--apply <plan>', 'carry that plan out')
     .option('--into <folder>', 'a new one for `up`, or that of the node.yaml of a new cluster')
+    .option('--config <file>', 'a node.yaml of the old cluster (default: in or above a folder)')
     .action((folders: readonly string[], options: RecoverArguments, command: Command) => {
       const { apply: plan, into, port } = options;
       const apply =
         plan === undefined || into === undefined ? null : { plan, into: resolve(into), port };
       if (options.plan === (apply !== null))
         command.error('error: give --plan, or --apply and --into');
+      const configFile = options.config === undefined ? null : resolve(options.config);
       return untilStopped(shell.clock, async (signal) =>
         (await import('./recover.ts')).runRecover(
-          { folders: folders.map((folder) => resolve(folder)), apply },
+          { folders: folders.map((folder) => resolve(folder)), configFile, apply },
           restoreShell(shell, options),
           signal,
         ),

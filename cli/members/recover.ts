@@ -4,7 +4,6 @@ import { noMarks } from '../../backup/piece-record.ts';
 import { commitTimeOf } from '../../backup/read-entry.ts';
 import { assert } from '../../base/assert.ts';
 import { dialPort } from '../../base/dial-port.ts';
-import { syncFolder } from '../../base/durable-files.ts';
 import { addressText } from '../../base/host.ts';
 import { emptyRecord, LedgerState } from '../../mysql-bridge/ledger/ledger-state.ts';
 import type { ReadableLog } from '../../mysql-bridge/ledger/log-reader.ts';
@@ -15,14 +14,17 @@ import type { SnapshotCopy } from '../../mysql-bridge/snapshot/snapshot-files.ts
 import { decodeMemory } from '../../mysql-bridge/snapshot/snapshot-memory.ts';
 import { recordOf } from '../../mysql-bridge/snapshot/snapshot-note.ts';
 import { readMembersFile } from '../../node/members-file.ts';
+import type { Predecessor } from '../../node/predecessor-file.ts';
+import { writePredecessor } from '../../node/predecessor-file.ts';
 import { logIndex } from '../../raft/core/types.ts';
 import { foundCluster, founderIn } from '../backup/found-cluster.ts';
 import type { RestoreShell, RestoreSource } from '../backup/restoration.ts';
-import { writeIdentity } from '../data-folder.ts';
+import { retireFolder } from '../data-folder.ts';
 import { asTyped } from '../own-command.ts';
 import { quoteForShell, shortPath } from '../shell-words.ts';
 import { wrap } from '../status-text.ts';
 import { renderTable } from '../table.ts';
+import { findPredecessor } from './find-predecessor.ts';
 import type { SurvivingNode } from './read-folder.ts';
 import { readFolder } from './read-folder.ts';
 
@@ -31,6 +33,8 @@ const dialTimeoutMs = 2000;
 export interface RecoverOptions {
   /** Data folders of the nodes that are left. */
   readonly folders: readonly string[];
+  /** A `node.yaml` of their cluster; null looks for one near the folders. */
+  readonly configFile: string | null;
   /** Null only says what would be done. */
   readonly apply: { readonly plan: string; readonly into: string; readonly port: number } | null;
 }
@@ -40,7 +44,7 @@ export interface RecoverOptions {
  * member runs, and when the folders are no longer those of the plan.
  */
 export async function runRecover(
-  { folders, apply }: RecoverOptions,
+  { folders, configFile, apply }: RecoverOptions,
   shell: RestoreShell,
   signal: AbortSignal,
 ): Promise<void> {
@@ -56,24 +60,27 @@ export async function runRecover(
       other.last.index - one.last.index ||
       one.directory.localeCompare(other.directory),
   );
-  const [newest] = nodes;
+  const [newest, ...others] = nodes;
   assert(newest !== undefined, 'a folder is named');
   if (nodes.some(({ identity }) => identity.clusterId !== newest.identity.clusterId))
     throw refused('these folders are of several clusters');
   const { source, lastCommit } = await sourceOf(newest, nodes);
-  const facts = nodes.map(({ identity: { clusterId, node }, last }) => [clusterId, node, last]);
-  const plan = createHash('sha256').update(JSON.stringify(facts)).digest('hex').slice(0, 12);
-  if (apply === null) return shell.terminal.line(planText(nodes, { plan, source, lastCommit }));
+  const predecessor = findPredecessor([newest, ...others], configFile);
+  const logs = nodes.map(({ identity: { clusterId, node }, last }) => [clusterId, node, last]);
+  const facts = JSON.stringify([logs, predecessor?.members]);
+  const plan = createHash('sha256').update(facts).digest('hex').slice(0, 12);
+  if (apply === null)
+    return shell.terminal.line(
+      planText(nodes, { plan, source, lastCommit, predecessor, configFile }),
+    );
 
   if (apply.plan !== plan)
     throw refused(
       `these folders are not those of plan ${apply.plan}, or have changed: make a new one`,
     );
-  founderIn(apply.into, source.clusterId);
-  for (const { directory, identity } of nodes) {
-    writeIdentity(directory, { ...identity, formatVersion: 'retired' });
-    await syncFolder(directory);
-  }
+  const founder = founderIn(apply.into, source.clusterId).config;
+  for (const { directory, identity } of nodes) await retireFolder(directory, identity);
+  if (predecessor !== null) await writePredecessor(founder.dataDirectory, predecessor);
   await foundCluster(source, apply, shell, signal);
 }
 
@@ -145,13 +152,16 @@ async function sourceOf(
   return { source, lastCommit: new Date(commitMs).toISOString() };
 }
 
+interface Plan extends Pick<RecoverOptions, 'configFile'> {
+  readonly plan: string;
+  readonly source: RestoreSource;
+  readonly lastCommit: string;
+  readonly predecessor: Predecessor | null;
+}
+
 function planText(
   nodes: readonly SurvivingNode[],
-  {
-    plan,
-    source,
-    lastCommit,
-  }: { readonly plan: string; readonly source: RestoreSource; readonly lastCommit: string },
+  { plan, source, lastCommit, predecessor, configFile }: Plan,
 ): string {
   const rows = nodes.map(({ identity, last, directory }) => [
     identity.node,
@@ -168,13 +178,24 @@ function planText(
       ? 'These are all members: nothing is lost.'
       : `Any other transaction may be lost: what ${unread.join(', ') || 'other members'} committed after ${lastCommit}. Of folders on several hosts, take that with the highest term, then index.`;
   const folders = nodes.map(({ directory }) => quoteForShell(shortPath(directory))).join(' ');
+  const config = configFile === null ? '' : ` --config ${quoteForShell(shortPath(configFile))}`;
   return [
     renderTable(['node', 'term', 'index', 'folder'], rows, { colours: false }),
     `${nodes[0]?.identity.node} is newest. It has these transactions:\n${source.wanted}`,
     wrap(loss).join('\n'),
+    wrap(retirementText(predecessor)).join('\n'),
     'Nothing was changed. To make a new cluster, and retire these folders for good:',
-    `  ${asTyped('binraft recover')} ${folders} --apply ${plan} --into NEW`,
+    `  ${asTyped('binraft recover')} ${folders}${config} --apply ${plan} --into NEW`,
   ].join('\n\n');
+}
+
+function retirementText(predecessor: Predecessor | null): string {
+  if (predecessor === null)
+    return 'No node.yaml near these folders leads to the secret of their cluster. Without it lost nodes that return cannot be retired, and a majority of them would serve as a second cluster. Name one with --config.';
+  const places = predecessor.members.map(
+    ({ id, host, adminPort }) => `${id} (${addressText(host, adminPort)})`,
+  );
+  return `The new cluster will retire each old node that it ever reaches: ${places.join(', ')}. Keep them off all the same: out of its reach, a majority of them would serve.`;
 }
 
 function refused(message: string): BackupError {

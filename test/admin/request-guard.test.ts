@@ -62,6 +62,7 @@ async function serve(change: Partial<AdminAccess> = {}): Promise<Served> {
       ...change,
     },
     host: node as AdminHost,
+    onRetire: () => Promise.reject(new Error('nobody may retire this node')),
     logger: silentLogger,
   });
   opened.push(server);
@@ -145,6 +146,7 @@ test('what nodes tell each other is taken from nobody else, an administrator inc
   for (const [path, body] of [
     ['/last-words', '{"node":"n1","code":"A","message":""}'],
     ['/statements', suspects],
+    ['/retire', '{"recovered":"a","into":"b"}'],
   ] as const)
     expect(await ask(port, path, { headers, body })).toMatchObject({ status: 401 });
 });

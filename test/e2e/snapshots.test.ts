@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process';
-import { existsSync, readFileSync } from 'node:fs';
+import { cpSync, existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createConnection } from 'mysql2/promise';
 import { afterAll, beforeAll, expect, test } from 'vitest';
@@ -24,6 +24,9 @@ let nodes: LoneNodes;
 let writers: Workload;
 /** Those that run, with a server. */
 let servers = ['n1', 'n2', 'n3'];
+/** A member that is off when the cluster is recovered. */
+let lost = '';
+let recovered: BinraftCluster | undefined;
 
 beforeAll(async () => {
   nodes = await LoneNodes.prepared(basePort);
@@ -47,6 +50,7 @@ beforeAll(async () => {
 
 afterAll(async () => {
   await writers?.stop();
+  await recovered?.[Symbol.asyncDispose]();
   await nodes?.[Symbol.asyncDispose]();
 });
 
@@ -214,6 +218,7 @@ test('a witness takes the place of a server, and one server with it takes writes
   expect(ended.status, ended.output).toBe(0);
   for (const id of [leaving, primary]) await nodes.stop(id, 'SIGKILL');
   servers = [last];
+  lost = primary;
 
   await healthy();
   await writers.progress(20);
@@ -225,25 +230,22 @@ test('a witness takes the place of a server, and one server with it takes writes
 
 test('what is left of a cluster becomes a new one with every acknowledged write, and never runs again', async () => {
   const [last = ''] = servers;
-  const recover = [
-    'recover',
-    nodes.folder(last),
-    nodes.folder('n5'),
-    '--port',
-    String(basePort + 50),
-  ];
-  expect(await runCommand([...recover, '--plan'])).toEqual({
+  expect(await runCommand(['recover', nodes.folder(last), '--plan'])).toEqual({
     status: 1,
     output: expect.stringContaining('stop every node'),
   });
   const stopped = writers.stop();
   for (const id of [last, 'n5']) await nodes.stop(id, 'SIGKILL');
+  const copy = join(nodes.directory, 'copy-of-n5');
+  cpSync(nodes.folder('n5'), copy, { recursive: true });
+  const recover = ['recover', nodes.folder(last), copy, '--port', String(basePort + 50)];
   const files = (): string =>
     execFileSync('find', [nodes.folder(last), '-printf', '%p %s %T@\n'], { encoding: 'utf8' });
   const before = files();
 
   const { output } = await runCommand([...recover, '--plan']);
   expect(files()).toBe(before);
+  expect(output).toContain(nodes.adminAddress(lost));
   const [, plan = output] = /--apply (\w+)/.exec(output) ?? [];
   const directory = join(nodes.directory, 'new');
   expect(await runCommand([...recover, '--apply', 'another', '--into', directory])).toMatchObject({
@@ -255,8 +257,32 @@ test('what is left of a cluster becomes a new one with every acknowledged write,
   nodes.start(last);
   expect((await nodes.ended(last)).output).toContain('was recovered into a new cluster');
   const history = await stopped;
-  await using cluster = await BinraftCluster.start({ basePort, directory, isFirstStart: true });
-  const { violations, acked } = await verify(cluster, table, [history]);
+  // Between the ports of the old nodes.
+  recovered = await BinraftCluster.start({
+    basePort: basePort + 10,
+    directory,
+    isFirstStart: true,
+  });
+  const { violations, acked } = await verify(recovered, table, [history]);
   expect(violations).toEqual([]);
   expect(acked).toBeGreaterThan(100);
+});
+
+test('an old majority that returns is retired by the new cluster, for good', async () => {
+  const majority = [lost, 'n5'];
+
+  for (const id of majority) nodes.start(id);
+
+  for (const id of majority) {
+    const { status, output } = await nodes.ended(id);
+    expect(status, output).toBe(12);
+    expect(output).toContain('node-retired');
+  }
+  await recovered?.[Symbol.asyncDispose]();
+  recovered = undefined;
+  for (const id of majority) {
+    nodes.start(id);
+    const output = expect.stringContaining('was recovered into a new cluster');
+    expect(await nodes.ended(id)).toEqual({ status: 12, output });
+  }
 });

@@ -1,0 +1,104 @@
+import type { AdminPeer, PeerAccess } from '../admin/peer-request.ts';
+import { requestPeer } from '../admin/peer-request.ts';
+import type { RetireOrder } from '../admin/retire-route.ts';
+import type { Clock } from '../base/clock.ts';
+import { dialPort } from '../base/dial-port.ts';
+import { messageOf } from '../base/errors.ts';
+import type { Logger } from '../base/logger.ts';
+import { peerAccess } from './admin-access.ts';
+import { isRenewalDue } from './certificate-life.ts';
+import { makeNodeCredentials } from './node-credentials.ts';
+import type { Predecessor } from './predecessor-file.ts';
+
+/** Shorter than a node needs from the opening of its admin port until its MySQL serves. */
+const pauseMs = 500;
+/** Where another program has the port, such as a node of the new cluster. */
+const strangerPauseMs = 5000;
+const dialTimeoutMs = 1000;
+const orderTimeoutMs = 5000;
+
+export interface PredecessorWatchOptions {
+  readonly predecessor: Predecessor;
+  /** The id of the new cluster. */
+  readonly into: string;
+  readonly dataDirectory: string;
+  readonly clock: Clock;
+  readonly logger: Logger;
+}
+
+/**
+ * Retires each node of the old cluster as soon as it answers, so that its majority cannot serve
+ * beside the new one. A retired node is still looked for: its disk may be put back from a copy.
+ */
+export class PredecessorWatch implements AsyncDisposable {
+  readonly #options: PredecessorWatchOptions;
+  readonly #closing = new AbortController();
+  readonly #running: Promise<unknown>;
+  #shown: { readonly madeMs: number; readonly access: Promise<PeerAccess> } | null = null;
+
+  constructor(options: PredecessorWatchOptions) {
+    const { predecessor, logger } = options;
+    this.#options = options;
+    logger.info('predecessor-watched', {
+      cluster: predecessor.clusterId,
+      nodes: predecessor.members.map(({ id }) => id),
+    });
+    // Ahead of the first order, since it is slow to make.
+    this.#access().catch(() => undefined);
+    this.#running = Promise.all(predecessor.members.map((member) => this.#watch(member)));
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.#closing.abort();
+    await this.#running;
+  }
+
+  async #watch(member: AdminPeer): Promise<void> {
+    const { clock, logger } = this.#options;
+    const { signal } = this.#closing;
+    let told: string | null = null;
+    while (!signal.aborted) {
+      const { kind } = await dialPort({ host: member.host, port: member.adminPort }, dialTimeoutMs);
+      let isStranger = false;
+      if (kind === 'open') {
+        const reason = await this.#order(member);
+        if (reason === null) logger.warn('old-node-retired', { peer: member.id });
+        else if (reason !== told) logger.warn('old-node-not-retired', { peer: member.id, reason });
+        // One failure may be that of a node that was just starting or ending.
+        isStranger = reason !== null && reason === told;
+        told = reason;
+      }
+      await clock.delay(isStranger ? strangerPauseMs : pauseMs, { signal }).catch(() => undefined);
+    }
+  }
+
+  /** Null when the node is retired; else why not. */
+  async #order(member: AdminPeer): Promise<string | null> {
+    const { predecessor, into } = this.#options;
+    const body: RetireOrder = { recovered: predecessor.clusterId, into };
+    try {
+      const access = await this.#access();
+      const signal = AbortSignal.any([this.#closing.signal, AbortSignal.timeout(orderTimeoutMs)]);
+      const { isOk, status } = await requestPeer(member, { path: '/retire', body, signal }, access);
+      return isOk ? null : `it answers with HTTP status ${status}: stop it by hand`;
+    } catch (thrown) {
+      return `no node of the old cluster is known to answer there: ${messageOf(thrown)}`;
+    }
+  }
+
+  #access(): Promise<PeerAccess> {
+    const nowMs = this.#options.clock.wallMs();
+    if (this.#shown === null || isRenewalDue(this.#shown.madeMs, nowMs))
+      this.#shown = { madeMs: nowMs, access: this.#makeAccess(nowMs) };
+    return this.#shown.access;
+  }
+
+  async #makeAccess(nowMs: number): Promise<PeerAccess> {
+    const { predecessor, dataDirectory } = this.#options;
+    const credentials = await makeNodeCredentials({ ...predecessor, nowMs });
+    const shown = { secret: predecessor.secret, identity: null, credentials };
+    const { password, tls } = peerAccess({ members: [], dataDirectory }, shown);
+    // Whoever has the address of a lost machine today is sent no password.
+    return { password, tls: tls && { ...tls, arePlainLinksAllowed: () => false } };
+  }
+}

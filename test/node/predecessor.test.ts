@@ -1,0 +1,123 @@
+import { mkdtempSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:http';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, expect, test } from 'vitest';
+import { type AdminHost, AdminServer } from '../../admin/admin-server.ts';
+import type { RetireOrder } from '../../admin/retire-route.ts';
+import { SystemClock } from '../../base/clock.ts';
+import { type Logger, silentLogger } from '../../base/logger.ts';
+import { adminAccess } from '../../node/admin-access.ts';
+import { usualMember } from '../../node/member-book.ts';
+import { makeNodeCredentials } from '../../node/node-credentials.ts';
+import {
+  type Predecessor,
+  readPredecessor,
+  writePredecessor,
+} from '../../node/predecessor-file.ts';
+import { PredecessorWatch } from '../../node/predecessor-watch.ts';
+import { eventually } from '../support/eventually.ts';
+import { lowPort } from '../support/low-port.ts';
+import { nodeStatus } from '../support/node-status.ts';
+
+const host = '127.0.0.1';
+const secret = 'the secret of the old cluster';
+const dataDirectory = mkdtempSync(join(tmpdir(), 'binraft-predecessor-'));
+afterAll(() => rmSync(dataDirectory, { recursive: true }));
+
+/** Of the cluster `old`, made from its node n3. */
+function predecessorAt(adminPort: number): Predecessor {
+  const members = [{ id: 'n1', host, adminPort }];
+  return { clusterId: 'old', node: 'n3', secret, oldSecret: null, members };
+}
+
+function watchAt(port: number): { watch: PredecessorWatch; warning: () => Promise<unknown> } {
+  const warnings: unknown[] = [];
+  const logger: Logger = {
+    ...silentLogger,
+    warn: (event, more) => warnings.push({ event, ...more }),
+  };
+  const around = { dataDirectory, clock: new SystemClock(), logger };
+  return {
+    watch: new PredecessorWatch({ predecessor: predecessorAt(port), into: 'new', ...around }),
+    warning: () => eventually(async () => warnings[0] ?? null, 'the watch has met somebody'),
+  };
+}
+
+/** The admin port of an n1, and the orders that it has taken. */
+async function serve(
+  port: number,
+  { clusterId = 'old', hasLeft = (_id: string): boolean => false } = {},
+): Promise<AsyncDisposable & { orders: RetireOrder[] }> {
+  const members = ['n1', 'n3'].map((id) => usualMember(id, { host, port: port - 1 }));
+  const credentials = await makeNodeCredentials({ secret, clusterId, node: 'n1' });
+  const accounts = { clusterSecretFile: '', app: null, administrator: null, binlog: null };
+  const orders: RetireOrder[] = [];
+  const server = new AdminServer({
+    ...{ listen: { host, port }, self: 'n1', members, logger: silentLogger },
+    access: adminAccess(
+      { members, dataDirectory, accounts, admin: { openReads: 'loopback' } },
+      { secret, identity: null, credentials },
+      { administrator: () => null, hasLeft },
+    ),
+    host: { status: () => ({ ...nodeStatus({ node: 'n1' }), clusterId }) } as AdminHost,
+    onRetire: async (order) => void orders.push(order),
+  });
+  await server.open();
+  return { orders, [Symbol.asyncDispose]: () => server.close() };
+}
+
+test('an old node that comes up later is retired', async () => {
+  const port = await lowPort();
+  const { watch, warning } = watchAt(port);
+  await using _watching = watch;
+
+  await using node = await serve(port);
+
+  expect(await warning()).toEqual({ event: 'old-node-retired', peer: 'n1' });
+  expect(node.orders[0]).toEqual({ recovered: 'old', into: 'new' });
+});
+
+test.each([
+  ['of another cluster, with the same name, address and secret,', { clusterId: 'new' }],
+  ['whose cluster has removed the recovered node', { hasLeft: (id: string) => id === 'n3' }],
+])('a node %s is left alone', async (_which, how) => {
+  const port = await lowPort();
+  await using node = await serve(port, how);
+
+  const { watch, warning } = watchAt(port);
+  await using _watching = watch;
+
+  expect(await warning()).toMatchObject({ event: 'old-node-not-retired' });
+  expect(node.orders).toEqual([]);
+});
+
+test('a web server at the address of a lost node is sent no request, and so no password', async () => {
+  const port = await lowPort();
+  const requests: unknown[] = [];
+  await using web = createServer(({ headers }, response) => {
+    requests.push(headers);
+    response.end('{}');
+  });
+  web.listen(port, host);
+
+  const { watch, warning } = watchAt(port);
+  await using _watching = watch;
+
+  expect(await warning()).toMatchObject({ event: 'old-node-not-retired' });
+  expect(requests).toEqual([]);
+});
+
+test('the file is for its owner alone, and a damaged one is refused without a word of the secret', async () => {
+  const path = join(dataDirectory, 'predecessor.json');
+  expect(readPredecessor(dataDirectory)).toBeNull();
+  await writePredecessor(dataDirectory, predecessorAt(1));
+  expect(readPredecessor(dataDirectory)).toEqual(predecessorAt(1));
+  expect(statSync(path).mode & 0o777).toBe(0o600);
+
+  writeFileSync(path, `{"secret": ${secret}}`);
+
+  expect(() => readPredecessor(dataDirectory)).toThrow(
+    `${path} is damaged: repair it, or delete it if the nodes of the old cluster cannot return`,
+  );
+});
