@@ -14,6 +14,8 @@ import { appSession, nodeOf, randomFollower } from './sql-faults.ts';
 /** Of the hardest variant: the log grows faster than the snapshot comes, and soon by its limit. */
 const seededMiBPerSecond = 5;
 const writtenMiBPerSecond = 20;
+/** One alone waits for disks more than it writes. */
+const sessions = 4;
 const partBytes = 1e7;
 
 /** By the names of the catalogue. */
@@ -62,7 +64,7 @@ async function order(site: FaultSite, old: string, newcomer: FaultNode): Promise
 /** Floods the log until the newcomer has its snapshot, and kills the donor on the way. */
 async function hinder(site: FaultSite, { id }: FaultNode): Promise<string> {
   const connect = async () => await appSession(site, (await servingLeader(site)).id);
-  const flood = new LogFlood(connect, writtenMiBPerSecond);
+  const flood = new LogFlood(connect, writtenMiBPerSecond, sessions);
   const rate = flood.meter();
   try {
     const donor = await eventually(async () => {
