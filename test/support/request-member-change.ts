@@ -1,11 +1,12 @@
 import type { MemberReport, MemberRequest } from '../../admin/member-change.ts';
+import { bodyOfRequest } from '../../admin/member-change.ts';
 
 const timeoutMs = 90_000;
 
 /** Asks any node for a change of members; `password` is derived from the cluster secret. */
 export async function requestMemberChange(
   address: { readonly host: string; readonly port: number; readonly password: string },
-  { kind, node }: MemberRequest,
+  request: MemberRequest,
 ): Promise<MemberReport> {
   const response = await fetch(`http://${address.host}:${address.port}/members`, {
     method: 'POST',
@@ -13,7 +14,7 @@ export async function requestMemberChange(
       'content-type': 'application/json',
       authorization: `Bearer ${address.password}`,
     },
-    body: JSON.stringify({ [kind]: node }),
+    body: JSON.stringify(bodyOfRequest(request)),
     signal: AbortSignal.timeout(timeoutMs),
   });
   const body = await response.json();

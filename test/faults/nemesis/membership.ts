@@ -33,13 +33,20 @@ export const membership: Nemesis = {
 };
 
 async function comesBack(site: FaultSite, id: string): Promise<Observation> {
-  const back = await changed(site, { kind: 'add', node: id }, returnsMs);
+  const back = await changed(site, returnOf(site, id), returnsMs);
   const all = await allPlayRoles(site);
   return {
     atMs: performance.now(),
     confirmed: back !== null && all.confirmed,
     detail: `${id} ${back === null ? 'is NOT back' : `is back: ${back}`}; ${all.detail}`,
   };
+}
+
+/** A name that came by `replace` stands in no other `node.yaml`: its address must be said. */
+function returnOf(site: FaultSite, id: string): MemberRequest {
+  const isFounder = Number(id.slice(1)) <= site.nodes.length;
+  const { hostname: host, port } = new URL(`tcp://${nodeOf(site, id).raftAddress}`);
+  return { kind: 'add', node: id, ...(!isFounder && { address: { host, port: Number(port) } }) };
 }
 
 /**
