@@ -111,7 +111,7 @@ export class Witness {
     const limits = { ...snapshotLimits(config), ...this.#options.world.sizes?.snapshots };
     const look = async (): Promise<void> => {
       const peers = snapshotPeers(await admin.cluster(), raft.status);
-      this.#logHold = witnessHold(peers, this.#holds.look(peers, raft.status.firstIndex - 1));
+      this.#logHold = witnessHold(peers, this.#holds.look(peers, raft.status));
       raft.compact(logIndex(this.#logHold.index));
     };
     const warn = (thrown: unknown): void =>

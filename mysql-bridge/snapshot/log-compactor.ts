@@ -57,7 +57,7 @@ export class LogCompactor {
   async #heeded(peers: readonly SnapshotPeer[]): Promise<readonly LogHold[]> {
     const { clock, raft, shelf } = this.#parts;
     const readers = this.#memory.known.readers.flatMap((place) => claimsOf(place, clock.wallMs()));
-    const claims = [...this.#members.look(peers, raft.status.firstIndex - 1), ...readers];
+    const claims = [...this.#members.look(peers, raft.status), ...readers];
     return await heededHolds(claims, { ...this.#parts, freeBytes: await shelf.freeBytes() });
   }
 }

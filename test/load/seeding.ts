@@ -1,3 +1,4 @@
+import { setTimeout as delay } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { assert } from '../../base/assert.ts';
 import { eventually } from '../support/eventually.ts';
@@ -5,8 +6,9 @@ import { LogFlood } from '../support/fill-log.ts';
 import { LoneNodes } from '../support/lone-nodes.ts';
 import { mustSucceed } from '../support/run-command.ts';
 
-// A new member is seeded more slowly than the log grows, the log is short, and the donor is killed.
-// It must become a healthy voter with one snapshot. `node test/load/seeding.ts [--written 20]`
+// A new member is seeded more slowly than the log grows, the log is short, the donor is killed, and
+// the member stands still while it catches up. It must become a healthy voter with one snapshot.
+// `node test/load/seeding.ts [--written 20]`
 
 const { values } = parseArgs({
   options: {
@@ -21,6 +23,8 @@ const { values } = parseArgs({
 
 /** One alone waits for disks more than it writes. */
 const sessions = 4;
+/** Longer than the others take to look for it, and to give up on its answer. */
+const pauseMs = 8000;
 const snapshots = { everyLogMiB: 64, heldLogMiB: 32, mebibytesPerSecond: 200 };
 await using nodes = await LoneNodes.prepared(Number(values['base-port']));
 const founders = ['n1', 'n2', 'n3'];
@@ -68,6 +72,10 @@ await eventually(
 );
 const seconds = (performance.now() - begunMs) / 1000;
 const rate = meter();
+const { pid } = await nodes.status('n4');
+process.kill(pid, 'SIGSTOP');
+await delay(pauseMs);
+process.kill(pid, 'SIGCONT');
 await flood.stop();
 process.stdout.write(await adding);
 

@@ -2,7 +2,7 @@ import type { LogHold, ReaderPlace, SnapshotPeer } from './snapshot-status.ts';
 
 // Who else needs the log of this node, and for how long that counts.
 
-/** A transfer goes on where it was after a pause of so many looks: a quarter of an hour. */
+/** A transfer or a catch-up goes on after a pause of so many looks: a quarter of an hour. */
 export const transferLooks = 180;
 /** A member that gets no further for so many looks counts as absent. */
 const progressLooks = 12;
@@ -25,21 +25,34 @@ interface MemberTrack {
   readonly sign: string;
   readonly stillLooks: number;
   readonly isWitness: boolean;
+  /** At its last answer it moved, and was more than a look behind. */
+  readonly isCatchingUp: boolean;
+}
+
+/** Of this node. */
+interface LogEnds {
+  readonly firstIndex: number;
+  readonly commitIndex: number;
 }
 
 /** Remembers how far each member was last seen to be. */
 export class MemberHolds {
   #tracks = new Map<string, MemberTrack>();
+  /** Of this node, at the look before. */
+  #commitIndex: number | null = null;
 
-  /** `baseIndex`: the entry in front of this node's log. */
-  look(peers: readonly SnapshotPeer[], baseIndex: number): readonly HoldClaim[] {
-    const tracked = peers.map((peer) => ({ peer, track: this.#track(peer, baseIndex) }));
+  look(peers: readonly SnapshotPeer[], log: LogEnds): readonly HoldClaim[] {
+    const tracked = peers.map((peer) => ({ peer, track: this.#track(peer, log) }));
+    this.#commitIndex = log.commitIndex;
     this.#tracks = new Map(tracked.map(({ peer, track }) => [peer.id, track]));
     const claims = tracked.flatMap(
-      ({ peer: { id, told }, track: { index, fetchingIndex, stillLooks } }) => {
+      ({ peer: { id, told }, track: { index, fetchingIndex, stillLooks, isCatchingUp } }) => {
         const by = told === null ? `${id}, which is away` : id;
-        const follows = { by, index, isUnlimited: told !== null && stillLooks < progressLooks };
-        if (fetchingIndex === null || stillLooks >= transferLooks) return [follows];
+        const isAwaited = stillLooks < transferLooks;
+        // One that catches up may be past the limit already: one lost answer would undo it all.
+        const isUnlimited = told === null ? isCatchingUp && isAwaited : stillLooks < progressLooks;
+        const follows = { by, index, isUnlimited };
+        if (fetchingIndex === null || !isAwaited) return [follows];
         return [
           follows,
           { by: `${id}, which fetches a snapshot`, index: fetchingIndex, isUnlimited: true },
@@ -49,7 +62,8 @@ export class MemberHolds {
     return [...claims, ...secondCopy(this.#tracks)];
   }
 
-  #track({ id, told }: SnapshotPeer, baseIndex: number): MemberTrack {
+  #track({ id, told }: SnapshotPeer, log: LogEnds): MemberTrack {
+    const baseIndex = log.firstIndex - 1;
     // One that was never seen may need everything.
     const last = this.#tracks.get(id) ?? {
       index: baseIndex,
@@ -57,6 +71,7 @@ export class MemberHolds {
       sign: '',
       stillLooks: 0,
       isWitness: false,
+      isCatchingUp: false,
     };
     if (told === null) return { ...last, stillLooks: last.stillLooks + 1 };
     // A node that has just started does not know yet how much of its log is committed.
@@ -65,7 +80,12 @@ export class MemberHolds {
     const sign = `${index} ${fetching?.bytes}`;
     const stillLooks = sign === last.sign ? last.stillLooks + 1 : 0;
     const isWitness = told.mysqlVersion === '';
-    return { index, fetchingIndex: fetching?.index ?? null, sign, stillLooks, isWitness };
+    const isBehind = baseIndex <= index && index < (this.#commitIndex ?? log.commitIndex);
+    const isCatchingUp = isBehind && stillLooks < progressLooks;
+    // It tells of no transfer while it installs what it has fetched.
+    const isLacking = last.fetchingIndex !== null && index < last.fetchingIndex;
+    const fetchingIndex = fetching?.index ?? (isLacking ? last.fetchingIndex : null);
+    return { index, fetchingIndex, sign, stillLooks, isWitness, isCatchingUp };
   }
 }
 

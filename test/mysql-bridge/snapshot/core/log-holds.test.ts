@@ -10,21 +10,26 @@ import {
 import { toldPeer } from './told-peer.ts';
 
 const away = [{ id: 'n2', told: null }];
+const log = { firstIndex: 6, commitIndex: 40 };
 const sizes = { bytes: 11, bytesMax: 10, freeBytes: 1e12 };
 
 test('a member that is away holds the log where it was last seen, or all of it', () => {
   const holds = new MemberHolds();
-  expect(holds.look(away, 5)).toEqual([{ by: 'n2, which is away', index: 5, isUnlimited: false }]);
+  expect(holds.look(away, log)).toEqual([
+    { by: 'n2, which is away', index: 5, isUnlimited: false },
+  ]);
 
-  expect(holds.look([toldPeer('n2', 40)], 5)).toEqual([{ by: 'n2', index: 40, isUnlimited: true }]);
+  expect(holds.look([toldPeer('n2', 40)], log)).toEqual([
+    { by: 'n2', index: 40, isUnlimited: true },
+  ]);
 
-  expect(holds.look(away, 5)).toMatchObject([{ index: 40, isUnlimited: false }]);
+  expect(holds.look(away, log)).toMatchObject([{ index: 40, isUnlimited: false }]);
 });
 
 test('beside a witness, the only other server holds the log past the limit', () => {
   const heeded = (third: object) =>
     new MemberHolds()
-      .look([...away, toldPeer('n3', 90, {}, third)], 5)
+      .look([...away, toldPeer('n3', 90, {}, third)], log)
       .filter((claim) => isHeeded(claim, sizes))
       .map(({ index }) => index);
 
@@ -33,7 +38,7 @@ test('beside a witness, the only other server holds the log past the limit', () 
 });
 
 test('beside an emptied node, the server that is away holds the log past the limit', () => {
-  const claims = new MemberHolds().look([...away, toldPeer('n3', 0)], 5);
+  const claims = new MemberHolds().look([...away, toldPeer('n3', 0)], log);
 
   expect(claims).toContainEqual({ by: 'n2, the only other copy', index: 5, isUnlimited: true });
 });
@@ -41,7 +46,7 @@ test('beside an emptied node, the server that is away holds the log past the lim
 test('a member that has just started holds what it had, though it knows of no commit', () => {
   const started = toldPeer('n2', 0, {}, { persistedIndex: 45 });
 
-  expect(new MemberHolds().look([started], 5)).toMatchObject([{ index: 5 }]);
+  expect(new MemberHolds().look([started], log)).toMatchObject([{ index: 5 }]);
 });
 
 test('a member that answers and gets no further counts as absent after a minute', () => {
@@ -49,7 +54,7 @@ test('a member that answers and gets no further counts as absent after a minute'
 
   const looks = Array.from(
     { length: 14 },
-    () => holds.look([toldPeer('n2', 40)], 5)[0]?.isUnlimited,
+    () => holds.look([toldPeer('n2', 40)], log)[0]?.isUnlimited,
   );
 
   expect(looks.indexOf(false)).toBe(12);
@@ -58,14 +63,47 @@ test('a member that answers and gets no further counts as absent after a minute'
 test('a transfer holds the log through ten minutes without network, and not for ever', () => {
   const holds = new MemberHolds();
   const fetching = { index: 30, donor: 'n3', bytes: 1, totalBytes: 8, bytesPerSecond: 1 };
-  holds.look([toldPeer('n2', 0, { fetching })], 5);
+  holds.look([toldPeer('n2', 0, { fetching })], log);
 
   const looks = Array.from({ length: 200 }, () =>
-    holds.look(away, 5).filter((claim) => isHeeded(claim, sizes)),
+    holds.look(away, log).filter((claim) => isHeeded(claim, sizes)),
   );
 
   expect(looks[600 / 5]).toMatchObject([{ index: 30 }]);
   expect(looks.at(-1)).toEqual([]);
+});
+
+test('a member that catches up holds the log through ten minutes without network, and not for ever', () => {
+  const holds = new MemberHolds();
+  holds.look([toldPeer('n2', 20)], log);
+
+  const looks = Array.from({ length: 200 }, () =>
+    holds.look(away, log).filter((claim) => isHeeded(claim, sizes)),
+  );
+
+  expect(looks[600 / 5]).toMatchObject([{ index: 20 }]);
+  expect(looks.at(-1)).toEqual([]);
+});
+
+test('a member that kept up under load, or stood still, is bound by the limit once it is away', () => {
+  const keptUp = new MemberHolds();
+  keptUp.look([toldPeer('n2', 39)], log);
+  keptUp.look([toldPeer('n2', 89)], { ...log, commitIndex: 90 });
+  const stoodStill = new MemberHolds();
+  for (let look = 0; look < 14; look += 1) stoodStill.look([toldPeer('n2', 20)], log);
+
+  for (const holds of [keptUp, stoodStill])
+    expect(holds.look(away, log)).toMatchObject([{ isUnlimited: false }]);
+});
+
+test('a snapshot holds the log until its receiver has installed it, also while it tells of no transfer', () => {
+  const holds = new MemberHolds();
+  const fetching = { index: 30, donor: 'n3', bytes: 1, totalBytes: 8, bytesPerSecond: 1 };
+  const heldAt = (index: number) =>
+    holds.look([toldPeer('n2', index)], log).map((claim) => claim.index);
+  holds.look([toldPeer('n2', 0, { fetching })], log);
+
+  expect([heldAt(0), heldAt(0), heldAt(35)]).toEqual([[0, 30], [0, 30], [35]]);
 });
 
 test('past the limit the log is kept only for who moves, and on a full disk for nobody', () => {
@@ -115,8 +153,11 @@ test.each([
 
 test('a witness keeps what a member that is away lacks, however far the others have compacted', () => {
   const holds = new MemberHolds();
-  holds.look([toldPeer('n2', 40)], 5);
+  holds.look([toldPeer('n2', 40)], log);
   const peers = [toldPeer('n1', 900, {}, { firstIndex: 800 }), ...away];
 
-  expect(witnessHold(peers, holds.look(peers, 5))).toEqual({ by: 'n2, which is away', index: 40 });
+  expect(witnessHold(peers, holds.look(peers, log))).toEqual({
+    by: 'n2, which is away',
+    index: 40,
+  });
 });
