@@ -93,7 +93,6 @@ await eventually(async () => {
 process.stdout.write(await mustSucceed(['check', ...admin]));
 const attempts = nodes.outputOf('n4').split('server-from-snapshot').length - 1;
 process.stdout.write(
-  `seeded in ${seconds.toFixed(0)} s while ${rate.toFixed(1)} MiB/s were written and ${donor} was ` +
-    `killed; attempts: ${attempts}\n`,
+  `seeded in ${seconds.toFixed(0)} s while ${rate} and ${donor} was killed; attempts: ${attempts}\n`,
 );
 assert(attempts === 1, 'one snapshot is enough');

@@ -25,7 +25,8 @@ async function logOneMiB(app: Connection, row: number): Promise<void> {
 export class LogFlood {
   readonly #stop = new AbortController();
   readonly #flowing: Promise<unknown>;
-  #writtenMiB = 0;
+  /** When each MiB was acknowledged. */
+  readonly #writtenAtMs: number[] = [];
 
   constructor(connect: () => Promise<Connection>, mebibytesPerSecond: number, sessions = 1) {
     const eachMs = (1000 * sessions) / mebibytesPerSecond;
@@ -36,10 +37,20 @@ export class LogFlood {
     this.#flowing.catch(() => undefined);
   }
 
-  /** From now on: answers the MiB per second until it is asked. */
-  meter(): () => number {
-    const [fromMs, fromMiB] = [performance.now(), this.#writtenMiB];
-    return () => (1000 * (this.#writtenMiB - fromMiB)) / (performance.now() - fromMs);
+  /**
+   * From now on until it is asked: the rate, in words. A cluster without a quorum takes no writes,
+   * so the rate is also given without the longest gap.
+   */
+  meter(): () => string {
+    const [fromMs, from] = [performance.now(), this.#writtenAtMs.length];
+    return () => {
+      const toMs = performance.now();
+      const writes = this.#writtenAtMs.slice(from);
+      const gapMs = Math.max(...[...writes, toMs].map((ms, at) => ms - (writes[at - 1] ?? fromMs)));
+      const rate = (ms: number): string => ((1000 * writes.length) / ms).toFixed(1);
+      const gap = `${rate(toMs - fromMs - gapMs)} outside a gap of ${(gapMs / 1000).toFixed(0)} s`;
+      return `${rate(toMs - fromMs)} MiB/s were written (${gap})`;
+    };
   }
 
   async stop(): Promise<void> {
@@ -70,7 +81,7 @@ export class LogFlood {
     for (let dueMs = performance.now(); !this.#stop.signal.aborted; dueMs += eachMs) {
       await delay(Math.max(0, dueMs - performance.now()));
       await eventually(write, 'the log grows');
-      this.#writtenMiB += 1;
+      this.#writtenAtMs.push(performance.now());
     }
     hangUp();
   }

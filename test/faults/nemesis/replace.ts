@@ -1,6 +1,6 @@
 import { messageOf } from '../../../base/errors.ts';
 import { eventually } from '../../support/eventually.ts';
-import { LogFlood } from '../../support/fill-log.ts';
+import { fillLog, LogFlood } from '../../support/fill-log.ts';
 import { kill } from '../../support/processes.ts';
 import { mustSucceed } from '../../support/run-command.ts';
 import type { FaultNode, FaultSite } from '../site.ts';
@@ -17,17 +17,16 @@ const writtenMiBPerSecond = 20;
 /** One alone waits for disks more than it writes. */
 const sessions = 4;
 const partBytes = 1e7;
+/** The log counts towards its limit only what has left its write buffer of 4 MiB. */
+const countedMiB = 8;
 
 /** By the names of the catalogue. */
 export const replace: Nemesis = {
   async strike(strike): Promise<StruckFault> {
     const { site, variant } = strike;
     const isHard = variant === 'donor-killed';
+    await compactLog(site);
     const leader = await servingLeader(site);
-    await eventually(
-      async () => ((await site.status(leader.id))?.raft.firstIndex ?? 1) > 1 || null,
-      'the log is compacted, so that a new node needs a snapshot',
-    );
     const dead = variant === 'leader' ? nodeOf(site, leader.id) : randomFollower(strike, leader);
     const old = dead.id;
     const atMs = performance.now();
@@ -54,6 +53,18 @@ export const replace: Nemesis = {
   },
 };
 
+/** So that a new node needs a snapshot. A light load would not get the log to its limit. */
+async function compactLog(site: FaultSite): Promise<void> {
+  const isCompacted = async (): Promise<true | null> => {
+    const { id } = await servingLeader(site);
+    return ((await site.status(id))?.raft.firstIndex ?? 1) > 1 || null;
+  };
+  if (await isCompacted()) return;
+  const app = await appSession(site, (await servingLeader(site)).id);
+  await fillLog(app, countedMiB).finally(() => app.destroy());
+  await eventually(isCompacted, 'the log is compacted');
+}
+
 async function order(site: FaultSite, old: string, newcomer: FaultNode): Promise<void> {
   await eventually(() => site.status(newcomer.id), `${newcomer.id} answers`);
   const { id } = await servingLeader(site);
@@ -65,17 +76,20 @@ async function order(site: FaultSite, old: string, newcomer: FaultNode): Promise
 async function hinder(site: FaultSite, { id }: FaultNode): Promise<string> {
   const connect = async () => await appSession(site, (await servingLeader(site)).id);
   const flood = new LogFlood(connect, writtenMiBPerSecond, sessions);
-  const rate = flood.meter();
-  try {
-    const donor = await eventually(async () => {
+  const donorPast = (bytes: number): Promise<string> =>
+    eventually(async () => {
       const fetching = (await site.status(id))?.snapshots?.fetching;
-      return fetching && fetching.bytes > partBytes ? fetching.donor : null;
-    }, `${id} has a part of a snapshot`);
+      return fetching && fetching.bytes > bytes ? fetching.donor : null;
+    }, `${id} has ${bytes} bytes of a snapshot`);
+  try {
+    await donorPast(0);
+    const rate = flood.meter();
+    const donor = await donorPast(partBytes);
     const pid = site.sidecarPid(donor);
     if (pid === null) throw new Error(`the donor ${donor} does not run`);
     kill(pid, 'SIGKILL');
     await eventually(async () => seedings(site, id) > 0 || null, `${id} is seeded`);
-    return `, while ${rate().toFixed(1)} MiB/s were written and its donor ${donor} was killed`;
+    return `, while ${rate()} and its donor ${donor} was killed`;
   } finally {
     await flood.stop();
   }
