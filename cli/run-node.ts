@@ -76,7 +76,7 @@ export async function runNode(options: RunNodeOptions, signal: AbortSignal): Pro
     logger.error('node-bug', { origin, message: messageOf(error), stack: error.stack });
   process.on('uncaughtExceptionMonitor', logBug);
   try {
-    await using _watch = watchPredecessor(options, logger);
+    using _watch = watchPredecessor(options, logger);
     const pause = new RestartDelay();
     for (;;) {
       const begunMs = options.clock.monotonicMs();

@@ -1,4 +1,4 @@
-import { readFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { z } from 'zod';
 import { replaceFile, syncFolder } from '../base/durable-files.ts';
@@ -33,11 +33,12 @@ export async function writePredecessor(
 /** Null: this node keeps none. FatalError CONFIG_INVALID for a file that cannot be used. */
 export function readPredecessor(dataDirectory: string): Predecessor | null {
   const path = join(dataDirectory, fileName);
+  // What is wrong with the folder itself is said when it is claimed.
+  if (!existsSync(path)) return null;
   try {
     return predecessorSchema.parse(JSON.parse(readFileSync(path, 'utf8')));
   } catch (thrown) {
     const code = codeOf(thrown);
-    if (code === 'ENOENT' || code === 'ENOTDIR') return null;
     // What a parser says may quote the secret.
     const message = `${path} ${code === undefined ? 'is damaged' : `cannot be read (${code})`}: repair it, or delete it if the nodes of the old cluster cannot return`;
     throw new FatalError('CONFIG_INVALID', message);

@@ -1,3 +1,4 @@
+import { lookup } from 'node:dns/promises';
 import type { AdminPeer, PeerAccess } from '../admin/peer-request.ts';
 import { requestPeer } from '../admin/peer-request.ts';
 import type { RetireOrder } from '../admin/retire-route.ts';
@@ -30,10 +31,9 @@ export interface PredecessorWatchOptions {
  * Retires each node of the old cluster as soon as it answers, so that its majority cannot serve
  * beside the new one. A retired node is still looked for: its disk may be put back from a copy.
  */
-export class PredecessorWatch implements AsyncDisposable {
+export class PredecessorWatch implements Disposable {
   readonly #options: PredecessorWatchOptions;
   readonly #closing = new AbortController();
-  readonly #running: Promise<unknown>;
   #shown: { readonly madeMs: number; readonly access: Promise<PeerAccess> } | null = null;
 
   constructor(options: PredecessorWatchOptions) {
@@ -45,12 +45,11 @@ export class PredecessorWatch implements AsyncDisposable {
     });
     // Ahead of the first order, since it is slow to make.
     this.#access().catch(() => undefined);
-    this.#running = Promise.all(predecessor.members.map((member) => this.#watch(member)));
+    for (const member of predecessor.members) void this.#watch(member);
   }
 
-  async [Symbol.asyncDispose](): Promise<void> {
+  [Symbol.dispose](): void {
     this.#closing.abort();
-    await this.#running;
   }
 
   async #watch(member: AdminPeer): Promise<void> {
@@ -58,16 +57,16 @@ export class PredecessorWatch implements AsyncDisposable {
     const { signal } = this.#closing;
     let told: string | null = null;
     while (!signal.aborted) {
-      const { kind } = await dialPort({ host: member.host, port: member.adminPort }, dialTimeoutMs);
       let isStranger = false;
-      if (kind === 'open') {
+      if (await isListening(member)) {
         const reason = await this.#order(member);
+        if (signal.aborted) return;
         if (reason === null) logger.warn('old-node-retired', { peer: member.id });
         else if (reason !== told) logger.warn('old-node-not-retired', { peer: member.id, reason });
         // One failure may be that of a node that was just starting or ending.
         isStranger = reason !== null && reason === told;
         told = reason;
-      }
+      } else told = null;
       await clock.delay(isStranger ? strangerPauseMs : pauseMs, { signal }).catch(() => undefined);
     }
   }
@@ -101,4 +100,16 @@ export class PredecessorWatch implements AsyncDisposable {
     // Whoever has the address of a lost machine today is sent no password.
     return { password, tls: tls && { ...tls, arePlainLinksAllowed: () => false } };
   }
+}
+
+/**
+ * The name is looked up outside the time limit. A lookup cannot be cancelled: those of a name
+ * server that was lost too would pile up, in front of the lookups of living nodes.
+ */
+async function isListening({ host, adminPort: port }: AdminPeer): Promise<boolean> {
+  const found = await lookup(host, { all: true }).catch(() => []);
+  const answers = await Promise.all(
+    found.map(({ address }) => dialPort({ host: address, port }, dialTimeoutMs)),
+  );
+  return answers.some(({ kind }) => kind === 'open');
 }

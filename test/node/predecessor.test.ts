@@ -1,4 +1,4 @@
-import { mkdtempSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, rmSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -70,7 +70,7 @@ async function serve(
 test('an old node that comes up later is retired', async () => {
   const port = await lowPort();
   const { watch, warning } = watchAt(port);
-  await using _watching = watch;
+  using _watching = watch;
 
   await using node = await serve(port);
 
@@ -86,7 +86,7 @@ test.each([
   await using node = await serve(port, how);
 
   const { watch, warning } = watchAt(port);
-  await using _watching = watch;
+  using _watching = watch;
 
   expect(await warning()).toMatchObject({ event: 'old-node-not-retired' });
   expect(node.orders).toEqual([]);
@@ -102,10 +102,17 @@ test('a web server at the address of a lost node is sent no request, and so no p
   web.listen(port, host);
 
   const { watch, warning } = watchAt(port);
-  await using _watching = watch;
+  using _watching = watch;
 
   expect(await warning()).toMatchObject({ event: 'old-node-not-retired' });
   expect(requests).toEqual([]);
+});
+
+test('a data folder that cannot be entered is not taken for a damaged file', () => {
+  const loop = join(dataDirectory, 'loop');
+  symlinkSync(loop, loop);
+
+  expect(readPredecessor(loop)).toBeNull();
 });
 
 test('the file is for its owner alone, and a damaged one is refused without a word of the secret', async () => {
