@@ -109,7 +109,7 @@ export const snapshotMutations: readonly Mutation[] = [
     edits: [
       {
         file: 'node/witness.ts',
-        find: 'this.#holds.look(peers, raft.status.firstIndex - 1)',
+        find: 'this.#holds.look(peers, raft.status)',
         replace: '[]',
       },
     ],
