@@ -2,8 +2,9 @@ import { setTimeout as delay } from 'node:timers/promises';
 import type { Connection } from 'mysql2/promise';
 import { eventually } from './eventually.ts';
 
-/** Lets the log grow by so many MiB, and the tables by one at most for each `row`. */
-export async function fillLog(app: Connection, mebibytes: number, row = 1): Promise<void> {
+/** Lets the log grow by so many MiB, and the tables by one at most. */
+export async function fillLog(app: Connection, mebibytes: number): Promise<void> {
+  const row = 1;
   await makeRow(app, row);
   for (let done = 0; done < mebibytes; done += 1) await logOneMiB(app, row);
 }
@@ -28,7 +29,7 @@ export class LogFlood {
   /** When each MiB was acknowledged. */
   readonly #writtenAtMs: number[] = [];
 
-  constructor(connect: () => Promise<Connection>, mebibytesPerSecond: number, sessions = 1) {
+  constructor(connect: () => Promise<Connection>, mebibytesPerSecond: number, sessions: number) {
     const eachMs = (1000 * sessions) / mebibytesPerSecond;
     this.#flowing = Promise.all(
       Array.from({ length: sessions }, (_, session) => this.#flow(connect, eachMs, session + 1)),

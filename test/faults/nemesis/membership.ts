@@ -1,4 +1,6 @@
 import type { MemberRequest } from '../../../admin/member-change.ts';
+import { assert } from '../../../base/assert.ts';
+import { readAddress } from '../../../base/host.ts';
 import { eventually } from '../../support/eventually.ts';
 import { requestMemberChange } from '../../support/request-member-change.ts';
 import type { FaultSite } from '../site.ts';
@@ -45,8 +47,10 @@ async function comesBack(site: FaultSite, id: string): Promise<Observation> {
 /** A name that came by `replace` stands in no other `node.yaml`: its address must be said. */
 function returnOf(site: FaultSite, id: string): MemberRequest {
   const isFounder = Number(id.slice(1)) <= site.nodes.length;
-  const { hostname: host, port } = new URL(`tcp://${nodeOf(site, id).raftAddress}`);
-  return { kind: 'add', node: id, ...(!isFounder && { address: { host, port: Number(port) } }) };
+  if (isFounder) return { kind: 'add', node: id };
+  const address = readAddress(nodeOf(site, id).raftAddress);
+  assert(typeof address?.host === 'string', 'the address of a node has a host');
+  return { kind: 'add', node: id, address: { host: address.host, port: address.port } };
 }
 
 /**
