@@ -1,6 +1,5 @@
 import { once } from 'node:events';
 import { connect, createServer, type Server } from 'node:net';
-import { text } from 'node:stream/consumers';
 import { dialPort, type PortAnswer } from '../../base/dial-port.ts';
 
 // A host that has no node yet stands in for it at its ports, so that others see whether they get
@@ -47,20 +46,27 @@ export class PortGreeter implements AsyncDisposable {
   }
 }
 
-/** Open only if that greeting is said there: another host may have the address. Never rejects. */
+/**
+ * A port counts as open only if it says `challenge`, because another host may have the address. A
+ * port that says nothing never counts. Never rejects.
+ */
 export async function dialGreeter(
   at: { readonly host: string; readonly port: number },
-  greeting: string,
+  challenge: string,
 ): Promise<PortAnswer> {
   const answer = await dialPort(at, dialTimeoutMs);
   if (answer.kind !== 'open') return answer;
   const said = await hear(at).catch(() => '');
-  if (said === greeting) return answer;
+  if (said !== '' && said === challenge) return answer;
   return { ...answer, kind: 'closed', reason: 'somebody else answers there' };
 }
 
 async function hear(at: { readonly host: string; readonly port: number }): Promise<string> {
-  const socket = connect(at);
-  socket.setTimeout(dialTimeoutMs, () => socket.destroy(new Error('no greeting')));
-  return (await text(socket)).slice(0, greetingLengthMax);
+  const socket = connect({ ...at, signal: AbortSignal.timeout(dialTimeoutMs) });
+  let said = '';
+  for await (const chunk of socket) {
+    said += chunk;
+    if (said.length > greetingLengthMax) break;
+  }
+  return said;
 }

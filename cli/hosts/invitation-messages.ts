@@ -6,9 +6,9 @@ import { accountFiles } from './host-settings.ts';
 //
 //   the host that joins                     the host that invites
 //   { key }                          ──▶
-//                                    ◀──    its settings, without any secret
+//                                    ◀──    its settings, without any secret, and a challenge
 //   { node, greeting }               ──▶
-//                                           dials that member, and must find the greeting
+//                                           dials that member, and must hear the challenge
 //                                    ◀──    { ports, files }
 //   { written }                      ──▶
 
@@ -20,7 +20,7 @@ const portAnswer = z.object({
 });
 
 export const helloMessage = z.object({ key: z.string() });
-/** `greeting`: what this host says at each port of the member that it wants to be. */
+/** `greeting` repeats the challenge, which the joining host now says at each port of `node`. */
 export const claimMessage = z.object({ node: z.string(), greeting: z.string() });
 export const writtenMessage = z.object({ written: z.literal(true) });
 
@@ -30,6 +30,8 @@ export const settingsMessage = z.object({
   programVersion: z.string(),
   mysqlVersion: z.string().nullable(),
   clockMs: z.number(),
+  /** Absent from version 0.1.0, where the joining host chose the greeting. */
+  challenge: z.string().optional(),
 });
 /** `files`: name and content, as base64, and no other names; null when a port did not greet. */
 export const filesMessage = z.object({

@@ -1,4 +1,4 @@
-import { createHash, randomBytes, timingSafeEqual, X509Certificate } from 'node:crypto';
+import { createHash, randomBytes, randomUUID, timingSafeEqual, X509Certificate } from 'node:crypto';
 import { once } from 'node:events';
 import type { Socket } from 'node:net';
 import { createServer, type Server } from 'node:tls';
@@ -23,9 +23,11 @@ export interface InvitationOptions {
   /** The members that may join, each once. */
   readonly guests: readonly MemberConfig[];
   /** Told to whoever has the line. */
-  readonly welcome: () => z.infer<typeof settingsMessage>;
+  readonly welcome: () => Omit<z.infer<typeof settingsMessage>, 'challenge'>;
   /** Told to a guest that is where its member should be: secrets, by the name of their file. */
   readonly files: ReadonlyMap<string, Buffer>;
+  /** Called before the secrets leave, whether or not the guest joins afterwards. */
+  readonly onSecretsSent: (id: string, address: string) => void;
   readonly onJoined: (id: string) => void;
   /** Somebody came and did not join. */
   readonly onRefused: (address: string, reason: string) => void;
@@ -86,7 +88,7 @@ export class Invitation implements AsyncDisposable {
     socket.on('error', () => undefined);
     const line = new MessageLine(socket, keyTimeoutMs);
     try {
-      await this.#admit(line);
+      await this.#admit(line, address);
     } catch (thrown) {
       const reason = messageOf(thrown);
       line.send({ refused: reason });
@@ -96,26 +98,31 @@ export class Invitation implements AsyncDisposable {
     }
   }
 
-  async #admit(line: MessageLine): Promise<void> {
-    const { guests, welcome, files, onJoined } = this.#options;
+  async #admit(line: MessageLine, address: string): Promise<void> {
+    const { guests, welcome, files, onSecretsSent, onJoined } = this.#options;
     const { key } = await line.receive(helloMessage);
     const shown = Buffer.from(key, 'base64url');
     if (shown.length !== keyBytes || !timingSafeEqual(shown, this.#key))
       throw new Error('this line is of an earlier invitation: take the newest one');
     line.waitFor(messageTimeoutMs);
-    line.send(welcome());
+    // A guest that chose the challenge could choose what the member's ports say anyway.
+    const challenge = randomUUID();
+    line.send({ ...welcome(), challenge });
 
     const { node, greeting } = await line.receive(claimMessage);
     const guest = guests.find(({ id }) => id === node);
     if (guest === undefined) throw new Error(`${node} is not invited`);
     if (this.#joined.has(node)) throw new Error(`${node} has joined already`);
+    if (greeting !== challenge)
+      throw new Error(`the challenge was not repeated: upgrade binraft on ${node}, and join again`);
     // Secrets go to nobody but the host that has the address of this member.
     const ports = await Promise.all(
-      peerPorts(guest).map((port) => dialGreeter({ host: guest.host, port }, greeting)),
+      peerPorts(guest).map((port) => dialGreeter({ host: guest.host, port }, challenge)),
     );
     const isThere = ports.every(({ kind }) => kind === 'open');
     const named = [...files].map(([name, content]) => [name, content.toString('base64')] as const);
     const answer: FilesMessage = { ports, files: isThere ? Object.fromEntries(named) : null };
+    if (isThere) onSecretsSent(node, address);
     line.send(answer);
     if (!isThere) throw new Error(`${node} is not to be reached at ${guest.host}`);
 

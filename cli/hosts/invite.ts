@@ -3,6 +3,7 @@ import { peerPorts } from '../../admin/reach-route.ts';
 import type { Clock } from '../../base/clock.ts';
 import { OperationalError } from '../../base/errors.ts';
 import { FatalError } from '../../base/fatal.ts';
+import { addressText } from '../../base/host.ts';
 import { configOf, configRefusal, judgeNodeConfig } from '../../node/config.ts';
 import type { MemberConfig, NodeConfig } from '../../node/config-schema.ts';
 import { usualMember } from '../../node/member-book.ts';
@@ -19,6 +20,7 @@ import { accountFiles, type HostSettings, laterSettings } from './host-settings.
 import { Invitation } from './invitation.ts';
 
 const lifeMs = 60 * 60 * 1000;
+const healthTimeoutMs = 1500;
 
 /**
  * `binraft invite`: prints the line that other hosts join with, and waits for them. Ends when all
@@ -38,7 +40,8 @@ export async function runInvite(
 ): Promise<void> {
   const { configFile, names, newcomer, port } = options;
   const { terminal, clock } = shell;
-  const { config, guests, settings } = planInvitation(configFile, names, newcomer);
+  const { config, guests: wanted, settings } = planInvitation(configFile, names, newcomer);
+  const guests = await withoutRunning(wanted, terminal);
   const self = ownMember(config);
   const missing = new Set(guests.map(({ id }) => id));
   const allJoined = Promise.withResolvers<void>();
@@ -57,6 +60,10 @@ export async function runInvite(
         ...{ self: self.id, settings },
         ...{ programVersion: packageVersion, mysqlVersion, clockMs: clock.wallMs() },
       }),
+      onSecretsSent: (id, address) =>
+        terminal.line(
+          `sent the cluster secret and the passwords to ${id}, asked for by ${address}`,
+        ),
       onJoined: (id) => {
         terminal.line(`${id} has joined`);
         missing.delete(id);
@@ -131,6 +138,31 @@ function planInvitation(
   const settings = laterSettings(input as HostSettings, { ...now, witnesses }, guests);
   configOf(settings, configFile);
   return { config, guests, settings };
+}
+
+/** A member whose node runs has its files already. FatalError CONFIG_INVALID if all of them run. */
+async function withoutRunning(
+  members: readonly MemberConfig[],
+  terminal: Terminal,
+): Promise<readonly MemberConfig[]> {
+  const runs = await Promise.all(members.map(isRunning));
+  const running = members.filter((_, at) => runs[at]).map(({ id }) => id);
+  if (running.length === members.length) {
+    const add = `${asTyped('binraft invite')} NAME --host HOST`;
+    const message = `nobody can be invited: a node is already running on ${running.join(', ')}. To add a new member, run \`${add}\``;
+    throw new FatalError('CONFIG_INVALID', message);
+  }
+  for (const id of running) terminal.line(`${id} is not invited, because its node is running.`);
+  return members.filter((_, at) => !runs[at]);
+}
+
+/** Any HTTP answer counts. An open port does not: a port forwarder accepts for a stopped node. */
+function isRunning({ host, adminPort }: MemberConfig): Promise<boolean> {
+  const signal = AbortSignal.timeout(healthTimeoutMs);
+  return fetch(`http://${addressText(host, adminPort)}/health`, { method: 'HEAD', signal }).then(
+    () => true,
+    () => false,
+  );
 }
 
 function invitationText(guests: readonly MemberConfig[], text: string): string {

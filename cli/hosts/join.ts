@@ -67,7 +67,7 @@ export async function runJoin(
     const settings = await settingsOfHere(welcome, options);
     const config = configOf(settings, configFile);
     const findings = [...(await examineHost(config, { clock, isRunning: false }))];
-    const answer = isFailed(findings) ? null : await claim(line, config);
+    const answer = isFailed(findings) ? null : await claim(line, config, welcome);
     if (answer !== null) {
       const seen = { ...welcome, ...answer, clockAheadMs };
       findings.push(...(await judgeInviter(memberOf(config, welcome.self), seen, config)));
@@ -152,8 +152,12 @@ function notHere(what: string, members: readonly MemberConfig[]): OperationalErr
 }
 
 /** Stands in for the node at its ports while the other host dials them. */
-async function claim(line: MessageLine, config: NodeConfig): Promise<FilesMessage> {
-  const greeting = randomUUID();
+async function claim(
+  line: MessageLine,
+  config: NodeConfig,
+  { challenge }: Welcome,
+): Promise<FilesMessage> {
+  const greeting = challenge ?? randomUUID();
   const ports = peerPorts(ownMember(config));
   await using _greeter = await PortGreeter.open({ host: config.listen.host, ports }, greeting);
   line.send({ node: config.node, greeting });

@@ -29,6 +29,7 @@ const welcome: z.infer<typeof settingsMessage> = {
 let invitation: Invitation;
 let guest: MemberConfig;
 let invited: InvitationText;
+let sent: string[];
 let joined: string[];
 let refused: string[];
 const sockets: TLSSocket[] = [];
@@ -37,6 +38,7 @@ beforeEach(async () => {
   const [port = 0, raftPort = 0, adminPort = 0, readWrite = 0, readOnly = 0] = await lowPorts(5);
   const forward = { forwardReadWritePort: readWrite, forwardReadOnlyPort: readOnly };
   guest = { id: 'n2', host, raftPort, adminPort, ...forward };
+  sent = [];
   joined = [];
   refused = [];
   invitation = await Invitation.open(
@@ -45,6 +47,7 @@ beforeEach(async () => {
       guests: [guest],
       welcome: () => welcome,
       files: new Map([['cluster.secret', Buffer.from('secret\n')]]),
+      onSecretsSent: (id, address) => sent.push(`${id} ${address}`),
       onJoined: (id) => joined.push(id),
       onRefused: (_address, reason) => refused.push(reason),
     },
@@ -70,13 +73,15 @@ async function call(key: Buffer = invited.key): Promise<MessageLine> {
 
 test('the host of a member gets the secrets, once', async () => {
   const line = await call();
-  expect(await line.receive(settingsMessage)).toEqual(welcome);
-  await using _greeter = await PortGreeter.open({ host, ports: peerPorts(guest) }, 'it is me');
-  line.send({ node: 'n2', greeting: 'it is me' });
+  const { challenge = '', ...told } = await line.receive(settingsMessage);
+  expect(told).toEqual(welcome);
+  await using _greeter = await PortGreeter.open({ host, ports: peerPorts(guest) }, challenge);
+  line.send({ node: 'n2', greeting: challenge });
   expect(await line.receive(filesMessage)).toEqual({
     ports: peerPorts(guest).map((port) => ({ port, kind: 'open', reason: '' })),
     files: { 'cluster.secret': Buffer.from('secret\n').toString('base64') },
   });
+  expect(sent).toEqual([`n2 ${host}`]);
   expect(joined).toEqual([]);
   line.send({ written: true });
   await until(() => joined.length > 0, 'the host has joined');
@@ -90,10 +95,10 @@ test('the host of a member gets the secrets, once', async () => {
 
 test('whoever is not at the address of the member gets no secret, whatever the line', async () => {
   const line = await call();
-  await line.receive(settingsMessage);
+  const { challenge } = await line.receive(settingsMessage);
   const [closed = 0, ...ports] = peerPorts(guest);
   await using _other = await PortGreeter.open({ host, ports }, 'somebody else');
-  line.send({ node: 'n2', greeting: 'it is me' });
+  line.send({ node: 'n2', greeting: challenge });
   const answer = await line.receive(filesMessage);
   expect(answer.files).toBeNull();
   expect(answer.ports.map(({ kind }) => kind)).toEqual(['closed', 'closed', 'closed', 'closed']);
@@ -105,6 +110,32 @@ test('whoever is not at the address of the member gets no secret, whatever the l
   await until(() => refused.length > 0, 'it is told');
   expect(refused).toEqual([`n2 is not to be reached at ${host}`]);
   expect(joined).toEqual([]);
+});
+
+test.each(['', 'what the ports say anyway'])(
+  'a guest cannot choose the greeting, and a silent port matches none: "%s"',
+  async (greeting) => {
+    await using _member = await PortGreeter.open({ host, ports: peerPorts(guest) }, greeting);
+    const choosing = await call();
+    await choosing.receive(settingsMessage);
+    choosing.send({ node: 'n2', greeting });
+    await expect(choosing.receive(filesMessage)).rejects.toThrow('challenge was not repeated');
+
+    const repeating = await call();
+    const { challenge } = await repeating.receive(settingsMessage);
+    repeating.send({ node: 'n2', greeting: challenge });
+    expect((await repeating.receive(filesMessage)).files).toBeNull();
+    expect(sent).toEqual([]);
+  },
+);
+
+test('a guest gets no secret while another host answers its own challenge', async () => {
+  const [member, stranger] = [await call(), await call()];
+  const { challenge = '' } = await member.receive(settingsMessage);
+  await using _greeter = await PortGreeter.open({ host, ports: peerPorts(guest) }, challenge);
+  stranger.send({ node: 'n2', greeting: (await stranger.receive(settingsMessage)).challenge });
+  expect((await stranger.receive(filesMessage)).files).toBeNull();
+  expect(sent).toEqual([]);
 });
 
 test('without the key nothing is told, and only guests are let in', async () => {

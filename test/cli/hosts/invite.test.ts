@@ -1,4 +1,6 @@
+import { once } from 'node:events';
 import { existsSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:http';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { parse, stringify } from 'yaml';
@@ -16,6 +18,7 @@ const host = '127.0.0.1';
 let folder: ReturnType<typeof temporaryFolder>;
 let configFile: string;
 let port: number;
+let adminPortOfOthers: number;
 let lines: string[];
 const terminal: Terminal = {
   hasColours: false,
@@ -28,15 +31,24 @@ beforeEach(async () => {
   lines = [];
   runInitInto({ folder: folder.path, hosts: ['10.0.0.1', 'db2', 'db3'] }, terminal);
   configFile = join(folder.path, 'n1', 'node.yaml');
-  const [first = 0, raftPort, adminPort, forwardReadWritePort, forwardReadOnlyPort] =
-    await lowPorts(5);
+  const [first = 0, raftPort, adminPort, forwardReadWritePort, forwardReadOnlyPort, last = 0] =
+    await lowPorts(6);
+  adminPortOfOthers = last;
   port = first;
   const settings = hostSettings({
-    ...{ clusterId: 'shop-2026', hosts: [host, 'db2', 'db3'], self: 0, listenHost: host },
+    ...{
+      clusterId: 'shop-2026',
+      hosts: [host, '127.0.0.2', '127.0.0.3'],
+      self: 0,
+      listenHost: host,
+    },
   });
   const { members, ...others } = parse(stringify(settings));
   const self = { raftPort, adminPort, forwardReadWritePort, forwardReadOnlyPort };
-  const all = [{ ...members[0], ...self }, ...members.slice(1)];
+  const all = [
+    { ...members[0], ...self },
+    ...members.slice(1).map((member: object) => ({ ...member, adminPort: last })),
+  ];
   writeFileSync(configFile, stringify({ ...others, members: all }));
 });
 
@@ -72,4 +84,20 @@ test('only other members can be invited', async () => {
     await expect(runInvite({ configFile, names, port }, shell, signal)).rejects.toThrow(
       `n1 can invite n2, n3, not ${names.at(-1)}`,
     );
+});
+
+test('a member whose node is running is not invited', async () => {
+  await using running = createServer((_request, response) => response.end());
+  await once(running.listen(adminPortOfOthers, '127.0.0.2'), 'listening');
+  const stop = new AbortController();
+  const shell = { terminal, clock: new FakeClock() };
+  await expect(runInvite({ configFile, names: ['n2'], port }, shell, stop.signal)).rejects.toThrow(
+    'a node is already running on n2',
+  );
+
+  const inviting = runInvite({ configFile, names: [], port }, shell, stop.signal);
+  await until(() => lines.some((line) => line.includes('Type this on n3 ')), 'the token is shown');
+  expect(lines).toContain('n2 is not invited, because its node is running.');
+  stop.abort();
+  await inviting;
 });
