@@ -194,8 +194,9 @@ export class AdminServer {
   #routes(): void {
     const { host } = this.#options;
     const read = { onRequest: this.#guard.for('read') };
-    this.#http.get('/health', read, () => ({ status: 'alive' }));
-    this.#http.get('/ready', read, (_request, reply) => {
+    // Load balancers, probes and Prometheus have no password, and learn no names or data here.
+    this.#http.get('/health', () => ({ status: 'alive' }));
+    this.#http.get('/ready', (_request, reply) => {
       const { raft, mysql } = host.status();
       const isReady = raft.leaderId !== null && mysql.health === 'ok';
       return reply.code(isReady ? 200 : 503).send({ ready: isReady, role: mysql.role });
@@ -210,7 +211,7 @@ export class AdminServer {
     const order = { onRequest: this.#guard.for('order') };
     this.#http.get('/sessions', order, () => host.sessions());
     this.#http.get('/cluster/sessions', order, () => this.#clusterSessions());
-    this.#http.get('/metrics', read, async (_request, reply) => {
+    this.#http.get('/metrics', async (_request, reply) => {
       return reply.type(this.#registry.contentType).send(await this.#registry.metrics());
     });
     this.#http.post('/transfer', { onRequest: this.#guard.for('transfer') }, (request, reply) => {

@@ -8,6 +8,7 @@ import { silentLogger } from '../../base/logger.ts';
 import { basicAuthorization } from '../../cli/administrator.ts';
 import { requestTransfer } from '../../cli/request-transfer.ts';
 import { derivePassword } from '../../node/secrets.ts';
+import { latencyReport } from '../support/latency-report.ts';
 import { lowPort } from '../support/low-port.ts';
 import { nodeStatus } from '../support/node-status.ts';
 
@@ -15,15 +16,7 @@ const host = '127.0.0.1';
 const secret = 'the secret of this cluster';
 const ofNodes = `Bearer ${derivePassword(secret, 'admin')}`;
 const ofPeople = basicAuthorization('administrator', 'chosen: by hand');
-const reads = [
-  '/health',
-  '/ready',
-  '/status',
-  '/cluster',
-  '/latency',
-  '/cluster/latency',
-  '/metrics',
-];
+const reads = ['/status', '/cluster', '/latency', '/cluster/latency'];
 const opened: AdminServer[] = [];
 
 afterEach(async () => {
@@ -42,6 +35,7 @@ async function serve(change: Partial<AdminAccess> = {}): Promise<Served> {
   const transfers: (string | null)[] = [];
   const node: Partial<AdminHost> = {
     status: () => nodeStatus({ node: 'n1' }),
+    latency: () => latencyReport(),
     transfer: (to) => {
       transfers.push(to);
       return Promise.resolve({
@@ -200,6 +194,12 @@ test('on this machine everybody reads', async () => {
     const headers = { host: `db1.example:${port}` };
     expect((await ask(port, path, { headers })).status).not.toBe(401);
   }
+});
+
+test.each(['/health', '/ready', '/metrics'])('%s never asks for a password', async (path) => {
+  const { port } = await serve();
+  const answer = await ask(port, path, { headers: { host: `balancer.example:${port}` } });
+  expect(answer.status).toBe(200);
 });
 
 test('a page that has its own name lead here reads nothing, and moves nobody', async () => {

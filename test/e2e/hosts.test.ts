@@ -134,6 +134,19 @@ test('on every host the other two are found well, and no command needs an addres
   });
 });
 
+test('a load balancer and Prometheus on another host need no password', async () => {
+  const [first = '', second = ''] = addresses;
+  const paths = ['/health', '/ready', '/metrics', '/status'];
+  const script = `for (const path of ${JSON.stringify(paths)}) console.log(path, (await fetch("http://${first}:7105" + path)).status)`;
+  const { output } = await typedToEnd(second, `NO_COLOR=1 ${process.execPath} -e '${script}'`);
+  expect(output.trim().split(/\r?\n/)).toEqual([
+    '/health 200',
+    '/ready 200',
+    '/metrics 200',
+    '/status 401',
+  ]);
+});
+
 test('a machine that was lost is replaced by a new one under its name', async () => {
   const [first = '', , last = ''] = addresses;
   await network.crash(last);
