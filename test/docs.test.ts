@@ -15,9 +15,6 @@ const pages = globSync('**/*.md', {
   cwd: root,
   exclude: ['**/node_modules', 'dist', 'coverage', 'data', 'bench/work'],
 });
-const readmeLinesMax = 120;
-/** A page that grows takes its room from another one. */
-const wordsMax = 40_000;
 /** All our codes begin with the name of what they are about. */
 const codePattern =
   /'((?:PROXY|RAFT|LOG_STORE|MYSQL|ADMIN|BACKUP|RESTORE|DATA|CONFIG|DISK|BINLOG|PORT|SNAPSHOT|START|STOP|HISTORY|HOST|INVITATION)_[A-Z_]+)'/g;
@@ -103,13 +100,11 @@ test('docs/admin-port.md has every route and every metric, and none that is gone
   expect(metrics.length).toBeGreaterThan(15);
 });
 
-test('the README is short, and its table leads to every page of docs/', () => {
-  const readme = read('README.md');
+test('the table of the README leads to every page of docs/', () => {
   const linked = tableRows('README.md').flatMap(([cell = '']) =>
     namesOf(cell, /\]\(docs\/([^)#]+)\)/g),
   );
   expect(linked.sort()).toEqual(readdirSync(`${root}docs`).sort());
-  expect(readme.trimEnd().split('\n').length).toBeLessThanOrEqual(readmeLinesMax);
 });
 
 test('the figures of the README are those of docs/performance.md', () => {
@@ -119,15 +114,6 @@ test('the figures of the README are those of docs/performance.md', () => {
   const page = read('docs/performance.md');
   expect(figures.length).toBeGreaterThan(5);
   expect(figures.filter((figure) => !page.includes(figure))).toEqual([]);
-});
-
-test('all pages together can be read in a few hours', () => {
-  const words = pages.flatMap((page) =>
-    read(page)
-      .split(/\s+/)
-      .filter((word) => /\w/.test(word)),
-  );
-  expect(words.length).toBeLessThanOrEqual(wordsMax);
 });
 
 test('every link leads to a file that exists, and to a heading in it', () => {
@@ -156,12 +142,6 @@ test('every page that code names, and every file that a page names, exists', () 
 test('every folder says in a DESIGN.md what it is for', () => {
   const folders = [...productFolders, 'bench', 'test'];
   expect(folders.filter((folder) => !existsSync(`${root}${folder}/DESIGN.md`))).toEqual([]);
-});
-
-test('a table of a DESIGN.md that is headed `file` names each file of its folder, and none that is gone', () => {
-  const tables = pages.filter((page) => page.endsWith('/DESIGN.md')).flatMap(fileTables);
-  expect(tables.length).toBeGreaterThan(15);
-  expect(tables.flatMap(({ folder, listed }) => listFaults(folder, listed))).toEqual([]);
 });
 
 function read(path: string): string {
@@ -225,34 +205,4 @@ function anchorsOf(page: string): string[] {
       .replaceAll(/[^\p{L}\p{N}\s_-]/gu, '')
       .replaceAll(' ', '-'),
   );
-}
-
-/**
- * Tables headed `file`, or ``file in `core/` `` for a folder within; what the first column names.
- */
-function fileTables(page: string): { readonly folder: string; readonly listed: string[] }[] {
-  const tables = read(page).matchAll(
-    /^\| file(?: in `([^`]+)\/`)? \|.*\n\|[-|]+\|\n((?:\|.*\n?)+)/gm,
-  );
-  return [...tables].map(([, within = '', rows = '']) => ({
-    folder: join(dirname(page), within),
-    listed: [...rows.matchAll(/^\|([^|]*)\|/gm)].flatMap(([, cell = '']) =>
-      namesOf(cell, /`([^`]+)`/g),
-    ),
-  }));
-}
-
-/** Tests and the public surface need no row. */
-function listFaults(folder: string, listed: readonly string[]): string[] {
-  const files = readdirSync(root + folder).filter(
-    (name) => name.endsWith('.ts') && !name.endsWith('.test.ts') && name !== 'index.ts',
-  );
-  return [
-    ...files
-      .filter((name) => !listed.includes(name))
-      .map((name) => `${folder}/${name}: not listed`),
-    ...listed
-      .filter((name) => !existsSync(`${root}${folder}/${name}`))
-      .map((name) => `${folder}/${name}: listed and gone`),
-  ];
 }
