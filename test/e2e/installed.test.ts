@@ -1,5 +1,13 @@
-import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
-import { chmodSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { type ChildProcess, execFileSync, spawn, spawnSync } from 'node:child_process';
+import {
+  chmodSync,
+  copyFileSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import { homedir, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -53,6 +61,16 @@ test('the packed program, installed in an empty folder, runs a cluster for an or
   kill(cluster.pid, 'SIGTERM');
   await cluster.leavesNothing();
   expect(cluster.output).toContain(stopped);
+});
+
+test('npm pack fails in a checkout that cannot build the program, and says what to do', () => {
+  const fresh = join(folder, 'fresh');
+  mkdirSync(fresh);
+  copyFileSync(join(checkout, 'package.json'), join(fresh, 'package.json'));
+  const { status, stderr } = spawnSync('npm', ['pack'], { cwd: fresh, encoding: 'utf8' });
+  expect(status).toBe(1);
+  expect(stderr).toContain('binraft: run npm ci first');
+  expect(readdirSync(fresh)).toEqual(['package.json']);
 });
 
 test('a cluster that npm started stops in order with it, whatever ended npm; under nohup it lives on', async () => {
