@@ -13,6 +13,7 @@ import type { Bridge, BridgeStatus } from '../mysql-bridge/role/bridge.ts';
 import type { MySqlServer } from '../mysql-bridge/server/mysql-server.ts';
 import type { SnapshotStatus } from '../mysql-bridge/snapshot/core/snapshot-status.ts';
 import type { NodeProxy } from '../proxy/index.ts';
+import type { Member } from '../raft/core/membership.ts';
 import type { Raft, RaftStatus } from '../raft/raft-api.ts';
 import type { MemberConfig, NodeConfig } from './config-schema.ts';
 import { ownProblems } from './own-problems.ts';
@@ -57,7 +58,7 @@ export function nodeStatus(facts: StatusFacts): NodeStatus {
     version: packageVersion,
     pid: process.pid,
     uptimeMs: Math.round(facts.uptimeMs),
-    raft: raft.status,
+    raft: withAddresses(raft.status, config.members),
     mysql: mysqlStatus(facts),
     proxy: { ...proxy.counts(), isGateOpen: facts.isGateOpen },
     ports: {
@@ -101,6 +102,19 @@ export function nodeStatus(facts: StatusFacts): NodeStatus {
     disk: facts.room.status,
     check: facts.comparison.status,
     ...(facts.snapshots && { snapshots: facts.snapshots }),
+  };
+}
+
+/** The log has no address for the members that a cluster began with: `node.yaml` has them. */
+export function withAddresses(status: RaftStatus, places: readonly MemberConfig[]): RaftStatus {
+  const placed = (member: Member): Member => {
+    const place = places.find(({ id }) => id === member.id);
+    return place ? { ...member, address: { host: place.host, port: place.raftPort } } : member;
+  };
+  const { incoming, outgoing } = status.membership;
+  return {
+    ...status,
+    membership: { incoming: incoming.map(placed), outgoing: outgoing.map(placed) },
   };
 }
 

@@ -11,6 +11,7 @@ import { adminAccess } from './admin-access.ts';
 import { MemberBook } from './member-book.ts';
 import type { NodeOptions } from './node.ts';
 import { currentCredentials } from './node-credentials.ts';
+import { withAddresses } from './node-status-view.ts';
 import { OwnCertificates } from './own-certificates.ts';
 import { admissionProblem, roomProblem } from './own-problems.ts';
 import { proxyView } from './proxy-view.ts';
@@ -125,7 +126,9 @@ export class Witness {
     const facts = { waitsFor: raft.waitsFor, disk: parts.room.status };
     return {
       ...serverlessStatus(parts, { proxy: parts.proxy, startedMs: this.#startedMs }),
-      ...{ ...linkStatus(parts.transport), raft, disk: facts.disk },
+      ...linkStatus(parts.transport),
+      raft: withAddresses(raft, parts.config.members),
+      disk: facts.disk,
       mysql: {
         ...noServer,
         role: witnessRole,

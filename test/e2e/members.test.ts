@@ -50,6 +50,14 @@ function settled(): Promise<string> {
   }, 'three voters follow one leader');
 }
 
+test('status shows the address of every member', async () => {
+  await settled();
+  const { incoming } = (await nodes.status('n1')).raft.membership;
+  expect(incoming.map(({ address }) => address)).toEqual(
+    three.map((id) => ({ host: '127.0.0.1', port: nodes.ports(id).raft })),
+  );
+});
+
 test('a follower whose folder was emptied is admitted again, by the leader that was there (H27)', async () => {
   await insert('n1');
   const leader = await settled();
