@@ -21,6 +21,7 @@ export const FatalReason = {
   MYSQL_INIT_FAILED: 22,
   START_TIMEOUT: 23,
   SNAPSHOT_STUCK: 24,
+  DATA_MISSING: 25,
 } as const;
 export type FatalReason = keyof typeof FatalReason;
 

@@ -5,6 +5,7 @@ import { codeOf, messageOf, OperationalError } from '../base/errors.ts';
 import type { Logger } from '../base/logger.ts';
 import { clusterFingerprint, configRefusal } from '../node/config.ts';
 import type { NodeConfig } from '../node/config-schema.ts';
+import { DataDirectoryWatch } from '../node/data-directory-watch.ts';
 import { withCurrentMembers } from '../node/members-file.ts';
 import { fileFaults } from '../node/named-files.ts';
 import { Node } from '../node/node.ts';
@@ -244,6 +245,8 @@ async function runClaimed(
     const fingerprint = clusterFingerprint(options.config);
     logger.info('node-starting', { cluster: options.config.clusterId, fingerprint });
     await Promise.race([node.open(), fatal.promise]);
+    using directory = new DataDirectoryWatch(options.config.dataDirectory);
+    directory.run(options.clock).catch(fatal.reject);
     logger.info('node-open');
     parent.tell({ kind: 'open' });
     if (terminal !== null)

@@ -47,7 +47,7 @@ export class DataDisk {
 
   /**
    * In words, why commits of a server on this folder cannot end; null when nothing stands against
-   * them, or there is no folder. Never rejects. A write that did not come back is waited for again
+   * them. Never rejects. A write that did not come back is waited for again
    * by the next call.
    */
   async fault(timeoutMs: number): Promise<string | null> {
@@ -72,8 +72,7 @@ export class DataDisk {
       else await this.#overwrite();
       return null;
     } catch (thrown) {
-      // Moved aside: a server is being built anew.
-      if (codeOf(thrown) === 'ENOENT') return null;
+      if (codeOf(thrown) === 'ENOENT') return `${this.#directory}: the directory is gone`;
       if (codeOf(thrown) === 'ENOSPC') return `${this.#directory}: ${fullText}`;
       return `${this.#directory}: the disk takes no write: ${messageOf(thrown)}`;
     } finally {

@@ -181,3 +181,19 @@ test('an old copy of a folder, put back, is noticed and brought up to date', asy
   await settled();
   expect(await count(restored)).toBe(rows);
 });
+
+test('a leader whose data directory is deleted ends, status says why, and no write is lost', async () => {
+  const leader = await settled();
+  const [other = ''] = three.filter((id) => id !== leader);
+
+  nodes.empty(leader);
+
+  expect((await nodes.ended(leader)).status).toBe(25);
+  await insert(other);
+  const { output } = await runCommand(['status', '--admin', nodes.adminAddress(other)]);
+  expect(output).toMatch(/it ended with DATA_MISSING: \S+ was deleted/);
+  nodes.empty(leader);
+  nodes.start(leader);
+  await settled();
+  expect(await count(leader)).toBe(rows);
+});

@@ -43,11 +43,11 @@ test('a disk on which a write finds no room is full (N7)', async () => {
   expect(await disk.fault(5000)).toBe(`${folder.path}: the disk is full`);
 });
 
-test('a folder that is not there, because a server is being built anew, is no fault of the disk', async () => {
+test('a directory that was deleted under a running server is a fault', async () => {
   using folder = temporaryFolder();
   const disk = new DataDisk({ directory: join(folder.path, 'data'), clock: new FakeClock() });
 
-  expect(await disk.fault(5000)).toBeNull();
+  expect(await disk.fault(5000)).toBe(`${folder.path}/data: the directory is gone`);
 });
 
 test('what stands in the way of a write is named', async () => {
