@@ -191,7 +191,7 @@ test('a leader whose data directory is deleted ends, status says why, and no wri
   expect((await nodes.ended(leader)).status).toBe(25);
   await insert(other);
   const { output } = await runCommand(['status', '--admin', nodes.adminAddress(other)]);
-  expect(output).toMatch(/it ended with DATA_MISSING: \S+ was deleted/);
+  expect(output).toMatch(/it ended with DATA_MISSING:\s+\S+\s+was\s+deleted/);
   nodes.empty(leader);
   nodes.start(leader);
   await settled();
