@@ -6,27 +6,24 @@ import { codeOf, messageOf } from '../base/errors.ts';
 import { FatalError } from '../base/fatal.ts';
 import { addressText } from '../base/host.ts';
 import type { Logger } from '../base/logger.ts';
-import type { Donation } from '../mysql-bridge/snapshot/core/donor-choice.ts';
-import type { SnapshotCopy } from '../mysql-bridge/snapshot/snapshot-files.ts';
-import type { SessionList } from '../proxy/index.ts';
-import { SnapshotFetchError } from '../raft/errors.ts';
-import type { RequireTlsReport } from '../raft/index.ts';
-import { AdminListener } from './admin-listener.ts';
-import { transferCarefully } from './careful-transfer.ts';
-import { type CheckHost, checkRoutes } from './check-routes.ts';
-import { summarize, witnessRole } from './cluster-summary.ts';
-import { lastWordsOf } from './last-words.ts';
-import { registerLatencyMetrics } from './latency-metrics.ts';
-import type { ClusterLatency, LatencyReport } from './latency-report.ts';
-import { backupRoute, logRoute } from './log-route.ts';
+import { transferCarefully } from '../cluster/careful-transfer.ts';
+import { lastWordsOf } from '../cluster/last-words.ts';
 import {
   bodyOfRequest,
   type MemberReport,
   type MemberRequest,
   memberRequestOf,
   newcomerFault,
-} from './member-change.ts';
-import { registerMetrics } from './metrics.ts';
+} from '../cluster/member-change.ts';
+import {
+  type AdminPeer,
+  type PeerAccess,
+  type PeerRequest,
+  requestPeer,
+  streamOfPeer,
+} from '../cluster/peer-request.ts';
+import { summarize, witnessRole } from '../cluster/status/cluster-summary.ts';
+import type { ClusterLatency, LatencyReport } from '../cluster/status/latency-report.ts';
 import type {
   ClusterStatus,
   LastSeen,
@@ -34,22 +31,25 @@ import type {
   MemberStatus,
   NodeStatus,
   UnreachableMember,
-} from './node-status.ts';
-import {
-  type AdminPeer,
-  type PeerAccess,
-  type PeerRequest,
-  requestPeer,
-  streamOfPeer,
-} from './peer-request.ts';
+} from '../cluster/status/node-status.ts';
+import type { ClusterSessions } from '../cluster/status/session-report.ts';
+import { type StatementRequest, statementRequestOf } from '../cluster/status/statement-news.ts';
+import type { Donation } from '../mysql-bridge/snapshot/core/donor-choice.ts';
+import type { SnapshotCopy } from '../mysql-bridge/snapshot/snapshot-files.ts';
+import type { SessionList } from '../proxy/index.ts';
+import { SnapshotFetchError } from '../raft/errors.ts';
+import type { RequireTlsReport } from '../raft/index.ts';
+import { AdminListener } from './admin-listener.ts';
+import { type CheckHost, checkRoutes } from './check-routes.ts';
+import { registerLatencyMetrics } from './latency-metrics.ts';
+import { backupRoute, logRoute } from './log-route.ts';
+import { registerMetrics } from './metrics.ts';
 import { type DialledPeer, reachRoute } from './reach-route.ts';
 import { type AdminAccess, RequestGuard } from './request-guard.ts';
 import { type RetireOptions, retireRoute } from './retire-route.ts';
-import type { ClusterSessions } from './session-report.ts';
 import { type SnapshotHost, snapshotRoute } from './snapshot-route.ts';
 import type { SnapshotLender } from './snapshot-transfer.ts';
 import { openRemoteCopy, transferRoute } from './snapshot-transfer.ts';
-import { type StatementRequest, statementRequestOf } from './statement-news.ts';
 
 /** How a transfer asked for over HTTP ended. */
 export interface TransferReport {

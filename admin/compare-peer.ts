@@ -1,5 +1,11 @@
 import { messageOf } from '../base/errors.ts';
 import {
+  type AdminPeer,
+  type PeerAccess,
+  type PeerAnswer,
+  requestPeer,
+} from '../cluster/peer-request.ts';
+import {
   type CompareAnswers,
   type ComparedNode,
   CompareError,
@@ -7,7 +13,6 @@ import {
   type CompareReply,
   type CompareRequest,
 } from '../mysql-bridge/compare/compare-protocol.ts';
-import { type AdminPeer, type PeerAccess, type PeerAnswer, requestPeer } from './peer-request.ts';
 
 /**
  * Reading a range, or all definitions of a large schema, takes seconds; a server that hangs must

@@ -1,6 +1,6 @@
 import { Gauge, Histogram, type Registry } from 'prom-client';
 import { countBelow, type HistogramSnapshot } from '../base/histogram-snapshot.ts';
-import { commitStages, type LatencyReport } from './latency-report.ts';
+import { commitStages, type LatencyReport } from '../cluster/status/latency-report.ts';
 
 type Exposed = Awaited<ReturnType<Gauge['get']>>;
 type Value = Exposed['values'][number] & { readonly metricName: string };

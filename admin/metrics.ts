@@ -1,5 +1,5 @@
 import { collectDefaultMetrics, Gauge, type Registry } from 'prom-client';
-import type { NodeStatus } from './node-status.ts';
+import type { NodeStatus } from '../cluster/status/node-status.ts';
 
 /** Each gauge reads the status at scrape time, so nothing is counted on the hot path for it. */
 const gauges: readonly {

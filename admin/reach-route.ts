@@ -1,6 +1,6 @@
 import type { FastifyInstance } from 'fastify';
 import { dialPort, type PortAnswer } from '../base/dial-port.ts';
-import type { AdminPeer } from './peer-request.ts';
+import type { AdminPeer } from '../cluster/peer-request.ts';
 import type { RequestGuard } from './request-guard.ts';
 
 /** A member with the ports that other nodes use. */

@@ -1,8 +1,8 @@
 import { hostname } from 'node:os';
 import { TLSSocket } from 'node:tls';
 import type { FastifyReply, FastifyRequest, onRequestHookHandler } from 'fastify';
+import type { PeerAccess } from '../cluster/peer-request.ts';
 import { Administrators, type AdministratorsOptions, type Credentials } from './administrators.ts';
-import type { PeerAccess } from './peer-request.ts';
 import { isFromThisMachine, isOwnName, type RequestOrigin } from './request-origin.ts';
 
 /** Whom the admin port answers. */

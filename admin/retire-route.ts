@@ -1,6 +1,6 @@
 import type { FastifyInstance } from 'fastify';
 import { z } from 'zod';
-import type { NodeStatus } from './node-status.ts';
+import type { NodeStatus } from '../cluster/status/node-status.ts';
 import type { RequestGuard } from './request-guard.ts';
 
 const clusterId = z.string().min(1).max(200);

@@ -1,8 +1,8 @@
 import type { FastifyInstance } from 'fastify';
 import { messageOf } from '../base/errors.ts';
+import { type AdminPeer, type PeerAccess, requestPeer } from '../cluster/peer-request.ts';
+import type { ClusterStatus } from '../cluster/status/node-status.ts';
 import type { SnapshotOrderReport } from '../mysql-bridge/snapshot/snapshot-keeper.ts';
-import type { ClusterStatus } from './node-status.ts';
-import { type AdminPeer, type PeerAccess, requestPeer } from './peer-request.ts';
 import type { RequestGuard } from './request-guard.ts';
 
 /** What an order to take a snapshot asks of its node. */

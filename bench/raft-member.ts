@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import { SystemClock } from '../base/clock.ts';
-import { boundHeapGrowth } from '../cli/heap-growth.ts';
+import { boundHeapGrowth } from '../node/heap-growth.ts';
 import type { RaftNode } from '../raft/index.ts';
 import { openMemberNode } from '../test/support/member-node.ts';
 import { encodePutAnswer, encodeStatus } from './core/etcd-wire.ts';

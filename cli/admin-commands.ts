@@ -1,22 +1,12 @@
-import { summarize } from '../admin/cluster-summary.ts';
 import type { Clock } from '../base/clock.ts';
 import { OperationalError } from '../base/errors.ts';
-import { fetchCluster } from './admin-client.ts';
-import { requestTransfer } from './request-transfer.ts';
-import { renderStatus } from './status-table.ts';
-import { renderHeadline, renderProblems } from './status-text.ts';
-import { renderStorage } from './storage-text.ts';
-import type { Terminal } from './terminal.ts';
-
-/** An admin port, and who asks. */
-export interface AdminAddress {
-  readonly host: string;
-  readonly port: number;
-  /** The header of that name, for when the node asks for it; absent: what this machine has. */
-  readonly authorization?: string;
-  /** PEM: who has signed the certificates of its nodes. Absent: any certificate will do. */
-  readonly authority?: string;
-}
+import { summarize } from '../cluster/status/cluster-summary.ts';
+import { type AdminAddress, fetchCluster } from '../tools/client/admin-client.ts';
+import { requestTransfer } from '../tools/client/request-transfer.ts';
+import { renderStatus } from '../tools/text/status-table.ts';
+import { renderHeadline, renderProblems } from '../tools/text/status-text.ts';
+import { renderStorage } from '../tools/text/storage-text.ts';
+import type { Terminal } from '../tools/text/terminal.ts';
 
 /** The cluster answered, and writes are not possible, or more than one node leads. */
 const exitNoWrites = 3;

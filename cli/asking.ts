@@ -2,12 +2,12 @@ import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { type Command, InvalidArgumentError } from 'commander';
 import { readAddress } from '../base/host.ts';
-import { environment } from '../node/config.ts';
-import { readExactPassword } from '../node/secret-files.ts';
-import type { AdminAddress } from './admin-commands.ts';
-import { basicAuthorization } from './administrator.ts';
-import { defaultBasePort } from './local-cluster.ts';
-import { ownAdminAddress } from './own-node.ts';
+import { environment } from '../node/config/config.ts';
+import { ownAdminAddress } from '../node/config/own-node.ts';
+import { readExactPassword } from '../node/config/secret-files.ts';
+import type { AdminAddress } from '../tools/client/admin-client.ts';
+import { basicAuthorization } from '../tools/client/administrator.ts';
+import { defaultBasePort } from '../tools/local/local-cluster.ts';
 
 const defaultAdmin: AdminAddress = { host: '127.0.0.1', port: defaultBasePort + 105 };
 

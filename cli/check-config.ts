@@ -2,12 +2,12 @@ import { dirname } from 'node:path';
 import { messageOf } from '../base/errors.ts';
 import { type MySqlVersion, oldestSupportedVersion } from '../mysql-bridge/server/mysql-version.ts';
 import { checkOption } from '../mysql-bridge/server/server-config.ts';
-import { configRefusal, judgeNodeConfig } from '../node/config.ts';
-import type { NodeConfig } from '../node/config-schema.ts';
-import { fileFaults } from '../node/named-files.ts';
-import { checkDataFolder, isClaimed } from './data-folder.ts';
-import { locateMySql, terminalLogger } from './locate-mysql.ts';
-import type { Terminal } from './terminal.ts';
+import { configRefusal, judgeNodeConfig } from '../node/config/config.ts';
+import type { NodeConfig } from '../node/config/config-schema.ts';
+import { fileFaults } from '../node/config/named-files.ts';
+import { checkDataFolder, isClaimed } from '../node/directory/data-folder.ts';
+import { locateMySql, terminalLogger } from '../tools/install/locate-mysql.ts';
+import type { Terminal } from '../tools/text/terminal.ts';
 
 /**
  * No server is looked for, as one might have to be fetched: an option must be safe for the oldest

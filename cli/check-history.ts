@@ -11,7 +11,7 @@ import { jsonReport } from '../history/report/json-report.ts';
 import type { Report } from '../history/report/report.ts';
 import { textReport } from '../history/report/text-report.ts';
 import type { Verdict } from '../history/verdict.ts';
-import type { Terminal } from './terminal.ts';
+import type { Terminal } from '../tools/text/terminal.ts';
 
 export interface CheckHistoryArguments {
   readonly model?: string;

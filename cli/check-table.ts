@@ -1,6 +1,6 @@
 import type { CheckDifference, CheckReport } from '../mysql-bridge/compare/check-report.ts';
-import { wrap } from './status-text.ts';
-import { type Cell, renderTable } from './table.ts';
+import { wrap } from '../tools/text/status-text.ts';
+import { type Cell, renderTable } from '../tools/text/table.ts';
 
 /** More equal tables than that are counted, not listed. */
 const equalShownMax = 50;

@@ -1,7 +1,7 @@
-import type { AdminAddress } from './admin-commands.ts';
+import type { AdminAddress } from '../tools/client/admin-client.ts';
+import { requestCheck } from '../tools/client/request-check.ts';
+import type { Terminal } from '../tools/text/terminal.ts';
 import { renderCheck } from './check-table.ts';
-import { requestCheck } from './request-check.ts';
-import type { Terminal } from './terminal.ts';
 
 export interface CheckArguments {
   readonly admin: AdminAddress;

@@ -1,11 +1,11 @@
+import { type HistogramSnapshot, quantileUs } from '../base/histogram-snapshot.ts';
 import {
   type ClusterLatency,
   type CommitStage,
   commitStages,
   type LatencyReport,
-} from '../admin/latency-report.ts';
-import { type HistogramSnapshot, quantileUs } from '../base/histogram-snapshot.ts';
-import { type Cell, renderTable } from './table.ts';
+} from '../cluster/status/latency-report.ts';
+import { type Cell, renderTable } from '../tools/text/table.ts';
 
 export interface LatencyTableOptions {
   /** How long was watched; 0: since each node began. */

@@ -1,11 +1,15 @@
-import type { ClusterLatency, LatencyReport, MemberLatency } from '../admin/latency-report.ts';
-import { commitStages } from '../admin/latency-report.ts';
 import type { Clock } from '../base/clock.ts';
 import { countedBetween } from '../base/histogram-snapshot.ts';
-import { fetchLatency } from './admin-client.ts';
-import type { AdminAddress } from './admin-commands.ts';
+import type {
+  ClusterLatency,
+  LatencyReport,
+  MemberLatency,
+} from '../cluster/status/latency-report.ts';
+import { commitStages } from '../cluster/status/latency-report.ts';
+import type { AdminAddress } from '../tools/client/admin-client.ts';
+import { fetchLatency } from '../tools/client/admin-client.ts';
+import type { Terminal } from '../tools/text/terminal.ts';
 import { renderLatency } from './latency-table.ts';
-import type { Terminal } from './terminal.ts';
 
 /** Long enough for a p99 of a busy cluster, short enough to wait for. */
 export const defaultLatencySeconds: number = 5;

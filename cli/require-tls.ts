@@ -1,8 +1,8 @@
 import { OperationalError } from '../base/errors.ts';
 import type { RequireTlsReport } from '../raft/index.ts';
-import { answerOf, askNode } from './admin-client.ts';
-import type { AdminAddress } from './admin-commands.ts';
-import type { Terminal } from './terminal.ts';
+import type { AdminAddress } from '../tools/client/admin-client.ts';
+import { answerOf, askNode } from '../tools/client/admin-client.ts';
+import type { Terminal } from '../tools/text/terminal.ts';
 
 const timeoutMs = 30_000;
 

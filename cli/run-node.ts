@@ -1,38 +1,38 @@
 import { dirname } from 'node:path';
-import { sayLastWords } from '../admin/last-words.ts';
+import { aborted } from '../base/aborted.ts';
 import type { Clock } from '../base/clock.ts';
 import { codeOf, messageOf, OperationalError } from '../base/errors.ts';
 import type { Logger } from '../base/logger.ts';
-import { clusterFingerprint, configRefusal } from '../node/config.ts';
-import type { NodeConfig } from '../node/config-schema.ts';
-import { DataDirectoryWatch } from '../node/data-directory-watch.ts';
-import { withCurrentMembers } from '../node/members-file.ts';
-import { fileFaults } from '../node/named-files.ts';
-import { Node } from '../node/node.ts';
-import { readPredecessor } from '../node/predecessor-file.ts';
-import { PredecessorWatch } from '../node/predecessor-watch.ts';
-import { isWitness } from '../node/raft-wiring.ts';
-import { StandIn } from '../node/stand-in.ts';
-import { systemWorld } from '../node/system-world.ts';
-import { Witness } from '../node/witness.ts';
-import { aborted } from './aborted.ts';
+import { RestartDelay } from '../base/restart-delay.ts';
+import { withinDeadline } from '../base/within-deadline.ts';
+import { sayLastWords } from '../cluster/last-words.ts';
+import { clusterFingerprint, configRefusal } from '../node/config/config.ts';
+import type { NodeConfig } from '../node/config/config-schema.ts';
+import { withCurrentMembers } from '../node/config/members-file.ts';
+import { fileFaults } from '../node/config/named-files.ts';
+import { accessOfHost } from '../node/config/own-node.ts';
+import { DataDirectoryWatch } from '../node/directory/data-directory-watch.ts';
 import {
   claimDataFolder,
   hasRoomToStart,
   isClaimed,
   retiredError,
   retireFolder,
-} from './data-folder.ts';
-import { boundHeapGrowth } from './heap-growth.ts';
-import { locateMySql } from './locate-mysql.ts';
-import { accessOfHost } from './own-node.ts';
+} from '../node/directory/data-folder.ts';
+import { readPredecessor } from '../node/directory/predecessor-file.ts';
+import { boundHeapGrowth } from '../node/heap-growth.ts';
+import { Node } from '../node/node.ts';
+import { checkPortsFree, portsOf } from '../node/ports.ts';
+import { PredecessorWatch } from '../node/predecessor-watch.ts';
+import { StandIn } from '../node/stand-in.ts';
+import { systemWorld } from '../node/system-world.ts';
+import { isWitness } from '../node/wiring/raft-wiring.ts';
+import { Witness } from '../node/witness.ts';
+import { locateMySql } from '../tools/install/locate-mysql.ts';
+import { tellWhenReady } from '../tools/local/ready-notice.ts';
+import type { Terminal } from '../tools/text/terminal.ts';
 import { Parent } from './parent.ts';
 import { createLogger } from './pino-logger.ts';
-import { checkPortsFree, portsOf } from './ports.ts';
-import { tellWhenReady } from './ready-notice.ts';
-import { RestartDelay } from './restart-delay.ts';
-import type { Terminal } from './terminal.ts';
-import { withinDeadline } from './within-deadline.ts';
 
 export interface RunNodeOptions {
   readonly config: NodeConfig;

@@ -1,9 +1,9 @@
-import type { ClusterSessions, MemberSessions } from '../admin/session-report.ts';
-import { answerOf, askNode } from './admin-client.ts';
-import type { AdminAddress } from './admin-commands.ts';
-import { duration } from './status-table.ts';
-import { renderTable } from './table.ts';
-import type { Terminal } from './terminal.ts';
+import type { ClusterSessions, MemberSessions } from '../cluster/status/session-report.ts';
+import type { AdminAddress } from '../tools/client/admin-client.ts';
+import { answerOf, askNode } from '../tools/client/admin-client.ts';
+import { duration } from '../tools/text/status-table.ts';
+import { renderTable } from '../tools/text/table.ts';
+import type { Terminal } from '../tools/text/terminal.ts';
 
 const timeoutMs = 5000;
 const headers = ['node', 'port', 'account', 'client', 'TLS', 'since', 'id'];

@@ -1,11 +1,11 @@
-import type { ClusterStatus, NodeStatus } from '../admin/node-status.ts';
 import type { SnapshotReport } from '../admin/snapshot-route.ts';
-import { sizeText } from '../admin/transfer-text.ts';
 import type { Clock } from '../base/clock.ts';
 import { OperationalError } from '../base/errors.ts';
-import { answerOf, askNode, fetchCluster } from './admin-client.ts';
-import type { AdminAddress } from './admin-commands.ts';
-import type { Terminal } from './terminal.ts';
+import type { ClusterStatus, NodeStatus } from '../cluster/status/node-status.ts';
+import { sizeText } from '../cluster/status/transfer-text.ts';
+import type { AdminAddress } from '../tools/client/admin-client.ts';
+import { answerOf, askNode, fetchCluster } from '../tools/client/admin-client.ts';
+import type { Terminal } from '../tools/text/terminal.ts';
 
 const orderTimeoutMs = 15_000;
 const pollMs = 500;

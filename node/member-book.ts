@@ -3,7 +3,7 @@ import type { MemberAddress, Membership } from '../raft/core/membership.ts';
 import { allMembers, isWithoutState, memberOf } from '../raft/core/membership.ts';
 import { nodeId } from '../raft/core/types.ts';
 import type { RaftStatus } from '../raft/raft-api.ts';
-import type { MemberConfig, NodeConfig } from './config-schema.ts';
+import type { MemberConfig, NodeConfig } from './config/config-schema.ts';
 import type { NodeOptions } from './node.ts';
 import type { NodeRaft, NodeTransport } from './world.ts';
 

@@ -1,13 +1,17 @@
 import { randomBytes } from 'node:crypto';
 import { join } from 'node:path';
 import type { TransferReport } from '../admin/admin-server.ts';
-import type { LatencyReport } from '../admin/latency-report.ts';
-import type { NodeStatus } from '../admin/node-status.ts';
 import type { AdminAccess } from '../admin/request-guard.ts';
 import type { RetireOptions } from '../admin/retire-route.ts';
 import { assert } from '../base/assert.ts';
 import { ownAddress } from '../base/host.ts';
 import type { Logger } from '../base/logger.ts';
+import { ClusterWatch } from '../cluster/cluster-watch.ts';
+import { otherServers } from '../cluster/other-servers.ts';
+import { StatementWatch } from '../cluster/statement-watch.ts';
+import type { LatencyReport } from '../cluster/status/latency-report.ts';
+import type { NodeStatus } from '../cluster/status/node-status.ts';
+import { VersionWatch } from '../cluster/version-watch.ts';
 import { FeedValve } from '../mysql-bridge/compare/feed-valve.ts';
 import { CommitTimings } from '../mysql-bridge/intake/commit-timings.ts';
 import { ledgerPauseMs, TransactionLedger } from '../mysql-bridge/ledger/transaction-ledger.ts';
@@ -15,22 +19,26 @@ import { Bridge } from '../mysql-bridge/role/bridge.ts';
 import type { MySqlInstallation } from '../mysql-bridge/server/mysql-server.ts';
 import { createProxy, type NodeProxy } from '../proxy/index.ts';
 import type { StatementNews } from '../proxy/options.ts';
-import { AccountFiles } from './account-files.ts';
-import { AccountWatch } from './account-watch.ts';
-import { adminAccess } from './admin-access.ts';
-import { bridgeParts, type IntakeHolder } from './bridge-wiring.ts';
 import { changeMembers } from './change-members.ts';
-import { ClusterWatch } from './cluster-watch.ts';
-import { NodeComparison } from './compare-wiring.ts';
-import type { MemberConfig, NodeConfig } from './config-schema.ts';
-import { latencyReport } from './latency-report-view.ts';
+import { AccountFiles } from './config/account-files.ts';
+import type { MemberConfig, NodeConfig } from './config/config-schema.ts';
+import type { ClusterSecrets } from './config/secret-files.ts';
+import { adminAccess } from './identity/admin-access.ts';
+import { currentCredentials } from './identity/node-credentials.ts';
+import { type Certificates, OwnCertificates } from './identity/own-certificates.ts';
+import { derivePassword, deriveServerId, deriveUuid } from './identity/secrets.ts';
+import { makeServerIdentity, type ServerIdentity } from './identity/server-identity.ts';
 import { MemberBook } from './member-book.ts';
-import { currentCredentials } from './node-credentials.ts';
-import { nodeStatus } from './node-status-view.ts';
-import { otherServers } from './other-servers.ts';
-import { type Certificates, OwnCertificates } from './own-certificates.ts';
-import { internalUser, knownPasswords, proxyOptions, replicaUser } from './proxy-options.ts';
-import { proxyView } from './proxy-view.ts';
+import { AccountWatch } from './status/account-watch.ts';
+import { latencyReport } from './status/latency-report-view.ts';
+import { nodeStatus } from './status/node-status-view.ts';
+import { proxyView } from './status/proxy-view.ts';
+import { RoomWatch } from './status/room-watch.ts';
+import { stageText } from './status/stage-text.ts';
+import { ensureTimeZones } from './time-zones.ts';
+import { bridgeParts, type IntakeHolder } from './wiring/bridge-wiring.ts';
+import { NodeComparison } from './wiring/compare-wiring.ts';
+import { internalUser, knownPasswords, proxyOptions, replicaUser } from './wiring/proxy-options.ts';
 import {
   buildRaft,
   linkStatus,
@@ -38,18 +46,10 @@ import {
   otherNodesView,
   ownMember,
   requireTls,
-} from './raft-wiring.ts';
-import { RoomWatch } from './room-watch.ts';
-import type { ClusterSecrets } from './secret-files.ts';
-import { derivePassword, deriveServerId, deriveUuid } from './secrets.ts';
-import { makeServerIdentity, type ServerIdentity } from './server-identity.ts';
-import { extraOptions, serverOptions } from './server-options.ts';
-import { NodeSnapshots } from './snapshot-wiring.ts';
-import { buildSource, sourceAccounts } from './source-wiring.ts';
-import { stageText } from './stage-text.ts';
-import { StatementWatch } from './statement-watch.ts';
-import { ensureTimeZones } from './time-zones.ts';
-import { VersionWatch } from './version-watch.ts';
+} from './wiring/raft-wiring.ts';
+import { extraOptions, serverOptions } from './wiring/server-options.ts';
+import { NodeSnapshots } from './wiring/snapshot-wiring.ts';
+import { buildSource, sourceAccounts } from './wiring/source-wiring.ts';
 import type { NodeAdmin, NodeRaft, NodeServer, NodeSource, NodeTransport, World } from './world.ts';
 
 export interface NodeOptions extends RetireOptions {

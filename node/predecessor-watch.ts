@@ -1,15 +1,15 @@
 import { lookup } from 'node:dns/promises';
-import type { AdminPeer, PeerAccess } from '../admin/peer-request.ts';
-import { requestPeer } from '../admin/peer-request.ts';
 import type { RetireOrder } from '../admin/retire-route.ts';
 import type { Clock } from '../base/clock.ts';
 import { dialPort } from '../base/dial-port.ts';
 import { messageOf } from '../base/errors.ts';
 import type { Logger } from '../base/logger.ts';
-import { peerAccess } from './admin-access.ts';
-import { isRenewalDue } from './certificate-life.ts';
-import { makeNodeCredentials } from './node-credentials.ts';
-import type { Predecessor } from './predecessor-file.ts';
+import type { AdminPeer, PeerAccess } from '../cluster/peer-request.ts';
+import { requestPeer } from '../cluster/peer-request.ts';
+import type { Predecessor } from './directory/predecessor-file.ts';
+import { peerAccess } from './identity/admin-access.ts';
+import { isRenewalDue } from './identity/certificate-life.ts';
+import { makeNodeCredentials } from './identity/node-credentials.ts';
 
 /** Shorter than a node needs from the opening of its admin port until its MySQL serves. */
 const pauseMs = 500;

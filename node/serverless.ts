@@ -1,18 +1,18 @@
 import type { AdminHost } from '../admin/admin-server.ts';
-import type { NodeStatus } from '../admin/node-status.ts';
 import type { Clock } from '../base/clock.ts';
 import { addressText } from '../base/host.ts';
 import type { Logger } from '../base/logger.ts';
+import type { NodeStatus } from '../cluster/status/node-status.ts';
 import { CommitTimings } from '../mysql-bridge/intake/commit-timings.ts';
 import type { NodeProxy } from '../proxy/node-proxy.ts';
 import type { ProxyOptions } from '../proxy/options.ts';
 import { logIndex } from '../raft/core/types.ts';
-import type { NodeConfig } from './config-schema.ts';
-import { latencyReport } from './latency-report-view.ts';
-import type { OwnCertificates } from './own-certificates.ts';
-import { proxyOptions } from './proxy-options.ts';
-import { ownMember } from './raft-wiring.ts';
+import type { NodeConfig } from './config/config-schema.ts';
+import type { OwnCertificates } from './identity/own-certificates.ts';
+import { latencyReport } from './status/latency-report-view.ts';
 import { packageVersion } from './version.ts';
+import { proxyOptions } from './wiring/proxy-options.ts';
+import { ownMember } from './wiring/raft-wiring.ts';
 
 // What a witness and a stand-in have in common: ports and a status, and no MySQL.
 

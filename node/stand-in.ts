@@ -1,19 +1,19 @@
 import { AdminServer } from '../admin/admin-server.ts';
-import { waitingRole } from '../admin/cluster-summary.ts';
-import type { ClusterStatus, NodeStatus } from '../admin/node-status.ts';
-import type { OwnProblem } from '../admin/problems.ts';
 import { assert } from '../base/assert.ts';
 import type { Clock } from '../base/clock.ts';
 import type { Logger } from '../base/logger.ts';
+import { ClusterWatch } from '../cluster/cluster-watch.ts';
+import { waitingRole } from '../cluster/status/cluster-summary.ts';
+import type { ClusterStatus, NodeStatus } from '../cluster/status/node-status.ts';
+import type { OwnProblem } from '../cluster/status/problems.ts';
 import { createProxy, type NodeProxy, type ProxyView } from '../proxy/index.ts';
 import { emptyMembership } from '../raft/core/membership.ts';
 import { logIndex, nodeId, term } from '../raft/core/types.ts';
 import type { RaftStatus } from '../raft/raft-api.ts';
-import { adminAccess } from './admin-access.ts';
-import { ClusterWatch } from './cluster-watch.ts';
-import { readAppAccount } from './config.ts';
-import type { MemberConfig, NodeConfig } from './config-schema.ts';
-import { OwnCertificates } from './own-certificates.ts';
+import { readAppAccount } from './config/config.ts';
+import type { MemberConfig, NodeConfig } from './config/config-schema.ts';
+import { adminAccess } from './identity/admin-access.ts';
+import { OwnCertificates } from './identity/own-certificates.ts';
 import { noServer, passingProxy, serverlessHost, serverlessStatus } from './serverless.ts';
 import { systemSecrets } from './system-world.ts';
 

@@ -14,15 +14,20 @@ import { SnapshotFolder } from '../mysql-bridge/snapshot/snapshot-folder.ts';
 import { SourceServer } from '../mysql-bridge/source/source-server.ts';
 import { systemPlatform } from '../proxy/node-proxy.ts';
 import { createRaftNode, TcpTransport } from '../raft/index.ts';
-import { authoritiesOf } from './authorities.ts';
-import { readAppAccount } from './config.ts';
-import { checkMembers } from './known-members.ts';
-import { readMembersFile, writeMembersFile } from './members-file.ts';
-import { makeNodeCredentials } from './node-credentials.ts';
-import type { OwnCertificatesOptions } from './own-certificates.ts';
-import { readSecrets } from './secret-files.ts';
-import { deriveSecretCheck } from './secrets.ts';
-import { clusterAuthority, isReplaced, vouchedIdentity, writeAuthority } from './tls-identity.ts';
+import { readAppAccount } from './config/config.ts';
+import { checkMembers } from './config/known-members.ts';
+import { readMembersFile, writeMembersFile } from './config/members-file.ts';
+import { readSecrets } from './config/secret-files.ts';
+import { authoritiesOf } from './identity/authorities.ts';
+import { makeNodeCredentials } from './identity/node-credentials.ts';
+import type { OwnCertificatesOptions } from './identity/own-certificates.ts';
+import { deriveSecretCheck } from './identity/secrets.ts';
+import {
+  clusterAuthority,
+  isReplaced,
+  vouchedIdentity,
+  writeAuthority,
+} from './identity/tls-identity.ts';
 import type { World } from './world.ts';
 
 /** Disks, sockets, threads and a mysqld of this machine. */

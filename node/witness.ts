@@ -1,25 +1,25 @@
-import { witnessRole } from '../admin/cluster-summary.ts';
-import type { NodeStatus } from '../admin/node-status.ts';
 import { messageOf } from '../base/errors.ts';
+import { witnessRole } from '../cluster/status/cluster-summary.ts';
+import type { NodeStatus } from '../cluster/status/node-status.ts';
 import { MemberHolds, witnessHold } from '../mysql-bridge/snapshot/core/log-holds.ts';
 import type { LogHold } from '../mysql-bridge/snapshot/core/snapshot-status.ts';
 import { createProxy } from '../proxy/index.ts';
 import type { NodeProxy } from '../proxy/node-proxy.ts';
 import { logIndex } from '../raft/core/types.ts';
-import { AccountFiles } from './account-files.ts';
-import { adminAccess } from './admin-access.ts';
+import { AccountFiles } from './config/account-files.ts';
+import { adminAccess } from './identity/admin-access.ts';
+import { currentCredentials } from './identity/node-credentials.ts';
+import { OwnCertificates } from './identity/own-certificates.ts';
 import { MemberBook } from './member-book.ts';
 import type { NodeOptions } from './node.ts';
-import { currentCredentials } from './node-credentials.ts';
-import { withAddresses } from './node-status-view.ts';
-import { OwnCertificates } from './own-certificates.ts';
-import { admissionProblem, roomProblem } from './own-problems.ts';
-import { proxyView } from './proxy-view.ts';
-import { buildRaft, linkStatus, openLog, otherNodesView, ownMember } from './raft-wiring.ts';
-import { RoomWatch } from './room-watch.ts';
 import type { ServerlessParts } from './serverless.ts';
 import { noServer, passingProxy, serverlessHost, serverlessStatus } from './serverless.ts';
-import { snapshotLimits, snapshotPeers } from './snapshot-wiring.ts';
+import { withAddresses } from './status/node-status-view.ts';
+import { admissionProblem, roomProblem } from './status/own-problems.ts';
+import { proxyView } from './status/proxy-view.ts';
+import { RoomWatch } from './status/room-watch.ts';
+import { buildRaft, linkStatus, openLog, otherNodesView, ownMember } from './wiring/raft-wiring.ts';
+import { snapshotLimits, snapshotPeers } from './wiring/snapshot-wiring.ts';
 import type { NodeAdmin, NodeRaft, NodeTransport } from './world.ts';
 
 interface Parts extends ServerlessParts {

@@ -27,10 +27,10 @@ import type {
   TcpTransportOptions,
   Transport,
 } from '../raft/index.ts';
-import type { AccountConfig, NodeConfig } from './config-schema.ts';
-import type { NodeCredentials } from './node-credentials.ts';
-import type { DiskUse } from './room-watch.ts';
-import type { ClusterSecrets } from './secret-files.ts';
+import type { AccountConfig, NodeConfig } from './config/config-schema.ts';
+import type { ClusterSecrets } from './config/secret-files.ts';
+import type { NodeCredentials } from './identity/node-credentials.ts';
+import type { DiskUse } from './status/room-watch.ts';
 
 export type NodeLogStore = LogStore & {
   readonly disk: Disk;

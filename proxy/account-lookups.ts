@@ -1,6 +1,6 @@
 import { messageOf } from '../base/errors.ts';
 import type { Logger } from '../base/logger.ts';
-import type { Account } from './core/account-hosts.ts';
+import type { Account } from './core/login/account-hosts.ts';
 
 /** Users of one question to the server; those of others wait for the next. */
 const usersMax = 200;

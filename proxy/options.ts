@@ -2,7 +2,7 @@ import type { Clock } from '../base/clock.ts';
 import type { Logger } from '../base/logger.ts';
 import type { NodeCredentials } from '../base/node-tls.ts';
 import type { Signer } from '../base/x509.ts';
-import type { Account } from './core/account-hosts.ts';
+import type { Account } from './core/login/account-hosts.ts';
 import type { ProxyHost } from './proxy-api.ts';
 
 export interface ListenAddress {

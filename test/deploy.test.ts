@@ -3,7 +3,7 @@ import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { parse } from 'yaml';
-import { commandOf } from '../cli/own-command.ts';
+import { commandOf } from '../tools/text/own-command.ts';
 import { temporaryFolder } from './support/temporary-folder.ts';
 
 // What is shipped for systemd and for containers, as far as neither is needed to judge it.

@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import { parse as parseYaml } from 'yaml';
 import { FatalReason } from '../base/fatal.ts';
 import { modelNames } from '../history/models/registry.ts';
-import { parseNodeConfig } from '../node/config.ts';
+import { parseNodeConfig } from '../node/config/config.ts';
 import { productFolders, sourceFiles } from './support/source-files.ts';
 
 // The pages say what the code does: each name that a reader may look up has its place, and each
@@ -63,8 +63,8 @@ test('every command has its page, with all of its options', () => {
   const ownPages = ['check-history', 'import'];
   const commands = Object.entries({
     operate: 'cli/main.ts',
-    members: 'cli/members/member-commands.ts',
-    backup: 'cli/backup/backup-commands.ts',
+    members: 'cli/member-commands.ts',
+    backup: 'cli/backup-commands.ts',
   }).flatMap(([topic, file]) =>
     read(file)
       .split(/\.command\('/)

@@ -2,7 +2,8 @@ import { globSync, readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 
 const root = new URL('../', import.meta.url).pathname;
-const product = '{admin,base,cli,history,log-store,mysql-bridge,node,proxy,raft}/**/*.ts';
+const product =
+  '{admin,base,cli,cluster,history,log-store,mysql-bridge,node,proxy,raft,tools}/**/*.ts';
 
 test('each name in docs/glossary.md is a name in the code', () => {
   const known = new Set(globSync(product, { cwd: root }).flatMap(namesIn));

@@ -5,7 +5,7 @@ import { expect, test } from 'vitest';
 // What `docs/hazards.md` and `docs/mysql-facts.md` say is there, and what is cited is on the page.
 
 const root = new URL('../', import.meta.url).pathname;
-const folders = '{admin,base,bench,cli,log-store,mysql-bridge,node,proxy,raft,test}';
+const folders = '{admin,base,bench,cli,cluster,log-store,mysql-bridge,node,proxy,raft,test,tools}';
 const sources = globSync(`${folders}/**/*.ts`, { cwd: root });
 const hazards = readFileSync(`${root}docs/hazards.md`, 'utf8');
 

@@ -10,7 +10,7 @@ import { dataDirectoryArgument } from '../../mysql-bridge/server/left-behind.ts'
 import { parseVersion } from '../../mysql-bridge/server/mysql-version.ts';
 import { defaultTuning, serverConfig } from '../../mysql-bridge/server/server-config.ts';
 import { makeSocketFolder, socketPathFor } from '../../mysql-bridge/server/socket-path.ts';
-import { makeServerIdentity } from '../../node/server-identity.ts';
+import { makeServerIdentity } from '../../node/identity/server-identity.ts';
 import type { Environment, Turn } from '../environment.ts';
 import { BenchError } from '../errors.ts';
 import { type SqlEndpoint, withSql } from '../sql.ts';

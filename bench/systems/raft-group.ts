@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { youngGenerationFlags } from '../../cli/heap-growth.ts';
+import { youngGenerationFlags } from '../../node/heap-growth.ts';
 import { BackgroundProcess } from '../background-process.ts';
 import type { BenchMemberSettings } from '../member-settings.ts';
 import { type PutSystem, type PutTurn, type StartedMember, startMembers } from './put-system.ts';

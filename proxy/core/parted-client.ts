@@ -1,6 +1,6 @@
 import { CommandCode } from '../../mysql-bridge/protocol/constants.ts';
-import { isCheck } from './command-table.ts';
-import { type Run, WireCutter } from './wire-cutter.ts';
+import { isCheck } from './wire/command-table.ts';
+import { type Run, WireCutter } from './wire/wire-cutter.ts';
 
 /** How pools check a session when their driver has no `COM_PING`. */
 const checkStatement = /^(?:\/\*[^*]*\*\/ ?)?select 1;?$/i;

@@ -3,7 +3,7 @@ import type { ToldError } from './guard/command-guard.ts';
 import type { SessionEffect } from './session-types.ts';
 import { statementDigest } from './statement-digest.ts';
 import { refusalOf, type Suspects } from './suspects.ts';
-import type { Run } from './wire-cutter.ts';
+import type { Run } from './wire/wire-cutter.ts';
 
 /** The newest statements that a session has prepared; older ones are never named. */
 const preparedMax = 1000;

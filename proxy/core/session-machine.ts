@@ -1,16 +1,13 @@
 import { assert, assertNever } from '../../base/assert.ts';
 import { CommandCode, wireHeaderBytes } from '../../mysql-bridge/protocol/constants.ts';
 import type { ClientErrorCode } from './client-error.ts';
-import { ClientStream } from './client-stream.ts';
-import { type ClientTls, readCertificateNote, withNote } from './client-tls.ts';
-import { type CommandRule, checkRule, queryRule } from './command-table.ts';
 import { headOf, noHead } from './commit-forecast.ts';
 import type { Sight } from './driver-sight.ts';
 import { endingCode } from './ending.ts';
 import { isShutdown } from './farewell.ts';
 import { CommandGuard, type ToldError } from './guard/command-guard.ts';
-import { GreetingReader, PacketGatherer, readAnswer, readChangeUser } from './login.ts';
-import { ResponseStream } from './response-stream.ts';
+import { type ClientTls, readCertificateNote, withNote } from './login/client-tls.ts';
+import { GreetingReader, PacketGatherer, readAnswer, readChangeUser } from './login/login.ts';
 import type {
   EndCause,
   GateView,
@@ -19,10 +16,13 @@ import type {
   SessionMachineOptions,
   SessionPhase,
 } from './session-types.ts';
-import { StatementCursors } from './statement-cursors.ts';
 import { TransactionSteps } from './transaction-steps.ts';
 import { commandAtStake, mayTake, type Turn } from './turn.ts';
-import type { Run } from './wire-cutter.ts';
+import { ClientStream } from './wire/client-stream.ts';
+import { type CommandRule, checkRule, queryRule } from './wire/command-table.ts';
+import { ResponseStream } from './wire/response-stream.ts';
+import { StatementCursors } from './wire/statement-cursors.ts';
+import type { Run } from './wire/wire-cutter.ts';
 
 /**
  * One session between a client and a server: what passes, what is held, and what is said when it

@@ -1,5 +1,5 @@
 import type { ClientErrorCode } from './client-error.ts';
-import type { ClientTls } from './client-tls.ts';
+import type { ClientTls } from './login/client-tls.ts';
 import type { Suspects } from './suspects.ts';
 
 /**

@@ -1,7 +1,7 @@
 import { fromUtf8 } from '../../base/bytes.ts';
 import { CommandCode } from '../../mysql-bridge/protocol/constants.ts';
 import { beginsWithSet } from './guard/sql-lexer.ts';
-import type { Run } from './wire-cutter.ts';
+import type { Run } from './wire/wire-cutter.ts';
 
 /**
  * As many statements as a server allows by default (`max_prepared_stmt_count`). The oldest one past

@@ -1,9 +1,9 @@
 import { assertNever } from '../../base/assert.ts';
-import type { ClientStream } from './client-stream.ts';
-import { isCheck } from './command-table.ts';
 import type { Stake } from './ending.ts';
-import type { ResponseStream } from './response-stream.ts';
 import type { GateView, Hold, SessionPhase } from './session-types.ts';
+import type { ClientStream } from './wire/client-stream.ts';
+import { isCheck } from './wire/command-table.ts';
+import type { ResponseStream } from './wire/response-stream.ts';
 
 /** Whose turn it is to speak in a session. */
 export interface Turn {

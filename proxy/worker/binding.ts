@@ -1,5 +1,5 @@
 import type { NodeId } from '../../raft/core/types.ts';
-import type { ClientTls } from '../core/client-tls.ts';
+import type { ClientTls } from '../core/login/client-tls.ts';
 import type { PortName } from '../options.ts';
 import type { ProxyTarget, ProxyView } from '../proxy-api.ts';
 import type { EpochKind, SharedGate } from '../shared-gate.ts';

@@ -1,4 +1,4 @@
-import { addressAtServer } from '../core/client-place.ts';
+import { addressAtServer } from '../core/login/client-place.ts';
 
 /** A machine seldom gets or loses an address. */
 const refreshMs = 1000;

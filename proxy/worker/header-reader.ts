@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net';
 import { concatBytes } from '../../base/bytes.ts';
-import { type ClientOrigin, readProxyHeader } from '../core/proxy-header.ts';
+import { type ClientOrigin, readProxyHeader } from '../core/login/proxy-header.ts';
 
 /**
  * Reads the header of the PROXY protocol that a connection begins with. Calls back once, with null

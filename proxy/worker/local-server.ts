@@ -2,18 +2,18 @@ import { assertNever } from '../../base/assert.ts';
 import { sha256 } from '../../base/sha256.ts';
 import { ResponseHeader, wireHeaderBytes } from '../../mysql-bridge/protocol/constants.ts';
 import { tlsRequestFor, withTls } from '../../mysql-bridge/protocol/tls-request.ts';
-import type { Account } from '../core/account-hosts.ts';
+import type { Account } from '../core/login/account-hosts.ts';
 import {
   type Caller,
   hasOwnAccount,
   mayUseAccount,
   needsTls,
   strangerAddress,
-} from '../core/client-place.ts';
-import type { ClientTls } from '../core/client-tls.ts';
-import { KnownPassword } from '../core/known-password.ts';
-import { readAnswer, readChangeUser } from '../core/login.ts';
-import { ServerLogin, type ServerLoginEffect } from '../core/server-login.ts';
+} from '../core/login/client-place.ts';
+import type { ClientTls } from '../core/login/client-tls.ts';
+import { KnownPassword } from '../core/login/known-password.ts';
+import { readAnswer, readChangeUser } from '../core/login/login.ts';
+import { ServerLogin, type ServerLoginEffect } from '../core/login/server-login.ts';
 import { accessDeniedText, encodeClientError } from '../mysql-errors.ts';
 import { LayeredSocket } from './layered-socket.ts';
 import { sealOrNull } from './seal-or-null.ts';

@@ -3,7 +3,7 @@ import { connect, type TLSSocket } from 'node:tls';
 import { codeOf, messageOf } from '../../base/errors.ts';
 import { acceptOptions, dialOptions, type NodeCredentials } from '../../base/node-tls.ts';
 import { beginsTls, TlsAcceptor } from '../../base/tls-acceptor.ts';
-import { type ClientOrigin, writeProxyHeader } from '../core/proxy-header.ts';
+import { type ClientOrigin, writeProxyHeader } from '../core/login/proxy-header.ts';
 import { readHeader } from './header-reader.ts';
 import type { SessionSocket } from './session-socket.ts';
 

@@ -11,7 +11,7 @@ import {
   pemOf,
   withoutEnd,
 } from '../../base/x509.ts';
-import type { PasswordKey } from '../core/server-login.ts';
+import type { PasswordKey } from '../core/login/server-login.ts';
 import type { ServerTrust } from '../options.ts';
 import type { SessionSocket } from './session-socket.ts';
 

@@ -1,6 +1,6 @@
 import { addressText } from '../../base/host.ts';
-import type { ClientTls } from '../core/client-tls.ts';
-import type { ClientOrigin } from '../core/proxy-header.ts';
+import type { ClientTls } from '../core/login/client-tls.ts';
+import type { ClientOrigin } from '../core/login/proxy-header.ts';
 import type { PortName } from '../options.ts';
 import type { SessionSocket } from './session-socket.ts';
 

@@ -1,5 +1,5 @@
-import type { ClientTls } from '../core/client-tls.ts';
 import type { CommitForecast } from '../core/commit-forecast.ts';
+import type { ClientTls } from '../core/login/client-tls.ts';
 
 /**
  * What a session uses of a socket of `node:net`, so that a simulation can carry sessions without

@@ -1,8 +1,8 @@
 import { assertNever } from '../../base/assert.ts';
 import type { LogFields } from '../../base/logger.ts';
-import type { Account } from '../core/account-hosts.ts';
+import type { Account } from '../core/login/account-hosts.ts';
+import type { ClientOrigin } from '../core/login/proxy-header.ts';
 import { Lull } from '../core/lull.ts';
-import type { ClientOrigin } from '../core/proxy-header.ts';
 import { Suspects } from '../core/suspects.ts';
 import { encodeClientError } from '../mysql-errors.ts';
 import type { PortName, ProxyLimits } from '../options.ts';

@@ -1,8 +1,8 @@
 import { assertNever } from '../../base/assert.ts';
 import type { ClientErrorCode } from '../core/client-error.ts';
-import type { ClientTls } from '../core/client-tls.ts';
+import type { ClientTls } from '../core/login/client-tls.ts';
+import type { ClientOrigin } from '../core/login/proxy-header.ts';
 import { PartedClient } from '../core/parted-client.ts';
-import type { ClientOrigin } from '../core/proxy-header.ts';
 import { SessionMachine } from '../core/session-machine.ts';
 import type { EndCause, GateView, SessionEffect, SessionInput } from '../core/session-types.ts';
 import {

@@ -4,7 +4,7 @@ import { assert } from '../../base/assert.ts';
 import { codeOf, messageOf } from '../../base/errors.ts';
 import { plainAddress } from '../../base/ip-address.ts';
 import type { TlsAcceptor } from '../../base/tls-acceptor.ts';
-import type { ClientOrigin } from '../core/proxy-header.ts';
+import type { ClientOrigin } from '../core/login/proxy-header.ts';
 import { type PortName, type ProxyCertificates, portNames } from '../options.ts';
 import { isForwarding } from './binding.ts';
 import { readHeader } from './header-reader.ts';

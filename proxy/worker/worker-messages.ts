@@ -1,5 +1,5 @@
 import type { LogFields } from '../../base/logger.ts';
-import type { Account } from '../core/account-hosts.ts';
+import type { Account } from '../core/login/account-hosts.ts';
 import type { Suspect } from '../core/suspects.ts';
 import type {
   ConfirmedOnce,

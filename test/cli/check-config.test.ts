@@ -2,7 +2,7 @@ import { mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { checkConfig } from '../../cli/check-config.ts';
-import type { Terminal } from '../../cli/terminal.ts';
+import type { Terminal } from '../../tools/text/terminal.ts';
 import { temporaryFolder } from '../support/temporary-folder.ts';
 
 const ports = { raftPort: 1, adminPort: 2, forwardReadWritePort: 3, forwardReadOnlyPort: 4 };

@@ -3,11 +3,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { stringify } from 'yaml';
-import { hostSettings } from '../../cli/hosts/host-settings.ts';
-import { findPredecessor } from '../../cli/members/find-predecessor.ts';
-import { readNodeConfig } from '../../node/config.ts';
+import { readNodeConfig } from '../../node/config/config.ts';
+import { writeMembersFile } from '../../node/config/members-file.ts';
 import { usualMember } from '../../node/member-book.ts';
-import { writeMembersFile } from '../../node/members-file.ts';
+import { hostSettings } from '../../tools/hosts/host-settings.ts';
+import { findPredecessor } from '../../tools/restore/find-predecessor.ts';
 
 let host = '';
 const at = (name: string): string => join(host, name);

@@ -12,7 +12,7 @@ import {
   type LocalClusterOptions,
   planLocalCluster,
   writeLocalCluster,
-} from '../../cli/local-cluster.ts';
+} from '../../tools/local/local-cluster.ts';
 import { eventually } from '../support/eventually.ts';
 import { makeOtherHost } from '../support/other-host.ts';
 import { prepareServers } from '../support/prepare-servers.ts';

@@ -18,7 +18,7 @@ import { StockMySql } from '../support/stock-mysql.ts';
 
 const main = fileURLToPath(new URL('../../cli/main.ts', import.meta.url));
 /** By mydumper 0.10.1 with `--triggers --events --routines --rows=2`, of a MySQL 9.7.4. */
-const dumpFolder = fileURLToPath(new URL('../cli/import/testdata/mydumper', import.meta.url));
+const dumpFolder = fileURLToPath(new URL('../tools/import/testdata/mydumper', import.meta.url));
 const folder = mkdtempSync(join(tmpdir(), 'binraft-import-test-'));
 const passwordFile = join(folder, 'password');
 const password = 'näht "\\ \'1';

@@ -12,7 +12,7 @@ import { homedir, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { defaultCacheDirectory } from '../../cli/install/find-mysql.ts';
+import { defaultCacheDirectory } from '../../tools/install/find-mysql.ts';
 import { basePortOf } from '../support/cluster-ports.ts';
 import { until } from '../support/eventually.ts';
 import { testInstallation } from '../support/mysql-server.ts';

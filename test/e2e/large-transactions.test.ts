@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { readSecret } from '../../node/secret-files.ts';
-import { derivePassword } from '../../node/secrets.ts';
+import { readSecret } from '../../node/config/secret-files.ts';
+import { derivePassword } from '../../node/identity/secrets.ts';
 import { BinraftCluster } from '../support/binraft-cluster.ts';
 import { basePortOf } from '../support/cluster-ports.ts';
 import {

@@ -1,14 +1,14 @@
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { countedBetween, quantileUs } from '../../base/histogram-snapshot.ts';
 import {
   type ClusterLatency,
   type CommitStage,
   commitStages,
   type LatencyReport,
-} from '../../admin/latency-report.ts';
-import type { NodeStatus } from '../../admin/node-status.ts';
-import { countedBetween, quantileUs } from '../../base/histogram-snapshot.ts';
-import { youngGenerationFlags } from '../../cli/heap-growth.ts';
+} from '../../cluster/status/latency-report.ts';
+import type { NodeStatus } from '../../cluster/status/node-status.ts';
+import { youngGenerationFlags } from '../../node/heap-growth.ts';
 import { connectApp } from '../support/app-connection.ts';
 import { BinraftCluster } from '../support/binraft-cluster.ts';
 import { basePortOf } from '../support/cluster-ports.ts';

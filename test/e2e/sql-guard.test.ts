@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { type Connection, createConnection, type RowDataPacket } from 'mysql2/promise';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { socketPathFor } from '../../mysql-bridge/server/socket-path.ts';
-import { readSecret } from '../../node/secret-files.ts';
+import { readSecret } from '../../node/config/secret-files.ts';
 import { connectApp } from '../support/app-connection.ts';
 import { BinraftCluster, type TestNode } from '../support/binraft-cluster.ts';
 import { basePortOf } from '../support/cluster-ports.ts';

@@ -1,5 +1,5 @@
 import { parseArgs } from 'node:util';
-import { tickMsMax, tickMsMin } from '../../node/config-schema.ts';
+import { tickMsMax, tickMsMin } from '../../node/config/config-schema.ts';
 import { workloadNames } from './load/workload.ts';
 import { catalogue, killNemeses, type NemesisEntry } from './nemesis/catalogue.ts';
 

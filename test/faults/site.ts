@@ -1,4 +1,4 @@
-import type { NodeStatus } from '../../admin/node-status.ts';
+import type { NodeStatus } from '../../cluster/status/node-status.ts';
 
 /** A node of the cluster under test, as its clients and an operator on its machine reach it. */
 export interface FaultNode {

@@ -1,6 +1,6 @@
 import { createConnection } from 'mysql2/promise';
 import { expect, test } from 'vitest';
-import { clusterAuthority, tlsIdentity } from '../../node/tls-identity.ts';
+import { clusterAuthority, tlsIdentity } from '../../node/identity/tls-identity.ts';
 import { testServerIdentity } from '../support/mysql-server.ts';
 import { accountBy, serve, startAppServer, startProxy } from './proxy-support.ts';
 

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { portsUsed } from '../../bench/ports.ts';
-import { checkPortsFree } from '../../cli/ports.ts';
+import { checkPortsFree } from '../../node/ports.ts';
 import { eventually } from '../support/eventually.ts';
 import { processesNaming } from '../support/processes.ts';
 import { findSysbench } from '../support/sysbench.ts';

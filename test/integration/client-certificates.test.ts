@@ -11,8 +11,8 @@ import {
   type Signer,
   withoutEnd,
 } from '../../base/x509.ts';
-import { makeNodeCredentials } from '../../node/node-credentials.ts';
-import { clusterAuthority, tlsIdentity } from '../../node/tls-identity.ts';
+import { makeNodeCredentials } from '../../node/identity/node-credentials.ts';
+import { clusterAuthority, tlsIdentity } from '../../node/identity/tls-identity.ts';
 import type { TlsIdentity } from '../../proxy/options.ts';
 import { nodeId } from '../../raft/core/types.ts';
 import { type TestMySql, testServerIdentity } from '../support/mysql-server.ts';

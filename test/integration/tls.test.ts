@@ -10,7 +10,7 @@ import { beforeAll, expect, test } from 'vitest';
 import { ByteWriter, concatBytes, utf8 } from '../../base/bytes.ts';
 import { codeOf } from '../../base/errors.ts';
 import { Capability } from '../../mysql-bridge/protocol/constants.ts';
-import { clusterAuthority, tlsIdentity, writeAuthority } from '../../node/tls-identity.ts';
+import { clusterAuthority, tlsIdentity, writeAuthority } from '../../node/identity/tls-identity.ts';
 import type { TlsIdentity } from '../../proxy/options.ts';
 import { testInstallation } from '../support/mysql-server.ts';
 import { MemoryWatch } from '../support/process-memory.ts';

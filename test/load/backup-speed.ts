@@ -3,7 +3,7 @@ import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { assert } from '../../base/assert.ts';
-import { renderTable } from '../../cli/table.ts';
+import { renderTable } from '../../tools/text/table.ts';
 import { connectApp } from '../support/app-connection.ts';
 import { BinraftCluster } from '../support/binraft-cluster.ts';
 import { runMySqlClient } from '../support/mysql-client.ts';

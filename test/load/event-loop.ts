@@ -1,5 +1,5 @@
 import { parseArgs } from 'node:util';
-import { renderTable } from '../../cli/table.ts';
+import { renderTable } from '../../tools/text/table.ts';
 import { connectApp } from '../support/app-connection.ts';
 import { BinraftCluster } from '../support/binraft-cluster.ts';
 import { type EventLoopDelay, fetchMetrics, sampleNode } from '../support/node-metrics.ts';

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { assert } from '../../base/assert.ts';
 import { SeededRandom } from '../../base/random.ts';
-import { renderTable } from '../../cli/table.ts';
+import { renderTable } from '../../tools/text/table.ts';
 import { BinraftCluster } from '../support/binraft-cluster.ts';
 import { runMySqlClient } from '../support/mysql-client.ts';
 import { runCommand } from '../support/run-command.ts';

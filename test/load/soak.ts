@@ -1,6 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
-import { renderTable } from '../../cli/table.ts';
+import { renderTable } from '../../tools/text/table.ts';
 import { BinraftCluster } from '../support/binraft-cluster.ts';
 import { diskUseOf, type NodeSample, sampleNode } from '../support/node-metrics.ts';
 import { MixedLoad } from './mixed-load.ts';

@@ -1,8 +1,8 @@
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
-import { renderTable } from '../../cli/table.ts';
 import { bytesOfTables } from '../../mysql-bridge/server/data-folder.ts';
+import { renderTable } from '../../tools/text/table.ts';
 import { connectApp, runAsApp } from '../support/app-connection.ts';
 import { BinraftCluster } from '../support/binraft-cluster.ts';
 import { eventually } from '../support/eventually.ts';

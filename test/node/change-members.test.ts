@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { changeMembers } from '../../node/change-members.ts';
-import type { MemberConfig } from '../../node/config-schema.ts';
+import type { MemberConfig } from '../../node/config/config-schema.ts';
 import { logIndex, nodeId } from '../../raft/core/types.ts';
 import {
   MembershipRefusedError,

@@ -7,14 +7,14 @@ import { type AdminHost, AdminServer } from '../../admin/admin-server.ts';
 import type { RetireOrder } from '../../admin/retire-route.ts';
 import { SystemClock } from '../../base/clock.ts';
 import { type Logger, silentLogger } from '../../base/logger.ts';
-import { adminAccess } from '../../node/admin-access.ts';
-import { usualMember } from '../../node/member-book.ts';
-import { makeNodeCredentials } from '../../node/node-credentials.ts';
 import {
   type Predecessor,
   readPredecessor,
   writePredecessor,
-} from '../../node/predecessor-file.ts';
+} from '../../node/directory/predecessor-file.ts';
+import { adminAccess } from '../../node/identity/admin-access.ts';
+import { makeNodeCredentials } from '../../node/identity/node-credentials.ts';
+import { usualMember } from '../../node/member-book.ts';
 import { PredecessorWatch } from '../../node/predecessor-watch.ts';
 import { eventually } from '../support/eventually.ts';
 import { lowPort } from '../support/low-port.ts';

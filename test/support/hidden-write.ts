@@ -1,4 +1,4 @@
-import type { NodeStatus } from '../../admin/node-status.ts';
+import type { NodeStatus } from '../../cluster/status/node-status.ts';
 import type { TestNode } from './binraft-cluster.ts';
 import { kill, pause } from './processes.ts';
 import { connectRoot } from './root-connection.ts';

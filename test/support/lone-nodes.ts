@@ -5,15 +5,15 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { type Connection, createConnection } from 'mysql2/promise';
 import { parse, stringify } from 'yaml';
-import type { NodeStatus } from '../../admin/node-status.ts';
 import { addressText } from '../../base/host.ts';
-import { joined } from '../../cli/kept-settings.ts';
+import type { NodeStatus } from '../../cluster/status/node-status.ts';
+import { joined } from '../../tools/local/kept-settings.ts';
 import {
   type LocalClusterOptions,
   localPorts,
   planLocalCluster,
   writeLocalCluster,
-} from '../../cli/local-cluster.ts';
+} from '../../tools/local/local-cluster.ts';
 import { eventually } from './eventually.ts';
 import { prepareServers } from './prepare-servers.ts';
 import { isDead, kill, lifeOf, processesNaming } from './processes.ts';

@@ -6,17 +6,17 @@ import { type Connection, createConnection } from 'mysql2/promise';
 import { SystemClock } from '../../base/clock.ts';
 import { codeOf } from '../../base/errors.ts';
 import { type Logger, silentLogger } from '../../base/logger.ts';
-import { defaultCacheDirectory, findMySql } from '../../cli/install/find-mysql.ts';
-import { withLockFile } from '../../cli/install/lock-file.ts';
 import { type AccountRow, readAccounts } from '../../mysql-bridge/server/account-rows.ts';
 import { pathExists } from '../../mysql-bridge/server/machine.ts';
 import type { InternalAccount, MySqlInstallation } from '../../mysql-bridge/server/mysql-server.ts';
 import { MysqldProcess } from '../../mysql-bridge/server/mysqld-process.ts';
 import { defaultTuning, type ServerTuning } from '../../mysql-bridge/server/server-config.ts';
 import { SqlConnection } from '../../mysql-bridge/server/sql-connection.ts';
-import { internalUser } from '../../node/proxy-options.ts';
-import { derivePassword } from '../../node/secrets.ts';
-import { makeServerIdentity, type ServerIdentity } from '../../node/server-identity.ts';
+import { derivePassword } from '../../node/identity/secrets.ts';
+import { makeServerIdentity, type ServerIdentity } from '../../node/identity/server-identity.ts';
+import { internalUser } from '../../node/wiring/proxy-options.ts';
+import { defaultCacheDirectory, findMySql } from '../../tools/install/find-mysql.ts';
+import { withLockFile } from '../../tools/install/lock-file.ts';
 import { lowPort } from './low-port.ts';
 
 // A real mysqld for a test in about a second: the first test of a machine makes an initialised data

@@ -1,6 +1,6 @@
 import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import type { NodeStatus } from '../../admin/node-status.ts';
+import type { NodeStatus } from '../../cluster/status/node-status.ts';
 import { memoryOf, openHandlesOf } from './process-memory.ts';
 
 /**

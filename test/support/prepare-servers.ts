@@ -1,6 +1,6 @@
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
-import { isClaimed, writePrivateFile } from '../../cli/data-folder.ts';
+import { isClaimed, writePrivateFile } from '../../node/directory/data-folder.ts';
 import { copyInitialised, testClusterSecret } from './mysql-server.ts';
 
 /**

@@ -10,8 +10,10 @@ export const productFolders: readonly string[] = [
   'mysql-bridge',
   'backup',
   'proxy',
+  'cluster',
   'admin',
   'node',
+  'tools',
   'cli',
   'history',
 ];

@@ -1,5 +1,5 @@
 import { createConnection, type RowDataPacket } from 'mysql2/promise';
-import type { NodeStatus } from '../../admin/node-status.ts';
+import type { NodeStatus } from '../../cluster/status/node-status.ts';
 import { eventually } from './eventually.ts';
 import type { WriteHistory } from './workload.ts';
 

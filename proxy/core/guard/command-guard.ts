@@ -8,11 +8,11 @@ import { isErr, readErr, writeErr } from '../../../mysql-bridge/protocol/err-pac
 import { encodePacket } from '../../../mysql-bridge/protocol/packet-writer.ts';
 import { skipQueryAttributes } from '../../../mysql-bridge/protocol/query-attributes.ts';
 import type { ClientErrorCode } from '../client-error.ts';
-import { type CommandRule, judgeCommand } from '../command-table.ts';
 import { RunningStatement } from '../running-statement.ts';
 import type { SessionEffect } from '../session-types.ts';
 import type { Suspects } from '../suspects.ts';
-import type { Run } from '../wire-cutter.ts';
+import { type CommandRule, judgeCommand } from '../wire/command-table.ts';
+import type { Run } from '../wire/wire-cutter.ts';
 import { withoutAnsi } from './ansi-mode.ts';
 import { KeyChange, mayBeWritten } from './key-change.ts';
 import type { Refusal } from './refusal.ts';

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { NodeStatus } from '../../../admin/node-status.ts';
+import type { NodeStatus } from '../../../cluster/status/node-status.ts';
 import { nodeStatus } from '../../support/node-status.ts';
 import { replaysEnded } from './convergence.ts';
 

@@ -1,6 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import type { NodeStatus } from '../../../admin/node-status.ts';
 import { messageOf } from '../../../base/errors.ts';
+import type { NodeStatus } from '../../../cluster/status/node-status.ts';
 import { isSettled } from '../../support/binraft-cluster.ts';
 import { statusDifferences } from '../../support/verify.ts';
 import { type Check, simpleCheck } from './check.ts';

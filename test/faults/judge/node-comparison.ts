@@ -1,6 +1,6 @@
 import { messageOf } from '../../../base/errors.ts';
-import { requestCheck } from '../../../cli/request-check.ts';
 import type { CheckReport } from '../../../mysql-bridge/compare/check-report.ts';
+import { requestCheck } from '../../../tools/client/request-check.ts';
 import { type Check, simpleCheck } from './check.ts';
 
 /**

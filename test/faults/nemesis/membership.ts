@@ -1,6 +1,6 @@
-import type { MemberRequest } from '../../../admin/member-change.ts';
 import { assert } from '../../../base/assert.ts';
 import { readAddress } from '../../../base/host.ts';
+import type { MemberRequest } from '../../../cluster/member-change.ts';
 import { eventually } from '../../support/eventually.ts';
 import { requestMemberChange } from '../../support/request-member-change.ts';
 import type { FaultSite } from '../site.ts';

@@ -1,4 +1,4 @@
-import type { NodeStatus } from '../../../admin/node-status.ts';
+import type { NodeStatus } from '../../../cluster/status/node-status.ts';
 import { eventually } from '../../support/eventually.ts';
 import type { FaultSite } from '../site.ts';
 

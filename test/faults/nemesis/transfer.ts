@@ -1,5 +1,5 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import { requestTransfer } from '../../../cli/request-transfer.ts';
+import { requestTransfer } from '../../../tools/client/request-transfer.ts';
 import type { FaultSite } from '../site.ts';
 import type { Nemesis, StruckFault } from './nemesis.ts';
 import { servingLeader } from './serving-leader.ts';

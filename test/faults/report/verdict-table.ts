@@ -1,4 +1,4 @@
-import { renderTable, type Style } from '../../../cli/table.ts';
+import { renderTable, type Style } from '../../../tools/text/table.ts';
 import type { Check } from '../judge/check.ts';
 import type { JudgedRun } from '../judge/judge-run.ts';
 import { faultsByNemesis, gapsText, outcomeWord, type RunSummary, summaryOf } from './summary.ts';

@@ -1,7 +1,10 @@
 import { mkdirSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { parse, stringify } from 'yaml';
-import { writePrivateFile } from '../../../cli/data-folder.ts';
+import { readSecret } from '../../../node/config/secret-files.ts';
+import { writePrivateFile } from '../../../node/directory/data-folder.ts';
+import { derivePassword } from '../../../node/identity/secrets.ts';
+import { usualMember } from '../../../node/member-book.ts';
 import {
   type LocalClusterOptions,
   type LocalNode,
@@ -10,10 +13,7 @@ import {
   planLocalCluster,
   writeClusterAuthority,
   writeLocalCluster,
-} from '../../../cli/local-cluster.ts';
-import { usualMember } from '../../../node/member-book.ts';
-import { readSecret } from '../../../node/secret-files.ts';
-import { derivePassword } from '../../../node/secrets.ts';
+} from '../../../tools/local/local-cluster.ts';
 import type { FaultNode } from '../site.ts';
 
 /** A minute of a run is a day in the life of a cluster. */

@@ -46,7 +46,11 @@ export const peopleMutations: readonly Mutation[] = [
     breaks:
       'A node whose `node.yaml` names nobody else is a cluster of its own, whatever its log says.',
     edits: [
-      { file: 'node/known-members.ts', find: '  if (isSame) return;\n', replace: '  return;\n' },
+      {
+        file: 'node/config/known-members.ts',
+        find: '  if (isSame) return;\n',
+        replace: '  return;\n',
+      },
       {
         file: state,
         find: 'this.memberships.restoreEntries(restored.membershipEntries);',

@@ -177,7 +177,7 @@ export const proxyMutations: readonly Mutation[] = [
     breaks: 'Read-only sessions are sent to the local server while it is the primary.',
     edits: [
       {
-        file: 'node/proxy-view.ts',
+        file: 'node/status/proxy-view.ts',
         find: "if (role.kind === 'replica') return",
         replace: "if (role.kind === 'replica' || role.kind === 'primary') return",
       },

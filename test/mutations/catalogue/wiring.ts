@@ -23,7 +23,7 @@ export const wiringMutations: readonly Mutation[] = [
     breaks: 'The cut is told that every transaction of a binlog is committed.',
     edits: [
       {
-        file: 'node/bridge-wiring.ts',
+        file: 'node/wiring/bridge-wiring.ts',
         find: '        isCommitted,\n',
         replace: '        isCommitted: () => true,\n',
       },
@@ -37,7 +37,7 @@ export const wiringMutations: readonly Mutation[] = [
     breaks: 'A GTID that the log has is only known to the dump under which it was proposed.',
     edits: [
       {
-        file: 'node/bridge-wiring.ts',
+        file: 'node/wiring/bridge-wiring.ts',
         find: 'isLogged: (gtid) => ledger.hasTransaction(gtid),',
         replace: 'isLogged: () => false,',
       },

@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { bytesEqual, concatBytes } from '../../../base/bytes.ts';
 import { CommandCode, ServerStatus } from '../../../mysql-bridge/protocol/constants.ts';
-import { isCheck } from '../../../proxy/core/command-table.ts';
+import { isCheck } from '../../../proxy/core/wire/command-table.ts';
 import { SessionUnderTest } from './session-under-test.ts';
 import { classic, command, modern, query, Response } from './wire.ts';
 

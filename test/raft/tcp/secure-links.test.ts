@@ -8,8 +8,8 @@ import {
   makeNodeCredentials,
   type NodeCredentials,
   nodeOf,
-} from '../../../node/node-credentials.ts';
-import { ruleAfter } from '../../../node/plain-links.ts';
+} from '../../../node/identity/node-credentials.ts';
+import { ruleAfter } from '../../../node/identity/plain-links.ts';
 import type { Message } from '../../../raft/core/messages.ts';
 import { logIndex, type NodeId, term } from '../../../raft/core/types.ts';
 import type {

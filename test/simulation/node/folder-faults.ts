@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Random } from '../../../base/random.ts';
-import type { MemberConfig } from '../../../node/config-schema.ts';
+import type { MemberConfig } from '../../../node/config/config-schema.ts';
 import { pickFrom } from '../kernel/random-streams.ts';
 import { entryOnDisk } from '../kernel/sim-log-disk.ts';
 import { type FaultTable, strikeOf } from './fault-table.ts';

@@ -1,4 +1,4 @@
-import type { MemberConfig } from '../../../node/config-schema.ts';
+import type { MemberConfig } from '../../../node/config/config-schema.ts';
 import { isVoting, type Member, type Membership } from '../../../raft/core/membership.ts';
 import type { NodeId } from '../../../raft/core/types.ts';
 import type { RaftNode } from '../../../raft/index.ts';

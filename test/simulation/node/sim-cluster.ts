@@ -1,7 +1,7 @@
 import { codeOf } from '../../../base/errors.ts';
 import type { RoleState } from '../../../mysql-bridge/role/core/role-types.ts';
-import type { MemberConfig } from '../../../node/config-schema.ts';
-import { deriveServerId } from '../../../node/secrets.ts';
+import type { MemberConfig } from '../../../node/config/config-schema.ts';
+import { deriveServerId } from '../../../node/identity/secrets.ts';
 import { portNames } from '../../../proxy/options.ts';
 import { type Member, voterMember } from '../../../raft/core/membership.ts';
 import type { Message } from '../../../raft/core/messages.ts';

@@ -2,7 +2,11 @@ import { codeOf, messageOf } from '../../../base/errors.ts';
 import type { Bridge, TransferOutcome } from '../../../mysql-bridge/role/bridge.ts';
 import type { RoleState } from '../../../mysql-bridge/role/core/role-types.ts';
 import type { MySqlInstallation } from '../../../mysql-bridge/server/mysql-server.ts';
-import { type MemberConfig, type NodeConfig, nodeSchema } from '../../../node/config-schema.ts';
+import {
+  type MemberConfig,
+  type NodeConfig,
+  nodeSchema,
+} from '../../../node/config/config-schema.ts';
 import { Node } from '../../../node/node.ts';
 import { Witness } from '../../../node/witness.ts';
 import type { World } from '../../../node/world.ts';

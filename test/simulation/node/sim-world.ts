@@ -1,7 +1,7 @@
 import type { CheckpointFiles } from '../../../mysql-bridge/ledger/ledger-checkpoint.ts';
 import type { SnapshotLimits } from '../../../mysql-bridge/snapshot/snapshot-parts.ts';
-import type { NodeConfig } from '../../../node/config-schema.ts';
-import { checkMembers } from '../../../node/known-members.ts';
+import type { NodeConfig } from '../../../node/config/config-schema.ts';
+import { checkMembers } from '../../../node/config/known-members.ts';
 import type { NodeLogStore, World } from '../../../node/world.ts';
 import type { ConfirmedOnce, ReadMode } from '../../../proxy/options.ts';
 import type { RaftConfig } from '../../../raft/core/config.ts';

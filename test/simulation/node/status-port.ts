@@ -1,6 +1,10 @@
 import type { AdminServerOptions } from '../../../admin/admin-server.ts';
-import type { ClusterStatus, MemberStatus, NodeStatus } from '../../../admin/node-status.ts';
 import { after } from '../../../base/clock.ts';
+import type {
+  ClusterStatus,
+  MemberStatus,
+  NodeStatus,
+} from '../../../cluster/status/node-status.ts';
 import type { Donation } from '../../../mysql-bridge/snapshot/core/donor-choice.ts';
 import type { SnapshotLabel } from '../../../mysql-bridge/snapshot/core/snapshot-status.ts';
 import type { SnapshotCopy } from '../../../mysql-bridge/snapshot/snapshot-files.ts';

@@ -1,0 +1,126 @@
+import type { AdminServer } from '../admin/admin-server.ts';
+import type { Clock } from '../base/clock.ts';
+import type { Logger } from '../base/logger.ts';
+import type { MySqlServer } from '../mysql-bridge/server/mysql-server.ts';
+import type { NodeProxy } from '../proxy/index.ts';
+import type { StatementNews } from '../proxy/options.ts';
+import { DeadlyStatements } from './deadly-statements.ts';
+import type { StatementRequest, SuspectStatement } from './status/statement-news.ts';
+
+/** What sessions lost so shortly before a server was seen to end, they lost by it. */
+const beforeMs = 5000;
+/** So long the last of them may take to say so. */
+const afterMs = 1000;
+/** Those that say so together are told together. */
+const gatherMs = 5;
+const cutsMax = 10_000;
+const expiryMs = 10_000;
+
+export interface StatementWatchOptions {
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly server: Pick<MySqlServer, 'onExit'>;
+  /** Its sessions watch and refuse statements. */
+  readonly proxy: Pick<NodeProxy, 'setSuspects'>;
+  /** Tells all other nodes: the statement may come to any of them next. */
+  readonly admin: Pick<AdminServer, 'tellStatements'>;
+}
+
+/**
+ * Finds which statements ran when this node's server died, and keeps those that did so twice in the
+ * cluster from the next server.
+ */
+export class StatementWatch {
+  readonly #options: StatementWatchOptions;
+  readonly #deadly = new DeadlyStatements();
+  #cuts: { readonly digest: string; readonly atMs: number }[] = [];
+  readonly #stops: readonly (() => void)[];
+
+  constructor(options: StatementWatchOptions) {
+    this.#options = options;
+    this.#stops = [
+      options.server.onExit((exit) => {
+        // Who asks a server to end, by SHUTDOWN say, did no harm to it.
+        if (exit.isSudden === true && exit.status !== 0) void this.#serverDied();
+      }, 'at-once'),
+      // A refusal ends without anybody saying so.
+      options.clock.every(expiryMs, () => {
+        if (this.#deadly.all.length > 0) this.#merge([]);
+      }),
+    ];
+  }
+
+  /** Those that do not pass now. */
+  get refused(): readonly SuspectStatement[] {
+    return this.#deadly.refused(this.#options.clock.wallMs());
+  }
+
+  close(): void {
+    for (const stop of this.#stops) stop();
+  }
+
+  /** What a session of this node tells. */
+  hear({ kind, digest }: StatementNews): void {
+    if (kind === 'ended') {
+      this.#clear(digest);
+      this.#options.admin.tellStatements({ kind: 'allow', digest });
+      return;
+    }
+    if (this.#cuts.length >= cutsMax) return;
+    this.#cuts.push({ digest, atMs: this.#options.clock.monotonicMs() });
+  }
+
+  /**
+   * The next leader may serve within a fraction of a second: what is known is told at once, and the
+   * rest as it comes.
+   */
+  async #serverDied(): Promise<void> {
+    const { clock } = this.#options;
+    const diedMs = clock.monotonicMs();
+    let blamed = this.#blame(diedMs, new Set());
+    while (clock.monotonicMs() - diedMs < afterMs) {
+      await clock.delay(gatherMs);
+      blamed = blamed.union(this.#blame(diedMs, blamed));
+    }
+  }
+
+  /**
+   * Counts one death for each statement that was cut by it, but for those that it was counted for
+   * already.
+   */
+  #blame(diedMs: number, already: ReadonlySet<string>): ReadonlySet<string> {
+    const { clock, logger, admin } = this.#options;
+    const near = this.#cuts.filter(({ atMs }) => atMs >= diedMs - beforeMs);
+    this.#cuts = [];
+    const digests = new Set(near.map(({ digest }) => digest).filter((one) => !already.has(one)));
+    if (digests.size === 0) return digests;
+    this.#deadly.died([...digests], clock.wallMs());
+    const suspects = this.#deadly.all.filter(({ digest }) => digests.has(digest));
+    this.#publish();
+    admin.tellStatements({ kind: 'suspects', suspects });
+    logger.warn('server-died-with', { statements: suspects.slice(0, 20) });
+    return digests;
+  }
+
+  /** What another node, or an operator, says. */
+  take(request: StatementRequest): void {
+    if (request.kind === 'allow') this.#clear(request.digest);
+    else this.#merge(request.suspects);
+  }
+
+  #clear(digest: string): void {
+    if (this.#deadly.clear(digest)) this.#publish();
+  }
+
+  #merge(suspects: readonly SuspectStatement[]): void {
+    this.#deadly.merge(suspects, this.#options.clock.wallMs());
+    this.#publish();
+  }
+
+  #publish(): void {
+    const refused = new Set(this.refused.map(({ digest }) => digest));
+    this.#options.proxy.setSuspects(
+      this.#deadly.all.map(({ digest }) => ({ digest, isRefused: refused.has(digest) })),
+    );
+  }
+}

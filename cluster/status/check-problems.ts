@@ -1,0 +1,33 @@
+import type { CheckDifference } from '../../mysql-bridge/compare/check-report.ts';
+import type { NodeStatus } from './node-status.ts';
+import { type Problem, problemOf } from './problems.ts';
+
+/**
+ * What the newest comparison of all nodes left to a person: a follower that builds its server anew
+ * is none of it.
+ */
+export function checkProblems(statuses: readonly NodeStatus[]): Problem[] {
+  const reports = statuses.flatMap(({ check }) =>
+    check === undefined || check.last === null ? [] : [check.last],
+  );
+  const newest = reports.toSorted((left, right) => right.endedAt.localeCompare(left.endedAt))[0];
+  if (newest === undefined) return [];
+  const { differences, notCompared, rebuilds, nodes } = newest;
+  const isCared = ({ odd, verdict }: CheckDifference): boolean =>
+    verdict === 'followers-odd' &&
+    odd.every((id) => rebuilds.some(({ node, refusal }) => node === id && refusal === null));
+  const open = differences.filter((difference) => !isCared(difference));
+  return [
+    ...open.map(({ odd, what, name, keys, verdict }) => {
+      const where = keys === null ? '' : `, first at ${keys}`;
+      const whom =
+        verdict === 'undecided' ? 'no two agree for most nodes' : 'most nodes differ from it';
+      const text = `${whom} in the ${what} of ${name}${where}`;
+      return problemOf({ code: 'nodes-differ', nodes: odd, text });
+    }),
+    ...notCompared.flatMap(({ name, reason }) => {
+      const text = `${name} could not be compared: ${reason}`;
+      return name === null ? [] : [problemOf({ code: 'not-compared', nodes, text })];
+    }),
+  ];
+}

@@ -1,0 +1,45 @@
+import type { Clock } from '../base/clock.ts';
+import type { Logger } from '../base/logger.ts';
+import type { Bridge } from '../mysql-bridge/role/bridge.ts';
+import type { ClusterStatus } from './status/node-status.ts';
+import { chooseSuccessor } from './status/successor.ts';
+import { olderThan } from './status/version-order.ts';
+
+/** A transfer that fails has held statements up for seconds. */
+const retryMs = 60_000;
+const takeOverMsMax = 2000;
+
+/** While MySQL is upgraded, leaves leadership to a node that has the older one. */
+export class VersionWatch {
+  readonly #parts: VersionWatchParts;
+  #failedMs = Number.NEGATIVE_INFINITY;
+
+  constructor(parts: VersionWatchParts) {
+    this.#parts = parts;
+  }
+
+  look(cluster: ClusterStatus): void {
+    const { bridge, clock, logger } = this.#parts;
+    const self = cluster.askedNode;
+    const older = olderThan(cluster, self);
+    const target = older?.mysql.role === 'replica' ? older.node : null;
+    bridge.letOthersGoFirst(target !== null);
+    if (
+      target === null ||
+      bridge.state.kind !== 'primary' ||
+      clock.monotonicMs() - this.#failedMs < retryMs
+    )
+      return;
+    if (chooseSuccessor(cluster.nodes, { self, target, takeOverMsMax }).kind === 'none') return;
+    void bridge.transfer(target).then(({ outcome, reason }) => {
+      if (outcome !== 'handed-over') this.#failedMs = clock.monotonicMs();
+      logger.warn('transfer-to-older-mysql', { target, outcome, reason });
+    });
+  }
+}
+
+interface VersionWatchParts {
+  readonly bridge: Pick<Bridge, 'letOthersGoFirst' | 'state' | 'transfer'>;
+  readonly clock: Clock;
+  readonly logger: Logger;
+}

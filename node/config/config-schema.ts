@@ -1,0 +1,227 @@
+import { availableParallelism } from 'node:os';
+import { z } from 'zod';
+import { isHost } from '../../base/host.ts';
+import { isNetwork } from '../../proxy/worker/networks.ts';
+import { isNodeId } from '../../raft/core/types.ts';
+import { membersMax } from './member-issues.ts';
+
+/**
+ * How many threads carry client traffic unless the settings say it: mysqld and the node's main
+ * thread need processors, too, and one thread with more sessions makes fewer system calls than two
+ * with half of them.
+ */
+export function proxyWorkersOf(processors: number): number {
+  return Math.min(4, Math.max(1, Math.floor(processors / 2)));
+}
+
+export const tickMsMin = 5;
+export const tickMsMax = 1000;
+
+const port = z.int().min(1).max(65_535);
+const host = z
+  .string()
+  .max(253)
+  .refine(isHost, 'an IP address or a host name, without http://, port or brackets');
+const nodeIdText = z.string().refine(isNodeId, 'lower-case letters, digits and dashes, at most 32');
+const userName = z.string().min(1).max(32);
+
+export const memberSchema = z
+  .strictObject({
+    /** Names the node for ever. */
+    id: nodeIdText,
+    /** Where the other nodes reach it. */
+    host,
+    raftPort: port,
+    adminPort: port,
+    /** Where other nodes send the sessions of their read-write port, while this one leads. */
+    forwardReadWritePort: port,
+    /** Where other nodes send the sessions of their read-only port, while this one follows. */
+    forwardReadOnlyPort: port,
+  })
+  .readonly();
+
+/** One member of the cluster, equal on all nodes. */
+export type MemberConfig = z.output<typeof memberSchema>;
+
+const timingsSchema = z
+  .strictObject({
+    /** Length of a Raft tick. */
+    tickMs: z.int().min(tickMsMin).max(tickMsMax).default(25),
+    heartbeatTicks: z.int().min(1).max(100).default(4),
+    electionTicksMin: z.int().min(3).max(1000).default(20),
+    electionTicksMax: z.int().min(4).max(2000).default(40),
+  })
+  .refine((timings) => timings.electionTicksMin > 2 * timings.heartbeatTicks, {
+    path: ['electionTicksMin'],
+    message: 'must be more than twice heartbeatTicks: one lost heartbeat is no reason to campaign',
+  })
+  .refine((timings) => timings.electionTicksMax > timings.electionTicksMin, {
+    path: ['electionTicksMax'],
+    message: 'must be above electionTicksMin, or nodes campaign at the same moment',
+  })
+  .readonly();
+
+const accountSchema = z
+  .strictObject({ user: userName, passwordFile: z.string().min(1) })
+  .readonly();
+
+/** An account by name, its password in a file of mode 600. */
+export type AccountConfig = z.output<typeof accountSchema>;
+
+export const nodeSchema = z
+  .strictObject({
+    // Equal on all nodes; a fingerprint of these four is compared at every connection between
+    // nodes.
+    clusterId: z.string().regex(/^[A-Za-z0-9-]{8,64}$/, '8 to 64 letters, digits and dashes'),
+    members: z.array(memberSchema).min(1).max(membersMax).readonly(),
+    timings: timingsSchema.prefault({}),
+    /**
+     * `read-index` asks a quorum before each answer; `lease` trusts the leader's clock for a while.
+     */
+    reads: z.enum(['read-index', 'lease']).default('read-index'),
+
+    /** Followers that commits do not wait for get their entries once per tick. */
+    thrifty: z.boolean().default(true),
+
+    /** Members that vote and keep the log, and run no MySQL. */
+    witnesses: z.array(nodeIdText).max(membersMax).readonly().default([]),
+
+    // This node's own.
+    /** It is none of those that the cluster began with, and waits until it is added. */
+    newcomer: z.boolean().default(false),
+    node: nodeIdText,
+    dataDirectory: z.string().min(1),
+    listen: z
+      .strictObject({
+        /** Address of all listeners. Loopback unless you mean otherwise: nodes talk without TLS. */
+        host: host.default('127.0.0.1'),
+        readWritePort: port,
+        readOnlyPort: port,
+        binlogPort: port,
+      })
+      .readonly(),
+    mysql: z
+      .strictObject({
+        /** mysqld to run; empty finds one: on PATH, or one fetched earlier. */
+        mysqld: z.string().default(''),
+        /** Loopback only. */
+        port,
+        adminPort: port,
+        /** A primary without names of time zones takes them from its machine, for all nodes. */
+        timeZones: z.boolean().default(false),
+        /** The server keeps all statistics that MySQL keeps by default. */
+        statistics: z.boolean().default(false),
+        bufferPoolMiB: z.int().min(5).max(1_048_576).default(128),
+        /** Further mysqld options, by name. Those that safety depends on are refused. */
+        options: z
+          .record(z.string(), z.union([z.string(), z.number(), z.boolean()]))
+          .readonly()
+          .default({}),
+        /** A mysqld that does not answer `SELECT 1` for this long is given up. */
+        probeTimeoutMs: z.int().min(200).max(60_000).default(3000),
+        diskTimeoutMs: z.int().min(1000).max(600_000).default(5000),
+        /** For so long a session on a replica may keep it from applying the log. */
+        readerHoldMs: z.int().min(0).max(86_400_000).default(30_000),
+      })
+      .readonly(),
+    accounts: z
+      .strictObject({
+        /**
+         * Shared secret of the cluster; the passwords nodes use among themselves are derived from
+         * it.
+         */
+        clusterSecretFile: z.string().min(1),
+        /**
+         * Created by the first primary, for applications: all data and schema privileges, no
+         * administrative ones.
+         */
+        app: accountSchema.nullable().default(null),
+        /**
+         * Created like it, for people: accounts and grants too, and nothing that the cluster lives
+         * by.
+         */
+        administrator: accountSchema.nullable().default(null),
+        /** May read the binlog port: for stock replicas and mysqlbinlog. */
+        binlog: accountSchema.nullable().default(null),
+      })
+      .readonly(),
+    admin: z
+      .strictObject({
+        /** Who may read without a password: everybody, or who is on this machine. */
+        openReads: z.enum(['everywhere', 'loopback']).default('everywhere'),
+      })
+      .readonly()
+      .prefault({}),
+    /** The certificate that clients see, in place of one of the cluster's own authority. */
+    tls: z
+      .strictObject({
+        /** PEM, followed by the certificates that lead to its authority. */
+        certificateFile: z.string().min(1),
+        /** PEM. */
+        keyFile: z.string().min(1),
+      })
+      .readonly()
+      .nullable()
+      .default(null),
+    /** PEM: who has signed the certificates of clients. They are asked for none without it. */
+    clientAuthorityFile: z.string().min(1).nullable().default(null),
+    /** Who says for whom it connects, by the PROXY protocol: load balancers. */
+    proxyProtocol: z
+      .strictObject({
+        networks: z
+          .array(z.string().refine(isNetwork, 'an IP address, or a network such as 10.0.0.0/24'))
+          .max(1000)
+          .readonly()
+          .default([]),
+      })
+      .readonly()
+      .prefault({}),
+    proxy: z
+      .strictObject({
+        /** Threads that carry client traffic. */
+        workers: z.int().min(1).max(64).default(proxyWorkersOf(availableParallelism())),
+        sessionsMax: z.int().min(1).max(65_536).default(1000),
+        /** A new connection waits this long for a primary before it gets an error. */
+        failoverWaitMs: z.int().min(0).max(600_000).default(10_000),
+        loginTimeoutMs: z.int().min(100).max(600_000).default(9000),
+        /** 0: idle sessions are left to mysqld's `wait_timeout`. */
+        idleTimeoutMs: z.int().min(0).default(0),
+        /** Accounts whose transactions are confirmed once, at their end. */
+        confirmOnce: z
+          .union([z.literal('all'), z.array(userName).max(1000).readonly()])
+          .default([]),
+      })
+      .readonly()
+      .prefault({}),
+    /** A transfer holds statements and waits for open transactions at most this long. */
+    transferDeadlineMs: z.int().min(100).max(600_000).default(5000),
+    /** Comparing all nodes by itself, while this one is the primary. */
+    check: z
+      .strictObject({
+        /** Part of the time that it may take; 0 turns it off. */
+        percent: z.number().min(0).max(100).default(2),
+        /** Behind the end of a comparison, and behind the start of the node. */
+        pauseMinutes: z.number().min(0.1).max(100_000).default(60),
+      })
+      .readonly()
+      .prefault({}),
+    /** Copies of this node's MySQL, each at a place of the log. */
+    snapshots: z
+      .strictObject({
+        /** One is taken when the log has grown by so much; 0: only when told. */
+        everyLogMiB: z.int().min(0).max(1_073_741_824).default(1024),
+        /** And when the newest is so old. */
+        everyHours: z.number().min(0.001).max(100_000).default(24),
+        /** So much of the log is kept for a member, a backup or a replica that is away. */
+        heldLogMiB: z.int().min(0).max(1_073_741_824).default(10_240),
+        kept: z.int().min(1).max(100).default(2),
+        mebibytesPerSecond: z.int().min(1).max(100_000).default(50),
+      })
+      .readonly()
+      .prefault({}),
+    logLevel: z.enum(['debug', 'info', 'warn', 'error']).default('info'),
+  })
+  .readonly();
+
+/** A node's whole configuration, complete; after `readNodeConfig` its paths are absolute. */
+export type NodeConfig = z.output<typeof nodeSchema>;

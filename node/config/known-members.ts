@@ -1,0 +1,56 @@
+import { FatalError } from '../../base/fatal.ts';
+import type { Member } from '../../raft/core/membership.ts';
+import { allMembers, isWithoutState, memberOf } from '../../raft/core/membership.ts';
+import { decodeMembership } from '../../raft/core/membership-codec.ts';
+import { nodeId } from '../../raft/core/types.ts';
+import type { LogStoreState } from '../../raft/log-store.ts';
+import type { NodeConfig } from './config-schema.ts';
+
+/**
+ * Who belongs to the cluster is in its log; `node.yaml` says where they are reached. FatalError
+ * CONFIG_INVALID when the two name different nodes, with both lists: somebody means to change the
+ * members by the file, which changes nothing but what this node believes. A file may still name who
+ * was removed, and need not name who was added. `listedBefore`: whom it named at the last start.
+ */
+export function checkMembers(
+  log: Pick<LogStoreState, 'membershipEntries' | 'snapshot'>,
+  file: Pick<NodeConfig, 'members' | 'node' | 'witnesses'>,
+  listedBefore: readonly string[] = [],
+): void {
+  const configurations = [
+    ...(log.snapshot?.membership ? [log.snapshot.membership.membership] : []),
+    ...log.membershipEntries.flatMap(({ payload }) => {
+      const decoded = decodeMembership(payload);
+      return decoded.kind === 'membership' ? [decoded.membership] : [];
+    }),
+  ];
+  const current = configurations.at(-1);
+  if (current === undefined) return;
+  const self = memberOf(current, nodeId(file.node));
+  if (self !== null && isWithoutState(self) !== file.witnesses.includes(file.node)) {
+    const message = `${file.node} is ${isWithoutState(self) ? 'a' : 'no'} witness by the log of this cluster: correct witnesses in node.yaml, or replace the node`;
+    throw new FatalError('CONFIG_INVALID', message);
+  }
+  const members: readonly string[] = allMembers(current).map(({ id }) => id);
+  const known: readonly string[] = [
+    ...listedBefore,
+    ...configurations.flatMap(allMembers).map(({ id }) => id),
+  ];
+  const named = file.members.map(({ id }) => id);
+  const isAdded = ({ id, address }: Member): boolean =>
+    address !== null && !listedBefore.includes(id);
+  const isSame =
+    allMembers(current).every((member) => named.includes(member.id) || isAdded(member)) &&
+    named.every((id) => known.includes(id));
+  if (isSame) return;
+  throw new FatalError(
+    'CONFIG_INVALID',
+    [
+      'node.yaml names other members than the log of this cluster:',
+      `  node.yaml: ${named.toSorted().join(', ')}`,
+      `  the log:   ${members.toSorted().join(', ')}`,
+      '  The log decides. Put its members back into node.yaml, with their addresses, and start again; a node that was removed may stay in',
+      '  the list. Members change by `binraft remove` and `binraft add`, never by this file.',
+    ].join('\n'),
+  );
+}

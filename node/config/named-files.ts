@@ -1,0 +1,72 @@
+import { resolve } from 'node:path';
+import { z } from 'zod';
+import { messageOf } from '../../base/errors.ts';
+import { givenIdentity, readClientAuthorities } from '../identity/tls-identity.ts';
+import { secretFileFaults } from './secret-files.ts';
+
+/** Why files that `node.yaml` names cannot be used, and what to do. */
+export interface FileFaults {
+  readonly refused: readonly string[];
+  /** A node that has data goes on with these files as they are. */
+  readonly tolerated: readonly string[];
+}
+
+const file = z.string().min(1).nullable().catch(null);
+const account = z.object({ passwordFile: file }).nullable().catch(null);
+
+/** What is no name of a file is left out: other faults of `node.yaml` are told by others. */
+const fileFields = z.object({
+  dataDirectory: file,
+  accounts: z.object({
+    ...{ clusterSecretFile: file, app: account, administrator: account, binlog: account },
+  }),
+  tls: z.object({ certificateFile: z.string(), keyFile: z.string() }).nullable().catch(null),
+  clientAuthorityFile: file,
+});
+
+/** Judges the secrets and certificates that a `node.yaml` in this folder names: all at once. */
+export function fileFaults(
+  input: unknown,
+  options: { readonly folder: string; readonly hasData: (directory: string) => boolean },
+): FileFaults {
+  const { data } = fileFields.safeParse(input);
+  if (data === undefined) return { refused: [], tolerated: [] };
+  const { folder, hasData } = options;
+  const { clusterSecretFile, app, administrator, binlog } = data.accounts;
+  const absolute = (path: string | null | undefined): string[] =>
+    typeof path === 'string' ? [resolve(folder, path)] : [];
+  const secrets = absolute(clusterSecretFile);
+  const passwords = [app, administrator, binlog].flatMap((one) => absolute(one?.passwordFile));
+  const judges = [
+    ...secrets.map((path) => () => secretFileFaults(path, 'secret')),
+    ...[...new Set(passwords)]
+      .filter((path) => !secrets.includes(path))
+      .map((path) => () => secretFileFaults(path, 'password')),
+    () => tlsFaults(data.tls, folder),
+    ...absolute(data.clientAuthorityFile).map((path) => () => {
+      readClientAuthorities(path);
+      return [];
+    }),
+  ];
+  const [directory] = absolute(data.dataDirectory);
+  const isNew = directory !== undefined && !hasData(directory);
+  const refused: string[] = [];
+  const tolerated: string[] = [];
+  for (const judge of judges) {
+    try {
+      (isNew ? refused : tolerated).push(...judge());
+    } catch (thrown) {
+      refused.push(messageOf(thrown));
+    }
+  }
+  return { refused, tolerated };
+}
+
+function tlsFaults(tls: z.infer<typeof fileFields>['tls'], folder: string): readonly string[] {
+  if (tls === null) return [];
+  givenIdentity({
+    certificateFile: resolve(folder, tls.certificateFile),
+    keyFile: resolve(folder, tls.keyFile),
+  });
+  return [];
+}

@@ -1,0 +1,52 @@
+import { stat } from 'node:fs/promises';
+import { join } from 'node:path';
+import type { Clock } from '../../base/clock.ts';
+import { codeOf } from '../../base/errors.ts';
+import { FatalError } from '../../base/fatal.ts';
+
+// Linux lets a process write to and sync a file that has been deleted. Without this watch, a node
+// would go on voting and acknowledging with a log that disappears when its process ends.
+
+const pollMs = 1000;
+/** Created once and never replaced while a node runs. A witness has no `mysql`. */
+const watchedPaths = ['log/durable-mark', 'log/level/LOCK', 'mysql'];
+
+/** Reports DATA_MISSING when a running node's files are deleted, moved or replaced. */
+export class DataDirectoryWatch implements Disposable {
+  readonly #directory: string;
+  /** Device and inode of each watched path, as first seen. */
+  readonly #known = new Map<string, string>();
+  readonly #stop = new AbortController();
+
+  constructor(directory: string) {
+    this.#directory = directory;
+  }
+
+  /** Rejects with FatalError DATA_MISSING; resolves when the watch is disposed of. */
+  async run(clock: Clock): Promise<void> {
+    const { signal } = this.#stop;
+    while (!signal.aborted) {
+      for (const name of watchedPaths) await this.#check(join(this.#directory, name));
+      await clock.delay(pollMs, { signal }).catch(() => undefined);
+    }
+  }
+
+  async #check(path: string): Promise<void> {
+    const known = this.#known.get(path);
+    const found = await stat(path, { bigint: true }).then(
+      ({ dev, ino }) => `${dev}:${ino}`,
+      // The log and the disk probe report a disk that fails.
+      (thrown) => (['ENOENT', 'ENOTDIR'].includes(codeOf(thrown) ?? '') ? undefined : known),
+    );
+    if (known !== undefined && found !== known)
+      throw new FatalError(
+        'DATA_MISSING',
+        `${path} was deleted, moved or replaced while the node was running, so the node no longer counts towards a majority. Empty its data directory (keep node.yaml) and start the node again: it copies the data from the other nodes`,
+      );
+    if (found !== undefined) this.#known.set(path, found);
+  }
+
+  [Symbol.dispose](): void {
+    this.#stop.abort();
+  }
+}

@@ -1,0 +1,175 @@
+import { existsSync, readFileSync, renameSync, rmSync, statfsSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { syncFolder } from '../../base/durable-files.ts';
+import { codeOf, messageOf } from '../../base/errors.ts';
+import { FatalError } from '../../base/fatal.ts';
+import { makeFolder } from '../../base/make-folder.ts';
+
+/** Whose folder it is; written once, compared at every start. */
+export interface DataIdentity {
+  /** `retired`: by a recovery. No release starts on a format that it does not know. */
+  readonly formatVersion: 1 | 'retired';
+  readonly clusterId: string;
+  readonly node: string;
+}
+
+/**
+ * Less free space than this at start is refused: MySQL and the log would only find out in the
+ * middle of a write.
+ */
+export const freeBytesMin: number = 256 * 1024 * 1024;
+
+const identityFile = 'node.json';
+/** A folder, while a restore makes this node the first of a new cluster. */
+export const restoringName = 'restoring';
+
+/**
+ * Makes or checks the data folder of a node. FatalError DATA_NOT_WRITABLE, DATA_FOREIGN (another
+ * cluster's or node's), DISK_FULL, each naming the folder and what to do. Changes nothing in a
+ * foreign folder.
+ */
+export function claimDataFolder(directory: string, identity: DataIdentity): void {
+  try {
+    makeFolder(directory);
+  } catch (cause) {
+    throw notWritable(directory, cause);
+  }
+  const found = readIdentity(directory);
+  if (found !== null) {
+    checkSame(directory, found, identity);
+  }
+  if (existsSync(join(directory, restoringName)))
+    throw new FatalError(
+      'DATA_FOREIGN',
+      `a restore into ${directory} is not done: type its command again`,
+    );
+  checkWritable(directory);
+  checkSpace(directory);
+  if (found === null) writeIdentity(directory, identity);
+}
+
+/** FatalError DATA_FOREIGN when it is another cluster's or node's. Changes nothing. */
+export function checkDataFolder(directory: string, identity: DataIdentity): void {
+  const found = readIdentity(directory);
+  // Its data can still be rescued.
+  if (found !== null && found.formatVersion !== 'retired') checkSame(directory, found, identity);
+}
+
+/** It is a node's already: this one's, or another's. */
+export function isClaimed(directory: string): boolean {
+  return existsSync(join(directory, identityFile));
+}
+
+/** Creates a file atomically with mode 600; for secrets and identities. */
+export function writePrivateFile(path: string, text: string): void {
+  const temporary = `${path}.new`;
+  writeFileSync(temporary, text, { mode: 0o600, flush: true });
+  renameSync(temporary, path);
+}
+
+export function readIdentity(directory: string): DataIdentity | null {
+  const path = join(directory, identityFile);
+  let found: unknown;
+  try {
+    found = JSON.parse(readFileSync(path, 'utf8'));
+  } catch (cause) {
+    if (codeOf(cause) === 'ENOENT') return null;
+    const message = `${path} cannot be read: ${messageOf(cause)}; restore it, or give another data folder`;
+    throw new FatalError('DATA_FOREIGN', message, { cause });
+  }
+  if (isIdentity(found)) return found;
+  throw new FatalError('DATA_FOREIGN', `${path} names no node; give another data folder`);
+}
+
+/** Any format version: which ones can be read is asked later, so that the refusal names it. */
+function isIdentity(value: unknown): value is DataIdentity {
+  return (
+    typeof value === 'object' &&
+    value !== null &&
+    'formatVersion' in value &&
+    'clusterId' in value &&
+    'node' in value
+  );
+}
+
+function checkSame(directory: string, found: DataIdentity, wanted: DataIdentity): void {
+  if (found.formatVersion === 'retired') throw retiredError(directory);
+  if (found.formatVersion !== wanted.formatVersion) {
+    throw new FatalError(
+      'DATA_FOREIGN',
+      `${directory} has format ${found.formatVersion}, this version reads ${wanted.formatVersion}`,
+    );
+  }
+  if (found.clusterId === wanted.clusterId && found.node === wanted.node) return;
+  throw new FatalError(
+    'DATA_FOREIGN',
+    `${directory} belongs to node ${found.node} of cluster ${found.clusterId}, not to node ${wanted.node} of cluster ` +
+      `${wanted.clusterId}; give this node its own data folder`,
+  );
+}
+
+function checkWritable(directory: string): void {
+  const probe = join(directory, '.write-probe');
+  try {
+    writeFileSync(probe, 'probe', { flush: true });
+    rmSync(probe);
+  } catch (cause) {
+    if (codeOf(cause) === 'ENOSPC') throw diskFull(directory, 0, cause);
+    throw notWritable(directory, cause);
+  }
+}
+
+function checkSpace(directory: string): void {
+  const free = freeBytesOf(directory);
+  if (free < freeBytesMin) throw diskFull(directory, free, undefined);
+}
+
+/** Whether a node may start, or start again, on this disk. */
+export function hasRoomToStart(directory: string): boolean {
+  try {
+    return freeBytesOf(directory) >= freeBytesMin;
+  } catch {
+    // Not there, or not to be read: the start itself says more.
+    return true;
+  }
+}
+
+function freeBytesOf(directory: string): number {
+  const { bavail, bsize } = statfsSync(directory);
+  return bavail * bsize;
+}
+
+/** No node starts on it again. Durable when it settles. */
+export async function retireFolder(
+  directory: string,
+  { clusterId, node }: Pick<DataIdentity, 'clusterId' | 'node'>,
+): Promise<void> {
+  writeIdentity(directory, { formatVersion: 'retired', clusterId, node });
+  await syncFolder(directory);
+}
+
+export function retiredError(directory: string): FatalError {
+  const message = `the cluster of ${directory} was recovered into a new cluster: this node must never run again, or there would be two; \`binraft rescue\` reads its data`;
+  return new FatalError('DATA_FOREIGN', message);
+}
+
+function writeIdentity(directory: string, identity: DataIdentity): void {
+  writePrivateFile(join(directory, identityFile), `${JSON.stringify(identity, null, 2)}\n`);
+}
+
+function notWritable(directory: string, cause: unknown): FatalError {
+  return new FatalError(
+    'DATA_NOT_WRITABLE',
+    `cannot write to the data folder ${directory}: ${messageOf(cause)}`,
+    { cause },
+  );
+}
+
+function diskFull(directory: string, freeBytes: number, cause: unknown): FatalError {
+  const mebibytes = (bytes: number): number => Math.floor(bytes / 1024 / 1024);
+  return new FatalError(
+    'DISK_FULL',
+    `${directory} has ${mebibytes(freeBytes)} MiB free, a start needs ${mebibytes(freeBytesMin)} MiB`,
+    { cause },
+  );
+}

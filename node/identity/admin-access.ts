@@ -1,0 +1,83 @@
+import type { AdminAccess } from '../../admin/request-guard.ts';
+import type { AdminTls } from '../../cluster/admin-tls.ts';
+import type { PeerAccess } from '../../cluster/peer-request.ts';
+import type { TlsIdentity } from '../../proxy/options.ts';
+import type { NodeConfig } from '../config/config-schema.ts';
+import {
+  acceptOptions,
+  currentCredentials,
+  dialOptions,
+  type NodeCredentials,
+  nodeOf,
+} from './node-credentials.ts';
+import { arePlainLinksAllowed } from './plain-links.ts';
+import { derivePassword } from './secrets.ts';
+
+/** What this node shows to others at its admin port and at theirs; may be replaced at any time. */
+export interface AdminCredentials {
+  readonly secret: string;
+  /** The one before, while both hold. */
+  readonly oldSecret?: string | null;
+  /** To clients; null: the port has no TLS. */
+  readonly identity: TlsIdentity | null;
+  /** To nodes; null: they speak without TLS. */
+  readonly credentials: NodeCredentials | null;
+}
+
+export interface AroundAdmin {
+  readonly administrator: AdminAccess['account'];
+  /** Whether that node was removed from the cluster; left out where nobody knows. */
+  readonly hasLeft?: (id: string) => boolean;
+}
+
+/** Whom the admin port of this node answers, and what. */
+export function adminAccess(
+  config: Pick<NodeConfig, 'accounts' | 'admin' | 'dataDirectory' | 'members'>,
+  shown: AdminCredentials,
+  around: AroundAdmin,
+): AdminAccess {
+  return {
+    ...peerAccess(config, shown, around.hasLeft),
+    passwords: () =>
+      [shown.secret, shown.oldSecret ?? null]
+        .filter((secret) => secret !== null)
+        .map((secret) => derivePassword(secret, 'admin')),
+    hasLeft: around.hasLeft,
+    account: around.administrator,
+    openReads: config.admin.openReads,
+    areTransfersGuarded: () => areTransfersGuarded(config),
+  };
+}
+
+/** How this node shows others at their admin ports that it is one. */
+export function peerAccess(
+  { members, dataDirectory }: Pick<NodeConfig, 'dataDirectory' | 'members'>,
+  shown: AdminCredentials,
+  hasLeft: AroundAdmin['hasLeft'] = () => false,
+): PeerAccess {
+  const current = currentCredentials(shown);
+  const isMember = (id: string): boolean =>
+    members.some((member) => member.id === id) && !hasLeft(id);
+  const tls: AdminTls | null = current && {
+    get identity() {
+      return shown.identity;
+    },
+    get authorities() {
+      return current().authorities;
+    },
+    acceptOptions: acceptOptions(current),
+    dialOptions: (to) => dialOptions(current(), to),
+    isNode: (socket) => nodeOf(socket, isMember).kind === 'node',
+    // Asked when another node turns out to speak no TLS.
+    arePlainLinksAllowed: () => arePlainLinksAllowed(dataDirectory),
+  };
+  return { password: derivePassword(shown.secret, 'admin'), tls };
+}
+
+/** A cluster of the first release takes a transfer from everybody, until it has this or TLS. */
+function areTransfersGuarded({
+  accounts,
+  dataDirectory,
+}: Pick<NodeConfig, 'accounts' | 'dataDirectory'>): boolean {
+  return accounts.administrator !== null || !arePlainLinksAllowed(dataDirectory);
+}

@@ -1,0 +1,69 @@
+import type { TLSSocket } from 'node:tls';
+import type { NodeCredentials } from '../../base/node-tls.ts';
+import { newKeys, peerCertificate, pemOf } from '../../base/x509.ts';
+import { isNodeId, type NodeId, nodeId } from '../../raft/core/types.ts';
+import type { LinkedNode } from '../../raft/tcp/link-security.ts';
+import { authoritiesOf, trustedCertificates, withVoucher } from './authorities.ts';
+import { validityFrom } from './certificate-life.ts';
+import { nodeAuthority } from './tls-identity.ts';
+
+export { acceptOptions, dialOptions, type NodeCredentials } from '../../base/node-tls.ts';
+
+/**
+ * Made in memory, at each start and before they expire: there is no file to distribute, to protect
+ * or to lose.
+ */
+export async function makeNodeCredentials(cluster: {
+  readonly secret: string;
+  /** The one before, while both hold. */
+  readonly oldSecret?: string | null;
+  readonly clusterId: string;
+  readonly node: string;
+  readonly nowMs?: number;
+}): Promise<NodeCredentials> {
+  const { secret, oldSecret = null, clusterId } = cluster;
+  const authorities = await authoritiesOf({ secret, oldSecret }, (one) =>
+    nodeAuthority(one, clusterId),
+  );
+  const { current } = authorities;
+  const { publicKey, privateKey } = newKeys();
+  const subject = { organization: current.name.organization, common: cluster.node };
+  const validity = validityFrom(cluster.nowMs ?? Date.now());
+  return {
+    certificate: withVoucher(
+      peerCertificate({ subject, publicKey, validity }, current),
+      authorities,
+    ),
+    key: pemOf(privateKey),
+    authorities: trustedCertificates(authorities),
+  };
+}
+
+/** What a node shows at the moment of each call; null for one that speaks without TLS. */
+export function currentCredentials(shown: {
+  readonly credentials: NodeCredentials | null;
+}): (() => NodeCredentials) | null {
+  const { credentials: first } = shown;
+  return first && ((): NodeCredentials => shown.credentials ?? first);
+}
+
+/**
+ * Which node speaks at the other end. A certificate outlives the membership of its node, so
+ * `isMember` is asked each time: by what this node knows now.
+ */
+export function nodeOf(
+  socket: Pick<TLSSocket, 'authorized' | 'authorizationError' | 'getPeerCertificate'>,
+  isMember: (id: NodeId) => boolean,
+): LinkedNode {
+  if (!socket.authorized) {
+    return nobody(`no certificate of this cluster: ${socket.authorizationError ?? 'none at all'}`);
+  }
+  const name = socket.getPeerCertificate().subject.CN;
+  if (typeof name !== 'string' || !isNodeId(name)) return nobody('a certificate without a node id');
+  const id = nodeId(name);
+  return isMember(id) ? { kind: 'node', id } : nobody(`${id} is no member of this cluster`);
+}
+
+function nobody(reason: string): LinkedNode {
+  return { kind: 'nobody', reason };
+}

@@ -1,0 +1,167 @@
+import { messageOf } from '../../base/errors.ts';
+import type { Logger } from '../../base/logger.ts';
+import type { TlsIdentity } from '../../proxy/options.ts';
+import type { NodeConfig } from '../config/config-schema.ts';
+import type { ClusterSecrets } from '../config/secret-files.ts';
+import type { World } from '../world.ts';
+import type { AdminCredentials } from './admin-access.ts';
+import { isRenewalDue } from './certificate-life.ts';
+import type { NodeCredentials } from './node-credentials.ts';
+import { mayChange } from './secret-change.ts';
+import { derivePassword } from './secrets.ts';
+
+const lookMs = 5_000;
+
+/** Null: this node has no TLS there. */
+export interface Certificates {
+  readonly identity: TlsIdentity | null;
+  readonly credentials: NodeCredentials | null;
+}
+
+/** Everything that comes from the secrets, at one moment. */
+interface Made extends Certificates, ClusterSecrets {
+  readonly atMs: number;
+  readonly secretCheck: string;
+  /** Undefined: one secret holds. */
+  readonly oldSecretCheck: string | undefined;
+}
+
+export interface OwnCertificatesOptions {
+  readonly config: NodeConfig;
+  readonly world: Pick<
+    World,
+    | 'clock'
+    | 'isIdentityReplaced'
+    | 'keepServerPassword'
+    | 'nodeCredentials'
+    | 'readSecrets'
+    | 'secretCheck'
+    | 'tlsIdentity'
+  >;
+  readonly logger: Logger;
+}
+
+/**
+ * What this node shows to clients and to other nodes. It is replaced while the node runs, before it
+ * expires and when the cluster secret changes: whoever uses it asks each time.
+ */
+export class OwnCertificates implements AdminCredentials {
+  readonly #options: OwnCertificatesOptions;
+  readonly #first: string;
+  #current: Made;
+  #isMaking = false;
+  #problem: string | null = null;
+  #lastFailure: string | null = null;
+
+  private constructor(options: OwnCertificatesOptions, first: Made) {
+    this.#options = options;
+    this.#first = first.secret;
+    this.#current = first;
+  }
+
+  /** FatalError CONFIG_INVALID when the secret cannot be read. */
+  static async make(options: OwnCertificatesOptions): Promise<OwnCertificates> {
+    const { config, world } = options;
+    const secrets = world.readSecrets(config.accounts.clusterSecretFile);
+    return new OwnCertificates(options, await make(options, secrets));
+  }
+
+  get secret(): string {
+    return this.#current.secret;
+  }
+
+  get oldSecret(): string | null {
+    return this.#current.oldSecret;
+  }
+
+  get identity(): TlsIdentity | null {
+    return this.#current.identity;
+  }
+
+  get credentials(): NodeCredentials | null {
+    return this.#current.credentials;
+  }
+
+  /** For the status of this node. */
+  get secretStatus(): {
+    readonly secretCheck: string;
+    readonly oldSecretCheck: string | undefined;
+    readonly secretProblem: string | null;
+  } {
+    const { secretCheck, oldSecretCheck } = this.#current;
+    return { secretCheck, oldSecretCheck, secretProblem: this.#problem };
+  }
+
+  /** Until the returned function is called. Connections that are there stay as they are. */
+  keepFresh(onRenewed: (certificates: Certificates) => void): () => void {
+    if (this.identity === null && this.credentials === null) return () => undefined;
+    return this.#options.world.clock.every(lookMs, () => void this.#look(onRenewed));
+  }
+
+  async #look(onRenewed: (certificates: Certificates) => void): Promise<void> {
+    if (this.#isMaking) return;
+    this.#isMaking = true;
+    const { config, logger, world } = this.#options;
+    try {
+      const secrets = this.#readSecrets();
+      const isChanged = !isSame(secrets, this.#current);
+      const isDue =
+        isRenewalDue(this.#current.atMs, world.clock.wallMs()) ||
+        world.isIdentityReplaced?.(config, this.#current.identity) === true;
+      if (!isChanged && !isDue) return;
+      const made = await make(this.#options, secrets);
+      // The server of this process goes on with the password that it was started with.
+      if (isChanged)
+        await world.keepServerPassword?.(config, derivePassword(this.#first, 'mysqld'));
+      this.#current = made;
+      onRenewed(made);
+      this.#lastFailure = null;
+      logger.info('certificates-renewed', { isSecretChanged: isChanged });
+    } catch (thrown) {
+      // What is there still holds for a month, and the next look tries again.
+      const reason = messageOf(thrown);
+      if (reason !== this.#lastFailure) logger.error('certificates-not-renewed', { reason });
+      this.#lastFailure = reason;
+    } finally {
+      this.#isMaking = false;
+    }
+  }
+
+  /** Those in use, while the files have none that could take their place. */
+  #readSecrets(): ClusterSecrets {
+    const { config, world } = this.#options;
+    const path = config.accounts.clusterSecretFile;
+    try {
+      const found = world.readSecrets(path);
+      if (mayChange(this.#current, found)) {
+        this.#problem = null;
+        return found;
+      }
+      this.#problem = `${path} has another secret, and ${path}.old does not have the one in use: the node goes on with that one, and could not be started again`;
+    } catch (thrown) {
+      this.#problem = messageOf(thrown);
+    }
+    return this.#current;
+  }
+}
+
+function isSame(left: ClusterSecrets, right: ClusterSecrets): boolean {
+  return left.secret === right.secret && left.oldSecret === right.oldSecret;
+}
+
+/** Keys are derived slowly, so all at once. */
+async function make(
+  { config, world }: OwnCertificatesOptions,
+  { secret, oldSecret }: ClusterSecrets,
+): Promise<Made> {
+  const secrets = { secret, oldSecret };
+  const atMs = world.clock.wallMs();
+  const checkOf = (one: string): Promise<string> => world.secretCheck(one, config.clusterId);
+  const [identity = null, credentials = null, secretCheck, oldSecretCheck] = await Promise.all([
+    world.tlsIdentity?.(config, secrets),
+    world.nodeCredentials?.(config, secrets),
+    checkOf(secret),
+    oldSecret === null ? undefined : checkOf(oldSecret),
+  ]);
+  return { ...secrets, atMs, identity, credentials, secretCheck, oldSecretCheck };
+}

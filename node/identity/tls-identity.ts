@@ -1,0 +1,176 @@
+import {
+  createECDH,
+  createPrivateKey,
+  createPublicKey,
+  scrypt,
+  X509Certificate,
+} from 'node:crypto';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { createSecureContext } from 'node:tls';
+import { promisify } from 'node:util';
+import { messageOf } from '../../base/errors.ts';
+import { FatalError } from '../../base/fatal.ts';
+import { newKeys, pemOf, type Signer, serverCertificate } from '../../base/x509.ts';
+import type { TlsIdentity } from '../../proxy/options.ts';
+import type { MemberConfig, NodeConfig } from '../config/config-schema.ts';
+import { type Authorities, trustedCertificates, withVoucher } from './authorities.ts';
+import { validityFrom } from './certificate-life.ts';
+
+/** Order of the group of P-256 (FIPS 186-5, SP 800-186). */
+const groupOrder = 0xffffffff_00000000_ffffffff_ffffffff_bce6faad_a7179e84_f3b9cac2_fc632551n;
+/** 128 bits more than the key has, so that no key is likelier than another (FIPS 186-5, A.2.1). */
+const seedBytes = 48;
+const keyBytes = 32;
+const authorityFile = 'ca.pem';
+
+const deriveSlowly = promisify(scrypt) as (
+  secret: string,
+  salt: string,
+  length: number,
+) => Promise<Buffer>;
+
+/**
+ * The certificate authority of a cluster: its key comes from the cluster secret, so each node has
+ * it and no file travels. Every client sees a signature by it, and could try secrets against that:
+ * so it is derived slowly.
+ */
+export async function clusterAuthority(secret: string, clusterId: string): Promise<Signer> {
+  const keys = await deriveKeys(secret, `binraft authority ${clusterId}`);
+  return { name: { organization: 'binraft', common: clusterId }, ...keys };
+}
+
+/**
+ * The authority behind what nodes show to each other. Another key than that for clients: no
+ * certificate that clients trust, or that was issued to one, makes a node.
+ */
+export async function nodeAuthority(secret: string, clusterId: string): Promise<Signer> {
+  const keys = await deriveKeys(secret, `binraft authority for nodes ${clusterId}`);
+  return { name: { organization: 'binraft nodes', common: clusterId }, ...keys };
+}
+
+async function deriveKeys(
+  secret: string,
+  purpose: string,
+): Promise<Pick<Signer, 'publicKey' | 'privateKey'>> {
+  const seed = await deriveSlowly(secret, purpose, seedBytes);
+  const number = (BigInt(`0x${seed.toString('hex')}`) % (groupOrder - 1n)) + 1n;
+  const scalar = Buffer.from(number.toString(16).padStart(2 * keyBytes, '0'), 'hex');
+  const curve = createECDH('prime256v1');
+  curve.setPrivateKey(scalar);
+  const point = curve.getPublicKey();
+  const privateKey = createPrivateKey({
+    format: 'jwk',
+    key: {
+      kty: 'EC',
+      crv: 'P-256',
+      d: scalar.toString('base64url'),
+      x: point.subarray(1, 1 + keyBytes).toString('base64url'),
+      y: point.subarray(1 + keyBytes).toString('base64url'),
+    },
+  });
+  return { privateKey, publicKey: createPublicKey(privateKey) };
+}
+
+/** Writes what clients verify nodes with, and answers the path. `old`: while it still holds. */
+export function writeAuthority(
+  directory: string,
+  current: Signer,
+  old: Signer | null = null,
+): string {
+  const path = join(directory, authorityFile);
+  writeFileSync(path, trustedCertificates({ current, old }).join(''));
+  return path;
+}
+
+/**
+ * What a node shows to clients: the certificate of its settings, or one made now by the cluster's
+ * authority. FatalError CONFIG_INVALID when that of the settings cannot be used.
+ */
+export function tlsIdentity(
+  config: Pick<NodeConfig, 'node' | 'tls'> & {
+    readonly members: readonly Pick<MemberConfig, 'id' | 'host'>[];
+  },
+  authority: Signer,
+  nowMs: number = Date.now(),
+): TlsIdentity {
+  if (config.tls !== null) return givenIdentity(config.tls);
+  const { publicKey, privateKey } = newKeys();
+  const own = config.members.filter(({ id }) => id === config.node).map(({ host }) => host);
+  const hosts = new Set([...own, 'localhost', '127.0.0.1', '::1']);
+  const subject = { organization: 'binraft', common: config.node };
+  const owner = { subject, publicKey, validity: validityFrom(nowMs) };
+  return {
+    certificate: serverCertificate(owner, [...hosts], authority),
+    key: pemOf(privateKey),
+  };
+}
+
+/** As `tlsIdentity`, for clients that know either authority, and with those of clients. */
+export function vouchedIdentity(
+  config: Parameters<typeof tlsIdentity>[0] & Pick<NodeConfig, 'clientAuthorityFile'>,
+  authorities: Authorities,
+  nowMs: number,
+): TlsIdentity {
+  const { certificate, key } = tlsIdentity(config, authorities.current, nowMs);
+  return {
+    certificate: config.tls === null ? withVoucher(certificate, authorities) : certificate,
+    key,
+    ...(config.clientAuthorityFile !== null && {
+      clientAuthorities: readClientAuthorities(config.clientAuthorityFile),
+    }),
+  };
+}
+
+/** FatalError CONFIG_INVALID when they cannot be used. */
+export function readClientAuthorities(path: string): string {
+  const text = readPem('clientAuthorityFile', path);
+  try {
+    const certificates = text.match(/-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----/g);
+    for (const certificate of certificates ?? [text]) new X509Certificate(certificate);
+  } catch (cause) {
+    const message = `clientAuthorityFile ${path} holds no certificates: ${messageOf(cause)}`;
+    throw new FatalError('CONFIG_INVALID', message, { cause });
+  }
+  return text;
+}
+
+/** FatalError CONFIG_INVALID when the two cannot be read, or do not belong together. */
+export function givenIdentity(files: NonNullable<NodeConfig['tls']>): TlsIdentity {
+  const certificate = readPem('tls.certificateFile', files.certificateFile);
+  const key = readPem('tls.keyFile', files.keyFile);
+  try {
+    createSecureContext({ cert: certificate, key });
+  } catch (cause) {
+    const message = `tls.certificateFile ${files.certificateFile} and tls.keyFile ${files.keyFile} cannot be used together: ${messageOf(cause)}`;
+    throw new FatalError('CONFIG_INVALID', message, { cause });
+  }
+  return { certificate, key };
+}
+
+/** Files that are just being replaced may not be there: then it is asked again. */
+export function isReplaced(
+  { clientAuthorityFile, tls }: Pick<NodeConfig, 'clientAuthorityFile' | 'tls'>,
+  identity: TlsIdentity | null,
+): boolean {
+  const files = [
+    [tls?.certificateFile, identity?.certificate],
+    [tls?.keyFile, identity?.key],
+    [clientAuthorityFile, identity?.clientAuthorities],
+  ] as const;
+  try {
+    return files.some(
+      ([path, text]) => Boolean(path) && readFileSync(String(path), 'utf8') !== text,
+    );
+  } catch {
+    return false;
+  }
+}
+
+function readPem(field: string, path: string): string {
+  try {
+    return readFileSync(path, 'utf8');
+  } catch (cause) {
+    throw new FatalError('CONFIG_INVALID', `cannot read ${field}: ${messageOf(cause)}`, { cause });
+  }
+}

@@ -1,0 +1,105 @@
+import type { Clock } from '../../base/clock.ts';
+import { messageOf } from '../../base/errors.ts';
+import type { Logger } from '../../base/logger.ts';
+import { ownAddresses } from '../../base/own-addresses.ts';
+import type { Bridge } from '../../mysql-bridge/role/bridge.ts';
+import type { AccountRow } from '../../mysql-bridge/server/account-rows.ts';
+import { isOutOfReach } from '../../proxy/core/login/client-place.ts';
+import type { NodeProxy } from '../../proxy/index.ts';
+import { internalUser, replicaUser } from '../wiring/proxy-options.ts';
+
+const periodMs = 5000;
+const namedMax = 5;
+/** Different hosts that the proxy considers at each log-in. */
+const hostsMax = 100;
+
+export interface AccountWatchOptions {
+  readonly bridge: Pick<Bridge, 'readOpenAccounts' | 'state'>;
+  readonly proxy: Pick<NodeProxy, 'setAccountHosts'>;
+  /** Clients may show certificates. */
+  readonly takesCertificates: boolean;
+  readonly clock: Clock;
+  readonly logger: Logger;
+}
+
+/**
+ * Looks at the hosts of accounts: for the proxy, and for accounts that nobody can log in with
+ * through it.
+ */
+export class AccountWatch {
+  readonly #options: AccountWatchOptions;
+  readonly #stop: () => void;
+  #isLooking = false;
+  #problem: string | null = null;
+  #hosts: readonly string[] = [];
+
+  constructor(options: AccountWatchOptions) {
+    this.#options = options;
+    this.#stop = options.clock.every(periodMs, () => {
+      if (!this.#isLooking) void this.#look();
+    });
+  }
+
+  /** In words; null when there is none, or this node could not tell. */
+  get problem(): string | null {
+    return this.#problem;
+  }
+
+  close(): void {
+    this.#stop();
+  }
+
+  async #look(): Promise<void> {
+    this.#isLooking = true;
+    try {
+      const { bridge, takesCertificates } = this.#options;
+      const accounts = await bridge.readOpenAccounts([internalUser, replicaUser]);
+      // One node speaks for all.
+      const isPrimary = bridge.state.kind === 'primary';
+      this.#problem = isPrimary
+        ? lostAccounts(accounts, { addresses: ownAddresses(), takesCertificates })
+        : null;
+      this.#tellHosts(accounts);
+    } catch (thrown) {
+      this.#options.logger.debug('accounts-not-read', { reason: messageOf(thrown) });
+    }
+    this.#isLooking = false;
+  }
+
+  #tellHosts(accounts: readonly AccountRow[]): void {
+    const hosts = [...new Set(accounts.map(({ host }) => host))].toSorted().slice(0, hostsMax);
+    if (String(hosts) === String(this.#hosts)) return;
+    this.#hosts = hosts;
+    this.#options.proxy.setAccountHosts(hosts);
+  }
+}
+
+/** Null when somebody can log in with each of them. Pure. */
+export function lostAccounts(
+  accounts: readonly AccountRow[],
+  options: { readonly addresses: readonly string[]; readonly takesCertificates: boolean },
+): string | null {
+  const { addresses, takesCertificates } = options;
+  const reasons = [
+    lostBy(
+      'the host in the account',
+      accounts.filter(({ host }) => isOutOfReach(host, addresses)),
+    ),
+    lostBy(
+      'REQUIRE, as node.yaml has no clientAuthorityFile',
+      accounts.filter(({ needsCertificate }) => needsCertificate && !takesCertificates),
+    ),
+    lostBy(
+      'REQUIRE CIPHER',
+      accounts.filter(({ needsCipher }) => needsCipher),
+    ),
+  ].filter((text) => text !== null);
+  return reasons.length === 0 ? null : `nobody can log in with ${reasons.join(', nor with ')}`;
+}
+
+function lostBy(reason: string, lost: readonly AccountRow[]): string | null {
+  if (lost.length === 0) return null;
+  const names = lost.slice(0, namedMax).map(({ user, host }) => `'${user}'@'${host}'`);
+  const others = lost.length > namedMax ? [`${lost.length - namedMax} others`] : [];
+  return `${[...names, ...others].join(', ')}, because of ${reason}`;
+}

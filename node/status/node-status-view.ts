@@ -1,0 +1,178 @@
+import { addressText } from '../../base/host.ts';
+import type {
+  CheckStatus,
+  DiskStatus,
+  MySqlStatus,
+  NodeStatus,
+  PeerRefusal,
+  WritesSeen,
+} from '../../cluster/status/node-status.ts';
+import type { SuspectStatement } from '../../cluster/status/statement-news.ts';
+import type { TransactionLedger } from '../../mysql-bridge/ledger/transaction-ledger.ts';
+import type { Bridge, BridgeStatus } from '../../mysql-bridge/role/bridge.ts';
+import type { MySqlServer } from '../../mysql-bridge/server/mysql-server.ts';
+import type { SnapshotStatus } from '../../mysql-bridge/snapshot/core/snapshot-status.ts';
+import type { NodeProxy } from '../../proxy/index.ts';
+import type { Member } from '../../raft/core/membership.ts';
+import type { Raft, RaftStatus } from '../../raft/raft-api.ts';
+import type { MemberConfig, NodeConfig } from '../config/config-schema.ts';
+import { sharedOptions } from '../config/shared-options.ts';
+import { packageVersion } from '../version.ts';
+import { ownProblems } from './own-problems.ts';
+
+export interface StatusFacts {
+  readonly config: NodeConfig;
+  readonly self: MemberConfig;
+  readonly raft: Raft;
+  readonly bridge: Bridge;
+  readonly ledger: TransactionLedger;
+  readonly server: MySqlServer & { readonly errorLogPath: string };
+  readonly proxy: NodeProxy;
+  readonly comparison: { readonly status: CheckStatus };
+  readonly accounts: { readonly problem: string | null };
+  readonly room: { readonly status: DiskStatus | null };
+  readonly snapshots: SnapshotStatus | undefined;
+  readonly uptimeMs: number;
+  readonly refusedStatements: readonly SuspectStatement[];
+  readonly isGateOpen: boolean;
+  /** Of the MySQL server. */
+  readonly version: string;
+  readonly refusals: readonly PeerRefusal[];
+  /** Between nodes. */
+  readonly isTlsRequired: boolean;
+  readonly writes: WritesSeen;
+  readonly secretCheck: string;
+  readonly oldSecretCheck: string | undefined;
+  readonly secretProblem: string | null;
+  readonly passwordFaults: readonly string[];
+  readonly configFile: string | null;
+  readonly nowMs: number;
+}
+
+/** Everything there is to know about this node now, put together from its parts. */
+export function nodeStatus(facts: StatusFacts): NodeStatus {
+  const { config, self, raft, proxy } = facts;
+  return {
+    node: config.node,
+    clusterId: config.clusterId,
+    version: packageVersion,
+    pid: process.pid,
+    uptimeMs: Math.round(facts.uptimeMs),
+    raft: withAddresses(raft.status, config.members),
+    mysql: mysqlStatus(facts),
+    proxy: { ...proxy.counts(), isGateOpen: facts.isGateOpen },
+    ports: {
+      readWrite: config.listen.readWritePort,
+      readOnly: config.listen.readOnlyPort,
+      binlog: config.listen.binlogPort,
+      raft: self.raftPort,
+      admin: self.adminPort,
+      mysql: config.mysql.port,
+    },
+    problems: ownProblems(
+      {
+        ...facts.bridge.status,
+        missingAccount: missingAccount(facts.bridge.status),
+        lostAccounts: facts.accounts.problem,
+        secretProblem: facts.secretProblem,
+        passwordFaults: facts.passwordFaults,
+        snapshots: facts.snapshots,
+        isSeeding: raft.status.installingIndex !== null,
+        waitsFor: raft.status.waitsFor,
+        disk: facts.room.status,
+        // One voice is enough, and the leader carries out the command.
+        isTlsMissing: !facts.isTlsRequired && raft.status.role === 'leader',
+      },
+      facts.nowMs,
+    ),
+    refusals: facts.refusals,
+    isTlsRequired: facts.isTlsRequired,
+    secretCheck: facts.secretCheck,
+    ...(facts.oldSecretCheck !== undefined && { oldSecretCheck: facts.oldSecretCheck }),
+    sharedOptions: sharedOptions(config.mysql.options),
+    refusedStatements: facts.refusedStatements,
+    writes: facts.writes,
+    admin: addressText(self.host, self.adminPort),
+    files: {
+      config: facts.configFile,
+      data: config.dataDirectory,
+      clusterSecret: config.accounts.clusterSecretFile,
+      mysqldLog: facts.server.errorLogPath,
+    },
+    disk: facts.room.status,
+    check: facts.comparison.status,
+    ...(facts.snapshots && { snapshots: facts.snapshots }),
+  };
+}
+
+/** The log has no address for the members that a cluster began with: `node.yaml` has them. */
+export function withAddresses(status: RaftStatus, places: readonly MemberConfig[]): RaftStatus {
+  const placed = (member: Member): Member => {
+    const place = places.find(({ id }) => id === member.id);
+    return place ? { ...member, address: { host: place.host, port: place.raftPort } } : member;
+  };
+  const { incoming, outgoing } = status.membership;
+  return {
+    ...status,
+    membership: { incoming: incoming.map(placed), outgoing: outgoing.map(placed) },
+  };
+}
+
+/** Null when it is there, or nobody but a primary could tell. */
+function missingAccount(status: BridgeStatus): string | null {
+  if (status.state.kind !== 'primary' || status.isAppAccountReady) return null;
+  const reason = status.appAccountFault === null ? '' : `: ${status.appAccountFault}`;
+  return `the account for applications is not there yet${reason}`;
+}
+
+function mysqlStatus({ bridge, ledger, server, raft, version }: StatusFacts): MySqlStatus {
+  const status = bridge.status;
+  const complaints = [...status.complaints];
+  const missing = missingAccount(status);
+  if (missing !== null) complaints.push(missing);
+  if (raft.status.isRemoved) {
+    complaints.push('this node was removed from the cluster and serves nobody');
+  }
+  return {
+    role: status.state.kind,
+    reason: status.reason,
+    since: new Date(status.sinceMs).toISOString(),
+    health: healthOf(status, complaints, raft.status),
+    complaints,
+    standstill: status.standstill,
+    rebuild: status.rebuild,
+    version,
+    pid: server.pid,
+    gtidExecuted: status.gtidExecuted,
+    appliedIndex: status.appliedIndex,
+    entriesBehind: Math.max(0, raft.status.commitIndex - status.appliedIndex),
+    logHash: ledger.logHash,
+    logHashIndex: ledger.ledgerIndex,
+    unackedTransactions: status.unackedTransactions,
+    takeOverSeconds: Math.round(status.takeOverMs / 100) / 10,
+    heldBy: status.heldBy,
+  };
+}
+
+/**
+ * `starting` ends by itself; a server that is down on a node that was removed never starts, since
+ * nobody tells that node what is committed.
+ */
+export function healthOf(
+  { state }: Pick<BridgeStatus, 'state'>,
+  complaints: readonly string[],
+  raft: Pick<RaftStatus, 'leaderId' | 'isRemoved'>,
+): MySqlStatus['health'] {
+  switch (state.kind) {
+    case 'primary':
+    case 'replica':
+      return complaints.length > 0 || raft.leaderId === null ? 'degraded' : 'ok';
+    case 'fencing':
+    case 'backing-off':
+    case 'condemning':
+    case 'rebuilding':
+      return 'down';
+    default:
+      return raft.isRemoved ? 'down' : 'starting';
+  }
+}

@@ -1,0 +1,111 @@
+import type { DiskStatus } from '../../cluster/status/node-status.ts';
+import type { OwnProblem, ProblemCode } from '../../cluster/status/problems.ts';
+import { transferText } from '../../cluster/status/transfer-text.ts';
+import type { BridgeStatus } from '../../mysql-bridge/role/bridge.ts';
+import { isFull } from '../../mysql-bridge/server/data-disk.ts';
+import type { SnapshotStatus } from '../../mysql-bridge/snapshot/core/snapshot-status.ts';
+
+/** A server that is back sooner is no matter for a person. */
+const passingMsMax = 5000;
+/** Time enough to get a larger disk. */
+const fullInHoursMax = 7 * 24;
+
+/** Failures that name a cause of their own. */
+const codes: Readonly<Record<string, ProblemCode>> = {
+  DISK_FULL: 'disk-full',
+  MYSQL_ACCESS_DENIED: 'wrong-secret',
+  PORT_TAKEN: 'port-taken',
+};
+
+type Facts = Pick<BridgeStatus, 'complaints' | 'diskFault' | 'failure' | 'standstill' | 'state'> & {
+  /** Why the account for applications is not there; null when it is, or is not wanted. */
+  readonly missingAccount: string | null;
+  /** See `AccountWatch.problem`. */
+  readonly lostAccounts: string | null;
+  /** Why a changed cluster secret is not taken. */
+  readonly secretProblem: string | null;
+  /** See `AccountFiles.faults`. */
+  readonly passwordFaults: readonly string[];
+  /** See `MemberView.waitsFor`. */
+  readonly waitsFor: readonly string[] | null;
+  /** See `RoomWatch.status`. */
+  readonly disk: DiskStatus | null;
+  readonly snapshots?: SnapshotStatus | undefined;
+  /** It lacks entries that the leader's log no longer has. */
+  readonly isSeeding?: boolean;
+  /** Nodes may still speak without TLS. */
+  readonly isTlsMissing: boolean;
+};
+
+/** What a node has to say against itself, each thing once. Pure. */
+export function ownProblems(facts: Facts, nowMs: number): readonly OwnProblem[] {
+  const { diskFault, complaints, missingAccount, standstill } = facts;
+  // Only the other kinds need somebody who does something about them.
+  const isWaiting = standstill === null || standstill.kind === 'passing';
+  const problems: OwnProblem[] = [...admissionProblem(facts), ...failureProblem(facts, nowMs)];
+  if (diskFault !== null && problems.every(({ code }) => code !== 'disk-full')) {
+    problems.push({ code: isFull(diskFault) ? 'disk-full' : 'disk-fault', text: diskFault });
+  }
+  problems.push(...roomProblem(facts), ...snapshotProblem(facts));
+  for (const text of complaints) {
+    if (text !== diskFault)
+      problems.push({ code: isWaiting ? 'applier-waits' : 'stands-still', text });
+  }
+  if (missingAccount !== null) problems.push({ code: 'no-app-account', text: missingAccount });
+  if (facts.lostAccounts !== null)
+    problems.push({ code: 'account-hosts', text: facts.lostAccounts });
+  if (facts.secretProblem !== null)
+    problems.push({ code: 'secret-change', text: facts.secretProblem });
+  problems.push(...facts.passwordFaults.map((text) => ({ code: 'password-file' as const, text })));
+  if (facts.isTlsMissing) {
+    const text = 'nodes of the first release are still let in, without TLS';
+    problems.push({ code: 'tls-optional', text });
+  }
+  return problems;
+}
+
+export function admissionProblem({ waitsFor }: Pick<Facts, 'waitsFor'>): readonly OwnProblem[] {
+  if (waitsFor === null) return [];
+  const text =
+    waitsFor.length === 0
+      ? 'its disk is new or was emptied: it has no vote until a leader that the others elected has admitted it'
+      : `its disk is empty, and a cluster is born when all members have said so: nothing was heard of ${waitsFor.join(', ')}`;
+  return [{ code: 'not-admitted', text }];
+}
+
+function snapshotProblem({ snapshots, isSeeding }: Facts): readonly OwnProblem[] {
+  if (snapshots === undefined) return [];
+  const { fetching, fault, wantedFrom, isTaking } = snapshots;
+  const why = fault === null ? '' : `: ${fault}`;
+  if (isSeeding === true || (wantedFrom !== null && fetching !== null)) {
+    const how = fetching === null ? '' : `, ${transferText(fetching)}`;
+    return [{ code: 'seeding', text: `it fetches a snapshot${how}${fetching?.donor ? '' : why}` }];
+  }
+  if (isTaking || (fault === null && wantedFrom === null)) return [];
+  const what =
+    wantedFrom === null
+      ? 'its last snapshot failed'
+      : 'it has no sound snapshot to build its MySQL from';
+  return [{ code: 'no-snapshot', text: `${what}${why}` }];
+}
+
+export function roomProblem({ disk }: Pick<Facts, 'disk'>): readonly OwnProblem[] {
+  const hours = disk?.fullInHours ?? null;
+  if (disk === null || hours === null || hours > fullInHoursMax) return [];
+  const when = hours < 48 ? `${hours} hours` : `${Math.round(hours / 24)} days`;
+  const [free, log, mysql] = [disk.freeBytes, disk.logBytes, disk.mysqlBytes].map(gibibytes);
+  const text = `its disk is full in about ${when} if this goes on: ${free} GiB are free, the log takes ${log} GiB, MySQL ${mysql} GiB`;
+  return [{ code: 'disk-fills', text }];
+}
+
+function gibibytes(bytes: number): string {
+  return (bytes / 1024 ** 3).toFixed(1);
+}
+
+function failureProblem({ failure }: Facts, nowMs: number): readonly OwnProblem[] {
+  if (failure === null) return [];
+  const code = codes[failure.code ?? ''];
+  if (code !== undefined) return [{ code, text: failure.reason }];
+  if (nowMs - failure.sinceMs < passingMsMax) return [];
+  return [{ code: 'server-down', text: `its MySQL does not serve: ${failure.reason}` }];
+}

@@ -1,0 +1,66 @@
+import type { Clock } from '../../base/clock.ts';
+import { messageOf } from '../../base/errors.ts';
+import type { Logger } from '../../base/logger.ts';
+import type { DiskStatus } from '../../cluster/status/node-status.ts';
+import { RoomForecast } from './room-forecast.ts';
+
+const periodMs = 60_000;
+
+export interface DiskUse {
+  readonly freeBytes: number;
+  readonly logBytes: number;
+  /** Tables, binlogs and whatever else MySQL keeps. */
+  readonly mysqlBytes: number;
+  readonly snapshotBytes: number;
+}
+
+interface RoomWatchOptions {
+  /** Without it nobody knows, as in a simulation. */
+  readonly read: (() => Promise<DiskUse>) | undefined;
+  readonly clock: Clock;
+  readonly logger: Logger;
+}
+
+/** Looks how much room this node takes, and when there will be none. */
+export class RoomWatch {
+  readonly #options: RoomWatchOptions;
+  readonly #forecast = new RoomForecast();
+  readonly #stop: () => void;
+  #isLooking = false;
+  #status: DiskStatus | null = null;
+
+  constructor(options: RoomWatchOptions) {
+    this.#options = options;
+    const { clock, read } = options;
+    const look = (): void => {
+      if (read !== undefined && !this.#isLooking) void this.#look(read);
+    };
+    this.#stop = read === undefined ? () => undefined : clock.every(periodMs, look);
+    look();
+  }
+
+  /** Null before the first look. */
+  get status(): DiskStatus | null {
+    return this.#status;
+  }
+
+  close(): void {
+    this.#stop();
+  }
+
+  async #look(read: () => Promise<DiskUse>): Promise<void> {
+    const { clock, logger } = this.#options;
+    this.#isLooking = true;
+    try {
+      const use = await read();
+      const look = { ...use, atMs: clock.monotonicMs() };
+      this.#forecast.saw(look);
+      const fullInMs = this.#forecast.fullInMs(look);
+      const fullInHours = fullInMs === null ? null : Math.round(fullInMs / 3_600_000);
+      this.#status = { ...use, fullInHours };
+    } catch (thrown) {
+      logger.debug('disk-not-read', { reason: messageOf(thrown) });
+    }
+    this.#isLooking = false;
+  }
+}

@@ -1,0 +1,103 @@
+import { join } from 'node:path';
+import type { Logger } from '../../base/logger.ts';
+import { cutBinlog } from '../../mysql-bridge/cut/binlog-cut.ts';
+import { BinlogIntake, type BinlogIntakeOptions } from '../../mysql-bridge/intake/binlog-intake.ts';
+import type { ReadableLog } from '../../mysql-bridge/ledger/log-reader.ts';
+import { LogWalk } from '../../mysql-bridge/ledger/log-walk.ts';
+import type { TransactionLedger } from '../../mysql-bridge/ledger/transaction-ledger.ts';
+import type {
+  BridgeParts,
+  ClientGate,
+  SnapshotSupply,
+} from '../../mysql-bridge/role/bridge-parts.ts';
+import { MySqlAdmin } from '../../mysql-bridge/server/mysql-admin.ts';
+import type {
+  InternalAccount,
+  MySqlInstallation,
+  MySqlServer,
+} from '../../mysql-bridge/server/mysql-server.ts';
+import type { Raft } from '../../raft/raft-api.ts';
+import type { World } from '../world.ts';
+
+/**
+ * The dump of the present life of the server; its format description is what the source server
+ * sends first.
+ */
+export interface IntakeHolder {
+  current: BinlogIntake | null;
+}
+
+export interface BridgeWiring {
+  readonly raft: Raft & ReadableLog;
+  readonly ledger: TransactionLedger;
+  readonly server: MySqlServer;
+  readonly installation: MySqlInstallation;
+  readonly account: InternalAccount;
+  readonly gate: ClientGate;
+  readonly world: Pick<World, 'clock' | 'openSession' | 'openDump' | 'files' | 'sizes'>;
+  readonly logger: Logger;
+  readonly intake: IntakeHolder;
+  /** Who listens to what the intake does, if anybody. */
+  readonly listeners: Pick<BinlogIntakeOptions, 'timings' | 'commitRounds'>;
+  /** The user's own options of the server. */
+  readonly extraOptions?: Readonly<Record<string, string>>;
+  /** The node's own. */
+  readonly dataDirectory: string;
+  readonly otherServers: BridgeParts['otherServers'];
+  readonly snapshots?: SnapshotSupply | undefined;
+  readonly dumpServerId: number;
+  readonly dumpUuid: string;
+}
+
+/** Gives the bridge its real parts. */
+export function bridgeParts(wiring: BridgeWiring): BridgeParts {
+  const { raft, ledger, server, account, world, logger, intake } = wiring;
+  const { clock, openSession, openDump, files, sizes } = world;
+  return {
+    raft,
+    server,
+    ledger,
+    gate: wiring.gate,
+    clock,
+    logger,
+    connectAdmin: () =>
+      MySqlAdmin.connect({
+        adminPort: server.adminPort,
+        socketPath: server.socketPath,
+        account,
+        version: wiring.installation.version,
+        extraOptions: wiring.extraOptions ?? {},
+        clock,
+        openSession,
+      }),
+    createIntake: () => {
+      intake.current = new BinlogIntake({
+        socketPath: server.socketPath,
+        account,
+        serverId: wiring.dumpServerId,
+        replicaUuid: wiring.dumpUuid,
+        raft,
+        isLogged: (gtid) => ledger.hasTransaction(gtid),
+        clock,
+        logger,
+        openDump,
+        ...(sizes !== undefined && { fragmentBytesMax: sizes.fragmentBytesMax }),
+        ...wiring.listeners,
+      });
+      return intake.current;
+    },
+    otherServers: wiring.otherServers,
+    ...(wiring.snapshots !== undefined && { snapshots: wiring.snapshots }),
+    cutBinlog: async (isCommitted) => {
+      const cut = await cutBinlog({
+        dataDirectory: server.dataDirectory,
+        baseName: 'binlog',
+        isCommitted,
+        logged: new LogWalk({ log: raft, ledger }),
+        saveDirectory: files === undefined ? join(wiring.dataDirectory, 'cut-binlogs') : null,
+        ...(files !== undefined && { files: files.binlog }),
+      });
+      return cut.kind === 'cut' ? cut.gtids : [];
+    },
+  };
+}

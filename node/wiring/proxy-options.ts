@@ -1,0 +1,44 @@
+import { defaultProxyLimits, type ProxyOptions } from '../../proxy/index.ts';
+import type { NamedAccounts } from '../config/account-files.ts';
+import type { MemberConfig, NodeConfig } from '../config/config-schema.ts';
+
+/** Names of internal accounts; nobody logs in with them through the proxy. */
+export const internalUser = 'binraft';
+export const replicaUser = 'binraft-replica';
+
+/** What the settings say about the client ports of a node. */
+export function proxyOptions(
+  { listen, proxy, proxyProtocol, reads }: NodeConfig,
+  self: MemberConfig,
+): Pick<
+  ProxyOptions,
+  'addresses' | 'balancers' | 'confirmedOnce' | 'limits' | 'readMode' | 'reservedUsers' | 'workers'
+> {
+  const { host } = listen;
+  return {
+    addresses: {
+      readWrite: { host, port: listen.readWritePort },
+      readOnly: { host, port: listen.readOnlyPort },
+      forwardReadWrite: { host, port: self.forwardReadWritePort },
+      forwardReadOnly: { host, port: self.forwardReadOnlyPort },
+    },
+    balancers: proxyProtocol.networks,
+    readMode: reads,
+    confirmedOnce: proxy.confirmOnce,
+    workers: proxy.workers,
+    limits: {
+      ...defaultProxyLimits,
+      sessionsMax: proxy.sessionsMax,
+      failoverWaitMs: proxy.failoverWaitMs,
+      loginTimeoutMs: proxy.loginTimeoutMs,
+      idleTimeoutMs: proxy.idleTimeoutMs,
+    },
+    reservedUsers: [internalUser, replicaUser],
+  };
+}
+
+/** By user, of the accounts for applications and people. */
+export function knownPasswords({ administrator, app }: NamedAccounts): ReadonlyMap<string, string> {
+  const accounts = [app, administrator].filter((account) => account !== null);
+  return new Map(accounts.map(({ user, password }) => [user, password]));
+}

@@ -1,0 +1,61 @@
+import { join } from 'node:path';
+import type { Clock } from '../../base/clock.ts';
+import type { Logger } from '../../base/logger.ts';
+import type { MySqlInstallation } from '../../mysql-bridge/server/mysql-server.ts';
+import type { MysqldOptions } from '../../mysql-bridge/server/mysqld-process.ts';
+import { defaultTuning } from '../../mysql-bridge/server/server-config.ts';
+import type { NodeConfig } from '../config/config-schema.ts';
+import type { ClusterSecrets } from '../config/secret-files.ts';
+import { derivePassword, deriveServerId } from '../identity/secrets.ts';
+import { internalUser } from './proxy-options.ts';
+
+/** Crash recovery of much data takes minutes. */
+const startTimeoutMs = 10 * 60 * 1000;
+
+/** How the MySQL of a node runs, as its settings say. */
+export function serverOptions(
+  config: NodeConfig,
+  around: {
+    readonly installation: MySqlInstallation;
+    readonly secrets: ClusterSecrets;
+    /** See `MysqldOptions.identity`. */
+    readonly identity: string | null;
+    readonly clock: Clock;
+    readonly logger: Logger;
+  },
+): MysqldOptions {
+  const {
+    secrets: { secret, oldSecret },
+    ...others
+  } = around;
+  return {
+    ...others,
+    directory: join(config.dataDirectory, 'mysql'),
+    port: config.mysql.port,
+    adminPort: config.mysql.adminPort,
+    serverId: deriveServerId(config.clusterId, config.node),
+    account: {
+      user: internalUser,
+      password: derivePassword(secret, 'mysqld'),
+      formerPassword: oldSecret && derivePassword(oldSecret, 'mysqld'),
+    },
+    secretFile: config.accounts.clusterSecretFile,
+    tuning: {
+      ...defaultTuning,
+      bufferPoolBytes: config.mysql.bufferPoolMiB * 1024 * 1024,
+      maxConnections: 2 * config.proxy.sessionsMax + 50,
+      performanceSchema: config.mysql.statistics,
+      extraOptions: extraOptions(config),
+    },
+    startTimeoutMs,
+  };
+}
+
+/** `mysql.options` as a server takes them. */
+export function extraOptions({
+  mysql,
+}: Pick<NodeConfig, 'mysql'>): Readonly<Record<string, string>> {
+  return Object.fromEntries(
+    Object.entries(mysql.options).map(([name, value]) => [name, String(value)]),
+  );
+}

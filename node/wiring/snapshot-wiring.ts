@@ -1,0 +1,161 @@
+import { join } from 'node:path';
+import type { SnapshotHost } from '../../admin/snapshot-route.ts';
+import type { SnapshotLender } from '../../admin/snapshot-transfer.ts';
+import { assert } from '../../base/assert.ts';
+import type { ClusterStatus } from '../../cluster/status/node-status.ts';
+import type { SnapshotSupply } from '../../mysql-bridge/role/bridge-parts.ts';
+import type {
+  InternalAccount,
+  MySqlInstallation,
+  MySqlServer,
+} from '../../mysql-bridge/server/mysql-server.ts';
+import { SqlConnection } from '../../mysql-bridge/server/sql-connection.ts';
+import type { SnapshotPeer } from '../../mysql-bridge/snapshot/core/snapshot-status.ts';
+import type { SnapshotFolderOptions } from '../../mysql-bridge/snapshot/snapshot-folder.ts';
+import { SnapshotKeeper } from '../../mysql-bridge/snapshot/snapshot-keeper.ts';
+import type { SnapshotLimits, SnapshotParts } from '../../mysql-bridge/snapshot/snapshot-parts.ts';
+import type { SnapshotShelf } from '../../mysql-bridge/snapshot/snapshot-shelf.ts';
+import type { RaftStatus } from '../../raft/raft-api.ts';
+import type { SnapshotStore } from '../../raft/snapshot-store.ts';
+import type { NodeConfig } from '../config/config-schema.ts';
+import { deriveServerId } from '../identity/secrets.ts';
+import type { NodeOptions } from '../node.ts';
+import type { NodeAdmin, NodeLogStore, NodeSource, NodeTransport } from '../world.ts';
+
+const mebibyte = 1024 * 1024;
+const lookMs = 5000;
+
+/**
+ * The snapshots of a node. Raft, the ledger, the bridge and the admin port need them, and their
+ * keeper needs all of those: so it is built last, and they reach it through this.
+ */
+export class NodeSnapshots {
+  readonly shelf: SnapshotShelf;
+  readonly #options: Pick<NodeOptions, 'config' | 'logger' | 'world'>;
+  #keeper: SnapshotKeeper | null = null;
+
+  /** Undefined in a world without snapshots. */
+  static open(
+    options: Pick<NodeOptions, 'config' | 'logger' | 'world'>,
+  ): Promise<NodeSnapshots> | undefined {
+    const { config, logger, world } = options;
+    const opening = world.openShelf?.(folderOptions(config, { clock: world.clock, logger }));
+    return opening?.then((shelf) => new NodeSnapshots(shelf, options));
+  }
+
+  private constructor(
+    shelf: SnapshotShelf,
+    options: Pick<NodeOptions, 'config' | 'logger' | 'world'>,
+  ) {
+    this.shelf = shelf;
+    this.#options = options;
+  }
+
+  get keeper(): SnapshotKeeper {
+    assert(this.#keeper !== null, 'nobody asks for snapshots before the node is built');
+    return this.#keeper;
+  }
+
+  get forRaft(): SnapshotStore {
+    return {
+      describe: () => this.keeper.describe(),
+      install: (offer) => this.keeper.install(offer),
+    };
+  }
+
+  get forBridge(): SnapshotSupply {
+    return {
+      origin: () => this.shelf.origin(),
+      distrust: (untilMs) => this.keeper.distrust(untilMs),
+      inPlaceOf: (condemned) => this.keeper.inPlaceOf(condemned),
+      discard: (copy) => this.keeper.discard(copy),
+    };
+  }
+
+  get forAdmin(): SnapshotHost & SnapshotLender {
+    return {
+      mebibytesPerSecond: this.#options.config.snapshots.mebibytesPerSecond,
+      order: () => this.keeper.order(),
+      lend: (wanted) => this.keeper.lend(wanted),
+      holdFor: (reader) => this.keeper.holdFor(reader),
+    };
+  }
+
+  build(
+    parts: Pick<SnapshotParts, 'bridge' | 'ledger' | 'raft'> & {
+      readonly store: NodeLogStore;
+      readonly transport: NodeTransport;
+      readonly source: NodeSource;
+      readonly server: MySqlServer;
+      readonly admin: NodeAdmin;
+      readonly installation: MySqlInstallation;
+      readonly account: InternalAccount;
+    },
+  ): void {
+    const { config, logger, world } = this.#options;
+    const { raft, ledger, bridge, admin, account, source } = parts;
+    const { clock, openSession } = world;
+    const endpoint = { kind: 'port', port: parts.server.adminPort } as const;
+    const ownId = deriveServerId(config.clusterId, config.node);
+    this.#keeper = new SnapshotKeeper({
+      ...{ raft, ledger, bridge, clock, logger, shelf: this.shelf },
+      limits: { ...snapshotLimits(config), ...world.sizes?.snapshots },
+      mysqlVersion: parts.installation.version,
+      connect: () => new SqlConnection({ ...account, endpoint }, clock, openSession),
+      logBytesBehind: (index) => parts.store.bytesBehind(index),
+      peers: async () => snapshotPeers(await admin.cluster(), raft.status),
+      openCopy: (donation, signal) => admin.openCopy(donation, signal),
+      replicas: () =>
+        (source.dumps ?? []).flatMap(({ replicaServerId: id, nextIndex, isOneShot }) =>
+          id === ownId || isOneShot || nextIndex === null
+            ? []
+            : [{ name: `replica ${id}`, index: nextIndex - 1 }],
+        ),
+      isFirstReleaseLetIn: () => parts.transport.plainLinks === 'allowed',
+    });
+  }
+}
+
+export function folderOptions(
+  { dataDirectory, snapshots }: NodeConfig,
+  around: Pick<SnapshotFolderOptions, 'clock' | 'logger'>,
+): SnapshotFolderOptions {
+  return {
+    ...around,
+    directory: join(dataDirectory, 'snapshots'),
+    serverDirectory: join(dataDirectory, 'mysql'),
+    mebibytesPerSecond: snapshots.mebibytesPerSecond,
+  };
+}
+
+export function snapshotLimits({ snapshots }: NodeConfig): SnapshotLimits {
+  return {
+    everyLogBytes: snapshots.everyLogMiB * mebibyte,
+    everyMs: snapshots.everyHours * 3_600_000,
+    kept: snapshots.kept,
+    heldLogBytes: snapshots.heldLogMiB * mebibyte,
+    bytesPerSecond: snapshots.mebibytesPerSecond * mebibyte,
+    lookMs,
+  };
+}
+
+/** All that answer, since a node that is seeded does not know the members yet; and who is away. */
+export function snapshotPeers({ nodes }: ClusterStatus, raft: RaftStatus): readonly SnapshotPeer[] {
+  const there = nodes.flatMap((member) => {
+    if (member.kind !== 'reached' || member.id === raft.id || member.status.node !== member.id)
+      return [];
+    const { raft: theirs, mysql, snapshots } = member.status;
+    if (snapshots === undefined) return [];
+    if (theirs.isRemoved && raft.peers.every(({ id }) => id !== member.id)) return [];
+    const { firstIndex, commitIndex, persistedIndex } = theirs;
+    const told = {
+      ...{ firstIndex, commitIndex, persistedIndex, snapshots, mysqlVersion: mysql.version },
+      isLeader: theirs.role === 'leader',
+      isPrimary: mysql.role === 'primary',
+      isReplica: mysql.role === 'replica' && mysql.rebuild === 'none' && mysql.standstill === null,
+    };
+    return [{ id: member.id, told }];
+  });
+  const away = raft.peers.filter(({ id }) => there.every((peer) => peer.id !== id));
+  return [...there, ...away.map(({ id }) => ({ id, told: null }))];
+}

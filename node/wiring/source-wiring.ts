@@ -1,0 +1,59 @@
+import { ownAddress } from '../../base/host.ts';
+import type { Logger } from '../../base/logger.ts';
+import type { FeedValve } from '../../mysql-bridge/compare/feed-valve.ts';
+import type { TransactionLedger } from '../../mysql-bridge/ledger/transaction-ledger.ts';
+import type { MySqlInstallation } from '../../mysql-bridge/server/mysql-server.ts';
+import type { SourceServerOptions } from '../../mysql-bridge/source/source-server.ts';
+import type { NamedAccounts } from '../config/account-files.ts';
+import type { NodeConfig } from '../config/config-schema.ts';
+import { deriveServerId, deriveUuid } from '../identity/secrets.ts';
+import type { NodeRaft, NodeSource, World } from '../world.ts';
+import type { IntakeHolder } from './bridge-wiring.ts';
+import { internalUser, replicaUser } from './proxy-options.ts';
+
+/** The binlog port of a node. */
+export function buildSource(wiring: {
+  readonly config: NodeConfig;
+  readonly world: World;
+  readonly logger: Logger;
+  readonly raft: NodeRaft;
+  readonly ledger: TransactionLedger;
+  readonly valve: FeedValve;
+  readonly intake: IntakeHolder;
+  readonly installation: MySqlInstallation;
+  readonly accounts: SourceServerOptions['accounts'];
+}): NodeSource {
+  const { config, logger, world, raft, ledger, valve, intake, accounts } = wiring;
+  return world.createSource({
+    ...{ accounts, internalUser, raft, ledger, logger },
+    listen: { host: config.listen.host, port: config.listen.binlogPort },
+    primary: {
+      endpoint: {
+        kind: 'tcp',
+        host: ownAddress(config.listen.host),
+        port: config.listen.readWritePort,
+      },
+      loginTimeoutMs: config.proxy.failoverWaitMs + config.proxy.loginTimeoutMs,
+      readIndex: () => raft.readIndexOfLeader(),
+    },
+    ownFeed: { serverId: deriveServerId(config.clusterId, config.node), ledger: valve },
+    formatDescription: () => intake.current?.formatDescription ?? null,
+    // The same on every node: a stock replica that reconnects elsewhere finds the same source.
+    serverUuid: deriveUuid(config.clusterId, 'source'),
+    serverId: deriveServerId(config.clusterId, 'source'),
+    version: wiring.installation.version,
+    clock: world.clock,
+  });
+}
+
+/** Who may attach there: the node's own server, replicas, and tools of the administrator. */
+export function sourceAccounts(
+  { administrator, binlog }: NamedAccounts,
+  replicaPassword: string,
+): SourceServerOptions['accounts'] {
+  return [
+    { user: replicaUser, password: replicaPassword },
+    ...(binlog === null ? [] : [binlog]),
+    ...(administrator === null ? [] : [{ ...administrator, isRelayed: true }]),
+  ];
+}

@@ -1,0 +1,128 @@
+import { ipv4Number } from '../../../base/ip-address.ts';
+
+/** An account of the server; an empty `user` is for everybody who has no account. */
+export interface Account {
+  readonly user: string;
+  readonly host: string;
+  /** It wants something of the client's TLS: `REQUIRE SSL`, `X509`, `SUBJECT`, … */
+  readonly needsTls: boolean;
+}
+
+type Name = Pick<Account, 'user' | 'host'>;
+
+/** How a host part is compared with an address (MySQL manual, "Specifying Account Names"). */
+type HostPattern =
+  /** `127.0.0.1`, `10.0.0.0/8` and `10.0.0.0/255.0.0.0`. */
+  | {
+      readonly kind: 'network';
+      readonly network: number;
+      readonly mask: number;
+      readonly form: 'address' | 'prefix' | 'mask';
+    }
+  /** Names, IPv6 addresses, and whatever has `%` or `_` in it. */
+  | { readonly kind: 'text'; readonly text: string };
+
+const wholeMask = 0xffff_ffff;
+const prefixBitsMax = 32;
+/** Behind every address and network. */
+const forms = { address: 0, prefix: 1, mask: 2 } as const;
+
+/** Whether an account with this host part is for clients with this address. */
+export function matchesHost(host: string, address: string): boolean {
+  const pattern = patternOf(host);
+  if (pattern.kind === 'text') {
+    return pattern.text === '' || isLike(address.toLowerCase(), pattern.text.toLowerCase());
+  }
+  const number = ipv4Number(address);
+  return number !== null && (number & pattern.mask) >>> 0 === pattern.network;
+}
+
+/**
+ * The account that a server takes for a user who comes from this address: of those that match, the
+ * one with the most specific host part. More than one where MySQL's manual leaves open which
+ * (MySQL manual, "Access Control, Stage 1: Connection Verification"). The server resolves no names.
+ */
+export function accountsFor<Row extends Name>(
+  accounts: readonly Row[],
+  { user, address }: { readonly user: string; readonly address: string },
+): readonly Row[] {
+  const matching = accounts.filter(
+    (account) =>
+      (account.user === user || account.user === '') && matchesHost(account.host, address),
+  );
+  const [best] = matching.toSorted(compareAccounts);
+  return best === undefined ? [] : matching.filter((each) => compareAccounts(each, best) === 0);
+}
+
+function compareAccounts(left: Name, right: Name): number {
+  const difference = compareRanks(rankOf(left.host), rankOf(right.host));
+  if (difference !== 0) return difference;
+  return Number(left.user === '') - Number(right.user === '');
+}
+
+function compareRanks(left: readonly number[], right: readonly number[]): number {
+  const at = left.findIndex((part, index) => part !== right[index]);
+  return at === -1 ? 0 : (left[at] ?? 0) - (right[at] ?? 0);
+}
+
+/** Smaller is more specific. */
+function rankOf(host: string): readonly number[] {
+  const pattern = patternOf(host);
+  if (pattern.kind === 'network') return [forms[pattern.form], wholeMask - pattern.mask];
+  const { text } = pattern;
+  const wildcardAt = text.search(/(?<!\\)[%_]/);
+  if (wildcardAt === -1 && text !== '') return [3, 0];
+  // The earlier the first wildcard, the less specific; `%` alone and nothing at all come last.
+  return [4, text === '' ? 2 : text === '%' ? 1 : -wildcardAt];
+}
+
+function patternOf(host: string): HostPattern {
+  const [addressText = '', maskText] = host.split('/');
+  const network = ipv4Number(addressText);
+  const text = { kind: 'text', text: host } as const;
+  // To the server 0.0.0.0 is no address, whatever its mask.
+  if (network === null || network === 0) return text;
+  if (maskText === undefined) return { kind: 'network', network, mask: wholeMask, form: 'address' };
+  const form = maskText.includes('.') ? 'mask' : 'prefix';
+  const mask = form === 'mask' ? ipv4Number(maskText) : prefixMask(maskText);
+  return mask === null || !isPrefix(mask) ? text : { kind: 'network', network, mask, form };
+}
+
+function prefixMask(text: string): number | null {
+  const bits = /^\d{1,2}$/.test(text) ? Number(text) : 0;
+  return bits === 0 || bits > prefixBitsMax ? null : (wholeMask << (prefixBitsMax - bits)) >>> 0;
+}
+
+/** Ones, and behind them nothing but zeros. */
+function isPrefix(mask: number): boolean {
+  const rest = ~mask >>> 0;
+  return (rest & (rest + 1)) === 0;
+}
+
+/**
+ * Whether a text fits a pattern: `%` is any text, `_` any character, and a backslash takes that
+ * from them. Takes no more steps than the product of both lengths.
+ */
+function isLike(text: string, pattern: string): boolean {
+  const parts = pattern.match(/\\?[\s\S]/g) ?? [];
+  let [at, partAt] = [0, 0];
+  /** Where to go on when what follows the latest `%` does not fit. */
+  let retry: { readonly at: number; readonly partAt: number } | null = null;
+  while (at < text.length) {
+    const part = parts[partAt];
+    if (part === '%') {
+      partAt += 1;
+      retry = { at, partAt };
+    } else if (part === '_' || part?.slice(-1) === text[at]) {
+      at += 1;
+      partAt += 1;
+    } else if (retry === null) {
+      return false;
+    } else {
+      at = retry.at + 1;
+      partAt = retry.partAt;
+      retry = { at, partAt };
+    }
+  }
+  return parts.slice(partAt).every((part) => part === '%');
+}

@@ -1,0 +1,172 @@
+import { fromUtf8 } from '../../../base/bytes.ts';
+import {
+  cachingSha2Password,
+  FastAuthResult,
+  isFastAuthProof,
+  maskPassword,
+  passwordDigest,
+  publicKeyRequest,
+  type Sha256,
+} from '../../../mysql-bridge/protocol/auth/caching-sha2-password.ts';
+import {
+  readAuthMoreData,
+  readAuthSwitchRequest,
+  writeAuthMoreData,
+} from '../../../mysql-bridge/protocol/auth-packets.ts';
+import { ResponseHeader, wireHeaderBytes } from '../../../mysql-bridge/protocol/constants.ts';
+import { MalformedPacketError } from '../../../mysql-bridge/protocol/errors.ts';
+import { nonceBytes, readGreetingAnswer } from '../../../mysql-bridge/protocol/handshake.ts';
+import { encodePacket } from '../../../mysql-bridge/protocol/packet-writer.ts';
+import { WireCutter } from '../wire/wire-cutter.ts';
+import { PacketGatherer } from './login.ts';
+import type { ServerLoginEffect } from './server-login.ts';
+
+export interface KnownPasswordOptions {
+  /** Of the user that logs in, as the settings of the node have it. */
+  readonly password: string;
+  /** Of the server's greeting. */
+  readonly nonce: Uint8Array;
+  /** Largest packet of a log-in (HAZARDS S6). */
+  readonly packetBytesMax: number;
+  readonly sha256: Sha256;
+  /** A masked password under the server's RSA key; null when that key cannot take it. */
+  seal(publicKeyPem: string, masked: Uint8Array): Uint8Array | null;
+}
+
+/**
+ * A server that has just started knows no password, and asks the client for it. Many clients refuse
+ * that without TLS. Of an account in the settings the node knows the password, too: if the client
+ * has proved to know the same one, the node says it in its place.
+ *
+ * ```text
+ * session                        server
+ *  1 ─── proof ───────────────▶ 1
+ *        full authentication ─── 2
+ *        key, please ──────────▶ 3
+ *        key ◀────────────────── 4
+ *        sealed password ──────▶ 5
+ *  2 ◀── proof is right
+ *  3 ◀── OK ──────────────────── 6
+ * ```
+ */
+export class KnownPassword {
+  readonly #options: KnownPasswordOptions;
+  readonly #cutter = new WireCutter();
+  readonly #gatherer: PacketGatherer;
+  #nonce: Uint8Array;
+  #proof: Uint8Array | null = null;
+  #phase: 'response' | 'listening' | 'proof' | 'key' | 'sealed' | 'over' = 'response';
+
+  constructor(options: KnownPasswordOptions) {
+    this.#options = options;
+    this.#nonce = options.nonce;
+    this.#gatherer = new PacketGatherer(options.packetBytesMax);
+  }
+
+  /** All that follows passes as it is. */
+  get isOver(): boolean {
+    return this.#phase === 'over';
+  }
+
+  /** Everything passes; what the client proves is remembered. */
+  fromSession(bytes: Uint8Array): void {
+    this.#cutter.push(bytes);
+    for (let run = this.#cutter.next(); run !== null; run = this.#cutter.next()) {
+      const packet = this.#gatherer.add(run);
+      if (packet === 'too-large') this.#phase = 'over';
+      else if (packet !== null) this.#sessionSays(packet.subarray(wireHeaderBytes));
+    }
+  }
+
+  /** One whole packet of a log-in. */
+  fromServer(packet: Uint8Array): readonly ServerLoginEffect[] {
+    const payload = packet.subarray(wireHeaderBytes);
+    const sequence = packet[3] ?? 0;
+    try {
+      return this.#serverSays(payload, sequence) ?? [{ kind: 'to-session', bytes: packet }];
+    } catch (thrown) {
+      if (!(thrown instanceof MalformedPacketError)) throw thrown;
+      return [{ kind: 'abort' }];
+    }
+  }
+
+  #sessionSays(payload: Uint8Array): void {
+    if (this.#phase === 'response') {
+      this.#phase = 'listening';
+      const answer = readGreetingAnswer(payload);
+      if (answer.kind === 'response' && answer.response.authPlugin === cachingSha2Password) {
+        this.#proof = answer.response.authResponse;
+      }
+    } else if (this.#phase === 'proof') {
+      this.#phase = 'listening';
+      this.#proof = payload;
+    }
+  }
+
+  /** Null: the packet passes as it is. */
+  #serverSays(payload: Uint8Array, sequence: number): readonly ServerLoginEffect[] | null {
+    switch (this.#phase) {
+      case 'key':
+        return this.#hearKey(payload, sequence);
+      case 'sealed':
+        return this.#hearOutcome(payload, sequence);
+      default:
+        return this.#listen(payload, sequence);
+    }
+  }
+
+  #listen(payload: Uint8Array, sequence: number): readonly ServerLoginEffect[] | null {
+    if (payload[0] === ResponseHeader.eof) {
+      const { plugin, initialBytes } = readAuthSwitchRequest(payload);
+      this.#proof = null;
+      this.#nonce = initialBytes.slice(0, nonceBytes);
+      this.#phase = plugin === cachingSha2Password ? 'proof' : 'over';
+      return null;
+    }
+    const isAsked =
+      payload[0] === ResponseHeader.authMoreData &&
+      readAuthMoreData(payload)[0] === FastAuthResult.fullAuthRequired;
+    if (!isAsked || !this.#isProved()) {
+      this.#phase = 'over';
+      return null;
+    }
+    this.#phase = 'key';
+    return [toServer(publicKeyRequest, sequence + 1)];
+  }
+
+  #isProved(): boolean {
+    const { password, sha256 } = this.#options;
+    const digest = passwordDigest(password, sha256);
+    const proof = this.#proof;
+    return proof !== null && isFastAuthProof({ proof, nonce: this.#nonce, digest, sha256 });
+  }
+
+  #hearKey(payload: Uint8Array, sequence: number): readonly ServerLoginEffect[] {
+    if (payload[0] === ResponseHeader.err) return this.#end([payload], sequence - 2);
+    const { password, seal } = this.#options;
+    const publicKeyPem = fromUtf8(readAuthMoreData(payload));
+    const sealed = seal(publicKeyPem, maskPassword(password, this.#nonce));
+    if (sealed === null) return [{ kind: 'abort' }];
+    this.#phase = 'sealed';
+    return [toServer(sealed, sequence + 1)];
+  }
+
+  #hearOutcome(payload: Uint8Array, sequence: number): readonly ServerLoginEffect[] {
+    const isRight = payload[0] === ResponseHeader.ok;
+    const proofIsRight = writeAuthMoreData(Uint8Array.of(FastAuthResult.success));
+    return this.#end(isRight ? [proofIsRight, payload] : [payload], sequence - 4);
+  }
+
+  /** The client has seen nothing of what was said in its place. */
+  #end(payloads: readonly Uint8Array[], sequence: number): readonly ServerLoginEffect[] {
+    this.#phase = 'over';
+    return payloads.map((payload, index) => ({
+      kind: 'to-session',
+      bytes: encodePacket(payload, (sequence + index) & 0xff),
+    }));
+  }
+}
+
+function toServer(payload: Uint8Array, sequence: number): ServerLoginEffect {
+  return { kind: 'to-server', bytes: encodePacket(payload, sequence & 0xff) };
+}

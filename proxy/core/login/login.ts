@@ -1,0 +1,174 @@
+import { ByteReader, BytesError, concatBytes, fromUtf8 } from '../../../base/bytes.ts';
+import {
+  Capability,
+  ResponseHeader,
+  wireHeaderBytes,
+} from '../../../mysql-bridge/protocol/constants.ts';
+import { MalformedPacketError } from '../../../mysql-bridge/protocol/errors.ts';
+import {
+  filterGreetingCapabilities,
+  filterResponseCapabilities,
+  readGreeting,
+  readGreetingAnswer,
+} from '../../../mysql-bridge/protocol/handshake.ts';
+import { encodePacket } from '../../../mysql-bridge/protocol/packet-writer.ts';
+import type { ClientErrorCode } from '../client-error.ts';
+import { type Sight, sightOf } from '../driver-sight.ts';
+import { type Run, WireCutter } from '../wire/wire-cutter.ts';
+
+/**
+ * Not passed between client and server: TLS and compression would hide the packets, and without
+ * column definitions the first byte of a result could not be told from an OK.
+ */
+const hiddenCapabilities =
+  Capability.ssl |
+  Capability.compress |
+  Capability.zstdCompression |
+  Capability.optionalResultSetMetadata;
+
+const passedCapabilities: number = ~hiddenCapabilities >>> 0;
+
+/** The server's first packet, as the client is to have it. */
+export type PassedGreeting =
+  | {
+      readonly kind: 'offered';
+      readonly packet: Uint8Array;
+      readonly sequence: number;
+      readonly capabilities: number;
+      readonly connectionId: number;
+    }
+  /** An ERR in place of the greeting. */
+  | { readonly kind: 'refused'; readonly packet: Uint8Array; readonly sequence: number }
+  | { readonly kind: 'malformed'; readonly reason: string };
+
+/** The client's answer to the greeting, as it may be shown to the server. */
+export type LoginAnswer =
+  | {
+      readonly kind: 'answered';
+      readonly payload: Uint8Array;
+      readonly capabilities: number;
+      readonly user: string;
+      readonly schema: string | null;
+      readonly sight: Sight;
+      /** The client says that it has TLS. Only of another node this is to be believed. */
+      readonly saysTls: boolean;
+    }
+  | { readonly kind: 'refused'; readonly code: ClientErrorCode };
+
+/** `tellsTls`: what the client says of its TLS is passed on. */
+export function readAnswer(payload: Uint8Array, tellsTls = false): LoginAnswer {
+  return orMalformed<LoginAnswer>(
+    () => {
+      const answer = readGreetingAnswer(payload);
+      if (answer.kind === 'tls-request') return { kind: 'refused', code: 'PROXY_TLS_NOT_OFFERED' };
+      return {
+        kind: 'answered',
+        payload: filterResponseCapabilities(
+          payload,
+          tellsTls ? passedCapabilities | Capability.ssl : passedCapabilities,
+        ),
+        capabilities: answer.response.capabilities & passedCapabilities,
+        user: answer.response.user,
+        schema: answer.response.database,
+        sight: sightOf(answer.response.attributes),
+        saysTls: (answer.response.capabilities & Capability.ssl) !== 0,
+      };
+    },
+    () => ({ kind: 'refused', code: 'PROXY_PACKET_MALFORMED' }),
+  );
+}
+
+function orMalformed<Value>(decode: () => Value, malformed: (reason: string) => Value): Value {
+  try {
+    return decode();
+  } catch (thrown) {
+    if (!(thrown instanceof MalformedPacketError)) throw thrown;
+    return malformed(thrown.message);
+  }
+}
+
+/** Gathers one small packet, its wire header included, from the runs of a cutter. */
+export class PacketGatherer {
+  readonly #bytesMax: number;
+  #parts: Uint8Array[] = [];
+  #length = 0;
+
+  constructor(bytesMax: number) {
+    this.#bytesMax = bytesMax;
+  }
+
+  /** A copy of the wire bytes of the whole packet, or null until it is whole, or `too-large`. */
+  add(run: Run): Uint8Array | null | 'too-large' {
+    if (run.length > this.#bytesMax) return 'too-large';
+    this.#parts.push(run.bytes);
+    this.#length += run.bytes.length;
+    if (this.#length > this.#bytesMax + wireHeaderBytes) return 'too-large';
+    if (!run.isLast) return null;
+    // Of one part `concatBytes` makes no copy, and a socket's chunk would stay in memory for a
+    // small packet's sake.
+    const whole = new Uint8Array(concatBytes(this.#parts));
+    this.#parts = [];
+    this.#length = 0;
+    return whole;
+  }
+}
+
+/** The server's first packet, in whatever pieces it comes. */
+export class GreetingReader {
+  readonly #cutter = new WireCutter();
+  readonly #gatherer: PacketGatherer;
+
+  constructor(bytesMax: number) {
+    this.#gatherer = new PacketGatherer(bytesMax);
+  }
+
+  /** Null until it is whole. */
+  take(bytes: Uint8Array): PassedGreeting | null {
+    this.#cutter.push(bytes);
+    for (let run = this.#cutter.next(); run !== null; run = this.#cutter.next()) {
+      const packet = this.#gatherer.add(run);
+      if (packet === 'too-large') return { kind: 'malformed', reason: 'the greeting is too large' };
+      if (packet !== null) return greetingOf(packet, run.sequence);
+    }
+    return null;
+  }
+}
+
+function greetingOf(packet: Uint8Array, sequence: number): PassedGreeting {
+  const payload = packet.subarray(wireHeaderBytes);
+  if (payload[0] === ResponseHeader.err) return { kind: 'refused', packet, sequence };
+  return orMalformed<PassedGreeting>(
+    () => {
+      const { connectionId, capabilities } = readGreeting(payload);
+      return {
+        kind: 'offered',
+        packet: encodePacket(filterGreetingCapabilities(payload, passedCapabilities), sequence),
+        sequence,
+        capabilities: capabilities & passedCapabilities,
+        connectionId,
+      };
+    },
+    (reason) => ({ kind: 'malformed', reason }),
+  );
+}
+
+/** What a COM_CHANGE_USER packet names, wire header included; null when there is no account. */
+export function readChangeUser(
+  packet: Uint8Array,
+): { readonly user: string; readonly schema: string } | null {
+  try {
+    const reader = new ByteReader(packet, wireHeaderBytes + 1);
+    const user = fromUtf8(reader.nulTerminated());
+    return { user, schema: schemaBehindUser(reader) };
+  } catch (thrown) {
+    if (thrown instanceof BytesError) return null;
+    throw thrown;
+  }
+}
+
+/** A packet may end before it: the server takes that as "none". */
+function schemaBehindUser(reader: ByteReader): string {
+  if (reader.left === 0) return '';
+  reader.bytes(reader.u8());
+  return reader.left === 0 ? '' : fromUtf8(reader.nulTerminated());
+}

@@ -1,0 +1,117 @@
+import { ByteWriter, bytesEqual, fromUtf8 } from '../../../base/bytes.ts';
+import { ipv4Number, ipv6Bytes, plainAddress } from '../../../base/ip-address.ts';
+
+// The PROXY protocol (haproxy.org/download/1.8/doc/proxy-protocol.txt): the first bytes of a
+// connection, in which whoever passes it on says for whom.
+
+/** Where a client is. */
+export interface ClientOrigin {
+  readonly address: string;
+  readonly port: number;
+}
+
+/** `bytes`: length of the header, behind which the client speaks. */
+export type ProxyHeader =
+  | { readonly kind: 'client'; readonly origin: ClientOrigin; readonly bytes: number }
+  /** The sender speaks for itself, as a health check does. */
+  | { readonly kind: 'sender'; readonly bytes: number }
+  | { readonly kind: 'incomplete' }
+  | { readonly kind: 'invalid' };
+
+const signature = Uint8Array.of(13, 10, 13, 10, 0, 13, 10, 81, 85, 73, 84, 10);
+const headBytes = signature.length + 4;
+const textStart = 'PROXY ';
+/** Of the form in text; the end of the line included. */
+const textBytesMax = 107;
+/** Of the form in bytes: what is longer has more to say than anybody reads. */
+export const proxyHeaderBytesMax = 1024;
+
+const Version2 = { local: 0x20, proxy: 0x21, tcp4: 0x11, tcp6: 0x21 } as const;
+const invalid = { kind: 'invalid' } as const;
+const incomplete = { kind: 'incomplete' } as const;
+
+export function readProxyHeader(bytes: Uint8Array): ProxyHeader {
+  const known = Math.min(bytes.length, signature.length);
+  if (known > 0 && bytesEqual(bytes.subarray(0, known), signature.subarray(0, known))) {
+    return bytes.length < headBytes ? incomplete : readBinary(bytes);
+  }
+  return readText(bytes);
+}
+
+/** What another node is told of a client. */
+export function writeProxyHeader({ address, port }: ClientOrigin): Uint8Array {
+  const number = ipv4Number(address);
+  const places = new ByteWriter();
+  if (number !== null) places.bytes(bigEndian(number, 4)).zeros(4);
+  else places.bytes(ipv6Bytes(address)).zeros(16);
+  places.bytes(bigEndian(port, 2)).zeros(2);
+  const body = places.finish();
+  return new ByteWriter()
+    .bytes(signature)
+    .u8(Version2.proxy)
+    .u8(number === null ? Version2.tcp6 : Version2.tcp4)
+    .bytes(bigEndian(body.length, 2))
+    .bytes(body)
+    .finish();
+}
+
+function readText(bytes: Uint8Array): ProxyHeader {
+  const text = fromUtf8(bytes.subarray(0, textBytesMax));
+  const end = text.indexOf('\r\n');
+  if (!text.startsWith(textStart.slice(0, text.length))) return invalid;
+  if (end === -1) return bytes.length < textBytesMax ? incomplete : invalid;
+  const length = end + 2;
+  const words = text.slice(0, end).split(' ');
+  if (words[1] === 'UNKNOWN') return { kind: 'sender', bytes: length };
+  const [, family, address = '', , portText = ''] = words;
+  const port = /^\d{1,5}$/.test(portText) ? Number(portText) : -1;
+  const isFour = family === 'TCP4' && ipv4Number(address) !== null;
+  const isSix = family === 'TCP6' && shortIpv6(address) !== null;
+  if (words.length !== 6 || (!isFour && !isSix) || port < 0 || port > 0xffff) return invalid;
+  return client({ address, port }, length);
+}
+
+function readBinary(bytes: Uint8Array): ProxyHeader {
+  const [command, family] = [bytes[signature.length], bytes[signature.length + 1]];
+  const length = headBytes + numberAt(bytes, signature.length + 2, 2);
+  if (length > proxyHeaderBytesMax) return invalid;
+  if (bytes.length < length) return incomplete;
+  if (command === Version2.local) return { kind: 'sender', bytes: length };
+  const addressBytes = family === Version2.tcp4 ? 4 : 16;
+  const placesEnd = headBytes + 2 * addressBytes + 4;
+  const isTcp = family === Version2.tcp4 || family === Version2.tcp6;
+  if (command !== Version2.proxy || !isTcp || length < placesEnd) return invalid;
+  const source = bytes.subarray(headBytes, headBytes + addressBytes);
+  const address = addressBytes === 4 ? source.join('.') : ipv6Text(source);
+  const port = numberAt(bytes, headBytes + 2 * addressBytes, 2);
+  return client({ address, port }, length);
+}
+
+function client(origin: ClientOrigin, bytes: number): ProxyHeader {
+  return { kind: 'client', origin: { ...origin, address: plainAddress(origin.address) }, bytes };
+}
+
+function numberAt(bytes: Uint8Array, at: number, length: number): number {
+  return bytes.subarray(at, at + length).reduce((number, byte) => number * 256 + byte, 0);
+}
+
+function bigEndian(number: number, length: number): Uint8Array {
+  return Uint8Array.from(
+    { length },
+    (_, at) => Math.floor(number / 256 ** (length - 1 - at)) & 0xff,
+  );
+}
+
+/** As mysqld writes it. */
+function ipv6Text(bytes: Uint8Array): string {
+  const groups = Array.from({ length: 8 }, (_, at) => numberAt(bytes, 2 * at, 2).toString(16));
+  if (/^(?:0:){5}ffff:/.test(groups.join(':'))) return bytes.subarray(12).join('.');
+  return shortIpv6(groups.join(':')) ?? '';
+}
+
+/** In the one form that each address has (RFC 5952); null for what is no IPv6 address. */
+function shortIpv6(text: string): string | null {
+  const url = `http://[${text}]`;
+  const isAddress = /^[0-9a-f:.]+$/i.test(text) && URL.canParse(url);
+  return isAddress ? new URL(url).hostname.slice(1, -1) : null;
+}

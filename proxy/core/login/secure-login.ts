@@ -1,0 +1,278 @@
+import { assert } from '../../../base/assert.ts';
+import { bytesEqual, fromUtf8 } from '../../../base/bytes.ts';
+import {
+  cachingSha2Password,
+  FastAuthResult,
+  maskClearPassword,
+  publicKeyRequest,
+} from '../../../mysql-bridge/protocol/auth/caching-sha2-password.ts';
+import {
+  readAuthMoreData,
+  readAuthSwitchRequest,
+} from '../../../mysql-bridge/protocol/auth-packets.ts';
+import {
+  CommandCode,
+  ResponseHeader,
+  wireHeaderBytes,
+} from '../../../mysql-bridge/protocol/constants.ts';
+import { MalformedPacketError } from '../../../mysql-bridge/protocol/errors.ts';
+import { nonceBytes } from '../../../mysql-bridge/protocol/handshake.ts';
+import { encodePacket } from '../../../mysql-bridge/protocol/packet-writer.ts';
+import type { ClientErrorCode } from '../client-error.ts';
+import { type Run, WireCutter } from '../wire/wire-cutter.ts';
+import {
+  changeUserWithoutClearPassword,
+  sendsProof,
+  withoutClearPassword,
+} from './clear-password.ts';
+import { PacketGatherer } from './login.ts';
+
+const sha256Password = 'sha256_password';
+const sha256KeyRequest = Uint8Array.of(0x01);
+
+/** Where bytes go, in this order. */
+export type SecureLoginEffect =
+  | { readonly kind: 'to-session'; readonly bytes: Uint8Array }
+  | { readonly kind: 'to-client'; readonly bytes: Uint8Array }
+  /** The log-in cannot go on. Nothing follows. */
+  | {
+      readonly kind: 'refuse';
+      readonly code: ClientErrorCode;
+      readonly sequence: number;
+      readonly detail?: string;
+    };
+
+export interface SecureLoginOptions {
+  /** Of the server's greeting. */
+  readonly nonce: Uint8Array;
+  /** Largest packet of a log-in (HAZARDS S6). */
+  readonly packetBytesMax: number;
+  /** A masked password under the server's RSA key; null when that key cannot take it. */
+  seal(publicKeyPem: string, masked: Uint8Array): Uint8Array | null;
+}
+
+/**
+ * Stands between a client with TLS and its session, which knows of none. The client sends its
+ * password as it is, because nobody can read along; from here on somebody could, so the server gets
+ * it under its own RSA key (HAZARDS S7). Behind a log-in all bytes pass as they are.
+ *
+ * ```text
+ * client                         session and server
+ *  3 ◀── full authentication ──── 2
+ *  4 ─── password
+ *        key, please ───────────▶ 3
+ *        key ◀─────────────────── 4
+ *        sealed password ───────▶ 5
+ *  5 ◀── OK ───────────────────── 6
+ * ```
+ */
+export class SecureLogin {
+  readonly #options: SecureLoginOptions;
+  readonly #client = new WireCutter();
+  readonly #clientPacket: PacketGatherer;
+  readonly #server = new WireCutter();
+  readonly #serverPacket: PacketGatherer;
+  #effects: SecureLoginEffect[] = [];
+  #phase: 'response' | 'log-in' | 'session' | 'refused' = 'response';
+  #isFirst = true;
+  /** The packet that the client is sending is read here before it passes. */
+  #isGathering = false;
+  /**
+   * How far the client's sequence numbers are ahead of the session's: its request for TLS had a
+   * number, too.
+   */
+  #ahead = 1;
+  #nonce: Uint8Array;
+  /**
+   * What the server wants to be asked for its key with, when the client's next packet is a
+   * password.
+   */
+  #keyRequest: Uint8Array | null = null;
+  /** Waits for the server's key. */
+  #password: Uint8Array | null = null;
+  #capabilities = 0;
+
+  constructor(options: SecureLoginOptions) {
+    this.#options = options;
+    this.#nonce = options.nonce;
+    this.#clientPacket = new PacketGatherer(options.packetBytesMax);
+    this.#serverPacket = new PacketGatherer(options.packetBytesMax);
+  }
+
+  /** What the session says now goes to the client as it is. */
+  get isPassing(): boolean {
+    return (
+      this.#phase === 'session' && !this.#server.isInsidePacket && this.#server.queuedBytes === 0
+    );
+  }
+
+  /** A change of user has begun: what the session says from now on belongs to it. */
+  logInAgain(): void {
+    if (this.#phase === 'session') this.#phase = 'log-in';
+  }
+
+  fromClient(bytes: Uint8Array): readonly SecureLoginEffect[] {
+    this.#effects = [];
+    this.#client.push(bytes);
+    for (let run = this.#next(this.#client); run !== null; run = this.#next(this.#client)) {
+      if (run.isFirst) this.#isGathering = this.#isOfLogin(run);
+      if (!this.#isGathering) this.#effects.push({ kind: 'to-session', bytes: run.bytes });
+      else {
+        const packet = this.#gather(this.#clientPacket, run, run.sequence + 1);
+        if (packet !== null) this.#orRefuse(run.sequence + 1, () => this.#clientSays(packet, run));
+      }
+    }
+    return this.#effects;
+  }
+
+  fromSession(bytes: Uint8Array): readonly SecureLoginEffect[] {
+    this.#effects = [];
+    this.#server.push(bytes);
+    for (let run = this.#next(this.#server); run !== null; run = this.#next(this.#server)) {
+      if (this.#phase === 'session') this.#effects.push({ kind: 'to-client', bytes: run.bytes });
+      else {
+        const { sequence } = run;
+        const packet = this.#gather(this.#serverPacket, run, sequence + this.#ahead);
+        if (packet !== null) {
+          this.#orRefuse(sequence + this.#ahead, () => this.#serverSays(packet, sequence));
+        }
+      }
+    }
+    return this.#effects;
+  }
+
+  #next(cutter: WireCutter): Run | null {
+    return this.#phase === 'refused' ? null : cutter.next();
+  }
+
+  #isOfLogin(run: Run): boolean {
+    if (run.code === CommandCode.changeUser && run.sequence === 0) return true;
+    if (this.#phase === 'session') return false;
+    // Numbers start again with a command, which the client sends ahead.
+    return this.#isFirst || run.sequence !== 0;
+  }
+
+  #gather(gatherer: PacketGatherer, run: Run, refusalSequence: number): Uint8Array | null {
+    const packet = gatherer.add(run);
+    if (packet !== 'too-large') return packet;
+    this.#refuse('PROXY_PACKET_TOO_LARGE', refusalSequence);
+    return null;
+  }
+
+  #clientSays(packet: Uint8Array, { sequence }: Run): void {
+    const payload = packet.subarray(wireHeaderBytes);
+    if (this.#phase === 'response') {
+      this.#phase = 'log-in';
+      this.#capabilities = new DataView(packet.buffer).getUint32(wireHeaderBytes, true);
+      this.#toSession(withoutClearPassword(payload), sequence - this.#ahead);
+    } else if (sequence === 0 && !this.#isFirst) {
+      this.#toSession(changeUserWithoutClearPassword(payload, this.#capabilities), 0);
+    } else if (this.#password !== null) {
+      this.#refuse('PROXY_PACKET_MALFORMED', sequence + 1);
+    } else if (this.#keyRequest === null || isEmptyPassword(payload)) {
+      this.#toSession(payload, sequence - this.#ahead);
+    } else {
+      this.#password = payload;
+      this.#toSession(this.#keyRequest, sequence - this.#ahead);
+    }
+  }
+
+  #serverSays(packet: Uint8Array, sequence: number): void {
+    const payload = packet.subarray(wireHeaderBytes);
+    switch (payload[0]) {
+      case ResponseHeader.ok:
+      case ResponseHeader.err:
+        this.#toClient(payload, sequence);
+        this.#endLogin();
+        return;
+      case ResponseHeader.eof:
+        this.#switchPlugin(payload, sequence);
+        return;
+      case ResponseHeader.authMoreData:
+        this.#hearMore(payload, sequence);
+        return;
+      default:
+        throw new MalformedPacketError(`a log-in is not answered with ${payload[0]}`);
+    }
+  }
+
+  #endLogin(): void {
+    this.#phase = 'session';
+    this.#isFirst = false;
+    this.#ahead = 0;
+    this.#keyRequest = null;
+    this.#password = null;
+  }
+
+  #switchPlugin(payload: Uint8Array, sequence: number): void {
+    const { plugin, initialBytes } = readAuthSwitchRequest(payload);
+    if (plugin !== sha256Password && !sendsProof(plugin)) {
+      // It would send the password as it is, and the server has no key for it.
+      const detail = `accounts with the plug-in ${plugin} cannot log in with TLS here; use ${cachingSha2Password}`;
+      this.#refuse('PROXY_ACCESS_DENIED', sequence + this.#ahead, detail);
+      return;
+    }
+    this.#nonce = initialBytes.slice(0, nonceBytes);
+    this.#keyRequest = plugin === sha256Password ? sha256KeyRequest : null;
+    this.#toClient(payload, sequence);
+  }
+
+  #hearMore(payload: Uint8Array, sequence: number): void {
+    const message = readAuthMoreData(payload);
+    if (this.#password !== null) {
+      this.#sealPassword(fromUtf8(message), sequence);
+      return;
+    }
+    if (bytesEqual(message, Uint8Array.of(FastAuthResult.fullAuthRequired))) {
+      this.#keyRequest = publicKeyRequest;
+    }
+    this.#toClient(payload, sequence);
+  }
+
+  #sealPassword(publicKeyPem: string, sequence: number): void {
+    const password = this.#password;
+    assert(password !== null, 'a key is only asked for with a password at hand');
+    this.#password = null;
+    this.#keyRequest = null;
+    const sealed = this.#options.seal(publicKeyPem, maskClearPassword(password, this.#nonce));
+    if (sealed === null) {
+      const detail = "the password is too long for the server's key";
+      this.#refuse('PROXY_ACCESS_DENIED', sequence + this.#ahead, detail);
+      return;
+    }
+    this.#toSession(sealed, sequence + 1);
+    // The client has seen neither the request for the key nor the key.
+    this.#ahead -= 2;
+  }
+
+  #toSession(payload: Uint8Array, sequence: number): void {
+    const bytes = encodePacket(payload, sequence & 0xff);
+    this.#effects.push({ kind: 'to-session', bytes });
+  }
+
+  #toClient(payload: Uint8Array, sequence: number): void {
+    const bytes = encodePacket(payload, (sequence + this.#ahead) & 0xff);
+    this.#effects.push({ kind: 'to-client', bytes });
+  }
+
+  #orRefuse(sequence: number, say: () => void): void {
+    try {
+      say();
+    } catch (thrown) {
+      if (!(thrown instanceof MalformedPacketError)) throw thrown;
+      this.#refuse('PROXY_PACKET_MALFORMED', sequence);
+    }
+  }
+
+  #refuse(code: ClientErrorCode, sequence: number, detail?: string): void {
+    this.#phase = 'refused';
+    this.#password = null;
+    const text = detail === undefined ? {} : { detail };
+    this.#effects.push({ kind: 'refuse', code, sequence: sequence & 0xff, ...text });
+  }
+}
+
+/** Nothing to hide, and no key is asked for. */
+function isEmptyPassword(payload: Uint8Array): boolean {
+  return payload.length === 0 || (payload.length === 1 && payload[0] === 0);
+}

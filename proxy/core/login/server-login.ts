@@ -1,0 +1,186 @@
+import { concatBytes, utf8 } from '../../../base/bytes.ts';
+import { maskClearPassword } from '../../../mysql-bridge/protocol/auth/caching-sha2-password.ts';
+import {
+  readAuthSwitchRequest,
+  writeAuthMoreData,
+} from '../../../mysql-bridge/protocol/auth-packets.ts';
+import { ResponseHeader, wireHeaderBytes } from '../../../mysql-bridge/protocol/constants.ts';
+import { MalformedPacketError } from '../../../mysql-bridge/protocol/errors.ts';
+import { nonceBytes, readGreeting } from '../../../mysql-bridge/protocol/handshake.ts';
+import { encodePacket } from '../../../mysql-bridge/protocol/packet-writer.ts';
+import { WireCutter } from '../wire/wire-cutter.ts';
+import { PacketGatherer } from './login.ts';
+
+export interface ServerLoginOptions {
+  /** Of the client, as the server sees it, and as it is. */
+  readonly seenAddress: string;
+  readonly address: string;
+  /** Largest packet of a log-in (HAZARDS S6). */
+  readonly packetBytesMax: number;
+}
+
+/** An RSA key that stands for the one that a server with TLS does not need. */
+export interface PasswordKey {
+  readonly publicPem: string;
+  /** Null when it was not sealed under this key. */
+  open(sealed: Uint8Array): Uint8Array | null;
+}
+
+export type ServerLoginEffect =
+  | { readonly kind: 'to-session'; readonly bytes: Uint8Array }
+  | { readonly kind: 'to-server'; readonly bytes: Uint8Array }
+  /** Somebody breaks the protocol. Nothing follows. */
+  | { readonly kind: 'abort' };
+
+/** With either of them a client asks for the key, of `caching_sha2_password` or its predecessor. */
+const keyRequests: readonly (number | undefined)[] = [0x01, 0x02];
+
+/**
+ * Stands between a session and its server during log-ins. Errors name the client's own address. If
+ * the link to the server has TLS, the session sees none: it gets a key to seal the password with,
+ * and the server gets the password as it is. Behind a log-in all bytes pass as they are.
+ *
+ * ```text
+ * session                        server, over TLS
+ *  2 ◀── full authentication ──── 3
+ *  3 ─── key, please
+ *  4 ◀── key
+ *  5 ─── sealed password
+ *        password ──────────────▶ 4
+ *  6 ◀── OK ───────────────────── 5
+ * ```
+ */
+export class ServerLogin {
+  readonly #fromServer = new WireCutter();
+  readonly #serverPacket: PacketGatherer;
+  readonly #fromSession = new WireCutter();
+  readonly #sessionPacket: PacketGatherer;
+  readonly #seen: Uint8Array;
+  readonly #own: Uint8Array;
+  #effects: ServerLoginEffect[] = [];
+  #isLoggingIn = true;
+  #nonce: Uint8Array = new Uint8Array(nonceBytes);
+  /** Null: the link has no TLS. */
+  #key: PasswordKey | null = null;
+  #isSealing = false;
+  /** How far the server's sequence numbers are ahead of the session's. */
+  #ahead = 0;
+
+  constructor({ seenAddress, address, packetBytesMax }: ServerLoginOptions) {
+    this.#serverPacket = new PacketGatherer(packetBytesMax);
+    this.#sessionPacket = new PacketGatherer(packetBytesMax);
+    this.#seen = utf8(`'${seenAddress}'`);
+    this.#own = utf8(`'${address}'`);
+  }
+
+  /** The client has begun to log in, or to change its user. */
+  begin(): void {
+    this.#isLoggingIn = true;
+    this.#isSealing = false;
+  }
+
+  /** From now on the server hears by TLS, which it was asked for by a packet of its own. */
+  secured(key: PasswordKey): void {
+    this.#key = key;
+    this.#ahead = 1;
+  }
+
+  /** What the server wants the client to prove its password with. */
+  get nonce(): Uint8Array {
+    return this.#nonce;
+  }
+
+  /** Bytes of both sides pass as they are. */
+  get isPassing(): boolean {
+    const { isInsidePacket, queuedBytes } = this.#fromServer;
+    return !this.#isLoggingIn && !isInsidePacket && queuedBytes === 0;
+  }
+
+  fromSession(bytes: Uint8Array): readonly ServerLoginEffect[] {
+    if (!this.#isLoggingIn || this.#key === null) return [{ kind: 'to-server', bytes }];
+    this.#effects = [];
+    this.#fromSession.push(bytes);
+    for (let run = this.#fromSession.next(); run !== null; run = this.#fromSession.next()) {
+      const packet = this.#sessionPacket.add(run);
+      if (packet === 'too-large') return [{ kind: 'abort' }];
+      if (packet !== null) {
+        this.#sessionSays(packet.subarray(wireHeaderBytes), run.sequence, this.#key);
+      }
+    }
+    return this.#effects;
+  }
+
+  fromServer(bytes: Uint8Array): readonly ServerLoginEffect[] {
+    this.#effects = [];
+    this.#fromServer.push(bytes);
+    for (let run = this.#fromServer.next(); run !== null; run = this.#fromServer.next()) {
+      if (!this.#isLoggingIn) {
+        this.#effects.push({ kind: 'to-session', bytes: run.bytes });
+        continue;
+      }
+      const packet = this.#serverPacket.add(run);
+      if (packet === 'too-large') return [{ kind: 'abort' }];
+      if (packet !== null) this.#serverSays(packet.subarray(wireHeaderBytes), run.sequence);
+    }
+    return this.#effects;
+  }
+
+  #sessionSays(payload: Uint8Array, sequence: number, key: PasswordKey): void {
+    if (this.#isSealing) {
+      this.#isSealing = false;
+      const masked = key.open(payload);
+      if (masked === null) this.#effects.push({ kind: 'abort' });
+      else this.#toServer(maskClearPassword(masked, this.#nonce), sequence);
+    } else if (payload.length === 1 && keyRequests.includes(payload[0])) {
+      this.#isSealing = true;
+      const answer = writeAuthMoreData(utf8(key.publicPem));
+      this.#effects.push({
+        kind: 'to-session',
+        bytes: encodePacket(answer, (sequence + 1) & 0xff),
+      });
+      // The server has seen neither the request for the key nor the key.
+      this.#ahead -= 2;
+    } else this.#toServer(payload, sequence);
+  }
+
+  #serverSays(payload: Uint8Array, sequence: number): void {
+    const number = (sequence - this.#ahead) & 0xff;
+    const isError = payload[0] === ResponseHeader.err;
+    const passed = isError ? replace(payload, this.#seen, this.#own) : payload;
+    this.#effects.push({ kind: 'to-session', bytes: encodePacket(passed, number) });
+    if (payload[0] === ResponseHeader.ok) {
+      this.#isLoggingIn = false;
+      this.#ahead = 0;
+    } else this.#nonce = nonceIn(payload) ?? this.#nonce;
+  }
+
+  #toServer(payload: Uint8Array, sequence: number): void {
+    const bytes = encodePacket(payload, (sequence + this.#ahead) & 0xff);
+    this.#effects.push({ kind: 'to-server', bytes });
+  }
+}
+
+/** The version of the protocol, with which a server begins. */
+const greetingHeader = 10;
+
+/** Null when there is none. Of what is malformed, the session takes care. */
+function nonceIn(payload: Uint8Array): Uint8Array | null {
+  try {
+    if (payload[0] === greetingHeader) return readGreeting(payload).nonce;
+    if (payload[0] !== ResponseHeader.eof) return null;
+    const { initialBytes } = readAuthSwitchRequest(payload);
+    return initialBytes.length < nonceBytes ? null : initialBytes.slice(0, nonceBytes);
+  } catch (thrown) {
+    if (thrown instanceof MalformedPacketError) return null;
+    throw thrown;
+  }
+}
+
+/** The text may be in any character set: only the bytes that were looked for change. */
+function replace(bytes: Uint8Array, sought: Uint8Array, replacement: Uint8Array): Uint8Array {
+  const at = bytes.findIndex((_, start) =>
+    sought.every((byte, offset) => bytes[start + offset] === byte),
+  );
+  if (at === -1) return bytes;
+  return concatBytes([bytes.subarray(0, at), replacement, bytes.subarray(at + sought.length)]);
+}

@@ -1,0 +1,91 @@
+import { CommandCode } from '../../../mysql-bridge/protocol/constants.ts';
+import type { ClientErrorCode } from '../client-error.ts';
+
+/** What the server sends back to a command, as far as its end must be found. */
+export type ResponseShape =
+  /** Nothing at all. */
+  | 'none'
+  /** One packet, whatever it is. */
+  | 'packet'
+  /** OK, ERR, a request for a local file, or result sets, one after the other. */
+  | 'results'
+  /** Rows without columns in front, up to EOF or ERR. */
+  | 'rows'
+  | 'prepare'
+  /** An authentication exchange, up to OK or ERR. */
+  | 'login';
+
+export interface CommandRule {
+  readonly shape: ResponseShape;
+  /**
+   * The command may change what is stored, so an answer that never came leaves its outcome unknown.
+   * Statement text is not looked at: a SELECT may call a function that writes.
+   */
+  readonly mayWrite: boolean;
+}
+
+export const queryRule: CommandRule = { shape: 'results', mayWrite: true };
+const simple: CommandRule = { shape: 'packet', mayWrite: false };
+/**
+ * Pools ask this to find out whether a session is still good. Only a lost connection says no: many
+ * drivers give any error to the application.
+ */
+export const checkRule: CommandRule = { shape: 'packet', mayWrite: false };
+const silent: CommandRule = { shape: 'none', mayWrite: false };
+
+/**
+ * The commands that pass, each with the shape of its answer. `MySQL: Client/Server Protocol,
+ * Command Phase`. Those missing here do not exist in the server any more, or belong to replication
+ * and operation: see `refusedCommands`.
+ */
+const rules: ReadonlyMap<number, CommandRule> = new Map<number, CommandRule>([
+  [CommandCode.quit, silent],
+  [CommandCode.initDb, simple],
+  [CommandCode.query, queryRule],
+  [CommandCode.fieldList, { shape: 'rows', mayWrite: false }],
+  [CommandCode.refresh, { shape: 'packet', mayWrite: true }],
+  [CommandCode.statistics, simple],
+  [CommandCode.processInfo, { shape: 'results', mayWrite: false }],
+  [CommandCode.processKill, simple],
+  [CommandCode.debug, simple],
+  [CommandCode.ping, checkRule],
+  [CommandCode.changeUser, { shape: 'login', mayWrite: false }],
+  [CommandCode.stmtPrepare, { shape: 'prepare', mayWrite: false }],
+  [CommandCode.stmtExecute, queryRule],
+  [CommandCode.stmtSendLongData, silent],
+  [CommandCode.stmtClose, silent],
+  [CommandCode.stmtReset, simple],
+  [CommandCode.setOption, simple],
+  [CommandCode.stmtFetch, { shape: 'rows', mayWrite: false }],
+  [CommandCode.resetConnection, checkRule],
+]);
+
+/**
+ * Known, and refused on the ports of applications: a second reader of the binlog could acknowledge
+ * commits that no majority holds (HAZARDS H11), and stopping or overwriting the server is the
+ * node's business alone (H2).
+ */
+const refusedCommands: ReadonlySet<number> = new Set<number>([
+  CommandCode.shutdown,
+  CommandCode.binlogDump,
+  CommandCode.binlogDumpGtid,
+  CommandCode.registerReplica,
+  CommandCode.tableDump,
+  CommandCode.clone,
+  CommandCode.subscribeGroupReplicationStream,
+]);
+
+/** `code`: as `judgeCommand` takes it. */
+export function isCheck(code: number): boolean {
+  return rules.get(code) === checkRule;
+}
+
+/** A rule, or why the command does not pass. */
+export type CommandVerdict = CommandRule | ClientErrorCode;
+
+/** `code`: the first byte of the packet, -1 when it is empty. Statements are judged by `guard/`. */
+export function judgeCommand(code: number): CommandVerdict {
+  const rule = rules.get(code);
+  if (rule !== undefined) return rule;
+  return refusedCommands.has(code) ? 'PROXY_COMMAND_REFUSED' : 'PROXY_COMMAND_UNKNOWN';
+}

@@ -1,0 +1,72 @@
+import { expect, test } from 'vitest';
+import { silentLogger } from '../../base/logger.ts';
+import { ClusterWatch, reasonText } from '../../cluster/cluster-watch.ts';
+import type { ClusterStatus } from '../../cluster/status/node-status.ts';
+import { nodeId } from '../../raft/core/types.ts';
+import { FakeClock } from '../support/fake-clock.ts';
+import { nodeStatus } from '../support/node-status.ts';
+
+/** One node, which leads and serves, or does not. */
+function clusterOf(isServing: boolean): ClusterStatus {
+  const status = nodeStatus({
+    node: 'n1',
+    raft: isServing
+      ? { id: nodeId('n1'), role: 'leader', leaderId: nodeId('n1') }
+      : { role: 'candidate', leaderId: null },
+  });
+  const proxy = { ...status.proxy, isGateOpen: isServing };
+  return { askedNode: 'n1', nodes: [{ kind: 'reached', id: 'n1', status: { ...status, proxy } }] };
+}
+
+async function pass(clock: FakeClock, ms: number): Promise<void> {
+  clock.advance(ms);
+  await new Promise(setImmediate);
+}
+
+test('it asks more often without writes, at once when the leader is another, and not after its end', async () => {
+  const clock = new FakeClock();
+  let isServing = false;
+  const looks: (string | null)[] = [];
+  const watch: ClusterWatch = new ClusterWatch({
+    ask: () => Promise.resolve(clusterOf(isServing)),
+    onLook: () => looks.push(watch.reason),
+    clock,
+    logger: silentLogger,
+  });
+  const running = watch.run();
+  await pass(clock, 0);
+  expect(looks).toEqual(['no leader is elected']);
+  expect(watch.writes.arePossible).toBe(false);
+
+  isServing = true;
+  await pass(clock, 1000);
+  expect(looks.at(-1)).toBeNull();
+  expect(watch.writes.arePossible).toBe(true);
+
+  isServing = false;
+  await pass(clock, 1000);
+  expect(looks).toHaveLength(2);
+  watch.look('n2');
+  await pass(clock, 0);
+  expect(looks).toHaveLength(3);
+
+  watch.close();
+  await running;
+  expect(looks).toHaveLength(3);
+});
+
+test('the reason for clients fits into an error', () => {
+  const problem = { code: 'other', nodes: ['n1'], advice: '', command: '' } as const;
+  const summary = {
+    areWritesPossible: false,
+    since: null,
+    reason: 'no leader is elected',
+    primary: null,
+    leaders: [],
+    failuresSurvived: 0,
+  };
+  const text = (words: string): string =>
+    reasonText({ ...summary, problems: [{ ...problem, text: words }] });
+  expect(text('the disk\n is full')).toBe('no leader is elected; n1: the disk is full');
+  expect(text('word '.repeat(200)).length).toBeLessThanOrEqual(300);
+});

@@ -1,0 +1,33 @@
+import { expect, test } from 'vitest';
+import { DeadlyStatements, refusedMs } from '../../cluster/deadly-statements.ts';
+
+const refusedOf = (deadly: DeadlyStatements, nowMs: number): string[] =>
+  deadly.refused(nowMs).map(({ digest }) => digest);
+
+test('what ran when two servers died is refused for a while; what ran at one of them is not', () => {
+  const deadly = new DeadlyStatements();
+  deadly.died(['a', 'b'], 0);
+  expect(refusedOf(deadly, 1)).toEqual([]);
+  deadly.died(['a', 'c', 'a'], 10);
+  expect(refusedOf(deadly, 11)).toEqual(['a']);
+  expect(refusedOf(deadly, 10 + refusedMs)).toEqual([]);
+});
+
+test('a statement that a server has lived through begins anew', () => {
+  const deadly = new DeadlyStatements();
+  deadly.died(['a'], 0);
+  expect(deadly.clear('a')).toBe(true);
+  expect(deadly.clear('a')).toBe(false);
+  deadly.died(['a'], 10);
+  expect(refusedOf(deadly, 11)).toEqual([]);
+});
+
+test('the deaths of all nodes count, and what two nodes tell of one death counts once', () => {
+  const deadly = new DeadlyStatements();
+  const told = [{ digest: 'a', deaths: 1, diedMs: 5 }];
+  deadly.merge(told, 6);
+  deadly.merge(told, 7);
+  expect(refusedOf(deadly, 8)).toEqual([]);
+  deadly.died(['a'], 9);
+  expect(refusedOf(deadly, 10)).toEqual(['a']);
+});

@@ -1,0 +1,45 @@
+import { expect, test } from 'vitest';
+import type { MemberStatus, MySqlStatus } from '../../../cluster/status/node-status.ts';
+import { chooseSuccessor } from '../../../cluster/status/successor.ts';
+import { nodeStatus } from '../../support/node-status.ts';
+
+function member(id: string, mysql: Partial<MySqlStatus> = {}): MemberStatus {
+  return { kind: 'reached', id, status: nodeStatus({ node: id, mysql }) };
+}
+
+function choose(nodes: readonly MemberStatus[], target: string | null = null) {
+  return chooseSuccessor(nodes, { self: 'n1', target, takeOverMsMax: 1000 });
+}
+
+const held = { heldBy: 'a session of app (connection 7) holds TABLE.shop.orders, for 3 s' };
+
+test('with every follower ready, the choice is left to Raft', () => {
+  expect(choose([member('n1'), member('n2'), member('n3')])).toEqual({
+    kind: 'ready',
+    target: null,
+  });
+});
+
+test('who is held up by a reader, or has much to apply, is passed over', () => {
+  expect(choose([member('n2', held), member('n3')])).toEqual({ kind: 'ready', target: 'n3' });
+  const late = member('n3', { takeOverSeconds: 12 });
+  expect(choose([member('n2'), late])).toEqual({ kind: 'ready', target: 'n2' });
+});
+
+test('a node that was asked for by name is refused with what is in its way', () => {
+  expect(choose([member('n2', held), member('n3')], 'n2')).toEqual({
+    kind: 'none',
+    reason: `n2 cannot take over now: ${held.heldBy}`,
+  });
+});
+
+test('a node whose server does not run cannot take over', () => {
+  const starting = member('n2', { role: 'starting', reason: 'just started' });
+  expect(choose([starting], 'n2')).toMatchObject({ reason: expect.stringContaining('starting') });
+});
+
+test('a node that does not answer, or is of an earlier version, is left to Raft', () => {
+  const gone: MemberStatus = { kind: 'unreachable', id: 'n2', address: 'n2:7105', reason: '' };
+  expect(choose([gone], 'n2')).toEqual({ kind: 'ready', target: 'n2' });
+  expect(choose([member('n3')], 'n3')).toEqual({ kind: 'ready', target: 'n3' });
+});

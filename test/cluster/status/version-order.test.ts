@@ -1,0 +1,61 @@
+import { expect, test, vi } from 'vitest';
+import { silentLogger } from '../../../base/logger.ts';
+import type { ClusterStatus } from '../../../cluster/status/node-status.ts';
+import { chooseSuccessor } from '../../../cluster/status/successor.ts';
+import { VersionWatch } from '../../../cluster/version-watch.ts';
+import { upgradePlan } from '../../../tools/members/upgrade-plan.ts';
+import { FakeClock } from '../../support/fake-clock.ts';
+import { nodeStatus } from '../../support/node-status.ts';
+
+/** n1 is the primary, and is asked. */
+function clusterOf(...versions: readonly string[]): ClusterStatus {
+  const nodes = versions.map((version, at) => {
+    const id = `n${at + 1}`;
+    const mysql = { version, role: at === 0 ? 'primary' : 'replica' };
+    return { kind: 'reached', id, status: nodeStatus({ node: id, mysql }) } as const;
+  });
+  return { askedNode: 'n1', nodes };
+}
+
+test('leadership goes to no newer series while an older one can lead', () => {
+  const choose = (target: string | null, ...versions: string[]) =>
+    chooseSuccessor(clusterOf(...versions).nodes, { self: 'n1', target, takeOverMsMax: 1 });
+
+  expect(choose(null, '9.7.4', '10.0.0', '9.7.4')).toEqual({ kind: 'ready', target: 'n3' });
+  expect(choose('n2', '8.4.2', '9.7.4', '9.7.4')).toMatchObject({
+    reason: expect.stringContaining('MySQL 8.4.2 of n1 cannot follow'),
+  });
+  expect(choose('n2', '8.4.2', '8.4.10', '8.4.2')).toEqual({ kind: 'ready', target: 'n2' });
+});
+
+test('a primary of a newer series hands on by itself, and tries again a minute after a failure', async () => {
+  const clock = new FakeClock();
+  const transfer = vi.fn(() => Promise.resolve({ outcome: 'aborted', reason: '' } as const));
+  const bridge = {
+    state: { kind: 'primary', term: 1 } as const,
+    letOthersGoFirst: vi.fn(),
+    transfer,
+  };
+  const watch = new VersionWatch({ bridge, clock, logger: silentLogger });
+
+  watch.look(clusterOf('9.7.4', '9.7.4', ''));
+  for (let look = 0; look < 3; look += 1) {
+    watch.look(clusterOf('9.7.4', '9.7.4', '8.4.2'));
+    await Promise.resolve();
+    clock.advance(30_000);
+  }
+
+  expect(transfer.mock.calls).toEqual([['n3'], ['n3']]);
+  expect(bridge.letOthersGoFirst.mock.calls.flat()).toEqual([false, true, true, true]);
+});
+
+test.each([
+  [['8.4.2', '8.4.2', '8.4.2'], 1, /Next is n2:.* at the latest when n1 stops/],
+  [['8.4.2', '9.7.4', '8.4.2'], 1, /n2 9.7.4 replica done Next is n3:/],
+  [['8.4.2', '9.7.4', '8.4.2'], 0, /Not now/],
+  [['9.7.4', '9.7.4', '8.4.2'], 1, /n1 takes writes with MySQL 9.7.4: only a backup leads back/],
+])('the plan for %j, of which %i may fail', (versions, failuresSurvived, said) => {
+  const plan = upgradePlan(clusterOf(...versions), { primary: 'n1', failuresSurvived });
+
+  expect(plan.replaceAll(/\s+/g, ' ')).toMatch(said);
+});

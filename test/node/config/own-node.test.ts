@@ -1,0 +1,46 @@
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterEach, beforeEach, expect, test } from 'vitest';
+import { stringify } from 'yaml';
+import { findConfigFile, ownAdminAddress } from '../../../node/config/own-node.ts';
+import { temporaryFolder } from '../../support/temporary-folder.ts';
+
+const before = process.cwd();
+let folder: ReturnType<typeof temporaryFolder>;
+
+beforeEach(() => {
+  folder = temporaryFolder();
+  process.chdir(folder.path);
+});
+
+afterEach(() => {
+  process.chdir(before);
+  folder[Symbol.dispose]();
+});
+
+function write(listenHost: string): void {
+  const ports = { raftPort: 1, adminPort: 8105, forwardReadWritePort: 3, forwardReadOnlyPort: 4 };
+  const config = {
+    clusterId: 'shop-2026',
+    members: [{ id: 'n1', host: '10.0.0.1', ...ports }],
+    node: 'n1',
+    dataDirectory: 'data',
+    listen: { host: listenHost, readWritePort: 5, readOnlyPort: 6, binlogPort: 7 },
+    mysql: { port: 8, adminPort: 9 },
+    accounts: { clusterSecretFile: 'cluster.secret' },
+  };
+  writeFileSync(join(folder.path, 'node.yaml'), stringify(config));
+}
+
+test('the node.yaml of the current folder says where the node of this host is asked', () => {
+  write('10.0.0.1');
+  expect(findConfigFile()).toBe(join(folder.path, 'node.yaml'));
+  expect(ownAdminAddress()).toEqual({ host: '10.0.0.1', port: 8105 });
+  write('0.0.0.0');
+  expect(ownAdminAddress()).toEqual({ host: '127.0.0.1', port: 8105 });
+});
+
+test('a node.yaml that says nothing leaves the usual port', () => {
+  writeFileSync(join(folder.path, 'node.yaml'), 'members: [');
+  expect(ownAdminAddress()).toBeNull();
+});

@@ -1,0 +1,104 @@
+import { setImmediate as turn } from 'node:timers/promises';
+import { expect, test } from 'vitest';
+import { silentLogger } from '../../../base/logger.ts';
+import type { NodeConfig } from '../../../node/config/config-schema.ts';
+import type { ClusterSecrets } from '../../../node/config/secret-files.ts';
+import {
+  currentCredentials,
+  type NodeCredentials,
+} from '../../../node/identity/node-credentials.ts';
+import { OwnCertificates } from '../../../node/identity/own-certificates.ts';
+import { derivePassword } from '../../../node/identity/secrets.ts';
+import { FakeClock } from '../../support/fake-clock.ts';
+
+const dayMs = 24 * 60 * 60 * 1000;
+
+interface Started {
+  readonly clock: FakeClock;
+  readonly own: OwnCertificates;
+  readonly renewed: (string | undefined)[];
+  readonly kept: string[];
+  readonly stop: () => void;
+}
+
+/** `broken`: while it is true no certificate can be made. `files`: as the node finds them. */
+async function start(
+  broken = { isTrue: false },
+  files: { secrets: ClusterSecrets } = { secrets: { secret: 'a', oldSecret: null } },
+): Promise<Started> {
+  const clock = new FakeClock();
+  const nodeCredentials = async (): Promise<NodeCredentials> => {
+    await turn();
+    if (broken.isTrue) throw new Error('no');
+    const certificate = `made on day ${Math.floor(clock.wallMs() / dayMs)}`;
+    return { certificate, key: '', authorities: [] };
+  };
+  const kept: string[] = [];
+  const own = await OwnCertificates.make({
+    config: { accounts: { clusterSecretFile: '/cluster.secret' } } as NodeConfig,
+    logger: silentLogger,
+    world: {
+      clock,
+      nodeCredentials,
+      readSecrets: () => files.secrets,
+      secretCheck: (secret) => Promise.resolve(`check of ${secret}`),
+      keepServerPassword: async (_, password) => void kept.push(password),
+    },
+  });
+  const renewed: (string | undefined)[] = [];
+  const stop = own.keepFresh(({ credentials }) => renewed.push(credentials?.certificate));
+  return { clock, own, renewed, kept, stop };
+}
+
+/** Time passes, and what begins then ends. */
+async function pass(clock: FakeClock, ms: number): Promise<void> {
+  clock.jump(ms);
+  await turn();
+  await turn();
+}
+
+test('certificates are renewed after two months, and whoever asks gets the new ones', async () => {
+  const { clock, own, renewed, stop } = await start();
+  const current = currentCredentials(own);
+  await pass(clock, 61 * dayMs);
+  expect([renewed, current?.().certificate]).toEqual([[], 'made on day 0']);
+  await pass(clock, dayMs);
+  expect([renewed, current?.().certificate]).toEqual([['made on day 62'], 'made on day 62']);
+  stop();
+  await pass(clock, 100 * dayMs);
+  expect(renewed).toHaveLength(1);
+});
+
+test('what cannot be renewed stays, and is tried again', async () => {
+  const broken = { isTrue: false };
+  const { clock, own, renewed } = await start(broken);
+  broken.isTrue = true;
+  await pass(clock, 70 * dayMs);
+  expect(own.credentials?.certificate).toBe('made on day 0');
+  broken.isTrue = false;
+  await pass(clock, dayMs);
+  expect(renewed).toEqual(['made on day 71']);
+});
+
+test('another secret counts while the one in use still holds, and the server keeps its password', async () => {
+  const files: { secrets: ClusterSecrets } = { secrets: { secret: 'a', oldSecret: null } };
+  const { clock, own, renewed, kept } = await start({ isTrue: false }, files);
+  const lookMs = 5000;
+
+  files.secrets = { secret: 'b', oldSecret: null };
+  await pass(clock, lookMs);
+  expect(own.secret).toBe('a');
+  expect(own.secretStatus.secretProblem).toContain('/cluster.secret.old does not have the one in');
+
+  files.secrets = { secret: 'b', oldSecret: 'a' };
+  await pass(clock, lookMs);
+  expect(own.secretStatus).toEqual({
+    ...{ secretCheck: 'check of b', oldSecretCheck: 'check of a', secretProblem: null },
+  });
+  files.secrets = { secret: 'b', oldSecret: null };
+  await pass(clock, lookMs);
+  expect([own.secret, own.oldSecret]).toEqual(['b', null]);
+  expect(renewed).toHaveLength(2);
+  // It was started with the first.
+  expect(new Set(kept)).toEqual(new Set([derivePassword('a', 'mysqld')]));
+});

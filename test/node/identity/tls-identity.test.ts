@@ -1,0 +1,91 @@
+import { createHash, X509Certificate } from 'node:crypto';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import {
+  clusterAuthority,
+  isReplaced,
+  readClientAuthorities,
+  tlsIdentity,
+  vouchedIdentity,
+  writeAuthority,
+} from '../../../node/identity/tls-identity.ts';
+import { temporaryFolder } from '../../support/temporary-folder.ts';
+
+const node = {
+  node: 'n2',
+  members: [
+    { id: 'n1', host: 'one.test' },
+    { id: 'n2', host: 'fd00::1:2' },
+  ],
+  tls: null,
+};
+
+test('the key of the authority stays what it was: clients keep its certificate', async () => {
+  const { publicKey } = await clusterAuthority('secret', '12345678');
+  const digest = createHash('sha256').update(publicKey.export({ type: 'spki', format: 'der' }));
+  expect(digest.digest('hex')).toBe(
+    '39f3396388a600d24786d70fe9180e144c5af1a6859998984c3b28121327d822',
+  );
+  const others = [
+    await clusterAuthority('other', '12345678'),
+    await clusterAuthority('secret', '87654321'),
+  ];
+  expect(others.filter((other) => other.publicKey.equals(publicKey))).toEqual([]);
+});
+
+test('the certificate that one node writes verifies the others, by each of their names', async () => {
+  using folder = temporaryFolder();
+  const path = writeAuthority(folder.path, await clusterAuthority('secret', '12345678'));
+  const authority = new X509Certificate(readFileSync(path));
+  const identity = tlsIdentity(node, await clusterAuthority('secret', '12345678'));
+  const certificate = new X509Certificate(identity.certificate);
+
+  expect(authority.ca).toBe(true);
+  expect(authority.verify(authority.publicKey)).toBe(true);
+  expect(certificate.ca).toBe(false);
+  expect(certificate.checkIssued(authority)).toBe(true);
+  expect(certificate.verify(authority.publicKey)).toBe(true);
+  expect(certificate.checkHost('localhost')).toBe('localhost');
+  for (const address of ['127.0.0.1', '::1', 'fd00::1:2']) {
+    expect(certificate.checkIP(address)).toBe(address);
+  }
+  expect(certificate.checkHost('one.test')).toBeUndefined();
+  expect(authority.validToDate.getUTCFullYear()).toBe(9999);
+});
+
+test('a certificate of your own is taken with its key, and refused by name otherwise', async () => {
+  using folder = temporaryFolder();
+  const authority = await clusterAuthority('secret', '12345678');
+  const [own, other] = [tlsIdentity(node, authority), tlsIdentity(node, authority)];
+  const certificateFile = join(folder.path, 'own.pem');
+  const keyFile = join(folder.path, 'own.key');
+  writeFileSync(certificateFile, own.certificate);
+  writeFileSync(keyFile, own.key);
+  const given = { ...node, tls: { certificateFile, keyFile }, clientAuthorityFile: null };
+
+  expect(tlsIdentity(given, authority)).toEqual(own);
+  expect(isReplaced(given, own)).toBe(false);
+
+  writeFileSync(keyFile, other.key);
+  expect(isReplaced(given, own)).toBe(true);
+  const refusal = { code: 'CONFIG_INVALID', message: expect.stringContaining(keyFile) };
+  expect(() => tlsIdentity(given, authority)).toThrow(expect.objectContaining(refusal));
+  const missing = { ...node, tls: { certificateFile: join(folder.path, 'none'), keyFile } };
+  expect(() => tlsIdentity(missing, authority)).toThrow(/tls\.certificateFile.*none/);
+});
+
+test('the authority of clients is read with the certificate, and again when its file changes', async () => {
+  using folder = temporaryFolder();
+  const authority = await clusterAuthority('secret', '12345678');
+  const clientAuthorityFile = writeAuthority(folder.path, authority);
+  const config = { ...node, clientAuthorityFile };
+  const identity = vouchedIdentity(config, { current: authority, old: null }, Date.now());
+  expect(identity.clientAuthorities).toBe(readFileSync(clientAuthorityFile, 'utf8'));
+  expect(isReplaced(config, identity)).toBe(false);
+
+  writeFileSync(clientAuthorityFile, `${identity.clientAuthorities}no certificate`);
+  expect(isReplaced(config, identity)).toBe(true);
+  writeFileSync(clientAuthorityFile, 'no certificate');
+  expect(() => readClientAuthorities(clientAuthorityFile)).toThrow(/clientAuthorityFile .*ca\.pem/);
+});

@@ -1,0 +1,66 @@
+import { expect, test } from 'vitest';
+import { ownProblems } from '../../../node/status/own-problems.ts';
+
+const nowMs = 100_000;
+const well = {
+  state: { kind: 'replica' } as const,
+  complaints: [],
+  diskFault: null,
+  failure: null,
+  missingAccount: null,
+  lostAccounts: null,
+  secretProblem: null,
+  passwordFaults: [],
+  standstill: null,
+  waitsFor: null,
+  disk: null,
+  isTlsMissing: false,
+};
+const gib = 1024 ** 3;
+const disk = { freeBytes: 40 * gib, logBytes: 100 * gib, mysqlBytes: 60.5 * gib };
+const standstill = { gtid: 'u:1', statement: 'x', number: 1, error: 'e', isReplayed: false };
+const full = '/srv/mysql/data: the disk is full';
+const failure = (code: string | null, sinceMs = nowMs) => ({ code, reason: 'why', sinceMs });
+
+test.each([
+  ['all is well', {}, []],
+  ['a full disk, once', { diskFault: full, complaints: [full] }, [`disk-full ${full}`]],
+  ['a disk that hangs', { diskFault: 'slow', complaints: ['slow'] }, ['disk-fault slow']],
+  [
+    'a start without room',
+    { failure: failure('DISK_FULL'), diskFault: full, complaints: [full] },
+    ['disk-full why'],
+  ],
+  ['a disk that has room for weeks', { disk: { ...disk, fullInHours: 600 } }, []],
+  [
+    'a disk that is full in some days',
+    { disk: { ...disk, fullInHours: 70 } },
+    [
+      'disk-fills its disk is full in about 3 days if this goes on: 40.0 GiB are free, the log takes 100.0 GiB, MySQL 60.5 GiB',
+    ],
+  ],
+  [
+    'links without TLS',
+    { isTlsMissing: true },
+    ['tls-optional nodes of the first release are still let in, without TLS'],
+  ],
+  ['another secret', { failure: failure('MYSQL_ACCESS_DENIED') }, ['wrong-secret why']],
+  ['a server that was just ended', { failure: failure(null) }, []],
+  [
+    'one that does not come back',
+    { failure: failure(null, nowMs - 5000) },
+    ['server-down its MySQL does not serve: why'],
+  ],
+  ['an applier that waits', { complaints: ['applier: 1205'] }, ['applier-waits applier: 1205']],
+  [
+    'one that stands still',
+    { complaints: ['applier: 1146'], standstill: { ...standstill, kind: 'data' as const } },
+    ['stands-still applier: 1146'],
+  ],
+  ['a password file', { passwordFaults: ['empty'] }, ['password-file empty']],
+  ['no account', { missingAccount: 'none' }, ['no-app-account none']],
+  ['an account for nobody', { lostAccounts: 'some' }, ['account-hosts some']],
+])('%s', (_, change, expected) => {
+  const found = ownProblems({ ...well, ...change }, nowMs);
+  expect(found.map(({ code, text }) => `${code} ${text}`)).toEqual(expected);
+});

@@ -1,0 +1,44 @@
+import { expect, test } from 'vitest';
+import { RoomForecast } from '../../../node/status/room-forecast.ts';
+
+const hourMs = 3_600_000;
+const none = { atMs: 0, freeBytes: 0, snapshotBytes: 0 };
+
+function after(...free: readonly number[]): number | null {
+  const forecast = new RoomForecast();
+  const looks = free.map((freeBytes, hour) => ({ ...none, atMs: hour * hourMs, freeBytes }));
+  for (const look of looks) forecast.saw(look);
+  return forecast.fullInMs(looks.at(-1) ?? none);
+}
+
+test('a disk is full when what is left is taken at the pace of the last day', () => {
+  expect(after(100, 90, 80)).toBe(8 * hourMs);
+  expect(after(100, 100, 80, 60)).toBe(4.5 * hourMs);
+});
+
+test('only the last day counts', () => {
+  const quiet = Array.from({ length: 24 }, () => 500);
+  expect(after(1000, ...quiet, 476)).toBe((476 / 24) * 24 * hourMs);
+});
+
+test.each([
+  ['nothing is taken', [100, 100, 100]],
+  ['room was made', [100, 50, 120]],
+  ['it was looked at once', [100]],
+])('nobody knows when it is full while %s', (_, looks) => {
+  expect(after(...looks)).toBeNull();
+});
+
+test('a load of some minutes is no forecast', () => {
+  const forecast = new RoomForecast();
+  forecast.saw({ ...none, freeBytes: 100 });
+  expect(forecast.fullInMs({ ...none, atMs: hourMs / 6, freeBytes: 50 })).toBeNull();
+});
+
+test('a snapshot takes room once, and does not go on', () => {
+  const forecast = new RoomForecast();
+  forecast.saw({ ...none, freeBytes: 100 });
+  const taken = { atMs: hourMs, freeBytes: 60, snapshotBytes: 40 };
+  expect(forecast.fullInMs(taken)).toBeNull();
+  expect(forecast.fullInMs({ ...taken, freeBytes: 50 })).toBe(5 * hourMs);
+});

@@ -1,0 +1,84 @@
+import { expect, test } from 'vitest';
+import { plainAddress } from '../../../../base/ip-address.ts';
+import {
+  addressAtServer,
+  hasOwnAccount,
+  isOutOfReach,
+  mayUseAccount,
+  strangerAddress,
+} from '../../../../proxy/core/login/client-place.ts';
+
+const alone = { ownAddresses: [], accountHosts: [] };
+
+test('clients on this machine keep their address, all others share one', () => {
+  expect(addressAtServer('127.0.0.9', alone)).toBe('127.0.0.9');
+  expect(addressAtServer('10.0.0.9', alone)).toBe(strangerAddress);
+  expect(addressAtServer('::1', alone)).toBe(strangerAddress);
+  expect(addressAtServer(plainAddress('::ffff:127.0.0.9'), alone)).toBe('127.0.0.9');
+  expect(plainAddress('FE80::1%eth0')).toBe('fe80::1');
+});
+
+test.each([
+  ['10.0.0.5', [], '10.0.0.1'],
+  ['10.0.0.5', ['%', '10.%', '10.0.0.0/24'], '10.0.0.1'],
+  ['10.7.0.5', ['%', '10.%'], '10.7.0.1'],
+  ['10.0.0.1', ['%', '10.0.0.1'], '10.0.0.1'],
+  // An account for this machine alone is for none of its neighbours.
+  ['10.0.0.5', ['%', '10.0.0.1'], '10.7.0.1'],
+  ['10.0.0.5', ['%', '10.0.0.1', '10.7.%'], strangerAddress],
+  ['10.9.0.5', ['%', '10.0.%', '10.7.%'], strangerAddress],
+  // Nobody stands for all of these: the fewest differences count.
+  ['10.9.0.5', ['%', '10.%', '10.%.5', '10.0.%', '10.7.%'], '10.0.0.1'],
+  ['192.168.0.9', ['%', '10.%'], strangerAddress],
+  ['2001:db8::9', ['%', '10.%'], strangerAddress],
+])('for %s stands, with accounts for %j, %s', (client, accountHosts, expected) => {
+  const ownAddresses = ['10.7.0.1', '10.0.0.1'];
+  expect(addressAtServer(client, { ownAddresses, accountHosts })).toBe(expected);
+});
+
+const caller = { user: 'app', address: '10.0.0.5' };
+
+/** Whether `app` may log in from 10.0.0.5 when it has accounts with these hosts. */
+function mayLogIn(seenAddress: string, ...hosts: readonly string[]): boolean {
+  const accounts = hosts.map((host) => ({ user: 'app', host }));
+  return mayUseAccount(accounts, { ...caller, seenAddress });
+}
+
+test('a client gets the account that is for its own address, or none', () => {
+  expect(mayLogIn(strangerAddress, '%')).toBe(true);
+  expect(mayLogIn(strangerAddress, '%', '127.0.0.1', 'localhost', '10.0.0.6')).toBe(true);
+  // The server would take another account than this client's own.
+  expect(mayLogIn(strangerAddress, '%', '10.%')).toBe(false);
+  expect(mayLogIn(strangerAddress, '%', '127.%')).toBe(false);
+  expect(mayLogIn(strangerAddress, '127.0.0.0/8')).toBe(false);
+  // What the server refuses by itself is left to it.
+  expect(mayLogIn(strangerAddress, '10.%')).toBe(true);
+  expect(mayLogIn(strangerAddress)).toBe(true);
+
+  expect(mayLogIn('10.0.0.1', '%', '10.%')).toBe(true);
+  expect(mayLogIn('10.0.0.1', '%', '10.0.0.1')).toBe(false);
+  expect(mayLogIn('10.0.0.1', '%', '10.0.0.5')).toBe(false);
+});
+
+test('whom the server has let in must have an account', () => {
+  const account = { user: 'app', host: '10.%' };
+  expect(hasOwnAccount([account], { ...caller, seenAddress: '10.0.0.1' })).toBe(true);
+  expect(hasOwnAccount([], { ...caller, seenAddress: '10.0.0.1' })).toBe(false);
+});
+
+test.each([
+  ['%', false],
+  ['', false],
+  ['127.0.0.1', false],
+  ['127.0.0.0/8', false],
+  ['1%', false],
+  ['10.%', false],
+  ['10.0.0.0/8', false],
+  ['10.9.%', true],
+  ['192.168.1.7', true],
+  ['2001:db8::1', true],
+  ['localhost', true],
+  ['%.example.com', true],
+])('nobody can reach an account with the host %j: %s', (host, isLost) => {
+  expect(isOutOfReach(host, ['10.0.0.1'])).toBe(isLost);
+});

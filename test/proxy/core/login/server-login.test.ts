@@ -1,0 +1,99 @@
+import { expect, test } from 'vitest';
+import { concatBytes, fromUtf8, utf8 } from '../../../../base/bytes.ts';
+import { maskClearPassword } from '../../../../mysql-bridge/protocol/auth/caching-sha2-password.ts';
+import { readErr, writeErr } from '../../../../mysql-bridge/protocol/err-packet.ts';
+import { encodePacket } from '../../../../mysql-bridge/protocol/packet-writer.ts';
+import { ServerLogin, type ServerLoginEffect } from '../../../../proxy/core/login/server-login.ts';
+import { greeting, modern, Response } from '../wire.ts';
+
+const denied = encodePacket(
+  writeErr({ number: 1045, sqlState: '28000', message: "denied for 'app'@'127.255.255.254'" }),
+  2,
+);
+const ok = new Response(modern, 2).ok().bytes;
+
+/** What the session is given; null when the log-in is broken off. */
+function toSession(effects: readonly ServerLoginEffect[]): Uint8Array | null {
+  const parts: Uint8Array[] = [];
+  for (const effect of effects) {
+    if (effect.kind !== 'to-session') return null;
+    parts.push(effect.bytes);
+  }
+  return concatBytes(parts);
+}
+
+function newLogin(): ServerLogin {
+  return new ServerLogin({
+    seenAddress: '127.255.255.254',
+    address: '10.0.0.5',
+    packetBytesMax: 1000,
+  });
+}
+
+function messageOf(packet: Uint8Array | null): string {
+  return packet === null ? '' : readErr(packet.subarray(4)).message;
+}
+
+test('an error of a log-in names the address that the client has, however it is cut', () => {
+  for (let cut = 0; cut <= denied.length; cut += 1) {
+    const login = newLogin();
+    expect(toSession(login.fromServer(greeting()))).toEqual(greeting());
+    const parts = [denied.subarray(0, cut), denied.subarray(cut)];
+    const passed = toSession(parts.flatMap((part) => login.fromServer(part)));
+    expect(messageOf(passed)).toBe("denied for 'app'@'10.0.0.5'");
+    expect(passed?.[3]).toBe(2);
+  }
+});
+
+test('behind a log-in nothing is changed, until the user changes', () => {
+  const login = newLogin();
+  const both = concatBytes([ok, denied]);
+  expect(toSession(login.fromServer(both))).toEqual(both);
+  expect(login.isPassing).toBe(true);
+  login.begin();
+  expect(login.isPassing).toBe(false);
+  expect(messageOf(toSession(login.fromServer(denied)))).toBe("denied for 'app'@'10.0.0.5'");
+});
+
+test('a packet that no log-in has is not passed', () => {
+  const effects = newLogin().fromServer(encodePacket(new Uint8Array(2000), 0));
+  expect(effects).toEqual([{ kind: 'abort' }]);
+});
+
+test('a server with TLS hears the password as it is, and its session sees no TLS', () => {
+  const login = newLogin();
+  login.fromServer(greeting());
+  const nonce = new Uint8Array(20).fill(7);
+  login.secured({
+    publicPem: 'PEM',
+    open: (bytes) => (bytes[0] === 0x53 ? bytes.subarray(1) : null),
+  });
+  const lines: string[] = [];
+  const note = (effects: readonly ServerLoginEffect[]): void => {
+    for (const effect of effects) {
+      if (effect.kind === 'abort') lines.push('abort');
+      else lines.push(`${effect.kind} ${effect.bytes[3]} ${fromUtf8(effect.bytes.subarray(4))}`);
+    }
+  };
+  note(login.fromSession(encodePacket(utf8('response'), 1)));
+  note(login.fromServer(encodePacket(Uint8Array.of(1, 4), 3)));
+  note(login.fromSession(encodePacket(Uint8Array.of(2), 3)));
+  const sealed = concatBytes([utf8('S'), maskClearPassword(utf8('secret\0'), nonce)]);
+  note(login.fromSession(encodePacket(sealed, 5)));
+  note(login.fromServer(encodePacket(Uint8Array.of(0, 0), 5)));
+  expect(lines).toEqual([
+    'to-server 2 response',
+    'to-session 2 \u0001\u0004',
+    'to-session 4 \u0001PEM',
+    'to-server 4 secret\0',
+    'to-session 6 \0\0',
+  ]);
+  expect(login.isPassing).toBe(true);
+});
+
+test('a password that was sealed for somebody else ends the log-in', () => {
+  const login = newLogin();
+  login.secured({ publicPem: 'PEM', open: () => null });
+  login.fromSession(encodePacket(Uint8Array.of(2), 3));
+  expect(login.fromSession(encodePacket(utf8('X'), 5))).toEqual([{ kind: 'abort' }]);
+});

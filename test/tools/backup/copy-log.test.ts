@@ -1,0 +1,77 @@
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterEach, expect, test } from 'vitest';
+import { type AdminHost, AdminServer } from '../../../admin/admin-server.ts';
+import { folderStore } from '../../../backup/store/folder-store.ts';
+import { SystemClock } from '../../../base/clock.ts';
+import { silentLogger } from '../../../base/logger.ts';
+import { LogCopy } from '../../../tools/backup/copy-log.ts';
+import type { Terminal } from '../../../tools/text/terminal.ts';
+import { buildLog } from '../../mysql-bridge/ledger/log-arbitrary.ts';
+import { ArrayRaft } from '../../support/array-raft.ts';
+import { lowPort } from '../../support/low-port.ts';
+import { nodeStatus } from '../../support/node-status.ts';
+
+const host = '127.0.0.1';
+const opened: AdminServer[] = [];
+const directory = join(mkdtempSync(join(tmpdir(), 'binraft-copy-')), 'archive');
+
+afterEach(async () => {
+  await Promise.all(opened.splice(0).map((server) => server.close()));
+  rmSync(directory, { recursive: true, force: true });
+});
+
+/** Nodes with the same log, each with its administrator's password; the first one is asked. */
+async function serve(passwords: readonly string[]): Promise<number> {
+  const members = await Promise.all(
+    passwords.map(async (_, at) => ({ id: `n${at + 1}`, host, adminPort: await lowPort() })),
+  );
+  for (const [at, { id: self, adminPort: port }] of members.entries()) {
+    const raft = new ArrayRaft(buildLog([{ kind: 'new-term' }, { kind: 'new-term' }]).entries);
+    raft.commit(2);
+    const status = { ...nodeStatus(), node: self, admin: `${host}:${port}` };
+    const server = new AdminServer({
+      listen: { host, port },
+      self,
+      members,
+      access: {
+        ...{
+          password: passwords[at] ?? '',
+          tls: null,
+          account: () => null,
+          openReads: 'everywhere',
+        },
+        areTransfersGuarded: () => true,
+      },
+      host: { status: () => status } as Partial<AdminHost> as AdminHost,
+      log: raft,
+      logger: silentLogger,
+    });
+    opened.push(server);
+    await server.open();
+  }
+  return members[0]?.adminPort ?? 0;
+}
+
+async function copy(port: number): Promise<number | undefined> {
+  const terminal: Terminal = {
+    hasColours: false,
+    line: () => undefined,
+    progress: () => undefined,
+  };
+  const admin = { host, port, authorization: 'Bearer right' };
+  const order = { store: folderStore(directory), admin, isFollowed: false };
+  const { signal } = new AbortController();
+  const written = await new LogCopy(order, { terminal, clock: new SystemClock() }).run(signal);
+  return written?.ledger.index;
+}
+
+test('a backup goes on at a node that lets it in', async () => {
+  expect(await copy(await serve(['wrong', 'wrong', 'right']))).toBe(2);
+});
+
+test('a backup that no node lets in ends, and says what it needs', async () => {
+  const port = await serve(['wrong', 'wrong']);
+  await expect(copy(port)).rejects.toMatchObject({ code: 'ADMIN_UNAUTHORIZED' });
+});

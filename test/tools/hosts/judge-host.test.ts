@@ -1,0 +1,81 @@
+import { expect, test } from 'vitest';
+import { isFailed, renderFindings } from '../../../tools/hosts/finding.ts';
+import { type HostFacts, type HostNeeds, judgeHost } from '../../../tools/hosts/judge-host.ts';
+
+const gibibyte = 1024 ** 3;
+const needs: HostNeeds = {
+  sessionsMax: 1000,
+  bufferPoolMiB: 128,
+  diskTimeoutMs: 5000,
+  freeBytesMin: gibibyte / 4,
+};
+const disk = { folder: '/srv/data', freeBytes: 50 * gibibyte, type: 0xef53, syncsMs: [1, 2, 30] };
+const good: HostFacts = {
+  programVersion: '1.2.3',
+  nodeVersion: 'v24.12.0',
+  mysql: { kind: 'found', version: '9.7.4' },
+  disk,
+  openFilesMax: null,
+  memoryBytes: 4 * gibibyte,
+  ports: { kind: 'free' },
+};
+
+/** What is not ok, each as one line. */
+function complaints(change: Partial<HostFacts>): readonly string[] {
+  return judgeHost({ ...good, ...change }, needs)
+    .filter(({ verdict }) => verdict !== 'ok')
+    .map(({ check, verdict, found, advice }) => `${verdict}: ${check}: ${found}: ${advice}`);
+}
+
+test('a machine that has everything is ok in every point', () => {
+  expect(complaints({})).toEqual([]);
+  expect(complaints({ mysql: { kind: 'fetchable' }, openFilesMax: 8000 })).toEqual([]);
+});
+
+test('what keeps a node from starting has failed; what only hurts it later is a warning', () => {
+  expect(complaints({ mysql: { kind: 'missing', reason: 'install one' } })).toEqual([
+    'failed: MySQL: none that can be used: install one',
+  ]);
+  expect(complaints({ ports: { kind: 'fault', reason: 'port 7101 is taken' } })).toEqual([
+    'failed: own ports: cannot be used: port 7101 is taken',
+  ]);
+  expect(complaints({ disk: { ...disk, freeBytes: 1000 } })).toEqual([
+    expect.stringMatching(/^failed: disk space: 0 MiB free in \/srv\/data: .*256 MiB/),
+  ]);
+  expect(complaints({ disk: { ...disk, freeBytes: gibibyte } })).toEqual([
+    expect.stringMatching(/^warning: disk space: 1\.0 GiB free/),
+  ]);
+  expect(complaints({ openFilesMax: 1024, memoryBytes: gibibyte / 2 })).toEqual([
+    expect.stringMatching(/^warning: memory: 512 MiB: .* 958 MiB/),
+    expect.stringMatching(/^warning: open files: at most 1024: .* needs 8000/),
+  ]);
+});
+
+test('a disk is judged by its usual sync, and by one that a primary would not survive', () => {
+  const syncing = (syncsMs: readonly number[] | string): readonly string[] =>
+    complaints({ disk: { ...disk, syncsMs } });
+  expect(syncing([9, 900, 1, 2, 3])).toEqual([]);
+  expect(syncing([12, 14, 11])).toEqual([
+    expect.stringMatching(/^warning: disk sync: 12 ms, the slowest of 3 14 ms/),
+  ]);
+  expect(syncing([1, 1, 5000])).toEqual([expect.stringMatching(/^failed: disk sync: 1\.0 ms/)]);
+  expect(syncing('EACCES: permission denied')).toEqual([
+    expect.stringMatching(/^failed: disk sync: cannot be written: EACCES/),
+  ]);
+});
+
+test('data that goes with a container or with the power is a warning', () => {
+  for (const type of [0x01021994, 0x794c7630])
+    expect(complaints({ disk: { ...disk, type } })).toEqual([
+      expect.stringMatching(/^warning: disk space: .*is gone/),
+    ]);
+});
+
+test('the table fits a terminal, and only what is not ok is explained', () => {
+  const findings = judgeHost({ ...good, openFilesMax: 1024 }, needs);
+  const text = renderFindings(findings, { colours: false });
+  expect(text.split('\n').every((line) => line.length <= 80)).toBe(true);
+  expect(text.match(/^open files/gm)).toHaveLength(2);
+  expect(text.match(/^memory/gm)).toHaveLength(1);
+  expect(isFailed(findings)).toBe(false);
+});

@@ -1,0 +1,183 @@
+import { hostname } from 'node:os';
+import type { Archive } from '../../backup/archive.ts';
+import { endOf } from '../../backup/archive-plan.ts';
+import type { ArchiveWriter } from '../../backup/archive-writer.ts';
+import {
+  archiveSnapshot,
+  openArchivedSnapshot,
+  readWhole,
+  snapshotName,
+} from '../../backup/archived-snapshot.ts';
+import { BackupError } from '../../backup/errors.ts';
+import { isWorthCopying, retained } from '../../backup/retention.ts';
+import { sizeText } from '../../cluster/status/transfer-text.ts';
+import type {
+  ReaderPlace,
+  SnapshotStatus,
+  Suspicions,
+} from '../../mysql-bridge/snapshot/core/snapshot-status.ts';
+import { isSameSnapshot } from '../../mysql-bridge/snapshot/core/snapshot-status.ts';
+import { isSuspect, joinSuspicions } from '../../mysql-bridge/snapshot/core/snapshot-trust.ts';
+import type { SnapshotCopy } from '../../mysql-bridge/snapshot/snapshot-files.ts';
+import { bytesOf, recordOf } from '../../mysql-bridge/snapshot/snapshot-note.ts';
+import { SnapshotDamagedError } from '../../raft/errors.ts';
+import type { LogNode } from './cluster-log.ts';
+import { openNodeCopy, tellPlace } from './cluster-log.ts';
+import type { LogCopyShell } from './copy-log.ts';
+import { isUrl } from './open-store.ts';
+
+const dayMs = 24 * 3_600_000;
+/** A proof that failed is repeated so much later. */
+const retryMs = 3_600_000;
+
+export interface CareOptions {
+  /** Every moment of so many days can be restored; absent: all. */
+  readonly keepDays?: number | undefined;
+  /** Restores the archive, and rejects unless it is right; absent: nobody does. */
+  readonly prove?: ((archive: Archive, signal: AbortSignal) => Promise<void>) | undefined;
+}
+
+/** All that a backup does besides copying the log: snapshots, proofs, retention. */
+export class ArchiveCare {
+  readonly #writer: ArchiveWriter;
+  readonly #options: CareOptions;
+  readonly #shell: LogCopyShell;
+  /** By node and name: not fetched again. */
+  readonly #damaged = new Set<string>();
+  #copying: number | undefined;
+  #provedMs = Number.NEGATIVE_INFINITY;
+
+  constructor(writer: ArchiveWriter, options: CareOptions, shell: LogCopyShell) {
+    this.#writer = writer;
+    this.#options = options;
+    this.#shell = shell;
+  }
+
+  /** What the cluster is told. */
+  get place(): Omit<ReaderPlace, 'seenAt'> {
+    const { store, identity, pieces } = this.#writer.archive;
+    const name = isUrl(store.place) ? store.place : `${hostname()}:${store.place}`;
+    const index = pieces.at(-1)?.last ?? 0;
+    return {
+      name: name.replaceAll(/[^ -~]/g, '?').slice(-200),
+      index,
+      snapshotIndex: this.#copying,
+      provenAt: identity.provenAt,
+    };
+  }
+
+  /** No node has the next entry: the archive goes on from a snapshot of this one. */
+  async leap(node: LogNode, signal: AbortSignal): Promise<void> {
+    const writer = this.#writer;
+    const { store, pieces } = writer.archive;
+    await this.#suspect(node.snapshots?.suspicions ?? {});
+    const snapshot = await this.#choose(node, ({ index }) => index >= node.firstIndex - 1);
+    if (snapshot === undefined)
+      throw new Error(
+        `the log of ${node.id} begins at ${node.firstIndex}, and it has no sound snapshot`,
+      );
+    const copy = await openNodeCopy(node, snapshot, { ...this.#shell, signal });
+    if (!writer.ledger.committed.isSubsetOf(recordOf(copy.note).committed))
+      throw new BackupError(
+        'BACKUP_FOREIGN',
+        `${store.place} has transactions that this cluster has not: give another place`,
+      );
+    await this.#copy(node, copy);
+    await writer.leapTo(copy.note);
+    if (pieces.length > 0)
+      this.#shell.terminal.line(
+        `The log was compacted meanwhile: no moment between ${endOf(pieces.at(-1) ?? null)} and ${snapshot.takenAt} can be restored.`,
+      );
+  }
+
+  /** Does what is due. Nothing is removed while the newest proof has failed. */
+  async tend(node: LogNode, signal: AbortSignal): Promise<void> {
+    const writer = this.#writer;
+    const { clock, terminal } = this.#shell;
+    const { keepDays } = this.#options;
+    await this.#suspect(node.snapshots?.suspicions ?? {});
+    const snapshot = await this.#choose(node, (offered) => isWorthCopying(offered, writer.archive));
+    if (snapshot !== undefined)
+      await this.#copy(node, await openNodeCopy(node, snapshot, { clock, signal }));
+    if (!(await this.#isProven(signal)) || keepDays === undefined) return;
+
+    const kept = retained(writer.archive, clock.wallMs() - keepDays * dayMs);
+    const [base] = kept?.snapshots ?? [];
+    if (kept === null || base === undefined) return;
+    // All that is promised is about to rest on it.
+    await readWhole(await openArchivedSnapshot(writer.archive.store, base), () =>
+      signal.throwIfAborted(),
+    );
+    await writer.note(() => kept);
+    await writer.sweep();
+    terminal.line(`removed what is older than the snapshot of ${base.takenAt}`);
+  }
+
+  async #isProven(signal: AbortSignal): Promise<boolean> {
+    const { prove } = this.#options;
+    const { archive } = this.#writer;
+    const nowMs = this.#shell.clock.wallMs();
+    if (prove === undefined || nowMs - Date.parse(archive.identity.provenAt ?? '') < dayMs)
+      return true;
+    if (nowMs - this.#provedMs < retryMs || !archive.pieces.at(-1)?.completeUntil) return false;
+    this.#provedMs = nowMs;
+    await prove(archive, signal);
+    await this.#writer.note(() => ({ provenAt: new Date(nowMs).toISOString() }));
+    return true;
+  }
+
+  /** One that is in the store in part, else the newest. */
+  async #choose(node: LogNode, fits: (held: Held) => boolean): Promise<Held | undefined> {
+    const { store, identity } = this.#writer.archive;
+    const fitting = (node.snapshots?.held ?? []).filter(
+      (held) =>
+        !isSuspect(held, identity.suspicions) &&
+        !this.#damaged.has(`${node.id} ${snapshotName(held)}`) &&
+        fits(held),
+    );
+    const names = fitting.length > 1 ? await store.list() : [];
+    return (
+      fitting.findLast((held) => names.includes(`${snapshotName(held)}.0.zst`)) ?? fitting.at(-1)
+    );
+  }
+
+  async #copy(node: LogNode, copy: SnapshotCopy): Promise<void> {
+    const writer = this.#writer;
+    const { note } = copy;
+    this.#copying = note.index;
+    try {
+      await tellPlace(node, this.place);
+      const total = bytesOf(note);
+      const archived = await archiveSnapshot(writer.archive.store, copy, (bytes) =>
+        this.#shell.terminal.progress(
+          `copying a snapshot of ${node.id}`,
+          bytes / total,
+          ` of ${sizeText(total)}`,
+        ),
+      );
+      await writer.note(({ snapshots }) => ({
+        snapshots: [
+          ...snapshots.filter((one) => !isSameSnapshot(one, archived)),
+          archived,
+        ].toSorted((left, right) => left.index - right.index),
+      }));
+      await writer.sweep();
+    } catch (thrown) {
+      if (!(thrown instanceof SnapshotDamagedError)) throw thrown;
+      await writer.sweep();
+      this.#damaged.add(`${node.id} ${snapshotName(note)}`);
+      throw thrown;
+    } finally {
+      this.#copying = undefined;
+    }
+  }
+
+  async #suspect(news: Suspicions): Promise<void> {
+    const known = this.#writer.archive.identity.suspicions;
+    const suspicions = joinSuspicions([known, news]);
+    if (JSON.stringify(suspicions) !== JSON.stringify(known))
+      await this.#writer.note(() => ({ suspicions }));
+  }
+}
+
+type Held = SnapshotStatus['held'][number];

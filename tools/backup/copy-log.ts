@@ -1,0 +1,226 @@
+import { ArchiveWriter } from '../../backup/archive-writer.ts';
+import { BackupError } from '../../backup/errors.ts';
+import type { LogFrame } from '../../backup/log-frames.ts';
+import type { ObjectStore } from '../../backup/store/object-store.ts';
+import { AssertionFailure } from '../../base/assert.ts';
+import type { Clock } from '../../base/clock.ts';
+import { crc32 } from '../../base/crc32.ts';
+import { codeOf, messageOf } from '../../base/errors.ts';
+import { endOnAssertion } from '../../base/fatal.ts';
+import type { Entry } from '../../raft/core/entry.ts';
+import type { AdminAddress } from '../client/admin-client.ts';
+import type { Terminal } from '../text/terminal.ts';
+import type { CareOptions } from './archive-care.ts';
+import { ArchiveCare } from './archive-care.ts';
+import { findLogNodes, type LogNode, readNodeLog, tellPlace } from './cluster-log.ts';
+
+/** Without `--follow`: so long without anything new, and the copy is given up. */
+const patienceMs = 60_000;
+const retryMs = 500;
+/** An idle cluster makes the archive say up to when it is complete so often. */
+const saveMs = 1000;
+const tellMs = 5000;
+const tendMs = 60_000;
+
+export interface LogCopyOptions extends CareOptions {
+  readonly store: ObjectStore;
+  readonly admin: AdminAddress;
+  readonly isFollowed: boolean;
+}
+
+export interface LogCopyShell {
+  readonly terminal: Terminal;
+  readonly clock: Clock;
+}
+
+/** Copies the log of a cluster into an archive, from whichever node gives it. */
+export class LogCopy {
+  readonly #options: LogCopyOptions;
+  readonly #shell: LogCopyShell;
+  readonly #known: Map<string, AdminAddress>;
+  #open: { readonly writer: ArchiveWriter; readonly care: ArchiveCare } | null = null;
+  /** The one that is read from. */
+  #node: LogNode | null = null;
+  /** What runs beside the copy of the log. */
+  #tending: { readonly stop: AbortController; readonly over: Promise<void> } | null = null;
+  #savedMs = 0;
+  #heardMs: number;
+  #wasLetIn = false;
+  /** What was said last: the same is not said twice. */
+  #said = '';
+
+  constructor(options: LogCopyOptions, shell: LogCopyShell) {
+    this.#options = options;
+    this.#shell = shell;
+    this.#known = new Map([['', options.admin]]);
+    this.#heardMs = shell.clock.monotonicMs();
+  }
+
+  /** Settles with what the archive has in the end. Null: it was stopped before it had begun. */
+  async run(signal: AbortSignal): Promise<ArchiveWriter | null> {
+    const { clock } = this.#shell;
+    const stopTelling = clock.every(tellMs, () => void this.#tellPlace());
+    try {
+      while (!(signal.aborted || (await this.#round(signal))))
+        await clock.delay(retryMs, { signal }).catch(() => undefined);
+      await this.#open?.writer.save(null);
+      if (!signal.aborted) await this.#tend(signal);
+      return this.#open?.writer ?? null;
+    } finally {
+      stopTelling();
+      await this.#stopTending();
+      await this.#tellPlace();
+    }
+  }
+
+  async #tellPlace(): Promise<void> {
+    if (this.#node !== null && this.#open !== null)
+      await tellPlace(this.#node, this.#open.care.place);
+  }
+
+  async #tend(signal: AbortSignal): Promise<void> {
+    const nodes = await findLogNodes(this.#known);
+    const own = nodes.find(({ id }) => id === this.#node?.id);
+    // Without a password, only the nodes of this host let it in.
+    const open = nodes.filter(
+      ({ address }) => address.authorization !== undefined || address.host === own?.address.host,
+    );
+    const newest = ({ snapshots }: LogNode): number => snapshots?.held.at(-1)?.index ?? 0;
+    const [node] = open.toSorted((one, other) => newest(other) - newest(one));
+    if (node !== undefined) await this.#open?.care.tend(node, signal);
+  }
+
+  #keepTending(): void {
+    if (this.#tending !== null) return;
+    const { clock, terminal } = this.#shell;
+    const stop = new AbortController();
+    const { signal } = stop;
+    const tend = async (): Promise<void> => {
+      while (!signal.aborted) {
+        await this.#tend(signal).catch((thrown: unknown) => {
+          endOnAssertion(thrown);
+          if (!signal.aborted) terminal.line(`failed, and tried again later: ${messageOf(thrown)}`);
+        });
+        await clock.delay(tendMs, { signal }).catch(() => undefined);
+      }
+    };
+    this.#tending = { stop, over: tend() };
+  }
+
+  async #stopTending(): Promise<void> {
+    this.#tending?.stop.abort();
+    await this.#tending?.over;
+    this.#tending = null;
+  }
+
+  /** One try with each node, until one gives its log. True: all is there that was wanted. */
+  async #round(signal: AbortSignal): Promise<boolean> {
+    const failures: unknown[] = [];
+    try {
+      const nodes = await findLogNodes(this.#known);
+      for (const node of nodes) {
+        try {
+          if (await this.#copyFrom(node, nodes, signal)) return true;
+        } catch (thrown) {
+          failures.push(this.#judge(thrown));
+        }
+        if (signal.aborted) return false;
+      }
+    } catch (thrown) {
+      failures.push(this.#judge(thrown));
+    }
+    // Without a password only the nodes of this host can be read, and one is enough.
+    const isStranger = failures.every((each) => codeOf(each) === 'ADMIN_UNAUTHORIZED');
+    const failure = failures.find((each) => codeOf(each) !== 'ADMIN_UNAUTHORIZED') ?? failures[0];
+    if (!this.#wasLetIn && failures.length > 0 && isStranger) throw failure;
+    this.#tell(`waiting: ${messageOf(failure ?? 'none sends its log')}`);
+    const { clock } = this.#shell;
+    const isOver = clock.monotonicMs() - this.#heardMs > patienceMs;
+    if (isOver && !this.#options.isFollowed)
+      throw new BackupError('BACKUP_INTERRUPTED', `no node sends its log: ${messageOf(failure)}`);
+    return false;
+  }
+
+  /** Throws what no other node will cure; answers with the rest. */
+  #judge(thrown: unknown): unknown {
+    // A store that has worked comes back, or gets room again.
+    if (codeOf(thrown) === 'BACKUP_INTERRUPTED' && this.#options.isFollowed && this.#wasLetIn)
+      this.#open = null;
+    else if (thrown instanceof BackupError || thrown instanceof AssertionFailure) throw thrown;
+    return thrown;
+  }
+
+  async #opened({
+    id,
+    clusterId,
+  }: LogNode): Promise<{ readonly writer: ArchiveWriter; readonly care: ArchiveCare }> {
+    if (this.#open === null) {
+      await this.#stopTending();
+      const writer = await ArchiveWriter.open({ store: this.#options.store, clusterId });
+      this.#open = { writer, care: new ArchiveCare(writer, this.#options, this.#shell) };
+    }
+    const known = this.#open.writer.archive.identity.clusterId;
+    if (known !== clusterId)
+      throw new BackupError(
+        'BACKUP_FOREIGN',
+        `${id} is of cluster ${clusterId} now, not of ${known}`,
+      );
+    return this.#open;
+  }
+
+  async #copyFrom(node: LogNode, nodes: readonly LogNode[], signal: AbortSignal): Promise<boolean> {
+    const { isFollowed } = this.#options;
+    const { clock } = this.#shell;
+    const { writer, care } = await this.#opened(node);
+    const next = writer.ledger.index + 1;
+    const goesOn = (one: LogNode): boolean => one.firstIndex <= next;
+    if (!goesOn(node) && next > 1 && nodes.some(goesOn)) return false;
+    this.#node = node;
+    if (!goesOn(node)) {
+      await this.#stopTending();
+      await care.leap(node, signal);
+    }
+    await this.#tellPlace();
+    // The entry before is asked for again: it tells whether this is still the same log.
+    const first = Math.max(node.firstIndex, writer.ledger.settled.index);
+    for await (const frames of readNodeLog(node, { first, isFollowed, clock }, signal)) {
+      this.#tell(`copying the log of ${node.id}`);
+      this.#heardMs = clock.monotonicMs();
+      this.#wasLetIn = true;
+      for (const frame of frames) if (await this.#take(frame, writer)) return true;
+    }
+    return false;
+  }
+
+  /** True: that was all. */
+  async #take(frame: LogFrame, writer: ArchiveWriter): Promise<boolean> {
+    if (frame.kind === 'entry') {
+      const { entry } = frame;
+      const next = writer.ledger.index + 1;
+      if (entry.index > next) throw new Error(`it sent log index ${entry.index}, not ${next}`);
+      if (entry.index === next) await writer.add(entry);
+      else checkSame(entry, writer, this.#options.store.place);
+      return false;
+    }
+    const nowMs = this.#shell.clock.monotonicMs();
+    const { isFollowed } = this.#options;
+    if (isFollowed && nowMs - this.#savedMs < saveMs) return false;
+    this.#savedMs = nowMs;
+    await writer.save(frame.mark.atMs);
+    if (isFollowed) this.#keepTending();
+    return !isFollowed;
+  }
+
+  #tell(text: string): void {
+    if (text !== this.#said) this.#shell.terminal.line(text);
+    this.#said = text;
+  }
+}
+
+function checkSame(entry: Entry, { ledger }: ArchiveWriter, place: string): void {
+  const { index, term, payloadCrc32 } = ledger.settled;
+  if (entry.index !== index) return;
+  if (entry.term === term && crc32(entry.payload) === payloadCrc32) return;
+  const message = `log index ${index} of this cluster is not the one in ${place}: it was made anew, so give another place`;
+  throw new BackupError('BACKUP_FOREIGN', message);
+}

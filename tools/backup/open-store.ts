@@ -1,0 +1,26 @@
+import { resolve } from 'node:path';
+import { BackupError } from '../../backup/errors.ts';
+import { withEncryption } from '../../backup/store/encrypted-store.ts';
+import { folderStore } from '../../backup/store/folder-store.ts';
+import type { ObjectStore } from '../../backup/store/object-store.ts';
+import { environment } from '../../node/config/config.ts';
+import { readExactPassword } from '../../node/config/secret-files.ts';
+
+export interface StoreArguments {
+  readonly keyFile?: string;
+}
+
+/** A folder, or `s3://BUCKET/PREFIX`. Rejects with BACKUP_KEY or BACKUP_INTERRUPTED. */
+export async function openStore(target: string, { keyFile }: StoreArguments): Promise<ObjectStore> {
+  const secret = keyFile === undefined ? null : readExactPassword(resolve(keyFile));
+  if (!isUrl(target)) return await withEncryption(folderStore(resolve(target)), secret);
+  if (!/^s3:\/\/[^/]/.test(target))
+    throw new BackupError('BACKUP_FOREIGN', `${target} is neither a folder nor s3://BUCKET/PREFIX`);
+  // No other command should have to load its library.
+  const { s3Store } = await import('../../backup/store/s3-store.ts');
+  return await withEncryption(s3Store(target, environment.s3), secret);
+}
+
+export function isUrl(target: string): boolean {
+  return /^[a-z\d]+:\/\//i.test(target);
+}

@@ -1,0 +1,62 @@
+import { rm } from 'node:fs/promises';
+import { join } from 'node:path';
+import type { Archive } from '../../backup/archive.ts';
+import { BackupError } from '../../backup/errors.ts';
+import type { SnapshotLabel } from '../../mysql-bridge/snapshot/core/snapshot-status.ts';
+import { canRunOn, isSuspect } from '../../mysql-bridge/snapshot/core/snapshot-trust.ts';
+import { logIndex } from '../../raft/core/types.ts';
+import { compareTables } from '../import/compare-tables.ts';
+import type { Restoration, RestoreShell } from '../restore/restoration.ts';
+import { archiveSource, restore } from '../restore/restoration.ts';
+
+const ownSchemas = ['information_schema', 'mysql', 'performance_schema', 'sys'];
+
+/**
+ * Restores the end of an archive, and reads every row. Where an older start leads there too, both
+ * must give the same: one is what a node held, the other what the log says. Rejects with a
+ * `BackupError`; nothing stays in `directory`.
+ */
+export async function proveArchive(
+  archive: Archive,
+  { directory, port }: { readonly directory: string; readonly port: number },
+  shell: RestoreShell,
+  signal: AbortSignal,
+): Promise<void> {
+  const last = logIndex(archive.pieces.at(-1)?.last ?? 0);
+  const source = await archiveSource(archive, last);
+  const { version } = await shell.findMySql();
+  const isSound = (start: SnapshotLabel | null): boolean =>
+    start === null || (canRunOn(start, version) && !isSuspect(start, archive.identity.suspicions));
+  const [newest = null, ...others] = source.starts;
+  const older = others.find(isSound);
+  await using closers = new AsyncDisposableStack();
+  const from = async (start: SnapshotLabel | null, at: number): Promise<Restoration> => {
+    const place = { directory: join(directory, `binraft-proof-${port + at}`), port: port + at };
+    const remove = (): Promise<void> => rm(place.directory, { recursive: true, force: true });
+    await remove();
+    closers.defer(remove);
+    return closers.use(await restore({ ...source, starts: [start] }, place, shell, signal));
+  };
+  const one = await from(newest, 0);
+  const other = older === undefined ? one : await from(older, 2);
+
+  const listed = await one.ask('SELECT HEX(schema_name) AS name FROM information_schema.schemata');
+  const schemas = listed
+    .map(({ name }) => Buffer.from(String(name), 'hex').toString())
+    .filter((name) => !ownSchemas.includes(name));
+  let count = 0;
+  for await (const { name, isEqual } of compareTables(schemas, {
+    cluster: one.ask,
+    old: other.ask,
+  })) {
+    signal.throwIfAborted();
+    if (!isEqual)
+      throw new BackupError(
+        'BACKUP_DAMAGED',
+        `${name} in the snapshot of ${newest?.takenAt} is not what the log says`,
+      );
+    count += 1;
+  }
+  const how = other === one ? 'read' : 'equal in restores from two starts';
+  shell.terminal.line(`proven restorable at log index ${last}; tables ${how}: ${count}`);
+}

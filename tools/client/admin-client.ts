@@ -1,0 +1,126 @@
+import { messageOf, OperationalError } from '../../base/errors.ts';
+import { addressText } from '../../base/host.ts';
+import type { ClusterLatency } from '../../cluster/status/latency-report.ts';
+import type { ClusterStatus, NodeStatus } from '../../cluster/status/node-status.ts';
+import { isThisMachine, secretAuthorization, UnauthorizedError } from './administrator.ts';
+import { fetchSecurely } from './secure-request.ts';
+
+/** An admin port, and who asks. */
+export interface AdminAddress {
+  readonly host: string;
+  readonly port: number;
+  /** The header of that name, for when the node asks for it; absent: what this machine has. */
+  readonly authorization?: string;
+  /** PEM: who has signed the certificates of its nodes. Absent: any certificate will do. */
+  readonly authority?: string;
+}
+
+const statusTimeoutMs = 5000;
+
+/** No admin port answered where one was expected. */
+export class AdminUnreachableError extends OperationalError {
+  override readonly name = 'AdminUnreachableError';
+
+  constructor(address: string, cause: unknown) {
+    const reason = cause instanceof Error && cause.cause !== undefined ? cause.cause : cause;
+    super(
+      'ADMIN_UNREACHABLE',
+      `no node answers at ${address}: ${messageOf(reason)}; is it running?`,
+      {
+        cause,
+        retryable: true,
+      },
+    );
+  }
+}
+
+/** The whole cluster as the node at this admin port sees it. */
+export async function fetchCluster(address: AdminAddress): Promise<ClusterStatus> {
+  return (await read(address, '/cluster')) as ClusterStatus;
+}
+
+/**
+ * What every node has counted about commits and its log, as the node at this admin port gets it.
+ */
+export async function fetchLatency(address: AdminAddress): Promise<ClusterLatency> {
+  return (await read(address, '/cluster/latency')) as ClusterLatency;
+}
+
+async function read(address: AdminAddress, path: string): Promise<unknown> {
+  return await answerOf(await askNode(address, path, { timeoutMs: statusTimeoutMs }));
+}
+
+/** `body` makes it an order. */
+export interface AdminQuestion {
+  readonly body?: object;
+  readonly timeoutMs?: number;
+  /** In place of a time-out. */
+  readonly signal?: AbortSignal;
+}
+
+/**
+ * Shows a password only to a node that asks for one, and to no other machine without TLS. Rejects
+ * with ADMIN_UNREACHABLE, or ADMIN_UNAUTHORIZED with what would help.
+ */
+export async function askNode(
+  address: AdminAddress,
+  path: string,
+  question: AdminQuestion,
+): Promise<Response> {
+  const response = await send(address, path, question, {});
+  if (response.status !== 401) return response;
+  await response.body?.cancel();
+  const authorization = address.authorization ?? (await authorizationOfHere(address));
+  const again = await send(address, path, question, { authorization });
+  if (again.status === 401) throw new UnauthorizedError('the node does not know this password');
+  return again;
+}
+
+async function authorizationOfHere(address: AdminAddress): Promise<string> {
+  if (await isThisMachine(address.host)) {
+    const response = await send(address, '/status', { timeoutMs: statusTimeoutMs }, {});
+    const status = response.ok ? ((await response.json()) as NodeStatus) : null;
+    if (status?.files !== undefined) return await secretAuthorization(address, status);
+  }
+  throw new UnauthorizedError('this needs an administrator');
+}
+
+async function send(
+  { authority, host, port }: AdminAddress,
+  path: string,
+  { body, timeoutMs, signal }: AdminQuestion,
+  headers: Readonly<Record<string, string>>,
+): Promise<Response> {
+  const order = {
+    method: 'POST',
+    headers: { ...headers, 'content-type': 'application/json' },
+    body: JSON.stringify(body),
+  } as const;
+  const question = {
+    ...(body === undefined ? ({ method: 'GET', headers } as const) : order),
+    ...(signal !== undefined && { signal }),
+    ...(timeoutMs !== undefined && { signal: AbortSignal.timeout(timeoutMs) }),
+  };
+  try {
+    const isSecret = headers['authorization'] !== undefined;
+    return isSecret && !(await isThisMachine(host))
+      ? await fetchSecurely({ host, port, path, authority: authority ?? null, ...question })
+      : await fetch(`http://${addressText(host, port)}${path}`, question);
+  } catch (cause) {
+    throw new AdminUnreachableError(addressText(host, port), cause);
+  }
+}
+
+/** Rejects with ADMIN_REFUSED. */
+export async function answerOf(response: Response): Promise<unknown> {
+  if (!response.ok) throw await refusalOf(response);
+  return await response.json();
+}
+
+/** In the words of the node. */
+export async function refusalOf(response: Response): Promise<OperationalError> {
+  const body: unknown = await response.json().catch(() => null);
+  const hasMessage = typeof body === 'object' && body !== null && 'message' in body;
+  const text = `the node answered with HTTP status ${response.status}`;
+  return new OperationalError('ADMIN_REFUSED', hasMessage ? String(body.message) : text);
+}

@@ -1,0 +1,57 @@
+import { lookup } from 'node:dns/promises';
+import { once } from 'node:events';
+import { connect } from 'node:tls';
+import { messageOf, OperationalError } from '../../base/errors.ts';
+import { allOwnAddresses } from '../../base/own-addresses.ts';
+import { nodesServerName } from '../../cluster/admin-tls.ts';
+import type { NodeStatus } from '../../cluster/status/node-status.ts';
+import { readSecrets } from '../../node/config/secret-files.ts';
+import { dialOptions, makeNodeCredentials } from '../../node/identity/node-credentials.ts';
+import { derivePassword } from '../../node/identity/secrets.ts';
+
+const proofTimeoutMs = 5000;
+
+/** HTTP Basic (RFC 7617 §2). */
+export function basicAuthorization(user: string, password: string): string {
+  return `Basic ${Buffer.from(`${user}:${password}`, 'utf8').toString('base64')}`;
+}
+
+/**
+ * Whoever may read the cluster secret is an administrator, and has nothing to type. What comes of
+ * the secret is shown to nobody but a node that has it, too: another program may have the port.
+ */
+export async function secretAuthorization(
+  { host, port }: { readonly host: string; readonly port: number },
+  { node, clusterId, files }: Pick<NodeStatus, 'node' | 'clusterId' | 'files'>,
+): Promise<string> {
+  try {
+    const { secret, oldSecret } = readSecrets(files?.clusterSecret ?? '');
+    const credentials = await makeNodeCredentials({ secret, oldSecret, clusterId, node });
+    const options = { host, port, ...dialOptions(credentials, node), servername: nodesServerName };
+    const socket = connect(options);
+    try {
+      await once(socket, 'secureConnect', { signal: AbortSignal.timeout(proofTimeoutMs) });
+    } finally {
+      socket.on('error', () => undefined).destroy();
+    }
+    return `Bearer ${derivePassword(secret, 'admin')}`;
+  } catch (thrown) {
+    throw new UnauthorizedError(messageOf(thrown));
+  }
+}
+
+/** What a node says of its files holds on its own machine, and is believed nowhere else. */
+export async function isThisMachine(host: string): Promise<boolean> {
+  const { address } = await lookup(host);
+  return allOwnAddresses().includes(address) || address.startsWith('127.');
+}
+
+/** The node asks for an administrator. */
+export class UnauthorizedError extends OperationalError {
+  override readonly name = 'UnauthorizedError';
+
+  constructor(reason: string) {
+    const message = `${reason}: give --password-file FILE with the password of the account administrator, or type this on a node's machine as the user who runs it`;
+    super('ADMIN_UNAUTHORIZED', message);
+  }
+}

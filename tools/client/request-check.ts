@@ -1,0 +1,42 @@
+import type { CheckLine } from '../../admin/check-routes.ts';
+import { OperationalError } from '../../base/errors.ts';
+import { addressText } from '../../base/host.ts';
+import type { CheckReport } from '../../mysql-bridge/compare/check-report.ts';
+import type { AdminAddress } from './admin-client.ts';
+import { AdminUnreachableError, askNode, refusalOf } from './admin-client.ts';
+
+/** Has a node compare them all. Rejects with ADMIN_UNREACHABLE, or ADMIN_REFUSED. */
+export async function requestCheck(
+  address: AdminAddress,
+  tables: readonly string[],
+  onShare: (share: number) => void,
+): Promise<CheckReport> {
+  const place = addressText(address.host, address.port);
+  const response = await askNode(address, '/check', { body: { tables } });
+  if (response.status === 404) {
+    const message = `the node at ${place} runs an older version, which cannot compare; ask another one`;
+    throw new OperationalError('ADMIN_REFUSED', message);
+  }
+  if (!response.ok) throw await refusalOf(response);
+  try {
+    for await (const line of linesOf(response)) {
+      const news = JSON.parse(line) as CheckLine;
+      if ('report' in news) return news.report;
+      if ('fault' in news) throw new OperationalError('ADMIN_REFUSED', news.fault);
+      onShare(news.progress.share);
+    }
+  } catch (thrown) {
+    if (thrown instanceof OperationalError) throw thrown;
+    throw new AdminUnreachableError(place, thrown);
+  }
+  throw new AdminUnreachableError(place, new Error('it stopped before the end'));
+}
+
+async function* linesOf({ body }: Response): AsyncGenerator<string> {
+  let rest = '';
+  for await (const piece of (body ?? new ReadableStream()).pipeThrough(new TextDecoderStream())) {
+    const lines = `${rest}${piece}`.split('\n');
+    rest = lines.pop() ?? '';
+    yield* lines;
+  }
+}

@@ -1,0 +1,14 @@
+import type { TransferReport } from '../../admin/admin-server.ts';
+import type { AdminAddress } from './admin-client.ts';
+import { answerOf, askNode } from './admin-client.ts';
+
+const timeoutMs = 90_000;
+
+/** Any node passes the request on to the leader. */
+export async function requestTransfer(
+  address: AdminAddress,
+  target: string | null,
+): Promise<TransferReport> {
+  const order = { body: { target }, timeoutMs };
+  return (await answerOf(await askNode(address, '/transfer', order))) as TransferReport;
+}

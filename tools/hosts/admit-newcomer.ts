@@ -1,0 +1,38 @@
+import { dialPeer } from '../../admin/reach-route.ts';
+import { OperationalError } from '../../base/errors.ts';
+import { addressText } from '../../base/host.ts';
+import { readNodeConfig } from '../../node/config/config.ts';
+import { adminAddressOf } from '../../node/config/own-node.ts';
+import { usualMember } from '../../node/member-book.ts';
+import { ownMember } from '../../node/wiring/raft-wiring.ts';
+import { ensureMember, type MemberShell } from '../members/change-members.ts';
+import { asTyped } from '../text/own-command.ts';
+import { quoteForShell } from '../text/shell-words.ts';
+
+const pollMs = 500;
+const startMsMax = 60 * 60 * 1000;
+
+/** The rest of `binraft invite` for a new name: its node becomes a member as soon as it runs. */
+export async function admitNewcomer(
+  configFile: string,
+  { node, host }: { readonly node: string; readonly host: string },
+  shell: MemberShell,
+): Promise<void> {
+  const { terminal, clock } = shell;
+  const config = readNodeConfig(configFile);
+  const address = { host, port: ownMember(config).raftPort };
+  const add = `${asTyped('binraft add')} ${node} --host ${quoteForShell(addressText(host, address.port))}`;
+  terminal.line(`Start its node: it is added then. If this command ends before, type ${add}`);
+  const deadlineMs = clock.monotonicMs() + startMsMax;
+  const place = usualMember(node, address);
+  while ((await dialPeer(place)).some(({ kind }) => kind !== 'open')) {
+    if (shell.signal?.aborted) return;
+    if (clock.monotonicMs() > deadlineMs)
+      throw new OperationalError(
+        'INVITATION_OVER',
+        `${node} did not start within an hour; once it runs, type ${add}`,
+      );
+    await clock.delay(pollMs);
+  }
+  await ensureMember(adminAddressOf(config), { node, address }, shell);
+}

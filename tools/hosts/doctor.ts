@@ -1,0 +1,86 @@
+import { resolve } from 'node:path';
+import type { Clock } from '../../base/clock.ts';
+import { allOwnAddresses } from '../../base/own-addresses.ts';
+import type { PeerAccess } from '../../cluster/peer-request.ts';
+import { configOf, readNodeConfig } from '../../node/config/config.ts';
+import type { NodeConfig } from '../../node/config/config-schema.ts';
+import { withCurrentMembers } from '../../node/config/members-file.ts';
+import { accessOfHost } from '../../node/config/own-node.ts';
+import { packageVersion } from '../../node/version.ts';
+import { ownMember } from '../../node/wiring/raft-wiring.ts';
+import type { Terminal } from '../text/terminal.ts';
+import { type Finding, isFailed, renderFindings } from './finding.ts';
+import { needsOf, readHostFacts } from './host-facts.ts';
+import { hostSettings } from './host-settings.ts';
+import { judgeHost } from './judge-host.ts';
+import { judgeMember, judgeOwnName } from './judge-members.ts';
+import { askOwnNode, readMemberFacts, resolveHost } from './member-facts.ts';
+
+/**
+ * `binraft doctor`: looks at this host and the way to the others; without a `node.yaml`, whether a
+ * node could live here. Answers the exit status.
+ */
+export async function runDoctor(
+  configFile: string | null,
+  { terminal, clock }: { readonly terminal: Terminal; readonly clock: Clock },
+): Promise<number> {
+  const findings =
+    configFile === null
+      ? await examineMachine(nodeToBe(), { clock, isRunning: false })
+      : await examineAll(readNodeConfig(configFile), clock);
+  terminal.line(renderFindings(findings, { colours: terminal.hasColours }));
+  return isFailed(findings) ? 1 : 0;
+}
+
+/** As `binraft init` would make one here. */
+function nodeToBe(): NodeConfig {
+  const plan = { clusterId: 'not-there-yet', hosts: ['127.0.0.1'], self: 0, listenHost: '0.0.0.0' };
+  return configOf(hostSettings(plan), resolve('node.yaml'));
+}
+
+async function examineAll(config: NodeConfig, clock: Clock): Promise<readonly Finding[]> {
+  const access = await accessOfHost(config);
+  const own = await askOwnNode(config, access);
+  return [
+    ...(await examineHost(config, { clock, isRunning: own !== null })),
+    ...(await examineMembers(config, { clock, access, own })),
+  ];
+}
+
+/** Whether a node with these settings can live here, where others look for it. */
+export async function examineHost(
+  config: NodeConfig,
+  options: { readonly clock: Clock; readonly isRunning: boolean },
+): Promise<readonly Finding[]> {
+  const resolved = await resolveHost(ownMember(config).host);
+  const place = { own: allOwnAddresses(), listenHost: config.listen.host };
+  return [...(await examineMachine(config, options)), judgeOwnName(resolved, place)];
+}
+
+async function examineMachine(
+  config: NodeConfig,
+  options: { readonly clock: Clock; readonly isRunning: boolean },
+): Promise<readonly Finding[]> {
+  return judgeHost(await readHostFacts(config, options), needsOf(config));
+}
+
+async function examineMembers(
+  config: NodeConfig,
+  options: {
+    readonly clock: Clock;
+    readonly access: PeerAccess;
+    readonly own: Awaited<ReturnType<typeof askOwnNode>>;
+  },
+): Promise<readonly Finding[]> {
+  const { own } = options;
+  const others = withCurrentMembers(config).members.filter(({ id }) => id !== config.node);
+  const facts = await Promise.all(
+    others.map((member) => readMemberFacts(member, { ...options, self: config.node })),
+  );
+  const words = {
+    programVersion: packageVersion,
+    mysqlVersion: own?.mysql.version ?? null,
+    isRunning: own !== null,
+  };
+  return facts.flatMap((member) => judgeMember(member, words));
+}

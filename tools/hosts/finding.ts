@@ -1,0 +1,34 @@
+import { wrap } from '../text/status-text.ts';
+import { type Cell, renderTable } from '../text/table.ts';
+
+/** What one look at a host came to. */
+export interface Finding {
+  readonly check: string;
+  readonly verdict: 'ok' | 'warning' | 'failed';
+  readonly found: string;
+  /** What it means, and what to do; empty when it is ok. */
+  readonly advice: string;
+}
+
+const styles = { ok: 'green', warning: 'yellow', failed: 'red' } as const;
+
+export function isFailed(findings: readonly Finding[]): boolean {
+  return findings.some(({ verdict }) => verdict === 'failed');
+}
+
+/** A table, and below it what to do about whatever is not ok. */
+export function renderFindings(
+  findings: readonly Finding[],
+  look: { readonly colours: boolean },
+): string {
+  const rows = findings.map(({ check, verdict, found }): readonly Cell[] => [
+    check,
+    { text: verdict, style: styles[verdict] },
+    found,
+  ]);
+  const table = renderTable(['check', 'verdict', 'found'], rows, look);
+  const steps = findings
+    .filter(({ verdict }) => verdict !== 'ok')
+    .map(({ check, advice }) => wrap(`${check}: ${advice}`, '  ').join('\n'));
+  return [table, ...steps].join('\n\n');
+}

@@ -1,0 +1,113 @@
+import {
+  closeSync,
+  existsSync,
+  fdatasyncSync,
+  openSync,
+  readFileSync,
+  rmSync,
+  statfsSync,
+  writeSync,
+} from 'node:fs';
+import { totalmem } from 'node:os';
+import { dirname, join } from 'node:path';
+import type { Clock } from '../../base/clock.ts';
+import { messageOf } from '../../base/errors.ts';
+import type { NodeConfig } from '../../node/config/config-schema.ts';
+import { freeBytesMin } from '../../node/directory/data-folder.ts';
+import { checkPortsFree, portsOf } from '../../node/ports.ts';
+import { packageVersion } from '../../node/version.ts';
+import { lookForMySql } from '../install/locate-mysql.ts';
+import type { DiskFact, HostFacts, HostNeeds, MySqlFact, PortsFact } from './judge-host.ts';
+
+const syncsMax = 30;
+const syncsMsMax = 2000;
+const blockBytes = 4096;
+
+export function needsOf({ proxy, mysql }: NodeConfig): HostNeeds {
+  const { bufferPoolMiB, diskTimeoutMs } = mysql;
+  return { sessionsMax: proxy.sessionsMax, bufferPoolMiB, diskTimeoutMs, freeBytesMin };
+}
+
+/** What this machine offers a node. Leaves nothing behind. Never rejects. */
+export async function readHostFacts(
+  config: NodeConfig,
+  { clock, isRunning }: { readonly clock: Clock; readonly isRunning: boolean },
+): Promise<HostFacts> {
+  return {
+    programVersion: packageVersion,
+    nodeVersion: process.version,
+    mysql: await readMySql(config.mysql.mysqld),
+    disk: readDisk(config.dataDirectory, clock),
+    openFilesMax: readOpenFilesMax(),
+    memoryBytes: Math.min(totalmem(), process.constrainedMemory() || Number.POSITIVE_INFINITY),
+    ports: isRunning ? { kind: 'used-by-node' } : await readPorts(config),
+  };
+}
+
+async function readMySql(mysqld: string): Promise<MySqlFact> {
+  try {
+    const found = await lookForMySql(mysqld);
+    return found === null ? { kind: 'fetchable' } : { kind: 'found', version: found.version };
+  } catch (thrown) {
+    return { kind: 'missing', reason: messageOf(thrown) };
+  }
+}
+
+/** Of a folder that is still to be made, the one that it will be in. */
+function readDisk(directory: string, clock: Clock): DiskFact {
+  let folder = directory;
+  while (!existsSync(folder)) folder = dirname(folder);
+  const { bavail, bsize, type } = statfsSync(folder);
+  return { folder, freeBytes: bavail * bsize, type, syncsMs: timeSyncs(folder, clock) };
+}
+
+/** As the log writes: at the end of a file that grows. */
+function timeSyncs(folder: string, clock: Clock): readonly number[] | string {
+  const path = join(folder, `.binraft-doctor-${process.pid}`);
+  try {
+    const file = openSync(path, 'wx', 0o600);
+    try {
+      const block = Buffer.alloc(blockBytes, 'binraft');
+      const begunMs = clock.monotonicMs();
+      const syncsMs: number[] = [];
+      while (syncsMs.length < syncsMax && clock.monotonicMs() - begunMs < syncsMsMax) {
+        const beforeMs = clock.monotonicMs();
+        writeSync(file, block);
+        fdatasyncSync(file);
+        syncsMs.push(clock.monotonicMs() - beforeMs);
+      }
+      return syncsMs;
+    } finally {
+      closeSync(file);
+      rmSync(path);
+    }
+  } catch (thrown) {
+    return messageOf(thrown);
+  }
+}
+
+/** Node raises its own limit as far as it may, and its MySQL gets the same. */
+function readOpenFilesMax(): number | null {
+  try {
+    const limits = readFileSync('/proc/self/limits', 'utf8');
+    const [, soft] = /^Max open files +(\d+)/m.exec(limits) ?? [];
+    return soft === undefined ? null : Number(soft);
+  } catch {
+    return null;
+  }
+}
+
+async function readPorts(config: NodeConfig): Promise<PortsFact> {
+  const { port, adminPort } = config.mysql;
+  const ofServer = [
+    { port, purpose: 'mysqld' },
+    { port: adminPort, purpose: 'reserved connections to mysqld' },
+  ];
+  try {
+    await checkPortsFree(config.listen.host, portsOf(config));
+    await checkPortsFree('127.0.0.1', ofServer);
+    return { kind: 'free' };
+  } catch (thrown) {
+    return { kind: 'fault', reason: messageOf(thrown) };
+  }
+}

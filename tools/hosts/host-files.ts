@@ -1,0 +1,51 @@
+import { chownSync, existsSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { stringify } from 'yaml';
+import { codeOf, messageOf } from '../../base/errors.ts';
+import { FatalError } from '../../base/fatal.ts';
+import { makeFolder } from '../../base/make-folder.ts';
+import { isClaimed } from '../../node/directory/data-folder.ts';
+import { accountFiles, dataFolder, type HostSettings } from './host-settings.ts';
+
+const head = '# Every field: docs/configuration.md\n';
+
+/** FatalError CONFIG_INVALID when this host has files of a node: they are never replaced. */
+export function checkNoHostFiles(configFile: string): void {
+  const folder = dirname(configFile);
+  const names = [configFile, ...Object.values(accountFiles).map((name) => join(folder, name))];
+  const data = join(folder, dataFolder);
+  const found = [...names.filter(existsSync), ...(isClaimed(data) ? [data] : [])];
+  if (found.length === 0) return;
+  const message = `this host has a node already, and nothing was changed: ${found.join(', ')}. Start it with \`binraft node\`, or name another place with --config`;
+  throw new FatalError('CONFIG_INVALID', message);
+}
+
+/**
+ * Writes `node.yaml` and the files beside it for their owner alone: all or none, and `node.yaml` as
+ * the last. Root writes them for whoever the folder belongs to.
+ */
+export function writeHostFiles(
+  configFile: string,
+  settings: HostSettings,
+  files: ReadonlyMap<string, Buffer>,
+): void {
+  const folder = dirname(configFile);
+  const written: string[] = [];
+  try {
+    makeFolder(folder);
+    const owner = statSync(folder);
+    const all = [
+      ...[...files].map(([name, content]) => [join(folder, name), content] as const),
+      [configFile, `${head}${stringify(settings)}`] as const,
+    ];
+    for (const [path, content] of all) {
+      writeFileSync(path, content, { flag: 'wx', mode: 0o600, flush: true });
+      written.push(path);
+      if (process.getuid?.() === 0) chownSync(path, owner.uid, owner.gid);
+    }
+  } catch (cause) {
+    for (const path of written) rmSync(path, { force: true });
+    const reason = codeOf(cause) === 'ENOSPC' ? 'DISK_FULL' : 'DATA_NOT_WRITABLE';
+    throw new FatalError(reason, `cannot write to ${folder}: ${messageOf(cause)}`, { cause });
+  }
+}

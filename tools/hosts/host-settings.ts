@@ -1,0 +1,128 @@
+import { isIP } from 'node:net';
+import type { MemberConfig, NodeConfig } from '../../node/config/config-schema.ts';
+import { membersMax } from '../../node/config/member-issues.ts';
+import { defaultBasePort, localPorts } from '../local/local-cluster.ts';
+
+/** A `node.yaml` as a record. */
+export type HostSettings = Readonly<Record<string, unknown>>;
+
+/** Beside `node.yaml`, by the part that each has in `accounts`. */
+export const accountFiles = {
+  clusterSecret: 'cluster.secret',
+  app: 'app.password',
+  administrator: 'administrator.password',
+  binlog: 'binlog.password',
+} as const;
+export const dataFolder = 'data';
+
+/** Every host has the same ports: those of the first node of a local cluster. */
+const ports = localPorts(defaultBasePort, 1);
+/** Open while a host invites others. */
+export const invitationPort: number = ports.readWrite - 1;
+
+/** Of a new cluster with a node on each of these hosts, for the one at this place. Pure. */
+export function hostSettings(plan: {
+  readonly clusterId: string;
+  readonly hosts: readonly string[];
+  /** The last one is. */
+  readonly hasWitness?: boolean;
+  readonly self: number;
+  readonly listenHost: string;
+}): HostSettings {
+  const account = (user: keyof typeof accountFiles): object => {
+    return { user, passwordFile: accountFiles[user] };
+  };
+  return {
+    clusterId: plan.clusterId,
+    members: plan.hosts.map((host, at) => ({
+      id: `n${at + 1}`,
+      host,
+      raftPort: ports.raft,
+      adminPort: ports.admin,
+      forwardReadWritePort: ports.forwardReadWrite,
+      forwardReadOnlyPort: ports.forwardReadOnly,
+    })),
+    ...(plan.hasWitness === true && { witnesses: [`n${plan.hosts.length}`] }),
+    node: `n${plan.self + 1}`,
+    dataDirectory: dataFolder,
+    listen: {
+      host: plan.listenHost,
+      readWritePort: ports.readWrite,
+      readOnlyPort: ports.readOnly,
+      binlogPort: ports.binlog,
+    },
+    mysql: { port: ports.mysql, adminPort: ports.mysqlAdmin, timeZones: true },
+    accounts: {
+      clusterSecretFile: accountFiles.clusterSecret,
+      app: account('app'),
+      administrator: account('administrator'),
+      binlog: account('binlog'),
+    },
+    admin: { openReads: 'loopback' },
+  };
+}
+
+/**
+ * What a host that joins takes over of the settings of another one: all that must be equal, and
+ * what somebody has added there. Not what names files of that machine. Pure.
+ */
+export function joinedSettings(
+  there: HostSettings,
+  here: { readonly node: string; readonly listenHost: string },
+): HostSettings {
+  const { tls: _certificate, clientAuthorityFile: _authority, ...shared } = there;
+  const { mysqld: _program, ...mysql } = recordOf(there['mysql']);
+  const accounts = Object.keys(accountFiles).flatMap((role) => {
+    const account = recordOf(there['accounts'])[role];
+    if (account === undefined || account === null) return [];
+    const passwordFile = accountFiles[role as keyof typeof accountFiles];
+    return [[role, { ...recordOf(account), passwordFile }] as const];
+  });
+  return {
+    ...shared,
+    node: here.node,
+    dataDirectory: dataFolder,
+    listen: { ...recordOf(there['listen']), host: here.listenHost },
+    mysql,
+    accounts: { clusterSecretFile: accountFiles.clusterSecret, ...Object.fromEntries(accounts) },
+  };
+}
+
+/**
+ * What guests are told once the members are no longer those of this host's file: who the members
+ * are now. Such a guest begins no cluster. Pure.
+ */
+export function laterSettings(
+  input: HostSettings,
+  now: Pick<NodeConfig, 'members' | 'node' | 'witnesses'>,
+  guests: readonly MemberConfig[],
+): HostSettings {
+  const self = now.members.filter(({ id }) => id === now.node);
+  const members = [...new Set([...self, ...guests, ...now.members])].slice(0, membersMax);
+  const witnesses = now.witnesses.filter((witness) => members.some(({ id }) => id === witness));
+  return { ...input, members, witnesses, newcomer: true };
+}
+
+function recordOf(value: unknown): HostSettings {
+  return typeof value === 'object' && value !== null ? { ...value } : {};
+}
+
+/** Of this machine: a machine often knows its own name by a loopback address. Pure. */
+export function isOwnAddress(address: string, own: readonly string[]): boolean {
+  return own.includes(address) || address.startsWith('127.');
+}
+
+/**
+ * Where a node listens that others know by `host`: there alone if this machine has that address. A
+ * name may lead elsewhere tomorrow, or to loopback on its own machine, and an address of others may
+ * be translated: then everywhere. Pure.
+ */
+export function listenHostOf(
+  host: string,
+  resolved: readonly string[],
+  own: readonly string[],
+): string {
+  if (isIP(host) !== 0 && own.includes(host)) return host;
+  const isIpv6 = resolved.length > 0 && resolved.every((address) => isIP(address) === 6);
+  return isIpv6 ? '::' : '0.0.0.0';
+}

@@ -1,0 +1,124 @@
+import { randomBytes, randomUUID } from 'node:crypto';
+import { join } from 'node:path';
+import type { Clock } from '../../base/clock.ts';
+import { OperationalError } from '../../base/errors.ts';
+import { FatalError } from '../../base/fatal.ts';
+import { allOwnAddresses } from '../../base/own-addresses.ts';
+import { configOf } from '../../node/config/config.ts';
+import { asTyped } from '../text/own-command.ts';
+import { shortPath } from '../text/shell-words.ts';
+import type { Terminal } from '../text/terminal.ts';
+import { examineHost } from './doctor.ts';
+import { isFailed, renderFindings } from './finding.ts';
+import { checkNoHostFiles, writeHostFiles } from './host-files.ts';
+import {
+  accountFiles,
+  hostSettings,
+  invitationPort,
+  isOwnAddress,
+  listenHostOf,
+} from './host-settings.ts';
+import { runInvite } from './invite.ts';
+import { resolveHost } from './member-facts.ts';
+
+const secretBytes = 24;
+
+/**
+ * `binraft init`: makes the files of a new cluster's first host, and invites the others. FatalError
+ * CONFIG_INVALID for wrong hosts and where files are, HOST_UNFIT when no node could live here.
+ */
+export async function runInit(
+  options: {
+    readonly configFile: string;
+    readonly hosts: readonly string[];
+    readonly hasWitness?: boolean;
+  },
+  shell: { readonly terminal: Terminal; readonly clock: Clock },
+  signal: AbortSignal,
+): Promise<void> {
+  const { configFile, hosts } = options;
+  const { terminal } = shell;
+  checkHosts(hosts);
+  checkNoHostFiles(configFile);
+  const listenHost = await ownListenHost(hosts);
+  const settings = hostSettings({ ...options, clusterId: randomUUID(), self: 0, listenHost });
+  const config = configOf(settings, configFile);
+  const findings = await examineHost(config, { ...shell, isRunning: false });
+  terminal.line(`${renderFindings(findings, { colours: terminal.hasColours })}\n`);
+  if (isFailed(findings)) throw unfit();
+  writeHostFiles(configFile, settings, newSecrets());
+  terminal.line(`Wrote ${shortPath(configFile)}, with secrets and passwords beside it.`);
+  if (hosts.length > 1)
+    await runInvite({ configFile, names: [], port: invitationPort }, shell, signal);
+  if (!signal.aborted) terminal.line(`Start the node of each host: ${asTyped('binraft node')}`);
+}
+
+/**
+ * `binraft init --into`: writes the files of all hosts at once, each into a folder of its own, for
+ * whoever brings them there. No host is looked at.
+ */
+export function runInitInto(
+  {
+    folder,
+    hosts,
+    hasWitness = false,
+  }: { readonly folder: string; readonly hosts: readonly string[]; readonly hasWitness?: boolean },
+  terminal: Terminal,
+): void {
+  checkHosts(hosts);
+  const clusterId = randomUUID();
+  const secrets = newSecrets();
+  const plans = hosts.map((host, self) => {
+    const configFile = join(folder, `n${self + 1}`, 'node.yaml');
+    checkNoHostFiles(configFile);
+    const settings = hostSettings({
+      ...{ clusterId, hosts, self, hasWitness },
+      listenHost: listenHostOf(host, [], [host]),
+    });
+    configOf(settings, configFile);
+    return { configFile, settings };
+  });
+  for (const { configFile, settings } of plans) {
+    writeHostFiles(configFile, settings, secrets);
+    terminal.line(`Wrote ${shortPath(configFile)}, with secrets and passwords beside it.`);
+  }
+}
+
+/** FatalError CONFIG_INVALID for one that others could not reach. */
+function checkHosts(hosts: readonly string[]): void {
+  const wrong = hosts.find((host) => /^(?:127\.[\d.]+|::1|localhost)$/.test(host));
+  if (wrong === undefined || hosts.length === 1) return;
+  const message = `${wrong} leads every host to itself: give an address that the others reach. \`binraft up\` runs a cluster on one machine`;
+  throw new FatalError('CONFIG_INVALID', message);
+}
+
+/** The cluster secret, and a password for each account. */
+function newSecrets(): ReadonlyMap<string, Buffer> {
+  return new Map(
+    Object.values(accountFiles).map((name) => {
+      const secret = randomBytes(secretBytes).toString('base64url');
+      return [name, Buffer.from(`${secret}\n`)] as const;
+    }),
+  );
+}
+
+/** Nothing was written. */
+export function unfit(): OperationalError {
+  const message = 'no node can run here until that is corrected; nothing was changed';
+  return new OperationalError('HOST_UNFIT', message);
+}
+
+/** The first of the hosts is this one. */
+async function ownListenHost(hosts: readonly string[]): Promise<string> {
+  const own = allOwnAddresses();
+  const resolved = await Promise.all(hosts.map(resolveHost));
+  const places = resolved.map((one) => ('fault' in one ? [] : one.addresses));
+  const isHere = places.map((addresses) => addresses.some((address) => isOwnAddress(address, own)));
+  const [first = '', ...others] = hosts;
+  if (isHere[0] !== true && isHere.includes(true)) {
+    const here = others[isHere.indexOf(true) - 1];
+    const message = `the first address is that of this host, and this host is ${here}, not ${first}`;
+    throw new FatalError('CONFIG_INVALID', message);
+  }
+  return listenHostOf(first, places[0] ?? [], own);
+}

@@ -1,0 +1,144 @@
+import { createHash, randomBytes, randomUUID, timingSafeEqual, X509Certificate } from 'node:crypto';
+import { once } from 'node:events';
+import type { Socket } from 'node:net';
+import { createServer, type Server } from 'node:tls';
+import type { z } from 'zod';
+import { peerPorts } from '../../admin/reach-route.ts';
+import { messageOf } from '../../base/errors.ts';
+import { authorityCertificate, newAuthority, pemOf } from '../../base/x509.ts';
+import type { MemberConfig } from '../../node/config/config-schema.ts';
+import { dialGreeter } from './greeting.ts';
+import {
+  claimMessage,
+  type FilesMessage,
+  helloMessage,
+  MessageLine,
+  type settingsMessage,
+  writtenMessage,
+} from './invitation-messages.ts';
+import { keyBytes, writeInvitation } from './invitation-text.ts';
+
+/** What a host hands on to others, and to whom. */
+export interface InvitationOptions {
+  /** The members that may join, each once. */
+  readonly guests: readonly MemberConfig[];
+  /** Told to whoever has the line. */
+  readonly welcome: () => Omit<z.infer<typeof settingsMessage>, 'challenge'>;
+  /** Told to a guest that is where its member should be: secrets, by the name of their file. */
+  readonly files: ReadonlyMap<string, Buffer>;
+  /** Called before the secrets leave, whether or not the guest joins afterwards. */
+  readonly onSecretsSent: (id: string, address: string) => void;
+  readonly onJoined: (id: string) => void;
+  /** Somebody came and did not join. */
+  readonly onRefused: (address: string, reason: string) => void;
+}
+
+/** Strangers must not keep guests away for long. */
+const keyTimeoutMs = 10_000;
+/** A guest looks at its own machine between two messages. */
+const messageTimeoutMs = 120_000;
+const connectionsMax = 16;
+
+/**
+ * Waits for hosts that show the key of one line of text. The key and the certificate live in this
+ * process alone: when it ends, the line is worth nothing.
+ */
+export class Invitation implements AsyncDisposable {
+  readonly #options: InvitationOptions;
+  readonly #key = randomBytes(keyBytes);
+  readonly #joined = new Set<string>();
+  readonly #sockets = new Set<Socket>();
+  readonly #server: Server;
+  readonly #fingerprint: Buffer;
+
+  private constructor(options: InvitationOptions) {
+    this.#options = options;
+    const self = newAuthority('invitation');
+    const cert = authorityCertificate(self);
+    this.#fingerprint = fingerprintOf(new X509Certificate(cert).raw);
+    const key = pemOf(self.privateKey);
+    this.#server = createServer(
+      { cert, key, minVersion: 'TLSv1.3', handshakeTimeout: keyTimeoutMs },
+      (socket) => {
+        void this.#serve(socket);
+      },
+    );
+    this.#server.maxConnections = connectionsMax;
+  }
+
+  static async open(
+    at: { readonly host: string; readonly port: number },
+    options: InvitationOptions,
+  ): Promise<Invitation> {
+    const invitation = new Invitation(options);
+    invitation.#server.listen(at);
+    await once(invitation.#server, 'listening');
+    return invitation;
+  }
+
+  /** The line for a host that reaches this one there. */
+  textFor(at: { readonly host: string; readonly port: number }): string {
+    return writeInvitation({ ...at, key: this.#key, fingerprint: this.#fingerprint });
+  }
+
+  async #serve(socket: Socket): Promise<void> {
+    const address = socket.remoteAddress ?? 'somebody';
+    this.#sockets.add(socket);
+    socket.once('close', () => this.#sockets.delete(socket));
+    socket.on('error', () => undefined);
+    const line = new MessageLine(socket, keyTimeoutMs);
+    try {
+      await this.#admit(line, address);
+    } catch (thrown) {
+      const reason = messageOf(thrown);
+      line.send({ refused: reason });
+      this.#options.onRefused(address, reason);
+    } finally {
+      socket.end();
+    }
+  }
+
+  async #admit(line: MessageLine, address: string): Promise<void> {
+    const { guests, welcome, files, onSecretsSent, onJoined } = this.#options;
+    const { key } = await line.receive(helloMessage);
+    const shown = Buffer.from(key, 'base64url');
+    if (shown.length !== keyBytes || !timingSafeEqual(shown, this.#key))
+      throw new Error('this line is of an earlier invitation: take the newest one');
+    line.waitFor(messageTimeoutMs);
+    // A guest that chose the challenge could choose what the member's ports say anyway.
+    const challenge = randomUUID();
+    line.send({ ...welcome(), challenge });
+
+    const { node, greeting } = await line.receive(claimMessage);
+    const guest = guests.find(({ id }) => id === node);
+    if (guest === undefined) throw new Error(`${node} is not invited`);
+    if (this.#joined.has(node)) throw new Error(`${node} has joined already`);
+    if (greeting !== challenge)
+      throw new Error(`the challenge was not repeated: upgrade binraft on ${node}, and join again`);
+    // Secrets go to nobody but the host that has the address of this member.
+    const ports = await Promise.all(
+      peerPorts(guest).map((port) => dialGreeter({ host: guest.host, port }, challenge)),
+    );
+    const isThere = ports.every(({ kind }) => kind === 'open');
+    const named = [...files].map(([name, content]) => [name, content.toString('base64')] as const);
+    const answer: FilesMessage = { ports, files: isThere ? Object.fromEntries(named) : null };
+    if (isThere) onSecretsSent(node, address);
+    line.send(answer);
+    if (!isThere) throw new Error(`${node} is not to be reached at ${guest.host}`);
+
+    await line.receive(writtenMessage);
+    this.#joined.add(node);
+    onJoined(node);
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    const closed = new Promise((resolve) => this.#server.close(resolve));
+    for (const socket of this.#sockets) socket.destroySoon();
+    await closed;
+  }
+}
+
+/** As the line has it. */
+export function fingerprintOf(certificate: Buffer): Buffer {
+  return createHash('sha256').update(certificate).digest().subarray(0, keyBytes);
+}

@@ -1,0 +1,187 @@
+import { randomUUID } from 'node:crypto';
+import { once } from 'node:events';
+import { connect, type TLSSocket } from 'node:tls';
+import type { z } from 'zod';
+import { dialPeer, peerPorts } from '../../admin/reach-route.ts';
+import type { Clock } from '../../base/clock.ts';
+import { messageOf, OperationalError } from '../../base/errors.ts';
+import { addressText } from '../../base/host.ts';
+import { allOwnAddresses } from '../../base/own-addresses.ts';
+import { configOf } from '../../node/config/config.ts';
+import type { MemberConfig, NodeConfig } from '../../node/config/config-schema.ts';
+import { packageVersion } from '../../node/version.ts';
+import { ownMember } from '../../node/wiring/raft-wiring.ts';
+import { lookForMySql } from '../install/locate-mysql.ts';
+import { asTyped } from '../text/own-command.ts';
+import { shortPath } from '../text/shell-words.ts';
+import type { Terminal } from '../text/terminal.ts';
+import { examineHost } from './doctor.ts';
+import { type Finding, isFailed, renderFindings } from './finding.ts';
+import { PortGreeter } from './greeting.ts';
+import { checkNoHostFiles, writeHostFiles } from './host-files.ts';
+import { type HostSettings, isOwnAddress, joinedSettings, listenHostOf } from './host-settings.ts';
+import { unfit } from './init.ts';
+import { fingerprintOf } from './invitation.ts';
+import {
+  type FilesMessage,
+  filesMessage,
+  MessageLine,
+  RefusedError,
+  settingsMessage,
+} from './invitation-messages.ts';
+import { type InvitationText, readInvitation } from './invitation-text.ts';
+import { judgeMember } from './judge-members.ts';
+import { resolveHost } from './member-facts.ts';
+
+type Welcome = z.infer<typeof settingsMessage>;
+
+export interface JoinOptions {
+  readonly configFile: string;
+  readonly text: string;
+  /** Null: the member that has an address of this machine. */
+  readonly node: string | null;
+}
+
+const connectTimeoutMs = 10_000;
+/** The other side dials the ports of this host meanwhile. */
+const messageTimeoutMs = 60_000;
+
+/**
+ * `binraft join`: gets the files of this host's node from the host that invites. Nothing is written
+ * unless both hosts reach each other at every port, and a node can live here.
+ */
+export async function runJoin(
+  options: JoinOptions,
+  shell: { readonly terminal: Terminal; readonly clock: Clock },
+): Promise<void> {
+  const { configFile } = options;
+  const { terminal, clock } = shell;
+  const invitation = readInvitation(options.text);
+  checkNoHostFiles(configFile);
+  const socket = await connectTo(invitation);
+  try {
+    const line = new MessageLine(socket, messageTimeoutMs);
+    line.send({ key: invitation.key.toString('base64url') });
+    const welcome = await line.receive(settingsMessage);
+    const clockAheadMs = welcome.clockMs - clock.wallMs();
+    const settings = await settingsOfHere(welcome, options);
+    const config = configOf(settings, configFile);
+    const findings = [...(await examineHost(config, { clock, isRunning: false }))];
+    const answer = isFailed(findings) ? null : await claim(line, config, welcome);
+    if (answer !== null) {
+      const seen = { ...welcome, ...answer, clockAheadMs };
+      findings.push(...(await judgeInviter(memberOf(config, welcome.self), seen, config)));
+    }
+    terminal.line(`${renderFindings(findings, { colours: terminal.hasColours })}\n`);
+    const files = answer?.files ?? null;
+    if (files === null || isFailed(findings)) throw unfit();
+    const contents = Object.entries(files).map(
+      ([name, content]) => [name, Buffer.from(content, 'base64')] as const,
+    );
+    writeHostFiles(configFile, settings, new Map(contents));
+    line.send({ written: true });
+    terminal.line(
+      `This host is ${config.node}. Wrote ${shortPath(configFile)}, with secrets and passwords beside it.\n` +
+        `Start its node: ${asTyped('binraft node')}`,
+    );
+  } catch (thrown) {
+    if (!(thrown instanceof RefusedError)) throw thrown;
+    throw new OperationalError('INVITATION_REFUSED', `the other host says: ${thrown.message}`);
+  } finally {
+    socket.end();
+  }
+}
+
+/** Rejects INVITATION_OVER when nobody invites there, or somebody else answers. */
+async function connectTo({ host, port, fingerprint }: InvitationText): Promise<TLSSocket> {
+  // Known by its fingerprint: no authority knows a certificate that lives for an hour.
+  const socket = connect({ host, port, rejectUnauthorized: false });
+  try {
+    await once(socket, 'secureConnect', { signal: AbortSignal.timeout(connectTimeoutMs) });
+    socket.on('error', () => undefined);
+    const shown = socket.getPeerX509Certificate();
+    if (shown !== undefined && fingerprintOf(shown.raw).equals(fingerprint)) return socket;
+    throw new Error('this line is of an earlier invitation');
+  } catch (cause) {
+    socket.on('error', () => undefined).destroy();
+    const message = `nobody waits at ${addressText(host, port)}: ${messageOf(cause)}. A line is good for an hour, and until its command ends: type \`${asTyped('binraft invite')}\` there for a new one`;
+    throw new OperationalError('INVITATION_OVER', message, { cause });
+  }
+}
+
+async function settingsOfHere(
+  welcome: Welcome,
+  { configFile, node }: JoinOptions,
+): Promise<HostSettings> {
+  const there = configOf(welcome.settings, configFile);
+  const own = allOwnAddresses();
+  const members = await Promise.all(
+    there.members.map(async (member) => {
+      const resolved = await resolveHost(member.host);
+      return { member, addresses: 'fault' in resolved ? [] : resolved.addresses };
+    }),
+  );
+  const id = node ?? memberHere(members, { own, inviter: welcome.self });
+  const found = members.find(({ member }) => member.id === id);
+  if (found === undefined) throw notHere(`${id} is no member`, there.members);
+  const listenHost = listenHostOf(found.member.host, found.addresses, own);
+  return joinedSettings(welcome.settings, { node: id, listenHost });
+}
+
+/** The one member that has an address of this machine. Pure. */
+export function memberHere(
+  members: readonly { readonly member: MemberConfig; readonly addresses: readonly string[] }[],
+  { own, inviter }: { readonly own: readonly string[]; readonly inviter: string },
+): string {
+  const here = members
+    .filter(({ addresses }) => addresses.some((address) => isOwnAddress(address, own)))
+    .map(({ member }) => member.id);
+  const [id] = here;
+  const all = members.map(({ member }) => member);
+  if (id === inviter && here.length === 1)
+    throw notHere(`this is ${inviter} itself, which invites: type this on the other hosts`, all);
+  if (id === undefined) throw notHere('no member has an address of this machine', all);
+  if (here.length > 1) throw notHere(`${here.join(' and ')} have an address of this machine`, all);
+  return id;
+}
+
+function notHere(what: string, members: readonly MemberConfig[]): OperationalError {
+  const list = members.map(({ id, host }) => `${id} is ${host}`).join(', ');
+  const message = `${what}; ${list}. Where addresses are translated, say which one this is with --node`;
+  return new OperationalError('INVITATION_REFUSED', message);
+}
+
+/** Stands in for the node at its ports while the other host dials them. */
+async function claim(
+  line: MessageLine,
+  config: NodeConfig,
+  { challenge }: Welcome,
+): Promise<FilesMessage> {
+  const greeting = challenge ?? randomUUID();
+  const ports = peerPorts(ownMember(config));
+  await using _greeter = await PortGreeter.open({ host: config.listen.host, ports }, greeting);
+  line.send({ node: config.node, greeting });
+  return await line.receive(filesMessage);
+}
+
+async function judgeInviter(
+  inviter: MemberConfig,
+  seen: Welcome & FilesMessage & { readonly clockAheadMs: number },
+  config: NodeConfig,
+): Promise<readonly Finding[]> {
+  const own = await lookForMySql(config.mysql.mysqld);
+  const facts = {
+    id: inviter.id,
+    resolved: await resolveHost(inviter.host),
+    there: await dialPeer(inviter),
+    said: { ...seen, here: seen.ports },
+  };
+  const words = { programVersion: packageVersion, mysqlVersion: own?.version ?? null };
+  return judgeMember(facts, { ...words, isRunning: true });
+}
+
+function memberOf({ members }: NodeConfig, wanted: string): MemberConfig {
+  const found = members.find(({ id }) => id === wanted);
+  if (found === undefined) throw notHere(`${wanted} is no member`, members);
+  return found;
+}

@@ -1,0 +1,74 @@
+import { lookup } from 'node:dns/promises';
+import { dialPeer, type ReachReport } from '../../admin/reach-route.ts';
+import type { Clock } from '../../base/clock.ts';
+import { messageOf } from '../../base/errors.ts';
+import { ownAddress } from '../../base/host.ts';
+import { type AdminPeer, type PeerAccess, requestPeer } from '../../cluster/peer-request.ts';
+import type { NodeStatus } from '../../cluster/status/node-status.ts';
+import type { MemberConfig, NodeConfig } from '../../node/config/config-schema.ts';
+import { ownMember } from '../../node/wiring/raft-wiring.ts';
+import type { MemberFacts, MemberWords, ResolvedHost } from './judge-members.ts';
+
+/** A node may have to wait for ports that do not answer before it does. */
+const answerTimeoutMs = 5000;
+
+/** Never rejects. */
+export async function resolveHost(host: string): Promise<ResolvedHost> {
+  try {
+    const found = await lookup(host, { all: true });
+    return { host, addresses: found.map(({ address }) => address) };
+  } catch (thrown) {
+    return { host, fault: messageOf(thrown) };
+  }
+}
+
+/** What the node of this host says; null when it does not run. Never rejects. */
+export async function askOwnNode(
+  config: NodeConfig,
+  access: PeerAccess,
+): Promise<NodeStatus | null> {
+  const self = ownMember(config);
+  const here = { ...self, host: ownAddress(config.listen.host) };
+  return await ask<NodeStatus>(here, '/status', access).catch(() => null);
+}
+
+/** Never rejects. */
+export async function readMemberFacts(
+  member: MemberConfig,
+  options: { readonly self: string; readonly access: PeerAccess; readonly clock: Clock },
+): Promise<MemberFacts> {
+  const { id, host } = member;
+  const resolved = await resolveHost(host);
+  const there = 'fault' in resolved ? [] : await dialPeer(member);
+  const isThere = there.some(({ kind }) => kind === 'open');
+  const said = isThere ? await hear(member, options) : { fault: 'it was not asked' };
+  return { id, resolved, there, said };
+}
+
+async function hear(
+  member: MemberConfig,
+  options: { readonly self: string; readonly access: PeerAccess; readonly clock: Clock },
+): Promise<MemberWords | { readonly fault: string }> {
+  const { self, access, clock } = options;
+  try {
+    const { version, mysql } = await ask<NodeStatus>(member, '/status', access);
+    // A release without this route answers with 404.
+    const reach = await ask<ReachReport>(member, '/reach', access).catch(() => null);
+    return {
+      programVersion: version,
+      mysqlVersion: mysql.version,
+      here: reach?.members.find(({ id }) => id === self)?.ports ?? null,
+      // Told as the last thing, so its way here is all that lies between.
+      clockAheadMs: reach && reach.clockMs - clock.wallMs(),
+    };
+  } catch (thrown) {
+    return { fault: messageOf(thrown) };
+  }
+}
+
+async function ask<Answer>(peer: AdminPeer, path: string, access: PeerAccess): Promise<Answer> {
+  const signal = AbortSignal.timeout(answerTimeoutMs);
+  const { isOk, status, body } = await requestPeer(peer, { path, signal }, access);
+  if (!isOk) throw new Error(`it answers with HTTP status ${status}`);
+  return body as Answer;
+}

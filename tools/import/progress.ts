@@ -1,0 +1,43 @@
+import type { Clock } from '../../base/clock.ts';
+import type { Terminal } from '../text/terminal.ts';
+
+export interface ImportSize {
+  readonly label: string;
+  readonly unit: 'rows' | 'bytes';
+  readonly total: number;
+}
+
+type Counts = Readonly<Record<ImportSize['unit'], number>>;
+
+const redrawMs = 200;
+/** An estimate may be too small: a bar is full when the work is done. */
+const shareMax = 0.99;
+
+/** Draws how far it is, how fast it goes and how long it takes, at most five times a second. */
+export function importProgress(
+  terminal: Terminal,
+  clock: Clock,
+  { label, unit, total }: ImportSize,
+): (counts: Counts) => void {
+  const began = clock.monotonicMs();
+  let drawn = began;
+  return (counts) => {
+    const now = clock.monotonicMs();
+    if (now - drawn < redrawMs) return;
+    drawn = now;
+    const share = Math.min(shareMax, counts[unit] / Math.max(1, total));
+    terminal.progress(label, share, progressDetail(counts, now - began, share));
+  };
+}
+
+export function progressDetail({ rows, bytes }: Counts, ms: number, share: number): string {
+  const rate = `${(bytes / 1e6 / (ms / 1000)).toFixed(1)} MB/s`;
+  const left = share === 0 ? '' : `, ${spanText((ms / share - ms) / 1000)} left`;
+  const count = rows === 0 ? '' : `  ${rows.toLocaleString('en')} rows`;
+  return `${count}  ${(bytes / 1e6).toFixed(0)} MB  ${rate}${left}`;
+}
+
+function spanText(seconds: number): string {
+  if (seconds < 90) return `${Math.ceil(seconds)} s`;
+  return seconds < 5400 ? `${Math.round(seconds / 60)} min` : `${(seconds / 3600).toFixed(1)} h`;
+}

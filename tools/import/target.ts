@@ -1,0 +1,53 @@
+import { lookup } from 'node:dns/promises';
+import { messageOf } from '../../base/errors.ts';
+import { ownAddresses } from '../../base/own-addresses.ts';
+import { readNodeConfig } from '../../node/config/config.ts';
+import { readExactPassword } from '../../node/config/secret-files.ts';
+import type { AdminAddress } from '../client/admin-client.ts';
+import { fetchCluster } from '../client/admin-client.ts';
+import { isThisMachine, UnauthorizedError } from '../client/administrator.ts';
+import type { ImportTarget } from './cluster-session.ts';
+
+export interface TargetOptions {
+  readonly admin: AdminAddress;
+  readonly user: string;
+  /** Empty: what this machine has. */
+  readonly passwordFile: string;
+}
+
+/** The read-write port beside this admin port, with the administrator's password. */
+export async function findTarget(options: TargetOptions): Promise<ImportTarget> {
+  const { admin, user, passwordFile } = options;
+  const { askedNode, nodes } = await fetchCluster(admin);
+  const asked = nodes.find(({ id }) => id === askedNode);
+  if (asked?.kind !== 'reached') throw new UnauthorizedError('the node does not tell its ports');
+  const { ports, files } = asked.status;
+  const target = {
+    host: admin.host,
+    port: ports.readWrite,
+    user,
+    authority: admin.authority ?? null,
+  };
+  if (passwordFile !== '') return { ...target, password: readExactPassword(passwordFile) };
+  const config = (await isThisMachine(admin.host)) ? files?.config : null;
+  return { ...target, ...administratorOf(config ?? null) };
+}
+
+/** Of that node, as far as they are known here. */
+export async function addressesOf({ host }: ImportTarget): Promise<readonly string[]> {
+  if (await isThisMachine(host)) return ownAddresses();
+  return (await lookup(host, { all: true })).map(({ address }) => address);
+}
+
+function administratorOf(config: string | null): Pick<ImportTarget, 'user' | 'password'> {
+  if (config === null) throw new UnauthorizedError('this needs an administrator');
+  try {
+    const { administrator } = readNodeConfig(config).accounts;
+    if (administrator === null) throw new UnauthorizedError(`${config} names no administrator`);
+    const password = readExactPassword(administrator.passwordFile);
+    return { user: administrator.user, password };
+  } catch (thrown) {
+    if (thrown instanceof UnauthorizedError) throw thrown;
+    throw new UnauthorizedError(messageOf(thrown));
+  }
+}

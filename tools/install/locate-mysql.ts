@@ -1,0 +1,63 @@
+import { homedir } from 'node:os';
+import { SystemClock } from '../../base/clock.ts';
+import { type LogFields, type Logger, silentLogger } from '../../base/logger.ts';
+import type { MySqlInstallation } from '../../mysql-bridge/server/mysql-server.ts';
+import { environment } from '../../node/config/config.ts';
+import type { Terminal } from '../text/terminal.ts';
+import {
+  defaultCacheDirectory,
+  type FindMySqlOptions,
+  findMySql,
+  presentMySql,
+} from './find-mysql.ts';
+
+/**
+ * Finds or fetches a MySQL server, drawing a bar while it fetches; `mysqld` empty looks for one.
+ */
+export function locateMySql(
+  mysqld: string,
+  tell: { readonly logger: Logger; readonly terminal: Terminal | null },
+): Promise<MySqlInstallation> {
+  return findMySql({
+    ...placesToLook(mysqld),
+    logger: tell.logger,
+    onProgress: ({ phase, done, total }) => {
+      tell.terminal?.progress(
+        `MySQL: ${phase}`.padEnd(18),
+        total === null || total === 0 ? 0 : done / total,
+      );
+    },
+  });
+}
+
+/** The server that a start would run; null when it would fetch one. Fetches nothing. */
+export function lookForMySql(mysqld: string): Promise<MySqlInstallation | null> {
+  return presentMySql({ ...placesToLook(mysqld), logger: silentLogger });
+}
+
+function placesToLook(mysqld: string): Omit<FindMySqlOptions, 'logger'> {
+  return {
+    mysqld: mysqld === '' ? null : mysqld,
+    searchPath: environment.searchPath,
+    cacheDirectory: defaultCacheDirectory({
+      xdgCacheHome: environment.xdgCacheHome,
+      home: homedir(),
+    }),
+    clock: new SystemClock(),
+  };
+}
+
+/** Shows warnings to a person, one line each; the rest is for log files. */
+export function terminalLogger(terminal: Terminal): Logger {
+  const logger: Logger = {
+    ...silentLogger,
+    warn: (event, fields) => terminal.line(warningLine(event, fields ?? {})),
+    child: () => logger,
+  };
+  return logger;
+}
+
+function warningLine(event: string, fields: LogFields): string {
+  const values = Object.entries(fields).map(([name, value]) => `${name}=${String(value)}`);
+  return [`warning: ${event}`, ...values].join(' ');
+}

@@ -1,0 +1,27 @@
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import type { MySqlInstallation } from '../../mysql-bridge/server/mysql-server.ts';
+import { clientProgram } from '../import/dump-source.ts';
+import { quoteForShell, shortPath } from '../text/shell-words.ts';
+
+/**
+ * A client program as one types it. That of a fetched tree needs its own loader: a script in this
+ * folder spares the user that.
+ */
+export function writeClientScript(
+  directory: string,
+  installation: MySqlInstallation,
+  name: 'mysql' | 'mysqldump' = 'mysql',
+): string {
+  if (installation.mysqlCommand === null) return name;
+  const command = clientProgram(installation, name);
+  if (command.length === 1 && installation.origin !== 'fetched') return command[0] ?? name;
+  const path = join(directory, name);
+  const quoted = command.map(quoteForShell).join(' ');
+  writeFileSync(
+    path,
+    `#!/bin/sh\n# The ${name} client that belongs to the server of this folder.\nexec ${quoted} "$@"\n`,
+    { mode: 0o700 },
+  );
+  return shortPath(path);
+}

@@ -1,0 +1,47 @@
+import { readFileSync } from 'node:fs';
+import { parse } from 'yaml';
+import { codeOf, messageOf } from '../../base/errors.ts';
+import { FatalError } from '../../base/fatal.ts';
+
+type Settings = Readonly<Record<string, unknown>>;
+
+/** They are those of the command line: what is not given there has its default. */
+const ofCommandLine: ReadonlySet<string> = new Set(['timings']);
+
+/**
+ * What somebody has added to a `node.yaml` that is about to be written anew stays in it, such as
+ * `mysql.options`. What `binraft up` decides is as it says. FatalError CONFIG_INVALID when the file
+ * cannot be read as YAML: what is in it would be lost.
+ */
+export function withKeptSettings(path: string, written: Settings): Settings {
+  let text: string;
+  try {
+    text = readFileSync(path, 'utf8');
+  } catch (thrown) {
+    if (codeOf(thrown) === 'ENOENT') return written;
+    throw thrown;
+  }
+  try {
+    return joined(written, parse(text));
+  } catch (cause) {
+    const message = `${path} is not YAML: ${messageOf(cause)}; correct it, or remove it to have it written anew`;
+    throw new FatalError('CONFIG_INVALID', message, { cause });
+  }
+}
+
+/** All of `written`, and what `found` has besides. */
+export function joined(written: Settings, found: unknown): Settings {
+  if (!isSettings(found)) return written;
+  const kept = Object.entries(found).filter(
+    ([name]) => !(name in written || ofCommandLine.has(name)),
+  );
+  const all = Object.entries(written).map(([name, value]) => [
+    name,
+    isSettings(value) && !ofCommandLine.has(name) ? joined(value, found[name]) : value,
+  ]);
+  return Object.fromEntries([...all, ...kept]);
+}
+
+function isSettings(value: unknown): value is Settings {
+  return typeof value === 'object' && value !== null && !Array.isArray(value);
+}

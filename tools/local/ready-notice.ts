@@ -1,0 +1,98 @@
+import { join } from 'node:path';
+import type { Clock } from '../../base/clock.ts';
+import { addressText } from '../../base/host.ts';
+import {
+  type ClusterSummary,
+  summarize,
+  waitingRole,
+} from '../../cluster/status/cluster-summary.ts';
+import type { ClusterStatus } from '../../cluster/status/node-status.ts';
+import { reachedOf } from '../../cluster/status/node-status.ts';
+import type { NodeConfig } from '../../node/config/config-schema.ts';
+import { adminAddressOf } from '../../node/config/own-node.ts';
+import { ownMember } from '../../node/wiring/raft-wiring.ts';
+import { fetchCluster } from '../client/admin-client.ts';
+import { ownCommand } from '../text/own-command.ts';
+import { quoteForShell, shortPath } from '../text/shell-words.ts';
+import type { Terminal } from '../text/terminal.ts';
+
+const pollMs = 500;
+
+/**
+ * For somebody who looks on: why there are no writes yet, each reason once, and then where to
+ * connect. Settles when that is said, or `signal` aborts; never rejects.
+ */
+export async function tellWhenReady(
+  config: NodeConfig,
+  { terminal, clock }: { readonly terminal: Terminal; readonly clock: Clock },
+  signal: AbortSignal,
+): Promise<void> {
+  let told = '';
+  while (!signal.aborted) {
+    // A node that opens its ports, or waits for room, cannot say anything yet.
+    const cluster = await fetchCluster(adminAddressOf(config)).catch(() => null);
+    const summary = cluster && summarize(cluster, clock.wallMs());
+    const obstacle = summary && (isStranger(cluster) ? strangerText(config) : obstacleOf(summary));
+    if (summary !== null && obstacle === null) {
+      if (!signal.aborted) terminal.line(readyText(config, summary));
+      return;
+    }
+    const reason = obstacle ?? told;
+    if (reason !== told) terminal.line(`… no writes yet: ${reason}`);
+    told = reason;
+    await clock.delay(pollMs, { signal }).catch(() => undefined);
+  }
+}
+
+function isStranger(cluster: ClusterStatus | null): boolean {
+  const own = cluster && reachedOf(cluster).find(({ node }) => node === cluster.askedNode);
+  return (
+    own?.raft.membership.incoming.length === 0 &&
+    own.raft.leaderId === null &&
+    own.mysql.role !== waitingRole
+  );
+}
+
+function strangerText(config: NodeConfig): string {
+  const { id, host, raftPort } = ownMember(config);
+  return `this node waits to be added; unless the invitation still runs, type on a member: ${ownCommand} add ${id} --host ${addressText(host, raftPort)}`;
+}
+
+/** Why an application cannot write yet. A new primary takes writes before it has its accounts. */
+export function obstacleOf({
+  reason,
+  problems,
+}: Pick<ClusterSummary, 'reason' | 'problems'>): string | null {
+  return reason ?? problems.find(({ code }) => code === 'no-app-account')?.text ?? null;
+}
+
+/** Where applications connect, by the name that other hosts know this one by. */
+export function readyText(
+  config: NodeConfig,
+  { primary }: Pick<ClusterSummary, 'primary'>,
+): string {
+  const { listen, accounts, node } = config;
+  const { host } = ownMember(config);
+  const { app } = accounts;
+  const login =
+    app === null
+      ? '--user=… --password'
+      : `--user=${quoteForShell(app.user)} --password="$(cat ${quoteForShell(shortPath(app.passwordFile))})"`;
+  return [
+    '',
+    `${node} is ready. Writes are possible, on ${primary ?? 'another node'}.`,
+    '',
+    `  read-write  ${addressText(host, listen.readWritePort)}  leads to the primary, wherever it is`,
+    `  read-only   ${addressText(host, listen.readOnlyPort)}`,
+    '',
+    `  mysql --host=${host} --port=${listen.readWritePort} ${login}`,
+    '',
+    ...(config.tls === null ? [verifyText(join(config.dataDirectory, 'ca.pem'))] : []),
+    `Ctrl-C stops this node. \`${ownCommand} status\` shows the cluster.`,
+  ].join('\n');
+}
+
+export function verifyText(authorityPath: string): string {
+  const path = quoteForShell(shortPath(authorityPath));
+  return `To verify the server, add --ssl-mode=VERIFY_IDENTITY --ssl-ca=${path}`;
+}

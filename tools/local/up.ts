@@ -1,0 +1,251 @@
+import { aborted } from '../../base/aborted.ts';
+import type { Clock } from '../../base/clock.ts';
+import { FatalError } from '../../base/fatal.ts';
+import { witnessRole } from '../../cluster/status/cluster-summary.ts';
+import type { ClusterStatus } from '../../cluster/status/node-status.ts';
+import type { MySqlInstallation } from '../../mysql-bridge/server/mysql-server.ts';
+import { readPassword } from '../../node/config/secret-files.ts';
+import { lockFolder } from '../../node/directory/folder-lock.ts';
+import { checkPortsFree } from '../../node/ports.ts';
+import type { AdminAddress } from '../client/admin-client.ts';
+import { fetchCluster } from '../client/admin-client.ts';
+import { ensureMember } from '../members/change-members.ts';
+import { ownCommand } from '../text/own-command.ts';
+import { quoteForShell, shortPath } from '../text/shell-words.ts';
+import { type Cell, renderTable } from '../text/table.ts';
+import type { Terminal } from '../text/terminal.ts';
+import { writeClientScript } from './client-script.ts';
+import type { LocalNode } from './local-cluster.ts';
+import {
+  defaultBasePort,
+  type LocalCluster,
+  type LocalClusterOptions,
+  localPorts,
+  makeClusterFolder,
+  planLocalCluster,
+  portUses,
+  writeClusterAuthority,
+  writeClusterIdentity,
+  writeLocalCluster,
+} from './local-cluster.ts';
+import { NodeChild } from './node-child.ts';
+import { verifyText } from './ready-notice.ts';
+
+export interface UpOptions extends LocalClusterOptions {
+  readonly clock: Clock;
+  readonly terminal: Terminal;
+  /** Finds a MySQL, or fetches one, showing its progress. */
+  findMySql(): Promise<MySqlInstallation>;
+}
+
+const loopback = '127.0.0.1';
+const stopDeadlineMs = 8000;
+/** Longer than a node waits for its mysqld, which may have to recover from a crash first. */
+const readyTimeoutMs = 12 * 60 * 1000;
+const startMsMax = 60_000;
+const pollMs = 100;
+
+/**
+ * Runs a whole cluster on this machine until `signal` aborts. Settles when no process of it is
+ * left.
+ */
+export async function runUp(options: UpOptions, signal: AbortSignal): Promise<void> {
+  const { clock, terminal } = options;
+  planLocalCluster(options);
+  const installation = await options.findMySql();
+  makeClusterFolder(options.directory);
+  const inUse = `the data folder ${options.directory} is in use by another \`binraft up\`; stop it, or give another --data-dir`;
+  const lock = await lockFolder(options.directory, 'up', inUse);
+  try {
+    // Planned again, now that no other `up` can change what is there; written only when nothing is
+    // left to refuse.
+    const cluster = planLocalCluster(options);
+    await checkPortsFree(loopback, cluster.nodes.flatMap(portUses));
+    writeLocalCluster(cluster, options);
+    const access = {
+      clientCommand: writeClientScript(cluster.directory, installation),
+      authorityPath: await writeClusterAuthority(cluster),
+    };
+    const failure = Promise.withResolvers<never>();
+    const stages = new Stages(terminal);
+    const children = cluster.nodes.map(
+      (node) =>
+        new NodeChild(node, clock, {
+          onProgress: (_node, text) => stages.tell(text),
+          onWait: ({ id }, code, message) => terminal.line(`${id}  waits: ${code}: ${message}`),
+          onReturn: ({ id }) => terminal.line(`${id}  is back`),
+          onFatal: ({ id }, code, message) => {
+            terminal.line(`${id}  stopped for good: ${code}: ${message}`);
+            if (children.every((child) => child.isGivenUp)) {
+              failure.reject(new FatalError(fatalCode(code), message));
+            }
+          },
+          onRestart: ({ id }, why) => terminal.line(`${id}  died (${why}); starting it again`),
+        }),
+    );
+    try {
+      terminal.line(
+        `MySQL ${installation.version} (${installation.origin}), data in ${shortPath(cluster.directory)}`,
+      );
+      for (const child of children) child.start();
+      const status = await Promise.race([
+        grown(cluster, options, signal).then(() => waitUntilWritable(cluster, clock, signal)),
+        failure.promise,
+      ]);
+      stages.end();
+      if (status !== null) announce(cluster, access, terminal, status);
+      await Promise.race([aborted(signal), failure.promise]);
+    } finally {
+      failure.promise.catch(() => undefined);
+      terminal.line('stopping …');
+      await Promise.all(children.map((child) => child.stop(stopDeadlineMs)));
+      terminal.line('stopped; the data stays where it is');
+    }
+  } finally {
+    lock.close();
+  }
+}
+
+/** What the nodes do until writes are possible: each thing once, whichever node is first. */
+class Stages {
+  readonly #terminal: Terminal;
+  readonly #told = new Set<string>();
+  #isEnded = false;
+
+  constructor(terminal: Terminal) {
+    this.#terminal = terminal;
+  }
+
+  tell(text: string): void {
+    if (this.#isEnded || this.#told.has(text)) return;
+    this.#told.add(text);
+    this.#terminal.line(`… ${text}`);
+  }
+
+  end(): void {
+    this.#isEnded = true;
+  }
+}
+
+/** Makes members of the nodes that `--nodes` has added, one after the other. */
+async function grown(cluster: LocalCluster, shell: UpOptions, signal: AbortSignal): Promise<void> {
+  const { nodes, memberCount } = cluster;
+  if (memberCount === nodes.length) return;
+  const adminOf = (node?: LocalNode): AdminAddress => ({
+    host: loopback,
+    port: node?.ports.admin ?? 0,
+  });
+  const { clock } = shell;
+  await waitUntilWritable({ ...cluster, nodes: nodes.slice(0, memberCount) }, clock, signal);
+  for (const node of nodes.slice(memberCount)) {
+    const endsMs = clock.monotonicMs() + startMsMax;
+    while (
+      !signal.aborted &&
+      clock.monotonicMs() < endsMs &&
+      !(await fetchCluster(adminOf(node)).catch(() => null))
+    )
+      await clock.delay(pollMs);
+    if (signal.aborted) return;
+    const newcomer = { node: node.id, address: { host: loopback, port: node.ports.raft } };
+    await Promise.race([ensureMember(adminOf(nodes[0]), newcomer, shell), aborted(signal)]);
+  }
+  if (!signal.aborted) writeClusterIdentity({ ...cluster, memberCount: nodes.length });
+}
+
+/** Null when aborted before writes were possible. */
+async function waitUntilWritable(
+  cluster: LocalCluster,
+  clock: Clock,
+  signal: AbortSignal,
+): Promise<ClusterStatus | null> {
+  const deadlineMs = clock.monotonicMs() + readyTimeoutMs;
+  while (!signal.aborted) {
+    for (const node of cluster.nodes) {
+      const status = await fetchCluster({ host: loopback, port: node.ports.admin }).catch(
+        () => null,
+      );
+      if (status !== null && isServing(status)) return status;
+    }
+    if (clock.monotonicMs() > deadlineMs) {
+      const logs = cluster.nodes.map((node) => shortPath(node.logPath)).join(', ');
+      throw new FatalError(
+        'START_TIMEOUT',
+        `no writes were possible after ${readyTimeoutMs / 1000} s; see ${logs}`,
+      );
+    }
+    await clock.delay(pollMs, { signal }).catch(() => undefined);
+  }
+  return null;
+}
+
+/** Writes are possible, and every node that answers has found its role. */
+function isServing(cluster: ClusterStatus): boolean {
+  const statuses = cluster.nodes.flatMap((member) =>
+    member.kind === 'reached' ? [member.status] : [],
+  );
+  const isComplete = statuses.length === cluster.nodes.length;
+  return (
+    isComplete &&
+    // Healthy too: the gate opens a moment before the account for applications is complete.
+    statuses.some(({ proxy, mysql }) => proxy.isGateOpen && mysql.health === 'ok') &&
+    statuses.every((status) => ['primary', 'replica', witnessRole].includes(status.mysql.role))
+  );
+}
+
+function announce(
+  cluster: LocalCluster,
+  access: { readonly clientCommand: string; readonly authorityPath: string },
+  terminal: Terminal,
+  status: ClusterStatus,
+): void {
+  const roles = new Map(
+    status.nodes.flatMap((member) =>
+      member.kind === 'reached' ? [[member.id, member.status] as const] : [],
+    ),
+  );
+  const headers = [
+    'node',
+    'raft',
+    'mysql',
+    'read-write',
+    'read-only',
+    'binlog',
+    'raft port',
+    'admin',
+  ];
+  const rows = cluster.nodes.map(({ id, ports }): Cell[] => {
+    const role = roles.get(id)?.mysql.role ?? 'starting';
+    return [
+      id,
+      roles.get(id)?.raft.role ?? '-',
+      role === 'primary' ? { text: role, style: 'green' } : role,
+      ...[ports.readWrite, ports.readOnly, ports.binlog, ports.raft, ports.admin].map(String),
+    ];
+  });
+  const [first] = cluster.nodes;
+  const password = readPassword(cluster.appPasswordPath);
+  terminal.line('');
+  terminal.line(renderTable(headers, rows, { colours: terminal.hasColours }));
+  terminal.line('');
+  terminal.line(
+    'Writes are possible. Any read-write port will do, and stays the same when the leader changes:',
+  );
+  terminal.line('');
+  const options = `--host=${loopback} --port=${first?.ports.readWrite ?? 0}`;
+  const login = `--user=app --password=${quoteForShell(password)}`;
+  terminal.line(`  ${access.clientCommand} ${options} ${login}`);
+  terminal.line('');
+  terminal.line(verifyText(access.authorityPath));
+  terminal.line(
+    `Ctrl-C stops the cluster. \`${statusCommand(first?.ports.admin ?? 0)}\` shows it.`,
+  );
+}
+
+function statusCommand(adminPort: number): string {
+  const isDefault = adminPort === localPorts(defaultBasePort, 1).admin;
+  return `${ownCommand} status${isDefault ? '' : ` --admin ${adminPort}`}`;
+}
+
+function fatalCode(code: string): ConstructorParameters<typeof FatalError>[0] {
+  return code as ConstructorParameters<typeof FatalError>[0];
+}

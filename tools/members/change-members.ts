@@ -1,0 +1,185 @@
+import type { Clock } from '../../base/clock.ts';
+import { OperationalError } from '../../base/errors.ts';
+import type { MemberReport, MemberRequest } from '../../cluster/member-change.ts';
+import { bodyOfRequest } from '../../cluster/member-change.ts';
+import { leadersOf, summarize, witnessRole } from '../../cluster/status/cluster-summary.ts';
+import type { ClusterStatus, NodeStatus } from '../../cluster/status/node-status.ts';
+import { reachedOf } from '../../cluster/status/node-status.ts';
+import { transferText } from '../../cluster/status/transfer-text.ts';
+import { hasLastServer, withoutMember } from '../../cluster/status/without-member.ts';
+import type { AdminAddress } from '../client/admin-client.ts';
+import { answerOf, askNode, fetchCluster } from '../client/admin-client.ts';
+import { mayFail } from '../text/status-text.ts';
+import type { Terminal } from '../text/terminal.ts';
+
+const orderTimeoutMs = 60_000;
+const pollMs = 500;
+/** A node that has not answered the leader by then is off, or somewhere else. */
+const arrivalMs = 10_000;
+
+export interface MemberShell {
+  readonly terminal: Terminal;
+  readonly clock: Clock;
+  /** Ends the waiting for a new member, which goes on by itself. */
+  readonly signal?: AbortSignal;
+}
+
+/**
+ * `binraft remove NODE`: refuses what would end all writes, and says what may still fail then.
+ */
+export async function runRemove(
+  admin: AdminAddress,
+  node: string,
+  { terminal, clock }: MemberShell,
+): Promise<void> {
+  const cluster = await fetchCluster(admin);
+  if (summarize(cluster, clock.wallMs()).areWritesPossible) {
+    const after = summarize(withoutMember(cluster, node), clock.wallMs());
+    if (!after.areWritesPossible) {
+      throw failed(`without ${node} nobody could write: ${after.reason}. Start the others first`);
+    }
+  }
+  if (hasLastServer(cluster, node))
+    throw failed(`${node} has the only MySQL that works: wait until another node has its data`);
+  await change(admin, { kind: 'remove', node });
+  const { failuresSurvived } = summarize(await fetchCluster(admin), clock.wallMs());
+  terminal.line(`${node} is no member any more. ${mayFail(failuresSurvived)}`);
+}
+
+/**
+ * `binraft add NODE`: the node gets all that it lacks, and votes from then on. Until then nothing
+ * waits for it.
+ */
+export async function runAdd(
+  admin: AdminAddress,
+  newcomer: Omit<MemberRequest, 'kind'>,
+  shell: MemberShell,
+): Promise<void> {
+  await change(admin, { ...newcomer, kind: 'add' });
+  await untilVoting(admin, newcomer.node, shell);
+}
+
+/** As `runAdd`, for a command that may have been interrupted: a member is only waited for. */
+export async function ensureMember(
+  admin: AdminAddress,
+  newcomer: Omit<MemberRequest, 'kind'>,
+  shell: MemberShell,
+): Promise<void> {
+  if (isMember(await fetchCluster(admin), newcomer.node))
+    await untilVoting(admin, newcomer.node, shell);
+  else await runAdd(admin, newcomer, shell);
+}
+
+/** `binraft replace OLD NEW`: the old one goes only when the new one has all data, and votes. */
+export async function runReplace(
+  admin: AdminAddress,
+  { old, ...newcomer }: Omit<MemberRequest, 'kind'> & { readonly old: string },
+  shell: MemberShell,
+): Promise<void> {
+  if (old === newcomer.node)
+    throw failed(`${old} keeps its name: start it with an empty folder, and it is seeded`);
+  if (!isMember(await fetchCluster(admin), old))
+    throw failed(`${old} is no member, or nobody leads; nothing was changed`);
+  await ensureMember(admin, newcomer, shell);
+  await runRemove(admin, old, shell);
+}
+
+async function untilVoting(
+  admin: AdminAddress,
+  node: string,
+  { terminal, clock, signal }: MemberShell,
+): Promise<void> {
+  const begunMs = clock.monotonicMs();
+  let answeredMs = begunMs;
+  let isHere = false;
+  for (; signal?.aborted !== true; await clock.delay(pollMs)) {
+    // The node that is asked may be the donor, and restart.
+    const cluster = await fetchCluster(admin).catch((thrown: unknown) => {
+      if (clock.monotonicMs() - answeredMs > orderTimeoutMs) throw thrown;
+      return null;
+    });
+    if (cluster === null) continue;
+    answeredMs = clock.monotonicMs();
+    const progress = progressOf(cluster, node);
+    if (progress?.isDone === true) {
+      const { failuresSurvived } = summarize(cluster, clock.wallMs());
+      terminal.line(`${node} is a member and votes. ${mayFail(failuresSurvived)}`);
+      return;
+    }
+    isHere ||= progress?.isConnected === true;
+    if (!isHere && answeredMs - begunMs > arrivalMs) {
+      const later = 'it votes by itself once it runs and has caught up';
+      throw failed(`${node} is a member without a vote, and does not answer: ${later}`);
+    }
+    if (progress?.stage)
+      terminal.progress(
+        `${node} ${progress.stage.what}`,
+        progress.stage.share,
+        progress.stage.detail,
+      );
+  }
+}
+
+function isMember(cluster: ClusterStatus, node: string): boolean {
+  return (
+    leadersOf(reachedOf(cluster))[0]?.raft.membership.incoming.some(({ id }) => id === node) ===
+    true
+  );
+}
+
+async function change(admin: AdminAddress, request: MemberRequest): Promise<void> {
+  const question = { body: bodyOfRequest(request), timeoutMs: orderTimeoutMs };
+  const answer = (await answerOf(await askNode(admin, '/members', question))) as MemberReport;
+  const { outcome, reason } = answer;
+  if (outcome === 'changed') return;
+  const isUnknown = outcome === 'unknown';
+  throw failed(`${isUnknown ? 'whether the members were changed is unknown: ' : ''}${reason}`);
+}
+
+interface Progress {
+  readonly isDone: boolean;
+  readonly isConnected: boolean;
+  /** Null while it does not answer. */
+  readonly stage: { readonly what: string; readonly share: number; readonly detail: string } | null;
+}
+
+/** Null while there is no leader. */
+function progressOf(cluster: ClusterStatus, node: string): Progress | null {
+  const leader = leadersOf(reachedOf(cluster))[0]?.raft;
+  if (leader === undefined) return null;
+  const { incoming, outgoing } = leader.membership;
+  const member = incoming.find(({ id }) => id === node);
+  if (member === undefined && leader.membershipIndex <= leader.commitIndex)
+    throw failed(`${node} was removed meanwhile`);
+  const own = reachedOf(cluster).find((status) => status.node === node);
+  const isSettled = outgoing.length === 0 && leader.membershipIndex <= leader.commitIndex;
+  return {
+    isDone:
+      isSettled &&
+      member?.kind !== 'learner' &&
+      own?.mysql.health === 'ok' &&
+      own.mysql.rebuild !== 'under-way',
+    isConnected:
+      leader.id === node || leader.peers.some(({ id, isConnected }) => id === node && isConnected),
+    stage: own === undefined ? null : stageOf(own, leader.commitIndex),
+  };
+}
+
+function stageOf({ raft, mysql, snapshots }: NodeStatus, commitIndex: number): Progress['stage'] {
+  const { fetching = null, fault = null } = snapshots ?? {};
+  if (fetching !== null)
+    return {
+      what: 'fetches a snapshot',
+      share: fetching.bytes / fetching.totalBytes,
+      detail: ` ${transferText(fetching)}`,
+    };
+  const obstacle = fault ?? mysql.complaints[0];
+  if (obstacle !== undefined) return { what: 'waits', share: 0, detail: ` ${obstacle}` };
+  const reached = mysql.role === witnessRole ? raft.commitIndex : mysql.appliedIndex;
+  const share = (reached - raft.firstIndex) / Math.max(1, commitIndex - raft.firstIndex);
+  return { what: 'catches up', share, detail: '' };
+}
+
+function failed(message: string): OperationalError {
+  return new OperationalError('ADMIN_MEMBERS_FAILED', message, { retryable: true });
+}

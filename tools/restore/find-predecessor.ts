@@ -1,0 +1,44 @@
+import { existsSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { FatalError } from '../../base/fatal.ts';
+import { readNodeConfig } from '../../node/config/config.ts';
+import { readMembersFile } from '../../node/config/members-file.ts';
+import { readSecrets } from '../../node/config/secret-files.ts';
+import type { Predecessor } from '../../node/directory/predecessor-file.ts';
+import type { SurvivingNode } from './read-folder.ts';
+
+type Survivor = Pick<SurvivingNode, 'directory' | 'identity'>;
+/** The newest first. */
+type Survivors = readonly [Survivor, ...Survivor[]];
+
+/**
+ * The cluster of these nodes, with the secret that a `node.yaml` names: `configFile`, or one in or
+ * above a folder. Null when none of those can be used: a lost secret must not cost the data.
+ * FatalError CONFIG_INVALID when `configFile` cannot.
+ */
+export function findPredecessor(nodes: Survivors, configFile: string | null): Predecessor | null {
+  if (configFile !== null) return predecessorBy(configFile, nodes);
+  const near = nodes.flatMap(({ directory }) => [directory, dirname(directory)]);
+  for (const file of near.map((folder) => join(folder, 'node.yaml')).filter(existsSync)) {
+    try {
+      return predecessorBy(file, nodes);
+    } catch (thrown) {
+      if (!(thrown instanceof FatalError)) throw thrown;
+    }
+  }
+  return null;
+}
+
+function predecessorBy(configFile: string, nodes: Survivors): Predecessor {
+  const { clusterId, node } = nodes[0].identity;
+  const config = readNodeConfig(configFile);
+  if (config.clusterId !== clusterId)
+    throw new FatalError('CONFIG_INVALID', `${configFile} is not of cluster ${clusterId}`);
+  // Those that are read here too: their folders may be copies.
+  const known = [
+    ...nodes.flatMap(({ directory }) => readMembersFile({ dataDirectory: directory }).members),
+    ...config.members,
+  ];
+  const members = known.filter(({ id }, at) => known.findIndex((one) => one.id === id) === at);
+  return { clusterId, node, members, ...readSecrets(config.accounts.clusterSecretFile) };
+}

@@ -1,0 +1,160 @@
+import { existsSync, readdirSync } from 'node:fs';
+import { mkdir, readdir, readFile, rename, rm } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
+import { BackupError } from '../../backup/errors.ts';
+import { replaceFile, syncFolder } from '../../base/durable-files.ts';
+import { silentLogger } from '../../base/logger.ts';
+import { openLevelLogStore } from '../../log-store/level-log-store.ts';
+import { encodeCheckpoint } from '../../mysql-bridge/ledger/ledger-checkpoint.ts';
+import { emptyRecord } from '../../mysql-bridge/ledger/ledger-state.ts';
+import { dataDirectoryOf, rootPasswordName } from '../../mysql-bridge/server/data-folder.ts';
+import { settleFiles } from '../../mysql-bridge/snapshot/snapshot-files.ts';
+import { noteName } from '../../mysql-bridge/snapshot/snapshot-folder.ts';
+import type { NoteHead } from '../../mysql-bridge/snapshot/snapshot-note.ts';
+import { encodeNote } from '../../mysql-bridge/snapshot/snapshot-note.ts';
+import { readNodeConfig } from '../../node/config/config.ts';
+import type { NodeConfig } from '../../node/config/config-schema.ts';
+import { isClaimed, restoringName } from '../../node/directory/data-folder.ts';
+import { isWitness, listedMembers } from '../../node/wiring/raft-wiring.ts';
+import type { Member } from '../../raft/core/membership.ts';
+import { isWithoutState } from '../../raft/core/membership.ts';
+import { logIndex, nodeId, term } from '../../raft/core/types.ts';
+import {
+  defaultBasePort,
+  makeClusterFolder,
+  planLocalCluster,
+  writeLocalCluster,
+} from '../local/local-cluster.ts';
+import { asTyped } from '../text/own-command.ts';
+import { quoteForShell, shortPath } from '../text/shell-words.ts';
+import type { RestoreShell, RestoreSource } from './restoration.ts';
+import { restore } from './restoration.ts';
+
+/** Where the log of such a cluster begins. Not at 1, where nodes look for a birth. */
+const start = { index: logIndex(2), term: term(1) };
+/** What belongs to one server, and to no copy of its data. */
+const ownFiles = /^(?:auto\.cnf|mysqld\.pid|binlog\..*|relay\..*|binraft-.*)$/;
+
+/**
+ * Gives the data of `source` to the first node of a new cluster: the one whose `node.yaml` is in
+ * `into`, or that of a new folder for `binraft up`. The other nodes begin as learners, and are
+ * seeded from it.
+ */
+export async function foundCluster(
+  source: RestoreSource,
+  { into, port }: { readonly into: string; readonly port: number },
+  shell: RestoreShell,
+  signal: AbortSignal,
+): Promise<void> {
+  const { config, command } = founderIn(into, source.clusterId);
+  const directory = join(config.dataDirectory, restoringName);
+  const restored = await restore(source, { directory, port }, shell, signal);
+  await restored[Symbol.asyncDispose]();
+  if ((await restored.ended).status !== 0)
+    throw new BackupError(
+      'RESTORE_INCOMPLETE',
+      'MySQL did not stop in order; the same command goes on',
+    );
+
+  const { clusterId, dataDirectory, node } = config;
+  for (const name of ['log', 'snapshots'])
+    await rm(join(dataDirectory, name), { recursive: true, force: true });
+  await using store = await openLevelLogStore({
+    directory: join(dataDirectory, 'log'),
+    clusterId,
+    nodeId: nodeId(node),
+    logger: silentLogger,
+  });
+  const incoming = listedMembers(config).map((member): Member => {
+    if (member.id === node) return { ...member, address: null, disk: store.disk.id };
+    return {
+      ...member,
+      address: null,
+      kind: 'learner',
+      promotion: isWithoutState(member) ? 'witness' : 'voter',
+    };
+  });
+  const membership = { index: start.index, membership: { incoming, outgoing: [] } };
+  const empty = emptyRecord(4);
+  await makeSnapshot(directory, join(dataDirectory, 'snapshots', String(start.index)), {
+    ...{ version: 2, ...start, membership, mysqlVersion: restored.installation.version },
+    ...{ takenBy: node, takenAt: new Date(shell.clock.wallMs()).toISOString() },
+    ledger: encodeCheckpoint({
+      ...empty,
+      settled: { ...empty.settled, ...start },
+      committed: source.wanted,
+    }),
+  });
+  const hardState = { term: start.term, votedFor: null };
+  await store.write({
+    hardState,
+    truncateFrom: null,
+    snapshot: { last: start, membership },
+    entries: [],
+  });
+  await rm(directory, { recursive: true });
+  await syncFolder(dataDirectory);
+  shell.terminal.line(
+    `${node} of the new cluster ${clusterId} has the data, and seeds the others. ${command}`,
+  );
+}
+
+/** Rejects with RESTORE_FOLDER_TAKEN unless that node is of another cluster, and has never run. */
+export function founderIn(
+  into: string,
+  oldClusterId: string,
+): { readonly config: NodeConfig; readonly command: string } {
+  const isHost = existsSync(join(into, 'node.yaml'));
+  const path = isHost ? join(into, 'node.yaml') : join(into, 'n1', 'node.yaml');
+  if (!existsSync(path)) {
+    if (existsSync(into) && readdirSync(into).length > 0)
+      throw taken(`${into} is not empty, and has no node.yaml`);
+    const options = {
+      directory: into,
+      nodeCount: null,
+      appPassword: null,
+      basePort: defaultBasePort,
+      mysqld: '',
+      reads: 'read-index',
+      tickMs: null,
+    } as const;
+    makeClusterFolder(into);
+    writeLocalCluster(planLocalCluster(options), options);
+  }
+  const config = readNodeConfig(path);
+  if (config.clusterId === oldClusterId)
+    throw taken(`${path} is of the old cluster, whose nodes must stay out`);
+  if (isClaimed(config.dataDirectory)) throw taken(`${config.node} of ${path} has run already`);
+  if (isWitness(config) || config.newcomer)
+    throw taken(`${config.node} is a witness or a newcomer`);
+  const command = isHost
+    ? `Start the node of each host: ${asTyped('binraft node')}`
+    : `Start it: ${asTyped('binraft up')} --data-dir ${quoteForShell(shortPath(into))}`;
+  return { config, command };
+}
+
+/** The data of a server that has stopped in order needs no copy: it is moved. */
+async function makeSnapshot(server: string, place: string, head: NoteHead): Promise<void> {
+  const data = join(place, 'data');
+  await mkdir(place, { recursive: true, mode: 0o700 });
+  await rename(dataDirectoryOf(server), data);
+  for (const entry of await readdir(data, { withFileTypes: true }))
+    if (entry.isFile() && ownFiles.test(entry.name) && !entry.name.endsWith('.ibd'))
+      await rm(join(data, entry.name));
+  const rootPassword = await readFile(join(server, rootPasswordName), 'utf8');
+  const note = {
+    ...head,
+    reachesAtMost: head.index,
+    rootPassword,
+    files: await settleFiles(data, () => undefined),
+  };
+  await replaceFile(join(place, noteName), encodeNote(note));
+  for (const folder of [place, dirname(place)]) await syncFolder(folder);
+}
+
+function taken(reason: string): BackupError {
+  return new BackupError(
+    'RESTORE_FOLDER_TAKEN',
+    `${reason}: give a new folder, or one that \`binraft init\` has just made`,
+  );
+}

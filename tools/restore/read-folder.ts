@@ -1,0 +1,82 @@
+import { existsSync } from 'node:fs';
+import { copyFile, mkdir, mkdtemp, readdir, rm, symlink } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import type { Clock } from '../../base/clock.ts';
+import { FatalError } from '../../base/fatal.ts';
+import { silentLogger } from '../../base/logger.ts';
+import { openLevelLogStore } from '../../log-store/level-log-store.ts';
+import { SnapshotFolder } from '../../mysql-bridge/snapshot/snapshot-folder.ts';
+import type { DataIdentity } from '../../node/directory/data-folder.ts';
+import { readIdentity } from '../../node/directory/data-folder.ts';
+import type { EntryId } from '../../raft/core/types.ts';
+import { nodeId, term } from '../../raft/core/types.ts';
+import type { LogStore } from '../../raft/log-store.ts';
+
+/** What the folder of a stopped node holds. */
+export interface SurvivingNode extends AsyncDisposable {
+  readonly directory: string;
+  readonly identity: DataIdentity;
+  readonly store: LogStore;
+  readonly snapshots: SnapshotFolder;
+  /** Of its newest entry. */
+  readonly last: EntryId;
+}
+
+/** Changes nothing in the folder. FatalError DATA_FOREIGN, DATA_IN_USE, LOG_STORE_CORRUPT. */
+export async function readFolder(directory: string, clock: Clock): Promise<SurvivingNode> {
+  const identity = readIdentity(directory);
+  if (identity === null || !existsSync(join(directory, 'log', 'level')))
+    throw new FatalError(
+      'DATA_FOREIGN',
+      `${directory} is no data folder of a node: that has node.json and log/`,
+    );
+  await using closers = new AsyncDisposableStack();
+  const mirror = await mkdtemp(join(tmpdir(), 'binraft-recover-'));
+  closers.defer(() => rm(mirror, { recursive: true, force: true }));
+  await mirrorLog(join(directory, 'log'), mirror);
+  const around = { clock, logger: silentLogger };
+  const store = await openLevelLogStore({
+    ...around,
+    ...identity,
+    directory: mirror,
+    nodeId: nodeId(identity.node),
+  }).catch((thrown: unknown) => {
+    if (thrown instanceof Error)
+      thrown.message = `${identity.node}: ${thrown.message.replaceAll(mirror, join(directory, 'log'))}`;
+    throw thrown;
+  });
+  closers.use(store);
+  const snapshots = await SnapshotFolder.open({
+    ...around,
+    directory: join(directory, 'snapshots'),
+    serverDirectory: '',
+    mebibytesPerSecond: 0,
+  });
+  const { lastIndex: index, termRuns, snapshot } = store.opened;
+  const last = { index, term: termRuns.at(-1)?.term ?? snapshot?.last.term ?? term(0) };
+  const kept = closers.move();
+  return {
+    directory,
+    identity,
+    store,
+    snapshots,
+    last,
+    [Symbol.asyncDispose]: () => kept.disposeAsync(),
+  };
+}
+
+/**
+ * LevelDB writes when it opens, but never into a table: so tables are linked, and the rest is
+ * copied. The linked lock keeps the node from running meanwhile.
+ */
+async function mirrorLog(log: string, mirror: string): Promise<void> {
+  await mkdir(join(mirror, 'level'));
+  for (const name of await readdir(log, { recursive: true })) {
+    if (name !== 'level')
+      await (/(?:\.ldb|LOCK)$/.test(name) ? symlink : copyFile)(
+        join(log, name),
+        join(mirror, name),
+      );
+  }
+}

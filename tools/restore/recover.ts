@@ -1,0 +1,203 @@
+import { createHash } from 'node:crypto';
+import { BackupError } from '../../backup/errors.ts';
+import { noMarks } from '../../backup/piece-record.ts';
+import { commitTimeOf } from '../../backup/read-entry.ts';
+import { assert } from '../../base/assert.ts';
+import { dialPort } from '../../base/dial-port.ts';
+import { addressText } from '../../base/host.ts';
+import { emptyRecord, LedgerState } from '../../mysql-bridge/ledger/ledger-state.ts';
+import type { ReadableLog } from '../../mysql-bridge/ledger/log-reader.ts';
+import { readLog } from '../../mysql-bridge/ledger/log-reader.ts';
+import type { SnapshotLabel } from '../../mysql-bridge/snapshot/core/snapshot-status.ts';
+import { isSuspect, joinSuspicions } from '../../mysql-bridge/snapshot/core/snapshot-trust.ts';
+import type { SnapshotCopy } from '../../mysql-bridge/snapshot/snapshot-files.ts';
+import { decodeMemory } from '../../mysql-bridge/snapshot/snapshot-memory.ts';
+import { recordOf } from '../../mysql-bridge/snapshot/snapshot-note.ts';
+import { readMembersFile } from '../../node/config/members-file.ts';
+import { retireFolder } from '../../node/directory/data-folder.ts';
+import type { Predecessor } from '../../node/directory/predecessor-file.ts';
+import { writePredecessor } from '../../node/directory/predecessor-file.ts';
+import { logIndex } from '../../raft/core/types.ts';
+import { asTyped } from '../text/own-command.ts';
+import { quoteForShell, shortPath } from '../text/shell-words.ts';
+import { wrap } from '../text/status-text.ts';
+import { renderTable } from '../text/table.ts';
+import { findPredecessor } from './find-predecessor.ts';
+import { foundCluster, founderIn } from './found-cluster.ts';
+import type { SurvivingNode } from './read-folder.ts';
+import { readFolder } from './read-folder.ts';
+import type { RestoreShell, RestoreSource } from './restoration.ts';
+
+const dialTimeoutMs = 2000;
+
+export interface RecoverOptions {
+  /** Data folders of the nodes that are left. */
+  readonly folders: readonly string[];
+  /** A `node.yaml` of their cluster; null looks for one near the folders. */
+  readonly configFile: string | null;
+  /** Null only says what would be done. */
+  readonly apply: { readonly plan: string; readonly into: string; readonly port: number } | null;
+}
+
+/**
+ * `binraft recover`: a new cluster from what a minority holds. Rejects with RESTORE_REFUSED while a
+ * member runs, and when the folders are no longer those of the plan.
+ */
+export async function runRecover(
+  { folders, configFile, apply }: RecoverOptions,
+  shell: RestoreShell,
+  signal: AbortSignal,
+): Promise<void> {
+  await checkStopped(folders);
+  await using closers = new AsyncDisposableStack();
+  const nodes: SurvivingNode[] = [];
+  for (const folder of new Set(folders))
+    nodes.push(closers.use(await readFolder(folder, shell.clock)));
+  // As in an election: the newest log has all that any of the others knows to be committed.
+  nodes.sort(
+    (one, other) =>
+      other.last.term - one.last.term ||
+      other.last.index - one.last.index ||
+      one.directory.localeCompare(other.directory),
+  );
+  const [newest, ...others] = nodes;
+  assert(newest !== undefined, 'a folder is named');
+  if (nodes.some(({ identity }) => identity.clusterId !== newest.identity.clusterId))
+    throw refused('these folders are of several clusters');
+  const { source, lastCommit } = await sourceOf(newest, nodes);
+  const predecessor = findPredecessor([newest, ...others], configFile);
+  const logs = nodes.map(({ identity: { clusterId, node }, last }) => [clusterId, node, last]);
+  const facts = JSON.stringify([logs, predecessor?.members]);
+  const plan = createHash('sha256').update(facts).digest('hex').slice(0, 12);
+  if (apply === null)
+    return shell.terminal.line(
+      planText(nodes, { plan, source, lastCommit, predecessor, configFile }),
+    );
+
+  if (apply.plan !== plan)
+    throw refused(
+      `these folders are not those of plan ${apply.plan}, or have changed: make a new one`,
+    );
+  const founder = founderIn(apply.into, source.clusterId).config;
+  for (const { directory, identity } of nodes) await retireFolder(directory, identity);
+  if (predecessor !== null) await writePredecessor(founder.dataDirectory, predecessor);
+  await foundCluster(source, apply, shell, signal);
+}
+
+async function checkStopped(folders: readonly string[]): Promise<void> {
+  const members = folders.flatMap((dataDirectory) => readMembersFile({ dataDirectory }).members);
+  const answers = await Promise.all(
+    members.map(({ host, raftPort: port }) => dialPort({ host, port }, dialTimeoutMs)),
+  );
+  const running = members.find((_, at) => answers[at]?.kind === 'open');
+  if (running !== undefined)
+    throw refused(
+      `${running.id} runs at ${addressText(running.host, running.raftPort)}: if the majority is lost for good, stop every node that is left`,
+    );
+}
+
+/** All of the newest log counts: any entry in it may have been acknowledged. */
+async function sourceOf(
+  { identity, store, last }: SurvivingNode,
+  nodes: readonly SurvivingNode[],
+): Promise<{ readonly source: RestoreSource; readonly lastCommit: string }> {
+  const { firstIndex } = store.opened;
+  const suspicions = joinSuspicions(
+    nodes.map(({ snapshots }) => decodeMemory(snapshots.memory).suspicions),
+  );
+  const copies = nodes
+    .flatMap(({ snapshots }) => snapshots.held.map((note) => snapshots.copyOf(note)))
+    .filter(
+      ({ note }) =>
+        !isSuspect(note, suspicions) &&
+        firstIndex - 1 <= note.index &&
+        note.reachesAtMost <= last.index,
+    )
+    .toSorted((one, other) => other.note.index - one.note.index);
+  const starts = [...copies.map(({ note }) => note), ...(firstIndex === 1 ? [null] : [])];
+  const [start] = starts;
+  if (start === undefined)
+    throw refused(
+      `the log of ${identity.node} begins at ${firstIndex}, and no folder has a sound snapshot for it: see \`binraft rescue\``,
+    );
+  const logFrom = (first: number): ReadableLog => ({
+    status: {
+      firstIndex: logIndex(first),
+      lastIndex: last.index,
+      commitIndex: last.index,
+      leaderReadyIndex: last.index,
+      isTailDecided: true,
+    },
+    read: (range) => store.read(range),
+    onChange: () => () => undefined,
+  });
+  const ledger = new LedgerState(start === null ? emptyRecord(4) : recordOf(start), noMarks);
+  let commitMs = start === null ? 0 : Date.parse(start.takenAt);
+  let begunMs = commitMs;
+  for await (const entries of readLog(logFrom(firstIndex), {
+    first: logIndex(ledger.index + 1),
+    last: last.index,
+  })) {
+    for (const entry of entries) {
+      begunMs = commitTimeOf(entry) ?? begunMs;
+      if (ledger.take(entry) !== null) commitMs = begunMs;
+    }
+  }
+  const open = (label: SnapshotLabel): Promise<SnapshotCopy> => {
+    const copy = copies.find(({ note }) => note === label);
+    assert(copy !== undefined, 'a start is one of the copies');
+    return Promise.resolve(copy);
+  };
+  const source = { clusterId: identity.clusterId, wanted: ledger.committed, starts, open, logFrom };
+  return { source, lastCommit: new Date(commitMs).toISOString() };
+}
+
+interface Plan extends Pick<RecoverOptions, 'configFile'> {
+  readonly plan: string;
+  readonly source: RestoreSource;
+  readonly lastCommit: string;
+  readonly predecessor: Predecessor | null;
+}
+
+function planText(
+  nodes: readonly SurvivingNode[],
+  { plan, source, lastCommit, predecessor, configFile }: Plan,
+): string {
+  const rows = nodes.map(({ identity, last, directory }) => [
+    identity.node,
+    String(last.term),
+    String(last.index),
+    shortPath(directory),
+  ]);
+  const { members } = readMembersFile({ dataDirectory: nodes[0]?.directory ?? '' });
+  const unread = members
+    .map(({ id }) => id)
+    .filter((id) => nodes.every(({ identity }) => identity.node !== id));
+  const loss =
+    members.length > 0 && unread.length === 0
+      ? 'These are all members: nothing is lost.'
+      : `Any other transaction may be lost: what ${unread.join(', ') || 'other members'} committed after ${lastCommit}. Of folders on several hosts, take that with the highest term, then index.`;
+  const folders = nodes.map(({ directory }) => quoteForShell(shortPath(directory))).join(' ');
+  const config = configFile === null ? '' : ` --config ${quoteForShell(shortPath(configFile))}`;
+  return [
+    renderTable(['node', 'term', 'index', 'folder'], rows, { colours: false }),
+    `${nodes[0]?.identity.node} is newest. It has these transactions:\n${source.wanted}`,
+    wrap(loss).join('\n'),
+    wrap(retirementText(predecessor)).join('\n'),
+    'Nothing was changed. To make a new cluster, and retire these folders for good:',
+    `  ${asTyped('binraft recover')} ${folders}${config} --apply ${plan} --into NEW`,
+  ].join('\n\n');
+}
+
+function retirementText(predecessor: Predecessor | null): string {
+  if (predecessor === null)
+    return 'No node.yaml near these folders leads to the secret of their cluster. Without it lost nodes that return cannot be retired, and a majority of them would serve as a second cluster. Name one with --config.';
+  const places = predecessor.members.map(
+    ({ id, host, adminPort }) => `${id} (${addressText(host, adminPort)})`,
+  );
+  return `The new cluster will retire each old node that it ever reaches: ${places.join(', ')}. Keep them off all the same: out of its reach, a majority of them would serve.`;
+}
+
+function refused(message: string): BackupError {
+  return new BackupError('RESTORE_REFUSED', message);
+}

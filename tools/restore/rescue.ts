@@ -1,0 +1,95 @@
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { aborted } from '../../base/aborted.ts';
+import type { Clock } from '../../base/clock.ts';
+import { FatalError } from '../../base/fatal.ts';
+import { GtidSet } from '../../mysql-bridge/binlog/gtid-set.ts';
+import { type MysqldOptions, MysqldProcess } from '../../mysql-bridge/server/mysqld-process.ts';
+import { SqlConnection } from '../../mysql-bridge/server/sql-connection.ts';
+import { readNodeConfig } from '../../node/config/config.ts';
+import { readSecrets } from '../../node/config/secret-files.ts';
+import { checkDataFolder } from '../../node/directory/data-folder.ts';
+import { checkPortsFree, portsOf } from '../../node/ports.ts';
+import { serverOptions } from '../../node/wiring/server-options.ts';
+import { locateMySql, terminalLogger } from '../install/locate-mysql.ts';
+import { asTyped } from '../text/own-command.ts';
+import { quoteForShell, shortPath } from '../text/shell-words.ts';
+import type { Terminal } from '../text/terminal.ts';
+
+const statementTimeoutMs = 10_000;
+const stopDeadlineMs = 60_000;
+
+export interface RescueOptions {
+  readonly configFile: string;
+  /** On this host alone; the next one is taken, too. */
+  readonly port: number;
+}
+
+/**
+ * `binraft rescue`: runs the MySQL of a node alone and read-only until `signal` aborts, for when
+ * most nodes of its cluster are lost for good. FatalError CONFIG_INVALID when the node has no data,
+ * PORT_TAKEN while it runs.
+ */
+export async function runRescue(
+  { configFile, port }: RescueOptions,
+  { terminal, clock }: { readonly terminal: Terminal; readonly clock: Clock },
+  signal: AbortSignal,
+): Promise<void> {
+  const given = readNodeConfig(configFile);
+  const config = { ...given, mysql: { ...given.mysql, port, adminPort: port + 1 } };
+  const { clusterId, dataDirectory, listen, node } = config;
+  checkDataFolder(dataDirectory, { formatVersion: 1, clusterId, node });
+  if (!existsSync(join(dataDirectory, 'mysql', 'data'))) {
+    throw new FatalError('CONFIG_INVALID', `${dataDirectory} has no data of a MySQL server`);
+  }
+  // A node that runs has its server itself.
+  await checkPortsFree(listen.host, portsOf(config));
+  await checkPortsFree('127.0.0.1', [
+    { port, purpose: 'MySQL' },
+    { port: port + 1, purpose: 'MySQL, for binraft' },
+  ]);
+  const logger = terminalLogger(terminal);
+  const installation = await locateMySql(config.mysql.mysqld, { logger, terminal });
+  const secrets = readSecrets(config.accounts.clusterSecretFile);
+  const options = serverOptions(config, { installation, secrets, identity: null, clock, logger });
+  const server = new MysqldProcess(options);
+  await server.prepare();
+  const ended = Promise.withResolvers<void>();
+  server.onExit(() => ended.resolve());
+  await server.start();
+  try {
+    const count = await countTransactions(server.socketPath, options);
+    terminal.line(welcome(server.socketPath, options, { node, count }));
+    await Promise.race([aborted(signal), ended.promise]);
+  } finally {
+    await server.stop({ deadlineMs: stopDeadlineMs });
+  }
+}
+
+async function countTransactions(
+  socketPath: string,
+  { account, clock }: MysqldOptions,
+): Promise<bigint> {
+  const endpoint = { kind: 'socket', path: socketPath } as const;
+  const connection = new SqlConnection({ ...account, endpoint }, clock);
+  const [row] = await connection
+    .query('SELECT @@GLOBAL.gtid_executed AS executed', { timeoutMs: statementTimeoutMs })
+    .finally(() => connection.close());
+  return GtidSet.parse(String(row?.['executed'] ?? '')).count;
+}
+
+function welcome(
+  socketPath: string,
+  { directory, port }: MysqldOptions,
+  { node, count }: { readonly node: string; readonly count: bigint },
+): string {
+  const passwordFile = quoteForShell(shortPath(join(directory, 'root.password')));
+  return [
+    `MySQL of ${node} has ${count} transactions; of several nodes, the one with most has the newest.`,
+    `It answers on this host, read-only, at port ${port} and for root at its socket. To bring all into a new cluster:`,
+    '',
+    `  ${asTyped('binraft import')} root@${quoteForShell(socketPath)} --from-password-file ${passwordFile}`,
+    '',
+    'Ctrl-C stops it.',
+  ].join('\n');
+}

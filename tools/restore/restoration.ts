@@ -1,0 +1,187 @@
+import { existsSync } from 'node:fs';
+import type { Archive } from '../../backup/archive.ts';
+import { ArchiveLog, ledgerAt } from '../../backup/archive-log.ts';
+import { startsFor } from '../../backup/archive-plan.ts';
+import { openArchivedSnapshot } from '../../backup/archived-snapshot.ts';
+import { BackupError } from '../../backup/errors.ts';
+import type { Clock } from '../../base/clock.ts';
+import { codeOf, messageOf, OperationalError } from '../../base/errors.ts';
+import { silentLogger } from '../../base/logger.ts';
+import { GtidSet } from '../../mysql-bridge/binlog/gtid-set.ts';
+import type { ReadableLog } from '../../mysql-bridge/ledger/log-reader.ts';
+import { dataDirectoryOf } from '../../mysql-bridge/server/data-folder.ts';
+import type { MySqlExit, MySqlInstallation } from '../../mysql-bridge/server/mysql-server.ts';
+import type { MysqldProcess } from '../../mysql-bridge/server/mysqld-process.ts';
+import { SqlConnection } from '../../mysql-bridge/server/sql-connection.ts';
+import type { SqlRow } from '../../mysql-bridge/server/sql-session.ts';
+import type { SnapshotLabel } from '../../mysql-bridge/snapshot/core/snapshot-status.ts';
+import { canRunOn } from '../../mysql-bridge/snapshot/core/snapshot-trust.ts';
+import { installSnapshot, originOf } from '../../mysql-bridge/snapshot/install-snapshot.ts';
+import type { SnapshotCopy } from '../../mysql-bridge/snapshot/snapshot-files.ts';
+import type { SnapshotNote } from '../../mysql-bridge/snapshot/snapshot-note.ts';
+import { bytesOf, recordOf } from '../../mysql-bridge/snapshot/snapshot-note.ts';
+import { lockFolder } from '../../node/directory/folder-lock.ts';
+import { checkPortsFree } from '../../node/ports.ts';
+import { internalUser } from '../../node/wiring/proxy-options.ts';
+import type { LogIndex } from '../../raft/core/types.ts';
+import { SnapshotDamagedError } from '../../raft/errors.ts';
+import { asTyped } from '../text/own-command.ts';
+import type { Terminal } from '../text/terminal.ts';
+import { claimRestoreFolder } from './restore-folder.ts';
+import { feedServer, restoredServer } from './restored-server.ts';
+
+const stopDeadlineMs = 10 * 60_000;
+const statementTimeoutMs = 24 * 3_600_000;
+
+/** What a server is made from. */
+export interface RestoreSource {
+  readonly clusterId: string;
+  readonly wanted: GtidSet;
+  /** What it may begin from, the best first; null is an empty server. */
+  readonly starts: readonly (SnapshotLabel | null)[];
+  open(start: SnapshotLabel): Promise<SnapshotCopy>;
+  /** Up to the moment that is wanted. */
+  logFrom(first: number): ReadableLog;
+}
+
+export interface RestoreShell {
+  readonly terminal: Terminal;
+  readonly clock: Clock;
+  findMySql(): Promise<MySqlInstallation>;
+}
+
+/** A server that holds what was wanted, and runs until it is disposed of. */
+export interface Restoration extends AsyncDisposable {
+  readonly server: MysqldProcess;
+  readonly installation: MySqlInstallation;
+  readonly ended: Promise<MySqlExit>;
+  ask(sql: string): Promise<readonly SqlRow[]>;
+}
+
+/** Rejects with RESTORE_MOMENT_UNKNOWN when nothing in the archive leads to `last`. */
+export async function archiveSource(archive: Archive, last: LogIndex): Promise<RestoreSource> {
+  const { store, identity, pieces } = archive;
+  const starts = startsFor(last, pieces, identity);
+  if (starts.length === 0) {
+    const message = `no snapshot and log of the backup lead to that moment: \`${asTyped('binraft backup verify')}\` says which they do`;
+    throw new BackupError('RESTORE_MOMENT_UNKNOWN', message);
+  }
+  return {
+    ...{ starts, clusterId: identity.clusterId },
+    wanted: last === 0 ? new GtidSet() : (await ledgerAt(archive, last)).committed.clone(),
+    open: (start) => openArchivedSnapshot(store, start),
+    logFrom: (first) => new ArchiveLog(archive, last, first),
+  };
+}
+
+/** Makes a server in `directory`, or goes on with the one there. Rejects with a `BackupError`. */
+export async function restore(
+  source: RestoreSource,
+  { directory, port }: { readonly directory: string; readonly port: number },
+  { terminal, clock, findMySql }: RestoreShell,
+  signal: AbortSignal,
+): Promise<Restoration> {
+  const { clusterId, wanted } = source;
+  await using closers = new AsyncDisposableStack();
+  const { password } = claimRestoreFolder(directory, clusterId);
+  const inUse = `another \`binraft restore\` uses ${directory}; stop it, or give another folder`;
+  closers.adopt(await lockFolder(directory, 'restore', inUse), (lock) => void lock.close());
+  await checkPortsFree('127.0.0.1', [
+    { port, purpose: 'MySQL' },
+    { port: port + 1, purpose: 'MySQL, for binraft' },
+  ]);
+  const installation = await findMySql();
+  const account = { user: internalUser, password };
+  const start = await begin(source, {
+    directory,
+    account,
+    version: installation.version,
+    terminal,
+    signal,
+  });
+  const parts = { directory, clusterId, password, port, installation, clock, logger: silentLogger };
+  const server = restoredServer(parts);
+  await server.prepare();
+  await server.start();
+  closers.defer(() => server.stop({ deadlineMs: stopDeadlineMs }));
+  const ended = new Promise<MySqlExit>((resolve) => server.onExit(resolve));
+
+  const before = start === null ? 0n : recordOf(start).committed.count;
+  const onProgress = (executed: GtidSet): void =>
+    terminal.progress(
+      'applying the log',
+      Number(executed.count - before) / Number(wanted.count - before || 1n),
+    );
+  const log = source.logFrom((start?.index ?? 0) + 1);
+  const reached = await feedServer(server, { ...parts, log, start, wanted, onProgress }, signal);
+  terminal.line(`wanted:  ${wanted.toString()}\nreached: ${reached.toString()}`);
+  if (!reached.equals(wanted)) throw later(directory);
+
+  const connection = new SqlConnection(
+    { ...account, endpoint: { kind: 'socket', path: server.socketPath } },
+    clock,
+  );
+  closers.defer(() => connection.close());
+  const kept = closers.move();
+  return {
+    ...{ server, installation, ended },
+    ask: (sql) => connection.query(sql, { timeoutMs: statementTimeoutMs }),
+    [Symbol.asyncDispose]: () => kept.disposeAsync(),
+  };
+}
+
+/** Puts the best snapshot in place that is not damaged, unless data is there. Answers which. */
+async function begin(
+  { starts, open }: RestoreSource,
+  place: Parameters<typeof installSnapshot>[1] & {
+    readonly version: string;
+    readonly terminal: Terminal;
+    readonly signal: AbortSignal;
+  },
+): Promise<SnapshotNote | null> {
+  const { directory, version, terminal, signal } = place;
+  if (existsSync(dataDirectoryOf(directory))) {
+    const origin = await originOf(dataDirectoryOf(directory));
+    const start = starts.find((one) => one?.index === origin?.index);
+    if (start === undefined) throw later(directory);
+    return start && (await open(start)).note;
+  }
+  let fault = new BackupError(
+    'RESTORE_REFUSED',
+    `the snapshot is of MySQL ${starts[0]?.mysqlVersion}, this is ${version}: give --mysqld`,
+  );
+  for (const start of starts.filter((one) => one === null || canRunOn(one, version))) {
+    if (start === null) return null;
+    try {
+      const copy = await open(start);
+      const count = { bytes: 0, total: bytesOf(copy.note) };
+      await installSnapshot(copy, place, (bytes) => {
+        if (signal.aborted) throw new BackupError('RESTORE_INCOMPLETE', 'it was stopped');
+        count.bytes += bytes;
+        terminal.progress(`copying the snapshot of ${start.takenAt}`, count.bytes / count.total);
+      });
+      return copy.note;
+    } catch (thrown) {
+      if (!(thrown instanceof SnapshotDamagedError)) throw notWritten(directory, thrown);
+      terminal.line(thrown.message);
+      fault = new BackupError('BACKUP_DAMAGED', thrown.message);
+    }
+  }
+  throw fault;
+}
+
+function notWritten(directory: string, thrown: unknown): unknown {
+  if (thrown instanceof OperationalError || codeOf(thrown) === undefined) return thrown;
+  return new BackupError(
+    'RESTORE_INCOMPLETE',
+    `cannot write to ${directory}: ${messageOf(thrown)}`,
+    thrown,
+  );
+}
+
+function later(directory: string): BackupError {
+  return new BackupError(
+    'RESTORE_INCOMPLETE',
+    `${directory} holds transactions that came later: give a new folder`,
+  );
+}

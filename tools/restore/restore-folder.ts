@@ -1,0 +1,42 @@
+import { randomBytes } from 'node:crypto';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { z } from 'zod';
+import { BackupError } from '../../backup/errors.ts';
+import { makeFolder } from '../../base/make-folder.ts';
+import { isClaimed, writePrivateFile } from '../../node/directory/data-folder.ts';
+
+const noteName = 'restore.json';
+const noteSchema = z.object({
+  version: z.literal(1),
+  clusterId: z.string(),
+  /** Of binraft's own account on this server. */
+  password: z.string(),
+});
+
+/**
+ * Makes the folder of a restored server, or goes on with the one that an earlier restore made.
+ * Rejects with RESTORE_FOLDER_TAKEN when anything else is there, or it lies within a node's.
+ */
+export function claimRestoreFolder(
+  directory: string,
+  clusterId: string,
+): Pick<z.infer<typeof noteSchema>, 'password'> {
+  for (let at = directory; at !== dirname(at); at = dirname(at))
+    if (isClaimed(at)) throw taken(`${at} is the folder of a node`);
+  const path = join(directory, noteName);
+  if (existsSync(path)) {
+    const note = noteSchema.parse(JSON.parse(readFileSync(path, 'utf8')));
+    if (note.clusterId === clusterId) return note;
+    throw taken(`${directory} was restored from cluster ${note.clusterId}`);
+  }
+  makeFolder(directory);
+  if (readdirSync(directory).length > 0) throw taken(`${directory} is not empty`);
+  const password = randomBytes(24).toString('base64url');
+  writePrivateFile(path, `${JSON.stringify({ version: 1, clusterId, password })}\n`);
+  return { password };
+}
+
+function taken(reason: string): BackupError {
+  return new BackupError('RESTORE_FOLDER_TAKEN', `${reason}: give a new folder`);
+}

@@ -1,0 +1,157 @@
+import { randomBytes } from 'node:crypto';
+import { open } from 'node:fs/promises';
+import { join } from 'node:path';
+import { BackupError } from '../../backup/errors.ts';
+import type { Clock } from '../../base/clock.ts';
+import type { Logger } from '../../base/logger.ts';
+import { decodeEventHeader, eventHeaderBytes } from '../../mysql-bridge/binlog/event-header.ts';
+import { GtidSet } from '../../mysql-bridge/binlog/gtid-set.ts';
+import type { ReadableLog } from '../../mysql-bridge/ledger/log-reader.ts';
+import { TransactionLedger } from '../../mysql-bridge/ledger/transaction-ledger.ts';
+import { statementRefused } from '../../mysql-bridge/role/core/applier-errors.ts';
+import { MySqlAdmin } from '../../mysql-bridge/server/mysql-admin.ts';
+import type { MySqlInstallation } from '../../mysql-bridge/server/mysql-server.ts';
+import { MysqldProcess } from '../../mysql-bridge/server/mysqld-process.ts';
+import { defaultTuning } from '../../mysql-bridge/server/server-config.ts';
+import type { SnapshotNote } from '../../mysql-bridge/snapshot/snapshot-note.ts';
+import { SourceServer } from '../../mysql-bridge/source/source-server.ts';
+import { deriveServerId, deriveUuid } from '../../node/identity/secrets.ts';
+import { internalUser, replicaUser } from '../../node/wiring/proxy-options.ts';
+
+const host = '127.0.0.1';
+const startTimeoutMs = 10 * 60 * 1000;
+const lookMs = 1000;
+/** Every binlog file begins with four bytes that say what it is. */
+const magicBytes = 4;
+
+export interface RestoredServerOptions {
+  readonly directory: string;
+  readonly clusterId: string;
+  /** Of the account that only binraft uses on it. */
+  readonly password: string;
+  /** On this host alone; the next one is taken, too. */
+  readonly port: number;
+  readonly installation: MySqlInstallation;
+  readonly clock: Clock;
+  readonly logger: Logger;
+}
+
+/** A MySQL server of its own, set as that of a node is, so that it applies what a node applies. */
+export function restoredServer(options: RestoredServerOptions): MysqldProcess {
+  const { port, clusterId, password } = options;
+  return new MysqldProcess({
+    ...options,
+    adminPort: port + 1,
+    serverId: deriveServerId(clusterId, 'restored'),
+    account: { user: internalUser, password },
+    tuning: defaultTuning,
+    startTimeoutMs,
+  });
+}
+
+/**
+ * Feeds the whole log to the server, as a node feeds its own, and answers with what the server
+ * has then. Rejects with RESTORE_INCOMPLETE or BACKUP_DAMAGED, or with the signal's reason.
+ */
+export async function feedServer(
+  server: MysqldProcess,
+  feed: RestoredServerOptions & {
+    readonly log: ReadableLog;
+    /** What the log begins behind, unless it is whole. */
+    readonly start: SnapshotNote | null;
+    readonly wanted: GtidSet;
+    readonly onProgress: (executed: GtidSet) => void;
+  },
+  signal: AbortSignal,
+): Promise<GtidSet> {
+  const { clock, logger, log, password, installation } = feed;
+  await using closers = new AsyncDisposableStack();
+  const broken = Promise.withResolvers<never>();
+  const ledger = await TransactionLedger.open({
+    raft: log,
+    checkpointPath: null,
+    snapshots: { held: feed.start === null ? [] : [feed.start] },
+    logger,
+    onFailure: broken.reject,
+  });
+  closers.defer(() => ledger.close());
+  const admin = await MySqlAdmin.connect({
+    ...{ adminPort: server.adminPort, socketPath: server.socketPath, clock },
+    account: { user: internalUser, password },
+    version: installation.version,
+  });
+  closers.use(admin);
+  const executed = GtidSet.parse(await admin.executedGtids());
+  const lacking = ledger.purged.subtract(executed);
+  if (!lacking.isEmpty) throw incomplete(`its snapshot lacks ${lacking}`);
+  if (feed.wanted.isSubsetOf(executed) || !executed.isSubsetOf(feed.wanted)) return executed;
+  // The source refuses a server that has more than its ledger.
+  await Promise.race([ledger.caughtUpTo(log.status.commitIndex, { signal }), broken.promise]);
+  const account = { user: replicaUser, password: randomBytes(24).toString('base64url') };
+  const binlog = join(server.dataDirectory, (await admin.binlogEnd()).file);
+  const source = await openSource(binlog, { ...feed, ledger, account });
+  closers.use(source.server);
+  server.onExit(({ lastErrors }) => broken.reject(incomplete(lastErrors.join('\n'))));
+  await admin.setFlush('replica');
+  await admin.follow({ host, port: source.port, ...account });
+  await Promise.race([untilApplied(admin, feed, signal), broken.promise]);
+  await admin.stopFollowing();
+  return GtidSet.parse(await admin.executedGtids());
+}
+
+async function untilApplied(
+  admin: MySqlAdmin,
+  { wanted, onProgress }: Pick<Parameters<typeof feedServer>[1], 'wanted' | 'onProgress'>,
+  signal: AbortSignal,
+): Promise<void> {
+  while (!(await admin.waitForExecuted(wanted.toString(), lookMs))) {
+    if (signal.aborted) throw incomplete('it was stopped; the same command goes on');
+    const failure = await admin.applierFailure();
+    if (failure?.number === statementRefused) await admin.applyAgain();
+    else if (failure !== null)
+      throw incomplete(`${failure.gtid}: ${failure.number} ${failure.error}`);
+    onProgress(GtidSet.parse(await admin.executedGtids()));
+  }
+}
+
+async function openSource(
+  binlog: string,
+  options: Pick<RestoredServerOptions, 'clusterId' | 'installation' | 'clock' | 'logger'> & {
+    readonly log: ReadableLog;
+    readonly ledger: TransactionLedger;
+    readonly account: { readonly user: string; readonly password: string };
+  },
+): Promise<{ readonly server: SourceServer; readonly port: number }> {
+  const { clusterId, installation, ledger, log, account, clock, logger } = options;
+  const formatDescription = await readFormatDescription(binlog);
+  const server = new SourceServer({
+    listen: { host, port: 0 },
+    accounts: [account],
+    internalUser,
+    raft: log,
+    ledger,
+    ownFeed: { serverId: deriveServerId(clusterId, 'restored'), ledger },
+    formatDescription: () => formatDescription,
+    serverUuid: deriveUuid(clusterId, 'archive'),
+    serverId: deriveServerId(clusterId, 'archive'),
+    version: installation.version,
+    clock,
+    logger,
+  });
+  return { server, port: await server.open() };
+}
+
+/** The first event of a binlog: the server's own, so it understands it. */
+async function readFormatDescription(path: string): Promise<Uint8Array> {
+  await using file = await open(path, 'r');
+  const read = async (length: number): Promise<Uint8Array> => {
+    const bytes = new Uint8Array(length);
+    await file.read(bytes, 0, length, magicBytes);
+    return bytes;
+  };
+  return await read(decodeEventHeader(await read(eventHeaderBytes)).eventSize);
+}
+
+function incomplete(reason: string): BackupError {
+  return new BackupError('RESTORE_INCOMPLETE', `the server has not got everything: ${reason}`);
+}

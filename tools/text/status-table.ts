@@ -1,0 +1,96 @@
+import { waitingRole } from '../../cluster/status/cluster-summary.ts';
+import type { ClusterStatus, MemberStatus, NodeStatus } from '../../cluster/status/node-status.ts';
+import { type Cell, renderTable } from './table.ts';
+
+interface Column {
+  readonly header: string;
+  readonly cell: (status: NodeStatus, nowMs: number) => Cell;
+  /** Left out where the table is too wide for a terminal: the highest first. */
+  readonly spare: number;
+}
+
+const columns: readonly Column[] = [
+  { header: 'raft', spare: 0, cell: raftCell },
+  { header: 'term', spare: 1, cell: ({ raft }) => String(raft.term) },
+  { header: 'commit', spare: 2, cell: ({ raft }) => String(raft.commitIndex) },
+  { header: 'applied', spare: 4, cell: ({ mysql }) => String(mysql.appliedIndex) },
+  { header: 'behind', spare: 0, cell: ({ mysql }) => String(mysql.entriesBehind) },
+  {
+    header: 'mysql',
+    spare: 0,
+    cell: ({ mysql: { role } }) => (role === 'primary' ? { text: role, style: 'green' } : role),
+  },
+  {
+    header: 'health',
+    spare: 0,
+    cell: ({ mysql: { health } }) => ({
+      text: health,
+      style: health === 'ok' ? 'green' : 'yellow',
+    }),
+  },
+  {
+    header: 'since',
+    spare: 3,
+    cell: ({ mysql }, nowMs) => duration(nowMs - Date.parse(mysql.since)),
+  },
+];
+
+const widthMax = 80;
+const spareMax = 4;
+
+/**
+ * The cluster as one table, newest knowledge of each node. What does not fit into a terminal is
+ * left out, the least needed first.
+ */
+export function renderStatus(
+  cluster: ClusterStatus,
+  options: { readonly colours: boolean; readonly nowMs: number },
+): string {
+  const render = (shown: readonly Column[], colours: boolean): string => {
+    const rows = cluster.nodes.map((member) => memberRow(member, shown, options.nowMs));
+    return renderTable(['node', ...shown.map(({ header }) => header)], rows, { colours });
+  };
+  const isFitting = (shown: readonly Column[]): boolean =>
+    render(shown, false)
+      .split('\n')
+      .every((line) => line.length <= widthMax);
+  let left = columns;
+  for (let spare = spareMax; spare > 0 && !isFitting(left); spare -= 1) {
+    left = left.filter((column) => column.spare < spare);
+  }
+  return render(left, options.colours);
+}
+
+function memberRow(member: MemberStatus, left: readonly Column[], nowMs: number): Cell[] {
+  if (member.kind === 'reached') {
+    const { status } = member;
+    return [shortName(status.node), ...left.map(({ cell }) => cell(status, nowMs))];
+  }
+  const down: Cell = { text: 'unreachable', style: 'red' };
+  return [shortName(member.id), down, ...left.slice(1).map(() => '-')];
+}
+
+const nameLengthMax = 30;
+
+function shortName(id: string): string {
+  return id.length <= nameLengthMax ? id : `${id.slice(0, nameLengthMax - 1)}…`;
+}
+
+/** A follower that counts in no quorum is called by what it is. */
+function raftCell({ raft, mysql }: NodeStatus): Cell {
+  const { role, memberKind, isRemoved } = raft;
+  if (mysql.role === waitingRole) return { text: 'away', style: 'yellow' };
+  if (role === 'leader') return { text: role, style: 'green' };
+  if (isRemoved) return { text: 'removed', style: 'yellow' };
+  return role === 'follower' && memberKind === 'learner' ? memberKind : role;
+}
+
+/** `850 ms`, `12 s`, `3 min`, `5 h`, `2 d`: one unit, for people. */
+export function duration(ms: number): string {
+  if (ms < 1000) return `${Math.max(0, Math.round(ms))} ms`;
+  const seconds = ms / 1000;
+  if (seconds < 120) return `${Math.round(seconds)} s`;
+  if (seconds < 7200) return `${Math.round(seconds / 60)} min`;
+  if (seconds < 172_800) return `${Math.round(seconds / 3600)} h`;
+  return `${Math.round(seconds / 86_400)} d`;
+}

@@ -1,0 +1,111 @@
+import { styleText } from 'node:util';
+import type { ClusterSummary } from '../../cluster/status/cluster-summary.ts';
+import type { Problem } from '../../cluster/status/problems.ts';
+import { asTyped } from './own-command.ts';
+import { duration } from './status-table.ts';
+
+/** A terminal has at least so many columns. */
+export const columnsMax = 80;
+
+interface Look {
+  readonly colours: boolean;
+  readonly nowMs: number;
+}
+
+/** What to know first: whether writes are possible, since when, and how much may still go wrong. */
+export function renderHeadline(summary: ClusterSummary, look: Look): string {
+  const isWell = summary.areWritesPossible && summary.leaders.length < 2;
+  const text = wrap(headline(summary, look.nowMs)).join('\n');
+  return look.colours ? styleText(isWell ? 'green' : 'red', text) : text;
+}
+
+/** Each problem with what to do about it. Empty when there is none. */
+export function renderProblems(problems: readonly Problem[], look: Look): string {
+  return problems.map((problem) => renderProblem(problem, look)).join('\n\n');
+}
+
+function headline(summary: ClusterSummary, nowMs: number): string {
+  const { areWritesPossible, leaders, primary, failuresSurvived, reason } = summary;
+  if (leaders.length > 1) {
+    return `${leaders.length} nodes lead, ${leaders.join(' and ')}: read below before you trust a write.`;
+  }
+  const since = sinceText(summary.since, nowMs);
+  if (!areWritesPossible) return `No writes${since}: ${reason ?? 'the reason is unknown'}.`;
+  return `Writes are possible on ${primary}${since}. ${mayFail(failuresSurvived)}${slowFailover(summary)}`;
+}
+
+/** Less is no news beside the election. */
+const takeOverSecondsMin = 2;
+
+function slowFailover({ takeOverSeconds = 0 }: ClusterSummary): string {
+  if (takeOverSeconds < takeOverSecondsMin) return '';
+  return ` Replicas are behind: a failover now would wait about ${duration(1000 * takeOverSeconds)}.`;
+}
+
+export function mayFail(nodes: number): string {
+  if (nodes === 0) return 'No further node may fail.';
+  return `${nodes} more node${nodes === 1 ? '' : 's'} may fail.`;
+}
+
+const dayMs = 86_400_000;
+
+/** ` since 17:52 UTC (5 min)`; the day too when it was another one. */
+function sinceText(since: string | null, nowMs: number): string {
+  if (since === null) return '';
+  const agoMs = Math.max(0, nowMs - Date.parse(since));
+  const time = `${since.slice(11, 16)} UTC`;
+  const at = agoMs < dayMs ? time : `${since.slice(0, 10)} ${time}`;
+  return ` since ${at} (${duration(agoMs)})`;
+}
+
+function renderProblem({ nodes, text, advice, command }: Problem, look: Look): string {
+  const who = nodes.join(', ');
+  const [first = '', ...others] = wrap(`${who}: ${oneLine(text)}.`, '  ');
+  const painted = look.colours
+    ? `${styleText('yellow', first.slice(0, who.length))}${first.slice(who.length)}`
+    : first;
+  const steps = wrap(`  ${advice}`, '  ');
+  return [painted, ...others, ...steps, ...wrapCommand(asTyped(command))].join('\n');
+}
+
+/** Errors of MySQL may have several lines, and end with a full stop. */
+function oneLine(text: string): string {
+  return text.replaceAll(/\s+/g, ' ').trim().replace(/\.$/, '');
+}
+
+/**
+ * Cut between words; a word that is too long, such as a path, stays whole so that it can be copied.
+ */
+export function wrap(text: string, indent = ''): string[] {
+  const lines: string[] = [];
+  let line = '';
+  for (const word of text.split(/(?<=\S) /)) {
+    const longer = line === '' ? word : `${line} ${word}`;
+    if (longer.length <= columnsMax || line === '') {
+      line = longer;
+    } else {
+      lines.push(line);
+      line = `${indent}${word}`;
+    }
+  }
+  return [...lines, line];
+}
+
+const commandIndent = '    ';
+
+/** Still one command for a shell. */
+function wrapCommand(command: string): string[] {
+  const lines: string[] = [];
+  let line = commandIndent;
+  for (const word of command.split(' ')) {
+    const isFirst = line.trim() === '';
+    // Room for the sign that the command goes on.
+    if (!isFirst && line.length + word.length + 3 > columnsMax) {
+      lines.push(`${line} \\`);
+      line = `${commandIndent}  ${word}`;
+    } else {
+      line += isFirst ? word : ` ${word}`;
+    }
+  }
+  return [...lines, line];
+}

@@ -1,0 +1,61 @@
+import type { ClusterStatus, NodeStatus } from '../../cluster/status/node-status.ts';
+import { reachedOf } from '../../cluster/status/node-status.ts';
+import { sizeText } from '../../cluster/status/transfer-text.ts';
+import { joinReaders } from '../../mysql-bridge/snapshot/core/log-holds.ts';
+import type { ReaderPlace } from '../../mysql-bridge/snapshot/core/snapshot-status.ts';
+import { duration } from './status-table.ts';
+import { wrap } from './status-text.ts';
+import type { Cell } from './table.ts';
+import { renderTable } from './table.ts';
+
+/** What each node keeps on its disk and why, and who reads the log. Empty when nobody says. */
+export function renderStorage(
+  cluster: ClusterStatus,
+  look: { readonly colours: boolean; readonly nowMs: number },
+): string {
+  const statuses = reachedOf(cluster);
+  const rows = statuses.flatMap((status) => rowOf(status, look.nowMs));
+  if (rows.length === 0) return '';
+  const headers = ['node', 'data', 'log', 'log from', 'snapshots', 'newest', 'free', 'full in'];
+  const readers = joinReaders(
+    statuses.flatMap(({ snapshots }) => snapshots?.readers ?? []),
+    look.nowMs,
+  );
+  const lines = [
+    ...holdLines(statuses),
+    ...readers.map((reader) => readerLine(reader, look.nowMs)),
+  ];
+  return [renderTable(headers, rows, look), ...lines.flatMap((line) => wrap(line, '  '))].join(
+    '\n',
+  );
+}
+
+function rowOf({ node, disk, raft, snapshots }: NodeStatus, nowMs: number): Cell[][] {
+  if (!disk) return [];
+  const held = snapshots?.held ?? [];
+  const newest = held.at(-1);
+  const bytes = held.reduce((sum, one) => sum + one.bytes, 0);
+  const copies =
+    newest === undefined
+      ? ['0', '-']
+      : [`${held.length}, ${sizeText(bytes)}`, duration(nowMs - Date.parse(newest.takenAt))];
+  const full = disk.fullInHours === null ? '-' : duration(disk.fullInHours * 3_600_000);
+  const sizes = [disk.mysqlBytes, disk.logBytes].map(sizeText);
+  return [[node, ...sizes, String(raft.firstIndex), ...copies, sizeText(disk.freeBytes), full]];
+}
+
+function holdLines(statuses: readonly NodeStatus[]): string[] {
+  return [...Map.groupBy(statuses, ({ snapshots }) => snapshots?.logHold?.by)].flatMap(
+    ([by, held]) =>
+      by === undefined
+        ? []
+        : [`The log of ${held.map(({ node }) => node).join(', ')} is held by ${by}.`],
+  );
+}
+
+function readerLine({ name, index, seenAt, provenAt }: ReaderPlace, nowMs: number): string {
+  const ago = (time: string): string => `${duration(nowMs - Date.parse(time))} ago`;
+  const seen = `The ${name} was at log index ${index} ${ago(seenAt)}`;
+  if (provenAt === undefined) return `${seen}.`;
+  return `${seen}; ${provenAt === null ? 'never proven restorable' : `last proven restorable ${ago(provenAt)}`}.`;
+}
