@@ -1,6 +1,9 @@
 import { OperationalError } from '../base/errors.ts';
 
-/** Codes of what keeps a backup or a restore from going on; each has a row in docs/errors.md. */
+/**
+ * Codes of what keeps a backup or a restore from going on; each has a row in
+ * docs/reference/errors.md.
+ */
 export type BackupErrorCode =
   | 'BACKUP_DAMAGED'
   | 'BACKUP_FOREIGN'

@@ -7,7 +7,7 @@ export interface OperationalErrorOptions {
 
 /**
  * An expected failure that the caller must act on. `code` is stable and documented in
- * docs/errors.md; messages are lower case, name the values, and say what to do.
+ * docs/reference/errors.md; messages are lower case, name the values, and say what to do.
  */
 export class OperationalError extends Error {
   override readonly name: string = 'OperationalError';

@@ -3,7 +3,7 @@ import { OperationalError } from './errors.ts';
 
 /**
  * Why a process ends of its own will, with the exit status of each. Statuses are stable: a
- * supervisor may act on them. Documented in docs/errors.md.
+ * supervisor may act on them. Documented in docs/reference/errors.md.
  */
 export const FatalReason = {
   CONFIG_INVALID: 10,

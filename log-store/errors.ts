@@ -2,7 +2,10 @@ import { codeOf, messageOf, OperationalError } from '../base/errors.ts';
 import { FatalError } from '../base/fatal.ts';
 import type { LogIndex } from '../raft/core/types.ts';
 
-/** Codes of this folder that are no reason to end the process; each has a row in docs/errors.md. */
+/**
+ * Codes of this folder that are no reason to end the process; each has a row in
+ * docs/reference/errors.md.
+ */
 export const LogStoreErrorCode = {
   compacted: 'LOG_STORE_COMPACTED',
   entryTooLarge: 'LOG_STORE_ENTRY_TOO_LARGE',

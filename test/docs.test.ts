@@ -1,4 +1,4 @@
-import { existsSync, globSync, readdirSync, readFileSync } from 'node:fs';
+import { existsSync, globSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { expect, test } from 'vitest';
 import { parse as parseYaml } from 'yaml';
@@ -19,10 +19,10 @@ const pages = globSync('**/*.md', {
 const codePattern =
   /'((?:PROXY|RAFT|LOG_STORE|MYSQL|ADMIN|BACKUP|RESTORE|DATA|CONFIG|DISK|BINLOG|PORT|SNAPSHOT|START|STOP|HISTORY|HOST|INVITATION)_[A-Z_]+)'/g;
 
-test('docs/errors.md has a row for every code that an operator or an application can meet', () => {
+test('docs/reference/errors.md has a row for every code that an operator or an application can meet', () => {
   const source = textOf(productFolders.flatMap(sourceFiles));
   const codes = namesOf(source, codePattern);
-  const listed = tableRows('docs/errors.md').flatMap(([first = '', second = '']) =>
+  const listed = tableRows('docs/reference/errors.md').flatMap(([first = '', second = '']) =>
     namesOf(/^\d+$/.test(first) ? second : first, /`([A-Z_]+)`/g),
   );
   expect(codes.length).toBeGreaterThan(50);
@@ -30,8 +30,10 @@ test('docs/errors.md has a row for every code that an operator or an application
   expect(listed.filter((code) => !source.includes(code))).toEqual([]);
 });
 
-test('docs/errors.md has the exit status of each reason to end', () => {
-  const rows = tableRows('docs/errors.md').filter(([status = '']) => Number(status) >= 10);
+test('docs/reference/errors.md has the exit status of each reason to end', () => {
+  const rows = tableRows('docs/reference/errors.md').filter(
+    ([status = '']) => Number(status) >= 10,
+  );
   expect(Object.fromEntries(rows.map(([status, code]) => [code, Number(status)]))).toEqual(
     Object.fromEntries(
       Object.entries(FatalReason).map(([code, status]) => [`\`${code}\``, status]),
@@ -39,13 +41,14 @@ test('docs/errors.md has the exit status of each reason to end', () => {
   );
 });
 
-test('docs/configuration.md has a whole node.yaml, and every field with its default', () => {
-  const [, example = ''] = /```yaml\n([\s\S]*?)```/.exec(read('docs/configuration.md')) ?? [];
+test('docs/reference/configuration.md has a whole node.yaml, and every field with its default', () => {
+  const [, example = ''] =
+    /```yaml\n([\s\S]*?)```/.exec(read('docs/reference/configuration.md')) ?? [];
   const given: { readonly members: readonly object[] } = parseYaml(example);
   expect(parseNodeConfig(given)).toMatchObject(given);
   const accounts = { clusterSecretFile: 'cluster.secret' };
   const config = fieldsOf(parseNodeConfig({ ...given, accounts }));
-  const listed = tableRows('docs/configuration.md')
+  const listed = tableRows('docs/reference/configuration.md')
     .filter(([field = '']) => /^`[a-z]/.test(field))
     .flatMap(([field = '', standard = '', meaning = '']) => {
       const names = namesOf(field, /`([\w.]+)(?:\[\])?`/g);
@@ -59,39 +62,32 @@ test('docs/configuration.md has a whole node.yaml, and every field with its defa
   expect(Object.keys(given.members[0] ?? {}).filter((name) => !members.includes(name))).toEqual([]);
 });
 
-test('every command has its page, with all of its options', () => {
-  const ownPages = ['check-history', 'import'];
-  const commands = Object.entries({
-    operate: 'cli/main.ts',
-    members: 'cli/member-commands.ts',
-    backup: 'cli/backup-commands.ts',
-  }).flatMap(([topic, file]) =>
+test('the manual names every command, on a page that has all of its options', () => {
+  const manual = pages.filter((page) => page.startsWith('docs/')).map(read);
+  const commands = sourceFiles('cli').flatMap((file) =>
     read(file)
       .split(/\.command\('/)
-      .slice(1)
-      .map((text) => ({ topic, text })),
+      .slice(1),
   );
-  const missing = commands.flatMap(({ topic, text }) => {
-    const name = text.slice(0, text.indexOf("'"));
-    const page = read(`docs/${ownPages.includes(name) ? name : topic}.md`);
-    const words = [
-      `binraft ${name === 'verify' ? 'backup verify' : name}`,
-      ...namesOf(text, /'(--[a-z-]+)/g),
-    ];
-    return words.filter((word) => !page.includes(word)).map((word) => `${name}: ${word}`);
-  });
+  const undocumented = commands
+    .map((text) => {
+      const name = text.slice(0, text.indexOf("'"));
+      const command = `binraft ${name === 'verify' ? 'backup verify' : name}`;
+      return [command, ...namesOf(text, /'(--[a-z-]+)/g)];
+    })
+    .filter((words) => !manual.some((page) => words.every((word) => page.includes(word))));
   expect(commands.length).toBeGreaterThan(5);
-  expect(missing).toEqual([]);
+  expect(undocumented).toEqual([]);
 });
 
-test('docs/check-history.md has every model', () => {
-  const listed = tableRows('docs/check-history.md').map(([name = '']) => name);
+test('docs/reference/check-history.md has every model', () => {
+  const listed = tableRows('docs/reference/check-history.md').map(([name = '']) => name);
   expect(modelNames.filter((name) => !listed.includes(`\`${name}\``))).toEqual([]);
 });
 
-test('docs/admin-port.md has every route and every metric, and none that is gone', () => {
-  const page = read('docs/admin-port.md');
-  const source = textOf(sourceFiles('admin'));
+test('docs/reference/admin-port.md has every route and every metric, and none that is gone', () => {
+  const page = read('docs/reference/admin-port.md');
+  const source = textOf(['admin', 'cluster'].flatMap(sourceFiles));
   const routes = namesOf(source, /'(\/[a-z-]+(?:\/[a-z-]+)?)'/g);
   const metrics = namesOf(source, /'(binraft_[a-z_]+)'/g);
   expect(namesOf(page, /`(?:GET|POST) (\/[a-z/-]+)`/g).sort()).toEqual(routes.sort());
@@ -100,11 +96,11 @@ test('docs/admin-port.md has every route and every metric, and none that is gone
   expect(metrics.length).toBeGreaterThan(15);
 });
 
-test('the table of the README leads to every page of docs/', () => {
-  const linked = tableRows('README.md').flatMap(([cell = '']) =>
-    namesOf(cell, /\]\(docs\/([^)#]+)\)/g),
+test('every page of docs/ is linked from the README or from the index of the manual', () => {
+  const linked = ['README.md', 'docs/README.md'].flatMap((index) =>
+    namesOf(read(index), /\]\(([^)#]+)/g).map((target) => join(dirname(index), target)),
   );
-  expect(linked.sort()).toEqual(readdirSync(`${root}docs`).sort());
+  expect(pages.filter((page) => page.startsWith('docs/') && !linked.includes(page))).toEqual([]);
 });
 
 test('the figures of the README are those of docs/performance.md', () => {

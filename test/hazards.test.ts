@@ -2,22 +2,26 @@ import { globSync, readFileSync } from 'node:fs';
 import { basename } from 'node:path';
 import { expect, test } from 'vitest';
 
-// What `docs/hazards.md` and `docs/mysql-facts.md` say is there, and what is cited is on the page.
+// What `docs/internals/hazards.md` and `docs/internals/mysql-facts.md` say is there, and what is
+// cited is on the page.
 
 const root = new URL('../', import.meta.url).pathname;
 const folders = '{admin,base,bench,cli,cluster,log-store,mysql-bridge,node,proxy,raft,test,tools}';
 const sources = globSync(`${folders}/**/*.ts`, { cwd: root });
-const hazards = readFileSync(`${root}docs/hazards.md`, 'utf8');
+const hazards = readFileSync(`${root}docs/internals/hazards.md`, 'utf8');
 
-test.each(['docs/hazards.md', 'docs/mysql-facts.md'])('%s names files that exist', (page) => {
-  const text = readFileSync(root + page, 'utf8');
-  const named = [...text.matchAll(/`(?:[\w-]+\/)*([\w.-]+\.ts)`/g)].map(([, name = '']) => name);
-  const existing = new Set(sources.map((path) => basename(path)));
-  expect(named.length).toBeGreaterThan(20);
-  expect(named.filter((name) => !existing.has(name))).toEqual([]);
-});
+test.each(['docs/internals/hazards.md', 'docs/internals/mysql-facts.md'])(
+  '%s names files that exist',
+  (page) => {
+    const text = readFileSync(root + page, 'utf8');
+    const named = [...text.matchAll(/`(?:[\w-]+\/)*([\w.-]+\.ts)`/g)].map(([, name = '']) => name);
+    const existing = new Set(sources.map((path) => basename(path)));
+    expect(named.length).toBeGreaterThan(20);
+    expect(named.filter((name) => !existing.has(name))).toEqual([]);
+  },
+);
 
-test('every hazard that a comment or the name of a test cites is in docs/hazards.md', () => {
+test('every hazard that a comment or the name of a test cites is in docs/internals/hazards.md', () => {
   const rows = new Set([...hazards.matchAll(/^\| ([A-Z]\d+) \|/gm)].map(([, id]) => id));
   const cited = sources.flatMap((path) => {
     const text = readFileSync(root + path, 'utf8');

@@ -182,7 +182,7 @@ export interface UnreachableMember {
 
 /** Why a node ended, as it told the others. */
 export interface LastWords {
-  /** A code of docs/errors.md, such as `PORT_TAKEN`. */
+  /** A code of docs/reference/errors.md, such as `PORT_TAKEN`. */
   readonly code: string;
   readonly message: string;
 }

@@ -2,7 +2,7 @@ import type { NodeFiles } from './node-status.ts';
 
 /**
  * What can be wrong with a cluster, as far as `binraft status` tells it apart. Each has a heading
- * in `docs/status.md`.
+ * in `docs/operating/status.md`.
  */
 export const problemCodes = [
   'two-leaders',
@@ -107,7 +107,8 @@ const remedies: Readonly<Record<ProblemCode, Remedy>> = {
     command: restart,
   },
   'secret-change': {
-    advice: 'Go on as docs/operate.md says under "Change the cluster secret". What there is:',
+    advice:
+      'Go on as docs/operating/operate.md says under "Change the cluster secret". What there is:',
     command: ({ files }) => `ls -l ${wordOf(files?.clusterSecret ?? 'cluster.secret')}*`,
   },
   'disk-full': {
@@ -135,11 +136,11 @@ const remedies: Readonly<Record<ProblemCode, Remedy>> = {
     command: readServerLog,
   },
   'nodes-differ': {
-    advice: 'Read docs/check.md before you decide which is right. To compare again:',
+    advice: 'Read docs/operating/check.md before you decide which is right. To compare again:',
     command: ask('check'),
   },
   'not-compared': {
-    advice: 'Nobody knows whether it is equal: see docs/check.md. To try again:',
+    advice: 'Nobody knows whether it is equal: see docs/operating/check.md. To try again:',
     command: ask('check'),
   },
   'no-app-account': {
@@ -152,7 +153,7 @@ const remedies: Readonly<Record<ProblemCode, Remedy>> = {
   },
   'account-hosts': {
     advice:
-      "Rename those that are used: 'localhost' to '127.0.0.1', others to a network that has the nodes, too (docs/sql.md). Then look again:",
+      "Rename those that are used: 'localhost' to '127.0.0.1', others to a network that has the nodes, too (docs/developing/sql.md). Then look again:",
     command: ask('status'),
   },
   'not-admitted': {
@@ -173,7 +174,7 @@ const remedies: Readonly<Record<ProblemCode, Remedy>> = {
   },
   removed: { advice: 'It serves nobody and may be ended:', command: restart },
   'stands-still': {
-    advice: 'Read what its MySQL said, and docs/status.md:',
+    advice: 'Read what its MySQL said, and docs/operating/status.md:',
     command: readServerLog,
   },
   other: { advice: 'Read what its MySQL said:', command: readServerLog },

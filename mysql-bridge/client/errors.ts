@@ -3,7 +3,7 @@ import type { ErrPacket } from '../protocol/err-packet.ts';
 
 /**
  * Codes of what can end or fail on a connection of our own to a MySQL server; each has a row in
- * docs/errors.md.
+ * docs/reference/errors.md.
  */
 export type MySqlConnectionErrorCode =
   | 'MYSQL_ACCESS_DENIED'

@@ -1,6 +1,9 @@
 import { OperationalError } from '../../base/errors.ts';
 
-/** Codes of what can keep the ledger from knowing the log; each has a row in docs/errors.md. */
+/**
+ * Codes of what can keep the ledger from knowing the log; each has a row in
+ * docs/reference/errors.md.
+ */
 export type LedgerErrorCode =
   /** Closed, or ended by an earlier failure, which is the cause. */
   | 'MYSQL_LEDGER_STOPPED'

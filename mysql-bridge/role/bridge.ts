@@ -194,7 +194,7 @@ export class Bridge {
 
   /**
    * Stops the server and everything around it. Politely only if it was made read-only with nothing
-   * un-acked: a polite stop commits what waits for its ack (docs/mysql-facts.md).
+   * un-acked: a polite stop commits what waits for its ack (docs/internals/mysql-facts.md).
    */
   async close(): Promise<void> {
     if (this.#isClosed) return;

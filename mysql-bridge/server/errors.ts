@@ -2,7 +2,7 @@ import { OperationalError } from '../../base/errors.ts';
 
 /**
  * Codes of what can go wrong with the server process and its statements; each has a row in
- * docs/errors.md.
+ * docs/reference/errors.md.
  */
 export type MySqlServerErrorCode =
   | 'MYSQL_ACCESS_DENIED'

@@ -54,7 +54,7 @@ export interface MySqlExit {
 /**
  * One mysqld, a child process of this node. It knows nothing of Raft and never restarts by itself:
  * the role machine decides, because the log decides, then the database starts
- * (docs/mysql-facts.md).
+ * (docs/internals/mysql-facts.md).
  */
 export interface MySqlServer {
   readonly state: MySqlServerState;

@@ -10,8 +10,8 @@ export interface ServerExtras {
 
 /**
  * What MySQL ships, does the same wherever it is loaded, and keeps nothing that the log does not
- * carry. All of it may be asked for in the settings of a node; docs/same-on-all-nodes.md says what
- * for.
+ * carry. All of it may be asked for in the settings of a node; docs/concepts/replica-consistency.md
+ * says what for.
  */
 const allowedPlugins: readonly string[] = ['ddl_rewriter', 'mysql_no_login'];
 export const allowedComponents: readonly string[] = [

@@ -35,7 +35,7 @@ export interface EntryId {
   readonly index: LogIndex;
 }
 
-/** Raft roles; MySQL's are primary and replica (docs/glossary.md). */
+/** Raft roles; MySQL's are primary and replica (docs/reference/glossary.md). */
 export type Role = 'follower' | 'pre-candidate' | 'candidate' | 'leader';
 
 /**

@@ -11,13 +11,13 @@ export const knownDifferences: readonly KnownDifference[] = [
     check: 'passwords',
     plain: /Access denied for user 'client'@'localhost'/,
     cluster: /Access denied for user 'client'@'127\.0\.0\.1'/,
-    reason: 'no names are looked up for addresses (docs/sql.md)',
+    reason: 'no names are looked up for addresses (docs/developing/sql.md)',
   },
   {
     check: 'log-in',
     plain: /web@localhost/,
     cluster: /web@#/,
-    reason: 'no names are looked up for addresses (docs/sql.md)',
+    reason: 'no names are looked up for addresses (docs/developing/sql.md)',
   },
   {
     check: 'transfer',

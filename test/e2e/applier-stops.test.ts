@@ -142,7 +142,7 @@ test('a server that was built anew and stops again keeps its data, restarts incl
     return status.pid !== rebuilt.pid && hasStopped ? status.mysql : null;
   }, 'it stops there in its next life too');
 
-  expect(rebuilt.mysql.complaints.join()).toContain('docs/standstill.md');
+  expect(rebuilt.mysql.complaints.join()).toContain('docs/operating/replication-stopped.md');
   expect(waiting.standstill).toMatchObject({ number: 1146, kind: 'data', isReplayed: false });
   expect(again.standstill).toMatchObject({ number: 1146, isReplayed: true });
   expect(nodesSetAside()).toEqual([rebuilt.node]);
@@ -169,7 +169,7 @@ test('while no follower can apply the log nobody takes writes but the old leader
   expect(successor.mysql.complaints.join()).toContain('cannot apply');
   expect(again.node).toBe(leader.node);
 
-  // As docs/standstill.md says.
+  // As docs/operating/replication-stopped.md says.
   await cluster.stop();
   for (const id of others) copyData(cluster.node(leader.node), cluster.node(id));
   await cluster.up();

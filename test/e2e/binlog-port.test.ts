@@ -151,7 +151,8 @@ test('with mysql.statistics a monitor finds what was done to a table', async () 
 });
 
 /**
- * `mysqlbinlog` names every transaction of the cluster once, by the command of docs/binlog-port.md.
+ * `mysqlbinlog` names every transaction of the cluster once, by the command of
+ * docs/developing/binlog-port.md.
  */
 async function readsWholeLog(node: TestNode, executed: string): Promise<void> {
   const [program = '', ...args] = (await testInstallation()).mysqlbinlogCommand ?? [];

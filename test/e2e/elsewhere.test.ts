@@ -3,9 +3,12 @@ import { fileURLToPath } from 'node:url';
 import { expect, test } from 'vitest';
 import { runInOwnNetwork } from '../support/own-network.ts';
 
-/** Of the table in docs/configuration.md, by the names of its first column. */
+/** Of the table in docs/reference/configuration.md, by the names of its first column. */
 function promises(): ReadonlyMap<string, string> {
-  const page = readFileSync(new URL('../../docs/configuration.md', import.meta.url), 'utf8');
+  const page = readFileSync(
+    new URL('../../docs/reference/configuration.md', import.meta.url),
+    'utf8',
+  );
   const [, section = ''] = page.split('## What another host gets without a password');
   const rows = [...section.matchAll(/^\| (.+?) \| (.+) \|$/gm)];
   return new Map(
@@ -15,7 +18,7 @@ function promises(): ReadonlyMap<string, string> {
   );
 }
 
-test('another host gets from each port what docs/configuration.md says', () => {
+test('another host gets from each port what docs/reference/configuration.md says', () => {
   const program = fileURLToPath(new URL('elsewhere.ts', import.meta.url));
   const said = runInOwnNetwork(program, []);
   const answers = new Map(

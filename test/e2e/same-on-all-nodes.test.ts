@@ -6,9 +6,9 @@ import { basePortOf } from '../support/cluster-ports.ts';
 import { connectRoot } from '../support/root-connection.ts';
 import { triedSessionVariables } from '../support/session-variables.ts';
 
-// What the binlog does not carry, each row of docs/same-on-all-nodes.md: all nodes do the same, or
-// the statement is refused. One cluster runs all rows, each in a schema of its own, and is compared
-// once.
+// What the binlog does not carry, each row of docs/concepts/replica-consistency.md: all nodes do
+// the same, or the statement is refused. One cluster runs all rows, each in a schema of its own,
+// and is compared once.
 
 interface Row {
   readonly name: string;

@@ -159,7 +159,7 @@ test('a dump of everything comes in, and the cluster lives, after a restart too'
   const administrator = { user: 'administrator', password };
   const asMade = await load(leader, file, { as: administrator });
   expect(asMade.output).toContain('ERROR 1227');
-  // As docs/sql.md says.
+  // As docs/developing/sql.md says.
   execFileSync('sed', ['-i', '-E', '/^INSERT /!s/DEFINER=`[^`]+`@`[^`]+`//', file]);
   const loading = await load(leader, file, { args: ['--show-warnings'], as: administrator });
 

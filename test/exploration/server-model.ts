@@ -14,9 +14,9 @@ import {
 } from './node-state.ts';
 import type { NodeStep } from './node-step.ts';
 
-// A mysqld small enough to explore, as docs/mysql-facts.md says that MySQL 9.7 behaves: a binlog
-// that is synced before the engine commits, a wait between the two, and a recovery that commits
-// whatever the binlog holds.
+// A mysqld small enough to explore, as docs/internals/mysql-facts.md says that MySQL 9.7 behaves: a
+// binlog that is synced before the engine commits, a wait between the two, and a recovery that
+// commits whatever the binlog holds.
 
 /**
  * The next GTID of a server: one above all that it has executed or that waits. A cut makes it give

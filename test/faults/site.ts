@@ -46,8 +46,8 @@ export interface FaultSite extends AsyncDisposable {
    */
   readonly givenUp: readonly string[];
   /**
-   * Why each life of the node's sidecar so far ended, oldest first: a code of docs/errors.md where
-   * it gave one.
+   * Why each life of the node's sidecar so far ended, oldest first: a code of
+   * docs/reference/errors.md where it gave one.
    */
   exits(id: string): readonly string[];
   /** Stops a node, as an operator would, whatever its supervisor is about to do. */

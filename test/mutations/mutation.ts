@@ -15,7 +15,7 @@ export interface Emphasis {
 /** One safety rule taken out of the code that the simulation runs. */
 export interface Mutation {
   readonly id: string;
-  /** As docs/hazards.md names it: R8, G2, I11 … */
+  /** As docs/internals/hazards.md names it: R8, G2, I11 … */
   readonly rule: string;
   /** What the code now does wrong, in a sentence. */
   readonly breaks: string;

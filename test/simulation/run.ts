@@ -8,7 +8,7 @@ import { shrink } from './shrink.ts';
 import type { Task } from './worker.ts';
 import { type TaskResult, WorkerPool } from './worker-pool.ts';
 
-// npm run simulate -- --help; docs/testing.md says how to read what it prints.
+// npm run simulate -- --help; docs/internals/testing.md says how to read what it prints.
 
 const usage = `npm run simulate -- [options]
   --seeds N         how many seeds (default 100; 1 with --seed)

@@ -1,7 +1,7 @@
 /**
  * Session variables of MySQL up to 9.7 of which is known what a change of tables does elsewhere
- * while they are set. One that is not here needs a look, and a row in docs/same-on-all-nodes.md if
- * it makes a difference that the binlog does not tell of.
+ * while they are set. One that is not here needs a look, and a row in
+ * docs/concepts/replica-consistency.md if it makes a difference that the binlog does not tell of.
  */
 export const triedSessionVariables: ReadonlySet<string> = new Set(
   `

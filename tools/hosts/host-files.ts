@@ -7,7 +7,7 @@ import { makeFolder } from '../../base/make-folder.ts';
 import { isClaimed } from '../../node/directory/data-folder.ts';
 import { accountFiles, dataFolder, type HostSettings } from './host-settings.ts';
 
-const head = '# Every field: docs/configuration.md\n';
+const head = '# Every field: docs/reference/configuration.md\n';
 
 /** FatalError CONFIG_INVALID when this host has files of a node: they are never replaced. */
 export function checkNoHostFiles(configFile: string): void {

@@ -314,7 +314,7 @@ export class RoleMachine {
   /**
    * The order matters: first no response leaves, then no ack is sent, then leadership goes to
    * somebody who can serve, and the server is killed, never stopped politely: a polite stop commits
-   * what waits for its ack (docs/mysql-facts.md).
+   * what waits for its ack (docs/internals/mysql-facts.md).
    */
   #fence(reason: string): void {
     const wasWritable = writableTerm(this.#state) !== null;

@@ -31,7 +31,7 @@ function remedyText(standstill: Standstill, waitsFor: string | null): string {
       return `${keeps}. The primary has a plug-in, component or setting that this server lacks: give it the same, and it goes on within a minute`;
     case 'data':
       if (standstill.isReplayed) {
-        return `${keeps}. It was built anew from the log and stopped here again: copy the data of a node that has this transaction, as docs/standstill.md says`;
+        return `${keeps}. It was built anew from the log and stopped here again: copy the data of a node that has this transaction, as docs/operating/replication-stopped.md says`;
       }
       return waitsFor === null
         ? 'It tries again, and is built anew from the log if that does not help'

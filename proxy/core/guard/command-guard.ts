@@ -34,7 +34,7 @@ export interface ToldError {
 
 /** At most 128 characters, as SIGNAL takes no more. */
 const leftOutText =
-  'binraft left a statement of this dump out: system tables and accounts of nodes stay as they are (docs/sql.md)';
+  'binraft left a statement of this dump out: system tables and accounts of nodes stay as they are (docs/developing/sql.md)';
 
 /** Longer statements are sent as they are. */
 const writtenBytesMax = 16 * 1024;

@@ -14,7 +14,7 @@ interface FixedRule {
 const ownLog = {
   code: 'PROXY_STATEMENT_REFUSED',
   reason: 'the servers of a cluster follow its own log and nothing else',
-  instead: "another server's data comes in as a dump (docs/sql.md)",
+  instead: "another server's data comes in as a dump (docs/developing/sql.md)",
 } as const;
 const numbering = {
   code: 'PROXY_STATEMENT_REFUSED',
@@ -59,7 +59,7 @@ export const fixedRules: readonly FixedRule[] = [
   {
     begins: 'install|uninstall plugin|component',
     ...everywhere,
-    instead: 'docs/sql.md tells what all servers load, and how',
+    instead: 'docs/developing/sql.md tells what all servers load, and how',
   },
   {
     begins: 'create|alter|drop server|resource',

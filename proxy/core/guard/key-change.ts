@@ -27,7 +27,7 @@ const form = new RegExp(
 );
 
 export const unorderedRowsText =
-  'its rows have no order that all nodes share, so each would number them differently; create a new table with that column, copy the rows with INSERT … SELECT, and rename it (docs/same-on-all-nodes.md)';
+  'its rows have no order that all nodes share, so each would number them differently; create a new table with that column, copy the rows with INSERT … SELECT, and rename it (docs/concepts/replica-consistency.md)';
 
 const opening = new RegExp(`^${lead}(?:ALTER|SET)\\b`, 'i');
 

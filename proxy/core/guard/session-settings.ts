@@ -7,8 +7,8 @@
  * values that do no harm, in lower case and without quotes (DEFAULT always is one: it is what all
  * servers are configured with); `reason` and `instead` are told to whoever sets it, as in "SET
  * default_week_format is refused: REASON; INSTEAD".
- * `test/proxy/core/guard/statement-guard.test.ts` checks the rows; docs/sql.md lists them for
- * users.
+ * `test/proxy/core/guard/statement-guard.test.ts` checks the rows; docs/developing/sql.md lists
+ * them for users.
  */
 export interface SessionSetting {
   readonly name: string;

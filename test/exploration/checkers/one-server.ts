@@ -1,6 +1,9 @@
 import type { Checker } from './checker.ts';
 
-/** The log decides, then the database starts (docs/mysql-facts.md). One mysqld per data folder. */
+/**
+ * The log decides, then the database starts (docs/internals/mysql-facts.md). One mysqld per data
+ * folder.
+ */
 export const oneServer: Checker = {
   property: 'one server',
   onEvent: (event) =>

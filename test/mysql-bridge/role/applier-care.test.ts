@@ -83,7 +83,7 @@ test('a difference of data is cured by one rebuild, when its turn has come, and 
   expect(rebuilds).toEqual(['rebuild']);
   expect([...again, ...world.calls.taken()]).not.toContain('rebuild');
   expect(standstill).toMatchObject({ gtid, isReplayed: true });
-  expect(complaints.join()).toContain('docs/standstill.md');
+  expect(complaints.join()).toContain('docs/operating/replication-stopped.md');
 });
 
 test('a leader that cannot apply the log makes way for a member that has more of it, and else stays', async () => {

@@ -17,8 +17,8 @@ interface Unlogged {
 /**
  * H10: a server that wrote without its binlog never serves for long: its sidecar condemns it,
  * unless the server or the sidecar dies before it looks. Then nothing knows of it any more, as
- * docs/sql.md says; here an operator does, and takes its data away. G8 holds all servers against
- * the log in the end, so what nobody took away is found.
+ * docs/developing/sql.md says; here an operator does, and takes its data away. G8 holds all servers
+ * against the log in the end, so what nobody took away is found.
  */
 export class UnloggedChecker {
   readonly #simulation: Simulation;

@@ -15,9 +15,9 @@ interface ApplierFaultContext {
 
 /**
  * What keeps a server from applying the log while everything else works: people who read and do
- * not go away (docs/failover.md), and statements that the primary took and another server cannot
- * (docs/standstill.md). One server at a time: when no server but one has a transaction, the cluster
- * waits for that one, and says so.
+ * not go away (docs/concepts/failover.md), and statements that the primary took and another server
+ * cannot (docs/operating/replication-stopped.md). One server at a time: when no server but one has
+ * a transaction, the cluster waits for that one, and says so.
  */
 const faultsByKind: FaultTable<ApplierFaultContext> = {
   'endless-reader': readForEver,

@@ -105,7 +105,7 @@ function mistakenList(
 function copyFolder(context: FolderFaultContext): void {
   const { cluster, machine, forUs } = context;
   if (machine.isWitness || !machine.isWhole) return;
-  // Only an operator knows of such a write once its server has ended (docs/sql.md).
+  // Only an operator knows of such a write once its server has ended (docs/developing/sql.md).
   if (machine.mysqld.program?.disk.engine.current('schema', 'unlogged')) return;
   cluster.hold(machine, 'its folder is copied');
   const isCopied = machine.copyFolder();
@@ -133,8 +133,9 @@ function putBack({ cluster, machine, count }: FolderFaultContext): void {
 }
 
 /**
- * Nobody notices an old copy when the leader that counted on it is gone (docs/operate.md), so
- * everybody else must have what is forgotten, and nobody may still ask for a vote that was given.
+ * Nobody notices an old copy when the leader that counted on it is gone
+ * (docs/operating/operate.md), so everybody else must have what is forgotten, and nobody may still
+ * ask for a vote that was given.
  */
 function mayForget(cluster: SimCluster, machine: Machine): boolean {
   const { entries, hardState } = machine.disk.content;

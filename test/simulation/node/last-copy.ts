@@ -77,7 +77,8 @@ export class LastCopy {
         !shelf.damaged.includes(note) &&
         note.index >= firstIndex - 1 &&
         this.#isTrusted(note, wrong);
-      // The last server that runs is never given up (docs/standstill.md): another must begin anew.
+      // The last server that runs is never given up (docs/operating/replication-stopped.md):
+      // another must begin anew.
       if (wrong.includes(machine))
         return shelf.held.some((note) => isSound(note) && note.index >= logStart - 1);
       // A whole log is compacted as soon as there is a snapshot, sound or not.

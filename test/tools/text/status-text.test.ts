@@ -55,8 +55,8 @@ test('a problem is a cause and the next command, within 80 columns', () => {
     expect(line.length).toBeLessThanOrEqual(80);
 });
 
-test('docs/status.md has a heading for each problem', () => {
-  const page = readFileSync(new URL('../../../docs/status.md', import.meta.url), 'utf8');
+test('docs/operating/status.md has a heading for each problem', () => {
+  const page = readFileSync(new URL('../../../docs/operating/status.md', import.meta.url), 'utf8');
   const headings = [...page.matchAll(/^### `([a-z-]+)`/gm)].map(([, code]) => code);
   expect(headings.sort()).toEqual([...problemCodes].sort());
 });

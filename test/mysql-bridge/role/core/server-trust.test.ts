@@ -11,7 +11,8 @@ import {
   type Trust,
 } from '../../../../mysql-bridge/role/core/server-trust.ts';
 
-// Each rule once: what was seen of a server, and what follows. Names are of docs/hazards.md.
+// Each rule once: what was seen of a server, and what follows. Names are of
+// docs/internals/hazards.md.
 
 const off = { text: 'SET sql_log_bin = 0', program: null, account: 'root@localhost', at: null };
 const offText =

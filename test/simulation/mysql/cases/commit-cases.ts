@@ -7,7 +7,8 @@ import {
   words,
 } from './mysql-under-test.ts';
 
-// What waits while a transaction waits for its ack, and what releases it (docs/mysql-facts.md).
+// What waits while a transaction waits for its ack, and what releases it
+// (docs/internals/mysql-facts.md).
 
 export const commitCases: readonly ModelCase[] = [
   {

@@ -7,7 +7,8 @@ import {
   words,
 } from './mysql-under-test.ts';
 
-// The end of a server, and its next start (docs/mysql-facts.md; HAZARDS G2, G3, H2, H3, H5).
+// The end of a server, and its next start (docs/internals/mysql-facts.md; HAZARDS G2, G3, H2, H3,
+// H5).
 
 export const crashCases: readonly ModelCase[] = [
   {

@@ -1,7 +1,7 @@
 import { type ModelCase, say, words } from './mysql-under-test.ts';
 
-// A server that follows (docs/mysql-facts.md). Its source commits what a simulated server wrote, so
-// a real one reads the model's own bytes.
+// A server that follows (docs/internals/mysql-facts.md). Its source commits what a simulated server
+// wrote, so a real one reads the model's own bytes.
 
 const readOnly = { kind: 'set-global', settings: { superReadOnly: true } } as const;
 export const replicaCases: readonly ModelCase[] = [

@@ -11,7 +11,7 @@ import {
   words,
 } from './mysql-under-test.ts';
 
-// Turning a server read-only, and what turns semisync off (docs/mysql-facts.md).
+// Turning a server read-only, and what turns semisync off (docs/internals/mysql-facts.md).
 
 const readOnly = { kind: 'set-global', settings: { superReadOnly: true } } as const;
 const writable = { kind: 'set-global', settings: { readOnly: false } } as const;
