@@ -76,9 +76,6 @@ const all: readonly RequiredSetting[] = [
     allowed: 'ON or DETECT_AND_RECOVER',
   },
   exactly('innodb_force_recovery', '0'),
-  // Rows without a key would have another order on each server, and a column that numbers them
-  // other numbers.
-  exactly('sql_generate_invisible_primary_key', 'ON', { since: '8.0.30' }),
   exactly('default_storage_engine', 'InnoDB'),
   exactly('default_tmp_storage_engine', 'InnoDB'),
   {

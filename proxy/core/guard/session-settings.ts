@@ -40,12 +40,6 @@ export const sessionSettings: readonly SessionSetting[] = [
     instead: 'name the mode in the call, as in WEEK(day, 3)',
   },
   {
-    name: 'sql_generate_invisible_primary_key',
-    allowed: on,
-    reason: 'rows of a table without a key have another order on each node',
-    instead: 'leave that line out; the key is invisible, and dumps do not have it',
-  },
-  {
     name: 'innodb_ft_enable_stopword',
     allowed: on,
     reason: 'other nodes would fill a FULLTEXT index with other words',

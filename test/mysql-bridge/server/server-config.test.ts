@@ -101,7 +101,6 @@ test.each([
   ['plugin_load_add', 'evil.so'],
   ['plugin-load', 'mysql_no_login.so;group_replication.so'],
   ['init-slave', 'SET GLOBAL a = 1'],
-  ['sql_generate_invisible_primary_key', 'OFF'],
   ['slave_max_allowed_packet', '1M'],
   ['bad name', '1'],
   ['a\nb', '1'],
