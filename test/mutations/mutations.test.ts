@@ -64,6 +64,24 @@ test('a text that stands nowhere, or twice, is refused rather than left out', ()
   expect(() => withEdits(edit.find.repeat(2), [edit], 'a.ts')).toThrow('a.ts has 2 places');
 });
 
+test('a text is found after its line has been wrapped, indented or commented', () => {
+  const edit = { find: 'if (isDue(a, b)) send([a, b]);', replace: 'skip();' };
+  const wrapped = `{
+    if (
+      // Why.
+      isDue(a, /* or */ b)
+    )
+      send([
+        a,
+        b,
+      ]);
+  }`;
+  expect(withEdits(wrapped, [edit], 'a.ts')).toBe('{\n    skip();\n  }');
+  const joined = { find: 'send([\n  a,\n  b, // Why.\n]);', replace: 'skip();' };
+  expect(withEdits(edit.find, [joined], 'a.ts')).toBe('if (isDue(a, b)) skip();');
+  expect(() => withEdits('if (isDue(a, bb)) send([a, b]);', [edit], 'a.ts')).toThrow('0 places');
+});
+
 test('no two mutations have one name', () => {
   const ids = mutations.map(({ id }) => id);
   expect(new Set(ids).size).toBe(ids.length);

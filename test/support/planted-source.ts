@@ -4,7 +4,10 @@ import { fileURLToPath } from 'node:url';
 // Bugs and waits that a test plants into the product. The product is not told: its sources change
 // on their way from the disk.
 
-/** A change of a source text: `find` must stand in it exactly once. */
+/**
+ * A change of a source text. `find` must occur in it exactly once; line breaks, indentation,
+ * comments and trailing commas may differ.
+ */
 export interface TextEdit {
   readonly find: string;
   readonly replace: string;
@@ -23,12 +26,29 @@ const root = fileURLToPath(new URL('../../', import.meta.url));
  */
 export function withEdits(source: string, edits: readonly TextEdit[], file: string): string {
   return edits.reduce((text, { find, replace }) => {
-    const parts = text.split(find);
+    const parts = text.split(inAnyLayout(find));
     if (parts.length !== 2) {
       throw new Error(`${file} has ${parts.length - 1} places that read ${JSON.stringify(find)}`);
     }
     return parts.join(replace);
   }, source);
+}
+
+const comment = String.raw`//[^\n]*(?:\n|$)|/\*(?:[^*]|\*(?!/))*\*/`;
+const gap = String.raw`(?:\s|${comment})*`;
+const commentOrToken = new RegExp(String.raw`${comment}|(\w+|\S)`, 'g');
+
+/** Matches the tokens of `code`, however a formatter has laid them out. */
+function inAnyLayout(code: string): RegExp {
+  const tokens = [...code.matchAll(commentOrToken)].flatMap(([, token]) => token ?? []);
+  const isCloser = (token = ''): boolean => /^[)\]}]$/.test(token);
+  const patterns = tokens
+    .filter((token, at) => token !== ',' || !isCloser(tokens[at + 1]))
+    .map((token, at) => {
+      if (/^\w/.test(token)) return String.raw`\b${token}\b`;
+      return at > 0 && isCloser(token) ? `(?:,${gap})?\\${token}` : `\\${token}`;
+    });
+  return new RegExp(patterns.join(gap));
 }
 
 /**
