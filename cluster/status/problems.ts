@@ -107,8 +107,7 @@ const remedies: Readonly<Record<ProblemCode, Remedy>> = {
     command: restart,
   },
   'secret-change': {
-    advice:
-      'Go on as docs/operating/operate.md says under "Change the cluster secret". What there is:',
+    advice: 'Continue with docs/operating/cluster-secret.md. To list the secret files:',
     command: ({ files }) => `ls -l ${wordOf(files?.clusterSecret ?? 'cluster.secret')}*`,
   },
   'disk-full': {

@@ -127,7 +127,7 @@ export class LoneNodes implements AsyncDisposable {
     await eventually(async () => (left.every(isDead) ? true : null), `all of ${id} is gone`);
   }
 
-  /** Moves all away but the settings, as docs/operating/operate.md says. */
+  /** Moves all away but the settings, as docs/operating/rebuild-node.md says. */
   empty(id: string): void {
     for (const name of readdirSync(this.folder(id))) {
       if (name !== 'node.yaml') rmSync(join(this.folder(id), name), { recursive: true });

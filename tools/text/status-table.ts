@@ -1,28 +1,29 @@
 import { waitingRole } from '../../cluster/status/cluster-summary.ts';
 import type { ClusterStatus, MemberStatus, NodeStatus } from '../../cluster/status/node-status.ts';
+import { releaseOf } from '../../cluster/status/release.ts';
 import { type Cell, renderTable } from './table.ts';
 
 interface Column {
   readonly header: string;
   readonly cell: (status: NodeStatus, nowMs: number) => Cell;
-  /** Left out where the table is too wide for a terminal: the highest first. */
-  readonly spare: number;
+  /** Columns are dropped from a table that is too wide, the highest rank first; 0 always stays. */
+  readonly dropRank: number;
 }
 
 const columns: readonly Column[] = [
-  { header: 'raft', spare: 0, cell: raftCell },
-  { header: 'term', spare: 1, cell: ({ raft }) => String(raft.term) },
-  { header: 'commit', spare: 2, cell: ({ raft }) => String(raft.commitIndex) },
-  { header: 'applied', spare: 4, cell: ({ mysql }) => String(mysql.appliedIndex) },
-  { header: 'behind', spare: 0, cell: ({ mysql }) => String(mysql.entriesBehind) },
+  { header: 'raft', dropRank: 0, cell: raftCell },
+  { header: 'term', dropRank: 2, cell: ({ raft }) => String(raft.term) },
+  { header: 'commit', dropRank: 3, cell: ({ raft }) => String(raft.commitIndex) },
+  { header: 'applied', dropRank: 5, cell: ({ mysql }) => String(mysql.appliedIndex) },
+  { header: 'behind', dropRank: 0, cell: ({ mysql }) => String(mysql.entriesBehind) },
   {
     header: 'mysql',
-    spare: 0,
+    dropRank: 0,
     cell: ({ mysql: { role } }) => (role === 'primary' ? { text: role, style: 'green' } : role),
   },
   {
     header: 'health',
-    spare: 0,
+    dropRank: 0,
     cell: ({ mysql: { health } }) => ({
       text: health,
       style: health === 'ok' ? 'green' : 'yellow',
@@ -30,13 +31,14 @@ const columns: readonly Column[] = [
   },
   {
     header: 'since',
-    spare: 3,
+    dropRank: 4,
     cell: ({ mysql }, nowMs) => duration(nowMs - Date.parse(mysql.since)),
   },
+  { header: 'version', dropRank: 1, cell: releaseOf },
 ];
 
 const widthMax = 80;
-const spareMax = 4;
+const dropRankMax = 5;
 
 /**
  * The cluster as one table, newest knowledge of each node. What does not fit into a terminal is
@@ -55,8 +57,8 @@ export function renderStatus(
       .split('\n')
       .every((line) => line.length <= widthMax);
   let left = columns;
-  for (let spare = spareMax; spare > 0 && !isFitting(left); spare -= 1) {
-    left = left.filter((column) => column.spare < spare);
+  for (let dropRank = dropRankMax; dropRank > 0 && !isFitting(left); dropRank -= 1) {
+    left = left.filter((column) => column.dropRank < dropRank);
   }
   return render(left, options.colours);
 }

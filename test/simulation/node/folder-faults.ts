@@ -134,8 +134,8 @@ function putBack({ cluster, machine, count }: FolderFaultContext): void {
 
 /**
  * Nobody notices an old copy when the leader that counted on it is gone
- * (docs/operating/operate.md), so everybody else must have what is forgotten, and nobody may still
- * ask for a vote that was given.
+ * (docs/operating/rebuild-node.md), so everybody else must have what is forgotten, and nobody may
+ * still ask for a vote that was given.
  */
 function mayForget(cluster: SimCluster, machine: Machine): boolean {
   const { entries, hardState } = machine.disk.content;

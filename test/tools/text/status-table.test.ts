@@ -32,10 +32,10 @@ const cluster: ClusterStatus = {
 
 test('the table lines up', () => {
   expect(renderStatus(cluster, { colours: false, nowMs }).split('\n')).toEqual([
-    'node  raft         term  commit  applied  behind  mysql    health    since',
-    'n1    leader          3  120000        7       1  primary  ok         90 s',
-    'n2    follower        3       8        7       1  joining  starting   90 s',
-    'n3    unreachable     -       -        -       -  -        -             -',
+    'node  raft         term  commit  behind  mysql    health    since  version',
+    'n1    leader          3  120000       1  primary  ok         90 s  0.0.0',
+    'n2    follower        3       8       1  joining  starting   90 s  0.0.0',
+    'n3    unreachable     -       -       -  -        -             -  -',
   ]);
 });
 
@@ -49,6 +49,24 @@ test('what does not fit into a terminal is left out, whatever names and numbers 
   const lines = renderStatus({ askedNode: 'n1', nodes }, { colours: false, nowMs }).split('\n');
   expect(lines[0]).toMatch(/^node +raft +behind +mysql +health$/);
   for (const line of lines) expect(line.length).toBeLessThanOrEqual(80);
+});
+
+test('each node shows its release, also the two that both report 0.1.0', () => {
+  const { problems: _problems, isTlsRequired: _isTlsRequired, ...oldest } = nodeStatus();
+  const nodes = [
+    { ...oldest, version: '0.1.0' },
+    { ...oldest, version: '0.1.0', problems: [], isTlsRequired: false },
+    { ...oldest, version: '0.1.0', problems: [] },
+    { ...oldest, version: '0.2.0', problems: [], isTlsRequired: true },
+  ].map((status) => ({ kind: 'reached' as const, id: status.node, status }));
+  const lines = renderStatus({ askedNode: 'n1', nodes }, { colours: false, nowMs }).split('\n');
+  expect(lines.map((line) => line.split(' ').at(-1))).toEqual([
+    'version',
+    '0.1.0a',
+    '0.1.0b',
+    '0.1.0b',
+    '0.2.0',
+  ]);
 });
 
 test('a follower that is no voter is called by what it is', () => {
