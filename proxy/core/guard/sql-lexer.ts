@@ -15,6 +15,9 @@ export interface SqlToken {
   readonly text: string;
 }
 
+/** `start` and `end` are byte offsets in the whole text, and include the token's quotes. */
+type TokenListener = (token: SqlToken, start: number, end: number) => void;
+
 /** Where the lexer stands between two bytes. */
 type Place =
   | 'code'
@@ -72,7 +75,11 @@ export class SqlLexer {
   isSkipping = false;
   /** Off under NO_BACKSLASH_ESCAPES. */
   hasEscapes = true;
-  readonly #onToken: (token: SqlToken) => void;
+  readonly #onToken: TokenListener;
+  /** Bytes of the text that came before the current `push`. */
+  #offset = 0;
+  /** Offset of the current token. */
+  #start = 0;
   #place: Place = 'code';
   #quote = 0;
   #text = '';
@@ -80,19 +87,25 @@ export class SqlLexer {
   /** Within a comment that the server carries out. */
   #isInVersion = false;
 
-  constructor(onToken: (token: SqlToken) => void) {
+  constructor(onToken: TokenListener) {
     this.#onToken = onToken;
+  }
+
+  /** False while the next byte would be part of quoted text or of a comment. */
+  get isInCode(): boolean {
+    return !/^(?:quoted|escaped|opened|comment|comment-star|line-comment)$/.test(this.#place);
   }
 
   push(bytes: Uint8Array): void {
     let at = 0;
     while (at < bytes.length) at = this.#step(bytes, at);
+    this.#offset += bytes.length;
   }
 
   /** The text is over: a last word or mark is told. */
   end(): void {
-    if (this.#place === 'word') this.#emit('word');
-    else if (this.#place === 'closing') this.#endQuoted();
+    if (this.#place === 'word') this.#emit('word', 0);
+    else if (this.#place === 'closing') this.#endQuoted(0);
     else if (this.#place === 'star') this.#mark('*');
     this.#place = 'code';
   }
@@ -101,6 +114,7 @@ export class SqlLexer {
   reset(): void {
     this.#place = 'code';
     this.#text = '';
+    this.#offset = 0;
     this.#isInVersion = false;
     this.isSkipping = false;
   }
@@ -134,6 +148,7 @@ export class SqlLexer {
     const passed = this.isSkipping ? inert : blanks;
     while (at < bytes.length && passed[bytes[at] ?? 0] === 1) at += 1;
     if (at === bytes.length) return at;
+    this.#start = this.#offset + at;
     const code = bytes[at] ?? 0;
     if (classes[code] === 1) {
       this.#place = 'word';
@@ -154,7 +169,7 @@ export class SqlLexer {
     let at = from;
     while (at < bytes.length && classes[bytes[at] ?? 0] === 1) at += 1;
     this.#keep(bytes, from, at);
-    if (at < bytes.length) this.#emit('word');
+    if (at < bytes.length) this.#emit('word', at);
     return at;
   }
 
@@ -171,15 +186,15 @@ export class SqlLexer {
 
   #closing(bytes: Uint8Array, at: number): number {
     if (bytes[at] !== this.#quote) {
-      this.#endQuoted();
+      this.#endQuoted(at);
       return at;
     }
     this.#place = 'quoted';
     return this.#keep(bytes, at, at + 1);
   }
 
-  #endQuoted(): void {
-    this.#emit(quoteKinds.get(this.#quote) ?? 'text');
+  #endQuoted(end: number): void {
+    this.#emit(quoteKinds.get(this.#quote) ?? 'text', end);
   }
 
   /** Places that one more byte decides. */
@@ -270,17 +285,23 @@ export class SqlLexer {
     return to;
   }
 
-  #emit(kind: SqlToken['kind']): void {
+  #emit(kind: SqlToken['kind'], end: number): void {
     const text = this.#text;
     this.#text = '';
     this.#place = 'code';
     if (this.isSkipping) return;
     const isFolded = kind === 'word' || kind === 'name';
-    this.#onToken({ kind, text: isFolded ? text.toLowerCase() : text });
+    this.#onToken(
+      { kind, text: isFolded ? text.toLowerCase() : text },
+      this.#start,
+      this.#offset + end,
+    );
   }
 
   #mark(text: string): void {
-    if (!this.isSkipping || text === ';') this.#onToken({ kind: 'mark', text });
+    const start = this.#start;
+    this.#start += 1;
+    if (!this.isSkipping || text === ';') this.#onToken({ kind: 'mark', text }, start, start + 1);
   }
 }
 

@@ -80,3 +80,16 @@ test('tokens are the same wherever the bytes are cut', () => {
     }),
   );
 });
+
+test('each token is reported with its offsets, wherever the text is cut', () => {
+  const text = "SET /* a */ `B`=/*!5 1--2*/'it''s' x";
+  const bytes = Uint8Array.from(text, (character) => character.charCodeAt(0));
+  for (let cut = 0; cut <= text.length; cut += 1) {
+    const written: string[] = [];
+    const lexer = new SqlLexer((_, start, end) => written.push(text.slice(start, end)));
+    lexer.push(bytes.subarray(0, cut));
+    lexer.push(bytes.subarray(cut));
+    lexer.end();
+    expect(written).toEqual(['SET', '`B`', '=', '1', '-', '-', '2', "'it''s'", 'x']);
+  }
+});
