@@ -6,6 +6,12 @@ import type { WantedName } from './core/wanted-names.ts';
 // What the node that runs a comparison asks of each node, itself included; over HTTP of the others.
 
 /**
+ * How digests and checksums are computed. Nodes with different methods would find differences in
+ * equal data, so they refuse to be compared. Version 0.1.0 names no method.
+ */
+export const compareMethod = 2;
+
+/**
  * A point of the log: what a server has executed there, and an index that is in it with all before.
  */
 export interface LogPoint {
@@ -28,7 +34,7 @@ export interface CompareAnswers {
    * A new comparison begins, or the same one anew. A follower answers once it has applied what was
    * committed.
    */
-  readonly begin: { readonly role: 'primary' | 'replica' };
+  readonly begin: { readonly role: 'primary' | 'replica'; readonly method?: number };
   /**
    * Of a follower: it is fed nothing new until it joins, or for a moment. What it has been fed so
    * far.
@@ -56,7 +62,7 @@ export interface CompareAnswers {
 }
 
 interface CompareArguments {
-  readonly begin: { readonly isBackground: boolean };
+  readonly begin: { readonly isBackground: boolean; readonly method?: number };
   readonly hold: Record<string, never>;
   readonly lead: { readonly behind: readonly string[] };
   readonly join: LogPoint;

@@ -17,10 +17,12 @@ import {
   UnknownTypeError,
 } from './core/table-sql.ts';
 import type { WantedName } from './core/wanted-names.ts';
-import { readDefinitions } from './definitions.ts';
+import { definitionSettingsSql, readDefinitions } from './definitions.ts';
+import { checksumOf, type TableChecksum } from './table-checksum.ts';
 import { readTableShape } from './table-shape.ts';
 
 const timeoutMs = 10_000;
+const definitionTimeoutMs = 30_000;
 /** The longest that one statement may read, and the undo log be kept for it. */
 const readMsMax = 20_000;
 /**
@@ -32,9 +34,9 @@ const packetBytesMin = 1024 * 1024;
 
 /** What the answers depend on is the same on every server, whatever anybody has set. */
 const settings: readonly string[] = [
-  `SET SESSION sql_mode = '', time_zone = '+00:00', lc_time_names = 'en_US', default_week_format = 0,
-    transaction_isolation = 'REPEATABLE-READ', autocommit = ON, lock_wait_timeout = 1, max_execution_time = ${readMsMax},
-    sql_select_limit = DEFAULT, sql_big_selects = ON, sql_quote_show_create = ON, print_identified_with_as_hex = ON`,
+  definitionSettingsSql,
+  `SET SESSION lc_time_names = 'en_US', transaction_isolation = 'REPEATABLE-READ', autocommit = ON,
+    lock_wait_timeout = 1, max_execution_time = ${readMsMax}, sql_big_selects = ON`,
 ];
 /** Keys that MySQL made itself are hidden otherwise. Since 8.0.30. */
 const showGeneratedKeys = 'SET SESSION show_gipk_in_create_table_and_information_schema = ON';
@@ -109,7 +111,10 @@ export class CompareSession {
 
   async definitions(wanted: readonly WantedName[]): Promise<readonly ObjectDigest[]> {
     try {
-      const objects = await readDefinitions(this.#facts, wanted);
+      const objects = await readDefinitions(
+        (sql) => this.#facts.query(sql, { timeoutMs: definitionTimeoutMs }),
+        wanted,
+      );
       this.#expectSameThreads();
       return objects;
     } catch (thrown) {
@@ -137,10 +142,7 @@ export class CompareSession {
     });
   }
 
-  async hash(
-    table: TableName,
-    range: RowRange,
-  ): Promise<{ readonly rows: number; readonly text: string }> {
+  async hash(table: TableName, range: RowRange): Promise<TableChecksum> {
     return await this.#reading(async () => {
       const plan = await this.#planOf(table);
       const [row] = await this.#read(hashSql(plan, range)).catch((thrown: unknown) => {
@@ -149,9 +151,7 @@ export class CompareSession {
         const message = `it has no key to divide it by, and reading it whole takes over ${readMsMax / 1000} s`;
         throw new CompareError('never', message, { cause: thrown });
       });
-      const count = textOf(row, 'row_count');
-      const hash = count === '0' ? '' : textOf(row, 'row_hash');
-      return { rows: Number(count), text: `${count} ${hash} ${textOf(row, 'row_sum')}` };
+      return checksumOf(row);
     });
   }
 
@@ -192,7 +192,7 @@ export class CompareSession {
     const id = JSON.stringify([table.schema, table.name]);
     const known = this.#plans.get(id);
     if (known !== undefined) return known;
-    const shape = await readTableShape(this.#view, table, { timeoutMs });
+    const shape = await readTableShape((sql) => this.#view.query(sql, { timeoutMs }), table);
     if (shape === null) throw new CompareError('moment', 'it is not there, or not yet');
     const plan = planTable(shape);
     this.#plans.set(id, plan);

@@ -6,6 +6,7 @@ import {
   type CompareFaultKind,
   type CompareName,
   type CompareRequest,
+  compareMethod,
   type LogPoint,
 } from './compare-protocol.ts';
 
@@ -126,9 +127,7 @@ export class ComparedViews {
   }
 
   async #open(): Promise<void> {
-    const begun = await this.#each(this.present, (node) =>
-      node.ask('begin', { isBackground: this.#isBackground }),
-    );
+    const begun = await this.#each(this.present, (node) => this.#begin(node));
     const leading = begun.filter(({ answer }) => answer.role === 'primary').map(({ node }) => node);
     const primary = this.#nodes.find(({ id }) => id === leading[0]);
     if (primary === undefined || leading.length > 1) {
@@ -146,6 +145,16 @@ export class ComparedViews {
     this.#index = place.index;
     this.#openedMs = this.#clock.monotonicMs();
     this.#faults.clear();
+  }
+
+  async #begin(node: ComparedNode): Promise<CompareAnswers['begin']> {
+    const begun = await node.ask('begin', {
+      isBackground: this.#isBackground,
+      method: compareMethod,
+    });
+    if (begun.method === compareMethod) return begun;
+    await node.ask('end', {});
+    throw new CompareError('never', `${node.id} runs an older version`);
   }
 
   /** All answers, or the first fault. A node that fails too often is left out from then on. */

@@ -9,6 +9,7 @@ import {
   type CompareName,
   type CompareReply,
   type CompareRequest,
+  compareMethod,
   type LogPoint,
 } from './compare-protocol.ts';
 import { CompareSession } from './compare-session.ts';
@@ -119,8 +120,11 @@ export class Comparer {
   /** A person does not wait for what runs by itself. */
   async #begin(
     id: string,
-    { isBackground }: CompareRequest<'begin'>['with'],
+    { isBackground, method }: CompareRequest<'begin'>['with'],
   ): Promise<CompareAnswers['begin']> {
+    if (method !== compareMethod) {
+      throw new CompareError('never', `${this.#parts.node} runs another version of binraft`);
+    }
     const role = this.#role();
     const current = this.#current;
     if (current !== null && current.id !== id && (isBackground || !current.isBackground)) {
@@ -134,9 +138,10 @@ export class Comparer {
       await session.open();
       // Nobody is held while another one is far behind.
       if (role === 'replica') await this.#apply(session, valve.committed);
-      return { role };
+      return { role, method };
     } catch (thrown) {
-      this.#end();
+      // Another comparison may have taken its place meanwhile.
+      if (this.#current?.session === session) this.#end();
       throw thrown;
     }
   }

@@ -2,14 +2,14 @@ import { createHash } from 'node:crypto';
 import { messageOf } from '../../base/errors.ts';
 import { MySqlServerError } from '../server/errors.ts';
 import { textOf } from '../server/server-facts.ts';
-import type { SqlConnection } from '../server/sql-connection.ts';
 import type { SqlRow } from '../server/sql-session.ts';
 import type { ObjectDigest } from './compare-protocol.ts';
 import { comparableText, type ObjectKind } from './core/definition-text.ts';
 import { quoteName } from './core/table-sql.ts';
 import { isWanted, type WantedName } from './core/wanted-names.ts';
+import { readTableDetails } from './table-details.ts';
+import type { SqlAsk } from './table-shape.ts';
 
-const timeoutMs = 30_000;
 const ownSchemas = "('mysql', 'information_schema', 'performance_schema', 'sys')";
 
 /** Everything that is compared but accounts, in one list. */
@@ -37,39 +37,51 @@ const ownAccounts: ReadonlySet<string> = new Set([
   'root@localhost',
 ]);
 
+/** Session settings that make the text of a definition the same on every server. */
+export const definitionSettingsSql = `SET SESSION sql_mode = '', time_zone = '+00:00',
+  sql_select_limit = DEFAULT, sql_quote_show_create = ON, print_identified_with_as_hex = ON`;
+
 /**
- * A digest of each definition on this server, as it is now. Accounts only when everything is
- * wanted.
+ * A digest of each definition on a server as it is now; accounts too if everything is wanted. The
+ * session must have run `definitionSettingsSql`. Digests are comparable within one MySQL version.
  */
 export async function readDefinitions(
-  connection: SqlConnection,
+  ask: SqlAsk,
   wanted: readonly WantedName[],
 ): Promise<readonly ObjectDigest[]> {
   const digests: ObjectDigest[] = [];
-  for (const row of await connection.query(objectsSql, { timeoutMs })) {
+  for (const row of await ask(objectsSql)) {
     const kind = textOf(row, 'kind') as ObjectKind;
-    const schema = textOf(row, 'schema');
-    const name = textOf(row, 'name');
-    if (!isWanted(wanted, { schema, name })) continue;
-    const place = kind === 'schema' ? quoteName(schema) : `${quoteName(schema)}.${quoteName(name)}`;
-    const verb = kind === 'schema' ? 'DATABASE' : kind.toUpperCase();
-    const found = await digestOf(connection, kind, [`SHOW CREATE ${verb} ${place}`]);
+    const object = { kind, schema: textOf(row, 'schema'), name: textOf(row, 'name') };
+    if (!isWanted(wanted, object)) continue;
+    const found = await digestOf(kind, () => definitionTexts(ask, object));
     if (found === null) continue;
     const rows = kind === 'table' ? { rows: Number(textOf(row, 'row_count')) } : {};
-    digests.push({ kind, schema, name, ...found, ...rows });
+    digests.push({ ...object, ...found, ...rows });
   }
-  return wanted.length > 0 ? digests : [...digests, ...(await readAccounts(connection))];
+  return wanted.length > 0 ? digests : [...digests, ...(await readAccounts(ask))];
 }
 
-async function readAccounts(connection: SqlConnection): Promise<readonly ObjectDigest[]> {
+async function definitionTexts(
+  ask: SqlAsk,
+  object: Pick<ObjectDigest, 'kind' | 'name' | 'schema'>,
+): Promise<readonly string[]> {
+  const { kind, schema, name } = object;
+  if (kind === 'schema') return [await show(ask, kind, `CREATE DATABASE ${quoteName(schema)}`)];
+  const place = `${quoteName(schema)}.${quoteName(name)}`;
+  const text = await show(ask, kind, `CREATE ${kind.toUpperCase()} ${place}`);
+  return kind === 'table' ? [text, ...(await readTableDetails(ask, object, text))] : [text];
+}
+
+async function readAccounts(ask: SqlAsk): Promise<readonly ObjectDigest[]> {
   const digests: ObjectDigest[] = [];
-  for (const row of await connection.query(accountsSql, { timeoutMs })) {
+  for (const row of await ask(accountsSql)) {
     const name = `${textOf(row, 'user')}@${textOf(row, 'host')}`;
     if (ownAccounts.has(name)) continue;
     const account = `${quoteName(textOf(row, 'user'))}@${quoteName(textOf(row, 'host'))}`;
-    const found = await digestOf(connection, 'account', [
-      `SHOW CREATE USER ${account}`,
-      `SHOW GRANTS FOR ${account}`,
+    const found = await digestOf('account', async () => [
+      await show(ask, 'account', `CREATE USER ${account}`),
+      await show(ask, 'account', `GRANTS FOR ${account}`),
     ]);
     if (found !== null) digests.push({ kind: 'account', schema: '', name, ...found });
   }
@@ -80,21 +92,16 @@ async function readAccounts(connection: SqlConnection): Promise<readonly ObjectD
 const goneErrors: ReadonlySet<number> = new Set([1049, 1146, 1305, 1360, 1539, 1141, 1396, 3162]);
 
 /**
- * Null when it is gone. An error is a definition too, as of a view whose table is gone: it must be
- * the same everywhere.
+ * Null when the object is gone. The error of a view, such as one whose table is gone, counts as its
+ * definition: it must be the same everywhere.
  */
 async function digestOf(
-  connection: SqlConnection,
   kind: ObjectKind,
-  statements: readonly string[],
+  read: () => Promise<readonly string[]>,
 ): Promise<{ readonly digest: string | null; readonly reason?: string } | null> {
   const hash = createHash('sha256');
   try {
-    for (const sql of statements) {
-      const rows = await connection.query(sql, { timeoutMs });
-      const text = rows.map(definitionOf).join('\n');
-      hash.update(comparableText(kind, text)).update('\0');
-    }
+    hash.update(JSON.stringify(await read()));
   } catch (thrown) {
     const number = thrown instanceof MySqlServerError ? thrown.serverErrorNumber : null;
     if (number === null) throw thrown;
@@ -105,10 +112,17 @@ async function digestOf(
   return { digest: hash.digest('base64url') };
 }
 
-/** All columns but the time at which a trigger was made. */
+async function show(ask: SqlAsk, kind: ObjectKind, what: string): Promise<string> {
+  const rows = await ask(`SHOW ${what}`);
+  return comparableText(kind, rows.map(definitionOf).join('\n'));
+}
+
+/** All columns except a trigger's creation time, and the one SQL mode that is not replicated. */
 function definitionOf(row: SqlRow): string {
-  return Object.entries(row)
-    .filter(([column]) => column !== 'Created')
-    .map(([, value]) => String(value))
+  const modes = (text: string): string[] =>
+    text.split(',').filter((mode) => mode !== 'NO_DIR_IN_CREATE');
+  return Object.keys(row)
+    .filter((column) => column !== 'Created')
+    .map((column) => (column === 'sql_mode' ? modes(textOf(row, column)) : textOf(row, column)))
     .join('\n');
 }

@@ -1,41 +1,44 @@
 import { textOf } from '../server/server-facts.ts';
-import type { SqlConnection } from '../server/sql-connection.ts';
-import type { Column, IndexPart, TableName, TableShape, UniqueIndex } from './core/table-sql.ts';
+import type { SqlRow } from '../server/sql-session.ts';
+import {
+  type Column,
+  type IndexPart,
+  isTableSql,
+  type TableName,
+  type TableShape,
+  type UniqueIndex,
+} from './core/table-sql.ts';
 
-const columnsSql = `
-  SELECT COLUMN_NAME AS name, LOWER(DATA_TYPE) AS type, CHARACTER_SET_NAME AS charset, COLLATION_NAME AS collation,
-    IS_NULLABLE AS nullable
-  FROM information_schema.COLUMNS WHERE TABLE_SCHEMA = ? AND TABLE_NAME = ? ORDER BY ORDINAL_POSITION`;
+/** Runs one statement on any connection whose character set is utf8mb4. */
+export type SqlAsk = (sql: string) => Promise<readonly SqlRow[]>;
 
-/** An index that is not visible cannot be named in a query. */
-const indexesSql = `
-  SELECT INDEX_NAME AS index_name, COLUMN_NAME AS name, SUB_PART AS sub_part, COLLATION AS direction
-  FROM information_schema.STATISTICS
-  WHERE TABLE_SCHEMA = ? AND TABLE_NAME = ? AND NON_UNIQUE = 0 AND IS_VISIBLE = 'YES'
-  ORDER BY INDEX_NAME = 'PRIMARY' DESC, INDEX_NAME, SEQ_IN_INDEX`;
+/** The columns of a table, in order; empty when there is no such table. */
+export async function readColumns(ask: SqlAsk, table: TableName): Promise<readonly Column[]> {
+  const rows = await ask(`
+    SELECT COLUMN_NAME AS name, LOWER(DATA_TYPE) AS type, CHARACTER_SET_NAME AS charset,
+      COLLATION_NAME AS collation_name, IS_NULLABLE AS nullable
+    FROM information_schema.COLUMNS WHERE ${isTableSql(table)} ORDER BY ORDINAL_POSITION`);
+  return rows.map((row) => ({
+    name: textOf(row, 'name'),
+    type: textOf(row, 'type'),
+    charset: textOf(row, 'charset') || null,
+    collation: textOf(row, 'collation_name') || null,
+    isNullable: textOf(row, 'nullable') !== 'NO',
+  }));
+}
 
-/**
- * Columns and unique indexes as the view of this connection has them; null when there is no such
- * table.
- */
-export async function readTableShape(
-  connection: SqlConnection,
-  { schema, name }: TableName,
-  options: { readonly timeoutMs: number },
-): Promise<TableShape | null> {
-  const values = [schema, name];
-  const columns = (await connection.query(columnsSql, { ...options, values })).map(
-    (row): Column => ({
-      name: textOf(row, 'name'),
-      type: textOf(row, 'type'),
-      charset: textOf(row, 'charset') || null,
-      collation: textOf(row, 'collation') || null,
-      isNullable: textOf(row, 'nullable') !== 'NO',
-    }),
-  );
+/** The columns and unique indexes of a table; null when there is no such table. */
+export async function readTableShape(ask: SqlAsk, table: TableName): Promise<TableShape | null> {
+  const columns = await readColumns(ask, table);
   if (columns.length === 0) return null;
+  // An invisible index cannot be named in a query.
+  const rows = await ask(`
+    SELECT INDEX_NAME AS index_name, COLUMN_NAME AS name, SUB_PART AS sub_part, COLLATION AS direction
+    FROM information_schema.STATISTICS
+    WHERE ${isTableSql(table)} AND NON_UNIQUE = 0 AND IS_VISIBLE = 'YES'
+    ORDER BY INDEX_NAME = 'PRIMARY' DESC, INDEX_NAME, SEQ_IN_INDEX`);
   const parts = new Map<string, IndexPart[]>();
-  for (const row of await connection.query(indexesSql, { ...options, values })) {
+  for (const row of rows) {
     const index = textOf(row, 'index_name');
     const part = {
       column: textOf(row, 'name') || null,
@@ -47,5 +50,5 @@ export async function readTableShape(
   const uniqueIndexes = [...parts].map(
     ([index, found]): UniqueIndex => ({ name: index, parts: found }),
   );
-  return { schema, name, columns, uniqueIndexes };
+  return { schema: table.schema, name: table.name, columns, uniqueIndexes };
 }

@@ -3,6 +3,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { SystemClock } from '../../base/clock.ts';
 import { CompareSession } from '../../mysql-bridge/compare/compare-session.ts';
 import type { Key } from '../../mysql-bridge/compare/core/table-sql.ts';
+import { checksumTable } from '../../mysql-bridge/compare/table-checksum.ts';
 import { SqlConnection } from '../../mysql-bridge/server/sql-connection.ts';
 import { eventually } from '../support/eventually.ts';
 import { startTestMySql, type TestMySql } from '../support/mysql-server.ts';
@@ -69,6 +70,8 @@ test.for([
   ['TIMESTAMP NULL', "'2026-01-02 03:04:05'", "'2026-01-02 03:04:06'"],
   ['TIME(3)', "'-01:02:03.001'", "'-01:02:03.002'"],
   ['YEAR', '2026', '2027'],
+  ['VECTOR(2)', "STRING_TO_VECTOR('[1, 2]')", "STRING_TO_VECTOR('[1, 3]')"],
+  ['FLOAT', '1234567.875', '1234570'],
   ['LONGBLOB', "REPEAT('x', 2000000)", "CONCAT(v, 'x')"],
   ['LONGTEXT', "'a'", "'A'"],
   ['JSON', `'{"a": 1}'`, `'{"a": "1"}'`],
@@ -81,6 +84,62 @@ test.for([
   await root.query(`UPDATE two.t SET v = ${other} WHERE id = 1`);
   await session.openView();
   expect(await hashOf('two')).not.toBe(await hashOf('one'));
+});
+
+/** The digests of two tables, as a comparison of nodes would see them on two servers. */
+async function digestsOf(one: string, two: string): Promise<readonly unknown[]> {
+  await root.query('DROP TABLE IF EXISTS one.t, two.t');
+  await root.query(`CREATE TABLE one.t ${one}`);
+  await root.query(`CREATE TABLE two.t ${two}`);
+  const objects = await session.definitions(
+    ['one', 'two'].map((schema) => ({ schema, name: 't' })),
+  );
+  expect(objects.map(({ digest }) => typeof digest)).toEqual(['string', 'string']);
+  return objects.map(({ digest }) => digest);
+}
+
+test.for(['ENUM', 'SET'])('a value of an %s counts by its text', async (type) => {
+  await digestsOf(`(v ${type}('👍', 'no'))`, `(v ${type}('?', 'no'))`);
+  for (const schema of ['one', 'two']) await root.query(`INSERT INTO ${schema}.t VALUES (1)`);
+  await session.openView();
+  expect(await hashOf('two')).not.toBe(await hashOf('one'));
+});
+
+test.for([
+  "(v ENUM('it''s', 'a,b', '#'))",
+  "(v SET('no', '#'))",
+  `(v ENUM(${Array.from({ length: 1200 }, (_, place) => `'${place}'`).join()}, '#'))`,
+  "(v VARCHAR(9) DEFAULT '#')",
+  "(v VARCHAR(9) DEFAULT ('#'))",
+  "(v VARCHAR(9), w TEXT AS (CONCAT(v, '#')))",
+  "(v VARCHAR(9), CHECK (v <> '#'))",
+])('an emoji in a definition counts, although MySQL shows a question mark: %#', async (text) => {
+  const [one, same] = await digestsOf(text.replace('#', '👍'), text.replace('#', '👍'));
+  const [, other] = await digestsOf('(v INT)', text.replace('#', '👎'));
+  expect(same).toBe(one);
+  expect(other).not.toBe(one);
+});
+
+test('the collation of a column counts, and its spelling does not', async () => {
+  const table = (collation: string): string =>
+    `(v VARCHAR(9) ${collation}, e ENUM('a)', 'b') ${collation}) COLLATE utf8mb4_unicode_ci`;
+  const [implied, named] = await digestsOf(table(''), table('COLLATE utf8mb4_unicode_ci'));
+  const [, other] = await digestsOf(table(''), table('COLLATE utf8mb4_bin'));
+  expect(named).toBe(implied);
+  expect(other).not.toBe(implied);
+});
+
+test('a plain connection gets the same checksum, whatever its session has set', async () => {
+  await twice('(c CHAR(9), at TIMESTAMP)', "VALUES ('a', '2026-01-02 03:04:05')");
+  const plain = await mysql.connect();
+  await plain.query("SET time_zone = '+05:00', sql_mode = 'ANSI,PAD_CHAR_TO_FULL_LENGTH'");
+  const ask = async (sql: string): Promise<RowDataPacket[]> =>
+    (await plain.query<RowDataPacket[]>(sql))[0];
+  await session.openView();
+  expect(await checksumTable(ask, { schema: 'one', name: 't' })).toEqual({
+    rows: 1,
+    text: await hashOf('two'),
+  });
 });
 
 test('what lies on the border of two columns does not move unseen', async () => {

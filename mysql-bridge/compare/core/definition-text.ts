@@ -12,27 +12,43 @@ export const objectKinds = [
 export type ObjectKind = (typeof objectKinds)[number];
 
 /**
- * A definition without what may differ on servers that hold the same: the next number of an
- * AUTO_INCREMENT, which a rolled back insert moves on the primary alone; whether an event is on;
- * and the order of grants, which is that of a table in memory.
+ * A definition without what may differ between servers that hold the same: the next AUTO_INCREMENT
+ * value, which a rolled back insert moves on the primary alone; how a column's collation is
+ * spelled; whether an event is enabled; and the order of grants.
  */
 export function comparableText(kind: ObjectKind, text: string): string {
   switch (kind) {
     case 'table':
-      // Within the definition no line but that of the table's own options begins so: line ends in
-      // names and comments are escaped.
-      return text.replace(/^(\) ENGINE=\w+) AUTO_INCREMENT=\d+/m, '$1');
+      // Only the line with the table's options begins like this: line ends in comments are escaped.
+      return text.replace(/^(\) ENGINE=\w+) AUTO_INCREMENT=\d+/m, '$1').replace(collation, '$1');
     case 'event':
       return text.replace(
         /(ON COMPLETION (?:NOT )?PRESERVE) (?:ENABLE|DISABLE(?: ON (?:SLAVE|REPLICA))?)/,
         '$1',
       );
     case 'account':
-      return text
-        .split(/,\s*|\n/)
-        .sort()
-        .join('\n');
+      return text.split('\n').map(sortedGrant).sort().join('\n');
     default:
       return text;
   }
+}
+
+/**
+ * A column's name and type, followed by its character set and collation. MySQL prints those two or
+ * leaves them out depending on how the statement named them, so they are compared separately.
+ */
+const collation =
+  /^( {2}`(?:[^`]|``)+` \w+(?:\((?:[^')]|'[^']*')*\))?)(?: CHARACTER SET \w+)?(?: COLLATE \w+)?/gm;
+
+/** Sorts the privileges, columns or roles that one line of `SHOW GRANTS` lists. */
+function sortedGrant(line: string): string {
+  const [, verb, list = '', rest] = /^(GRANT|REVOKE) (.*?)( (?:ON|TO) .*)$/.exec(line) ?? [];
+  if (verb === undefined) return line;
+  const items = list.match(/(?:`[^`]*`|\([^)]*\)|[^,])+/g) ?? [];
+  const sorted = items.map((item) => item.trim().replace(/(?<=\().*(?=\)$)/, sortedList)).sort();
+  return `${verb} ${sorted.join()}${rest}`;
+}
+
+function sortedList(list: string): string {
+  return list.split(', ').sort().join();
 }

@@ -1,3 +1,5 @@
+import { utf8 } from '../../../base/bytes.ts';
+
 // What a table is asked, so that equal rows give equal answers on every server: bytes are compared,
 // not what a collation or a session's settings take for equal. Ranges follow a unique key, in the
 // order of its index.
@@ -57,8 +59,6 @@ export interface RowRange {
 
 export interface TablePlan extends TableName {
   readonly rowSql: string;
-  /** False when the same row may be there twice. */
-  readonly isUnique: boolean;
   /** Of the index that ranges follow; null when the table can only be read whole. */
   readonly index: string | null;
   readonly keyColumns: readonly KeyColumn[];
@@ -87,14 +87,8 @@ function kindOf(kind: KeyKind, types: string): readonly (readonly [string, KeyKi
   return types.split(' ').map((type) => [type, kind]);
 }
 
-/** Text conversion rounds a FLOAT, and an ENUM or SET is stored as a number. */
-const casts: ReadonlyMap<string, string> = new Map([
-  ['float', 'DOUBLE'],
-  ['double', 'DOUBLE'],
-  ['bit', 'UNSIGNED'],
-  ['enum', 'UNSIGNED'],
-  ['set', 'UNSIGNED'],
-]);
+/** Types that are hashed as their bytes. An ENUM counts by its text, not by its number. */
+const stringTypes: ReadonlySet<string> = new Set('char varchar binary varbinary enum'.split(' '));
 
 /**
  * Of any length: a hash of the value stands for it, or a row could become longer than a server's
@@ -102,7 +96,7 @@ const casts: ReadonlyMap<string, string> = new Map([
  */
 const longTypes: ReadonlySet<string> = new Set(
   [
-    'tinytext text mediumtext longtext tinyblob blob mediumblob longblob json vector',
+    'tinytext text mediumtext longtext tinyblob blob mediumblob longblob json vector set',
     'geometry point linestring polygon multipoint multilinestring multipolygon geomcollection geometrycollection',
   ].flatMap((names) => names.split(' ')),
 );
@@ -128,7 +122,6 @@ export function planTable(shape: TableShape): TablePlan {
     schema,
     name,
     rowSql: rowSql(columns),
-    isUnique: unique !== undefined,
     index: keyColumns.length === 0 ? null : (unique?.name ?? null),
     keyColumns,
   };
@@ -140,33 +133,41 @@ export function planTable(shape: TableShape): TablePlan {
  */
 function rowSql(columns: readonly Column[]): string {
   const values = columns.map(valueSql);
-  const nulls = columns
-    .filter(({ isNullable }) => isNullable)
-    .map(({ name }) => `ISNULL(${quoteName(name)})`);
+  const nulls = columns.map(({ name }) => `ISNULL(${quoteName(name)})`);
   const lengths = columns
-    .filter(({ type }) => ['text', 'bytes'].includes(keyKinds.get(type) ?? ''))
-    .map(({ name }) => `LENGTH(${quoteName(name)})`);
+    .filter(({ type }) => stringTypes.has(type))
+    .map((column) => `LENGTH(${valueSql(column)})`);
   return `CONCAT_WS(',', ${[...values, ...nulls, ...lengths].join(', ')})`;
 }
 
 function valueSql({ name, type }: Column): string {
   const column = quoteName(name);
-  const cast = casts.get(type);
-  if (cast !== undefined) return `CAST(${column} AS ${cast})`;
+  switch (type) {
+    case 'float':
+    case 'double':
+      // The text of a FLOAT is rounded to six digits; the text of this product is exact.
+      return `${column} * 1e0`;
+    case 'bit':
+      return `CAST(${column} AS UNSIGNED)`;
+    case 'timestamp':
+      return `UNIX_TIMESTAMP(${column})`;
+    case 'char':
+      // PAD_CHAR_TO_FULL_LENGTH adds trailing spaces.
+      return `CAST(RTRIM(${column}) AS BINARY)`;
+  }
+  if (stringTypes.has(type)) return `CAST(${column} AS BINARY)`;
   if (longTypes.has(type)) return `SHA2(${column}, 256)`;
-  const kind = keyKinds.get(type);
-  if (kind === undefined)
-    throw new UnknownTypeError(`column ${name} is of type ${type}, which cannot be compared`);
-  return kind === 'text' || kind === 'bytes' ? `CAST(${column} AS BINARY)` : column;
+  if (keyKinds.has(type)) return column;
+  throw new UnknownTypeError(`column ${name} is of type ${type}, which cannot be compared`);
 }
 
 /**
- * Number of rows and a hash over all of them, in whatever order they are read. Two equal rows
- * cancel each other out of the exclusive or: where there can be such, a sum is asked for as well.
+ * The number of rows, and the exact sum of 64 bits of each row's SHA-256. A sum does not depend on
+ * the order of the rows, and two equal rows do not cancel out as they would in an exclusive or.
  */
 export function hashSql(plan: TablePlan, range: RowRange): string {
-  const sum = plan.isUnique ? '0' : `SUM(CRC32(${plan.rowSql}))`;
-  return `SELECT COUNT(*) AS row_count, HEX(BIT_XOR(UNHEX(SHA2(${plan.rowSql}, 256)))) AS row_hash, ${sum} AS row_sum FROM ${fromSql(plan)}${whereSql(plan, range)}`;
+  const hash = `CAST(CONV(LEFT(SHA2(${plan.rowSql}, 256), 16), 16, 10) AS UNSIGNED)`;
+  return `SELECT COUNT(*) AS row_count, CAST(SUM(${hash}) AS CHAR) AS row_hash FROM ${fromSql(plan)}${whereSql(plan, range)}`;
 }
 
 /**
@@ -231,4 +232,14 @@ function literalSql({ column, kind }: KeyColumn, { raw }: KeyPart): string {
 /** Users' names stay what they are. */
 export function quoteName(name: string): string {
   return `\`${name.replaceAll('`', '``')}\``;
+}
+
+/** The condition for one table in `information_schema`; valid under every `sql_mode`. */
+export function isTableSql({ schema, name }: TableName): string {
+  return `TABLE_SCHEMA = ${textSql(schema)} AND TABLE_NAME = ${textSql(name)}`;
+}
+
+function textSql(text: string): string {
+  const digits = Array.from(utf8(text), (byte) => byte.toString(16).padStart(2, '0'));
+  return `_utf8mb4 X'${digits.join('')}'`;
 }

@@ -139,6 +139,18 @@ test.for([
   },
 );
 
+test('a node that computes checksums in an older way is not compared, and not rebuilt', async () => {
+  const nodes = three();
+  nodes[2].isOld = true;
+  nodes[2].definition = 'another digest of the same table';
+  expect(await check(nodes)).toMatchObject({
+    outcome: 'not-compared',
+    nodes: ['n1', 'n2'],
+    notCompared: [{ node: 'n3', reason: 'n3 runs an older version' }],
+    rebuilds: [],
+  });
+});
+
 test('a table that cannot be compared is named with its reason', async () => {
   const nodes = three();
   const reason = 'column odd is of type hologram, which cannot be compared';

@@ -58,14 +58,13 @@ test('two of five that differ from the primary are odd, three are not', () => {
 test('a row is hashed with its bytes, its NULLs and the lengths of its strings', () => {
   const plan = planTable(table({ columns: [id, { ...note, isNullable: true }] }));
   expect(plan.rowSql).toBe(
-    "CONCAT_WS(',', `id`, CAST(`note` AS BINARY), ISNULL(`note`), LENGTH(`note`))",
+    "CONCAT_WS(',', `id`, CAST(`note` AS BINARY), ISNULL(`id`), ISNULL(`note`), LENGTH(CAST(`note` AS BINARY)))",
   );
 });
 
-test('a sum is asked for where the same row may be there twice', () => {
-  expect(hashSql(planTable(table()), whole)).toContain('0 AS row_sum');
+test('a table without a key is read whole', () => {
   const keyless = planTable(table({ uniqueIndexes: [] }));
-  expect(hashSql(keyless, whole)).toContain('SUM(CRC32(');
+  expect(hashSql(keyless, whole)).toMatch(/FROM `shop`.`orders`$/);
   expect(keyless.index).toBeNull();
 });
 
@@ -118,9 +117,13 @@ test('definitions are compared without what may differ', () => {
     comparableText('event', `CREATE EVENT e ON COMPLETION NOT PRESERVE ${status} DO SELECT 1`);
   expect(event('DISABLE ON SLAVE')).toBe(event('ENABLE'));
   expect(event('DISABLE ON REPLICA')).toBe(event('DISABLE'));
-  expect(comparableText('account', 'GRANT A, B\nGRANT C')).toBe(
-    comparableText('account', 'GRANT C\nGRANT A, B').replace('', ''),
-  );
+});
+
+test('the order of grants does not count, but which privilege is on which object does', () => {
+  const grants = (...lines: readonly string[]): string =>
+    comparableText('account', lines.map((line) => `GRANT ${line} TO u`).join('\n'));
+  expect(grants('A, B (`x`, `y`) ON s', 'C ON t')).toBe(grants('C ON t', 'B (`y`, `x`), A ON s'));
+  expect(grants('A, B ON s', 'C, D ON t')).not.toBe(grants('C, B ON s', 'A, D ON t'));
 });
 
 test.for([

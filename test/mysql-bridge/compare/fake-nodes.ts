@@ -5,6 +5,7 @@ import {
   type CompareFaultKind,
   type CompareName,
   type CompareRequest,
+  compareMethod,
 } from '../../../mysql-bridge/compare/compare-protocol.ts';
 import type { Key } from '../../../mysql-bridge/compare/core/table-sql.ts';
 
@@ -21,6 +22,7 @@ export class FakeNode implements ComparedNode {
   /** Called when a view is opened. */
   onView: () => void = () => undefined;
   index = 7;
+  isOld = false;
 
   constructor(id: string, rowCount: number) {
     this.id = id;
@@ -41,7 +43,7 @@ export class FakeNode implements ComparedNode {
   #answer(request: CompareRequest): CompareAnswers[CompareName] {
     switch (request.name) {
       case 'begin':
-        return { role: this.role };
+        return { role: this.role, ...(!this.isOld && { method: compareMethod }) };
       case 'hold':
         return { gtids: '' };
       case 'lead':
