@@ -15,22 +15,22 @@ const gauges: readonly {
   },
   {
     name: 'binraft_raft_last_index',
-    help: 'Newest log entry here.',
+    help: 'Index of the newest entry in the Raft log of this node.',
     read: ({ raft }) => raft.lastIndex,
   },
   {
     name: 'binraft_raft_persisted_index',
-    help: 'Newest durable log entry here.',
+    help: 'Index of the newest log entry that is synced to disk on this node.',
     read: ({ raft }) => raft.persistedIndex,
   },
   {
     name: 'binraft_raft_commit_index',
-    help: 'Newest committed log entry known here.',
+    help: 'Index of the newest log entry that this node knows to be committed.',
     read: ({ raft }) => raft.commitIndex,
   },
   {
     name: 'binraft_raft_applied_index',
-    help: 'Newest log entry in effect on the local MySQL.',
+    help: 'Index of the newest log entry applied to the MySQL of this node.',
     read: ({ mysql }) => mysql.appliedIndex,
   },
   {
@@ -45,7 +45,7 @@ const gauges: readonly {
   },
   {
     name: 'binraft_mysql_entries_behind',
-    help: 'Committed entries not yet applied here.',
+    help: 'Replication lag: committed log entries that this node has not applied yet.',
     read: ({ mysql }) => mysql.entriesBehind,
   },
   {
@@ -80,42 +80,42 @@ const gauges: readonly {
   },
   {
     name: 'binraft_disk_free_bytes',
-    help: 'Free on the disk of the data folder; 0 before the first look.',
+    help: 'Free bytes on the data volume; 0 until first measured.',
     read: ({ disk }) => disk?.freeBytes ?? 0,
   },
   {
     name: 'binraft_disk_log_bytes',
-    help: 'What the log of the cluster takes here.',
+    help: 'Size of the Raft log on this node, in bytes.',
     read: ({ disk }) => disk?.logBytes ?? 0,
   },
   {
     name: 'binraft_disk_mysql_bytes',
-    help: 'What MySQL takes here, with its binlogs.',
+    help: 'Size of the MySQL data and binlogs on this node, in bytes.',
     read: ({ disk }) => disk?.mysqlBytes ?? 0,
   },
   {
     name: 'binraft_snapshot_bytes',
-    help: 'What the snapshots of this MySQL take here.',
+    help: 'Size of the snapshots on this node, in bytes.',
     read: ({ snapshots }) => (snapshots?.held ?? []).reduce((sum, { bytes }) => sum + bytes, 0),
   },
   {
     name: 'binraft_snapshot_last_seconds',
-    help: 'Unix time of the newest one; 0 when there is none.',
+    help: 'Unix time of the newest snapshot on this node; 0 if there is none.',
     read: ({ snapshots }) => secondsOf(snapshots?.held.at(-1)?.takenAt),
   },
   {
     name: 'binraft_check_last_seconds',
-    help: 'Unix time of the end of the last comparison of all nodes that began here; 0 before the first.',
+    help: 'Unix time at which the last data comparison started by this node ended; 0 if there was none.',
     read: ({ check }) => secondsOf(check?.last?.endedAt),
   },
   {
     name: 'binraft_check_differences',
-    help: 'What it found to differ, at most 20.',
+    help: 'Differences found by the last data comparison, at most 20.',
     read: ({ check }) => check?.last?.differences.length ?? 0,
   },
   {
     name: 'binraft_check_not_compared',
-    help: 'What it could not compare, at most 20.',
+    help: 'Objects that the last data comparison could not compare, at most 20.',
     read: ({ check }) => check?.last?.notCompared.length ?? 0,
   },
 ];

@@ -18,22 +18,22 @@ export interface AskingArguments {
   readonly caFile?: string;
 }
 
-/** For a command that asks a node: which one, and as whom. */
+/** Adds the options of a command that talks to an admin port: which node, and as which user. */
 export function asking(command: Command): Command {
   return command
     .option(
       '--admin <host:port>',
-      `admin port of any node (default: that of this host's, or ${defaultAdmin.port})`,
+      `admin port of any node (default: this host's node, or 127.0.0.1:${defaultAdmin.port})`,
       adminAddress,
     )
-    .option('--user <name>', 'administrator of the cluster', 'administrator')
+    .option('--user <name>', 'administrator account to log in as', 'administrator')
     .option(
       '--password-file <file>',
-      'with the password of that user (default: BINRAFT_PASSWORD_FILE, or what this machine has)',
+      "file with that account's password (default: BINRAFT_PASSWORD_FILE; not needed on a node's host)",
     )
     .option(
       '--ca-file <file>',
-      "ca.pem of the cluster: shows the password to none but its nodes (another host's get it over TLS)",
+      "the cluster's ca.pem, to verify the node before the password is sent",
     );
 }
 

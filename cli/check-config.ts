@@ -30,7 +30,7 @@ export async function checkConfig(configFile: string, terminal: Terminal): Promi
     ...(config === null ? [] : await startFaults(config, terminal)),
   ];
   if (all.length > 0) throw configRefusal(configFile, all);
-  terminal.line(`${configFile} is right: node ${config?.node} of cluster ${config?.clusterId}`);
+  terminal.line(`${configFile} is valid: node ${config?.node} of cluster ${config?.clusterId}`);
 }
 
 async function startFaults(config: NodeConfig, terminal: Terminal): Promise<readonly string[]> {

@@ -27,6 +27,7 @@ import { addBackup, addRestore } from './backup-commands.ts';
 import { type CheckArguments, runCheckNodes } from './check.ts';
 import { checkConfig } from './check-config.ts';
 import { type CheckHistoryArguments, runCheckHistory } from './check-history.ts';
+import { arrangeHelp } from './help.ts';
 import { type ImportArguments, importCommand } from './import-command.ts';
 import { defaultLatencySeconds, type LatencyArguments, runLatency } from './latency.ts';
 import { addMemberCommands } from './member-commands.ts';
@@ -45,8 +46,7 @@ const clock = new SystemClock();
 const terminal = createTerminal(process.stdout, { noColor: environment.noColor });
 
 process.exitCode = await main(process.argv);
-// Everything is closed, and the process ends by itself. What did not close is no reason to stay:
-// this timer keeps no process, it ends one.
+// The process normally exits by itself here. This timer ends it if a handle was left open.
 setTimeout(() => process.exit(), lingerMs).unref();
 
 async function main(argv: readonly string[]): Promise<number> {
@@ -74,6 +74,7 @@ async function main(argv: readonly string[]): Promise<number> {
   addImport(program);
   addBackup(program, { terminal, clock, end });
   addRestore(program, { terminal, clock });
+  arrangeHelp(program);
   try {
     await program.parseAsync(argv);
     return exitStatus;
@@ -86,32 +87,40 @@ function addUp(program: Command): void {
   program
     .command('up')
     .description('run a whole cluster on this machine, on loopback ports')
-    .option('--nodes <number>', 'nodes: 3, 5, 7, or 1 (default: as found, else 3)', wholeNumber)
-    .option('--data-dir <folder>', 'where everything is kept', './data')
-    .option('--mysqld <path>', 'mysqld to run (default: BINRAFT_MYSQLD, PATH, or fetched)')
+    .option(
+      '--nodes <number>',
+      'number of nodes: 1, 3, 5 or 7 (default: as before, or 3)',
+      wholeNumber,
+    )
+    .option('--data-dir <directory>', 'directory for the data of all nodes', './data')
+    .option(
+      '--mysqld <path>',
+      'MySQL server to run (default: BINRAFT_MYSQLD, an installed one, or a download)',
+    )
     .option(
       '--app-password <password>',
-      'password of the account app (default: as found, else random)',
+      'password of the account app (default: as before, or random)',
     )
     .addOption(
-      new Option('--app-password-file <file>', 'the same, from the first line of a file').conflicts(
-        'appPassword',
-      ),
+      new Option(
+        '--app-password-file <file>',
+        'read that password from the first line of a file',
+      ).conflicts('appPassword'),
     )
     .option(
       '--base-port <port>',
-      'node i uses this plus i times 100, plus 1 to 9',
+      'node 1 uses the ports from this + 101, node 2 from this + 201, and so on',
       wholeNumber,
       defaultBasePort,
     )
     .addOption(
-      new Option('--reads <mode>', 'how reads on the read-write port are confirmed')
+      new Option('--reads <mode>', 'how the read-write port checks that its node still leads')
         .choices(['read-index', 'lease'])
         .default('read-index'),
     )
     .option(
       '--tick-ms <ms>',
-      'length of a Raft tick: a leader is missed after 20 to 40 of them (default: 25)',
+      'length of a Raft tick; the election timeout is 20 to 40 ticks (default: 25)',
       wholeNumber,
     )
     .action((options: UpArguments) =>
@@ -146,7 +155,7 @@ function upOptions(options: UpArguments): Parameters<typeof runUp>[0] {
   };
 }
 
-/** In a file it is in no process list and in no shell history. */
+/** A password in a file shows in no process list and in no shell history. */
 function givenAppPassword({ appPassword, appPasswordFile }: UpArguments): string | null {
   if (appPasswordFile !== undefined) return readExactPassword(resolve(appPasswordFile));
   return appPassword ?? null;
@@ -156,8 +165,8 @@ function addNode(program: Command): void {
   program
     .command('node')
     .description('run the node of this host, in the foreground')
-    .option('--config <file>', `its node.yaml (default: ${usualConfigFiles.join(', or ')})`)
-    .option('--check', 'only judge that file and the files it names, and start nothing', false)
+    .option('--config <file>', `path of node.yaml (default: ${usualConfigFiles.join(', or ')})`)
+    .option('--check', 'validate node.yaml and the files it names, then exit', false)
     .action(
       async (options: { readonly config?: string; readonly check: boolean }, command: Command) => {
         const configFile = configFileOf(options.config, command);
@@ -166,7 +175,7 @@ function addNode(program: Command): void {
         const { runNode } = await import('./run-node.ts');
         return untilStopped(clock, (signal) =>
           runNode(
-            { config: readNodeConfig(configFile), configFile, clock, terminal: onlooker() },
+            { config: readNodeConfig(configFile), configFile, clock, terminal: operatorTerminal() },
             signal,
           ),
         );
@@ -187,15 +196,15 @@ interface InviteArguments {
 }
 
 function addHosts(program: Command): void {
-  const withPlace = (command: Command): Command =>
-    command.option('--config <file>', 'the node.yaml to write', 'node.yaml');
-  withPlace(
+  const withConfigOption = (command: Command): Command =>
+    command.option('--config <file>', 'where to write node.yaml', 'node.yaml');
+  withConfigOption(
     program
       .command('init')
-      .description('make a cluster with a node on each of these hosts, and invite the others')
-      .argument('<hosts...>', 'addresses or names of 1, 3, 5 or 7; this host is the first')
-      .option('--witness', 'the last host only votes and keeps the log, without MySQL', false)
-      .option('--into <folder>', 'only write the files of all hosts there, a folder for each'),
+      .description('create a cluster on several hosts, and print a join token')
+      .argument('<hosts...>', 'addresses or names of 1, 3, 5 or 7 hosts, this host first')
+      .option('--witness', 'make the last host a witness: it votes, but runs no MySQL', false)
+      .option('--into <directory>', 'write the files of all hosts there instead of inviting them'),
   ).action((hosts: readonly string[], options: InitArguments) => {
     const { config, into, witness: hasWitness } = options;
     if (into !== undefined)
@@ -204,28 +213,31 @@ function addHosts(program: Command): void {
       runInit({ configFile: resolve(config), hosts, hasWitness }, { terminal, clock }, signal),
     );
   });
-  withPlace(
+  withConfigOption(
     program
       .command('join')
-      .description('get the files of the node of this host')
-      .argument('<text>', 'what `binraft init` or `binraft invite` has printed on another host')
-      .option('--node <node>', 'which member this host is (default: the one with its address)'),
+      .description('fetch the configuration and secrets of this host with a join token')
+      .argument('<token>', 'the join token that `binraft init` or `binraft invite` printed')
+      .option(
+        '--node <node>',
+        'node to join as (default: the member with an address of this host)',
+      ),
   ).action((text: string, options: { readonly config: string; readonly node?: string }) => {
     const { config, node = null } = options;
     return runJoin({ configFile: resolve(config), text, node }, { terminal, clock });
   });
   program
     .command('invite')
-    .description('let other hosts of this cluster join, from the host of a node')
-    .argument('[nodes...]', 'whom (default: all others)')
-    .option('--config <file>', `the node.yaml here (default: ${usualConfigFiles.join(', or ')})`)
-    .option('--host <host>', 'of a machine that is to be added under a new name')
-    .option('--witness', 'that one only votes and keeps the log, without MySQL', false)
+    .description('print a join token for a new or replaced host, and wait for it')
+    .argument('[nodes...]', 'nodes to invite (default: all members that are not running)')
+    .option('--config <file>', `path of node.yaml (default: ${usualConfigFiles.join(', or ')})`)
+    .option('--host <host>', 'address of a new node, which is added to the cluster when it starts')
+    .option('--witness', 'make the new node a witness: it votes, but runs no MySQL', false)
     .action(async (names: readonly string[], options: InviteArguments, command: Command) => {
       const { host, witness: isWitness } = options;
       if (host === undefined ? isWitness : names.length !== 1)
         command.error(
-          'error: a new member has one name and a host, as in: invite n4 --host 10.0.0.4',
+          'error: a new node needs exactly one name and --host, as in: invite n4 --host 10.0.0.4',
         );
       const newcomer = host === undefined ? {} : { newcomer: { host, isWitness } };
       const configFile = configFileOf(options.config, command);
@@ -242,16 +254,16 @@ function addHosts(program: Command): void {
 function addDoctor(program: Command, end: (exitStatus: number) => void): void {
   program
     .command('doctor')
-    .description('look at this host and its way to the others, change nothing, say what to do')
-    .option('--config <file>', `its node.yaml (default: ${usualConfigFiles.join(', or ')})`)
+    .description('check this host and its connections to the other nodes')
+    .option('--config <file>', `path of node.yaml (default: ${usualConfigFiles.join(', or ')})`)
     .action(async (options: { readonly config?: string }) => {
       const file = options.config === undefined ? findConfigFile() : resolve(options.config);
       end(await runDoctor(file, { terminal, clock }));
     });
 }
 
-/** Standard output is for the log, and a person reads the other one. */
-function onlooker(): Terminal | null {
+/** Standard output carries the log, so messages for a person go to standard error. */
+function operatorTerminal(): Terminal | null {
   if (process.stderr.isTTY !== true) return null;
   return createTerminal(process.stderr, { noColor: environment.noColor });
 }
@@ -260,23 +272,19 @@ function addStatus(program: Command, end: (exitStatus: number) => void): void {
   asking(
     program
       .command('status')
-      .description('say whether writes are possible, show every node, and explain what is wrong'),
+      .description('show whether writes are possible, every node, and any problems'),
   )
-    .option('--json', 'print everything there is to know, as JSON', false)
+    .option('--json', 'print the full status as JSON', false)
     .action(async (options: AskingArguments & { readonly json: boolean }) =>
       end(await runStatus({ ...options, admin: askedAddress(options) }, { terminal, clock })),
     );
 }
 
 function addLatency(program: Command): void {
-  asking(
-    program
-      .command('latency')
-      .description('show where the time of commits goes: counts, medians and tails per stage'),
-  )
+  asking(program.command('latency').description('show the latency of each stage of a commit'))
     .option(
       '--seconds <number>',
-      'watch for so long; 0 shows everything since each node began',
+      'how long to measure; 0 shows all commits since each node started',
       watchSeconds,
       defaultLatencySeconds,
     )
@@ -287,12 +295,8 @@ function addLatency(program: Command): void {
 }
 
 function addSessions(program: Command): void {
-  asking(
-    program
-      .command('sessions')
-      .description('list the sessions on every node, with the address of each client'),
-  )
-    .option('--json', 'print them as JSON', false)
+  asking(program.command('sessions').description('list the client sessions of all nodes'))
+    .option('--json', 'print the sessions as JSON', false)
     .action((options: AskingArguments & { readonly json: boolean }) =>
       runSessions({ ...options, admin: askedAddress(options) }, terminal),
     );
@@ -302,8 +306,8 @@ function addTransfer(program: Command): void {
   asking(
     program
       .command('transfer')
-      .description('hand leadership to another node, losing nothing')
-      .argument('[node]', 'the node that shall lead (default: the best follower)'),
+      .description('switch the primary over to another node (switchover)')
+      .argument('[node]', 'the new primary (default: the best follower)'),
   ).action((node: string | undefined, options: AskingArguments) =>
     runTransfer(askedAddress(options), node ?? null, terminal),
   );
@@ -313,8 +317,11 @@ function addSnapshot(program: Command): void {
   asking(
     program
       .command('snapshot')
-      .description('copy the MySQL of a replica, at a place of the log, to its own disk')
-      .argument('[node]', 'whose (default: the node that is asked, or another with a replica)'),
+      .description('take a snapshot of a replica now')
+      .argument(
+        '[node]',
+        'node to take it on (default: the node that is asked, or another replica)',
+      ),
   ).action((node: string | undefined, options: AskingArguments) =>
     runSnapshot(askedAddress(options), node ?? null, { terminal, clock }),
   );
@@ -324,19 +331,22 @@ function addRequireTls(program: Command): void {
   asking(
     program
       .command('require-tls')
-      .description('end links between nodes without TLS for ever, after an upgrade of all nodes'),
+      .description('permanently require TLS between nodes, after an upgrade from 0.1.0a'),
   ).action((options: AskingArguments) => runRequireTls(askedAddress(options), terminal));
 }
 
-/** As of `check-history`: 1 says that nodes differ, and nothing else. */
+/** Exit status 1 means only that nodes differ: every failure of the command exits with 2. */
 function addCheck(program: Command, end: (exitStatus: number) => void): void {
   asking(
     program
       .command('check')
-      .description('compare the data of all nodes: 0 equal, 1 they differ, 2 could not compare')
-      .argument('[tables...]', 'schema.table, or a schema (default: everything, accounts too)'),
+      .summary('compare the data of all nodes')
+      .description(
+        'compare the data of all nodes; exit status 0: equal, 1: different, 2: could not compare',
+      )
+      .argument('[tables...]', 'schema.table, or a schema (default: all tables and accounts)'),
   )
-    .option('--json', 'print what was found as JSON', false)
+    .option('--json', 'print the report as JSON', false)
     .action(async (tables: readonly string[], options: AskingArguments & CheckArguments) => {
       try {
         const admin = askedAddress(options);
@@ -355,21 +365,27 @@ function addCheck(program: Command, end: (exitStatus: number) => void): void {
 function addCheckHistory(program: Command, end: (exitStatus: number) => void): void {
   program
     .command('check-history')
-    .description('judge a Jepsen-style history: 0 valid, 1 not valid, 2 unreadable or undecided')
+    .summary('check a Jepsen-style history for consistency')
+    .description(
+      'check a Jepsen-style history; exit status 0: valid, 1: not valid, 2: unreadable or undecided',
+    )
     .argument('<file>', 'operations as EDN, a JSON array, or JSON lines')
     .addOption(
-      new Option('--model <model>', 'what it is a history of (default: guessed)').choices(
+      new Option('--model <model>', 'model to check against (default: detected)').choices(
         modelNames,
       ),
     )
-    .option('--consistency <level>', 'for list-append and set-full (default: the strictest)')
+    .option(
+      '--consistency <level>',
+      'level to check, for list-append and set-full (default: the strictest)',
+    )
     .addOption(
-      new Option('--format <format>', 'how it is written (default: guessed)').choices(
+      new Option('--format <format>', 'format of the file (default: detected)').choices(
         historyFormats,
       ),
     )
     .option('--initial <value>', 'value of a register before the first write (default: nil)')
-    .option('--total <number>', 'what the accounts of a bank hold (default: as first read)')
+    .option('--total <number>', 'sum of all accounts of a bank (default: as first read)')
     .option(
       '--steps <number>',
       'steps of a search before it gives up (default: 4e8, about a minute)',
@@ -427,7 +443,7 @@ function report(thrown: unknown): number {
   return exitFailed;
 }
 
-/** A timer of Node takes no more than 24 days, and a person less. */
+/** Limited to an hour, far below the 24 days at which a timer of Node overflows. */
 function watchSeconds(text: string): number {
   const seconds = wholeNumber(text);
   if (seconds > 3600) throw new InvalidArgumentError('at most 3600, an hour');

@@ -20,12 +20,12 @@ import { untilStopped } from './until-stopped.ts';
 
 type AddArguments = AskingArguments & { readonly host?: MemberAddress };
 
-/** The commands by which nodes come and go. */
+/** Adds the commands that change the membership, and those for upgrades and disaster recovery. */
 export function addMemberCommands(program: Command, shell: MemberShell): void {
   const withHost = (command: Command): Command =>
     asking(command).option(
       '--host <host[:port]>',
-      'where a node with a new name runs, and its Raft port',
+      'address and Raft port of a node with a new name',
       raftAddress,
     );
   const placed = ({ host }: AddArguments): Pick<MemberRequest, 'address'> =>
@@ -33,16 +33,16 @@ export function addMemberCommands(program: Command, shell: MemberShell): void {
   asking(
     program
       .command('remove')
-      .description('take a node out of the cluster, if the others can go on without it')
-      .argument('<node>', 'which one; it may be dead'),
+      .description('remove a node, unless that would stop writes')
+      .argument('<node>', 'the node to remove; it may be dead'),
   ).action((node: string, options: AskingArguments) =>
     runRemove(askedAddress(options), node, shell),
   );
   withHost(
     program
       .command('add')
-      .description('make a node a member, and wait until it has all data and votes')
-      .argument('<node>', 'its name: a new one, or one that was removed'),
+      .description('add a running node, and wait until it has caught up and votes')
+      .argument('<node>', 'a new name, or the name of a removed node'),
   ).action((node: string, options: AddArguments) =>
     runAdd(askedAddress(options), { node, ...placed(options) }, shell),
   );
@@ -50,17 +50,15 @@ export function addMemberCommands(program: Command, shell: MemberShell): void {
     program
       .command('replace')
       .description('add a node, then remove another one')
-      .argument('<old>', 'the one that goes; it may be dead')
-      .argument('<new>', 'the one that comes'),
+      .argument('<old>', 'the node to remove; it may be dead')
+      .argument('<new>', 'the node to add; it must be running'),
   ).action((old: string, node: string, options: AddArguments) =>
     runReplace(askedAddress(options), { old, node, ...placed(options) }, shell),
   );
   asking(
-    program
-      .command('upgrade')
-      .description('say in which order to upgrade MySQL, and until when one can go back'),
+    program.command('upgrade').description('show the order in which to upgrade MySQL on the nodes'),
   )
-    .requiredOption('--plan', 'change nothing')
+    .requiredOption('--plan', 'print the plan; nothing is changed')
     .action(async (options: AskingArguments) => {
       const cluster = await fetchCluster(askedAddress(options));
       shell.terminal.line(upgradePlan(cluster, summarize(cluster, shell.clock.wallMs())));
@@ -78,12 +76,21 @@ interface RecoverArguments extends ServerArguments {
 
 function addRecover(program: Command, shell: MemberShell): void {
   withServer(program.command('recover'))
-    .description('make a new cluster from the nodes that are left, when most are lost for good')
-    .argument('<folders...>', 'their data folders')
-    .option('--plan', 'say which is newest and what may be lost, and change nothing', false)
-    .option('--apply <plan>', 'carry that plan out')
-    .option('--into <folder>', 'a new one for `up`, or that of the node.yaml of a new cluster')
-    .option('--config <file>', 'a node.yaml of the old cluster (default: in or above a folder)')
+    .description('create a new cluster after a majority is permanently lost')
+    .argument('<directories...>', 'data directories of the surviving nodes, all stopped')
+    .option('--plan', 'show which node is newest and what may be lost; nothing is changed', false)
+    .option(
+      '--apply <plan>',
+      'carry out the plan with this id, and permanently disable the old directories',
+    )
+    .option(
+      '--into <directory>',
+      "directory of the new cluster's node.yaml, or a new directory for `binraft up`",
+    )
+    .option(
+      '--config <file>',
+      'a node.yaml of the old cluster (default: in or above a data directory)',
+    )
     .action((folders: readonly string[], options: RecoverArguments, command: Command) => {
       const { apply: plan, into, port } = options;
       const apply =
@@ -104,9 +111,9 @@ function addRecover(program: Command, shell: MemberShell): void {
 function addRescue(program: Command, { terminal, clock }: MemberShell): void {
   program
     .command('rescue')
-    .description('run the MySQL of this node alone, read-only, when most nodes are lost for good')
-    .option('--config <file>', `its node.yaml (default: ${usualConfigFiles.join(', or ')})`)
-    .option('--port <number>', 'where it answers, on this host alone', portNumber, 7110)
+    .description('run the MySQL of a stopped node read-only, to copy its data out')
+    .option('--config <file>', `path of node.yaml (default: ${usualConfigFiles.join(', or ')})`)
+    .option('--port <number>', 'port of that server, on loopback only', portNumber, 7110)
     .action((options: { readonly config?: string; readonly port: number }, command: Command) => {
       const configFile = configFileOf(options.config, command);
       return untilStopped(clock, async (signal) =>

@@ -14,7 +14,7 @@ export async function runRequireTls(address: AdminAddress, terminal: Terminal): 
   const response = await askNode(address, '/require-tls', { body: {}, timeoutMs });
   const { outcome, reason } = (await answerOf(response)) as RequireTlsReport;
   if (outcome === 'required') {
-    terminal.line(`Nodes speak with each other over TLS alone from now on: kept ${reason}.`);
+    terminal.line(`TLS is now required between all nodes; confirmed ${reason}.`);
     return;
   }
   const what =

@@ -45,5 +45,5 @@ function remarkOn(node: MemberSessions): string[] {
   if (node.kind === 'unreachable') return [`${node.id} does not answer: ${node.reason}`];
   const { sessions, total } = node.report;
   const left = total - sessions.length;
-  return left === 0 ? [] : [`${node.id} has ${left} more, which began later.`];
+  return left === 0 ? [] : [`${node.id} has ${left} more sessions, which are newer.`];
 }

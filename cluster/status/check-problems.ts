@@ -21,7 +21,7 @@ export function checkProblems(statuses: readonly NodeStatus[]): Problem[] {
     ...open.map(({ odd, what, name, keys, verdict }) => {
       const where = keys === null ? '' : `, first at ${keys}`;
       const whom =
-        verdict === 'undecided' ? 'no two agree for most nodes' : 'most nodes differ from it';
+        verdict === 'undecided' ? 'no majority of nodes agrees' : 'most nodes differ from it';
       const text = `${whom} in the ${what} of ${name}${where}`;
       return problemOf({ code: 'nodes-differ', nodes: odd, text });
     }),

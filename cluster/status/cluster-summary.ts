@@ -184,7 +184,7 @@ function lostSince(statuses: readonly NodeStatus[]): string | null {
 function whyNot(view: ClusterView, leader: NodeStatus | null): string {
   const { there, needed, voters } = view.quorum((id) => view.isConnected(id));
   if (there < needed) {
-    return `${there} of ${voters} voting nodes ${there === 1 ? 'is' : 'are'} there, ${needed} are needed`;
+    return `${there} of ${voters} voting nodes ${there === 1 ? 'is' : 'are'} reachable, ${needed} are needed`;
   }
   if (leader === null) return 'no leader is elected';
   return `${leader.node} leads, and its MySQL is not ready: ${leader.mysql.role}, ${leader.mysql.reason}`;
@@ -194,7 +194,7 @@ function leaderProblems(leaders: readonly NodeStatus[]): Problem[] {
   const [first, second] = leaders;
   if (first === undefined || second === undefined) return [];
   const terms = leaders.map(({ node, raft }) => `${node} in term ${raft.term}`).join(', ');
-  const text = `${leaders.length} nodes lead: ${terms}. For a moment that is normal after a failover; if it stays, they are two clusters, and what one takes the other lacks`;
+  const text = `${leaders.length} nodes lead: ${terms}. This is normal for a moment after a failover. If it lasts, it is split brain: two clusters, each accepting writes that the other does not have`;
   const found = { code: 'two-leaders', nodes: leaders.map(({ node }) => node), text } as const;
   return [problemOf(found, placeOf(second))];
 }
@@ -204,7 +204,7 @@ function ownProblems(status: NodeStatus, nowMs: number): Problem[] {
   const nodes = [node];
   const place = placeOf(status);
   if (raft.isRemoved) {
-    const text = 'the log of the cluster has members, and this node is none of them';
+    const text = 'it is not a member of the cluster: it was removed, or never added';
     return [problemOf({ code: 'removed', nodes, text }, place)];
   }
   // An earlier version has its complaints alone.
@@ -265,7 +265,7 @@ function unreachableProblem(member: UnreachableMember): Problem {
   const text =
     lastWords === undefined
       ? `it does not answer${place}: ${reason}`
-      : `it ended with ${lastWords.code}: ${lastWords.message}`;
+      : `it exited with ${lastWords.code}: ${lastWords.message}`;
   const found = { code: 'unreachable', nodes: [id], text } as const;
   return problemOf(found, { pid: null, admin: address, files });
 }

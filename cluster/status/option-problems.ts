@@ -17,7 +17,7 @@ export function optionProblems(statuses: readonly NodeStatus[]): Problem[] {
     }
   }
   return [...odd].map(([status, texts]) => {
-    const text = `its mysql.options differ from those of other nodes, and its data may come to: ${texts.join(', ')}`;
+    const text = `its mysql.options differ from those of other nodes, so its data may diverge: ${texts.join(', ')}`;
     return problemOf({ code: 'other-options', nodes: [status.node], text }, placeOf(status));
   });
 }

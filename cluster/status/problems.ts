@@ -74,36 +74,36 @@ const ask =
 const restart = ({ pid }: Place): string => `kill ${pid ?? 'PID'}`;
 const readServerLog = ({ files }: Place): string =>
   `tail -n 20 ${wordOf(files?.mysqldLog ?? 'mysql/log/mysqld.log')}`;
-const startAgain = 'end the node; systemd or `binraft up` starts it again';
+const startAgain = 'stop the node; systemd or `binraft up` restarts it';
 
 /** What helps against a problem that one node has. */
 const remedies: Readonly<Record<ProblemCode, Remedy>> = {
   'two-leaders': {
-    advice: 'Ask the other one what it sees:',
+    advice: 'Compare this with the status that the other leader reports:',
     command: ask('status'),
   },
   refused: {
-    advice: `Make its node.yaml agree with the others', then ${startAgain}:`,
+    advice: `Make its node.yaml match those of the other nodes, then ${startAgain}:`,
     command: restart,
   },
   'other-version': {
-    advice: 'Install the same release on all nodes. The one that is there:',
+    advice: 'Install the same version on all nodes. To see the installed version:',
     command: () => 'binraft --version',
   },
   unreachable: {
-    advice: 'Look at its machine. If its process does not run there, start it:',
+    advice: 'Check its host and the network. If the node is not running, start it:',
     command: ({ files }) => `binraft node --config ${wordOf(files?.config ?? 'node.yaml')}`,
   },
   'other-secret': {
-    advice: `Give it the secret that the others have, then ${startAgain}:`,
+    advice: `Copy the cluster secret from another node, then ${startAgain}:`,
     command: restart,
   },
   'other-options': {
-    advice: `Make mysql.options in its node.yaml equal to the others', then ${startAgain}:`,
+    advice: `Set the same mysql.options as on the other nodes, then ${startAgain}:`,
     command: restart,
   },
   'wrong-secret': {
-    advice: `Put back the secret that was there before, then ${startAgain}:`,
+    advice: `Restore the previous cluster secret, then ${startAgain}:`,
     command: restart,
   },
   'secret-change': {
@@ -111,72 +111,72 @@ const remedies: Readonly<Record<ProblemCode, Remedy>> = {
     command: ({ files }) => `ls -l ${wordOf(files?.clusterSecret ?? 'cluster.secret')}*`,
   },
   'disk-full': {
-    advice: 'Free or add space: the node goes on by itself. What there is:',
+    advice: 'Free or add disk space; the node then recovers. To see the free space:',
     command: ({ files }) => `df -h ${wordOf(files?.data ?? '.')}`,
   },
   'disk-fault': {
-    advice: 'Look at the disk: the node goes on by itself when it takes writes. What there is:',
+    advice: 'Check the disk; the node recovers once writes succeed. To see the free space:',
     command: ({ files }) => `df -h ${wordOf(files?.data ?? '.')}`,
   },
   'disk-fills': {
-    advice: 'Add space before that, or see above what holds the log. What there is:',
+    advice: 'Add disk space, or see above what retains the log. To see the free space:',
     command: ({ files }) => `df -h ${wordOf(files?.data ?? '.')}`,
   },
   'port-taken': {
-    advice: 'End what has the port: the node goes on by itself. What listens there:',
+    advice: 'Stop the process that uses the port; the node then recovers. To find it:',
     command: () => 'ss -ltnp',
   },
   'server-down': {
-    advice: 'It is started again with growing pauses. What MySQL said:',
+    advice: 'The node keeps restarting MySQL. To read the MySQL error log:',
     command: readServerLog,
   },
   'applier-waits': {
-    advice: 'It goes on by itself when the cause has passed. What MySQL said:',
+    advice: 'Replication resumes when the cause is gone. To read the MySQL error log:',
     command: readServerLog,
   },
   'nodes-differ': {
-    advice: 'Read docs/operating/check.md before you decide which is right. To compare again:',
+    advice: 'Read docs/operating/check.md before you decide which node is right. To compare again:',
     command: ask('check'),
   },
   'not-compared': {
-    advice: 'Nobody knows whether it is equal: see docs/operating/check.md. To try again:',
+    advice: 'The nodes may differ in this table: see docs/operating/check.md. To try again:',
     command: ask('check'),
   },
   'no-app-account': {
-    advice: 'It is tried again. Another node may succeed:',
+    advice: 'The node keeps retrying. A switchover to another node may help:',
     command: ask('transfer'),
   },
   'password-file': {
-    advice: 'The account keeps its password until the file is corrected. Then look again:',
+    advice: 'The account keeps its password until you correct the file. Then check again:',
     command: ask('status'),
   },
   'account-hosts': {
     advice:
-      "Rename those that are used: 'localhost' to '127.0.0.1', others to a network that has the nodes, too (docs/developing/sql.md). Then look again:",
+      "Rename the accounts that are in use: 'localhost' to '127.0.0.1', other hosts to a network that also contains the nodes (docs/operating/status.md). Then check again:",
     command: ask('status'),
   },
   'not-admitted': {
-    advice: 'It goes on by itself when the nodes it needs are there. To see whether they are:',
+    advice: 'Start the other nodes; this node then joins automatically. To check:',
     command: ask('status'),
   },
   seeding: {
-    advice: 'It goes on by itself, also after a restart. To see how far it is:',
+    advice: 'No action is needed; the download resumes after a restart. To see its progress:',
     command: ask('status'),
   },
   'no-snapshot': {
-    advice: 'It is tried again; until then the log grows. To try now:',
+    advice: 'The node will retry, and the log grows until then. To retry now:',
     command: ask('snapshot'),
   },
   'tls-optional': {
-    advice: 'Upgrade the nodes that are left, then have all of them require TLS:',
+    advice: 'Upgrade the remaining nodes, then require TLS between all nodes:',
     command: ask('require-tls'),
   },
-  removed: { advice: 'It serves nobody and may be ended:', command: restart },
+  removed: { advice: 'It serves no clients, and you can stop it:', command: restart },
   'stands-still': {
-    advice: 'Read what its MySQL said, and docs/operating/status.md:',
+    advice: 'See docs/operating/status.md, and read the MySQL error log:',
     command: readServerLog,
   },
-  other: { advice: 'Read what its MySQL said:', command: readServerLog },
+  other: { advice: 'Read the MySQL error log:', command: readServerLog },
 };
 
 const unknownPlace: Place = { pid: null, admin: null, files: null };

@@ -49,7 +49,9 @@ interface Judgement {
 function tooNew(nodes: readonly MemberStatus[], id: string): Pick<Judgement, 'obstacle'> | null {
   const older = olderThan({ nodes }, id);
   return (
-    older && { obstacle: `MySQL ${older.mysql.version} of ${older.node} cannot follow a newer one` }
+    older && {
+      obstacle: `MySQL ${older.mysql.version} of ${older.node} cannot replicate from a newer version`,
+    }
   );
 }
 

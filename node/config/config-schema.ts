@@ -53,11 +53,12 @@ const timingsSchema = z
   })
   .refine((timings) => timings.electionTicksMin > 2 * timings.heartbeatTicks, {
     path: ['electionTicksMin'],
-    message: 'must be more than twice heartbeatTicks: one lost heartbeat is no reason to campaign',
+    message:
+      'must be more than twice heartbeatTicks: otherwise one lost heartbeat starts an election',
   })
   .refine((timings) => timings.electionTicksMax > timings.electionTicksMin, {
     path: ['electionTicksMax'],
-    message: 'must be above electionTicksMin, or nodes campaign at the same moment',
+    message: 'must be above electionTicksMin, or nodes start elections at the same moment',
   })
   .readonly();
 

@@ -146,7 +146,7 @@ function readYaml(path: string): unknown {
   try {
     return parseYaml(readFileSync(path, 'utf8'));
   } catch (cause) {
-    const what = cause instanceof YAMLParseError ? 'is no valid YAML' : 'cannot be read';
+    const what = cause instanceof YAMLParseError ? 'is not valid YAML' : 'cannot be read';
     throw new FatalError('CONFIG_INVALID', `${path} ${what}: ${messageOf(cause)}`, { cause });
   }
 }

@@ -28,7 +28,7 @@ export function checkMembers(
   if (current === undefined) return;
   const self = memberOf(current, nodeId(file.node));
   if (self !== null && isWithoutState(self) !== file.witnesses.includes(file.node)) {
-    const message = `${file.node} is ${isWithoutState(self) ? 'a' : 'no'} witness by the log of this cluster: correct witnesses in node.yaml, or replace the node`;
+    const message = `${file.node} is ${isWithoutState(self) ? 'a' : 'not a'} witness according to the Raft log: correct witnesses in node.yaml, or replace the node`;
     throw new FatalError('CONFIG_INVALID', message);
   }
   const members: readonly string[] = allMembers(current).map(({ id }) => id);

@@ -53,6 +53,6 @@ export function configFileOf(named: string | undefined, command: Command): strin
   const file = named === undefined ? findConfigFile() : resolve(named);
   if (file !== null) return file;
   const places = usualConfigFiles.join(', and no ');
-  const ways = '`binraft init` and `binraft join` make one, and --config names another place';
+  const ways = '`binraft init` and `binraft join` create one; for another path, give --config';
   return command.error(`error: there is no ${places}: ${ways}`);
 }

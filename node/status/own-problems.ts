@@ -58,7 +58,7 @@ export function ownProblems(facts: Facts, nowMs: number): readonly OwnProblem[] 
     problems.push({ code: 'secret-change', text: facts.secretProblem });
   problems.push(...facts.passwordFaults.map((text) => ({ code: 'password-file' as const, text })));
   if (facts.isTlsMissing) {
-    const text = 'nodes of the first release are still let in, without TLS';
+    const text = 'connections without TLS are still accepted, for nodes of version 0.1.0a';
     problems.push({ code: 'tls-optional', text });
   }
   return problems;
@@ -68,8 +68,8 @@ export function admissionProblem({ waitsFor }: Pick<Facts, 'waitsFor'>): readonl
   if (waitsFor === null) return [];
   const text =
     waitsFor.length === 0
-      ? 'its disk is new or was emptied: it has no vote until a leader that the others elected has admitted it'
-      : `its disk is empty, and a cluster is born when all members have said so: nothing was heard of ${waitsFor.join(', ')}`;
+      ? 'its data directory is new or was emptied: it cannot vote until the other nodes have elected a leader that admits it'
+      : `its data directory is empty, and it is waiting for ${waitsFor.join(', ')} to bootstrap the cluster`;
   return [{ code: 'not-admitted', text }];
 }
 
@@ -85,7 +85,7 @@ function snapshotProblem({ snapshots, isSeeding }: Facts): readonly OwnProblem[]
   const what =
     wantedFrom === null
       ? 'its last snapshot failed'
-      : 'it has no sound snapshot to build its MySQL from';
+      : 'it has no usable snapshot to rebuild its MySQL from';
   return [{ code: 'no-snapshot', text: `${what}${why}` }];
 }
 
@@ -94,7 +94,7 @@ export function roomProblem({ disk }: Pick<Facts, 'disk'>): readonly OwnProblem[
   if (disk === null || hours === null || hours > fullInHoursMax) return [];
   const when = hours < 48 ? `${hours} hours` : `${Math.round(hours / 24)} days`;
   const [free, log, mysql] = [disk.freeBytes, disk.logBytes, disk.mysqlBytes].map(gibibytes);
-  const text = `its disk is full in about ${when} if this goes on: ${free} GiB are free, the log takes ${log} GiB, MySQL ${mysql} GiB`;
+  const text = `its disk will be full in about ${when} at the current rate: ${free} GiB are free, the log takes ${log} GiB, MySQL ${mysql} GiB`;
   return [{ code: 'disk-fills', text }];
 }
 

@@ -19,11 +19,11 @@ export function stageText(state: RoleState): string | null {
     case 'taking-over':
       return 'making the primary writable';
     case 'backing-off':
-      return 'waiting before MySQL is started again; its log tells why';
+      return 'waiting to restart MySQL; the log says why';
     case 'condemning':
-      return 'keeping MySQL down: why is being written to disk';
+      return 'marking the MySQL data for a rebuild';
     case 'rebuilding':
-      return 'building MySQL anew from the log';
+      return 'rebuilding MySQL from the log';
     case 'replica':
     case 'primary':
     case 'quiescing':

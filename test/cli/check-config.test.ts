@@ -52,7 +52,7 @@ function check(config: object): Promise<void> {
 
 test('a node.yaml that a node could start with is one line, and nothing is made', async () => {
   await check(valid);
-  expect(lines).toEqual([`${folder.path}/node.yaml is right: node n1 of cluster shop-2026`]);
+  expect(lines).toEqual([`${folder.path}/node.yaml is valid: node n1 of cluster shop-2026`]);
   expect(readdirSync(folder.path).sort()).toEqual(['app.password', 'cluster.secret', 'node.yaml']);
 });
 

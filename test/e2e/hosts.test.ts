@@ -153,7 +153,7 @@ test('a machine that was lost is replaced by a new one under its name', async ()
   rmSync(join(folder, last), { recursive: true });
   mkdirSync(join(folder, last));
   const lost = await typedToEnd(first, 'binraft doctor');
-  expect(lost.output).toMatch(/to n3 +warning +10\.0\.0\.3 answers, and no node runs there/);
+  expect(lost.output).toMatch(/to n3 +warning +10\.0\.0\.3 is up, but no node is running there/);
 
   const inviting = new Typed(first, 'binraft invite n3');
   const line = await inviting.shows(/ join (\S+)\n/);

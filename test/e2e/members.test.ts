@@ -124,7 +124,7 @@ test('a dead node is removed by a command, never one that is needed, and taken b
   expect(refused).toMatchObject({ status: 1, output: expect.stringContaining('1 of 2 voting') });
   expect(removed).toEqual({
     status: 0,
-    output: `${dead} is no member any more. No further node may fail.\n`,
+    output: `${dead} was removed from the cluster. No further node may fail.\n`,
   });
   expect(early).toMatchObject({ status: 1, output: expect.stringContaining('does not answer') });
   expect(again).toMatchObject({ status: 1, output: expect.stringContaining('a member already') });
@@ -191,7 +191,7 @@ test('a leader whose data directory is deleted ends, status says why, and no wri
   expect((await nodes.ended(leader)).status).toBe(25);
   await insert(other);
   const { output } = await runCommand(['status', '--admin', nodes.adminAddress(other)]);
-  expect(output).toMatch(/it ended with DATA_MISSING:\s+\S+\s+was\s+deleted/);
+  expect(output).toMatch(/it exited with DATA_MISSING:\s+\S+\s+was\s+deleted/);
   nodes.empty(leader);
   nodes.start(leader);
   await settled();

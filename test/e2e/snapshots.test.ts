@@ -102,7 +102,7 @@ test('every node compacts its log behind a snapshot, the primary behind one of a
 
   const [primary = ''] = await healthy();
   const { output } = await order(primary, 'status');
-  expect(output).toContain('is held by');
+  expect(output).toMatch(/The log of .* is (retained for|not due for compaction)/);
   const password = readFileSync(join(nodes.directory, 'binlog.password'), 'utf8').trim();
   const source = await createConnection({
     host: '127.0.0.1',
@@ -184,7 +184,7 @@ test('a dead machine is replaced under a new name, in one attempt, though both e
   const { status, output } = await replacing;
   expect(status, output).toBe(0);
   expect(output).toMatch(/n4 fetches a snapshot .* MiB from n\d/);
-  expect(output).toContain(`${dead} is no member any more. 1 more node may fail.`);
+  expect(output).toContain(`${dead} was removed from the cluster. 1 more node may fail.`);
   const [, newBytes] = /"newBytes":(\d+)/.exec(nodes.outputOf('n4')) ?? [];
   expect(Number(newBytes)).toBeLessThan((begun.snapshots?.fetching?.totalBytes ?? 0) - 4e6);
   servers = [primary, donor, 'n4'];

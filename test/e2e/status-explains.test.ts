@@ -156,7 +156,8 @@ test('a node that is down for good is named with the command that starts it, whi
   writeFileSync(config, 'nothing: right\n');
   kill((await cluster.nodeStatus(node.id)).pid, 'SIGKILL');
   await eventually(
-    async () => (cluster.output.includes(`${node.id}  stopped for good`) ? true : null),
+    async () =>
+      cluster.output.includes(`${node.id}  stopped, and will not be restarted`) ? true : null,
     'the node is given up',
   );
 

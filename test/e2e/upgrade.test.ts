@@ -72,7 +72,10 @@ test('one command ends links without TLS, also for a node whose folder is emptie
 
   const ended = await requireTls();
 
-  expect(ended).toMatchObject({ status: 0, output: expect.stringContaining('TLS alone') });
+  expect(ended).toMatchObject({
+    status: 0,
+    output: expect.stringContaining('TLS is now required'),
+  });
   expect(await isTlsRequired()).toEqual([true, true, true]);
   const leader = (await settled()).find(({ proxy }) => proxy.isGateOpen)?.node;
   const [follower = ''] = ids.filter((id) => id !== leader);

@@ -51,7 +51,7 @@ export class UnauthorizedError extends OperationalError {
   override readonly name = 'UnauthorizedError';
 
   constructor(reason: string) {
-    const message = `${reason}: give --password-file FILE with the password of the account administrator, or type this on a node's machine as the user who runs it`;
+    const message = `${reason}: give --password-file FILE with the password of the account administrator, or run this command on a node's host, as the user that runs the node`;
     super('ADMIN_UNAUTHORIZED', message);
   }
 }

@@ -22,7 +22,9 @@ export async function admitNewcomer(
   const config = readNodeConfig(configFile);
   const address = { host, port: ownMember(config).raftPort };
   const add = `${asTyped('binraft add')} ${node} --host ${quoteForShell(addressText(host, address.port))}`;
-  terminal.line(`Start its node: it is added then. If this command ends before, type ${add}`);
+  terminal.line(
+    `Start its node, and this command will add it. If you stop this command first, run ${add}`,
+  );
   const deadlineMs = clock.monotonicMs() + startMsMax;
   const place = usualMember(node, address);
   while ((await dialPeer(place)).some(({ kind }) => kind !== 'open')) {
@@ -30,7 +32,7 @@ export async function admitNewcomer(
     if (clock.monotonicMs() > deadlineMs)
       throw new OperationalError(
         'INVITATION_OVER',
-        `${node} did not start within an hour; once it runs, type ${add}`,
+        `${node} did not start within an hour; once it is running, run ${add}`,
       );
     await clock.delay(pollMs);
   }

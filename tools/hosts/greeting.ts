@@ -58,7 +58,7 @@ export async function dialGreeter(
   if (answer.kind !== 'open') return answer;
   const said = await hear(at).catch(() => '');
   if (said !== '' && said === challenge) return answer;
-  return { ...answer, kind: 'closed', reason: 'somebody else answers there' };
+  return { ...answer, kind: 'closed', reason: 'another program answers there' };
 }
 
 async function hear(at: { readonly host: string; readonly port: number }): Promise<string> {

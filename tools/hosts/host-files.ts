@@ -16,7 +16,7 @@ export function checkNoHostFiles(configFile: string): void {
   const data = join(folder, dataFolder);
   const found = [...names.filter(existsSync), ...(isClaimed(data) ? [data] : [])];
   if (found.length === 0) return;
-  const message = `this host has a node already, and nothing was changed: ${found.join(', ')}. Start it with \`binraft node\`, or name another place with --config`;
+  const message = `this host has a node already, and nothing was changed: ${found.join(', ')}. Start it with \`binraft node\`, or choose another path with --config`;
   throw new FatalError('CONFIG_INVALID', message);
 }
 

@@ -88,7 +88,7 @@ export function runInitInto(
 function checkHosts(hosts: readonly string[]): void {
   const wrong = hosts.find((host) => /^(?:127\.[\d.]+|::1|localhost)$/.test(host));
   if (wrong === undefined || hosts.length === 1) return;
-  const message = `${wrong} leads every host to itself: give an address that the others reach. \`binraft up\` runs a cluster on one machine`;
+  const message = `${wrong} is a loopback address, which other hosts cannot reach: give this host's network address. \`binraft up\` runs a cluster on one machine`;
   throw new FatalError('CONFIG_INVALID', message);
 }
 
@@ -104,7 +104,8 @@ function newSecrets(): ReadonlyMap<string, Buffer> {
 
 /** Nothing was written. */
 export function unfit(): OperationalError {
-  const message = 'no node can run here until that is corrected; nothing was changed';
+  const message =
+    'a node cannot run on this host until the failed checks are fixed; nothing was changed';
   return new OperationalError('HOST_UNFIT', message);
 }
 
@@ -117,7 +118,7 @@ async function ownListenHost(hosts: readonly string[]): Promise<string> {
   const [first = '', ...others] = hosts;
   if (isHere[0] !== true && isHere.includes(true)) {
     const here = others[isHere.indexOf(true) - 1];
-    const message = `the first address is that of this host, and this host is ${here}, not ${first}`;
+    const message = `the first address must be the address of this host, but this host is ${here}, not ${first}`;
     throw new FatalError('CONFIG_INVALID', message);
   }
   return listenHostOf(first, places[0] ?? [], own);

@@ -32,8 +32,8 @@ export function readInvitation(text: string): InvitationText {
   const isWhole = body.length > hostAt && checksumOf(body).equals(bytes.subarray(body.length));
   if (!isWhole || body[0] !== format) {
     const message = isWhole
-      ? 'this line was made by another version of binraft: install the same one on all hosts'
-      : 'this is not the whole line that `binraft init` or `binraft invite` has printed: copy it again';
+      ? 'the join token is from another version of binraft: install the same version on all hosts'
+      : 'the join token is incomplete or damaged: copy it again from the output of `binraft init` or `binraft invite`';
     throw new OperationalError('INVITATION_MALFORMED', message);
   }
   return {

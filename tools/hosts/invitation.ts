@@ -103,7 +103,7 @@ export class Invitation implements AsyncDisposable {
     const { key } = await line.receive(helloMessage);
     const shown = Buffer.from(key, 'base64url');
     if (shown.length !== keyBytes || !timingSafeEqual(shown, this.#key))
-      throw new Error('this line is of an earlier invitation: take the newest one');
+      throw new Error('the join token is from an earlier invitation: use the newest one');
     line.waitFor(messageTimeoutMs);
     // A guest that chose the challenge could choose what the member's ports say anyway.
     const challenge = randomUUID();
@@ -124,7 +124,7 @@ export class Invitation implements AsyncDisposable {
     const answer: FilesMessage = { ports, files: isThere ? Object.fromEntries(named) : null };
     if (isThere) onSecretsSent(node, address);
     line.send(answer);
-    if (!isThere) throw new Error(`${node} is not to be reached at ${guest.host}`);
+    if (!isThere) throw new Error(`${node} is not reachable at ${guest.host}`);
 
     await line.receive(writtenMessage);
     this.#joined.add(node);

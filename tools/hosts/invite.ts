@@ -62,7 +62,7 @@ export async function runInvite(
       }),
       onSecretsSent: (id, address) =>
         terminal.line(
-          `sent the cluster secret and the passwords to ${id}, asked for by ${address}`,
+          `sent the cluster secret and the passwords to ${id}, requested from ${address}`,
         ),
       onJoined: (id) => {
         terminal.line(`${id} has joined`);
@@ -84,12 +84,12 @@ export async function runInvite(
     aborted(signal).then(() => 'stopped' as const),
     clock.delay(lifeMs, { signal: over.signal }).then(() => 'over' as const),
   ]).finally(() => over.abort());
-  const again = `\`${asTyped('binraft invite')}\` makes a new line`;
+  const again = `\`${asTyped('binraft invite')}\` prints a new token`;
   if (outcome === 'over') {
-    const message = `an hour has passed, and the line is worth nothing now: ${[...missing].join(', ')} did not join; ${again}`;
+    const message = `the join token expired after one hour: ${[...missing].join(', ')} did not join; ${again}`;
     throw new OperationalError('INVITATION_OVER', message);
   }
-  if (outcome === 'stopped') terminal.line(`The line is worth nothing now; ${again}.`);
+  if (outcome === 'stopped') terminal.line(`The join token is no longer valid; ${again}.`);
 }
 
 interface Newcomer {
@@ -168,11 +168,11 @@ function isRunning({ host, adminPort }: MemberConfig): Promise<boolean> {
 function invitationText(guests: readonly MemberConfig[], text: string): string {
   const hosts = guests.map(({ id, host }) => (id === host ? id : `${id} (${host})`)).join(' and ');
   return [
-    `Type this on ${hosts}, within an hour:`,
+    `Run this on ${hosts} within an hour:`,
     '',
     `  ${asTyped('binraft join')} ${text}`,
     '',
-    'It lets these hosts in and nobody else: keep it from others all the same. Waiting for them …',
+    'Keep the join token private, although only the hosts above can use it. Waiting …',
   ].join('\n');
 }
 

@@ -101,10 +101,10 @@ async function connectTo({ host, port, fingerprint }: InvitationText): Promise<T
     socket.on('error', () => undefined);
     const shown = socket.getPeerX509Certificate();
     if (shown !== undefined && fingerprintOf(shown.raw).equals(fingerprint)) return socket;
-    throw new Error('this line is of an earlier invitation');
+    throw new Error('the join token is from an earlier invitation');
   } catch (cause) {
     socket.on('error', () => undefined).destroy();
-    const message = `nobody waits at ${addressText(host, port)}: ${messageOf(cause)}. A line is good for an hour, and until its command ends: type \`${asTyped('binraft invite')}\` there for a new one`;
+    const message = `no invitation is open at ${addressText(host, port)}: ${messageOf(cause)}. A join token expires after one hour, or when the command that printed it exits: run \`${asTyped('binraft invite')}\` there for a new one`;
     throw new OperationalError('INVITATION_OVER', message, { cause });
   }
 }
@@ -123,7 +123,7 @@ async function settingsOfHere(
   );
   const id = node ?? memberHere(members, { own, inviter: welcome.self });
   const found = members.find(({ member }) => member.id === id);
-  if (found === undefined) throw notHere(`${id} is no member`, there.members);
+  if (found === undefined) throw notHere(`${id} is not a member`, there.members);
   const listenHost = listenHostOf(found.member.host, found.addresses, own);
   return joinedSettings(welcome.settings, { node: id, listenHost });
 }
@@ -139,7 +139,7 @@ export function memberHere(
   const [id] = here;
   const all = members.map(({ member }) => member);
   if (id === inviter && here.length === 1)
-    throw notHere(`this is ${inviter} itself, which invites: type this on the other hosts`, all);
+    throw notHere(`this is the inviting host ${inviter}: run this command on the other hosts`, all);
   if (id === undefined) throw notHere('no member has an address of this machine', all);
   if (here.length > 1) throw notHere(`${here.join(' and ')} have an address of this machine`, all);
   return id;
@@ -147,7 +147,7 @@ export function memberHere(
 
 function notHere(what: string, members: readonly MemberConfig[]): OperationalError {
   const list = members.map(({ id, host }) => `${id} is ${host}`).join(', ');
-  const message = `${what}; ${list}. Where addresses are translated, say which one this is with --node`;
+  const message = `${what}; ${list}. Behind NAT, name this host's node with --node`;
   return new OperationalError('INVITATION_REFUSED', message);
 }
 
@@ -182,6 +182,6 @@ async function judgeInviter(
 
 function memberOf({ members }: NodeConfig, wanted: string): MemberConfig {
   const found = members.find(({ id }) => id === wanted);
-  if (found === undefined) throw notHere(`${wanted} is no member`, members);
+  if (found === undefined) throw notHere(`${wanted} is not a member`, members);
   return found;
 }

@@ -46,7 +46,7 @@ const mebibyte = 1024 * 1024;
 const gibibyte = 1024 * mebibyte;
 /** Of a node and its server, besides the buffer pool. */
 const memoryMiB = 830;
-/** The log keeps everything. */
+/** Enough for a small database with its snapshots and its log. */
 const freeBytesAdvised = 10 * gibibyte;
 const syncMsAdvised = 10;
 /** A session has a client, a server, and perhaps another node; it may be on either port. */
@@ -56,8 +56,8 @@ const filesBesides = 2000;
 
 /** See statfs(2). Nothing there outlives the machine's next start, or the container. */
 const passingFileSystems: Readonly<Record<number, string>> = {
-  16914836: 'is in memory, and is gone when the machine stops',
-  2035054128: 'is a layer of a container, and is gone with it',
+  16914836: 'is in memory, so its data is lost when the machine stops',
+  2035054128: 'is a container layer, so its data is lost with the container',
 };
 
 /** Pure. */
@@ -100,11 +100,11 @@ function judgeMemory(bytes: number, { bufferPoolMiB }: HostNeeds): Finding {
 
 function judgeFiles(openFilesMax: number | null, { sessionsMax }: HostNeeds): Finding {
   const check = 'open files';
-  if (openFilesMax === null) return ok(check, 'no maximum');
+  if (openFilesMax === null) return ok(check, 'unlimited');
   const needed = filesBesides + filesPerSession * sessionsMax;
   const found = `at most ${openFilesMax}`;
   if (openFilesMax >= needed) return ok(check, found);
-  const advice = `with ${sessionsMax} sessions on each port a node needs ${needed}, and then refuses connections. Raise the limit (LimitNOFILE= of systemd, ulimit -n of a shell), or lower proxy.sessionsMax`;
+  const advice = `with ${sessionsMax} sessions on each port a node needs ${needed} open files; with fewer it may refuse connections. Raise the limit (LimitNOFILE= of systemd, ulimit -n of a shell), or lower proxy.sessionsMax`;
   return { check, verdict: 'warning', found, advice };
 }
 
@@ -121,14 +121,14 @@ function judgeSpace({ folder, freeBytes, type }: DiskFact, { freeBytesMin }: Hos
     return { check, verdict: 'warning', found, advice };
   }
   if (freeBytes >= freeBytesAdvised) return ok(check, found);
-  const advice = `the log keeps everything since the first start. A node with a full disk waits, and takes no part`;
+  const advice = `plan five times the size of your tables, plus the log. A node with a full disk is offline until space is freed`;
   return { check, verdict: 'warning', found, advice };
 }
 
 function judgeSyncs(syncsMs: readonly number[] | string, { diskTimeoutMs }: HostNeeds): Finding {
   const check = 'disk sync';
   if (typeof syncsMs === 'string') {
-    const advice = `${syncsMs}. Give this user write access, or type this as the user who runs the node`;
+    const advice = `${syncsMs}. Give this user write access, or run this command as the user that runs the node`;
     return { check, verdict: 'failed', found: 'cannot be written', advice };
   }
   const sorted = syncsMs.toSorted((left, right) => left - right);
@@ -136,11 +136,11 @@ function judgeSyncs(syncsMs: readonly number[] | string, { diskTimeoutMs }: Host
   const slowest = sorted.at(-1) ?? 0;
   const found = `${msText(median)} ms, the slowest of ${sorted.length} ${msText(slowest)} ms`;
   if (slowest >= diskTimeoutMs) {
-    const advice = `a primary whose disk takes no write for ${diskTimeoutMs} ms is given up. Use a faster disk`;
+    const advice = `a disk write that takes ${diskTimeoutMs} ms on the primary causes a failover. Use a faster disk`;
     return { check, verdict: 'failed', found, advice };
   }
   if (median <= syncMsAdvised) return ok(check, found);
-  const advice = `every commit waits for two syncs or more, one after the other. Use a disk that syncs within ${syncMsAdvised} ms, such as an SSD`;
+  const advice = `every commit waits for at least two consecutive syncs. Use a disk that syncs within ${syncMsAdvised} ms, such as an SSD`;
   return { check, verdict: 'warning', found, advice };
 }
 
@@ -150,7 +150,7 @@ function judgePorts(ports: PortsFact): Finding {
     case 'free':
       return ok(check, 'free');
     case 'used-by-node':
-      return ok(check, 'used by the node, which runs');
+      return ok(check, 'in use by the running node');
     case 'fault':
       return { check, verdict: 'failed', found: 'cannot be used', advice: ports.reason };
   }

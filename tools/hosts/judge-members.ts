@@ -51,12 +51,12 @@ export function judgeOwnName(
   const found = isIP(host) === 0 ? `${host}, which is ${addresses.join(', ')}` : host;
   // Many machines know their own name so. It does no harm, unless the node listens by that name.
   if (isIP(host) === 0 && host === listenHost && addresses.every(isLoopback)) {
-    const advice = `the node listens by this name, and so where no other machine reaches it. Set listen.host to 0.0.0.0, or to an address of this machine`;
+    const advice = `this name resolves to loopback, so no other host can reach the node. Set listen.host to 0.0.0.0, or to an address of this machine`;
     return { check, verdict: 'failed', found, advice };
   }
   if (addresses.some((address) => own.includes(address) || isLoopback(address)))
     return ok(check, found);
-  const advice = `no network of this machine has it. That is right where addresses are translated, and wrong if it belongs to another machine`;
+  const advice = `no network interface of this host has that address. This is expected behind NAT; otherwise correct the address in node.yaml`;
   return { check, verdict: 'warning', found, advice };
 }
 
@@ -79,7 +79,7 @@ export function judgeMember(facts: MemberFacts, own: OwnWords): readonly Finding
 }
 
 function unresolved(check: string, resolved: ResolvedHost & { readonly fault: string }): Finding {
-  const advice = `${resolved.fault}. Correct the name in node.yaml, or where this machine looks names up`;
+  const advice = `${resolved.fault}. Correct the name in node.yaml, or in DNS or /etc/hosts`;
   return { check, verdict: 'failed', found: `${resolved.host} is unknown`, advice };
 }
 
@@ -89,12 +89,12 @@ function judgeForth(id: string, host: string, there: readonly PortAnswer[]): Fin
   const closed = there.filter(({ kind }) => kind === 'closed');
   if (silent.length > 0) return firewalled(check, silent, `from here to ${host}`);
   if (closed.length === there.length) {
-    const found = `${host} answers, and no node runs there`;
-    return { check, verdict: 'warning', found, advice: 'start that node, then look again' };
+    const found = `${host} is up, but no node is running there`;
+    return { check, verdict: 'warning', found, advice: 'start that node, then check again' };
   }
   if (closed.length === 0) return ok(check, `all ${there.length} ports answer`);
   const found = `closed: ${portsText(closed)}`;
-  const advice = `the node there answers at other ports. Does its node.yaml name the same ports, and does a firewall refuse these?`;
+  const advice = `that node answers on its other ports. Check that its node.yaml has the same ports, and that no firewall rejects them`;
   return { check, verdict: 'failed', found, advice };
 }
 
@@ -106,7 +106,7 @@ function judgeBack(id: string, here: readonly PortAnswer[] | null, own: OwnWords
   if (silent.length > 0) return [firewalled(check, silent, `from ${id} to this host`)];
   if (closed.length > 0 && own.isRunning) {
     const found = `closed: ${portsText(closed)}`;
-    const advice = `the node of this host listens, and ${id} finds nobody. Does the node.yaml there name this host's address and ports, and does a firewall refuse these?`;
+    const advice = `this host's node is listening, but ${id} cannot connect. Check this host's address and ports in the node.yaml of ${id}, and that no firewall rejects them`;
     return [{ check, verdict: 'failed', found, advice }];
   }
   const found = closed.length > 0 ? 'this host answers' : `all ${here.length} ports answer`;
@@ -127,17 +127,18 @@ function judgeClock(id: string, aheadMs: number | null): Finding[] {
   const found =
     seconds < 0.1 ? 'the same' : `${seconds.toFixed(1)} s ${aheadMs > 0 ? 'ahead' : 'behind'}`;
   if (Math.abs(aheadMs) <= clockMsAdvised) return [ok(check, found)];
-  const advice = `after a failover NOW() jumps by as much. Let both machines follow a time server (timedatectl set-ntp true)`;
+  const advice = `NOW() jumps by this much after a failover. Synchronize both hosts with NTP (timedatectl set-ntp true)`;
   return [{ check, verdict: 'warning', found, advice }];
 }
 
 function judgeVersions(id: string, said: MemberWords, own: OwnWords): Finding {
   const check = `version of ${id}`;
   const found = `binraft ${said.programVersion}, MySQL ${said.mysqlVersion ?? 'not yet'}`;
-  const servers = new Set([said.mysqlVersion, own.mysqlVersion].filter((one) => one !== null));
+  // A witness reports an empty MySQL version.
+  const servers = new Set([said.mysqlVersion, own.mysqlVersion].filter(Boolean));
   const isSame = said.programVersion === own.programVersion && servers.size < 2;
   if (isSame) return ok(check, found);
-  const advice = `this host has binraft ${own.programVersion}, MySQL ${own.mysqlVersion ?? 'not yet'}. That is right during an upgrade: end it soon`;
+  const advice = `this host has binraft ${own.programVersion}, MySQL ${own.mysqlVersion ?? 'not yet'}. This is expected only during an upgrade`;
   return { check, verdict: 'warning', found, advice };
 }
 

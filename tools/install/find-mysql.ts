@@ -155,7 +155,7 @@ async function confinementOf(path: string): Promise<string | null> {
   const enabled = await readFile('/sys/module/apparmor/parameters/enabled', 'utf8').catch(() => '');
   const isDisabled = await pathExists('/etc/apparmor.d/disable/usr.sbin.mysqld');
   if (enabled.trim() !== 'Y' || isDisabled) return null;
-  return `the AppArmor profile ${profile} confines it to its own data folder`;
+  return `the AppArmor profile ${profile} confines it to its own data directory`;
 }
 
 async function installationOf(

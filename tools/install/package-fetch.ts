@@ -197,7 +197,7 @@ export class PackageFetch {
     throw new FatalError(
       'DISK_FULL',
       `${this.#options.cacheDirectory} has ${inMegabytes(bavail * bsize)} free, fetching packages needs ` +
-        `${inMegabytes(needed)}; free some space or set another cache folder`,
+        `${inMegabytes(needed)}; free some space or set another cache directory`,
     );
   }
 

@@ -24,7 +24,7 @@ export function withKeptSettings(path: string, written: Settings): Settings {
   try {
     return joined(written, parse(text));
   } catch (cause) {
-    const message = `${path} is not YAML: ${messageOf(cause)}; correct it, or remove it to have it written anew`;
+    const message = `${path} is not YAML: ${messageOf(cause)}; correct it, or remove it to have a new one written`;
     throw new FatalError('CONFIG_INVALID', message, { cause });
   }
 }

@@ -261,7 +261,7 @@ function writing<Result>(directory: string, write: () => Result): Result {
     return write();
   } catch (cause) {
     const reason = codeOf(cause) === 'ENOSPC' ? 'DISK_FULL' : 'DATA_NOT_WRITABLE';
-    const message = `cannot write to the data folder ${directory}: ${messageOf(cause)}`;
+    const message = `cannot write to the data directory ${directory}: ${messageOf(cause)}`;
     throw new FatalError(reason, message, { cause });
   }
 }

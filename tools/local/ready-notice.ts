@@ -55,7 +55,7 @@ function isStranger(cluster: ClusterStatus | null): boolean {
 
 function strangerText(config: NodeConfig): string {
   const { id, host, raftPort } = ownMember(config);
-  return `this node waits to be added; unless the invitation still runs, type on a member: ${ownCommand} add ${id} --host ${addressText(host, raftPort)}`;
+  return `this node waits to be added; unless \`binraft invite\` is still running, run this on a member: ${ownCommand} add ${id} --host ${addressText(host, raftPort)}`;
 }
 
 /** Why an application cannot write yet. A new primary takes writes before it has its accounts. */

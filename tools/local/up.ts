@@ -54,7 +54,7 @@ export async function runUp(options: UpOptions, signal: AbortSignal): Promise<vo
   planLocalCluster(options);
   const installation = await options.findMySql();
   makeClusterFolder(options.directory);
-  const inUse = `the data folder ${options.directory} is in use by another \`binraft up\`; stop it, or give another --data-dir`;
+  const inUse = `the data directory ${options.directory} is in use by another \`binraft up\`; stop it, or give another --data-dir`;
   const lock = await lockFolder(options.directory, 'up', inUse);
   try {
     // Planned again, now that no other `up` can change what is there; written only when nothing is
@@ -75,7 +75,7 @@ export async function runUp(options: UpOptions, signal: AbortSignal): Promise<vo
           onWait: ({ id }, code, message) => terminal.line(`${id}  waits: ${code}: ${message}`),
           onReturn: ({ id }) => terminal.line(`${id}  is back`),
           onFatal: ({ id }, code, message) => {
-            terminal.line(`${id}  stopped for good: ${code}: ${message}`);
+            terminal.line(`${id}  stopped, and will not be restarted: ${code}: ${message}`);
             if (children.every((child) => child.isGivenUp)) {
               failure.reject(new FatalError(fatalCode(code), message));
             }
@@ -228,7 +228,7 @@ function announce(
   terminal.line(renderTable(headers, rows, { colours: terminal.hasColours }));
   terminal.line('');
   terminal.line(
-    'Writes are possible. Any read-write port will do, and stays the same when the leader changes:',
+    'Writes are possible. Connect to any read-write port; each leads to the current primary:',
   );
   terminal.line('');
   const options = `--host=${loopback} --port=${first?.ports.readWrite ?? 0}`;

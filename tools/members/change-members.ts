@@ -36,14 +36,18 @@ export async function runRemove(
   if (summarize(cluster, clock.wallMs()).areWritesPossible) {
     const after = summarize(withoutMember(cluster, node), clock.wallMs());
     if (!after.areWritesPossible) {
-      throw failed(`without ${node} nobody could write: ${after.reason}. Start the others first`);
+      throw failed(
+        `removing ${node} would stop all writes: ${after.reason}. Start the other nodes first`,
+      );
     }
   }
   if (hasLastServer(cluster, node))
-    throw failed(`${node} has the only MySQL that works: wait until another node has its data`);
+    throw failed(
+      `${node} has the only working MySQL server: wait until another node has a copy of the data`,
+    );
   await change(admin, { kind: 'remove', node });
   const { failuresSurvived } = summarize(await fetchCluster(admin), clock.wallMs());
-  terminal.line(`${node} is no member any more. ${mayFail(failuresSurvived)}`);
+  terminal.line(`${node} was removed from the cluster. ${mayFail(failuresSurvived)}`);
 }
 
 /**
@@ -77,9 +81,11 @@ export async function runReplace(
   shell: MemberShell,
 ): Promise<void> {
   if (old === newcomer.node)
-    throw failed(`${old} keeps its name: start it with an empty folder, and it is seeded`);
+    throw failed(
+      `${old} cannot replace itself. To keep the name, start it with an empty data directory: see docs/operating/rebuild-node.md`,
+    );
   if (!isMember(await fetchCluster(admin), old))
-    throw failed(`${old} is no member, or nobody leads; nothing was changed`);
+    throw failed(`${old} is not a member, or there is no leader; nothing was changed`);
   await ensureMember(admin, newcomer, shell);
   await runRemove(admin, old, shell);
 }
@@ -108,7 +114,7 @@ async function untilVoting(
     }
     isHere ||= progress?.isConnected === true;
     if (!isHere && answeredMs - begunMs > arrivalMs) {
-      const later = 'it votes by itself once it runs and has caught up';
+      const later = 'start it; it gets its vote automatically when it has caught up';
       throw failed(`${node} is a member without a vote, and does not answer: ${later}`);
     }
     if (progress?.stage)

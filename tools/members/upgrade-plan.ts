@@ -27,11 +27,11 @@ export function upgradePlan(
   const isBackOpen = summary.primary === null || left.includes(summary.primary);
   const paragraphs = [
     summary.failuresSurvived === 0
-      ? `Not now, unless writes may pause: no further node may fail. See \`${asTyped('binraft status')}\`.`
-      : `Next is ${left[0]}: stop it in order, install the newer MySQL or set mysql.mysqld, and start it. Go on when it is healthy.`,
+      ? `Do not upgrade now: stopping one more node would stop writes. See \`${asTyped('binraft status')}\`.`
+      : `Next is ${left[0]}: stop the node, install the newer MySQL or set mysql.mysqld, and start the node. Continue when it is healthy.`,
     isBackOpen
-      ? `There is a way back until a newer MySQL takes writes, at the latest when ${left.at(-1)} stops: give the node MySQL ${oldest} and an empty folder. After that, only a backup leads back.`
-      : `${summary.primary} takes writes with MySQL ${newest}: only a backup leads back.`,
+      ? `You can roll back until a newer MySQL becomes the primary, which happens at the latest when ${left.at(-1)} stops: rebuild the node with MySQL ${oldest} and an empty data directory. After that, you can only restore a backup.`
+      : `${summary.primary} is the primary with MySQL ${newest}: to roll back, you must restore a backup.`,
   ];
   const table = renderTable(
     ['node', 'MySQL', 'role', 'turn'],

@@ -81,7 +81,7 @@ function shortName(id: string): string {
 /** A follower that counts in no quorum is called by what it is. */
 function raftCell({ raft, mysql }: NodeStatus): Cell {
   const { role, memberKind, isRemoved } = raft;
-  if (mysql.role === waitingRole) return { text: 'away', style: 'yellow' };
+  if (mysql.role === waitingRole) return { text: 'offline', style: 'yellow' };
   if (role === 'leader') return { text: role, style: 'green' };
   if (isRemoved) return { text: 'removed', style: 'yellow' };
   return role === 'follower' && memberKind === 'learner' ? memberKind : role;

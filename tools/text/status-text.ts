@@ -27,7 +27,7 @@ export function renderProblems(problems: readonly Problem[], look: Look): string
 function headline(summary: ClusterSummary, nowMs: number): string {
   const { areWritesPossible, leaders, primary, failuresSurvived, reason } = summary;
   if (leaders.length > 1) {
-    return `${leaders.length} nodes lead, ${leaders.join(' and ')}: read below before you trust a write.`;
+    return `${leaders.length} nodes lead, ${leaders.join(' and ')}: possible split brain, see below.`;
   }
   const since = sinceText(summary.since, nowMs);
   if (!areWritesPossible) return `No writes${since}: ${reason ?? 'the reason is unknown'}.`;

@@ -49,8 +49,14 @@ function holdLines(statuses: readonly NodeStatus[]): string[] {
     ([by, held]) =>
       by === undefined
         ? []
-        : [`The log of ${held.map(({ node }) => node).join(', ')} is held by ${by}.`],
+        : [`The log of ${held.map(({ node }) => node).join(', ')} ${holdText(by)}.`],
   );
+}
+
+function holdText(by: string): string {
+  return by === 'snapshots.everyLogMiB'
+    ? `is not due for compaction (${by})`
+    : `is retained for ${by}`;
 }
 
 function readerLine({ name, index, seenAt, provenAt }: ReaderPlace, nowMs: number): string {

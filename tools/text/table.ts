@@ -19,7 +19,7 @@ export function renderTable(
     Math.max(header.length, ...rows.map((row) => textOf(row[column]).length)),
   );
   const isNumeric = headers.map((_, column) =>
-    rows.every((row) => /^(-|[\d.,]+( ?m?s)?)$/.test(textOf(row[column]))),
+    rows.every((row) => /^(-|[\d,]+(\.\d+)?( ?m?s)?)$/.test(textOf(row[column]))),
   );
   const line = (cells: readonly Cell[], paint: (cell: Cell, padded: string) => string): string =>
     headers

@@ -151,7 +151,7 @@ export function isHeeded(
 
 /** Why the log of a node must go back as far as it does: it may be compacted up to that index. */
 export function oldestHold(facts: {
-  /** Nodes of the first release may be members, or come back. They cannot be seeded. */
+  /** Nodes of version 0.1.0a may be members, or come back. They cannot be seeded. */
   readonly isFirstReleaseLetIn: boolean;
   readonly logBytes: number;
   /** 0: the log is kept whole. */
@@ -164,7 +164,7 @@ export function oldestHold(facts: {
   if (everyLogBytes === 0 || logBytes <= everyLogBytes)
     return { by: 'snapshots.everyLogMiB', index: 0 };
   if (facts.isFirstReleaseLetIn)
-    return { by: 'the first release, until binraft require-tls', index: 0 };
+    return { by: 'version 0.1.0a, until binraft require-tls', index: 0 };
   return oldestOf([...own, ...heeded]);
 }
 
@@ -176,7 +176,7 @@ export function witnessHold(peers: readonly SnapshotPeer[], claims: readonly Log
   const logs = peers.flatMap(({ id, told }) =>
     told === null || told.mysqlVersion === ''
       ? []
-      : [{ by: `that of ${id}`, index: told.firstIndex - 1 }],
+      : [{ by: `the log of ${id}`, index: told.firstIndex - 1 }],
   );
   return logs.length === 0
     ? { by: 'members that are away', index: 0 }

@@ -108,7 +108,7 @@ test.each<{
     members: [node('n1', { raft: { leaderId: null } }), down('n2'), down('n3')],
     isPossible: false,
     survived: 0,
-    reason: '1 of 3 voting nodes is there, 2 are needed',
+    reason: '1 of 3 voting nodes is reachable, 2 are needed',
     problems: ['unreachable n2', 'unreachable n3'],
   },
   {
@@ -116,7 +116,7 @@ test.each<{
     members: [leader('n1', []), down('n2'), down('n3')],
     isPossible: false,
     survived: 0,
-    reason: '1 of 3 voting nodes is there, 2 are needed',
+    reason: '1 of 3 voting nodes is reachable, 2 are needed',
     problems: ['unreachable n2', 'unreachable n3'],
   },
   {
@@ -133,7 +133,7 @@ test.each<{
     ],
     isPossible: false,
     survived: 0,
-    reason: '1 of 3 voting nodes is there, 2 are needed',
+    reason: '1 of 3 voting nodes is reachable, 2 are needed',
     problems: ['disk-full n2', 'disk-full n3'],
   },
   {
@@ -155,7 +155,7 @@ test.each<{
     members: [leader('n1', ['n2']), node('n2'), leader('n3', [], { raft: { term: term(9) } })],
     isPossible: false,
     survived: 0,
-    reason: '1 of 3 voting nodes is there, 2 are needed',
+    reason: '1 of 3 voting nodes is reachable, 2 are needed',
     problems: ['two-leaders n3 n1'],
   },
   {

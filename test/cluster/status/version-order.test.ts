@@ -23,7 +23,7 @@ test('leadership goes to no newer series while an older one can lead', () => {
 
   expect(choose(null, '9.7.4', '10.0.0', '9.7.4')).toEqual({ kind: 'ready', target: 'n3' });
   expect(choose('n2', '8.4.2', '9.7.4', '9.7.4')).toMatchObject({
-    reason: expect.stringContaining('MySQL 8.4.2 of n1 cannot follow'),
+    reason: expect.stringContaining('MySQL 8.4.2 of n1 cannot replicate'),
   });
   expect(choose('n2', '8.4.2', '8.4.10', '8.4.2')).toEqual({ kind: 'ready', target: 'n2' });
 });
@@ -52,8 +52,8 @@ test('a primary of a newer series hands on by itself, and tries again a minute a
 test.each([
   [['8.4.2', '8.4.2', '8.4.2'], 1, /Next is n2:.* at the latest when n1 stops/],
   [['8.4.2', '9.7.4', '8.4.2'], 1, /n2 9.7.4 replica done Next is n3:/],
-  [['8.4.2', '9.7.4', '8.4.2'], 0, /Not now/],
-  [['9.7.4', '9.7.4', '8.4.2'], 1, /n1 takes writes with MySQL 9.7.4: only a backup leads back/],
+  [['8.4.2', '9.7.4', '8.4.2'], 0, /Do not upgrade now/],
+  [['9.7.4', '9.7.4', '8.4.2'], 1, /n1 is the primary with MySQL 9.7.4: to roll back/],
 ])('the plan for %j, of which %i may fail', (versions, failuresSurvived, said) => {
   const plan = upgradePlan(clusterOf(...versions), { primary: 'n1', failuresSurvived });
 

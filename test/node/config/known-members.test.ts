@@ -29,5 +29,7 @@ test('a node.yaml stays good while members come and go, and may be brought up to
 test('an edit that adds a member, drops one, or makes a witness is refused', () => {
   expect(() => check('n1 n2 n5', 'n1 n2 n3')).toThrow('names other members');
   expect(() => check('n1 n2', 'n1 n2 n4')).toThrow('names other members');
-  expect(() => check('n1 n2 n4', 'n1 n2 n4', ['n1'])).toThrow('n1 is no witness by the log');
+  expect(() => check('n1 n2 n4', 'n1 n2 n4', ['n1'])).toThrow(
+    'n1 is not a witness according to the Raft log',
+  );
 });

@@ -36,13 +36,13 @@ test.each([
     'a disk that is full in some days',
     { disk: { ...disk, fullInHours: 70 } },
     [
-      'disk-fills its disk is full in about 3 days if this goes on: 40.0 GiB are free, the log takes 100.0 GiB, MySQL 60.5 GiB',
+      'disk-fills its disk will be full in about 3 days at the current rate: 40.0 GiB are free, the log takes 100.0 GiB, MySQL 60.5 GiB',
     ],
   ],
   [
     'links without TLS',
     { isTlsMissing: true },
-    ['tls-optional nodes of the first release are still let in, without TLS'],
+    ['tls-optional connections without TLS are still accepted, for nodes of version 0.1.0a'],
   ],
   ['another secret', { failure: failure('MYSQL_ACCESS_DENIED') }, ['wrong-secret why']],
   ['a server that was just ended', { failure: failure(null) }, []],

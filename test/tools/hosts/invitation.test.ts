@@ -106,9 +106,9 @@ test('whoever is not at the address of the member gets no secret, whatever the l
     port: closed,
     reason: expect.stringContaining('ECONNREFUSED'),
   });
-  expect(answer.ports[1]).toMatchObject({ reason: 'somebody else answers there' });
+  expect(answer.ports[1]).toMatchObject({ reason: 'another program answers there' });
   await until(() => refused.length > 0, 'it is told');
-  expect(refused).toEqual([`n2 is not to be reached at ${host}`]);
+  expect(refused).toEqual([`n2 is not reachable at ${host}`]);
   expect(joined).toEqual([]);
 });
 
@@ -152,5 +152,5 @@ test('a line that is not whole is told from one that is', () => {
   expect(text).toMatch(/^[A-Za-z0-9][\w-]+$/);
   expect(readInvitation(` ${text}\n`)).toEqual({ ...invited, host: 'fd00::1' });
   for (const wrong of ['', 'join', text.slice(1), text.slice(0, -1), `${text}AAAA`])
-    expect(() => readInvitation(wrong)).toThrow('not the whole line');
+    expect(() => readInvitation(wrong)).toThrow('join token is incomplete');
 });

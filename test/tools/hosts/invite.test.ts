@@ -62,7 +62,7 @@ test('after an hour the line is worth nothing, and who did not join is named', a
     code: 'INVITATION_OVER',
     message: expect.stringContaining('n2, n3 did not join'),
   });
-  await until(() => lines.some((line) => line.includes('Type this on')), 'the line is shown');
+  await until(() => lines.some((line) => line.includes('Run this on')), 'the line is shown');
   expect((await dialPort({ host, port }, 60_000)).kind).toBe('open');
   clock.advance(60 * 60 * 1000);
   await isOver;
@@ -73,7 +73,7 @@ test('a host that others know by loopback leads them to themselves, and is refus
   for (const wrong of ['127.0.0.1', '::1', 'localhost'])
     expect(() =>
       runInitInto({ folder: join(folder.path, 'new'), hosts: ['db1', wrong, 'db3'] }, terminal),
-    ).toThrow(`${wrong} leads every host to itself`);
+    ).toThrow(`${wrong} is a loopback address`);
   expect(existsSync(join(folder.path, 'new'))).toBe(false);
 });
 
@@ -96,7 +96,7 @@ test('a member whose node is running is not invited', async () => {
   );
 
   const inviting = runInvite({ configFile, names: [], port }, shell, stop.signal);
-  await until(() => lines.some((line) => line.includes('Type this on n3 ')), 'the token is shown');
+  await until(() => lines.some((line) => line.includes('Run this on n3 ')), 'the token is shown');
   expect(lines).toContain('n2 is not invited, because its node is running.');
   stop.abort();
   await inviting;

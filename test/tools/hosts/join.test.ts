@@ -19,8 +19,8 @@ test('a host is the member that has its address, also where its own name is loop
 
 test('a wrong host, a host that is no member, and one that may be several are told so', () => {
   const three = ['10.0.0.1', '10.0.0.2', '10.0.0.3'];
-  expect(() => here(['10.0.0.1'], three)).toThrow('this is n1 itself, which invites');
+  expect(() => here(['10.0.0.1'], three)).toThrow('this is the inviting host n1');
   expect(() => here(['10.0.0.9'], three)).toThrow('no member has an address of this machine');
   expect(() => here(['10.0.0.2', '10.0.0.3'], three)).toThrow('n2 and n3 have an address');
-  expect(() => here([], ['127.0.0.1', '127.0.0.1'])).toThrow('which one this is with --node');
+  expect(() => here([], ['127.0.0.1', '127.0.0.1'])).toThrow("name this host's node with --node");
 });

@@ -67,7 +67,7 @@ test('a disk is judged by its usual sync, and by one that a primary would not su
 test('data that goes with a container or with the power is a warning', () => {
   for (const type of [0x01021994, 0x794c7630])
     expect(complaints({ disk: { ...disk, type } })).toEqual([
-      expect.stringMatching(/^warning: disk space: .*is gone/),
+      expect.stringMatching(/^warning: disk space: .*its data is lost/),
     ]);
 });
 

@@ -49,7 +49,7 @@ test('two nodes that reach each other are ok', () => {
 
 test('a firewall is told from a node that does not run, in both directions', () => {
   expect(verdicts({ there: all('closed') })).toEqual([
-    'to n2: warning: db2 answers, and no node runs there',
+    'to n2: warning: db2 is up, but no node is running there',
   ]);
   expect(verdicts({ there: all('silent') })).toEqual([
     'to n2: failed: silent: 7104, 7105, 7108, 7109',

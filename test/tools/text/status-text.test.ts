@@ -29,7 +29,7 @@ test.each<[Partial<ClusterSummary>, string]>([
   ],
   [lost, 'No writes since 17:52 UTC (5 min): nobody leads.'],
   [{ ...lost, since: null }, 'No writes: nobody leads.'],
-  [{ leaders: ['n1', 'n2'] }, '2 nodes lead, n1 and n2: read below before you trust a write.'],
+  [{ leaders: ['n1', 'n2'] }, '2 nodes lead, n1 and n2: possible split brain, see below.'],
 ])('the first line says whether writes are possible %#', (change, text) => {
   expect(renderHeadline({ ...well, ...change }, look).replaceAll('\n', ' ')).toBe(text);
 });
@@ -47,7 +47,7 @@ test('a problem is a cause and the next command, within 80 columns', () => {
   const text = renderProblems([problemOf(down, place), problemOf(broken, place)], look);
   expect(text.split('\n').slice(0, 3)).toEqual([
     'n3: no answer for 1500 ms.',
-    '  Look at its machine. If its process does not run there, start it:',
+    '  Check its host and the network. If the node is not running, start it:',
     "    npm run -s binraft -- node --config '/srv/it'\\''s here/node.yaml'",
   ]);
   // A path is not cut: it is there to be copied.
