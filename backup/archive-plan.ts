@@ -1,4 +1,4 @@
-import { isSuspect } from '../mysql-bridge/snapshot/core/snapshot-trust.ts';
+import { isSuspect, oldestStartFor } from '../mysql-bridge/snapshot/core/snapshot-trust.ts';
 import type { ArchivedSnapshot, ArchiveIdentity } from './piece-record.ts';
 import { type PieceRecord, pieceName } from './piece-record.ts';
 
@@ -94,13 +94,14 @@ export function startsFor(
 ): readonly (ArchivedSnapshot | null)[] {
   const stretch = stretchesOf(pieces).find((one) => last <= (one.at(-1)?.last ?? 0));
   const first = stretch?.[0]?.first ?? (last === 0 ? 1 : Infinity);
+  const oldest = Math.max(first - 1, oldestStartFor(last, suspicions));
   const fitting = snapshots
-    .filter(({ index, reachesAtMost }) => first - 1 <= index && reachesAtMost <= last)
+    .filter(({ index, reachesAtMost }) => oldest <= index && reachesAtMost <= last)
     .toReversed();
   const suspect = fitting.filter((snapshot) => isSuspect(snapshot, suspicions));
   return [
     ...fitting.filter((snapshot) => !suspect.includes(snapshot)),
-    ...(first === 1 ? [null] : []),
+    ...(oldest === 0 ? [null] : []),
     ...suspect,
   ];
 }
@@ -118,7 +119,8 @@ export function spanOf(
   identity: Parameters<typeof startsFor>[2],
 ): RestorableSpan | null {
   const end = stretch.at(-1);
-  const starts = startsFor(end?.last ?? 0, stretch, identity);
+  // A statement that cannot be replayed leaves the moments before it restorable.
+  const starts = startsFor(end?.last ?? 0, stretch, { ...identity, suspicions: {} });
   if (end === undefined || starts.length === 0) return null;
   return { since: starts.map((start) => start?.takenAt ?? '').toSorted()[0] || null, end };
 }

@@ -1,5 +1,9 @@
 import type { SnapshotLabel } from '../mysql-bridge/snapshot/core/snapshot-status.ts';
-import { canRunOn, isSuspect } from '../mysql-bridge/snapshot/core/snapshot-trust.ts';
+import {
+  canRunOn,
+  isSuspect,
+  oldestStartFor,
+} from '../mysql-bridge/snapshot/core/snapshot-trust.ts';
 import type { Archive } from './archive.ts';
 import { startsFor, stretchesOf } from './archive-plan.ts';
 import type { ArchiveIdentity } from './piece-record.ts';
@@ -15,8 +19,9 @@ export function isWorthCopying(
   { pieces, identity }: Pick<Archive, 'identity' | 'pieces'>,
 ): boolean {
   const first = stretchesOf(pieces).at(-1)?.[0]?.first ?? 1;
+  const oldest = Math.max(first - 1, oldestStartFor(Infinity, identity.suspicions));
   const isUseful = (one: SnapshotLabel): boolean =>
-    one.index >= first - 1 && !isSuspect(one, identity.suspicions);
+    one.index >= oldest && !isSuspect(one, identity.suspicions);
   const newest = identity.snapshots.findLast(isUseful);
   if (!isUseful(offered) || newest === undefined) return isUseful(offered);
   if (offered.index <= newest.index) return false;

@@ -6,12 +6,13 @@ import { ArchiveWriter } from '../../backup/archive-writer.ts';
 import { archiveSnapshot, snapshotName } from '../../backup/archived-snapshot.ts';
 import { findMoment } from '../../backup/find-moment.ts';
 import { firstOfPiece, noMarks } from '../../backup/piece-record.ts';
-import { retained } from '../../backup/retention.ts';
+import { isWorthCopying, retained } from '../../backup/retention.ts';
 import { folderStore } from '../../backup/store/folder-store.ts';
 import { verifyArchive } from '../../backup/verify.ts';
 import { utf8 } from '../../base/bytes.ts';
 import { encodeCheckpoint } from '../../mysql-bridge/ledger/ledger-checkpoint.ts';
 import { emptyRecord, LedgerState } from '../../mysql-bridge/ledger/ledger-state.ts';
+import { barrierName } from '../../mysql-bridge/snapshot/core/snapshot-trust.ts';
 import { EntryKind } from '../../raft/core/entry.ts';
 import { logIndex, term } from '../../raft/core/types.ts';
 import { gtidOf } from '../mysql-bridge/ledger/log-arbitrary.ts';
@@ -102,6 +103,22 @@ test('no restore begins from a snapshot that may hold what came later, or from a
     suspicions: { n10: '2030-01-01T00:00:00.000Z' },
   }));
   expect(await wayTo(folder.path, 115)).toBe('11 from 2,10');
+});
+
+test('no restore replays a statement that replicas could not, and the next snapshot is copied for that', async () => {
+  using folder = temporaryFolder();
+  const writer = await addStretch(folder.path, 2, 12);
+  const offered = { ...snapshotAt(10).note, bytes: 1e9 };
+  expect(isWorthCopying(offered, writer.archive)).toBe(false);
+
+  const suspicions = { [barrierName({ first: 7, last: 8 })]: '2030-01-01T00:00:00.000Z' };
+  await writer.note(() => ({ suspicions }));
+
+  expect(isWorthCopying(offered, writer.archive)).toBe(true);
+  await addSnapshot(writer, 10);
+  expect(await wayTo(folder.path, 65)).toBe('6 from 2');
+  expect(await wayTo(folder.path, 75)).toBe('7 from ');
+  expect(await wayTo(folder.path, 115)).toBe('11 from 10');
 });
 
 test('retention never removes what a promised moment needs, and in the end all else', async () => {

@@ -14,6 +14,36 @@ export function joinSuspicions(all: readonly Suspicions[]): Suspicions {
   return Object.fromEntries(joined);
 }
 
+/** Log entries among which is one that gives another result on a replica, or none. */
+export interface ReplayBarrier {
+  readonly first: number;
+  readonly last: number;
+}
+
+/**
+ * A barrier is kept among the suspicions, under a name that no node can have. So every node and
+ * every backup keeps it and passes it on, those of earlier versions included.
+ */
+export function barrierName({ first, last }: ReplayBarrier): string {
+  return `log:${first}-${last}`;
+}
+
+export function barriersOf(suspicions: Suspicions): readonly ReplayBarrier[] {
+  return Object.keys(suspicions).flatMap((name) => {
+    const found = /^log:(\d+)-(\d+)$/.exec(name);
+    return found === null ? [] : [{ first: Number(found[1]), last: Number(found[2]) }];
+  });
+}
+
+/**
+ * The index of the oldest snapshot from which the log may be replayed up to `target`. An empty
+ * server counts as a snapshot with index 0.
+ */
+export function oldestStartFor(target: number, suspicions: Suspicions): number {
+  const crossed = barriersOf(suspicions).filter(({ first }) => first <= target);
+  return Math.max(0, ...crossed.map(({ last }) => last));
+}
+
 /** A copy starts with a recovery, which MySQL does only within one series, and never backwards. */
 export function canRunOn(
   { mysqlVersion }: Pick<SnapshotLabel, 'mysqlVersion'>,
