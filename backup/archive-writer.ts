@@ -91,7 +91,14 @@ export class ArchiveWriter {
   ) {
     this.#store = store;
     this.#pieceBytes = pieceBytes ?? defaultPieceBytes;
-    const empty = { oldestPiece: 1, newestPiece: 0, snapshots: [], suspicions: {}, provenAt: null };
+    const empty = {
+      oldestPiece: 1,
+      newestPiece: 0,
+      snapshots: [],
+      suspicions: {},
+      serverSettings: [],
+      provenAt: null,
+    };
     this.#identity = { version: 1, clusterId, ...empty, ...found, writer: randomUUID() };
   }
 

@@ -8,8 +8,19 @@ import type { LedgerRecord, MarkLimits } from '../mysql-bridge/ledger/ledger-sta
 const count = z.number().int().nonnegative();
 const time = z.iso.datetime().nullable();
 const snapshotSchema = z.object({
-  ...{ index: count, reachesAtMost: count, bytes: count },
-  ...{ takenBy: z.string(), takenAt: z.iso.datetime(), mysqlVersion: z.string() },
+  index: count,
+  reachesAtMost: count,
+  bytes: count,
+  takenBy: z.string(),
+  takenAt: z.iso.datetime(),
+  mysqlVersion: z.string(),
+});
+const settingsSchema = z.object({
+  /** The first log index that was copied while the cluster had these settings. */
+  firstIndex: count,
+  mysqlSeries: z.string(),
+  /** The options of `mysql.options` that results depend on. */
+  options: z.record(z.string(), z.string()).readonly(),
 });
 const identitySchema = z.object({
   version: z.literal(1),
@@ -21,6 +32,8 @@ const identitySchema = z.object({
   /** Those that are whole, oldest first. */
   snapshots: z.array(snapshotSchema).readonly().default([]),
   suspicions: z.record(z.string(), z.string()).default({}),
+  /** Oldest first. Empty in a backup that release 0.1.0 wrote. */
+  serverSettings: z.array(settingsSchema).readonly().default([]),
   provenAt: time.default(null),
   /** Drawn by the backup that was started last: any other one must stop. */
   writer: z.string().default(''),
@@ -29,6 +42,8 @@ const identitySchema = z.object({
 /** What an archive says of itself, in `archive.json`. */
 export type ArchiveIdentity = Readonly<z.infer<typeof identitySchema>>;
 export type ArchivedSnapshot = Readonly<z.infer<typeof snapshotSchema>>;
+export type RecordedSettings = Readonly<z.infer<typeof settingsSchema>>;
+
 const pieceSchema = z.object({
   version: z.literal(1),
   /** Log indexes, both included. */

@@ -11,6 +11,7 @@ import { runBackup } from '../tools/backup/run-backup.ts';
 import { runVerify } from '../tools/backup/run-verify.ts';
 import { locateMySql, terminalLogger } from '../tools/install/locate-mysql.ts';
 import type { RestoreShell } from '../tools/restore/restoration.ts';
+import type { MySqlOptions } from '../tools/restore/restore-options.ts';
 import type { Terminal } from '../tools/text/terminal.ts';
 import { type AskingArguments, askedAddress, asking } from './asking.ts';
 import { portNumber, wholeNumber } from './numbers.ts';
@@ -41,6 +42,24 @@ export function withServer(command: Command, port = 7120): Command {
       port,
     )
     .option('--mysqld <path>', 'server to run (default: as of up)');
+}
+
+export interface MySqlOptionArguments {
+  readonly mysqlOption?: MySqlOptions;
+}
+
+/** For a command that applies a log: `--mysql-option NAME=VALUE`, any number of times. */
+export function withMySqlOptions(command: Command): Command {
+  return command.option(
+    '--mysql-option <name=value>',
+    'set a server option that the cluster had, such as div_precision_increment=8 (repeatable)',
+    (text: string, before: MySqlOptions | undefined): MySqlOptions => {
+      const [, name, value] = /^([\w.-]+)=(.*)$/.exec(text) ?? [];
+      if (name === undefined || value === undefined)
+        throw new InvalidArgumentError('NAME=VALUE is needed');
+      return { ...before, [name.toLowerCase().replaceAll('-', '_')]: value };
+    },
+  );
 }
 
 export function restoreShell(
@@ -103,7 +122,11 @@ export function addBackup(program: Command, shell: BackupCommandShell): void {
     );
 }
 
-interface RestoreArguments extends AskingArguments, ServerArguments, StoreArguments {
+interface RestoreArguments
+  extends MySqlOptionArguments,
+    AskingArguments,
+    ServerArguments,
+    StoreArguments {
   readonly into: string;
   readonly toTime?: number;
   readonly toGtid?: string;
@@ -124,7 +147,7 @@ export function addRestore(
     return option.conflicts(moments.filter((name) => name !== option.attributeName()));
   };
   asking(
-    withServer(program.command('restore'))
+    withMySqlOptions(withServer(program.command('restore')))
       .description('run a MySQL server with what the cluster held at a moment (default: the last)')
       .argument('<target>', targetText),
   )
@@ -148,7 +171,12 @@ export function addRestore(
       const { runRestore } = await import('../tools/restore/run-restore.ts');
       await untilStopped(clock, (signal) =>
         runRestore(
-          { ...order, store, admin: askedAddress(options) },
+          {
+            ...order,
+            store,
+            mysqlOptions: options.mysqlOption ?? {},
+            admin: askedAddress(options),
+          },
           restoreShell({ terminal, clock }, options),
           signal,
         ),

@@ -14,7 +14,7 @@ import { upgradePlan } from '../tools/members/upgrade-plan.ts';
 import type { AskingArguments } from './asking.ts';
 import { askedAddress, asking } from './asking.ts';
 import type { ServerArguments } from './backup-commands.ts';
-import { restoreShell, withServer } from './backup-commands.ts';
+import { restoreShell, withServer, withMySqlOptions, type MySqlOptionArguments } from './backup-commands.ts';
 import { portNumber } from './numbers.ts';
 import { untilStopped } from './until-stopped.ts';
 
@@ -67,7 +67,7 @@ export function addMemberCommands(program: Command, shell: MemberShell): void {
   addRescue(program, shell);
 }
 
-interface RecoverArguments extends ServerArguments {
+interface RecoverArguments extends MySqlOptionArguments, ServerArguments {
   readonly plan: boolean;
   readonly apply?: string;
   readonly into?: string;
@@ -75,7 +75,7 @@ interface RecoverArguments extends ServerArguments {
 }
 
 function addRecover(program: Command, shell: MemberShell): void {
-  withServer(program.command('recover'))
+  withMySqlOptions(withServer(program.command('recover')))
     .description('create a new cluster after a majority is permanently lost')
     .argument('<directories...>', 'data directories of the surviving nodes, all stopped')
     .option('--plan', 'show which node is newest and what may be lost; nothing is changed', false)
@@ -100,7 +100,7 @@ function addRecover(program: Command, shell: MemberShell): void {
       const configFile = options.config === undefined ? null : resolve(options.config);
       return untilStopped(shell.clock, async (signal) =>
         (await import('../tools/restore/recover.ts')).runRecover(
-          { folders: folders.map((folder) => resolve(folder)), configFile, apply },
+          { folders: folders.map((folder) => resolve(folder)), configFile, mysqlOptions: options.mysqlOption ?? {}, apply },
           restoreShell(shell, options),
           signal,
         ),

@@ -19,11 +19,12 @@ import { allNodesBack, strikeLeader } from '../support/strike-leader.ts';
 const basePort = basePortOf('backup');
 const folder = mkdtempSync(join(tmpdir(), 'binraft-backup-test-'));
 const archive = join(folder, 'archive');
+const settings = 'mysql: { options: { div_precision_increment: 8, default_week_format: 3 } }';
 let cluster: BinraftCluster;
 let following: ChildProcess | null = null;
 
 beforeAll(async () => {
-  cluster = await BinraftCluster.start({ basePort });
+  cluster = await BinraftCluster.start({ basePort, settings });
 });
 
 afterAll(async () => {
@@ -90,7 +91,10 @@ async function caughtUp(): Promise<void> {
 test('a backup outlives leaders and itself, and brings back what was before a DROP TABLE', async () => {
   const before = await connect();
   await before.query('CREATE DATABASE shop');
-  await before.query('CREATE TABLE shop.orders (id INT AUTO_INCREMENT PRIMARY KEY, note TEXT)');
+  // A restored server computes these columns itself, so it needs the cluster's server options.
+  await before.query(`CREATE TABLE shop.orders (id INT AUTO_INCREMENT PRIMARY KEY, note TEXT,
+    total INT DEFAULT 100, day DATE DEFAULT '2027-01-01',
+    third DECIMAL(20, 12) AS (CAST(total / 3 AS CHAR)) STORED, week INT AS (WEEK(day)) STORED)`);
   await before.query('CREATE TABLE shop.kept AS SELECT 1 AS id');
   before.destroy();
 
@@ -140,6 +144,7 @@ test('a backup outlives leaders and itself, and brings back what was before a DR
     },
   );
   expect(restored.status).toBe(0);
+  expect(restored.output).toContain('default_week_format=3, div_precision_increment=8 (from the');
   expect(await checksums(connection, 'shop.orders')).toEqual(orders);
 
   expect(await runCommand(['backup', archive, ...admin()])).toMatchObject({ status: 0 });
@@ -180,7 +185,9 @@ test('all nodes are destroyed: the backup becomes a new cluster, which grows, an
   expect(restored).toMatch(/all that was acknowledged until 2.*copying the snapshot/s);
   cluster = await BinraftCluster.start({ basePort, directory, isFirstStart: true, nodeCount: 5 });
 
-  const { raft } = await cluster.leader();
+  const { raft, sharedOptions } = await cluster.leader();
+  expect(sharedOptions).toEqual({ default_week_format: '3', div_precision_increment: '8' });
+  expect(restored).toContain('The password of app becomes the one in');
   expect(raft.membership.incoming.map(({ kind }) => kind)).toEqual(Array(5).fill('voter'));
   const connection = await connect();
   expect(await checksums(connection, 'shop.orders').finally(() => connection.destroy())).toEqual(

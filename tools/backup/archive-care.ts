@@ -10,6 +10,7 @@ import {
 } from '../../backup/archived-snapshot.ts';
 import { BackupError } from '../../backup/errors.ts';
 import { isWorthCopying, retained } from '../../backup/retention.ts';
+import { optionsText, withSettings } from '../../backup/server-settings.ts';
 import { sizeText } from '../../cluster/status/transfer-text.ts';
 import type {
   ReaderPlace,
@@ -66,6 +67,18 @@ export class ArchiveCare {
     };
   }
 
+  /** Records the cluster's server settings for the log that is copied from now on. */
+  async recordSettings({ settings }: LogNode): Promise<void> {
+    const writer = this.#writer;
+    const history = writer.archive.identity.serverSettings;
+    const serverSettings = settings && withSettings(history, settings, writer.ledger.index + 1);
+    if (settings === null || serverSettings === null) return;
+    await writer.note(() => ({ serverSettings }));
+    this.#shell.terminal.line(
+      `recorded MySQL ${settings.mysqlSeries} and the server options: ${optionsText(settings)}`,
+    );
+  }
+
   /** No node has the next entry: the archive goes on from a snapshot of this one. */
   async leap(node: LogNode, signal: AbortSignal): Promise<void> {
     const writer = this.#writer;
@@ -95,6 +108,7 @@ export class ArchiveCare {
     const writer = this.#writer;
     const { clock, terminal } = this.#shell;
     const { keepDays } = this.#options;
+    await this.recordSettings(node);
     await this.#suspect(node.snapshots?.suspicions ?? {});
     const snapshot = await this.#choose(node, (offered) => isWorthCopying(offered, writer.archive));
     if (snapshot !== undefined)

@@ -1,5 +1,6 @@
 import { openRemoteCopy } from '../../admin/snapshot-transfer.ts';
 import { FrameCutter, type LogFrame } from '../../backup/log-frames.ts';
+import { type ServerSettings, seriesOf } from '../../backup/server-settings.ts';
 import { after, type Clock } from '../../base/clock.ts';
 import { readAddress } from '../../base/host.ts';
 import { waitingRole, witnessRole } from '../../cluster/status/cluster-summary.ts';
@@ -25,6 +26,8 @@ export interface LogNode {
   /** Where its log begins. */
   readonly firstIndex: number;
   readonly snapshots: SnapshotStatus | undefined;
+  /** The settings of the cluster's primary; null while no primary reports them. */
+  readonly settings: ServerSettings | null;
 }
 
 /**
@@ -45,6 +48,7 @@ export async function findLogNodes(known: Map<string, AdminAddress>): Promise<re
       raft.installingIndex === null &&
       !raft.isRemoved,
   );
+  const settings = settingsOf(statuses.find(({ mysql }) => mysql.role === 'primary'));
   const nodes = statuses.toSorted(byEase).map((status) => {
     // Who was asked is reached as it was; its own name for itself may mean nothing here.
     const address = status.node === cluster.askedNode ? admin : addressOf(status, admin);
@@ -54,10 +58,16 @@ export async function findLogNodes(known: Map<string, AdminAddress>): Promise<re
       address,
       firstIndex: status.raft.firstIndex,
       snapshots: status.snapshots,
+      settings,
     };
   });
   for (const { address } of nodes) known.set(`${address.host} ${address.port}`, address);
   return nodes;
+}
+
+function settingsOf(primary: NodeStatus | undefined): ServerSettings | null {
+  if (primary?.sharedOptions === undefined) return null;
+  return { mysqlSeries: seriesOf(primary.mysql.version), options: primary.sharedOptions };
 }
 
 /** Followers before the leader, and those that have more of the log before others. */

@@ -176,6 +176,7 @@ export class LogCopy {
     const goesOn = (one: LogNode): boolean => one.firstIndex <= next;
     if (!goesOn(node) && next > 1 && nodes.some(goesOn)) return false;
     this.#node = node;
+    await care.recordSettings(node);
     if (!goesOn(node)) {
       await this.#stopTending();
       await care.leap(node, signal);

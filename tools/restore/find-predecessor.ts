@@ -2,10 +2,13 @@ import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { FatalError } from '../../base/fatal.ts';
 import { readNodeConfig } from '../../node/config/config.ts';
+import type { NodeConfig } from '../../node/config/config-schema.ts';
 import { readMembersFile } from '../../node/config/members-file.ts';
 import { readSecrets } from '../../node/config/secret-files.ts';
+import { sharedOptions } from '../../node/config/shared-options.ts';
 import type { Predecessor } from '../../node/directory/predecessor-file.ts';
 import type { SurvivingNode } from './read-folder.ts';
+import type { MySqlOptions } from './restore-options.ts';
 
 type Survivor = Pick<SurvivingNode, 'directory' | 'identity'>;
 /** The newest first. */
@@ -17,11 +20,34 @@ type Survivors = readonly [Survivor, ...Survivor[]];
  * FatalError CONFIG_INVALID when `configFile` cannot.
  */
 export function findPredecessor(nodes: Survivors, configFile: string | null): Predecessor | null {
-  if (configFile !== null) return predecessorBy(configFile, nodes);
+  return fromConfig(nodes, configFile, (config) => predecessorBy(config, nodes));
+}
+
+/** The server options of these nodes, from a `node.yaml` that is found in the same way. */
+export function findServerOptions(
+  nodes: Survivors,
+  configFile: string | null,
+): MySqlOptions | null {
+  return fromConfig(nodes, configFile, ({ mysql }) => sharedOptions(mysql.options));
+}
+
+function fromConfig<Found>(
+  nodes: Survivors,
+  configFile: string | null,
+  read: (config: NodeConfig) => Found,
+): Found | null {
+  const { clusterId } = nodes[0].identity;
+  const readFrom = (file: string): Found => {
+    const config = readNodeConfig(file);
+    if (config.clusterId !== clusterId)
+      throw new FatalError('CONFIG_INVALID', `${file} is not of cluster ${clusterId}`);
+    return read(config);
+  };
+  if (configFile !== null) return readFrom(configFile);
   const near = nodes.flatMap(({ directory }) => [directory, dirname(directory)]);
   for (const file of near.map((folder) => join(folder, 'node.yaml')).filter(existsSync)) {
     try {
-      return predecessorBy(file, nodes);
+      return readFrom(file);
     } catch (thrown) {
       if (!(thrown instanceof FatalError)) throw thrown;
     }
@@ -29,11 +55,8 @@ export function findPredecessor(nodes: Survivors, configFile: string | null): Pr
   return null;
 }
 
-function predecessorBy(configFile: string, nodes: Survivors): Predecessor {
+function predecessorBy(config: NodeConfig, nodes: Survivors): Predecessor {
   const { clusterId, node } = nodes[0].identity;
-  const config = readNodeConfig(configFile);
-  if (config.clusterId !== clusterId)
-    throw new FatalError('CONFIG_INVALID', `${configFile} is not of cluster ${clusterId}`);
   // Those that are read here too: their folders may be copies.
   const known = [
     ...nodes.flatMap(({ directory }) => readMembersFile({ dataDirectory: directory }).members),

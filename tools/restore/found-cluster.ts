@@ -2,6 +2,7 @@ import { existsSync, readdirSync } from 'node:fs';
 import { mkdir, readdir, readFile, rename, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { BackupError } from '../../backup/errors.ts';
+import { optionsText } from '../../backup/server-settings.ts';
 import { replaceFile, syncFolder } from '../../base/durable-files.ts';
 import { silentLogger } from '../../base/logger.ts';
 import { openLevelLogStore } from '../../log-store/level-log-store.ts';
@@ -29,6 +30,8 @@ import { asTyped } from '../text/own-command.ts';
 import { quoteForShell, shortPath } from '../text/shell-words.ts';
 import type { RestoreShell, RestoreSource } from './restoration.ts';
 import { restore } from './restoration.ts';
+import type { MySqlOptions } from './restore-options.ts';
+import { addOptionsTo, mergedOptions, withOptionsOf } from './restore-options.ts';
 
 /** Where the log of such a cluster begins. Not at 1, where nodes look for a birth. */
 const start = { index: logIndex(2), term: term(1) };
@@ -46,9 +49,10 @@ export async function foundCluster(
   shell: RestoreShell,
   signal: AbortSignal,
 ): Promise<void> {
-  const { config, command } = founderIn(into, source.clusterId);
+  const { config, command, configFiles } = founderIn(into, source.clusterId);
+  const options = withOptionsOf(configFiles[0], source.options);
   const directory = join(config.dataDirectory, restoringName);
-  const restored = await restore(source, { directory, port }, shell, signal);
+  const restored = await restore({ ...source, options }, { directory, port }, shell, signal);
   await restored[Symbol.asyncDispose]();
   if ((await restored.ended).status !== 0)
     throw new BackupError(
@@ -57,6 +61,8 @@ export async function foundCluster(
     );
 
   const { clusterId, dataDirectory, node } = config;
+  const mysqlOptions = mergedOptions(options);
+  for (const file of configFiles) addOptionsTo(file, mysqlOptions);
   for (const name of ['log', 'snapshots'])
     await rm(join(dataDirectory, name), { recursive: true, force: true });
   await using store = await openLevelLogStore({
@@ -77,8 +83,12 @@ export async function foundCluster(
   const membership = { index: start.index, membership: { incoming, outgoing: [] } };
   const empty = emptyRecord(4);
   await makeSnapshot(directory, join(dataDirectory, 'snapshots', String(start.index)), {
-    ...{ version: 2, ...start, membership, mysqlVersion: restored.installation.version },
-    ...{ takenBy: node, takenAt: new Date(shell.clock.wallMs()).toISOString() },
+    version: 2,
+    ...start,
+    membership,
+    mysqlVersion: restored.installation.version,
+    takenBy: node,
+    takenAt: new Date(shell.clock.wallMs()).toISOString(),
     ledger: encodeCheckpoint({
       ...empty,
       settled: { ...empty.settled, ...start },
@@ -94,16 +104,40 @@ export async function foundCluster(
   });
   await rm(directory, { recursive: true });
   await syncFolder(dataDirectory);
-  shell.terminal.line(
-    `${node} of the new cluster ${clusterId} has the data, and seeds the others. ${command}`,
+  const notes = settingsNotes(config, { configFiles, mysqlOptions });
+  const done = `${node} of the new cluster ${clusterId} has the data, and seeds the others. ${command}`;
+  shell.terminal.line([...notes, done].join('\n'));
+}
+
+/** What the user must know about the settings of the new cluster. */
+function settingsNotes(
+  { accounts, members }: NodeConfig,
+  written: { readonly configFiles: readonly string[]; readonly mysqlOptions: MySqlOptions },
+): readonly string[] {
+  const { configFiles, mysqlOptions: options } = written;
+  const notes = [accounts.app, accounts.administrator].flatMap((account) =>
+    account === null
+      ? []
+      : `The password of ${account.user} becomes the one in ${shortPath(account.passwordFile)}. To keep the old password, write it into that file before the first start.`,
   );
+  if (Object.keys(options).length === 0) return notes;
+  const files = configFiles.map(shortPath).join(', ');
+  notes.push(`mysql.options in ${files} now has: ${optionsText({ options })}.`);
+  if (configFiles.length < members.length)
+    notes.push('Add the same options to node.yaml on every other host before you start it.');
+  return notes;
 }
 
 /** Rejects with RESTORE_FOLDER_TAKEN unless that node is of another cluster, and has never run. */
 export function founderIn(
   into: string,
   oldClusterId: string,
-): { readonly config: NodeConfig; readonly command: string } {
+): {
+  readonly config: NodeConfig;
+  readonly command: string;
+  /** The `node.yaml` files of the new cluster on this host, the first node's first. */
+  readonly configFiles: readonly [string, ...string[]];
+} {
   const isHost = existsSync(join(into, 'node.yaml'));
   const path = isHost ? join(into, 'node.yaml') : join(into, 'n1', 'node.yaml');
   if (!existsSync(path)) {
@@ -130,7 +164,9 @@ export function founderIn(
   const command = isHost
     ? `Start the node of each host: ${asTyped('binraft node')}`
     : `Start it: ${asTyped('binraft up')} --data-dir ${quoteForShell(shortPath(into))}`;
-  return { config, command };
+  const others = isHost ? [] : config.members.filter(({ id }) => id !== config.node);
+  const otherFiles = others.map(({ id }) => join(into, id, 'node.yaml')).filter(existsSync);
+  return { config, command, configFiles: [path, ...otherFiles] };
 }
 
 /** The data of a server that has stopped in order needs no copy: it is moved. */

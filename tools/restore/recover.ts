@@ -2,6 +2,7 @@ import { createHash } from 'node:crypto';
 import { BackupError } from '../../backup/errors.ts';
 import { noMarks } from '../../backup/piece-record.ts';
 import { commitTimeOf } from '../../backup/read-entry.ts';
+import { seriesOf } from '../../backup/server-settings.ts';
 import { assert } from '../../base/assert.ts';
 import { dialPort } from '../../base/dial-port.ts';
 import { addressText } from '../../base/host.ts';
@@ -17,16 +18,18 @@ import { readMembersFile } from '../../node/config/members-file.ts';
 import { retireFolder } from '../../node/directory/data-folder.ts';
 import type { Predecessor } from '../../node/directory/predecessor-file.ts';
 import { writePredecessor } from '../../node/directory/predecessor-file.ts';
-import { logIndex } from '../../raft/core/types.ts';
+import { type LogIndex, logIndex } from '../../raft/core/types.ts';
 import { asTyped } from '../text/own-command.ts';
 import { quoteForShell, shortPath } from '../text/shell-words.ts';
 import { wrap } from '../text/status-text.ts';
 import { renderTable } from '../text/table.ts';
-import { findPredecessor } from './find-predecessor.ts';
+import { findPredecessor, findServerOptions } from './find-predecessor.ts';
 import { foundCluster, founderIn } from './found-cluster.ts';
 import type { SurvivingNode } from './read-folder.ts';
 import { readFolder } from './read-folder.ts';
 import type { RestoreShell, RestoreSource } from './restoration.ts';
+import type { MySqlOptions, OptionSources } from './restore-options.ts';
+import { optionSourcesText, withOptionsOf } from './restore-options.ts';
 
 const dialTimeoutMs = 2000;
 
@@ -35,6 +38,8 @@ export interface RecoverOptions {
   readonly folders: readonly string[];
   /** A `node.yaml` of their cluster; null looks for one near the folders. */
   readonly configFile: string | null;
+  /** From `--mysql-option`. */
+  readonly mysqlOptions: MySqlOptions;
   /** Null only says what would be done. */
   readonly apply: { readonly plan: string; readonly into: string; readonly port: number } | null;
 }
@@ -44,7 +49,7 @@ export interface RecoverOptions {
  * member runs, and when the folders are no longer those of the plan.
  */
 export async function runRecover(
-  { folders, configFile, apply }: RecoverOptions,
+  { folders, configFile, mysqlOptions, apply }: RecoverOptions,
   shell: RestoreShell,
   signal: AbortSignal,
 ): Promise<void> {
@@ -64,7 +69,9 @@ export async function runRecover(
   assert(newest !== undefined, 'a folder is named');
   if (nodes.some(({ identity }) => identity.clusterId !== newest.identity.clusterId))
     throw refused('these folders are of several clusters');
-  const { source, lastCommit } = await sourceOf(newest, nodes);
+  const known = findServerOptions([newest, ...others], configFile);
+  const options = { known, origin: 'the files of the old cluster', given: mysqlOptions };
+  const { source, lastCommit } = await sourceOf(newest, nodes, options);
   const predecessor = findPredecessor([newest, ...others], configFile);
   const logs = nodes.map(({ identity: { clusterId, node }, last }) => [clusterId, node, last]);
   const facts = JSON.stringify([logs, predecessor?.members]);
@@ -78,7 +85,9 @@ export async function runRecover(
     throw refused(
       `these folders are not those of plan ${apply.plan}, or have changed: make a new one`,
     );
-  const founder = founderIn(apply.into, source.clusterId).config;
+  const { config: founder, configFiles } = founderIn(apply.into, source.clusterId);
+  // Conflicting options are refused before anything is retired.
+  withOptionsOf(configFiles[0], options);
   for (const { directory, identity } of nodes) await retireFolder(directory, identity);
   if (predecessor !== null) await writePredecessor(founder.dataDirectory, predecessor);
   await foundCluster(source, apply, shell, signal);
@@ -100,6 +109,7 @@ async function checkStopped(folders: readonly string[]): Promise<void> {
 async function sourceOf(
   { identity, store, last }: SurvivingNode,
   nodes: readonly SurvivingNode[],
+  options: OptionSources,
 ): Promise<{ readonly source: RestoreSource; readonly lastCommit: string }> {
   const { firstIndex } = store.opened;
   const suspicions = joinSuspicions(
@@ -120,17 +130,7 @@ async function sourceOf(
     throw refused(
       `the log of ${identity.node} begins at ${firstIndex}, and no folder has a sound snapshot for it: see \`binraft rescue\``,
     );
-  const logFrom = (first: number): ReadableLog => ({
-    status: {
-      firstIndex: logIndex(first),
-      lastIndex: last.index,
-      commitIndex: last.index,
-      leaderReadyIndex: last.index,
-      isTailDecided: true,
-    },
-    read: (range) => store.read(range),
-    onChange: () => () => undefined,
-  });
+  const logFrom = (first: number): ReadableLog => committedLog(store, first, last.index);
   const ledger = new LedgerState(start === null ? emptyRecord(4) : recordOf(start), noMarks);
   let commitMs = start === null ? 0 : Date.parse(start.takenAt);
   let begunMs = commitMs;
@@ -148,8 +148,30 @@ async function sourceOf(
     assert(copy !== undefined, 'a start is one of the copies');
     return Promise.resolve(copy);
   };
-  const source = { clusterId: identity.clusterId, wanted: ledger.committed, starts, open, logFrom };
+  const source = {
+    clusterId: identity.clusterId,
+    wanted: ledger.committed,
+    options,
+    mysqlSeries: start && seriesOf(start.mysqlVersion),
+    starts,
+    open,
+    logFrom,
+  };
   return { source, lastCommit: new Date(commitMs).toISOString() };
+}
+
+function committedLog(store: SurvivingNode['store'], first: number, last: LogIndex): ReadableLog {
+  return {
+    status: {
+      firstIndex: logIndex(first),
+      lastIndex: last,
+      commitIndex: last,
+      leaderReadyIndex: last,
+      isTailDecided: true,
+    },
+    read: (range) => store.read(range),
+    onChange: () => () => undefined,
+  };
 }
 
 interface Plan extends Pick<RecoverOptions, 'configFile'> {
@@ -179,13 +201,17 @@ function planText(
       : `Any other transaction may be lost: what ${unread.join(', ') || 'other members'} committed after ${lastCommit}. Of folders on several hosts, take that with the highest term, then index.`;
   const folders = nodes.map(({ directory }) => quoteForShell(shortPath(directory))).join(' ');
   const config = configFile === null ? '' : ` --config ${quoteForShell(shortPath(configFile))}`;
+  const given = Object.entries(source.options.given).map(
+    ([name, value]) => ` --mysql-option ${quoteForShell(`${name}=${value}`)}`,
+  );
   return [
     renderTable(['node', 'term', 'index', 'folder'], rows, { colours: false }),
     `${nodes[0]?.identity.node} is newest. It has these transactions:\n${source.wanted}`,
     wrap(loss).join('\n'),
+    optionSourcesText(source.options),
     wrap(retirementText(predecessor)).join('\n'),
     'Nothing was changed. To make a new cluster, and retire these folders for good:',
-    `  ${asTyped('binraft recover')} ${folders}${config} --apply ${plan} --into NEW`,
+    `  ${asTyped('binraft recover')} ${folders}${config}${given.join('')} --apply ${plan} --into NEW`,
   ].join('\n\n');
 }
 

@@ -1,5 +1,6 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
+import { optionsText } from '../../backup/server-settings.ts';
 import { aborted } from '../../base/aborted.ts';
 import type { Clock } from '../../base/clock.ts';
 import { FatalError } from '../../base/fatal.ts';
@@ -8,6 +9,7 @@ import { type MysqldOptions, MysqldProcess } from '../../mysql-bridge/server/mys
 import { SqlConnection } from '../../mysql-bridge/server/sql-connection.ts';
 import { readNodeConfig } from '../../node/config/config.ts';
 import { readSecrets } from '../../node/config/secret-files.ts';
+import { sharedOptions } from '../../node/config/shared-options.ts';
 import { checkDataFolder } from '../../node/directory/data-folder.ts';
 import { checkPortsFree, portsOf } from '../../node/ports.ts';
 import { serverOptions } from '../../node/wiring/server-options.ts';
@@ -52,6 +54,10 @@ export async function runRescue(
   const installation = await locateMySql(config.mysql.mysqld, { logger, terminal });
   const secrets = readSecrets(config.accounts.clusterSecretFile);
   const options = serverOptions(config, { installation, secrets, identity: null, clock, logger });
+  const shared = optionsText({ options: sharedOptions(config.mysql.options) });
+  terminal.line(
+    `MySQL: ${installation.version}\nServer options: ${shared} (from ${shortPath(configFile)}). A cluster that imports this data needs the same.`,
+  );
   const server = new MysqldProcess(options);
   await server.prepare();
   const ended = Promise.withResolvers<void>();

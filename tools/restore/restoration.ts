@@ -4,6 +4,7 @@ import { ArchiveLog, ledgerAt } from '../../backup/archive-log.ts';
 import { startsFor } from '../../backup/archive-plan.ts';
 import { openArchivedSnapshot } from '../../backup/archived-snapshot.ts';
 import { BackupError } from '../../backup/errors.ts';
+import { seriesOf, settingsAt } from '../../backup/server-settings.ts';
 import type { Clock } from '../../base/clock.ts';
 import { codeOf, messageOf, OperationalError } from '../../base/errors.ts';
 import { silentLogger } from '../../base/logger.ts';
@@ -28,6 +29,8 @@ import { SnapshotDamagedError } from '../../raft/errors.ts';
 import { asTyped } from '../text/own-command.ts';
 import type { Terminal } from '../text/terminal.ts';
 import { claimRestoreFolder } from './restore-folder.ts';
+import type { MySqlOptions, OptionSources } from './restore-options.ts';
+import { mergedOptions, optionSourcesText } from './restore-options.ts';
 import { feedServer, restoredServer } from './restored-server.ts';
 
 const stopDeadlineMs = 10 * 60_000;
@@ -37,6 +40,9 @@ const statementTimeoutMs = 24 * 3_600_000;
 export interface RestoreSource {
   readonly clusterId: string;
   readonly wanted: GtidSet;
+  readonly options: OptionSources;
+  /** The MySQL series that the cluster ran; null when it is not known. */
+  readonly mysqlSeries: string | null;
   /** What it may begin from, the best first; null is an empty server. */
   readonly starts: readonly (SnapshotLabel | null)[];
   open(start: SnapshotLabel): Promise<SnapshotCopy>;
@@ -59,15 +65,23 @@ export interface Restoration extends AsyncDisposable {
 }
 
 /** Rejects with RESTORE_MOMENT_UNKNOWN when nothing in the archive leads to `last`. */
-export async function archiveSource(archive: Archive, last: LogIndex): Promise<RestoreSource> {
+export async function archiveSource(
+  archive: Archive,
+  last: LogIndex,
+  given: MySqlOptions = {},
+): Promise<RestoreSource> {
   const { store, identity, pieces } = archive;
   const starts = startsFor(last, pieces, identity);
   if (starts.length === 0) {
     const message = `no snapshot and log of the backup lead to that moment: \`${asTyped('binraft backup verify')}\` says which they do`;
     throw new BackupError('RESTORE_MOMENT_UNKNOWN', message);
   }
+  const settings = settingsAt(identity.serverSettings, last);
   return {
-    ...{ starts, clusterId: identity.clusterId },
+    starts,
+    clusterId: identity.clusterId,
+    options: { known: settings?.options ?? null, origin: 'the backup', given },
+    mysqlSeries: settings?.mysqlSeries ?? null,
     wanted: last === 0 ? new GtidSet() : (await ledgerAt(archive, last)).committed.clone(),
     open: (start) => openArchivedSnapshot(store, start),
     logFrom: (first) => new ArchiveLog(archive, last, first),
@@ -83,7 +97,8 @@ export async function restore(
 ): Promise<Restoration> {
   const { clusterId, wanted } = source;
   await using closers = new AsyncDisposableStack();
-  const { password } = claimRestoreFolder(directory, clusterId);
+  const mysqlOptions = mergedOptions(source.options);
+  const { password } = claimRestoreFolder(directory, { clusterId, mysqlOptions });
   const inUse = `another \`binraft restore\` uses ${directory}; stop it, or give another folder`;
   closers.adopt(await lockFolder(directory, 'restore', inUse), (lock) => void lock.close());
   await checkPortsFree('127.0.0.1', [
@@ -91,6 +106,7 @@ export async function restore(
     { port: port + 1, purpose: 'MySQL, for binraft' },
   ]);
   const installation = await findMySql();
+  terminal.line(`${seriesText(source, installation)}\n${optionSourcesText(source.options)}`);
   const account = { user: internalUser, password };
   const start = await begin(source, {
     directory,
@@ -99,7 +115,16 @@ export async function restore(
     terminal,
     signal,
   });
-  const parts = { directory, clusterId, password, port, installation, clock, logger: silentLogger };
+  const parts = {
+    directory,
+    clusterId,
+    password,
+    port,
+    installation,
+    mysqlOptions,
+    clock,
+    logger: silentLogger,
+  };
   const server = restoredServer(parts);
   await server.prepare();
   await server.start();
@@ -124,10 +149,24 @@ export async function restore(
   closers.defer(() => connection.close());
   const kept = closers.move();
   return {
-    ...{ server, installation, ended },
+    server,
+    installation,
+    ended,
     ask: (sql) => connection.query(sql, { timeoutMs: statementTimeoutMs }),
     [Symbol.asyncDispose]: () => kept.disposeAsync(),
   };
+}
+
+/** Throws RESTORE_REFUSED for a server of another series, unless the user has named it. */
+function seriesText({ mysqlSeries }: RestoreSource, installation: MySqlInstallation): string {
+  const { version, origin } = installation;
+  if (mysqlSeries === null) return `MySQL: ${version}`;
+  if (seriesOf(version) === mysqlSeries || origin === 'option')
+    return `MySQL: ${version} (the cluster ran ${mysqlSeries})`;
+  throw new BackupError(
+    'RESTORE_REFUSED',
+    `the cluster ran MySQL ${mysqlSeries}, but this host has ${version}: install MySQL ${mysqlSeries} and give its mysqld with --mysqld`,
+  );
 }
 
 /** Puts the best snapshot in place that is not damaged, unless data is there. Answers which. */

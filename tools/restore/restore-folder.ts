@@ -3,15 +3,19 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { z } from 'zod';
 import { BackupError } from '../../backup/errors.ts';
+import { optionsText } from '../../backup/server-settings.ts';
 import { makeFolder } from '../../base/make-folder.ts';
 import { isClaimed, writePrivateFile } from '../../node/directory/data-folder.ts';
+import type { MySqlOptions } from './restore-options.ts';
 
 const noteName = 'restore.json';
 const noteSchema = z.object({
   version: z.literal(1),
   clusterId: z.string(),
-  /** Of binraft's own account on this server. */
+  /** The password of binraft's own account on this server. */
   password: z.string(),
+  /** The server options with which the log was applied. */
+  mysqlOptions: z.record(z.string(), z.string()).default({}),
 });
 
 /**
@@ -20,20 +24,23 @@ const noteSchema = z.object({
  */
 export function claimRestoreFolder(
   directory: string,
-  clusterId: string,
+  { clusterId, mysqlOptions }: { readonly clusterId: string; readonly mysqlOptions: MySqlOptions },
 ): Pick<z.infer<typeof noteSchema>, 'password'> {
   for (let at = directory; at !== dirname(at); at = dirname(at))
     if (isClaimed(at)) throw taken(`${at} is the folder of a node`);
   const path = join(directory, noteName);
   if (existsSync(path)) {
     const note = noteSchema.parse(JSON.parse(readFileSync(path, 'utf8')));
-    if (note.clusterId === clusterId) return note;
-    throw taken(`${directory} was restored from cluster ${note.clusterId}`);
+    if (note.clusterId !== clusterId)
+      throw taken(`${directory} was restored from cluster ${note.clusterId}`);
+    const before = optionsText({ options: note.mysqlOptions });
+    if (before === optionsText({ options: mysqlOptions })) return note;
+    throw taken(`${directory} was restored with other server options (${before})`);
   }
   makeFolder(directory);
   if (readdirSync(directory).length > 0) throw taken(`${directory} is not empty`);
   const password = randomBytes(24).toString('base64url');
-  writePrivateFile(path, `${JSON.stringify({ version: 1, clusterId, password })}\n`);
+  writePrivateFile(path, `${JSON.stringify({ version: 1, clusterId, password, mysqlOptions })}\n`);
   return { password };
 }
 

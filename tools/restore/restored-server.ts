@@ -27,11 +27,13 @@ const magicBytes = 4;
 export interface RestoredServerOptions {
   readonly directory: string;
   readonly clusterId: string;
-  /** Of the account that only binraft uses on it. */
+  /** The password of binraft's own account on this server. */
   readonly password: string;
-  /** On this host alone; the next one is taken, too. */
+  /** A loopback port. The next port is used too. */
   readonly port: number;
   readonly installation: MySqlInstallation;
+  /** The options that results depend on, as the cluster had them. */
+  readonly mysqlOptions: Readonly<Record<string, string>>;
   readonly clock: Clock;
   readonly logger: Logger;
 }
@@ -44,7 +46,7 @@ export function restoredServer(options: RestoredServerOptions): MysqldProcess {
     adminPort: port + 1,
     serverId: deriveServerId(clusterId, 'restored'),
     account: { user: internalUser, password },
-    tuning: defaultTuning,
+    tuning: { ...defaultTuning, extraOptions: options.mysqlOptions },
     startTimeoutMs,
   });
 }
@@ -57,7 +59,7 @@ export async function feedServer(
   server: MysqldProcess,
   feed: RestoredServerOptions & {
     readonly log: ReadableLog;
-    /** What the log begins behind, unless it is whole. */
+    /** The snapshot before the log's first entry; null if the log starts at 1. */
     readonly start: SnapshotNote | null;
     readonly wanted: GtidSet;
     readonly onProgress: (executed: GtidSet) => void;
@@ -76,7 +78,9 @@ export async function feedServer(
   });
   closers.defer(() => ledger.close());
   const admin = await MySqlAdmin.connect({
-    ...{ adminPort: server.adminPort, socketPath: server.socketPath, clock },
+    adminPort: server.adminPort,
+    socketPath: server.socketPath,
+    clock,
     account: { user: internalUser, password },
     version: installation.version,
   });

@@ -17,6 +17,7 @@ import { quoteForShell, shortPath } from '../text/shell-words.ts';
 import { foundCluster } from './found-cluster.ts';
 import type { RestoreShell } from './restoration.ts';
 import { archiveSource, restore } from './restoration.ts';
+import type { MySqlOptions } from './restore-options.ts';
 
 export interface RestoreOptions {
   readonly store: ObjectStore;
@@ -25,6 +26,8 @@ export interface RestoreOptions {
   /** The folder of the server that is made. */
   readonly into: string;
   readonly moment: WantedMoment;
+  /** From `--mysql-option`. */
+  readonly mysqlOptions: MySqlOptions;
   readonly port: number;
   /** End once it is restored, instead of running it. */
   readonly isEnding: boolean;
@@ -47,7 +50,11 @@ export async function runRestore(
     throw new BackupError('BACKUP_DAMAGED', `${store.place}: ${lostEnd.what}`);
   if (archive.pieces.length === 0)
     throw new BackupError('RESTORE_MOMENT_UNKNOWN', `the backup in ${store.place} has nothing yet`);
-  const source = await archiveSource(archive, await findMoment(archive, moment));
+  const source = await archiveSource(
+    archive,
+    await findMoment(archive, moment),
+    options.mysqlOptions,
+  );
   if (moment.kind === 'end')
     terminal.line(
       `The backup has all that was acknowledged until ${endOf(archive.pieces.at(-1) ?? null)}.`,
