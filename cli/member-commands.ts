@@ -14,7 +14,12 @@ import { upgradePlan } from '../tools/members/upgrade-plan.ts';
 import type { AskingArguments } from './asking.ts';
 import { askedAddress, asking } from './asking.ts';
 import type { ServerArguments } from './backup-commands.ts';
-import { restoreShell, withServer, withMySqlOptions, type MySqlOptionArguments } from './backup-commands.ts';
+import {
+  type MySqlOptionArguments,
+  restoreShell,
+  withMySqlOptions,
+  withServer,
+} from './backup-commands.ts';
 import { portNumber } from './numbers.ts';
 import { untilStopped } from './until-stopped.ts';
 
@@ -100,7 +105,12 @@ function addRecover(program: Command, shell: MemberShell): void {
       const configFile = options.config === undefined ? null : resolve(options.config);
       return untilStopped(shell.clock, async (signal) =>
         (await import('../tools/restore/recover.ts')).runRecover(
-          { folders: folders.map((folder) => resolve(folder)), configFile, mysqlOptions: options.mysqlOption ?? {}, apply },
+          {
+            folders: folders.map((folder) => resolve(folder)),
+            configFile,
+            mysqlOptions: options.mysqlOption ?? {},
+            apply,
+          },
           restoreShell(shell, options),
           signal,
         ),

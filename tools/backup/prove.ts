@@ -2,14 +2,13 @@ import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Archive } from '../../backup/archive.ts';
 import { BackupError } from '../../backup/errors.ts';
+import { definitionSettingsSql, readDefinitions } from '../../mysql-bridge/compare/definitions.ts';
+import { checksumTable } from '../../mysql-bridge/compare/table-checksum.ts';
 import type { SnapshotLabel } from '../../mysql-bridge/snapshot/core/snapshot-status.ts';
 import { canRunOn, isSuspect } from '../../mysql-bridge/snapshot/core/snapshot-trust.ts';
 import { logIndex } from '../../raft/core/types.ts';
-import { compareTables } from '../import/compare-tables.ts';
 import type { Restoration, RestoreShell } from '../restore/restoration.ts';
 import { archiveSource, restore } from '../restore/restoration.ts';
-
-const ownSchemas = ['information_schema', 'mysql', 'performance_schema', 'sys'];
 
 /**
  * Restores the end of an archive, and reads every row. Where an older start leads there too, both
@@ -40,16 +39,14 @@ export async function proveArchive(
   const one = await from(newest, 0);
   const other = older === undefined ? one : await from(older, 2);
 
-  const listed = await one.ask('SELECT HEX(schema_name) AS name FROM information_schema.schemata');
-  const schemas = listed
-    .map(({ name }) => Buffer.from(String(name), 'hex').toString())
-    .filter((name) => !ownSchemas.includes(name));
+  await one.ask(definitionSettingsSql);
+  const objects = await readDefinitions(one.ask, []);
   let count = 0;
-  for await (const { name, isEqual } of compareTables(schemas, {
-    cluster: one.ask,
-    old: other.ask,
-  })) {
+  for (const table of objects.filter(({ kind }) => kind === 'table')) {
     signal.throwIfAborted();
+    const name = `${table.schema}.${table.name}`;
+    const isEqual =
+      (await checksumTable(one.ask, table)).text === (await checksumTable(other.ask, table)).text;
     if (!isEqual)
       throw new BackupError(
         'BACKUP_DAMAGED',
