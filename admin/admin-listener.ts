@@ -2,7 +2,7 @@ import { createServer as createHttpServer, type RequestListener, type Server } f
 import { createServer as createHttpsServer } from 'node:https';
 import { createServer, type Server as Listener, type Socket } from 'node:net';
 import { beginsTls } from '../base/tls-acceptor.ts';
-import { type AdminTls, nodesServerName } from '../cluster/admin-tls.ts';
+import { type AdminTls, nodesServerName } from './admin-tls.ts';
 
 const greetingTimeoutMs = 10_000;
 

@@ -1,11 +1,10 @@
 import { PassThrough } from 'node:stream';
-import type { FastifyInstance } from 'fastify';
 import { messageOf } from '../base/errors.ts';
 import type { Logger } from '../base/logger.ts';
 import type { CheckProgress, CheckReport } from '../mysql-bridge/compare/check-report.ts';
 import type { CompareReply, CompareRequest } from '../mysql-bridge/compare/compare-protocol.ts';
 import { parseWantedName, type WantedName } from '../mysql-bridge/compare/core/wanted-names.ts';
-import type { RequestGuard } from './request-guard.ts';
+import { badRequest, type Handler } from './route.ts';
 
 /** What comparing nodes asks of this one. */
 export interface CheckHost {
@@ -26,31 +25,26 @@ export type CheckLine =
   | { readonly fault: string };
 
 const tablesMax = 1000;
-/** A set of GTIDs is a few intervals for each server there ever was. */
-const compareBytesMax = 1024 * 1024;
 const repeatMs = 1000;
 
-export function checkRoutes(
-  http: FastifyInstance,
-  options: { readonly host: CheckHost; readonly guard: RequestGuard; readonly logger: Logger },
-): void {
-  const { host, guard, logger } = options;
-  http.post('/check', { onRequest: guard.for('order') }, (request, reply) => {
+/** `POST /check`: compares all nodes, and streams progress and the report as JSON lines. */
+export function checkRoute(host: CheckHost, logger: Logger): Handler {
+  return (request, reply) => {
     const wanted = wantedOf(request.body);
     if (wanted === null) {
       const message = `the body is {"tables": […]}, at most ${tablesMax} of "schema" or "schema.table"; none means all`;
-      return reply.code(400).send({ code: 'ADMIN_BAD_REQUEST', message });
+      return badRequest(reply, message);
     }
     return reply.type('application/x-ndjson').send(checkLines(host, wanted, logger));
-  });
-  const forNodes = { bodyLimit: compareBytesMax, onRequest: guard.for('node') };
-  http.post('/compare', forNodes, (request, reply) => {
-    if (!isCompareRequest(request.body)) {
-      const message = 'the body is {"name", "session", "with"}';
-      return reply.code(400).send({ code: 'ADMIN_BAD_REQUEST', message });
-    }
-    return host.compare(request.body);
-  });
+  };
+}
+
+/** `POST /compare`: one step of a comparison that another node leads. */
+export function compareRoute(host: CheckHost): Handler {
+  return (request, reply) =>
+    isCompareRequest(request.body)
+      ? host.compare(request.body)
+      : badRequest(reply, 'the body is {"name", "session", "with"}');
 }
 
 /** A client that leaves ends the comparison. */

@@ -1,10 +1,5 @@
 import { messageOf } from '../base/errors.ts';
-import {
-  type AdminPeer,
-  type PeerAccess,
-  type PeerAnswer,
-  requestPeer,
-} from '../cluster/peer-request.ts';
+import type { AdminPeer } from '../cluster/cluster-link.ts';
 import {
   type CompareAnswers,
   type ComparedNode,
@@ -13,6 +8,7 @@ import {
   type CompareReply,
   type CompareRequest,
 } from '../mysql-bridge/compare/compare-protocol.ts';
+import { type PeerAccess, type PeerAnswer, requestPeer } from './client/peer-request.ts';
 
 /**
  * Reading a range, or all definitions of a large schema, takes seconds; a server that hangs must

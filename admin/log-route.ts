@@ -1,10 +1,9 @@
 import { Readable } from 'node:stream';
-import type { FastifyInstance } from 'fastify';
 import { z } from 'zod';
 import { type FedLog, feedLog } from '../backup/log-feed.ts';
 import type { Clock } from '../base/clock.ts';
 import { logIndex } from '../raft/core/types.ts';
-import type { RequestGuard } from './request-guard.ts';
+import { badRequest, type Handler, refused } from './route.ts';
 import type { SnapshotLender } from './snapshot-transfer.ts';
 
 /** Each reads from the disk that commits wait for. */
@@ -14,26 +13,22 @@ const streamsMax = 4;
  * `GET /log?first=N`: what is committed now, from log index N on; with `&follow`, and all that
  * comes later. It is all data of the cluster, so only administrators get it.
  */
-export function logRoute(
-  http: FastifyInstance,
-  options: { readonly log: FedLog; readonly guard: RequestGuard; readonly clock: Clock },
-): void {
-  const { log, guard, clock } = options;
+export function logRoute(log: FedLog, clock: Clock): Handler {
   let streams = 0;
-  http.get('/log', { onRequest: guard.for('order') }, (request, reply) => {
+  return (request, reply) => {
     const order = orderOf(request.query);
     if (order === null) {
       const message = 'the query is first=N, a log index from 1, and perhaps follow';
-      return reply.code(400).send({ code: 'ADMIN_BAD_REQUEST', message });
+      return badRequest(reply, message);
     }
     const { firstIndex } = log.status;
     if (order.first < firstIndex) {
       const message = `the log of this node begins at ${firstIndex}`;
-      return reply.code(410).send({ code: 'ADMIN_REFUSED', message });
+      return refused(reply, 410, message);
     }
     if (streams >= streamsMax) {
       const message = `${streamsMax} others read the log of this node`;
-      return reply.code(503).send({ code: 'ADMIN_REFUSED', message });
+      return refused(reply, 503, message);
     }
     streams += 1;
     const stop = new AbortController();
@@ -45,7 +40,7 @@ export function logRoute(
     return reply
       .type('application/octet-stream')
       .send(Readable.from(frames, { objectMode: false }));
-  });
+  };
 }
 
 function orderOf(
@@ -66,20 +61,14 @@ const placeSchema = z.strictObject({
 });
 
 /** `POST /backup`: a backup says how far it is, so that all nodes keep what it needs next. */
-export function backupRoute(
-  http: FastifyInstance,
-  {
-    lender,
-    guard,
-  }: { readonly lender: Pick<SnapshotLender, 'holdFor'>; readonly guard: RequestGuard },
-): void {
-  http.post('/backup', { onRequest: guard.for('order') }, (request, reply) => {
+export function backupRoute(lender: Pick<SnapshotLender, 'holdFor'>): Handler {
+  return (request, reply) => {
     const place = placeSchema.safeParse(request.body).data;
     if (place === undefined) {
       const message = 'the body is {"name", "index", "provenAt"}, and perhaps "snapshotIndex"';
-      return reply.code(400).send({ code: 'ADMIN_BAD_REQUEST', message });
+      return badRequest(reply, message);
     }
     lender.holdFor({ ...place, name: `backup ${place.name}` });
     return { outcome: 'noted' };
-  });
+  };
 }

@@ -1,7 +1,6 @@
-import type { FastifyInstance } from 'fastify';
 import { dialPort, type PortAnswer } from '../base/dial-port.ts';
-import type { AdminPeer } from '../cluster/peer-request.ts';
-import type { RequestGuard } from './request-guard.ts';
+import type { AdminPeer } from '../cluster/cluster-link.ts';
+import type { Handler } from './route.ts';
 
 /** A member with the ports that other nodes use. */
 export interface DialledPeer extends AdminPeer {
@@ -21,23 +20,21 @@ export interface ReachReport {
 const dialTimeoutMs = 1500;
 
 /** Who asks while the ports are dialled gets the same answer: no request has them dialled more. */
-export function reachRoute(
-  http: FastifyInstance,
-  options: {
-    readonly self: string;
-    readonly members: readonly (AdminPeer | DialledPeer)[];
-    readonly guard: RequestGuard;
-  },
-): void {
-  const { self, members, guard } = options;
+export function reachRoute({
+  self,
+  members,
+}: {
+  readonly self: string;
+  readonly members: readonly (AdminPeer | DialledPeer)[];
+}): Handler {
   let dialling: Promise<ReachReport['members']> | null = null;
-  http.get('/reach', { onRequest: guard.for('read') }, async (): Promise<ReachReport> => {
+  return async (): Promise<ReachReport> => {
     dialling ??= reachAll(members.filter(({ id }) => id !== self)).finally(() => {
       dialling = null;
     });
     const reached = await dialling;
     return { node: self, clockMs: Date.now(), members: reached };
-  });
+  };
 }
 
 function reachAll(members: readonly (AdminPeer | DialledPeer)[]): Promise<ReachReport['members']> {

@@ -1,16 +1,14 @@
 import { hostname } from 'node:os';
 import { TLSSocket } from 'node:tls';
 import type { FastifyReply, FastifyRequest, onRequestHookHandler } from 'fastify';
-import type { PeerAccess } from '../cluster/peer-request.ts';
 import { Administrators, type AdministratorsOptions, type Credentials } from './administrators.ts';
+import type { PeerAccess } from './client/peer-request.ts';
 import { isFromThisMachine, isOwnName, type RequestOrigin } from './request-origin.ts';
 
 /** Whom the admin port answers. */
 export interface AdminAccess
   extends PeerAccess,
     Pick<AdministratorsOptions, 'account' | 'passwords'> {
-  /** Whether that node was removed from the cluster. */
-  readonly hasLeft?: ((id: string) => boolean) | undefined;
   /** Who may read without a password: everybody, or who is on this machine. */
   readonly openReads: 'everywhere' | 'loopback';
   /**
@@ -20,8 +18,11 @@ export interface AdminAccess
   readonly areTransfersGuarded: () => boolean;
 }
 
-/** What a route is for: to read, to give an order, or for nodes among themselves. */
-export type RoutePurpose = 'read' | 'order' | 'transfer' | 'node';
+/**
+ * Who may use a route. `public`: anyone, such as load balancers and Prometheus. `read`: as
+ * `openReads` says. `transfer`: as `areTransfersGuarded` says. `node`: only nodes of this cluster.
+ */
+export type RouteAccess = 'public' | 'read' | 'administrator' | 'transfer' | 'node';
 
 /** Lets a request pass to its route, or refuses it before its body is read. */
 export class RequestGuard {
@@ -41,9 +42,9 @@ export class RequestGuard {
     this.#names = [...options.names, 'localhost', hostname()];
   }
 
-  for(purpose: RoutePurpose): onRequestHookHandler {
+  for(purpose: RouteAccess): onRequestHookHandler {
     return (request, reply, pass) => {
-      if (this.#isOpen(purpose, originOf(request))) return pass();
+      if (purpose === 'public' || this.#isOpen(purpose, originOf(request))) return pass();
       const credentials = this.#judge(request);
       const isAdmitted = credentials.kind === 'account' && purpose !== 'node';
       if (isAdmitted || credentials.kind === 'cluster-secret') return pass();
@@ -64,7 +65,7 @@ export class RequestGuard {
   }
 
   /** Pages of other sites are never let in without a password. */
-  #isOpen(purpose: RoutePurpose, origin: RequestOrigin): boolean {
+  #isOpen(purpose: RouteAccess, origin: RequestOrigin): boolean {
     const { openReads, areTransfersGuarded } = this.#access;
     const isOwn = isOwnName(origin.host, this.#names);
     if (purpose === 'read')
@@ -79,7 +80,7 @@ function originOf({ socket, headers }: FastifyRequest): RequestOrigin {
   return { remoteAddress, localAddress, host: headers.host, origin: headers.origin };
 }
 
-function refuse(reply: FastifyReply, purpose: RoutePurpose, credentials: Credentials): void {
+function refuse(reply: FastifyReply, purpose: RouteAccess, credentials: Credentials): void {
   if (credentials.kind === 'too-many') {
     const seconds = Math.ceil(credentials.waitMs / 1000);
     const message = `too many wrong passwords came from this address: wait ${seconds} s, or use the cluster secret`;

@@ -1,7 +1,6 @@
-import type { FastifyInstance } from 'fastify';
 import { z } from 'zod';
-import type { NodeStatus } from '../cluster/status/node-status.ts';
-import type { RequestGuard } from './request-guard.ts';
+import type { LocalMember } from '../cluster/local-member.ts';
+import { badRequest, type Handler } from './route.ts';
 
 const clusterId = z.string().min(1).max(200);
 const orderSchema = z.object({ recovered: clusterId, into: clusterId });
@@ -16,22 +15,17 @@ export interface RetireOptions {
 
 /** For a recovered cluster, which speaks as the node that it was made from. */
 export function retireRoute(
-  http: FastifyInstance,
-  options: RetireOptions & {
-    readonly host: { status(): Pick<NodeStatus, 'clusterId'> };
-    readonly guard: RequestGuard;
-  },
-): void {
-  const { onRetire, host, guard } = options;
-  if (onRetire === undefined) return;
-  http.post('/retire', { onRequest: guard.for('node') }, async (request, reply) => {
+  local: Pick<LocalMember, 'status'>,
+  onRetire: (order: RetireOrder) => Promise<void>,
+): Handler {
+  return async (request, reply) => {
     const { data: order } = orderSchema.safeParse(request.body);
-    const own = host.status().clusterId;
+    const own = local.status().clusterId;
     if (order?.recovered !== own) {
       const message = `the body is {"recovered": "${own}", "into": CLUSTER}`;
-      return reply.code(400).send({ code: 'ADMIN_BAD_REQUEST', message });
+      return badRequest(reply, message);
     }
     await onRetire(order);
     return { outcome: 'retired' };
-  });
+  };
 }

@@ -1,5 +1,5 @@
 import { Readable } from 'node:stream';
-import type { FastifyInstance, FastifyReply } from 'fastify';
+import { text } from 'node:stream/consumers';
 import { z } from 'zod';
 import type { Clock } from '../base/clock.ts';
 import { after } from '../base/clock.ts';
@@ -11,11 +11,9 @@ import type { SnapshotKeeper } from '../mysql-bridge/snapshot/snapshot-keeper.ts
 import { decodeNote, encodeNote } from '../mysql-bridge/snapshot/snapshot-note.ts';
 import { Throttle } from '../mysql-bridge/snapshot/throttle.ts';
 import { SnapshotFetchError, SnapshotGoneError } from '../raft/errors.ts';
-import type { RequestGuard } from './request-guard.ts';
+import { badRequest, type Handler, refused } from './route.ts';
 
 // The files of a snapshot on their way to another node or a backup: both ends.
-
-import { text } from 'node:stream/consumers';
 
 const path = '/snapshot';
 /** Each reads from the disk that commits wait for. */
@@ -41,31 +39,20 @@ export interface SnapshotLender extends Pick<SnapshotKeeper, 'lend' | 'holdFor'>
  * `GET /snapshot?index=N&takenAt=TIME`: the note of a snapshot; with `&file=K&from=BYTE`, one of
  * its files. It is all data of the cluster, so only administrators get it.
  */
-export function transferRoute(
-  http: FastifyInstance,
-  {
-    lender,
-    guard,
-    clock,
-  }: { readonly lender: SnapshotLender; readonly guard: RequestGuard; readonly clock: Clock },
-): void {
+export function snapshotFilesRoute(lender: SnapshotLender, clock: Clock): Handler {
   let streams = 0;
-  http.get(path, { onRequest: guard.for('order') }, (request, reply) => {
-    const refuse = (status: number, message: string): FastifyReply =>
-      reply
-        .code(status)
-        .send({ code: status === 400 ? 'ADMIN_BAD_REQUEST' : 'ADMIN_REFUSED', message });
+  return (request, reply) => {
     const query = querySchema.safeParse(request.query).data;
     if (query === undefined)
-      return refuse(400, 'the query is index=N&takenAt=TIME, as GET /status shows them');
+      return badRequest(reply, 'the query is index=N&takenAt=TIME, as GET /status shows them');
     const { index, file, from } = query;
     const copy = lender.lend(query);
-    if (copy === null) return refuse(410, new SnapshotGoneError(index).message);
+    if (copy === null) return refused(reply, 410, new SnapshotGoneError(index).message);
     if (file === undefined) return reply.type('text/plain').send(encodeNote(copy.note));
     if (isFolder(copy.note.files[file] ?? { path: '/' }))
-      return refuse(400, `the snapshot has no file ${file}`);
+      return badRequest(reply, `the snapshot has no file ${file}`);
     if (streams >= streamsMax)
-      return refuse(503, `${streamsMax} others fetch snapshots of this node`);
+      return refused(reply, 503, `${streamsMax} others fetch snapshots of this node`);
     streams += 1;
     const stop = new AbortController();
     reply.raw.setTimeout(unreadMsMax, () => reply.raw.destroy());
@@ -80,7 +67,7 @@ export function transferRoute(
     return reply
       .type('application/octet-stream')
       .send(Readable.from(pieces, { objectMode: false }));
-  });
+  };
 }
 
 async function* throttled(

@@ -1,16 +1,18 @@
 import { dirname } from 'node:path';
+import { HttpClusterLink } from '../admin/client/http-cluster-link.ts';
 import { aborted } from '../base/aborted.ts';
 import type { Clock } from '../base/clock.ts';
 import { codeOf, messageOf, OperationalError } from '../base/errors.ts';
 import type { Logger } from '../base/logger.ts';
 import { RestartDelay } from '../base/restart-delay.ts';
 import { withinDeadline } from '../base/within-deadline.ts';
-import { sayLastWords } from '../cluster/last-words.ts';
+import { announceExit } from '../cluster/exit-reason.ts';
 import { clusterFingerprint, configRefusal } from '../node/config/config.ts';
 import type { NodeConfig } from '../node/config/config-schema.ts';
 import { withCurrentMembers } from '../node/config/members-file.ts';
 import { fileFaults } from '../node/config/named-files.ts';
 import { accessOfHost } from '../node/config/own-node.ts';
+import { startDegradedMode } from '../node/degraded-mode.ts';
 import { DataDirectoryWatch } from '../node/directory/data-directory-watch.ts';
 import {
   claimDataFolder,
@@ -21,13 +23,14 @@ import {
 } from '../node/directory/data-folder.ts';
 import { readPredecessor } from '../node/directory/predecessor-file.ts';
 import { boundHeapGrowth } from '../node/heap-growth.ts';
-import { Node } from '../node/node.ts';
+import { Lifetime, type StopOptions } from '../node/lifetime.ts';
+import { startNode } from '../node/node.ts';
+import type { NodeOptions } from '../node/node-options.ts';
 import { checkPortsFree, portsOf } from '../node/ports.ts';
 import { PredecessorWatch } from '../node/predecessor-watch.ts';
-import { StandIn } from '../node/stand-in.ts';
 import { systemWorld } from '../node/system-world.ts';
 import { isWitness } from '../node/wiring/raft-wiring.ts';
-import { Witness } from '../node/witness.ts';
+import { startWitness } from '../node/witness.ts';
 import { locateMySql } from '../tools/install/locate-mysql.ts';
 import { tellWhenReady } from '../tools/local/ready-notice.ts';
 import type { Terminal } from '../tools/text/terminal.ts';
@@ -95,7 +98,7 @@ export async function runNode(options: RunNodeOptions, signal: AbortSignal): Pro
       stack: thrown instanceof Error ? thrown.stack : undefined,
     });
     parent.tell({ kind: 'fatal', code, message });
-    await tellOthers(config, { code, message });
+    await tellOthers(options, { code, message });
     throw thrown;
   } finally {
     parent.close();
@@ -114,12 +117,13 @@ function watchPredecessor(
 
 /** Whoever looks for a node that is gone asks another one. Never rejects. */
 async function tellOthers(
-  config: NodeConfig,
+  { config, clock }: RunNodeOptions,
   words: { readonly code: string; readonly message: string },
 ): Promise<void> {
   try {
     const others = withCurrentMembers(config).members.filter(({ id }) => id !== config.node);
-    await sayLastWords(others, { node: config.node, ...words }, await accessOfHost(config));
+    const link = new HttpClusterLink(await accessOfHost(config), clock);
+    await announceExit(others, { node: config.node, ...words }, link);
   } catch {
     // Without the secret nobody would listen.
   }
@@ -188,20 +192,16 @@ async function waitForRoom(
   const over = new AbortController();
   const stopped = Promise.race([aborted(signal), parent.stopped]).then(() => over.abort());
   const problem = { code: 'disk-full', text: message } as const;
-  const standIn = await StandIn.create({
-    ...options,
-    config: withCurrentMembers(config),
-    problem,
-    logger,
-  });
+  const lifetime = new Lifetime(logger);
   try {
-    await standIn.open();
+    const degraded = { ...options, config: withCurrentMembers(config), problem, logger };
+    await startDegradedMode(degraded, lifetime);
     const pause = (ms: number): Promise<void> =>
       clock.delay(ms, { signal: over.signal }).catch(() => undefined);
     await pause(pauseMs);
     while (!over.signal.aborted && !hasRoomToStart(config.dataDirectory)) await pause(roomPollMs);
   } finally {
-    await standIn.close();
+    await lifetime.close({ skipHandover: true, isBroken: false });
     over.abort();
     stopped.catch(() => undefined);
   }
@@ -221,7 +221,9 @@ async function runClaimed(
   // Heeded once the node is open, which is before it serves: a half-open one cannot close in order.
   const retired = Promise.withResolvers<never>();
   for (const { promise } of [fatal, retired]) promise.catch(() => undefined);
-  const node = new (isWitness(options.config) ? Witness : Node)({
+  const start = isWitness(options.config) ? startWitness : startNode;
+  const lifetime = new Lifetime(logger);
+  const nodeOptions: NodeOptions = {
     ...options,
     world: systemWorld(options.clock),
     logger,
@@ -239,12 +241,12 @@ async function runClaimed(
       parent.tell({ kind: 'progress', text });
       terminal?.line(`… ${text}`);
     },
-  });
+  };
   let isBroken = false;
   try {
     const fingerprint = clusterFingerprint(options.config);
     logger.info('node-starting', { cluster: options.config.clusterId, fingerprint });
-    await Promise.race([node.open(), fatal.promise]);
+    await Promise.race([start(nodeOptions, lifetime), fatal.promise]);
     using directory = new DataDirectoryWatch(options.config.dataDirectory);
     directory.run(options.clock).catch(fatal.reject);
     logger.info('node-open');
@@ -257,20 +259,20 @@ async function runClaimed(
     throw thrown;
   } finally {
     closing.abort();
-    const isAlone = isBroken || parent.isClusterStopping;
-    await closeInTime(node, { isAlone, isBroken }, { ...options, logger, onHang });
+    const skipHandover = isBroken || parent.isClusterStopping;
+    await closeInTime(lifetime, { skipHandover, isBroken }, { ...options, logger, onHang });
     logger.info('node-closed');
   }
 }
 
 /** A node that is broken already ends with its first failure, whatever its end looks like. */
 async function closeInTime(
-  node: Pick<Node, 'close' | 'killServer'>,
-  how: { readonly isAlone: boolean; readonly isBroken: boolean },
+  node: Lifetime,
+  how: StopOptions,
   around: RunNodeOptions & { readonly logger: Logger; readonly onHang: () => void },
 ): Promise<void> {
   const { config, clock, logger } = around;
-  const deadlineMs = closeDeadlineMs + (how.isAlone ? 0 : config.transferDeadlineMs);
+  const deadlineMs = closeDeadlineMs + (how.skipHandover ? 0 : config.transferDeadlineMs);
   if (await withinDeadline(node.close(how), deadlineMs, clock)) return;
   const late = new StopTimeoutError(deadlineMs);
   logger.error('node-close-hangs', { code: late.code, message: late.message });

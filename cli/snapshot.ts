@@ -1,6 +1,6 @@
-import type { SnapshotReport } from '../admin/snapshot-route.ts';
 import type { Clock } from '../base/clock.ts';
 import { OperationalError } from '../base/errors.ts';
+import type { SnapshotReport } from '../cluster/local-member.ts';
 import type { ClusterStatus, NodeStatus } from '../cluster/status/node-status.ts';
 import { sizeText } from '../cluster/status/transfer-text.ts';
 import type { AdminAddress } from '../tools/client/admin-client.ts';

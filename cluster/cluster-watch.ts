@@ -1,40 +1,38 @@
 import type { Clock } from '../base/clock.ts';
 import { messageOf } from '../base/errors.ts';
 import type { Logger } from '../base/logger.ts';
+import type { Peers } from './peers.ts';
 import { type ClusterSummary, summarize } from './status/cluster-summary.ts';
 import type { ClusterStatus, WritesSeen } from './status/node-status.ts';
 
-const restMs = 5000;
-const restWithoutWritesMs = 1000;
+const pauseMs = 5000;
+const pauseWithoutWritesMs = 1000;
 /** MySQL's error messages end at 512 bytes. */
 const reasonLengthMax = 300;
 
+export type ClusterListener = (cluster: ClusterStatus) => void;
+
+export interface ClusterWatchOptions {
+  readonly peers: Pick<Peers, 'status'>;
+  readonly clock: Clock;
+  readonly logger: Logger;
+}
+
 /**
- * Asks all nodes again and again what they know, so that this one can tell its clients why there is
- * no leader, and a person since when.
+ * The one periodic poll of all members. It passes each result to its subscribers, and keeps track
+ * of whether the cluster accepts writes, so that this node can tell its clients why not.
  */
 export class ClusterWatch {
-  readonly #clock: Clock;
-  readonly #logger: Logger;
-  readonly #ask: () => Promise<ClusterStatus>;
-  readonly #onLook: (cluster: ClusterStatus) => void;
+  readonly #options: ClusterWatchOptions;
+  readonly #listeners: ClusterListener[] = [];
   readonly #stop = new AbortController();
-  #rest = new AbortController();
+  #pause = new AbortController();
   #leaderId: string | null = null;
   #writes: WritesSeen;
   #reason: string | null = null;
 
-  constructor(options: {
-    readonly clock: Clock;
-    readonly logger: Logger;
-    readonly ask: () => Promise<ClusterStatus>;
-    /** All were asked; `reason` may be another one. */
-    readonly onLook: (cluster: ClusterStatus) => void;
-  }) {
-    this.#clock = options.clock;
-    this.#logger = options.logger;
-    this.#ask = options.ask;
-    this.#onLook = options.onLook;
+  constructor(options: ClusterWatchOptions) {
+    this.#options = options;
     this.#writes = { arePossible: false, since: new Date(options.clock.wallMs()).toISOString() };
   }
 
@@ -47,51 +45,57 @@ export class ClusterWatch {
     return this.#reason;
   }
 
-  /** Looks at once when this node follows another leader than before, or none. */
-  look(leaderId: string | null): void {
+  /** Calls `listener` after each poll, when `writes` and `reason` are up to date. */
+  subscribe(listener: ClusterListener): void {
+    this.#listeners.push(listener);
+  }
+
+  /** Polls at once if the leader is not the one noted before. */
+  noteLeader(leaderId: string | null): void {
     if (leaderId === this.#leaderId) return;
     this.#leaderId = leaderId;
-    this.#rest.abort();
+    this.#pause.abort();
   }
 
-  /** A question under way still ends, and changes nothing. */
+  /** The result of a poll in progress is discarded. */
   close(): void {
     this.#stop.abort();
-    this.#rest.abort();
+    this.#pause.abort();
   }
 
-  /** Until it is closed. Never rejects. */
+  /** Polls until the watch is closed. Never rejects. */
   async run(): Promise<void> {
+    const { clock, logger, peers } = this.#options;
     while (!this.#stop.signal.aborted) {
-      this.#rest = new AbortController();
-      const { signal } = this.#rest;
+      this.#pause = new AbortController();
+      const { signal } = this.#pause;
       try {
-        const cluster = await this.#ask();
-        if (!this.#stop.signal.aborted) this.#judge(cluster);
+        const cluster = await peers.status();
+        if (!this.#stop.signal.aborted) this.#publish(cluster);
       } catch (thrown) {
-        this.#logger.warn('cluster-watch-failed', { reason: messageOf(thrown) });
+        logger.warn('cluster-watch-failed', { reason: messageOf(thrown) });
       }
-      const ms = this.#writes.arePossible ? restMs : restWithoutWritesMs;
-      if (!this.#stop.signal.aborted)
-        await this.#clock.delay(ms, { signal }).catch(() => undefined);
+      const ms = this.#writes.arePossible ? pauseMs : pauseWithoutWritesMs;
+      if (!this.#stop.signal.aborted) await clock.delay(ms, { signal }).catch(() => undefined);
     }
   }
 
-  #judge(cluster: ClusterStatus): void {
-    const summary = summarize(cluster, this.#clock.wallMs());
+  #publish(cluster: ClusterStatus): void {
+    const { clock, logger } = this.#options;
+    const summary = summarize(cluster, clock.wallMs());
     const arePossible = summary.areWritesPossible;
     if (arePossible !== this.#writes.arePossible) {
-      // Others may have noticed before.
-      const since = summary.since ?? new Date(this.#clock.wallMs()).toISOString();
+      // Another node may have noticed the change earlier.
+      const since = summary.since ?? new Date(clock.wallMs()).toISOString();
       this.#writes = { arePossible, since };
-      this.#logger.info('writes', { arePossible, reason: summary.reason });
+      logger.info('writes', { arePossible, reason: summary.reason });
     }
     this.#reason = arePossible ? null : reasonText(summary);
-    this.#onLook(cluster);
+    for (const listener of this.#listeners) listener(cluster);
   }
 }
 
-/** What is the matter, and what each node has to say about it. */
+/** Why the cluster accepts no writes, and each node's problems, short enough for a MySQL error. */
 export function reasonText({ reason, problems }: ClusterSummary): string {
   const texts = new Set([
     ...(reason === null ? [] : [reason]),

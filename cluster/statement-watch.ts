@@ -1,10 +1,10 @@
-import type { AdminServer } from '../admin/admin-server.ts';
 import type { Clock } from '../base/clock.ts';
 import type { Logger } from '../base/logger.ts';
 import type { MySqlServer } from '../mysql-bridge/server/mysql-server.ts';
 import type { NodeProxy } from '../proxy/index.ts';
 import type { StatementNews } from '../proxy/options.ts';
 import { DeadlyStatements } from './deadly-statements.ts';
+import type { Peers } from './peers.ts';
 import type { StatementRequest, SuspectStatement } from './status/statement-news.ts';
 
 /** What sessions lost so shortly before a server was seen to end, they lost by it. */
@@ -23,7 +23,7 @@ export interface StatementWatchOptions {
   /** Its sessions watch and refuse statements. */
   readonly proxy: Pick<NodeProxy, 'setSuspects'>;
   /** Tells all other nodes: the statement may come to any of them next. */
-  readonly admin: Pick<AdminServer, 'tellStatements'>;
+  readonly peers: Pick<Peers, 'tellStatements'>;
 }
 
 /**
@@ -63,7 +63,7 @@ export class StatementWatch {
   hear({ kind, digest }: StatementNews): void {
     if (kind === 'ended') {
       this.#clear(digest);
-      this.#options.admin.tellStatements({ kind: 'allow', digest });
+      this.#options.peers.tellStatements({ kind: 'allow', digest });
       return;
     }
     if (this.#cuts.length >= cutsMax) return;
@@ -89,7 +89,7 @@ export class StatementWatch {
    * already.
    */
   #blame(diedMs: number, already: ReadonlySet<string>): ReadonlySet<string> {
-    const { clock, logger, admin } = this.#options;
+    const { clock, logger, peers } = this.#options;
     const near = this.#cuts.filter(({ atMs }) => atMs >= diedMs - beforeMs);
     this.#cuts = [];
     const digests = new Set(near.map(({ digest }) => digest).filter((one) => !already.has(one)));
@@ -97,7 +97,7 @@ export class StatementWatch {
     this.#deadly.died([...digests], clock.wallMs());
     const suspects = this.#deadly.all.filter(({ digest }) => digests.has(digest));
     this.#publish();
-    admin.tellStatements({ kind: 'suspects', suspects });
+    peers.tellStatements({ kind: 'suspects', suspects });
     logger.warn('server-died-with', { statements: suspects.slice(0, 20) });
     return digests;
   }

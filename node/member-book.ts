@@ -1,11 +1,11 @@
 import { messageOf } from '../base/errors.ts';
+import type { Logger } from '../base/logger.ts';
 import type { MemberAddress, Membership } from '../raft/core/membership.ts';
 import { allMembers, isWithoutState, memberOf } from '../raft/core/membership.ts';
 import { nodeId } from '../raft/core/types.ts';
 import type { RaftStatus } from '../raft/raft-api.ts';
 import type { MemberConfig, NodeConfig } from './config/config-schema.ts';
-import type { NodeOptions } from './node.ts';
-import type { NodeRaft, NodeTransport } from './world.ts';
+import type { NodeRaft, NodeTransport, World } from './world.ts';
 
 /** The other ports of a member that the log alone names lie beside its Raft port, as usual. */
 export function usualMember(id: string, { host, port }: MemberAddress): MemberConfig {
@@ -19,15 +19,21 @@ export function usualMember(id: string, { host, port }: MemberAddress): MemberCo
   };
 }
 
+export interface MemberBookOptions {
+  readonly config: NodeConfig;
+  readonly world: Pick<World, 'keepMembers'>;
+  readonly logger: Logger;
+}
+
 /** Where nodes are: those that `node.yaml` names, and those that were added since. */
 export class MemberBook {
-  readonly #options: Pick<NodeOptions, 'config' | 'logger' | 'world'>;
+  readonly #options: MemberBookOptions;
   readonly #places: MemberConfig[];
   readonly #witnesses: string[];
   /** The settings, with lists of members that grow in place: all parts of a node share them. */
   readonly config: NodeConfig;
 
-  constructor(options: Pick<NodeOptions, 'config' | 'logger' | 'world'>) {
+  constructor(options: MemberBookOptions) {
     this.#options = options;
     this.#places = [...options.config.members];
     this.#witnesses = [...options.config.witnesses];

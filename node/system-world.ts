@@ -1,7 +1,7 @@
 import { randomInt } from 'node:crypto';
 import { existsSync } from 'node:fs';
-import { join } from 'node:path';
 import { AdminServer } from '../admin/admin-server.ts';
+import { HttpClusterLink } from '../admin/client/http-cluster-link.ts';
 import type { Clock } from '../base/clock.ts';
 import { SeededRandom } from '../base/random.ts';
 import { openLevelLogStore } from '../log-store/index.ts';
@@ -18,9 +18,9 @@ import { readAppAccount } from './config/config.ts';
 import { checkMembers } from './config/known-members.ts';
 import { readMembersFile, writeMembersFile } from './config/members-file.ts';
 import { readSecrets } from './config/secret-files.ts';
+import { dataPath } from './directory/layout.ts';
 import { authoritiesOf } from './identity/authorities.ts';
 import { makeNodeCredentials } from './identity/node-credentials.ts';
-import type { OwnCertificatesOptions } from './identity/own-certificates.ts';
 import { deriveSecretCheck } from './identity/secrets.ts';
 import {
   clusterAuthority,
@@ -28,19 +28,19 @@ import {
   vouchedIdentity,
   writeAuthority,
 } from './identity/tls-identity.ts';
-import type { World } from './world.ts';
+import type { ShellWorld, World } from './world.ts';
 
 /** Disks, sockets, threads and a mysqld of this machine. */
 export function systemWorld(clock: Clock): World {
   return {
+    ...shellWorld(clock, writeAuthority),
     random: () => new SeededRandom(randomInt(2 ** 31)),
-    readAccount: readAppAccount,
     exists: existsSync,
     diskUse: async (directory) => ({
       freeBytes: await freeBytesOf(directory),
-      logBytes: await bytesBelow(join(directory, 'log')),
-      mysqlBytes: await bytesBelow(join(directory, 'mysql')),
-      snapshotBytes: await bytesBelow(join(directory, 'snapshots')),
+      logBytes: await bytesBelow(dataPath(directory, 'log')),
+      mysqlBytes: await bytesBelow(dataPath(directory, 'mysql')),
+      snapshotBytes: await bytesBelow(dataPath(directory, 'snapshots')),
     }),
     openLogStore: async (options, config) => {
       const store = await openLevelLogStore(options);
@@ -64,23 +64,24 @@ export function systemWorld(clock: Clock): World {
     openSession: openMysql2Session,
     openDump: (options) => DumpClient.open(options),
     createSource: (options) => new SourceServer(options),
-    proxyPlatform: systemPlatform,
-    ...systemSecrets(clock, writeAuthority),
     keepServerPassword: ({ dataDirectory }, password) =>
-      keepPassword(join(dataDirectory, 'mysql'), password),
-    createAdmin: (options) => new AdminServer(options),
+      keepPassword(dataPath(dataDirectory, 'mysql'), password),
   };
 }
 
-/**
- * Files of secrets, and what comes from them. `keepAuthority` gets what clients verify nodes with.
- */
-export function systemSecrets(
-  clock: Clock,
-  keepAuthority: typeof writeAuthority | null,
-): OwnCertificatesOptions['world'] {
+/** For degraded mode: the ports and secrets of this machine. Nothing in it writes to disk. */
+export function readOnlyWorld(clock: Clock): ShellWorld {
+  return shellWorld(clock, null);
+}
+
+/** `keepAuthority` stores the certificate authority with which clients verify the nodes. */
+function shellWorld(clock: Clock, keepAuthority: typeof writeAuthority | null): ShellWorld {
   return {
     clock,
+    proxyPlatform: systemPlatform,
+    createAdmin: (options) => new AdminServer(options),
+    createClusterLink: (access) => new HttpClusterLink(access, clock),
+    readAccount: readAppAccount,
     readSecrets,
     secretCheck: deriveSecretCheck,
     tlsIdentity: async (config, secrets) => {

@@ -1,6 +1,8 @@
 import type { AdminServer, AdminServerOptions } from '../admin/admin-server.ts';
+import type { PeerAccess } from '../admin/client/peer-request.ts';
 import type { Clock } from '../base/clock.ts';
 import type { Random } from '../base/random.ts';
+import type { ClusterLink } from '../cluster/cluster-link.ts';
 import type { LevelLogStoreOptions } from '../log-store/index.ts';
 import type { BinlogFiles } from '../mysql-bridge/cut/binlog-cut.ts';
 import type { BinlogIntakeOptions } from '../mysql-bridge/intake/binlog-intake.ts';
@@ -30,7 +32,7 @@ import type {
 import type { AccountConfig, NodeConfig } from './config/config-schema.ts';
 import type { ClusterSecrets } from './config/secret-files.ts';
 import type { NodeCredentials } from './identity/node-credentials.ts';
-import type { DiskUse } from './status/room-watch.ts';
+import type { DiskUse } from './status/disk-space-watch.ts';
 
 export type NodeLogStore = LogStore & {
   readonly disk: Disk;
@@ -42,13 +44,9 @@ export type NodeTransport = Transport &
     readonly peers: readonly PeerLinkStatus[];
   };
 export type NodeRaft = RaftNode & Pick<ReadableLog, 'turn'>;
-export type NodeServer = MySqlServer & { readonly errorLogPath: string };
 export type NodeSource = { open(): Promise<unknown> } & Pick<SourceServer, 'close'> &
   Partial<Pick<SourceServer, 'dumps' | 'setAccounts' | 'setCertificate'>>;
-export type NodeAdmin = Pick<
-  AdminServer,
-  'open' | 'close' | 'cluster' | 'openCopy' | 'tellStatements'
->;
+export type NodeAdmin = Pick<AdminServer, 'open' | 'close'>;
 
 /**
  * Everything outside of a node. `Node` builds the same parts in every world and wires them in the
@@ -75,7 +73,7 @@ export interface World {
   keepMembers?(config: NodeConfig, current: Pick<NodeConfig, 'members' | 'witnesses'>): void;
   createTransport(options: TcpTransportOptions): NodeTransport;
   createRaft(options: Parameters<typeof createRaftNode>[0]): NodeRaft;
-  createServer(options: MysqldOptions): NodeServer;
+  createServer(options: MysqldOptions): MySqlServer;
   /** Without it a node has no snapshots, and keeps its whole log. */
   openShelf?(options: SnapshotFolderOptions): Promise<SnapshotShelf>;
   /** Statements on the node's own server. */
@@ -91,8 +89,10 @@ export interface World {
   isIdentityReplaced?(config: NodeConfig, identity: TlsIdentity | null): boolean;
   /** What this node shows to the others; without it they are spoken to without TLS. */
   nodeCredentials?(config: NodeConfig, secrets: ClusterSecrets): Promise<NodeCredentials>;
-  /** The admin port, and questions to those of the others. */
+  /** The admin port. */
   createAdmin(options: AdminServerOptions): NodeAdmin;
+  /** Requests to the admin ports of other nodes. */
+  createClusterLink(access: PeerAccess): ClusterLink;
   /** In place of the file system. What a cut takes away is then kept nowhere. */
   readonly files?: { readonly checkpoint: CheckpointFiles; readonly binlog: BinlogFiles };
   /** Sizes that decide how often something rare happens. */
@@ -103,3 +103,20 @@ export interface World {
     readonly fragmentBytesMax: number;
   };
 }
+
+/** The part of the world that a node needs without Raft and MySQL. */
+export type ShellWorld = Pick<
+  World,
+  | 'clock'
+  | 'createAdmin'
+  | 'createClusterLink'
+  | 'isIdentityReplaced'
+  | 'keepMembers'
+  | 'keepServerPassword'
+  | 'nodeCredentials'
+  | 'proxyPlatform'
+  | 'readAccount'
+  | 'readSecrets'
+  | 'secretCheck'
+  | 'tlsIdentity'
+>;

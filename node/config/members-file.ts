@@ -1,6 +1,6 @@
 import { readFileSync, renameSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { z } from 'zod';
+import { dataPath } from '../directory/layout.ts';
 import type { NodeConfig } from './config-schema.ts';
 import { memberSchema } from './config-schema.ts';
 
@@ -18,7 +18,7 @@ export function readMembersFile({
   dataDirectory,
 }: Pick<NodeConfig, 'dataDirectory'>): z.infer<typeof fileSchema> {
   try {
-    return fileSchema.parse(JSON.parse(readFileSync(join(dataDirectory, 'members.json'), 'utf8')));
+    return fileSchema.parse(JSON.parse(readFileSync(dataPath(dataDirectory, 'members'), 'utf8')));
   } catch {
     return { listed: [], members: [], witnesses: [] };
   }
@@ -28,7 +28,7 @@ export function writeMembersFile(
   config: NodeConfig,
   current: Pick<NodeConfig, 'members' | 'witnesses'>,
 ): void {
-  const path = join(config.dataDirectory, 'members.json');
+  const path = dataPath(config.dataDirectory, 'members');
   const known = { listed: config.members.map(({ id }) => id), ...current };
   if (JSON.stringify(known) === JSON.stringify(readMembersFile(config))) return;
   writeFileSync(`${path}.new`, `${JSON.stringify(known)}\n`, { mode: 0o600, flush: true });

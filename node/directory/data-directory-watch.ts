@@ -1,15 +1,15 @@
 import { stat } from 'node:fs/promises';
-import { join } from 'node:path';
 import type { Clock } from '../../base/clock.ts';
 import { codeOf } from '../../base/errors.ts';
 import { FatalError } from '../../base/fatal.ts';
+import { dataPath } from './layout.ts';
 
 // Linux lets a process write to and sync a file that has been deleted. Without this watch, a node
 // would go on voting and acknowledging with a log that disappears when its process ends.
 
 const pollMs = 1000;
 /** Created once and never replaced while a node runs. A witness has no `mysql`. */
-const watchedPaths = ['log/durable-mark', 'log/level/LOCK', 'mysql'];
+const watchedEntries = ['logDurableMark', 'logLock', 'mysql'] as const;
 
 /** Reports DATA_MISSING when a running node's files are deleted, moved or replaced. */
 export class DataDirectoryWatch implements Disposable {
@@ -26,7 +26,7 @@ export class DataDirectoryWatch implements Disposable {
   async run(clock: Clock): Promise<void> {
     const { signal } = this.#stop;
     while (!signal.aborted) {
-      for (const name of watchedPaths) await this.#check(join(this.#directory, name));
+      for (const entry of watchedEntries) await this.#check(dataPath(this.#directory, entry));
       await clock.delay(pollMs, { signal }).catch(() => undefined);
     }
   }

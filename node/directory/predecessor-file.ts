@@ -1,12 +1,10 @@
 import { existsSync, readFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { z } from 'zod';
 import { replaceFile, syncFolder } from '../../base/durable-files.ts';
 import { codeOf } from '../../base/errors.ts';
 import { FatalError } from '../../base/fatal.ts';
 import { makeFolder } from '../../base/make-folder.ts';
-
-const fileName = 'predecessor.json';
+import { dataPath } from './layout.ts';
 
 const predecessorSchema = z.object({
   clusterId: z.string(),
@@ -26,13 +24,13 @@ export async function writePredecessor(
 ): Promise<void> {
   makeFolder(dataDirectory);
   const text = JSON.stringify(predecessorSchema.parse(predecessor), null, 2);
-  await replaceFile(join(dataDirectory, fileName), `${text}\n`);
+  await replaceFile(dataPath(dataDirectory, 'predecessor'), `${text}\n`);
   await syncFolder(dataDirectory);
 }
 
 /** Null: this node keeps none. FatalError CONFIG_INVALID for a file that cannot be used. */
 export function readPredecessor(dataDirectory: string): Predecessor | null {
-  const path = join(dataDirectory, fileName);
+  const path = dataPath(dataDirectory, 'predecessor');
   // What is wrong with the folder itself is said when it is claimed.
   if (!existsSync(path)) return null;
   try {

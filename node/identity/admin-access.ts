@@ -1,6 +1,6 @@
+import type { AdminTls } from '../../admin/admin-tls.ts';
+import type { PeerAccess } from '../../admin/client/peer-request.ts';
 import type { AdminAccess } from '../../admin/request-guard.ts';
-import type { AdminTls } from '../../cluster/admin-tls.ts';
-import type { PeerAccess } from '../../cluster/peer-request.ts';
 import type { TlsIdentity } from '../../proxy/options.ts';
 import type { NodeConfig } from '../config/config-schema.ts';
 import {
@@ -42,7 +42,6 @@ export function adminAccess(
       [shown.secret, shown.oldSecret ?? null]
         .filter((secret) => secret !== null)
         .map((secret) => derivePassword(secret, 'admin')),
-    hasLeft: around.hasLeft,
     account: around.administrator,
     openReads: config.admin.openReads,
     areTransfersGuarded: () => areTransfersGuarded(config),

@@ -1,4 +1,3 @@
-import { addressText } from '../../base/host.ts';
 import type {
   CheckStatus,
   DiskStatus,
@@ -12,74 +11,54 @@ import type { TransactionLedger } from '../../mysql-bridge/ledger/transaction-le
 import type { Bridge, BridgeStatus } from '../../mysql-bridge/role/bridge.ts';
 import type { MySqlServer } from '../../mysql-bridge/server/mysql-server.ts';
 import type { SnapshotStatus } from '../../mysql-bridge/snapshot/core/snapshot-status.ts';
-import type { NodeProxy } from '../../proxy/index.ts';
 import type { Member } from '../../raft/core/membership.ts';
 import type { Raft, RaftStatus } from '../../raft/raft-api.ts';
 import type { MemberConfig, NodeConfig } from '../config/config-schema.ts';
 import { sharedOptions } from '../config/shared-options.ts';
-import { packageVersion } from '../version.ts';
 import { ownProblems } from './own-problems.ts';
 
 export interface StatusFacts {
+  /** The fields that every kind of node reports. */
+  readonly common: Omit<NodeStatus, 'mysql' | 'raft'>;
   readonly config: NodeConfig;
-  readonly self: MemberConfig;
   readonly raft: Raft;
   readonly bridge: Bridge;
   readonly ledger: TransactionLedger;
-  readonly server: MySqlServer & { readonly errorLogPath: string };
-  readonly proxy: NodeProxy;
-  readonly comparison: { readonly status: CheckStatus };
-  readonly accounts: { readonly problem: string | null };
-  readonly room: { readonly status: DiskStatus | null };
-  readonly snapshots: SnapshotStatus | undefined;
-  readonly uptimeMs: number;
-  readonly refusedStatements: readonly SuspectStatement[];
-  readonly isGateOpen: boolean;
-  /** Of the MySQL server. */
+  readonly server: MySqlServer;
+  /** The version of MySQL. */
   readonly version: string;
+  readonly check: CheckStatus;
+  readonly lostAccounts: string | null;
+  readonly disk: DiskStatus | null;
+  readonly snapshots: SnapshotStatus | undefined;
+  readonly refusedStatements: readonly SuspectStatement[];
   readonly refusals: readonly PeerRefusal[];
-  /** Between nodes. */
+  /** Whether links between nodes must use TLS. */
   readonly isTlsRequired: boolean;
   readonly writes: WritesSeen;
-  readonly secretCheck: string;
-  readonly oldSecretCheck: string | undefined;
   readonly secretProblem: string | null;
   readonly passwordFaults: readonly string[];
-  readonly configFile: string | null;
   readonly nowMs: number;
 }
 
-/** Everything there is to know about this node now, put together from its parts. */
+/** The status of a node with MySQL, put together from its parts. */
 export function nodeStatus(facts: StatusFacts): NodeStatus {
-  const { config, self, raft, proxy } = facts;
+  const { config, raft } = facts;
   return {
-    node: config.node,
-    clusterId: config.clusterId,
-    version: packageVersion,
-    pid: process.pid,
-    uptimeMs: Math.round(facts.uptimeMs),
+    ...facts.common,
     raft: withAddresses(raft.status, config.members),
     mysql: mysqlStatus(facts),
-    proxy: { ...proxy.counts(), isGateOpen: facts.isGateOpen },
-    ports: {
-      readWrite: config.listen.readWritePort,
-      readOnly: config.listen.readOnlyPort,
-      binlog: config.listen.binlogPort,
-      raft: self.raftPort,
-      admin: self.adminPort,
-      mysql: config.mysql.port,
-    },
     problems: ownProblems(
       {
         ...facts.bridge.status,
         missingAccount: missingAccount(facts.bridge.status),
-        lostAccounts: facts.accounts.problem,
+        lostAccounts: facts.lostAccounts,
         secretProblem: facts.secretProblem,
         passwordFaults: facts.passwordFaults,
         snapshots: facts.snapshots,
         isSeeding: raft.status.installingIndex !== null,
         waitsFor: raft.status.waitsFor,
-        disk: facts.room.status,
+        disk: facts.disk,
         // One voice is enough, and the leader carries out the command.
         isTlsMissing: !facts.isTlsRequired && raft.status.role === 'leader',
       },
@@ -87,20 +66,11 @@ export function nodeStatus(facts: StatusFacts): NodeStatus {
     ),
     refusals: facts.refusals,
     isTlsRequired: facts.isTlsRequired,
-    secretCheck: facts.secretCheck,
-    ...(facts.oldSecretCheck !== undefined && { oldSecretCheck: facts.oldSecretCheck }),
     sharedOptions: sharedOptions(config.mysql.options),
     refusedStatements: facts.refusedStatements,
     writes: facts.writes,
-    admin: addressText(self.host, self.adminPort),
-    files: {
-      config: facts.configFile,
-      data: config.dataDirectory,
-      clusterSecret: config.accounts.clusterSecretFile,
-      mysqldLog: facts.server.errorLogPath,
-    },
-    disk: facts.room.status,
-    check: facts.comparison.status,
+    disk: facts.disk,
+    check: facts.check,
     ...(facts.snapshots && { snapshots: facts.snapshots }),
   };
 }

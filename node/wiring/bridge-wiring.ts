@@ -1,4 +1,3 @@
-import { join } from 'node:path';
 import type { Logger } from '../../base/logger.ts';
 import { cutBinlog } from '../../mysql-bridge/cut/binlog-cut.ts';
 import { BinlogIntake, type BinlogIntakeOptions } from '../../mysql-bridge/intake/binlog-intake.ts';
@@ -17,6 +16,7 @@ import type {
   MySqlServer,
 } from '../../mysql-bridge/server/mysql-server.ts';
 import type { Raft } from '../../raft/raft-api.ts';
+import { dataPath } from '../directory/layout.ts';
 import type { World } from '../world.ts';
 
 /**
@@ -94,7 +94,7 @@ export function bridgeParts(wiring: BridgeWiring): BridgeParts {
         baseName: 'binlog',
         isCommitted,
         logged: new LogWalk({ log: raft, ledger }),
-        saveDirectory: files === undefined ? join(wiring.dataDirectory, 'cut-binlogs') : null,
+        saveDirectory: files === undefined ? dataPath(wiring.dataDirectory, 'cutBinlogs') : null,
         ...(files !== undefined && { files: files.binlog }),
       });
       return cut.kind === 'cut' ? cut.gtids : [];

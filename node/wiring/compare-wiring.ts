@@ -1,9 +1,9 @@
 import { randomUUID } from 'node:crypto';
 import { join } from 'node:path';
 import type { CheckHost } from '../../admin/check-routes.ts';
+import type { PeerAccess } from '../../admin/client/peer-request.ts';
 import { answerOf, comparedPeer } from '../../admin/compare-peer.ts';
 import type { Logger } from '../../base/logger.ts';
-import type { PeerAccess } from '../../cluster/peer-request.ts';
 import type { CheckStatus } from '../../cluster/status/node-status.ts';
 import { BackgroundCheck } from '../../mysql-bridge/compare/background-check.ts';
 import {

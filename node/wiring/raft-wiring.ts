@@ -1,4 +1,3 @@
-import { join } from 'node:path';
 import { assert } from '../../base/assert.ts';
 import type { Logger } from '../../base/logger.ts';
 import type { NodeStatus } from '../../cluster/status/node-status.ts';
@@ -18,13 +17,18 @@ import type { SnapshotStore } from '../../raft/snapshot-store.ts';
 import type { LinkSecurity } from '../../raft/tcp/link-security.ts';
 import { clusterFingerprint, initialMembersFingerprint } from '../config/config.ts';
 import type { MemberConfig, NodeConfig } from '../config/config-schema.ts';
+import { dataPath } from '../directory/layout.ts';
 import {
   acceptOptions,
+  currentCredentials,
   dialOptions,
   type NodeCredentials,
   nodeOf,
 } from '../identity/node-credentials.ts';
+import type { Certificates } from '../identity/own-certificates.ts';
 import { PlainLinks } from '../identity/plain-links.ts';
+import type { Lifetime } from '../lifetime.ts';
+import type { MemberBook } from '../member-book.ts';
 import type { NodeLogStore, NodeRaft, NodeTransport, World } from '../world.ts';
 
 /** Other nodes dial each second at the latest. */
@@ -35,10 +39,27 @@ export interface RaftWiring {
   readonly world: World;
   readonly logger: Logger;
   readonly onFatal: (error: unknown) => void;
-  readonly observer?: RaftObserver;
-  readonly snapshots?: SnapshotStore;
-  /** What this node shows to the others now; without it, it speaks to them without TLS. */
-  readonly credentials?: (() => NodeCredentials) | null;
+  readonly book: MemberBook;
+  readonly lifetime: Lifetime;
+  /** Returns this node's current certificate for other nodes. Null: links have no TLS. */
+  readonly credentials: (() => NodeCredentials) | null;
+}
+
+/** Raft and its connections to the other members. */
+export interface Consensus {
+  readonly raft: NodeRaft;
+  readonly transport: NodeTransport;
+  /** Whether a member was removed from the cluster, as far as this node knows. */
+  readonly hasLeft: (id: string) => boolean;
+}
+
+export function raftWiring(
+  { world, logger, onFatal }: Pick<RaftWiring, 'world' | 'logger' | 'onFatal'>,
+  shell: Pick<RaftWiring, 'config' | 'book' | 'lifetime'> & { readonly certificates: Certificates },
+): RaftWiring {
+  const { config, book, lifetime } = shell;
+  const credentials = currentCredentials(shell.certificates);
+  return { config, world, logger, onFatal, book, lifetime, credentials };
 }
 
 /** This node among the members that its settings name. */
@@ -60,42 +81,39 @@ export function listedMembers({ members, witnesses }: NodeConfig): readonly Memb
   }));
 }
 
-/** Rejects with FatalError. */
-export function openLog({
-  config,
-  world,
-  logger,
-  onFatal: onFailure,
-}: RaftWiring): Promise<NodeLogStore> {
-  const { clusterId, dataDirectory, node } = config;
-  const place = { directory: join(dataDirectory, 'log'), clusterId, nodeId: nodeId(node) };
-  return world.openLogStore({ ...place, logger, clock: world.clock, onFailure }, config);
+/** Opens the Raft log for the lifetime of the node. Rejects with FatalError. */
+export async function openLog(wiring: RaftWiring): Promise<NodeLogStore> {
+  const { config, world, logger, lifetime, onFatal } = wiring;
+  const options = {
+    directory: dataPath(config.dataDirectory, 'log'),
+    clusterId: config.clusterId,
+    nodeId: nodeId(config.node),
+    logger,
+    clock: world.clock,
+    onFailure: onFatal,
+  };
+  return lifetime.own(await world.openLogStore(options, config));
 }
 
 /** The nodes that refuse this one, and whether it speaks TLS alone. */
 export function linkStatus(
-  transport: NodeTransport | null,
+  transport: NodeTransport,
 ): Required<Pick<NodeStatus, 'refusals' | 'isTlsRequired'>> {
   return {
-    refusals: (transport?.peers ?? []).flatMap(({ id, lastRefusal }) =>
+    refusals: transport.peers.flatMap(({ id, lastRefusal }) =>
       lastRefusal === null ? [] : [{ by: id, reason: lastRefusal.replace('refused: ', '') }],
     ),
-    isTlsRequired: transport?.plainLinks !== 'allowed',
+    isTlsRequired: transport.plainLinks !== 'allowed',
   };
 }
 
-/** Raft on this log, and the connections to the other nodes, which it opens and closes. */
+/** Builds Raft on this log. The caller opens it; it is closed with the node. */
 export function buildRaft(
   store: NodeLogStore,
   wiring: RaftWiring,
-): {
-  readonly raft: NodeRaft;
-  readonly transport: NodeTransport;
-  /** Whether that node was removed from the cluster, as far as is known here. */
-  readonly hasLeft: (id: string) => boolean;
-} {
-  const { config, world, credentials, ...others } = wiring;
-  const { logger } = others;
+  extras: { readonly observer?: RaftObserver; readonly snapshots?: SnapshotStore } = {},
+): Consensus {
+  const { config, world, credentials, logger, onFatal } = wiring;
   const { clock } = world;
   const self = ownMember(config);
   const { tickMs, ...timings } = config.timings;
@@ -130,15 +148,19 @@ export function buildRaft(
     transport,
     random: world.random('elections'),
     clock,
-    ...others,
+    logger,
+    onFatal,
+    ...extras,
     tickMs,
     isLeaseOn: config.reads === 'lease',
   });
+  wiring.lifetime.own(raft);
+  wiring.book.follow(raft, transport);
   return { raft, transport, hasLeft: (id) => hasLeft(raft.status, nodeId(id)) };
 }
 
-export async function requireTls(transport: NodeTransport | null): Promise<RequireTlsReport> {
-  const report = await transport?.requireTls?.();
+export async function requireTls(transport: NodeTransport): Promise<RequireTlsReport> {
+  const report = await transport.requireTls?.();
   return report ?? { outcome: 'refused', reason: 'this node speaks no TLS' };
 }
 
@@ -168,9 +190,9 @@ function linkSecurity(credentials: () => NodeCredentials, plainLinks: PlainLinks
 export function otherNodesView(
   { members }: Pick<NodeConfig, 'members'>,
   { status }: Pick<NodeRaft, 'status'>,
-  transport: NodeTransport | null,
+  transport: NodeTransport,
 ): Required<Pick<ProxyView, 'plainNodes' | 'removedNodes'>> {
-  const plain = (transport?.peers ?? []).filter(({ channel }) => channel === 'plain');
+  const plain = transport.peers.filter(({ channel }) => channel === 'plain');
   const ids = members.map(({ id }) => nodeId(id));
   return {
     plainNodes: plain.map(({ id }) => id),

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
-import type { SnapshotHost } from '../../admin/snapshot-route.ts';
 import type { SnapshotLender } from '../../admin/snapshot-transfer.ts';
 import { assert } from '../../base/assert.ts';
+import type { Peers } from '../../cluster/peers.ts';
 import type { ClusterStatus } from '../../cluster/status/node-status.ts';
 import type { SnapshotSupply } from '../../mysql-bridge/role/bridge-parts.ts';
 import type {
@@ -19,8 +19,8 @@ import type { RaftStatus } from '../../raft/raft-api.ts';
 import type { SnapshotStore } from '../../raft/snapshot-store.ts';
 import type { NodeConfig } from '../config/config-schema.ts';
 import { deriveServerId } from '../identity/secrets.ts';
-import type { NodeOptions } from '../node.ts';
-import type { NodeAdmin, NodeLogStore, NodeSource, NodeTransport } from '../world.ts';
+import type { NodeOptions } from '../node-options.ts';
+import type { NodeLogStore, NodeSource, NodeTransport } from '../world.ts';
 
 const mebibyte = 1024 * 1024;
 const lookMs = 5000;
@@ -72,10 +72,9 @@ export class NodeSnapshots {
     };
   }
 
-  get forAdmin(): SnapshotHost & SnapshotLender {
+  get forAdmin(): SnapshotLender {
     return {
       mebibytesPerSecond: this.#options.config.snapshots.mebibytesPerSecond,
-      order: () => this.keeper.order(),
       lend: (wanted) => this.keeper.lend(wanted),
       holdFor: (reader) => this.keeper.holdFor(reader),
     };
@@ -87,13 +86,13 @@ export class NodeSnapshots {
       readonly transport: NodeTransport;
       readonly source: NodeSource;
       readonly server: MySqlServer;
-      readonly admin: NodeAdmin;
+      readonly peers: Peers;
       readonly installation: MySqlInstallation;
       readonly account: InternalAccount;
     },
   ): void {
     const { config, logger, world } = this.#options;
-    const { raft, ledger, bridge, admin, account, source } = parts;
+    const { raft, ledger, bridge, peers, account, source } = parts;
     const { clock, openSession } = world;
     const endpoint = { kind: 'port', port: parts.server.adminPort } as const;
     const ownId = deriveServerId(config.clusterId, config.node);
@@ -103,8 +102,8 @@ export class NodeSnapshots {
       mysqlVersion: parts.installation.version,
       connect: () => new SqlConnection({ ...account, endpoint }, clock, openSession),
       logBytesBehind: (index) => parts.store.bytesBehind(index),
-      peers: async () => snapshotPeers(await admin.cluster(), raft.status),
-      openCopy: (donation, signal) => admin.openCopy(donation, signal),
+      peers: async () => snapshotPeers(await peers.status(), raft.status),
+      openCopy: (donation, signal) => peers.openCopy(donation, signal),
       replicas: () =>
         (source.dumps ?? []).flatMap(({ replicaServerId: id, nextIndex, isOneShot }) =>
           id === ownId || isOneShot || nextIndex === null

@@ -1,18 +1,23 @@
 import { afterEach, expect, test } from 'vitest';
-import { type AdminHost, AdminServer, type TransferReport } from '../../admin/admin-server.ts';
+import type { AdminServer } from '../../admin/admin-server.ts';
+import { HttpClusterLink } from '../../admin/client/http-cluster-link.ts';
 import type { AdminAccess } from '../../admin/request-guard.ts';
+import { SystemClock } from '../../base/clock.ts';
 import { silentLogger } from '../../base/logger.ts';
 import { runTransfer } from '../../cli/admin-commands.ts';
-import { sayLastWords } from '../../cluster/last-words.ts';
+import { announceExit } from '../../cluster/exit-reason.ts';
+import type { LocalMember, TransferReport } from '../../cluster/local-member.ts';
 import type { MemberReport, MemberRequest } from '../../cluster/member-change.ts';
 import type { LatencyReport } from '../../cluster/status/latency-report.ts';
 import type { NodeStatus } from '../../cluster/status/node-status.ts';
 import type { StatementRequest } from '../../cluster/status/statement-news.ts';
+import type { SnapshotOrderReport } from '../../mysql-bridge/snapshot/snapshot-keeper.ts';
 import type { ListedSession, SessionList } from '../../proxy/index.ts';
 import { nodeId, term } from '../../raft/core/types.ts';
 import type { RequireTlsReport } from '../../raft/index.ts';
 import { fetchCluster, fetchLatency } from '../../tools/client/admin-client.ts';
 import { requestTransfer } from '../../tools/client/request-transfer.ts';
+import { adminServer } from '../support/admin-server.ts';
 import { latencyReport } from '../support/latency-report.ts';
 import { lowPort } from '../support/low-port.ts';
 import { nodeStatus } from '../support/node-status.ts';
@@ -33,7 +38,7 @@ afterEach(async () => {
   await Promise.all(opened.splice(0).map((server) => server.close()));
 });
 
-class FakeHost implements AdminHost {
+class FakeHost implements LocalMember {
   counted: Partial<LatencyReport> = {};
   readonly asked: (string | null)[] = [];
   /** Serves as soon as this one has handed over. */
@@ -63,8 +68,12 @@ class FakeHost implements AdminHost {
   readonly changes: MemberRequest[] = [];
   readonly heeded: StatementRequest[] = [];
 
-  heedStatements(request: StatementRequest): void {
+  applyStatementNews(request: StatementRequest): void {
     this.heeded.push(request);
+  }
+
+  takeSnapshot(): SnapshotOrderReport {
+    return { outcome: 'begun', reason: '' };
   }
 
   changeMembers(request: MemberRequest): Promise<MemberReport> {
@@ -111,12 +120,12 @@ async function pair({ isLeaderUp = true } = {}): Promise<Pair> {
   n1.successor = n2;
   const start = async (self: 'n1' | 'n2', node: FakeHost): Promise<void> => {
     const listen = { host, port: ports[self] };
-    const server = new AdminServer({
+    const server = adminServer({
       listen,
       self,
       members,
       access,
-      host: node,
+      local: node,
       logger: silentLogger,
     });
     opened.push(server);
@@ -390,17 +399,25 @@ test('why a node ended is in the status of the others, until it answers again', 
   const { n1, ports } = await pair({ isLeaderUp: false });
   const others = [{ id: 'n2', host, adminPort: ports.n2 }];
   const words = { code: 'PORT_TAKEN', message: 'port 7101 is taken' };
-  await sayLastWords(others, { node: 'n1', ...words }, { tls: null, password: 'a wrong one' });
+  await announceExit(
+    others,
+    { node: 'n1', ...words },
+    new HttpClusterLink({ tls: null, password: 'a wrong one' }, new SystemClock()),
+  );
   expect((await fetchCluster({ host, port: ports.n2 })).nodes[0]).not.toHaveProperty('lastWords');
-  await sayLastWords(others, { node: 'n1', ...words }, access);
+  await announceExit(
+    others,
+    { node: 'n1', ...words },
+    new HttpClusterLink(access, new SystemClock()),
+  );
   expect((await fetchCluster({ host, port: ports.n2 })).nodes[0]).toMatchObject({
     lastWords: words,
   });
 
   const members = [{ id: 'n1', host, adminPort: ports.n1 }];
   const listen = { host, port: ports.n1 };
-  const server = new AdminServer({
-    ...{ listen, self: 'n1', members, access, host: n1, logger: silentLogger },
+  const server = adminServer({
+    ...{ listen, self: 'n1', members, access, local: n1, logger: silentLogger },
   });
   opened.push(server);
   await server.open();
@@ -414,12 +431,12 @@ test('why a node ended is in the status of the others, until it answers again', 
 test('a port that is taken is a fatal error with its own code', async () => {
   const { ports } = await pair();
   const listen = { host, port: ports.n2 };
-  const second = new AdminServer({
+  const second = adminServer({
     listen,
     self: 'n2',
     members: [],
     access,
-    host: new FakeHost(nodeStatus()),
+    local: new FakeHost(nodeStatus()),
     logger: silentLogger,
   });
   opened.push(second);
@@ -435,4 +452,15 @@ test('when the leader fails at a change of members, what became of it is unknown
     outcome: 'unknown',
     reason: 'the leader n1 answered with HTTP status 500',
   });
+});
+
+test('a snapshot that names no node is taken by a replica, whichever node is asked', async () => {
+  const { n1, ports } = await pair();
+  n1.current = nodeStatus({ node: 'n1', mysql: { role: 'primary' } });
+  const headers = { 'content-type': 'application/json', authorization: `Bearer ${password}` };
+  const request = { method: 'POST', headers, body: '{"node":null}' };
+  for (const port of [ports.n1, ports.n2]) {
+    const response = await fetch(`http://${host}:${port}/snapshot`, request);
+    expect(await response.json()).toEqual({ outcome: 'begun', reason: '', node: 'n2' });
+  }
 });

@@ -1,12 +1,14 @@
 import { afterEach, expect, test } from 'vitest';
-import { type AdminHost, AdminServer } from '../../admin/admin-server.ts';
+import type { AdminServer } from '../../admin/admin-server.ts';
 import type { CheckHost } from '../../admin/check-routes.ts';
 import { comparedPeer } from '../../admin/compare-peer.ts';
 import { silentLogger } from '../../base/logger.ts';
 import { runCheckNodes } from '../../cli/check.ts';
+import type { LocalMember } from '../../cluster/local-member.ts';
 import type { CheckReport } from '../../mysql-bridge/compare/check-report.ts';
 import type { ComparedNode } from '../../mysql-bridge/compare/compare-protocol.ts';
 import type { Terminal } from '../../tools/text/terminal.ts';
+import { adminServer } from '../support/admin-server.ts';
 import { eventually } from '../support/eventually.ts';
 import { lowPort } from '../support/low-port.ts';
 import { nodeStatus } from '../support/node-status.ts';
@@ -22,8 +24,8 @@ afterEach(async () => {
 /** The port of a node that takes part in comparisons as told; null: of an earlier version. */
 async function serve(comparison: Partial<CheckHost> | null): Promise<number> {
   const port = await lowPort();
-  const node: Partial<AdminHost> = { status: () => nodeStatus() };
-  const server = new AdminServer({
+  const node: Partial<LocalMember> = { status: () => nodeStatus() };
+  const server = adminServer({
     listen: { host, port },
     self: 'n2',
     members: [],
@@ -31,7 +33,7 @@ async function serve(comparison: Partial<CheckHost> | null): Promise<number> {
       ...{ password, tls: null, account: () => null, openReads: 'everywhere' },
       areTransfersGuarded: () => true,
     },
-    host: node as AdminHost,
+    local: node as LocalMember,
     ...(comparison !== null && { comparison: comparison as CheckHost }),
     logger: silentLogger,
   });

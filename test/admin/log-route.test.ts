@@ -1,8 +1,10 @@
 import { afterEach, expect, test } from 'vitest';
-import { type AdminHost, AdminServer } from '../../admin/admin-server.ts';
+import type { AdminServer } from '../../admin/admin-server.ts';
 import { FrameCutter } from '../../backup/log-frames.ts';
 import { silentLogger } from '../../base/logger.ts';
+import type { LocalMember } from '../../cluster/local-member.ts';
 import { buildLog } from '../mysql-bridge/ledger/log-arbitrary.ts';
+import { adminServer } from '../support/admin-server.ts';
 import { ArrayRaft } from '../support/array-raft.ts';
 import { eventually } from '../support/eventually.ts';
 import { lowPort } from '../support/low-port.ts';
@@ -18,8 +20,8 @@ async function serve(): Promise<string> {
   const port = await lowPort();
   const raft = new ArrayRaft(buildLog([{ kind: 'new-term' }, { kind: 'new-term' }]).entries);
   raft.commit(2);
-  const node: Partial<AdminHost> = { status: () => nodeStatus() };
-  server = new AdminServer({
+  const node: Partial<LocalMember> = { status: () => nodeStatus() };
+  server = adminServer({
     listen: { host, port },
     self: 'n2',
     members: [],
@@ -27,7 +29,7 @@ async function serve(): Promise<string> {
       ...{ password: 'admin-password', tls: null, account: () => null, openReads: 'everywhere' },
       areTransfersGuarded: () => true,
     },
-    host: node as AdminHost,
+    local: node as LocalMember,
     log: raft,
     logger: silentLogger,
   });

@@ -1,8 +1,9 @@
 import { createServer, type Server } from 'node:net';
 import { afterEach, expect, test } from 'vitest';
-import { type AdminHost, AdminServer } from '../../admin/admin-server.ts';
 import type { ReachReport } from '../../admin/reach-route.ts';
 import { silentLogger } from '../../base/logger.ts';
+import type { LocalMember } from '../../cluster/local-member.ts';
+import { adminServer } from '../support/admin-server.ts';
 import { lowPorts } from '../support/low-port.ts';
 
 const host = '127.0.0.1';
@@ -27,7 +28,7 @@ test('a node says which ports of the others answer it; who asks meanwhile gets t
   const [own = 0, raft = 0, admin = 0, readWrite = 0, readOnly = 0] = await lowPorts(5);
   const listeners = [await listen(raft), await listen(admin), await listen(readWrite)];
   const ports = { forwardReadWritePort: readWrite, forwardReadOnlyPort: readOnly };
-  const server = new AdminServer({
+  const server = adminServer({
     listen: { host, port: own },
     self: 'n1',
     members: [
@@ -38,7 +39,7 @@ test('a node says which ports of the others answer it; who asks meanwhile gets t
       ...{ password: 'secret', tls: null, account: () => null, openReads: 'everywhere' },
       areTransfersGuarded: () => true,
     },
-    host: {} as AdminHost,
+    local: {} as LocalMember,
     logger: silentLogger,
   });
   closers.push(() => server.close());

@@ -1,13 +1,15 @@
 import { request } from 'node:http';
 import { afterEach, expect, test } from 'vitest';
-import { type AdminHost, AdminServer } from '../../admin/admin-server.ts';
+import type { AdminServer } from '../../admin/admin-server.ts';
 import type { AdminAccess } from '../../admin/request-guard.ts';
 import { isFromThisMachine, isOwnName } from '../../admin/request-origin.ts';
 import { WrongTries } from '../../admin/wrong-tries.ts';
 import { silentLogger } from '../../base/logger.ts';
+import type { LocalMember } from '../../cluster/local-member.ts';
 import { derivePassword } from '../../node/identity/secrets.ts';
 import { basicAuthorization } from '../../tools/client/administrator.ts';
 import { requestTransfer } from '../../tools/client/request-transfer.ts';
+import { adminServer } from '../support/admin-server.ts';
 import { latencyReport } from '../support/latency-report.ts';
 import { lowPort } from '../support/low-port.ts';
 import { nodeStatus } from '../support/node-status.ts';
@@ -33,7 +35,7 @@ interface Served {
 async function serve(change: Partial<AdminAccess> = {}): Promise<Served> {
   const port = await lowPort();
   const transfers: (string | null)[] = [];
-  const node: Partial<AdminHost> = {
+  const node: Partial<LocalMember> = {
     status: () => nodeStatus({ node: 'n1' }),
     latency: () => latencyReport(),
     transfer: (to) => {
@@ -43,7 +45,7 @@ async function serve(change: Partial<AdminAccess> = {}): Promise<Served> {
       });
     },
   };
-  const server = new AdminServer({
+  const server = adminServer({
     listen: { host, port },
     self: 'n1',
     members: [{ id: 'n1', host: 'db1.example', adminPort: port }],
@@ -55,7 +57,7 @@ async function serve(change: Partial<AdminAccess> = {}): Promise<Served> {
       areTransfersGuarded: () => true,
       ...change,
     },
-    host: node as AdminHost,
+    local: node as LocalMember,
     onRetire: () => Promise.reject(new Error('nobody may retire this node')),
     logger: silentLogger,
   });

@@ -28,11 +28,11 @@ test('it asks more often without writes, at once when the leader is another, and
   let isServing = false;
   const looks: (string | null)[] = [];
   const watch: ClusterWatch = new ClusterWatch({
-    ask: () => Promise.resolve(clusterOf(isServing)),
-    onLook: () => looks.push(watch.reason),
+    peers: { status: () => Promise.resolve(clusterOf(isServing)) },
     clock,
     logger: silentLogger,
   });
+  watch.subscribe(() => looks.push(watch.reason));
   const running = watch.run();
   await pass(clock, 0);
   expect(looks).toEqual(['no leader is elected']);
@@ -46,7 +46,7 @@ test('it asks more often without writes, at once when the leader is another, and
   isServing = false;
   await pass(clock, 1000);
   expect(looks).toHaveLength(2);
-  watch.look('n2');
+  watch.noteLeader('n2');
   await pass(clock, 0);
   expect(looks).toHaveLength(3);
 

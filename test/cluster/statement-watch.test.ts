@@ -32,7 +32,7 @@ function node() {
       },
     },
     proxy: { setSuspects: (suspects) => void published.push(suspects) },
-    admin: { tellStatements: (news) => void told.push(news) },
+    peers: { tellStatements: (news) => void told.push(news) },
   });
   const die = async (exit: MySqlExit): Promise<void> => {
     watch.hear({ kind: 'cut', digest });

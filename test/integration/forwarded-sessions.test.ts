@@ -4,19 +4,21 @@ import { connect } from 'node:net';
 import { join } from 'node:path';
 import { type ConnectionOptions, createConnection } from 'mysql2/promise';
 import { beforeAll, expect, test } from 'vitest';
-import { type AdminHost, AdminServer } from '../../admin/admin-server.ts';
 import { SystemClock } from '../../base/clock.ts';
 import { silentLogger } from '../../base/logger.ts';
 import type { NodeCredentials } from '../../base/node-tls.ts';
+import type { LocalMember } from '../../cluster/local-member.ts';
 import { parseNodeConfig } from '../../node/config/config.ts';
 import type { NodeConfig } from '../../node/config/config-schema.ts';
+import { startDegradedMode } from '../../node/degraded-mode.ts';
 import { adminAccess } from '../../node/identity/admin-access.ts';
 import { makeNodeCredentials } from '../../node/identity/node-credentials.ts';
 import { clusterAuthority, tlsIdentity } from '../../node/identity/tls-identity.ts';
-import { StandIn } from '../../node/stand-in.ts';
+import { Lifetime } from '../../node/lifetime.ts';
 import type { ProxyOptions, TlsIdentity } from '../../proxy/options.ts';
 import { nodeId } from '../../raft/core/types.ts';
 import { RawStream } from '../proxy/raw-stream.ts';
+import { adminServer } from '../support/admin-server.ts';
 import { lowPorts } from '../support/low-port.ts';
 import { type TestMySql, testServerIdentity } from '../support/mysql-server.ts';
 import { nodeStatus } from '../support/node-status.ts';
@@ -90,11 +92,11 @@ async function openLeaderAdmin(config: NodeConfig): Promise<AsyncDisposable> {
     ...{ ...status, isTlsRequired: true },
     proxy: { ...status.proxy, isGateOpen: true },
   };
-  const admin = new AdminServer({
+  const admin = adminServer({
     listen: { host: '127.0.0.1', port: config.members[0]?.adminPort ?? 0 },
     ...{ self: leader, members: config.members, logger: silentLogger },
     access: adminAccess(config, shown, { administrator: () => null }),
-    host: { status: () => serving } as Partial<AdminHost> as AdminHost,
+    local: { status: () => serving } as Partial<LocalMember> as LocalMember,
   });
   await admin.open();
   return { [Symbol.asyncDispose]: () => admin.close() };
@@ -160,18 +162,20 @@ test('a node that has no room for its data still forwards, as a node with a cert
   writeFileSync(join(folder.path, 'cluster.secret'), 'secret');
   const config = await configOf(folder.path, leading.proxy.ports);
   await using _admin = await openLeaderAdmin(config);
-  const standIn = await StandIn.create({
-    ...{ config, configFile: '', clock: new SystemClock(), logger: silentLogger },
-    problem: { code: 'disk-full', text: 'full' },
-  });
+  const lifetime = new Lifetime(silentLogger);
+  const problem = { code: 'disk-full', text: 'full' } as const;
   try {
-    await standIn.open();
+    const clock = new SystemClock();
+    await startDegradedMode(
+      { config, configFile: '', clock, logger: silentLogger, problem },
+      lifetime,
+    );
     const login = { host: '127.0.0.1', port: config.listen.readWritePort };
     const session = await createConnection({ ...login, user: 'app', password: 'secret' });
     await session.query('SELECT 1');
     session.destroy();
   } finally {
-    await standIn.close();
+    await lifetime.close({ skipHandover: true, isBroken: false });
   }
 });
 

@@ -3,10 +3,10 @@ import { createServer } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
-import { type AdminHost, AdminServer } from '../../admin/admin-server.ts';
 import type { RetireOrder } from '../../admin/retire-route.ts';
 import { SystemClock } from '../../base/clock.ts';
 import { type Logger, silentLogger } from '../../base/logger.ts';
+import type { LocalMember } from '../../cluster/local-member.ts';
 import {
   type Predecessor,
   readPredecessor,
@@ -16,6 +16,7 @@ import { adminAccess } from '../../node/identity/admin-access.ts';
 import { makeNodeCredentials } from '../../node/identity/node-credentials.ts';
 import { usualMember } from '../../node/member-book.ts';
 import { PredecessorWatch } from '../../node/predecessor-watch.ts';
+import { adminServer } from '../support/admin-server.ts';
 import { eventually } from '../support/eventually.ts';
 import { lowPort } from '../support/low-port.ts';
 import { nodeStatus } from '../support/node-status.ts';
@@ -53,14 +54,14 @@ async function serve(
   const credentials = await makeNodeCredentials({ secret, clusterId, node: 'n1' });
   const accounts = { clusterSecretFile: '', app: null, administrator: null, binlog: null };
   const orders: RetireOrder[] = [];
-  const server = new AdminServer({
+  const server = adminServer({
     ...{ listen: { host, port }, self: 'n1', members, logger: silentLogger },
     access: adminAccess(
       { members, dataDirectory, accounts, admin: { openReads: 'loopback' } },
       { secret, identity: null, credentials },
       { administrator: () => null, hasLeft },
     ),
-    host: { status: () => ({ ...nodeStatus({ node: 'n1' }), clusterId }) } as AdminHost,
+    local: { status: () => ({ ...nodeStatus({ node: 'n1' }), clusterId }) } as LocalMember,
     onRetire: async (order) => void orders.push(order),
   });
   await server.open();

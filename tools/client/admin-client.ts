@@ -1,9 +1,9 @@
+import { fetchHttp, tlsOfClient } from '../../admin/client/http-request.ts';
 import { messageOf, OperationalError } from '../../base/errors.ts';
 import { addressText } from '../../base/host.ts';
 import type { ClusterLatency } from '../../cluster/status/latency-report.ts';
 import type { ClusterStatus, NodeStatus } from '../../cluster/status/node-status.ts';
 import { isThisMachine, secretAuthorization, UnauthorizedError } from './administrator.ts';
-import { fetchSecurely } from './secure-request.ts';
 
 /** An admin port, and who asks. */
 export interface AdminAddress {
@@ -91,21 +91,17 @@ async function send(
   { body, timeoutMs, signal }: AdminQuestion,
   headers: Readonly<Record<string, string>>,
 ): Promise<Response> {
-  const order = {
-    method: 'POST',
-    headers: { ...headers, 'content-type': 'application/json' },
-    body: JSON.stringify(body),
-  } as const;
-  const question = {
-    ...(body === undefined ? ({ method: 'GET', headers } as const) : order),
-    ...(signal !== undefined && { signal }),
-    ...(timeoutMs !== undefined && { signal: AbortSignal.timeout(timeoutMs) }),
-  };
   try {
-    const isSecret = headers['authorization'] !== undefined;
-    return isSecret && !(await isThisMachine(host))
-      ? await fetchSecurely({ host, port, path, authority: authority ?? null, ...question })
-      : await fetch(`http://${addressText(host, port)}${path}`, question);
+    const needsTls = headers['authorization'] !== undefined && !(await isThisMachine(host));
+    return await fetchHttp({
+      host,
+      port,
+      path,
+      body,
+      headers,
+      signal: timeoutMs === undefined ? signal : AbortSignal.timeout(timeoutMs),
+      tls: needsTls ? tlsOfClient(authority) : null,
+    });
   } catch (cause) {
     throw new AdminUnreachableError(addressText(host, port), cause);
   }

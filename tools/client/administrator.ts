@@ -1,9 +1,9 @@
 import { lookup } from 'node:dns/promises';
 import { once } from 'node:events';
 import { connect } from 'node:tls';
+import { nodesServerName } from '../../admin/admin-tls.ts';
 import { messageOf, OperationalError } from '../../base/errors.ts';
 import { allOwnAddresses } from '../../base/own-addresses.ts';
-import { nodesServerName } from '../../cluster/admin-tls.ts';
 import type { NodeStatus } from '../../cluster/status/node-status.ts';
 import { readSecrets } from '../../node/config/secret-files.ts';
 import { dialOptions, makeNodeCredentials } from '../../node/identity/node-credentials.ts';

@@ -1,4 +1,4 @@
-import type { TransferReport } from '../../admin/admin-server.ts';
+import type { TransferReport } from '../../cluster/local-member.ts';
 import type { AdminAddress } from './admin-client.ts';
 import { answerOf, askNode } from './admin-client.ts';
 

@@ -1,7 +1,7 @@
 import { resolve } from 'node:path';
+import type { PeerAccess } from '../../admin/client/peer-request.ts';
 import type { Clock } from '../../base/clock.ts';
 import { allOwnAddresses } from '../../base/own-addresses.ts';
-import type { PeerAccess } from '../../cluster/peer-request.ts';
 import { configOf, readNodeConfig } from '../../node/config/config.ts';
 import type { NodeConfig } from '../../node/config/config-schema.ts';
 import { withCurrentMembers } from '../../node/config/members-file.ts';

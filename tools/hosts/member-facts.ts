@@ -1,9 +1,10 @@
 import { lookup } from 'node:dns/promises';
+import { type PeerAccess, requestPeer } from '../../admin/client/peer-request.ts';
 import { dialPeer, type ReachReport } from '../../admin/reach-route.ts';
 import type { Clock } from '../../base/clock.ts';
 import { messageOf } from '../../base/errors.ts';
 import { ownAddress } from '../../base/host.ts';
-import { type AdminPeer, type PeerAccess, requestPeer } from '../../cluster/peer-request.ts';
+import type { AdminPeer } from '../../cluster/cluster-link.ts';
 import type { NodeStatus } from '../../cluster/status/node-status.ts';
 import type { MemberConfig, NodeConfig } from '../../node/config/config-schema.ts';
 import { ownMember } from '../../node/wiring/raft-wiring.ts';

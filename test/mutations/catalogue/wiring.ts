@@ -10,8 +10,8 @@ export const wiringMutations: readonly Mutation[] = [
     breaks: 'The node closes its gate, and its proxy does not hear of it.',
     edits: [
       {
-        file: 'node/node.ts',
-        find: '            parts.proxy.closeGate(reason);\n',
+        file: 'node/wiring/gate.ts',
+        find: '    this.#proxy.closeGate(reason);\n',
         replace: '',
       },
     ],

@@ -7,8 +7,10 @@ import {
   type NodeConfig,
   nodeSchema,
 } from '../../../node/config/config-schema.ts';
-import { Node } from '../../../node/node.ts';
-import { Witness } from '../../../node/witness.ts';
+import { Lifetime } from '../../../node/lifetime.ts';
+import { startNode } from '../../../node/node.ts';
+import type { NodeOptions } from '../../../node/node-options.ts';
+import { startWitness } from '../../../node/witness.ts';
 import type { World } from '../../../node/world.ts';
 import { isWithoutState } from '../../../raft/core/membership.ts';
 import { defaultRaftTimings, type RaftNode } from '../../../raft/index.ts';
@@ -66,7 +68,7 @@ export function judgeEnd(process: SimProcess, error: unknown, isFileWrong: boole
 }
 
 /**
- * One life of one sidecar: the product's `Node` or `Witness` in a simulated world.
+ * One life of one sidecar: the product's node or witness in a simulated world.
  * Ends when its process does.
  */
 export class SimNode {
@@ -116,7 +118,7 @@ export class SimNode {
     return this.#openTerm;
   }
 
-  /** Rejects as `Node.open` does; the process must end then. */
+  /** Rejects as `startNode` does; the process must end then. */
   async open(): Promise<void> {
     this.#opened = this.#openNode();
     await this.#opened;
@@ -140,7 +142,7 @@ export class SimNode {
 
   async #openNode(): Promise<() => Promise<void>> {
     const { process, checkpoint, onRole, onGate } = this.#options;
-    const node = new (this.#options.isWitness ? Witness : Node)({
+    const options: NodeOptions = {
       config: this.#config,
       world: this.#world,
       logger: simLogger(process, isNews),
@@ -159,9 +161,10 @@ export class SimNode {
           if (term !== null) onGate(this);
         },
       },
-    });
-    await node.open();
-    return () => node.close({ isAlone: false, isBroken: false });
+    };
+    const lifetime = new Lifetime(options.logger);
+    await (this.#options.isWitness ? startWitness : startNode)(options, lifetime);
+    return () => lifetime.close({ skipHandover: false, isBroken: false });
   }
 }
 

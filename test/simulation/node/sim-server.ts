@@ -4,13 +4,13 @@ import { MySqlServerError } from '../../../mysql-bridge/server/errors.ts';
 import type {
   CondemnedMark,
   MySqlExit,
+  MySqlServer,
   MySqlServerState,
 } from '../../../mysql-bridge/server/mysql-server.ts';
 import { readVariables } from '../../../mysql-bridge/server/server-facts.ts';
 import { SqlConnection } from '../../../mysql-bridge/server/sql-connection.ts';
 import { originFrom } from '../../../mysql-bridge/snapshot/install-snapshot.ts';
 import type { SnapshotCopy } from '../../../mysql-bridge/snapshot/snapshot-files.ts';
-import type { NodeServer } from '../../../node/world.ts';
 import type { SimProcess } from '../kernel/sim-process.ts';
 import { type AdminConnections, adminSessions } from './admin-port.ts';
 import type { MysqldHost } from './mysqld-host.ts';
@@ -33,8 +33,7 @@ interface Run {
  * The supervisor of a node's mysqld, in its sidecar: the rules of `MysqldProcess` over a simulated
  * process.
  */
-export class SimServer implements NodeServer {
-  readonly errorLogPath = 'mysqld.log';
+export class SimServer implements MySqlServer {
   readonly socketPath = 'mysql.sock';
   readonly port: number = portNumbers.mysql;
   readonly adminPort = 0;

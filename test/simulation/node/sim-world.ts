@@ -29,7 +29,7 @@ import type { SimShelfOptions } from './sim-shelf.ts';
 import { SimShelf } from './sim-shelf.ts';
 import { SimSource, type SourceConnections } from './sim-source.ts';
 import { type ProxyWires, simPlatform } from './sim-workers.ts';
-import { type StatusConnections, StatusPort } from './status-port.ts';
+import { SimClusterLink, type StatusConnections, StatusPort } from './status-port.ts';
 
 /** Everything that carries something between processes, shared by all nodes of a run. */
 export interface Wires {
@@ -123,6 +123,7 @@ export function simWorld(options: SimWorldOptions): World {
     createSource: (source) => new SimSource({ process, connections: wires.source }, source),
     proxyPlatform: simPlatform(process, wires.proxy),
     createAdmin: (admin) => new StatusPort({ process, connections: wires.status }, admin),
+    createClusterLink: () => new SimClusterLink({ process, connections: wires.status }),
     files: {
       checkpoint: checkpointEntries === 0 ? noCheckpoint : checkpoint.filesOf(process),
       binlog: binlogFilesOf(mysqld, process),

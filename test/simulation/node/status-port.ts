@@ -1,11 +1,14 @@
 import type { AdminServerOptions } from '../../../admin/admin-server.ts';
+import { assertNever } from '../../../base/assert.ts';
 import { after } from '../../../base/clock.ts';
 import type {
-  ClusterStatus,
-  MemberStatus,
-  NodeStatus,
-} from '../../../cluster/status/node-status.ts';
-import type { Donation } from '../../../mysql-bridge/snapshot/core/donor-choice.ts';
+  AdminPeer,
+  ClusterLink,
+  NodeAnswers,
+  NodeRequest,
+  PeerReply,
+  SendOptions,
+} from '../../../cluster/cluster-link.ts';
 import type { SnapshotLabel } from '../../../mysql-bridge/snapshot/core/snapshot-status.ts';
 import type { SnapshotCopy } from '../../../mysql-bridge/snapshot/snapshot-files.ts';
 import type { NodeAdmin } from '../../../node/world.ts';
@@ -13,44 +16,41 @@ import { SnapshotFetchError, SnapshotGoneError } from '../../../raft/errors.ts';
 import type { Connections } from '../kernel/connections.ts';
 import type { SimProcess } from '../kernel/sim-process.ts';
 
+// Both ends of the admin port without HTTP. Everything above them, `cluster/`, is the product's.
+
 export type StatusRequest =
-  | { readonly kind: 'status' }
+  | (NodeRequest & { readonly isForwarded: boolean })
   | { readonly kind: 'snapshot'; readonly label: SnapshotLabel };
-type StatusAnswer = NodeStatus | { readonly copy: SnapshotCopy | null };
 
-export type StatusConnections = Connections<StatusRequest, StatusAnswer>;
+export type StatusConnections = Connections<StatusRequest, { readonly answer: unknown }>;
 
-/** As `AdminServer` waits. */
-const peerTimeoutMs = 1_500;
+interface Wire {
+  readonly process: SimProcess;
+  readonly connections: StatusConnections;
+}
 
-/**
- * The admin port of a node, as far as other nodes depend on it: status and snapshots. Nobody
- * changes or compares anything by it, and nodes do not tell which statements ended a server.
- */
+const pieceTimeoutMs = 1_500;
+
+/** The listening end. It checks no passwords, and takes no part in comparisons. */
 export class StatusPort implements NodeAdmin {
-  readonly #process: SimProcess;
-  readonly #connections: StatusConnections;
+  readonly #wire: Wire;
   readonly #options: AdminServerOptions;
   #stopListening: () => void = () => undefined;
 
-  constructor(
-    wire: { readonly process: SimProcess; readonly connections: StatusConnections },
-    options: AdminServerOptions,
-  ) {
-    this.#process = wire.process;
-    this.#connections = wire.connections;
+  constructor(wire: Wire, options: AdminServerOptions) {
+    this.#wire = wire;
     this.#options = options;
   }
 
   open(): Promise<void> {
-    this.#stopListening = this.#connections.listen(this.#process, (socket) => {
-      const { host, snapshots } = this.#options;
-      socket.onMessage = (request) =>
-        socket.send(
-          request.kind === 'status'
-            ? host.status()
-            : { copy: snapshots?.lend(request.label) ?? null },
-        );
+    const { connections, process } = this.#wire;
+    this.#stopListening = connections.listen(process, (socket) => {
+      const reply = (answer: unknown): void => socket.send({ answer });
+      socket.onMessage = (request) => {
+        const answer = this.#serve(request);
+        if (answer instanceof Promise) void answer.then(reply);
+        else reply(answer);
+      };
     });
     return Promise.resolve();
   }
@@ -60,28 +60,59 @@ export class StatusPort implements NodeAdmin {
     return Promise.resolve();
   }
 
-  async cluster(): Promise<ClusterStatus> {
-    const { self, members, host } = this.#options;
-    const nodes = members.map(({ id, host: place }) =>
-      id === self
-        ? Promise.resolve({ kind: 'reached', id, status: host.status() } as const)
-        : this.#ask(id, place),
-    );
-    return { askedNode: self, nodes: await Promise.all(nodes) };
+  #serve(request: StatusRequest): unknown {
+    const { local, operations, peers, snapshots } = this.#options;
+    switch (request.kind) {
+      case 'status':
+      case 'latency':
+      case 'sessions':
+        return local[request.kind]();
+      case 'transfer':
+        return operations.transfer(request.target, request);
+      case 'change-members':
+        return operations.changeMembers(request.change, request);
+      case 'require-tls':
+        return operations.requireTls(request);
+      case 'take-snapshot':
+        return operations.takeSnapshot(request.node);
+      case 'statements':
+        return operations.applyStatementNews(request.news, request);
+      case 'exit-reason':
+        return peers.noteExit({ node: request.node, ...request.reason });
+      case 'snapshot':
+        return snapshots?.lend(request.label) ?? null;
+      default:
+        return assertNever(request);
+    }
+  }
+}
+
+/** The calling end: one connection for each request. */
+export class SimClusterLink implements ClusterLink {
+  readonly #wire: Wire;
+
+  constructor(wire: Wire) {
+    this.#wire = wire;
   }
 
-  tellStatements(): void {}
+  send<Request extends NodeRequest>(
+    peer: AdminPeer,
+    request: Request,
+    { timeoutMs, forwardedBy }: SendOptions,
+  ): Promise<PeerReply<NodeAnswers[Request['kind']]>> {
+    if (request.kind === 'statements') return Promise.resolve({ kind: 'unanswered', reason: '' });
+    return this.#call(peer, { ...request, isForwarded: forwardedBy !== undefined }, timeoutMs);
+  }
 
   /** The donor must answer for each piece. */
-  async openCopy({ donor, snapshot: label }: Donation): Promise<SnapshotCopy> {
-    const lent = (): Promise<SnapshotCopy> =>
-      new Promise((resolve, reject) =>
-        this.#call(donor, { kind: 'snapshot', label }, (answer) => {
-          if (typeof answer === 'string') reject(new SnapshotFetchError(answer));
-          else if ('copy' in answer && answer.copy !== null) resolve(answer.copy);
-          else reject(new SnapshotGoneError(label.index));
-        }),
-      );
+  async openCopy(donor: AdminPeer, label: SnapshotLabel): Promise<SnapshotCopy> {
+    const lent = async (): Promise<SnapshotCopy> => {
+      const request = { kind: 'snapshot', label } as const;
+      const reply = await this.#call<SnapshotCopy | null>(donor, request, pieceTimeoutMs);
+      if (reply.kind !== 'answered') throw new SnapshotFetchError(reply.reason);
+      if (reply.answer === null) throw new SnapshotGoneError(label.index);
+      return reply.answer;
+    };
     const copy = await lent();
     return {
       note: copy.note,
@@ -94,36 +125,31 @@ export class StatusPort implements NodeAdmin {
     };
   }
 
-  #ask(id: string, host: string): Promise<MemberStatus> {
-    return new Promise((resolve) =>
-      this.#call(host, { kind: 'status' }, (answer) => {
-        if (typeof answer === 'string')
-          resolve({ kind: 'unreachable', id, address: host, reason: answer });
-        else resolve({ kind: 'reached', id, status: answer as NodeStatus });
-      }),
-    );
-  }
-
-  /** Calls back with the answer, or with why there is none. */
-  #call(host: string, request: StatusRequest, end: (answer: StatusAnswer | string) => void): void {
-    const process = this.#process;
-    const stop = after(process.clock, peerTimeoutMs, () => end('no answer in time'));
-    this.#connections.connect(process, `${host}/sidecar`, (socket) => {
+  #call<Answer>(
+    { host }: AdminPeer,
+    request: StatusRequest,
+    timeoutMs: number,
+  ): Promise<PeerReply<Answer>> {
+    const { connections, process } = this.#wire;
+    const { promise, resolve } = Promise.withResolvers<PeerReply<Answer>>();
+    const fail = (reason: string): void => {
+      stop();
+      resolve({ kind: 'unanswered', reason });
+    };
+    const stop = after(process.clock, timeoutMs, () => fail('no answer in time'));
+    connections.connect(process, `${host}/sidecar`, (socket) => {
       if (socket === null) {
-        stop();
-        end('refused');
+        fail('refused');
         return;
       }
-      socket.onClose = (reason) => {
-        stop();
-        end(reason);
-      };
-      socket.onMessage = (answer) => {
+      socket.onClose = fail;
+      socket.onMessage = ({ answer }) => {
         stop();
         socket.close();
-        end(answer);
+        resolve({ kind: 'answered', answer: answer as Answer });
       };
       socket.send(request);
     });
+    return promise;
   }
 }

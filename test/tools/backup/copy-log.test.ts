@@ -2,13 +2,15 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, expect, test } from 'vitest';
-import { type AdminHost, AdminServer } from '../../../admin/admin-server.ts';
+import type { AdminServer } from '../../../admin/admin-server.ts';
 import { folderStore } from '../../../backup/store/folder-store.ts';
 import { SystemClock } from '../../../base/clock.ts';
 import { silentLogger } from '../../../base/logger.ts';
+import type { LocalMember } from '../../../cluster/local-member.ts';
 import { LogCopy } from '../../../tools/backup/copy-log.ts';
 import type { Terminal } from '../../../tools/text/terminal.ts';
 import { buildLog } from '../../mysql-bridge/ledger/log-arbitrary.ts';
+import { adminServer } from '../../support/admin-server.ts';
 import { ArrayRaft } from '../../support/array-raft.ts';
 import { lowPort } from '../../support/low-port.ts';
 import { nodeStatus } from '../../support/node-status.ts';
@@ -31,7 +33,7 @@ async function serve(passwords: readonly string[]): Promise<number> {
     const raft = new ArrayRaft(buildLog([{ kind: 'new-term' }, { kind: 'new-term' }]).entries);
     raft.commit(2);
     const status = { ...nodeStatus(), node: self, admin: `${host}:${port}` };
-    const server = new AdminServer({
+    const server = adminServer({
       listen: { host, port },
       self,
       members,
@@ -44,7 +46,7 @@ async function serve(passwords: readonly string[]): Promise<number> {
         },
         areTransfersGuarded: () => true,
       },
-      host: { status: () => status } as Partial<AdminHost> as AdminHost,
+      local: { status: () => status } as Partial<LocalMember> as LocalMember,
       log: raft,
       logger: silentLogger,
     });

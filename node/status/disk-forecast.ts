@@ -12,7 +12,7 @@ interface Look {
 }
 
 /** When a disk will be full if it goes on as in the last day. Pure. */
-export class RoomForecast {
+export class DiskForecast {
   #looks: readonly Look[] = [];
 
   saw(look: Look): void {

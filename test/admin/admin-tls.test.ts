@@ -5,17 +5,19 @@ import { connect, createServer as createPlainServer } from 'node:net';
 import { join } from 'node:path';
 import { json } from 'node:stream/consumers';
 import { afterEach, expect, test } from 'vitest';
-import { type AdminHost, AdminServer } from '../../admin/admin-server.ts';
+import type { AdminServer } from '../../admin/admin-server.ts';
+import { fetchHttp, tlsOfClient } from '../../admin/client/http-request.ts';
+import { requestPeer } from '../../admin/client/peer-request.ts';
 import type { AdminAccess } from '../../admin/request-guard.ts';
 import { silentLogger } from '../../base/logger.ts';
 import { authorityCertificate } from '../../base/x509.ts';
-import { requestPeer } from '../../cluster/peer-request.ts';
+import type { LocalMember } from '../../cluster/local-member.ts';
 import { adminAccess } from '../../node/identity/admin-access.ts';
 import { acceptOptions, makeNodeCredentials } from '../../node/identity/node-credentials.ts';
 import { clusterAuthority, tlsIdentity } from '../../node/identity/tls-identity.ts';
 import { basicAuthorization } from '../../tools/client/administrator.ts';
 import { requestTransfer } from '../../tools/client/request-transfer.ts';
-import { fetchSecurely } from '../../tools/client/secure-request.ts';
+import { adminServer } from '../support/admin-server.ts';
 import { lowPort } from '../support/low-port.ts';
 import { nodeStatus } from '../support/node-status.ts';
 import { temporaryFolder } from '../support/temporary-folder.ts';
@@ -63,7 +65,7 @@ async function serve(
 ): Promise<{ adminPort: number; transfers: unknown[] }> {
   const adminPort = await lowPort();
   const transfers: unknown[] = [];
-  const node: Partial<AdminHost> = {
+  const node: Partial<LocalMember> = {
     status: () => ({
       ...{ ...nodeStatus({ node: 'n2' }), clusterId },
       files: { config: '', data: '', clusterSecret, mysqldLog: '' },
@@ -74,9 +76,9 @@ async function serve(
       return Promise.resolve(report);
     },
   };
-  const server = new AdminServer({
+  const server = adminServer({
     ...{ listen: { host, port: adminPort }, self: 'n2', members: [], access },
-    ...{ host: node as AdminHost, logger: silentLogger },
+    ...{ local: node as LocalMember, logger: silentLogger },
   });
   opened.push(server);
   await server.open();
@@ -211,15 +213,14 @@ test('the command finds the secret on the machine of a node, and shows it to no 
 test('a password for another host goes out over TLS, and to a node of the authority alone', async () => {
   const { adminPort: port, transfers } = await serve(await accessOf('n2'));
   const authorization = basicAuthorization('administrator', 'chosen by hand');
-  const headers = { authorization, 'content-type': 'application/json' };
-  const asked = { path: '/transfer', method: 'POST', headers, body: '{"target":null}' } as const;
-  for (const known of [ca, null]) {
-    const response = await fetchSecurely({ host, port, authority: known, ...asked });
+  const asked = { path: '/transfer', headers: { authorization }, body: { target: null } };
+  for (const known of [ca, undefined]) {
+    const response = await fetchHttp({ host, port, tls: tlsOfClient(known), ...asked });
     expect(await response.json()).toMatchObject({ from: 'n2' });
   }
   expect(transfers).toEqual([null, null]);
   const other = authorityCertificate(await clusterAuthority('another secret', clusterId));
-  await expect(fetchSecurely({ host, port, authority: other, ...asked })).rejects.toThrow(
+  await expect(fetchHttp({ host, port, tls: tlsOfClient(other), ...asked })).rejects.toThrow(
     'certificate',
   );
 
@@ -234,7 +235,7 @@ test('a password for another host goes out over TLS, and to a node of the author
   const plainPort = await lowPort();
   await once(plain.listen(plainPort, host), 'listening');
   await expect(
-    fetchSecurely({ host, port: plainPort, authority: null, ...asked }),
+    fetchHttp({ host, port: plainPort, tls: tlsOfClient(undefined), ...asked }),
   ).rejects.toThrow();
   plain.close();
   expect(heard).not.toContain(authorization);

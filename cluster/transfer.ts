@@ -1,42 +1,42 @@
-import type { AdminHost, TransferReport } from '../admin/admin-server.ts';
 import type { Clock } from '../base/clock.ts';
-import type { MemberStatus } from './status/node-status.ts';
+import type { LocalMember, TransferReport } from './local-member.ts';
+import type { Peers } from './peers.ts';
+import type { NodeStatus } from './status/node-status.ts';
 import { chooseSuccessor, type Successor } from './status/successor.ts';
 
 const pollMs = 50;
-/** A follower that has just joined, or lags for a moment, is waited for. */
+/** How long to wait for a follower that has just joined, or that lags for a moment. */
 const readyWaitMs = 3000;
-/** What is still to be applied by whoever takes over; more is no planned hand-over. */
+/** The most time that a successor may need to apply its backlog before it can serve. */
 const takeOverMsMax = 2000;
 const servingWaitMs = 15_000;
 
-export interface CarefulTransferOptions {
+export interface TransferOptions {
   readonly self: string;
-  readonly host: Pick<AdminHost, 'status' | 'transfer'>;
+  readonly local: Pick<LocalMember, 'status' | 'transfer'>;
+  readonly peers: Pick<Peers, 'status'>;
   readonly clock: Clock;
-  /** What every member says of itself now. */
-  readonly askAll: () => Promise<readonly MemberStatus[]>;
 }
 
 /**
- * Hands leadership from this node to one that can serve soon, and says so once that one takes
- * writes. Until it has looked nothing is held up here.
+ * Transfers leadership from this node to one that can serve soon, and reports when that node
+ * accepts writes. Clients are not paused until a successor has been found.
  */
-export async function transferCarefully(
+export async function transferLeadership(
   target: string | null,
-  options: CarefulTransferOptions,
+  options: TransferOptions,
 ): Promise<TransferReport> {
-  const { self, host, clock } = options;
-  const { raft } = host.status();
-  // Who does not lead has nothing to look for: it says so itself.
-  if (raft.role !== 'leader') return await host.transfer(target);
+  const { self, local, clock } = options;
+  const { raft } = local.status();
+  // A node that does not lead refuses, and gives its own reason.
+  if (raft.role !== 'leader') return await local.transfer(target);
   const successor = await awaitSuccessor(target, options);
   if (successor.kind === 'none') {
     const { reason } = successor;
     return { outcome: 'refused', reason, from: self, to: target, durationMs: 0 };
   }
   const begunMs = clock.monotonicMs();
-  const report = await host.transfer(successor.target);
+  const report = await local.transfer(successor.target);
   if (report.outcome !== 'handed-over') return report;
   const serving = await awaitServing(raft.term, options);
   const durationMs = clock.monotonicMs() - begunMs;
@@ -50,11 +50,12 @@ export async function transferCarefully(
 
 async function awaitSuccessor(
   target: string | null,
-  { self, clock, askAll }: CarefulTransferOptions,
+  { self, clock, peers }: TransferOptions,
 ): Promise<Successor> {
   const untilMs = clock.monotonicMs() + readyWaitMs;
   for (;;) {
-    const successor = chooseSuccessor(await askAll(), { self, target, takeOverMsMax });
+    const { nodes } = await peers.status();
+    const successor = chooseSuccessor(nodes, { self, target, takeOverMsMax });
     if (successor.kind === 'ready' || clock.monotonicMs() >= untilMs) return successor;
     await clock.delay(pollMs);
   }
@@ -64,25 +65,22 @@ type Serving =
   | { readonly kind: 'node'; readonly id: string }
   | { readonly kind: 'nobody'; readonly reason: string };
 
-/** Who takes writes in a later term than this one. */
-async function awaitServing(
-  term: number,
-  { clock, askAll }: CarefulTransferOptions,
-): Promise<Serving> {
+/** Waits for a node that accepts writes in a term after `term`. */
+async function awaitServing(term: number, { clock, peers }: TransferOptions): Promise<Serving> {
   const untilMs = clock.monotonicMs() + servingWaitMs;
   for (;;) {
-    const statuses = (await askAll()).flatMap((node) =>
+    const statuses = (await peers.status()).nodes.flatMap((node) =>
       node.kind === 'reached' ? [node.status] : [],
     );
     const later = statuses.filter(({ raft }) => raft.role === 'leader' && raft.term > term);
     const serving = later.find(({ proxy }) => proxy.isGateOpen);
     if (serving !== undefined) return { kind: 'node', id: serving.node };
-    if (clock.monotonicMs() >= untilMs) return { kind: 'nobody', reason: stillToCome(later[0]) };
+    if (clock.monotonicMs() >= untilMs) return { kind: 'nobody', reason: whyNotServing(later[0]) };
     await clock.delay(pollMs);
   }
 }
 
-function stillToCome(leader: Extract<MemberStatus, { kind: 'reached' }>['status'] | undefined) {
+function whyNotServing(leader: NodeStatus | undefined): string {
   if (leader === undefined) return 'no later leader is known yet';
   const { role, reason, takeOverSeconds } = leader.mysql;
   const time =

@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest';
-import { RoomForecast } from '../../../node/status/room-forecast.ts';
+import { DiskForecast } from '../../../node/status/disk-forecast.ts';
 
 const hourMs = 3_600_000;
 const none = { atMs: 0, freeBytes: 0, snapshotBytes: 0 };
 
 function after(...free: readonly number[]): number | null {
-  const forecast = new RoomForecast();
+  const forecast = new DiskForecast();
   const looks = free.map((freeBytes, hour) => ({ ...none, atMs: hour * hourMs, freeBytes }));
   for (const look of looks) forecast.saw(look);
   return forecast.fullInMs(looks.at(-1) ?? none);
@@ -30,13 +30,13 @@ test.each([
 });
 
 test('a load of some minutes is no forecast', () => {
-  const forecast = new RoomForecast();
+  const forecast = new DiskForecast();
   forecast.saw({ ...none, freeBytes: 100 });
   expect(forecast.fullInMs({ ...none, atMs: hourMs / 6, freeBytes: 50 })).toBeNull();
 });
 
 test('a snapshot takes room once, and does not go on', () => {
-  const forecast = new RoomForecast();
+  const forecast = new DiskForecast();
   forecast.saw({ ...none, freeBytes: 100 });
   const taken = { atMs: hourMs, freeBytes: 60, snapshotBytes: 40 };
   expect(forecast.fullInMs(taken)).toBeNull();

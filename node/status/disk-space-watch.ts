@@ -2,7 +2,7 @@ import type { Clock } from '../../base/clock.ts';
 import { messageOf } from '../../base/errors.ts';
 import type { Logger } from '../../base/logger.ts';
 import type { DiskStatus } from '../../cluster/status/node-status.ts';
-import { RoomForecast } from './room-forecast.ts';
+import { DiskForecast } from './disk-forecast.ts';
 
 const periodMs = 60_000;
 
@@ -14,7 +14,7 @@ export interface DiskUse {
   readonly snapshotBytes: number;
 }
 
-interface RoomWatchOptions {
+interface DiskSpaceWatchOptions {
   /** Without it nobody knows, as in a simulation. */
   readonly read: (() => Promise<DiskUse>) | undefined;
   readonly clock: Clock;
@@ -22,14 +22,14 @@ interface RoomWatchOptions {
 }
 
 /** Looks how much room this node takes, and when there will be none. */
-export class RoomWatch {
-  readonly #options: RoomWatchOptions;
-  readonly #forecast = new RoomForecast();
+export class DiskSpaceWatch {
+  readonly #options: DiskSpaceWatchOptions;
+  readonly #forecast = new DiskForecast();
   readonly #stop: () => void;
   #isLooking = false;
   #status: DiskStatus | null = null;
 
-  constructor(options: RoomWatchOptions) {
+  constructor(options: DiskSpaceWatchOptions) {
     this.#options = options;
     const { clock, read } = options;
     const look = (): void => {

@@ -1,0 +1,83 @@
+import { assertNever } from '../../base/assert.ts';
+import type { Clock } from '../../base/clock.ts';
+import { messageOf } from '../../base/errors.ts';
+import type {
+  AdminPeer,
+  ClusterLink,
+  NodeAnswers,
+  NodeRequest,
+  PeerReply,
+  SendOptions,
+} from '../../cluster/cluster-link.ts';
+import { bodyOfRequest } from '../../cluster/member-change.ts';
+import type { SnapshotLabel } from '../../mysql-bridge/snapshot/core/snapshot-status.ts';
+import type { SnapshotCopy } from '../../mysql-bridge/snapshot/snapshot-files.ts';
+import { forwardedByHeader } from '../route.ts';
+import { openRemoteCopy } from '../snapshot-transfer.ts';
+import { type PeerAccess, type PeerRequest, requestPeer, streamOfPeer } from './peer-request.ts';
+
+/** Carries the requests of `cluster/` to the admin ports of other nodes. */
+export class HttpClusterLink implements ClusterLink {
+  readonly #access: PeerAccess;
+  readonly #clock: Clock;
+
+  constructor(access: PeerAccess, clock: Clock) {
+    this.#access = access;
+    this.#clock = clock;
+  }
+
+  async send<Request extends NodeRequest>(
+    peer: AdminPeer,
+    request: Request,
+    { timeoutMs, forwardedBy }: SendOptions,
+  ): Promise<PeerReply<NodeAnswers[Request['kind']]>> {
+    const signal = AbortSignal.timeout(timeoutMs);
+    const headers = forwardedBy === undefined ? {} : { [forwardedByHeader]: forwardedBy };
+    try {
+      const http = { ...encode(request), headers, signal };
+      const { isOk, status, body } = await requestPeer(peer, http, this.#access);
+      if (isOk) return { kind: 'answered', answer: body as NodeAnswers[Request['kind']] };
+      return { kind: status < 500 ? 'rejected' : 'failed', reason: `HTTP status ${status}` };
+    } catch (thrown) {
+      const reason = signal.aborted ? 'no answer in time' : messageOf(thrown);
+      return { kind: 'unanswered', reason };
+    }
+  }
+
+  openCopy(peer: AdminPeer, snapshot: SnapshotLabel, signal: AbortSignal): Promise<SnapshotCopy> {
+    return openRemoteCopy(
+      snapshot,
+      (path, stop) => streamOfPeer(peer, { path, signal: stop }, this.#access),
+      { clock: this.#clock, signal },
+    );
+  }
+}
+
+/** Nodes of earlier versions read these paths and bodies too. */
+function encode(request: NodeRequest): Pick<PeerRequest, 'path' | 'body' | 'isUrgentNews'> {
+  switch (request.kind) {
+    case 'status':
+      return { path: '/status' };
+    case 'latency':
+      return { path: '/latency' };
+    case 'sessions':
+      return { path: '/sessions' };
+    case 'transfer':
+      return { path: '/transfer', body: { target: request.target } };
+    case 'change-members':
+      return { path: '/members', body: bodyOfRequest(request.change) };
+    case 'require-tls':
+      return { path: '/require-tls', body: {} };
+    case 'take-snapshot':
+      return { path: '/snapshot', body: { node: request.node } };
+    case 'statements': {
+      const { news } = request;
+      const body = news.kind === 'allow' ? { allow: news.digest } : { suspects: news.suspects };
+      return { path: '/statements', body, isUrgentNews: true };
+    }
+    case 'exit-reason':
+      return { path: '/last-words', body: { node: request.node, ...request.reason } };
+    default:
+      return assertNever(request);
+  }
+}

@@ -1,0 +1,74 @@
+import type { FedLog } from '../backup/log-feed.ts';
+import type { Clock } from '../base/clock.ts';
+import type { Logger } from '../base/logger.ts';
+import { type CheckHost, checkRoute, compareRoute } from './check-routes.ts';
+import { backupRoute, logRoute } from './log-route.ts';
+import {
+  exitReasonRoute,
+  membersRoute,
+  type OperationParts,
+  requireTlsRoute,
+  statementsRoute,
+  takeSnapshotRoute,
+  transferRoute,
+} from './operation-routes.ts';
+import { type DialledPeer, reachRoute } from './reach-route.ts';
+import type { RouteAccess } from './request-guard.ts';
+import { type RetireOptions, retireRoute } from './retire-route.ts';
+import type { Handler } from './route.ts';
+import { type SnapshotLender, snapshotFilesRoute } from './snapshot-transfer.ts';
+import { clusterRoute, metricsRoute, readyRoute } from './status-routes.ts';
+
+/** What the routes work with. A route whose optional part is absent does not exist on this node. */
+export interface RouteParts extends OperationParts, RetireOptions {
+  readonly self: string;
+  readonly members: readonly (OperationParts['members'][number] | DialledPeer)[];
+  readonly comparison?: CheckHost | undefined;
+  readonly snapshots?: SnapshotLender | undefined;
+  /** The Raft log, for backups. */
+  readonly log?: FedLog | undefined;
+  readonly clock: Clock;
+  readonly logger: Logger;
+}
+
+export type AdminRoute = readonly [
+  method: 'GET' | 'POST',
+  path: string,
+  access: RouteAccess,
+  handler: Handler | undefined,
+  bodyBytesMax?: number,
+];
+
+/** Enough for all the statements that a node remembers, each at its maximum length. */
+const statementsBytesMax = 4 * 1024 * 1024;
+/** Enough for a GTID set, which has a few intervals for each server that ever existed. */
+const compareBytesMax = 1024 * 1024;
+
+/** Every route of the admin port. docs/reference/admin-port.md describes them for users. */
+export function adminRoutes(parts: RouteParts): readonly AdminRoute[] {
+  const { local, peers, comparison, snapshots, log, onRetire, clock, logger } = parts;
+  return [
+    ['GET', '/health', 'public', () => ({ status: 'alive' })],
+    ['GET', '/ready', 'public', readyRoute(local)],
+    ['GET', '/metrics', 'public', metricsRoute(local)],
+    ['GET', '/status', 'read', () => local.status()],
+    ['GET', '/cluster', 'read', clusterRoute(peers, clock)],
+    ['GET', '/latency', 'read', () => local.latency()],
+    ['GET', '/cluster/latency', 'read', () => peers.latency()],
+    ['GET', '/reach', 'read', reachRoute(parts)],
+    ['GET', '/sessions', 'administrator', () => local.sessions()],
+    ['GET', '/cluster/sessions', 'administrator', () => peers.sessions()],
+    ['GET', '/log', 'administrator', log && logRoute(log, clock)],
+    ['GET', '/snapshot', 'administrator', snapshots && snapshotFilesRoute(snapshots, clock)],
+    ['POST', '/transfer', 'transfer', transferRoute(parts)],
+    ['POST', '/members', 'administrator', membersRoute(parts)],
+    ['POST', '/require-tls', 'administrator', requireTlsRoute(parts)],
+    ['POST', '/snapshot', 'administrator', takeSnapshotRoute(parts)],
+    ['POST', '/statements', 'administrator', statementsRoute(parts), statementsBytesMax],
+    ['POST', '/check', 'administrator', comparison && checkRoute(comparison, logger)],
+    ['POST', '/backup', 'administrator', snapshots && backupRoute(snapshots)],
+    ['POST', '/compare', 'node', comparison && compareRoute(comparison), compareBytesMax],
+    ['POST', '/last-words', 'node', exitReasonRoute(parts)],
+    ['POST', '/retire', 'node', onRetire && retireRoute(local, onRetire)],
+  ];
+}

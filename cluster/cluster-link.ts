@@ -1,0 +1,67 @@
+import type { SnapshotLabel } from '../mysql-bridge/snapshot/core/snapshot-status.ts';
+import type { SnapshotCopy } from '../mysql-bridge/snapshot/snapshot-files.ts';
+import type { SessionList } from '../proxy/index.ts';
+import type { RequireTlsReport } from '../raft/index.ts';
+import type { SnapshotReport, TransferReport } from './local-member.ts';
+import type { MemberReport, MemberRequest } from './member-change.ts';
+import type { LatencyReport } from './status/latency-report.ts';
+import type { LastWords, NodeStatus } from './status/node-status.ts';
+import type { StatementRequest } from './status/statement-news.ts';
+
+/** The address at which a member takes requests from other nodes. */
+export interface AdminPeer {
+  readonly id: string;
+  readonly host: string;
+  readonly adminPort: number;
+}
+
+/** Every request that one node sends to another. */
+export type NodeRequest =
+  | { readonly kind: 'status' }
+  | { readonly kind: 'latency' }
+  | { readonly kind: 'sessions' }
+  | { readonly kind: 'transfer'; readonly target: string | null }
+  | { readonly kind: 'change-members'; readonly change: MemberRequest }
+  | { readonly kind: 'require-tls' }
+  | { readonly kind: 'take-snapshot'; readonly node: string }
+  | { readonly kind: 'statements'; readonly news: StatementRequest }
+  | { readonly kind: 'exit-reason'; readonly node: string; readonly reason: LastWords };
+
+/** The answer to each kind of request. */
+export interface NodeAnswers {
+  readonly status: NodeStatus;
+  readonly latency: LatencyReport;
+  readonly sessions: SessionList;
+  readonly transfer: TransferReport;
+  readonly 'change-members': MemberReport;
+  readonly 'require-tls': RequireTlsReport;
+  readonly 'take-snapshot': SnapshotReport;
+  readonly statements: unknown;
+  readonly 'exit-reason': unknown;
+}
+
+/**
+ * How a request ended. `rejected`: the peer says that it did nothing. `failed`: it reports an
+ * error, and may have acted. `unanswered`: it may or may not have received the request.
+ */
+export type PeerReply<Answer> =
+  | { readonly kind: 'answered'; readonly answer: Answer }
+  | { readonly kind: 'rejected' | 'failed' | 'unanswered'; readonly reason: string };
+
+export interface SendOptions {
+  readonly timeoutMs: number;
+  /** The node that forwards this request. The receiver must not forward it again. */
+  readonly forwardedBy?: string;
+}
+
+/** Carries requests to other nodes: over HTTP in the product, in memory in the simulation. */
+export interface ClusterLink {
+  /** Never rejects. */
+  send<Request extends NodeRequest>(
+    peer: AdminPeer,
+    request: Request,
+    options: SendOptions,
+  ): Promise<PeerReply<NodeAnswers[Request['kind']]>>;
+  /** Opens a snapshot that the peer holds, to read its files. */
+  openCopy(peer: AdminPeer, snapshot: SnapshotLabel, signal: AbortSignal): Promise<SnapshotCopy>;
+}

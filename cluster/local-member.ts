@@ -1,0 +1,48 @@
+import type { SnapshotOrderReport } from '../mysql-bridge/snapshot/snapshot-keeper.ts';
+import type { SessionList } from '../proxy/index.ts';
+import type { RequireTlsReport } from '../raft/index.ts';
+import type { MemberReport, MemberRequest } from './member-change.ts';
+import type { LatencyReport } from './status/latency-report.ts';
+import type { NodeStatus } from './status/node-status.ts';
+import type { StatementRequest } from './status/statement-news.ts';
+
+/** How a leadership transfer (switchover) ended. */
+export interface TransferReport {
+  /** `unknown`: the leader was asked and did not answer. */
+  readonly outcome: 'handed-over' | 'aborted' | 'refused' | 'unknown';
+  readonly reason: string;
+  readonly from: string;
+  readonly to: string | null;
+  readonly durationMs: number;
+  /**
+   * Set after `handed-over`: whether `to` accepts writes. If not, `reason` says what is pending.
+   */
+  readonly isServing?: boolean;
+}
+
+/** How a request to take a snapshot ended. */
+export interface SnapshotReport {
+  /** `unknown`: `node` was asked and did not answer. */
+  readonly outcome: SnapshotOrderReport['outcome'] | 'unknown';
+  readonly reason: string;
+  /** The node that takes the snapshot, or that would have taken it. */
+  readonly node: string;
+}
+
+/** What this node can report and do by itself. No method contacts another node's admin port. */
+export interface LocalMember {
+  status(): NodeStatus;
+  latency(): LatencyReport;
+  /** The client sessions on this node's MySQL. */
+  sessions(): Promise<SessionList>;
+  /** Transfers leadership to `target`; null lets Raft choose. Never rejects. */
+  transfer(target: string | null): Promise<TransferReport>;
+  /** Proposes a membership change, which only a leader can. Never rejects. */
+  changeMembers(request: MemberRequest): Promise<MemberReport>;
+  /** Makes all members that this node knows refuse links without TLS. Never rejects. */
+  requireTls(): Promise<RequireTlsReport>;
+  /** Starts a snapshot of this node's MySQL. */
+  takeSnapshot(): SnapshotOrderReport;
+  /** Applies what a peer or an operator reports about statements that may crash MySQL. */
+  applyStatementNews(news: StatementRequest): void;
+}

@@ -1,0 +1,133 @@
+import type { RequireTlsReport } from '../raft/index.ts';
+import type { AdminPeer, NodeAnswers, NodeRequest } from './cluster-link.ts';
+import type { SnapshotReport, TransferReport } from './local-member.ts';
+import { type MemberReport, type MemberRequest, newcomerFault } from './member-change.ts';
+import type { ClusterOptions, Peers } from './peers.ts';
+import { witnessRole } from './status/cluster-summary.ts';
+import type { ClusterStatus } from './status/node-status.ts';
+import type { StatementRequest } from './status/statement-news.ts';
+import { transferLeadership } from './transfer.ts';
+
+export interface RequestSource {
+  /**
+   * Another node forwarded the request. It is never forwarded again, because two nodes that each
+   * take the other for the leader would pass it back and forth for ever.
+   */
+  readonly isForwarded: boolean;
+}
+
+type Forwarded<Report> =
+  | { readonly outcome: 'answered'; readonly report: Report }
+  | { readonly outcome: 'refused' | 'unknown'; readonly reason: string };
+
+const forwardTimeoutMs = 60_000;
+const snapshotTimeoutMs = 5000;
+
+/**
+ * What an operator can ask of the cluster. Any node accepts a request, and forwards it to the node
+ * that must carry it out. If that node does not answer, the outcome is `unknown`.
+ */
+export class Operations {
+  readonly #options: ClusterOptions;
+  readonly #peers: Peers;
+
+  constructor(options: ClusterOptions, peers: Peers) {
+    this.#options = options;
+    this.#peers = peers;
+  }
+
+  /** Transfers leadership to `target`; null chooses a follower that can serve soon. */
+  async transfer(target: string | null, source: RequestSource): Promise<TransferReport> {
+    const { self, local, clock } = this.#options;
+    if (target !== null && local.status().raft.leaderId === target) {
+      const reason = `${target} leads already`;
+      return { outcome: 'refused', reason, from: target, to: target, durationMs: 0 };
+    }
+    const leader = this.#leaderToForwardTo(source);
+    if (leader === null)
+      return await transferLeadership(target, { self, local, clock, peers: this.#peers });
+    const forwarded = await this.#forward(leader, { kind: 'transfer', target });
+    return forwarded.outcome === 'answered'
+      ? forwarded.report
+      : { ...forwarded, from: leader.id, to: target, durationMs: 0 };
+  }
+
+  async changeMembers(change: MemberRequest, source: RequestSource): Promise<MemberReport> {
+    const leader = this.#leaderToForwardTo(source);
+    if (leader === null) return await this.#changeMembersHere(change);
+    const forwarded = await this.#forward(leader, { kind: 'change-members', change });
+    return forwarded.outcome === 'answered' ? forwarded.report : forwarded;
+  }
+
+  /** The leader carries this out, because only the leader is sure to know all members. */
+  async requireTls(source: RequestSource): Promise<RequireTlsReport> {
+    const leader = this.#leaderToForwardTo(source);
+    if (leader === null) return await this.#options.local.requireTls();
+    const forwarded = await this.#forward(leader, { kind: 'require-tls' });
+    if (forwarded.outcome === 'answered') return forwarded.report;
+    const { outcome, reason } = forwarded;
+    return { outcome, reason: `${reason}; install this release on all nodes first` };
+  }
+
+  /** Starts a snapshot on the node `wanted`; null chooses a replica. */
+  async takeSnapshot(wanted: string | null): Promise<SnapshotReport> {
+    const { self, members, local, link } = this.#options;
+    const node = wanted ?? nodeToCopy(await this.#peers.status());
+    const peer = members.find(({ id }) => id === node && id !== self);
+    if (peer === undefined) return { ...local.takeSnapshot(), node: self };
+    const request = { kind: 'take-snapshot', node } as const;
+    const reply = await link.send(peer, request, { timeoutMs: snapshotTimeoutMs });
+    if (reply.kind === 'answered') return reply.answer;
+    return reply.kind === 'unanswered'
+      ? { outcome: 'unknown', reason: `it did not answer: ${reply.reason}`, node }
+      : { outcome: 'refused', reason: `it answered with ${reply.reason}`, node };
+  }
+
+  /** Applies the news on this node, and on all others unless one of them sent it. */
+  applyStatementNews(news: StatementRequest, { isForwarded }: RequestSource): void {
+    this.#options.local.applyStatementNews(news);
+    if (!isForwarded) this.#peers.tellStatements(news);
+  }
+
+  /** A new node is queried first, so that a wrong address changes nothing. */
+  async #changeMembersHere(change: MemberRequest): Promise<MemberReport> {
+    const { local } = this.#options;
+    const { node: id, address } = change;
+    if (address === undefined) return await local.changeMembers(change);
+    const peer = { id, host: address.host, adminPort: address.port + 1 };
+    const newcomer = await this.#peers.statusOf(peer);
+    const reason = newcomerFault(newcomer, { leader: local.status(), raftPort: address.port });
+    if (reason !== null) return { outcome: 'refused', reason };
+    const isWitness = newcomer.kind === 'reached' && newcomer.status.mysql.role === witnessRole;
+    return await local.changeMembers({ ...change, isWitness });
+  }
+
+  /** Null if this node must answer itself: it leads, knows no leader, or may not forward. */
+  #leaderToForwardTo({ isForwarded }: RequestSource): AdminPeer | null {
+    if (isForwarded) return null;
+    const { local, self, members } = this.#options;
+    const { leaderId } = local.status().raft;
+    return members.find(({ id }) => id === leaderId && id !== self) ?? null;
+  }
+
+  async #forward<Request extends NodeRequest>(
+    leader: AdminPeer,
+    request: Request,
+  ): Promise<Forwarded<NodeAnswers[Request['kind']]>> {
+    const { link, self } = this.#options;
+    const options = { timeoutMs: forwardTimeoutMs, forwardedBy: self };
+    const reply = await link.send(leader, request, options);
+    if (reply.kind === 'answered') return { outcome: 'answered', report: reply.answer };
+    const what = reply.kind === 'unanswered' ? 'did not answer:' : 'answered with';
+    const reason = `the leader ${leader.id} ${what} ${reply.reason}`;
+    return { outcome: reply.kind === 'rejected' ? 'refused' : 'unknown', reason };
+  }
+}
+
+/** A replica; the asked node if possible, so that a backup finds the copy on its own disk. */
+function nodeToCopy({ askedNode, nodes }: ClusterStatus): string {
+  const replicas = nodes.flatMap((member) =>
+    member.kind === 'reached' && member.status.mysql.role === 'replica' ? [member.id] : [],
+  );
+  return replicas.includes(askedNode) ? askedNode : (replicas[0] ?? askedNode);
+}

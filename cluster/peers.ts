@@ -1,0 +1,150 @@
+import type { Clock } from '../base/clock.ts';
+import { addressText } from '../base/host.ts';
+import type { Logger } from '../base/logger.ts';
+import type { Donation } from '../mysql-bridge/snapshot/core/donor-choice.ts';
+import type { SnapshotCopy } from '../mysql-bridge/snapshot/snapshot-files.ts';
+import { SnapshotFetchError } from '../raft/errors.ts';
+import type { AdminPeer, ClusterLink, NodeAnswers } from './cluster-link.ts';
+import type { ExitReason } from './exit-reason.ts';
+import type { LocalMember } from './local-member.ts';
+import type { ClusterLatency } from './status/latency-report.ts';
+import type {
+  ClusterStatus,
+  LastSeen,
+  LastWords,
+  MemberStatus,
+  UnreachableMember,
+} from './status/node-status.ts';
+import type { ClusterSessions } from './status/session-report.ts';
+import type { StatementRequest } from './status/statement-news.ts';
+
+export interface ClusterOptions {
+  readonly self: string;
+  /** All members, this node included. The list grows in place when members are added. */
+  readonly members: readonly AdminPeer[];
+  /** Whether a committed membership change has removed this member. */
+  readonly hasLeft: (id: string) => boolean;
+  readonly local: LocalMember;
+  readonly link: ClusterLink;
+  readonly clock: Clock;
+  readonly logger: Logger;
+}
+
+/** The requests that only read. Each is also a method of `LocalMember`. */
+type QueryKind = 'status' | 'latency' | 'sessions';
+
+type MemberAnswer<Kind extends QueryKind> =
+  | { readonly kind: 'reached'; readonly id: string; readonly report: NodeAnswers[Kind] }
+  | UnreachableMember;
+
+const queryTimeoutMs = 1500;
+const newsTimeoutMs = 60_000;
+
+/** The members as this node reaches them: queries to all, news for all, and their snapshots. */
+export class Peers {
+  readonly #options: ClusterOptions;
+  readonly #lastSeen = new Map<string, LastSeen>();
+  readonly #exitReasons = new Map<string, LastWords>();
+  /** Removed members that have stopped answering. Queries no longer wait for them. */
+  readonly #gone = new Set<string>();
+
+  constructor(options: ClusterOptions) {
+    this.#options = options;
+  }
+
+  /** The current status of every member. */
+  async status(): Promise<ClusterStatus> {
+    const answers = await this.#queryAll('status');
+    const nodes = answers.map((answer) => this.#withHistory(memberStatusOf(answer)));
+    return { askedNode: this.#options.self, nodes };
+  }
+
+  async latency(): Promise<ClusterLatency> {
+    return { askedNode: this.#options.self, nodes: await this.#queryAll('latency') };
+  }
+
+  async sessions(): Promise<ClusterSessions> {
+    return { askedNode: this.#options.self, nodes: await this.#queryAll('sessions') };
+  }
+
+  /** The status of one node, which need not be a member yet. */
+  async statusOf(peer: AdminPeer): Promise<MemberStatus> {
+    return memberStatusOf(await this.#query(peer, 'status'));
+  }
+
+  /** Sends the news to every other member. A member that is down runs no statements to refuse. */
+  tellStatements(news: StatementRequest): void {
+    const { link, members, self } = this.#options;
+    const options = { timeoutMs: newsTimeoutMs, forwardedBy: self };
+    for (const member of members) {
+      if (member.id !== self) void link.send(member, { kind: 'statements', news }, options);
+    }
+  }
+
+  /** Records why a member exited. Its status shows the reason until it answers again. */
+  noteExit({ node, code, message }: ExitReason): void {
+    this.#exitReasons.set(node, { code, message });
+    this.#options.logger.warn('node-ended', { node, code, message });
+  }
+
+  /** Opens a snapshot that another member holds. */
+  openCopy({ donor, snapshot }: Donation, signal: AbortSignal): Promise<SnapshotCopy> {
+    const { link, members } = this.#options;
+    const peer = members.find(({ id }) => id === donor);
+    if (peer === undefined) return Promise.reject(new SnapshotFetchError(`${donor} is no member`));
+    return link.openCopy(peer, snapshot, signal);
+  }
+
+  async #queryAll<Kind extends QueryKind>(kind: Kind): Promise<readonly MemberAnswer<Kind>[]> {
+    const { hasLeft, members, self } = this.#options;
+    const awaited = members.filter(({ id }) => !(hasLeft(id) && this.#gone.has(id)));
+    const answers = await Promise.all(
+      awaited.map(async (member) => {
+        const answer = await (member.id === self ? this.#own(kind) : this.#query(member, kind));
+        if (answer.kind === 'unreachable' && hasLeft(member.id)) {
+          this.#gone.add(member.id);
+          return [];
+        }
+        this.#gone.delete(member.id);
+        return [answer];
+      }),
+    );
+    return answers.flat();
+  }
+
+  async #own<Kind extends QueryKind>(kind: Kind): Promise<MemberAnswer<Kind>> {
+    const { local, self } = this.#options;
+    return { kind: 'reached', id: self, report: (await local[kind]()) as NodeAnswers[Kind] };
+  }
+
+  async #query<Kind extends QueryKind>(peer: AdminPeer, kind: Kind): Promise<MemberAnswer<Kind>> {
+    const { id } = peer;
+    const reply = await this.#options.link.send(peer, { kind }, { timeoutMs: queryTimeoutMs });
+    if (reply.kind === 'answered')
+      return { kind: 'reached', id, report: reply.answer as NodeAnswers[Kind] };
+    const address = addressText(peer.host, peer.adminPort);
+    return { kind: 'unreachable', id, address, reason: reply.reason };
+  }
+
+  /** Adds to an unreachable member when it last answered, where its files are and why it exited. */
+  #withHistory(member: MemberStatus): MemberStatus {
+    if (member.kind === 'reached') {
+      const at = new Date(this.#options.clock.wallMs()).toISOString();
+      this.#lastSeen.set(member.id, { at, files: member.status.files ?? null });
+      this.#exitReasons.delete(member.id);
+      return member;
+    }
+    const lastSeen = this.#lastSeen.get(member.id);
+    const lastWords = this.#exitReasons.get(member.id);
+    return {
+      ...member,
+      ...(lastSeen !== undefined && { lastSeen }),
+      ...(lastWords !== undefined && { lastWords }),
+    };
+  }
+}
+
+function memberStatusOf(answer: MemberAnswer<'status'>): MemberStatus {
+  if (answer.kind === 'unreachable') return answer;
+  return { kind: 'reached', id: answer.id, status: answer.report };
+}

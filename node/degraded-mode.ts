@@ -1,0 +1,116 @@
+import type { Clock } from '../base/clock.ts';
+import type { Logger } from '../base/logger.ts';
+import { waitingRole } from '../cluster/status/cluster-summary.ts';
+import type { ClusterStatus, NodeStatus } from '../cluster/status/node-status.ts';
+import type { OwnProblem } from '../cluster/status/problems.ts';
+import type { ProxyView } from '../proxy/index.ts';
+import { emptyMembership } from '../raft/core/membership.ts';
+import { logIndex, nodeId, term } from '../raft/core/types.ts';
+import type { RaftStatus } from '../raft/raft-api.ts';
+import type { MemberConfig, NodeConfig } from './config/config-schema.ts';
+import type { Lifetime } from './lifetime.ts';
+import { type ControlPlane, NodeShell } from './shell.ts';
+import { readOnlyWorld } from './system-world.ts';
+import { localMemberWithoutServer, noBackend, noServerStatus } from './without-server.ts';
+
+export interface DegradedModeOptions {
+  readonly config: NodeConfig;
+  readonly configFile: string;
+  /** Why the node cannot run. */
+  readonly problem: OwnProblem;
+  readonly clock: Clock;
+  readonly logger: Logger;
+}
+
+/**
+ * Serves the ports of a node that cannot run now, because its disk is full. The status says why,
+ * and clients are forwarded to other nodes. The node does not vote, and writes nothing to disk.
+ * Rejects with FatalError CONFIG_INVALID or PORT_TAKEN. The caller must close `lifetime` in any
+ * case.
+ */
+export async function startDegradedMode(
+  options: DegradedModeOptions,
+  lifetime: Lifetime,
+): Promise<void> {
+  const { config, clock, problem } = options;
+  const shell = await NodeShell.create({ ...options, world: readOnlyWorld(clock) }, lifetime);
+  const since = new Date(clock.wallMs()).toISOString();
+  const proxy = shell.createProxy(noBackend);
+  const status = (): NodeStatus => ({
+    ...shell.status(proxy, { isGateOpen: false }),
+    raft: noRaft(config.node),
+    mysql: {
+      ...noServerStatus,
+      role: waitingRole,
+      reason: problem.text,
+      since,
+      complaints: [problem.text],
+    },
+    problems: [problem],
+    refusals: [],
+    writes: control.watch.writes,
+  });
+  const reason = `${config.node} cannot run now: ${problem.text}`;
+  const local = localMemberWithoutServer(shell, { proxy, status, reason });
+  const control: ControlPlane = shell.createControlPlane(local, () => false);
+  control.watch.subscribe((cluster) =>
+    proxy.setView({
+      ...forwardingView(cluster, config.members),
+      reason: control.watch.reason ?? problem.text,
+    }),
+  );
+  await shell.openClientPorts(proxy);
+  await shell.openAdminPort(control);
+  shell.startPolling(control);
+}
+
+/** Sends writers to the node that accepts writes, and readers to any replica. */
+function forwardingView({ nodes }: ClusterStatus, members: readonly MemberConfig[]): ProxyView {
+  const statuses = nodes.flatMap((member) => (member.kind === 'reached' ? [member.status] : []));
+  const memberOf = (status: NodeStatus | undefined): MemberConfig | undefined =>
+    members.find(({ id }) => id === status?.node);
+  const primary = memberOf(statuses.find(({ proxy }) => proxy.isGateOpen));
+  const replica = memberOf(statuses.find(({ mysql }) => mysql.role === 'replica'));
+  return {
+    readWrite: remote(primary, 'forwardReadWritePort'),
+    readOnly: remote(replica, 'forwardReadOnlyPort'),
+    // A version without TLS between nodes does not report this field.
+    plainNodes: statuses
+      .filter(({ isTlsRequired }) => isTlsRequired === undefined)
+      .map(({ node }) => nodeId(node)),
+  };
+}
+
+function remote(
+  member: MemberConfig | undefined,
+  port: 'forwardReadWritePort' | 'forwardReadOnlyPort',
+): ProxyView['readWrite'] {
+  if (member === undefined) return null;
+  return { kind: 'remote', nodeId: nodeId(member.id), host: member.host, port: member[port] };
+}
+
+/** The status must have a `raft` field, but the log is not read: it may be what failed to open. */
+function noRaft(id: string): RaftStatus {
+  const none = logIndex(0);
+  return {
+    id: nodeId(id),
+    role: 'follower',
+    term: term(0),
+    leaderId: null,
+    firstIndex: logIndex(1),
+    lastIndex: none,
+    persistedIndex: none,
+    commitIndex: none,
+    appliedIndex: none,
+    leaderReadyIndex: null,
+    isTailDecided: false,
+    isTransferring: false,
+    installingIndex: null,
+    peers: [],
+    membership: emptyMembership,
+    membershipIndex: none,
+    memberKind: null,
+    isRemoved: false,
+    waitsFor: null,
+  };
+}

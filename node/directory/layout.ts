@@ -1,0 +1,38 @@
+import { join } from 'node:path';
+
+/**
+ * Everything that a node keeps in its data directory, relative to that directory. Released
+ * versions use the same names, so they must not change.
+ */
+export const dataLayout = {
+  /** The cluster and the node that own the directory. */
+  identity: 'node.json',
+  /** The Raft log. */
+  log: 'log',
+  logDatabase: 'log/level',
+  logLock: 'log/level/LOCK',
+  logDurableMark: 'log/durable-mark',
+  /** A checkpoint of which transactions the Raft log holds. */
+  ledger: 'ledger.json',
+  /** The files of MySQL. A witness has none. */
+  mysql: 'mysql',
+  mysqlData: 'mysql/data',
+  mysqlErrorLog: 'mysql/log/mysqld.log',
+  snapshots: 'snapshots',
+  /** Uncommitted transactions that were cut from the binlog after a crash. */
+  cutBinlogs: 'cut-binlogs',
+  /** The difference for which a consistency check last had this node rebuilt. */
+  rebuildNote: 'built-anew-for.json',
+  /** The current members, for the next start and for commands on this host. */
+  members: 'members.json',
+  /** The certificate authority with which clients verify the nodes. */
+  authority: 'ca.pem',
+  /** The cluster from which this one was recovered. */
+  predecessor: 'predecessor.json',
+  /** Exists while a restore makes this node the first of a new cluster. */
+  restoring: 'restoring',
+} as const;
+
+export function dataPath(dataDirectory: string, entry: keyof typeof dataLayout): string {
+  return join(dataDirectory, dataLayout[entry]);
+}

@@ -1,0 +1,76 @@
+import type { Logger } from '../base/logger.ts';
+
+export interface StopOptions {
+  /** Do not transfer leadership first: the whole cluster stops, or this node has failed. */
+  readonly skipHandover: boolean;
+  /** The node has failed already. Errors while closing are logged, and do not hide that failure. */
+  readonly isBroken: boolean;
+}
+
+/** What a node with MySQL adds to a stop. */
+export interface ServerHooks {
+  /** Transfers leadership if this node is the primary. */
+  handOver(): Promise<void>;
+  kill(): Promise<void>;
+}
+
+/**
+ * Collects what a node has opened, and closes it in reverse order. The caller creates it before
+ * the node starts, so that a start that fails halfway is undone in the same way.
+ */
+export class Lifetime {
+  readonly #logger: Logger;
+  readonly #closers: (() => Promise<void> | void)[] = [];
+  #server: ServerHooks | null = null;
+  #closed: Promise<void> | null = null;
+
+  constructor(logger: Logger) {
+    this.#logger = logger;
+  }
+
+  defer(close: () => Promise<void> | void): void {
+    this.#closers.push(close);
+  }
+
+  /** Closes `part` with the node, and returns it. */
+  own<Part extends { close(): Promise<void> | void }>(part: Part): Part {
+    this.defer(() => part.close());
+    return part;
+  }
+
+  /** Opens `part`, and closes it with the node if it did open. */
+  async open(part: { open(): Promise<unknown>; close(): Promise<void> }): Promise<void> {
+    await part.open();
+    this.own(part);
+  }
+
+  attachServer(server: ServerHooks): void {
+    this.#server = server;
+  }
+
+  /** Shuts the node down. A primary first transfers leadership, unless `skipHandover` is set. */
+  close(options: StopOptions): Promise<void> {
+    this.#closed ??= this.#close(options);
+    return this.#closed;
+  }
+
+  /** Sends SIGKILL to mysqld, for when `close` hangs. */
+  async killServer(): Promise<void> {
+    await this.#server?.kill();
+  }
+
+  async #close({ skipHandover, isBroken }: StopOptions): Promise<void> {
+    if (!skipHandover) await this.#server?.handOver();
+    const failures: unknown[] = [];
+    // A part that fails to close must not keep the others open.
+    for (let close = this.#closers.pop(); close !== undefined; close = this.#closers.pop()) {
+      try {
+        await close();
+      } catch (thrown) {
+        this.#logger.warn('close-failed', { reason: String(thrown) });
+        failures.push(thrown);
+      }
+    }
+    if (failures.length > 0 && !isBroken) throw failures[0];
+  }
+}

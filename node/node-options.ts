@@ -1,0 +1,31 @@
+import type { RetireOptions } from '../admin/retire-route.ts';
+import type { Logger } from '../base/logger.ts';
+import type { TransactionLedger } from '../mysql-bridge/ledger/transaction-ledger.ts';
+import type { Bridge } from '../mysql-bridge/role/bridge.ts';
+import type { MySqlInstallation } from '../mysql-bridge/server/mysql-server.ts';
+import type { NodeConfig } from './config/config-schema.ts';
+import type { World } from './world.ts';
+
+/** What a node or a witness is started with. */
+export interface NodeOptions extends RetireOptions {
+  readonly config: NodeConfig;
+  /** The path of `node.yaml`, shown in the status; null if there is no file. */
+  readonly configFile: string | null;
+  readonly world: World;
+  readonly logger: Logger;
+  /** Finds the mysqld program, and downloads it if there is none. */
+  readonly locateServer: () => Promise<MySqlInstallation>;
+  /** The node cannot continue. The caller must close it and exit. */
+  readonly onFatal: (error: unknown) => void;
+  /** Reports the slow steps of a start, in words for an operator. */
+  readonly onProgress: (text: string) => void;
+  readonly observer?: NodeObserver;
+}
+
+/** Lets the simulation look inside a node. */
+export interface NodeObserver {
+  /** All parts exist. Only the log and the ledger are open. */
+  built(parts: { readonly bridge: Bridge; readonly ledger: TransactionLedger }): void;
+  /** The term in which responses may now leave the node; null if none may. */
+  gateChanged(term: number | null): void;
+}

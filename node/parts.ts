@@ -1,0 +1,191 @@
+import { randomBytes } from 'node:crypto';
+import type { LocalMember, TransferReport } from '../cluster/local-member.ts';
+import { otherServers } from '../cluster/other-servers.ts';
+import { StatementWatch } from '../cluster/statement-watch.ts';
+import type { NodeStatus } from '../cluster/status/node-status.ts';
+import { FeedValve } from '../mysql-bridge/compare/feed-valve.ts';
+import { Bridge } from '../mysql-bridge/role/bridge.ts';
+import type {
+  InternalAccount,
+  MySqlInstallation,
+  MySqlServer,
+} from '../mysql-bridge/server/mysql-server.ts';
+import type { NodeProxy } from '../proxy/index.ts';
+import { changeMembers } from './change-members.ts';
+import { derivePassword, deriveServerId, deriveUuid } from './identity/secrets.ts';
+import { makeServerIdentity } from './identity/server-identity.ts';
+import type { NodeOptions } from './node-options.ts';
+import type { ControlPlane, NodeShell } from './shell.ts';
+import { AccountWatch } from './status/account-watch.ts';
+import { DiskSpaceWatch } from './status/disk-space-watch.ts';
+import { nodeStatus } from './status/node-status-view.ts';
+import { bridgeOptions } from './wiring/bridge-options.ts';
+import { bridgeParts, type IntakeHolder } from './wiring/bridge-wiring.ts';
+import { NodeComparison } from './wiring/compare-wiring.ts';
+import { NodeGate } from './wiring/gate.ts';
+import { internalUser, knownPasswords } from './wiring/proxy-options.ts';
+import { linkStatus, requireTls } from './wiring/raft-wiring.ts';
+import { extraOptions, serverOptions } from './wiring/server-options.ts';
+import { buildSource, sourceAccounts } from './wiring/source-wiring.ts';
+import type { NodeStorage } from './wiring/storage-wiring.ts';
+import { noSnapshots } from './without-server.ts';
+import type { NodeSource } from './world.ts';
+
+/** What exists before the other parts of a node are built. */
+export interface NodeFoundation extends Pick<NodeOptions, 'observer' | 'world'> {
+  readonly shell: NodeShell;
+  readonly storage: NodeStorage;
+  readonly installation: MySqlInstallation;
+}
+
+/**
+ * The parts of a node with MySQL, all built by the constructor. Where two parts need each other,
+ * the earlier one gets a function that reads the later one; no part calls it before it is opened.
+ */
+export class NodeParts {
+  /** The password with which MySQL attaches to the binlog port. MySQL allows 32 characters. */
+  readonly replicaPassword: string = randomBytes(24).toString('base64url');
+  /** The binlog port. */
+  readonly source: NodeSource;
+  readonly server: MySqlServer;
+  readonly proxy: NodeProxy;
+  readonly bridge: Bridge;
+  readonly control: ControlPlane;
+  readonly comparison: NodeComparison;
+  readonly #foundation: NodeFoundation;
+  /** The account with which this process logs in to its own MySQL. */
+  readonly #account: InternalAccount;
+  readonly #intake: IntakeHolder = { current: null };
+  readonly #gate: NodeGate;
+  readonly #statements: StatementWatch;
+  readonly #accountWatch: AccountWatch;
+  readonly #disk: DiskSpaceWatch;
+
+  constructor(foundation: NodeFoundation) {
+    const { shell, storage, installation, world, observer } = foundation;
+    const { config, clock, logger, certificates, lifetime } = shell;
+    const { raft, ledger } = storage;
+    this.#foundation = foundation;
+    const account = { user: internalUser, password: derivePassword(certificates.secret, 'mysqld') };
+    this.#account = account;
+    const valve = new FeedValve({ ledger, raft, clock });
+    const wiring = { config, world, logger, raft, ledger, valve, intake: this.#intake };
+    const accounts = sourceAccounts(shell.accounts.current, this.replicaPassword);
+    this.source = buildSource({ ...wiring, installation, accounts });
+
+    const serverIdentity = world.tlsIdentity ? makeServerIdentity() : null;
+    const identity = serverIdentity?.pem ?? null;
+    this.server = world.createServer(
+      serverOptions(config, { installation, secrets: certificates, identity, clock, logger }),
+    );
+    this.proxy = shell.createProxy({
+      serverTrust: serverIdentity?.trust ?? null,
+      passwords: knownPasswords(shell.accounts.current),
+      host: { readIndex: () => raft.readIndex(), leaseUntilMs: () => raft.leaseUntilMs() },
+      killConnections: (ids) => this.bridge.killConnections(ids),
+      readAccounts: (users) => this.bridge.readAccounts(users),
+      onStatement: (news) => this.#statements.hear(news),
+    });
+    this.#gate = new NodeGate(this.proxy, (term) => observer?.gateChanged(term));
+    this.bridge = this.#buildBridge();
+    this.control = shell.createControlPlane(this.#localMember(), storage.hasLeft);
+
+    const { source, server, proxy, bridge } = this;
+    const { access, peers } = this.control;
+    this.comparison = new NodeComparison({ ...wiring, server, bridge, account, access });
+    this.#statements = lifetime.own(new StatementWatch({ server, proxy, peers, clock, logger }));
+    const takesCertificates = config.clientAuthorityFile !== null;
+    this.#accountWatch = lifetime.own(
+      new AccountWatch({ bridge, proxy, takesCertificates, clock, logger }),
+    );
+    const read = world.diskUse?.bind(world, config.dataDirectory);
+    this.#disk = lifetime.own(new DiskSpaceWatch({ read, clock, logger }));
+    storage.snapshots?.build({ ...storage, bridge, server, source, peers, installation, account });
+  }
+
+  #buildBridge(): Bridge {
+    const { shell, storage, installation, world } = this.#foundation;
+    const { config, logger } = shell;
+    const { raft, ledger, timings } = storage;
+    const parts = bridgeParts({
+      raft,
+      ledger,
+      server: this.server,
+      installation,
+      account: this.#account,
+      gate: this.#gate,
+      world,
+      logger,
+      intake: this.#intake,
+      listeners: { timings, commitRounds: this.proxy.commitRounds },
+      extraOptions: extraOptions(config),
+      dataDirectory: config.dataDirectory,
+      otherServers: async () => otherServers(await this.control.peers.status(), raft.status),
+      snapshots: storage.snapshots?.forBridge,
+      dumpServerId: deriveServerId(config.clusterId, `${config.node} dump`),
+      dumpUuid: deriveUuid(config.clusterId, `${config.node} dump`),
+    });
+    const options = bridgeOptions(config, {
+      accounts: shell.accounts.current,
+      replicaPassword: this.replicaPassword,
+      installation,
+      account: this.#account,
+      port: this.server.port,
+      clock: world.clock,
+      openSession: world.openSession,
+      logger,
+    });
+    return new Bridge(parts, options);
+  }
+
+  #localMember(): LocalMember {
+    const { shell, storage } = this.#foundation;
+    const { raft, transport, timings, snapshots } = storage;
+    return {
+      status: () => this.#status(),
+      latency: () => shell.latency(raft.status, timings, this.proxy),
+      sessions: () => this.proxy.sessions(),
+      transfer: (target) => this.#transfer(target),
+      changeMembers: (request) => changeMembers(raft, shell.config, request),
+      requireTls: () => requireTls(transport),
+      takeSnapshot: () => snapshots?.keeper.order() ?? noSnapshots,
+      applyStatementNews: (news) => this.#statements.take(news),
+    };
+  }
+
+  #status(): NodeStatus {
+    const { shell, storage, installation } = this.#foundation;
+    return nodeStatus({
+      common: shell.status(this.proxy, { isGateOpen: this.#gate.isOpen }),
+      config: shell.config,
+      raft: storage.raft,
+      ledger: storage.ledger,
+      bridge: this.bridge,
+      server: this.server,
+      version: installation.version,
+      check: this.comparison.status,
+      lostAccounts: this.#accountWatch.problem,
+      disk: this.#disk.status,
+      snapshots: storage.snapshots?.keeper.status,
+      ...linkStatus(storage.transport),
+      writes: this.control.watch.writes,
+      refusedStatements: this.#statements.refused,
+      secretProblem: shell.certificates.secretStatus.secretProblem,
+      passwordFaults: shell.accounts.faults,
+      nowMs: shell.clock.wallMs(),
+    });
+  }
+
+  async #transfer(target: string | null): Promise<TransferReport> {
+    const { shell, storage } = this.#foundation;
+    const begunMs = shell.clock.monotonicMs();
+    const { outcome, reason } = await this.bridge.transfer(target);
+    return {
+      outcome,
+      reason,
+      from: shell.config.node,
+      to: outcome === 'handed-over' ? (target ?? storage.raft.status.leaderId) : target,
+      durationMs: shell.clock.monotonicMs() - begunMs,
+    };
+  }
+}

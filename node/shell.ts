@@ -1,0 +1,210 @@
+import type { AdminServerOptions } from '../admin/admin-server.ts';
+import type { AdminAccess } from '../admin/request-guard.ts';
+import type { RetireOptions } from '../admin/retire-route.ts';
+import type { Clock } from '../base/clock.ts';
+import { addressText } from '../base/host.ts';
+import type { Logger } from '../base/logger.ts';
+import { ClusterWatch } from '../cluster/cluster-watch.ts';
+import type { LocalMember } from '../cluster/local-member.ts';
+import { Operations } from '../cluster/operations.ts';
+import { Peers } from '../cluster/peers.ts';
+import type { LatencyReport } from '../cluster/status/latency-report.ts';
+import type { NodeStatus } from '../cluster/status/node-status.ts';
+import type { CommitTimings } from '../mysql-bridge/intake/commit-timings.ts';
+import { createProxy, type NodeProxy, type ProxyOptions } from '../proxy/index.ts';
+import type { RaftStatus } from '../raft/raft-api.ts';
+import { AccountFiles, type NamedAccounts } from './config/account-files.ts';
+import type { MemberConfig, NodeConfig } from './config/config-schema.ts';
+import { dataPath } from './directory/layout.ts';
+import { adminAccess } from './identity/admin-access.ts';
+import { type Certificates, OwnCertificates } from './identity/own-certificates.ts';
+import type { Lifetime } from './lifetime.ts';
+import { MemberBook } from './member-book.ts';
+import { latencyReport } from './status/latency-report-view.ts';
+import { packageVersion } from './version.ts';
+import { proxyOptions } from './wiring/proxy-options.ts';
+import { ownMember } from './wiring/raft-wiring.ts';
+import type { ShellWorld } from './world.ts';
+
+export interface ShellOptions extends RetireOptions {
+  readonly config: NodeConfig;
+  readonly configFile: string | null;
+  readonly world: ShellWorld;
+  readonly logger: Logger;
+}
+
+/** What the proxy needs from the MySQL behind it. */
+export type ProxyBackend = Pick<
+  ProxyOptions,
+  'host' | 'killConnections' | 'readAccounts' | 'onStatement' | 'passwords' | 'serverTrust'
+>;
+
+/** This node's access to the rest of the cluster. */
+export interface ControlPlane {
+  readonly local: LocalMember;
+  readonly access: AdminAccess;
+  readonly peers: Peers;
+  readonly operations: Operations;
+  readonly watch: ClusterWatch;
+}
+
+/** The fields of the status that every kind of node fills in the same way. */
+export type ShellStatus = Omit<NodeStatus, 'mysql' | 'raft'>;
+
+/**
+ * What every kind of node has: settings, certificates, passwords, the client ports and the admin
+ * port. A node in degraded mode is only this; a witness adds Raft; a full node also adds MySQL.
+ */
+export class NodeShell {
+  /** The settings, with a list of members that grows as `book` learns of new ones. */
+  readonly config: NodeConfig;
+  readonly book: MemberBook;
+  readonly self: MemberConfig;
+  readonly accounts: AccountFiles;
+  readonly certificates: OwnCertificates;
+  readonly lifetime: Lifetime;
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly #options: ShellOptions;
+  readonly #startedMs: number;
+
+  /** Rejects with FatalError CONFIG_INVALID if the secret or a password file cannot be read. */
+  static async create(options: ShellOptions, lifetime: Lifetime): Promise<NodeShell> {
+    const book = new MemberBook(options);
+    const certificates = await OwnCertificates.make({ ...options, config: book.config });
+    return new NodeShell(options, { book, certificates, lifetime });
+  }
+
+  private constructor(
+    options: ShellOptions,
+    { book, certificates, lifetime }: Pick<NodeShell, 'book' | 'certificates' | 'lifetime'>,
+  ) {
+    this.#options = options;
+    this.config = book.config;
+    this.book = book;
+    this.self = ownMember(options.config);
+    this.accounts = new AccountFiles(options);
+    this.certificates = certificates;
+    this.lifetime = lifetime;
+    this.clock = options.world.clock;
+    this.logger = options.logger;
+    this.#startedMs = this.clock.monotonicMs();
+  }
+
+  createProxy(backend: ProxyBackend): NodeProxy {
+    const options = {
+      ...proxyOptions(this.config, this.self),
+      ...backend,
+      tls: this.certificates.identity,
+      nodeCredentials: this.certificates.credentials,
+      clock: this.clock,
+      logger: this.logger,
+    };
+    return createProxy(options, this.#options.world.proxyPlatform);
+  }
+
+  /** `hasLeft` says whether a member was removed from the cluster, as far as this node knows. */
+  createControlPlane(local: LocalMember, hasLeft: (id: string) => boolean): ControlPlane {
+    const { config, clock, logger } = this;
+    const access = adminAccess(config, this.certificates, {
+      administrator: () => this.accounts.current.administrator,
+      hasLeft,
+    });
+    const link = this.#options.world.createClusterLink(access);
+    const { node: self, members } = config;
+    const options = { self, members, hasLeft, local, link, clock, logger };
+    const peers = new Peers(options);
+    const operations = new Operations(options, peers);
+    return { local, access, peers, operations, watch: new ClusterWatch({ peers, clock, logger }) };
+  }
+
+  /**
+   * Opens the client ports, and from then on reloads certificates and passwords when they change.
+   * Rejects with FatalError PORT_TAKEN.
+   */
+  async openClientPorts(
+    proxy: NodeProxy,
+    listeners: {
+      readonly onCertificates?: (certificates: Certificates) => void;
+      readonly onAccounts?: (accounts: NamedAccounts) => void;
+    } = {},
+  ): Promise<void> {
+    await this.lifetime.open(proxy);
+    this.lifetime.defer(
+      this.certificates.keepFresh((renewed) => {
+        proxy.setCertificates({ tls: renewed.identity, nodeCredentials: renewed.credentials });
+        listeners.onCertificates?.(renewed);
+      }),
+    );
+    this.lifetime.defer(this.accounts.keepFresh((accounts) => listeners.onAccounts?.(accounts)));
+  }
+
+  /** Rejects with FatalError PORT_TAKEN. */
+  async openAdminPort(
+    control: ControlPlane,
+    services: Pick<AdminServerOptions, 'comparison' | 'log' | 'snapshots'> = {},
+  ): Promise<void> {
+    const { config, clock, logger } = this;
+    const { world, onRetire } = this.#options;
+    const admin = world.createAdmin({
+      ...control,
+      ...services,
+      listen: { host: config.listen.host, port: this.self.adminPort },
+      self: config.node,
+      members: config.members,
+      onRetire,
+      clock,
+      logger,
+    });
+    await this.lifetime.open(admin);
+  }
+
+  /** Starts polling the status of all members. */
+  startPolling({ watch }: ControlPlane): void {
+    void this.lifetime.own(watch).run();
+  }
+
+  status(proxy: NodeProxy, { isGateOpen }: { readonly isGateOpen: boolean }): ShellStatus {
+    const { config, self } = this;
+    const { secretCheck, oldSecretCheck } = this.certificates.secretStatus;
+    return {
+      node: config.node,
+      clusterId: config.clusterId,
+      version: packageVersion,
+      pid: process.pid,
+      uptimeMs: Math.round(this.#uptimeMs),
+      proxy: { ...proxy.counts(), isGateOpen },
+      ports: {
+        readWrite: config.listen.readWritePort,
+        readOnly: config.listen.readOnlyPort,
+        binlog: config.listen.binlogPort,
+        raft: self.raftPort,
+        admin: self.adminPort,
+        mysql: config.mysql.port,
+      },
+      secretCheck,
+      ...(oldSecretCheck !== undefined && { oldSecretCheck }),
+      admin: addressText(self.host, self.adminPort),
+      files: {
+        config: this.#options.configFile,
+        data: config.dataDirectory,
+        clusterSecret: config.accounts.clusterSecretFile,
+        mysqldLog: dataPath(config.dataDirectory, 'mysqlErrorLog'),
+      },
+    };
+  }
+
+  latency(raft: RaftStatus, timings: CommitTimings, proxy: NodeProxy): LatencyReport {
+    return latencyReport({
+      node: this.config.node,
+      raft,
+      uptimeMs: this.#uptimeMs,
+      timings: timings.snapshot(),
+      ackToClient: proxy.timings.snapshot(),
+    });
+  }
+
+  get #uptimeMs(): number {
+    return this.clock.monotonicMs() - this.#startedMs;
+  }
+}

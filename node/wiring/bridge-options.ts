@@ -1,0 +1,33 @@
+import { ownAddress } from '../../base/host.ts';
+import type { Logger } from '../../base/logger.ts';
+import type { BridgeOptions } from '../../mysql-bridge/role/bridge-parts.ts';
+import type { NamedAccounts } from '../config/account-files.ts';
+import type { NodeConfig } from '../config/config-schema.ts';
+import { ensureTimeZones, type TimeZonesOptions } from '../time-zones.ts';
+import { replicaUser } from './proxy-options.ts';
+
+/** The settings of the bridge, from `node.yaml`. */
+export function bridgeOptions(
+  config: NodeConfig,
+  around: TimeZonesOptions & {
+    readonly accounts: NamedAccounts;
+    readonly replicaPassword: string;
+    readonly logger: Logger;
+  },
+): BridgeOptions {
+  return {
+    source: {
+      host: ownAddress(config.listen.host),
+      port: config.listen.binlogPort,
+      user: replicaUser,
+      password: around.replicaPassword,
+    },
+    appAccount: around.accounts.app,
+    administrator: around.accounts.administrator,
+    ...(config.mysql.timeZones && { prepare: () => ensureTimeZones(around) }),
+    probeTimeoutMs: config.mysql.probeTimeoutMs,
+    diskTimeoutMs: config.mysql.diskTimeoutMs,
+    transferDeadlineMs: config.transferDeadlineMs,
+    readerHoldMs: config.mysql.readerHoldMs,
+  };
+}

@@ -1,0 +1,48 @@
+import type { ClientGate } from '../../mysql-bridge/role/bridge-parts.ts';
+import type { NodeProxy } from '../../proxy/index.ts';
+import type { HoldOutcome } from '../../proxy/proxy-api.ts';
+
+/** Lets the bridge control the proxy, and remembers whether responses may leave this node. */
+export class NodeGate implements ClientGate {
+  readonly #proxy: NodeProxy;
+  readonly #onChange: (term: number | null) => void;
+  #isOpen = false;
+
+  /** `onChange` gets the term in which the gate opened, or null when it closed. */
+  constructor(proxy: NodeProxy, onChange: (term: number | null) => void) {
+    this.#proxy = proxy;
+    this.#onChange = onChange;
+  }
+
+  get isOpen(): boolean {
+    return this.#isOpen;
+  }
+
+  openGate(term: number): void {
+    this.#isOpen = true;
+    this.#proxy.openGate(term);
+    this.#onChange(term);
+  }
+
+  closeGate(reason: string): void {
+    this.#isOpen = false;
+    this.#proxy.closeGate(reason);
+    this.#onChange(null);
+  }
+
+  endLocalReadOnlySessions(): Promise<void> {
+    return this.#proxy.endLocalReadOnlySessions();
+  }
+
+  endReaders(connectionIds: readonly number[]): void {
+    this.#proxy.endReaders(connectionIds);
+  }
+
+  holdStatements(options: { readonly deadlineMs: number }): Promise<HoldOutcome> {
+    return this.#proxy.holdStatements(options);
+  }
+
+  releaseStatements(outcome: 'aborted' | 'handed-over'): void {
+    this.#proxy.releaseStatements(outcome);
+  }
+}

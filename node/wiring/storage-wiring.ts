@@ -1,0 +1,45 @@
+import { CommitTimings } from '../../mysql-bridge/intake/commit-timings.ts';
+import { ledgerPauseMs, TransactionLedger } from '../../mysql-bridge/ledger/transaction-ledger.ts';
+import { dataPath } from '../directory/layout.ts';
+import type { NodeLogStore } from '../world.ts';
+import { buildRaft, type Consensus, openLog, type RaftWiring } from './raft-wiring.ts';
+import { NodeSnapshots } from './snapshot-wiring.ts';
+
+/** The parts of a node that read their state from disk, and Raft on top of them. */
+export interface NodeStorage extends Consensus {
+  readonly store: NodeLogStore;
+  /** Undefined in a simulation without snapshots. */
+  readonly snapshots: NodeSnapshots | undefined;
+  readonly ledger: TransactionLedger;
+  readonly timings: CommitTimings;
+}
+
+/**
+ * Opens the log first, because its lock keeps a second process away from the other files. `onAck`
+ * gets the connection whose commit is being acknowledged to MySQL.
+ */
+export async function openStorage(
+  wiring: RaftWiring,
+  onAck: (connectionId: number) => void,
+): Promise<NodeStorage> {
+  const { config, world, logger, lifetime, onFatal } = wiring;
+  const timings = new CommitTimings({ clock: world.clock, onAck });
+  const store = await openLog(wiring);
+  const snapshots = await NodeSnapshots.open(wiring);
+  const consensus = buildRaft(store, wiring, {
+    observer: timings,
+    ...(snapshots && { snapshots: snapshots.forRaft }),
+  });
+  const ledger = await TransactionLedger.open({
+    raft: consensus.raft,
+    snapshots: snapshots?.shelf,
+    checkpointPath: dataPath(config.dataDirectory, 'ledger'),
+    ...(world.files !== undefined && { checkpointFiles: world.files.checkpoint }),
+    ...(world.sizes !== undefined && { limits: world.sizes.ledger }),
+    pace: { clock: world.clock, pauseMs: ledgerPauseMs },
+    logger,
+    onFailure: onFatal,
+  });
+  lifetime.own(ledger);
+  return { ...consensus, store, snapshots, ledger, timings };
+}
