@@ -170,7 +170,7 @@ test('a data folder that cannot be made is refused by name', async () => {
     '--data-dir',
     '/proc/binraft',
     '--base-port',
-    String(basePortOf('up')),
+    String(basePortOf('node') + 20),
   ]);
 
   expect(ended).toMatchObject({ status: 14 });
@@ -185,7 +185,7 @@ test('a file in place of the data folder is refused by name', async () => {
     '--data-dir',
     join(cluster.directory, 'app.password'),
     '--base-port',
-    String(basePortOf('up')),
+    String(basePortOf('node') + 20),
   ]);
 
   expect(ended).toMatchObject({ status: 12 });

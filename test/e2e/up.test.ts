@@ -102,7 +102,7 @@ test('node lists every fault of its configuration at once', async () => {
 
 test('status and transfer say when nobody answers', async () => {
   for (const command of ['status', 'transfer']) {
-    const ended = await runCommand([command, '--admin', `127.0.0.1:${basePort + 999}`]);
+    const ended = await runCommand([command, '--admin', `127.0.0.1:${basePort + 99}`]);
     expect(ended).toMatchObject({ status: 1 });
     expect(ended.output).toContain('ADMIN_UNREACHABLE');
   }
@@ -139,7 +139,7 @@ test('a cluster is used, refused to others, stopped, and starts again with its d
   await expectPrintedCommand(cluster);
 
   const before = readFileSync(join(directory, 'n1', 'node.yaml'), 'utf8');
-  const second = await up('--app-password', 'another', '--base-port', String(basePort + 1000));
+  const second = await up('--app-password', 'another', '--base-port', String(basePort + 20));
   expect(second).toMatchObject({ status: 13 });
   expect(second.output).toContain('DATA_IN_USE');
   expect(readFileSync(join(directory, 'n1', 'node.yaml'), 'utf8')).toBe(before);

@@ -5,6 +5,7 @@ import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { portsUsed } from '../../bench/ports.ts';
 import { checkPortsFree } from '../../node/ports.ts';
+import { basePortOf } from '../support/cluster-ports.ts';
 import { eventually } from '../support/eventually.ts';
 import { processesNaming } from '../support/processes.ts';
 import { findSysbench } from '../support/sysbench.ts';
@@ -12,7 +13,7 @@ import { findSysbench } from '../support/sysbench.ts';
 const program = fileURLToPath(new URL('../../bench/run.ts', import.meta.url));
 /** Beside the benchmark's own folder, not in /tmp, which may be in memory: that is refused. */
 const work = fileURLToPath(new URL('../../bench/work', import.meta.url));
-const basePort = '31000';
+const basePort = String(basePortOf('bench'));
 /** Half a minute on an idle machine; a busy one may take several times as long. */
 const timeoutMs = 300_000;
 let folder = '';

@@ -2,6 +2,7 @@ import { type ChildProcess, fork } from 'node:child_process';
 import { processorSecondsOf } from '../support/processes.ts';
 import type { RunPlan, RunReport } from './kernel/index.ts';
 import { scenarioOf } from './scenarios.ts';
+import { simulationFlags } from './simulation-flags.ts';
 import type { Task } from './worker.ts';
 
 export interface TaskResult {
@@ -26,17 +27,8 @@ const processorSecondsMax = 120;
 const lookEveryMs = 5_000;
 /** The heap of a worker grows with its runs, and so does each collection. */
 const runsPerWorker = 200;
-/**
- * A run leaves much garbage and keeps little, so a young generation that is large is collected
- * seldom and cheaply. Nobody reads the stacks of a run in a worker: a report carries messages.
- */
-const workerFlags = [
-  '--min-semi-space-size=32',
-  '--max-semi-space-size=64',
-  '--single-threaded-gc',
-  '--external-memory-accounted-in-global-limit',
-  '--stack-trace-limit=0',
-];
+/** Nobody reads the stacks of a run in a worker: a report carries messages. */
+const workerFlags = [...simulationFlags, '--stack-trace-limit=0'];
 const workerPath = new URL('worker.ts', import.meta.url).pathname;
 
 /**

@@ -4,7 +4,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 // to outgoing connections (from 32768 on Linux): a connection of anything else could have one of
 // theirs when they start.
 
-const lowest = 17_500;
+const lowest = 10_000;
 /** Five nodes use `base + 101` to `base + 509`. */
 const portsEach = 500;
 
@@ -14,6 +14,9 @@ const portsEach = 500;
 const users = [
   'applier-stops',
   'backup',
+  'bench',
+  // The benchmark takes two shares.
+  'bench-peers',
   'binlog-port',
   'certificates',
   'check',

@@ -1,5 +1,6 @@
+import { hash } from 'node:crypto';
 import { constants } from 'node:fs';
-import { cp, mkdir, mkdtemp, rename, rm } from 'node:fs/promises';
+import { cp, mkdir, mkdtemp, readFile, rename, rm } from 'node:fs/promises';
 import { homedir, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type Connection, createConnection } from 'mysql2/promise';
@@ -104,6 +105,8 @@ export async function copyInitialised(directory: string): Promise<void> {
     await cp(join(template, name), join(directory, name), {
       recursive: true,
       mode: constants.COPYFILE_FICLONE,
+      // Spare redo log files are half of the bytes, and a server makes them anew at its start.
+      filter: (source) => !/#ib_redo\d+_tmp$/.test(source),
     });
 }
 
@@ -163,11 +166,17 @@ async function newServer(
 }
 
 /**
- * A folder whose `data` is initialised and was never started, made once per machine and version.
+ * A directory whose `data` is initialised and was never started. It is made once for each version
+ * of MySQL and of the code that initialises it.
  */
 async function initialisedTemplate(installation: MySqlInstallation): Promise<string> {
-  const user = `${process.getuid?.() ?? 0}-${testAccount.password.slice(0, 8)}`;
-  const place = join(tmpdir(), `binraft-mysql-template-${user}-${installation.version}`);
+  const recipe = await readFile(
+    new URL('../../mysql-bridge/server/data-folder.ts', import.meta.url),
+  );
+  const digest = hash('sha256', `${testAccount.password} ${recipe}`).slice(0, 12);
+  const cache = join(homedir(), '.cache', 'binraft-tests');
+  await mkdir(cache, { recursive: true });
+  const place = join(cache, `mysql-${installation.version}-${digest}`);
   if (await pathExists(place)) return place;
   return await withLockFile({ path: `${place}.lock`, clock }, async () => {
     if (await pathExists(place)) return place;

@@ -1,0 +1,81 @@
+export interface FileResult {
+  readonly path: string;
+  /** From the start of its first test to the end of its last. */
+  readonly wallMs: number;
+  readonly hasFailed: boolean;
+}
+
+export interface StageResult {
+  readonly name: string;
+  readonly isBackground: boolean;
+  readonly wallMs: number;
+  /** How busy the processors of the machine were meanwhile, from 0 to 1. */
+  readonly busyShare: number;
+  readonly passed: number;
+  readonly failed: number;
+  readonly skipped: number;
+  readonly files: readonly FileResult[];
+  readonly findings: readonly string[];
+}
+
+export interface RunResult {
+  readonly stages: readonly StageResult[];
+  /** The names of the stages that were left out after a failure. */
+  readonly notRun: readonly string[];
+  readonly wallMs: number;
+}
+
+const slowestShown = 15;
+
+/** What a run prints at its end. The last line is `N passed, N failed`. */
+export function summaryText({ stages, notRun, wallMs }: RunResult): string {
+  const files = stages.flatMap((stage) => stage.files);
+  const slowest = files.toSorted((one, other) => other.wallMs - one.wallMs).slice(0, slowestShown);
+  const total = (count: 'passed' | 'failed'): number =>
+    stages.reduce((sum, stage) => sum + stage[count], 0);
+  return [
+    section(
+      'Slowest files',
+      slowest.map((file) => `${clockText(file.wallMs).padStart(5)}  ${file.path}`),
+    ),
+    section('Stages', stageTable(stages, wallMs)),
+    section('Not run, because an earlier stage failed', notRun),
+    section(
+      'Findings of random searches (follow them up; they do not fail this run)',
+      stages.flatMap((stage) => stage.findings),
+    ),
+    section(
+      'Failed files',
+      files.filter((file) => file.hasFailed).map((file) => file.path),
+    ),
+    `\n${total('passed')} passed, ${total('failed')} failed\n`,
+  ].join('');
+}
+
+function stageTable(stages: readonly StageResult[], wallMs: number): readonly string[] {
+  const rows = [
+    ['', 'time', 'CPU busy', 'passed', 'failed', 'skipped'],
+    ...stages.map((stage) => [
+      stage.isBackground ? `${stage.name} (background)` : stage.name,
+      clockText(stage.wallMs),
+      `${Math.round(stage.busyShare * 100)}%`,
+      ...[stage.passed, stage.failed, stage.skipped].map(String),
+    ]),
+    ['whole run', clockText(wallMs)],
+  ];
+  const nameWidth = Math.max(...rows.map(([name = '']) => name.length));
+  return rows.map(
+    ([name = '', ...cells]) =>
+      name.padEnd(nameWidth) + cells.map((cell) => cell.padStart(10)).join(''),
+  );
+}
+
+function section(title: string, lines: readonly string[]): string {
+  return lines.length === 0 ? '' : `\n${title}\n${lines.map((line) => `  ${line}\n`).join('')}`;
+}
+
+/** Minutes and seconds, such as `3:07`. */
+function clockText(ms: number): string {
+  const seconds = Math.round(ms / 1000);
+  return `${Math.floor(seconds / 60)}:${String(seconds % 60).padStart(2, '0')}`;
+}
