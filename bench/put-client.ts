@@ -1,7 +1,7 @@
 import { ChannelCredentials, Client } from '@grpc/grpc-js';
 import { messageOf } from '../base/errors.ts';
-import { decodeStatus, type MemberStatus } from './core/etcd-wire.ts';
 import { BenchError } from './errors.ts';
+import { decodeStatus, type MemberStatus } from './etcd-wire.ts';
 import { putService } from './put-service.ts';
 
 /** A put that takes longer has not been measured: something is broken. */

@@ -1,7 +1,7 @@
 import type { Clock } from '../base/clock.ts';
 import type { Distribution } from './core/distribution.ts';
-import { encodePut } from './core/etcd-wire.ts';
 import { LatencyRecorder } from './core/latency-recorder.ts';
+import { encodePut } from './etcd-wire.ts';
 import { PutClient } from './put-client.ts';
 
 export interface PutLoad {

@@ -3,7 +3,7 @@ import { SystemClock } from '../base/clock.ts';
 import { boundHeapGrowth } from '../node/heap-growth.ts';
 import type { RaftNode } from '../raft/index.ts';
 import { openMemberNode } from '../test/support/member-node.ts';
-import { encodePutAnswer, encodeStatus } from './core/etcd-wire.ts';
+import { encodePutAnswer, encodeStatus } from './etcd-wire.ts';
 import { readMemberSettings } from './member-settings.ts';
 import { PutQueue } from './put-queue.ts';
 import { putService } from './put-service.ts';

@@ -1,9 +1,9 @@
 import { mkdir, readdir, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { renderCharts } from './charts.ts';
 import type { Comparison, ComparisonOptions } from './comparisons/comparison.ts';
 import { judge, type Verdict } from './core/bars.ts';
-import { renderCharts } from './core/charts.ts';
-import { barTable, summaryTables } from './core/report.ts';
+import { barTable } from './core/report.ts';
 import { settingDifferences } from './core/settings.ts';
 import type { MachineReport } from './machine.ts';
 import type { ComparisonResult } from './runner.ts';
@@ -45,7 +45,6 @@ function jsonOf(file: ResultFile, verdicts: readonly Verdict[]): string {
         return settings === undefined ? [] : [{ name, settings }];
       }),
     ),
-    summary: summaryTables(comparison, result.samples),
     bars: barTable(verdicts).rows,
     notes: result.notes,
     failures: result.failures,

@@ -82,44 +82,11 @@ export function markdownTable({ headers, rows }: Table): string {
   return [line(headers), `|${'---|'.repeat(headers.length)}`, ...rows.map(line)].join('\n');
 }
 
-/**
- * For a page: a row per measure and x, a column per contender, and in a cell `throughput
- * (p50/p99)`. Measures with the same first contender share a table. Empty where nothing is varied:
- * then the bars say it all.
- */
-export function summaryTables(
-  plan: ComparisonPlan,
-  samples: readonly TurnSample[],
-): readonly Table[] {
-  if (plan.table.x === '') return [];
-  const tookPart = (name: string, { measure, x }: Group): boolean =>
-    samples.some((sample) => matches(sample, { contender: name, measure, x }));
-  const names = plan.contenders.map(({ name }) => name);
-  const byFirst = Map.groupBy(groupsOf(samples), (group) =>
-    names.find((name) => tookPart(name, group)),
-  );
-  return [...byFirst.values()].map((groups) => {
-    const columns = names.filter((name) => groups.some((group) => tookPart(name, group)));
-    return {
-      headers: ['measure', plan.table.x, ...columns],
-      rows: groups.map(({ measure, x }) => [
-        measure,
-        String(x),
-        ...columns.map((contender) => summaryCell(samples, { contender, measure, x })),
-      ]),
-    };
-  });
-}
-
 /** Three digits that count, as far as there are so many. */
 export function numberText(value: number): string {
   if (!Number.isFinite(value)) return nothing;
   if (Math.abs(value) >= 100) return String(Math.round(value));
   return value.toFixed(Math.abs(value) >= 10 ? 1 : 2);
-}
-
-function shortText(value: number | null | undefined): string {
-  return numberText(value ?? Number.NaN);
 }
 
 function barValue(value: Spread, unit: Verdict['bar']['unit']): string {
@@ -144,15 +111,6 @@ function metricCell(samples: readonly TurnSample[], series: Series, name: Metric
   const text = (value: number): string => value.toFixed(metricFormats[name].digits);
   if (spread.min === spread.max) return text(spread.median);
   return `${text(spread.median)} (${text(spread.min)} to ${text(spread.max)})`;
-}
-
-function summaryCell(samples: readonly TurnSample[], series: Series): string {
-  if (!samples.some((sample) => matches(sample, series))) return nothing;
-  const throughputs = roundValues(samples, series, metric('throughput'));
-  const throughput = spreadOf(throughputs.map(({ value }) => value))?.median;
-  const values = pooledDistribution(samples, series);
-  const [median, high] = [0.5, 0.99].map((share) => shortText(nearestRank(values, share)));
-  return `${shortText(throughput)} (${median}/${high})`;
 }
 
 function distributionCell(

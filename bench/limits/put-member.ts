@@ -1,6 +1,6 @@
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
-import { encodePutAnswer, encodeStatus } from '../core/etcd-wire.ts';
+import { encodePutAnswer, encodeStatus } from '../etcd-wire.ts';
 import { readMemberSettings } from '../member-settings.ts';
 import { putService } from '../put-service.ts';
 import { serveUnary } from '../unary-server.ts';

@@ -1,6 +1,6 @@
-import type { MemberStatus } from '../core/etcd-wire.ts';
 import type { Turn } from '../environment.ts';
 import { BenchError } from '../errors.ts';
+import type { MemberStatus } from '../etcd-wire.ts';
 import { PutClient } from '../put-client.ts';
 
 /** What a turn without MySQL needs of its surroundings. */

@@ -2,13 +2,7 @@ import { expect, test } from 'vitest';
 import { judge } from '../../../bench/core/bars.ts';
 import type { ComparisonPlan } from '../../../bench/core/comparison.ts';
 import { replaceSection } from '../../../bench/core/page-section.ts';
-import {
-  barTable,
-  markdownTable,
-  numberText,
-  resultTable,
-  summaryTables,
-} from '../../../bench/core/report.ts';
+import { barTable, markdownTable, numberText, resultTable } from '../../../bench/core/report.ts';
 import { metric, type TurnSample } from '../../../bench/core/sample.ts';
 
 const ours = { contender: 'ours', measure: 'insert', x: 16 };
@@ -84,32 +78,6 @@ test('bars say what is asked, what was measured and whether that is enough', () 
     ['throughput to the peer', '≥ 2', '3.00', 'met'],
     ['followers caught up', '≤ 1000 ms', '-', 'not measured'],
   ]);
-});
-
-test('a summary has a column per contender, and a table for what another one begins', () => {
-  const sample = { round: 1, metrics: { throughput: 5 } };
-  const more: readonly TurnSample[] = [
-    ...samples,
-    { ...ours, ...sample, x: 64, distribution: [[3, 1]] },
-    { ...ours, ...sample, contender: 'theirs', measure: 'own', distribution: [[4, 1]] },
-  ];
-
-  expect(summaryTables(plan, more)).toEqual([
-    {
-      headers: ['measure', 'threads', 'ours', 'theirs'],
-      rows: [
-        ['insert', '16', '600 (2.00/2.00)', '200 (7.50/7.50)'],
-        ['insert', '64', '5.00 (3.00/3.00)', '-'],
-      ],
-    },
-    { headers: ['measure', 'threads', 'theirs'], rows: [['own', '16', '5.00 (4.00/4.00)']] },
-  ]);
-});
-
-test('where nothing is varied there is no summary', () => {
-  const single: ComparisonPlan = { ...plan, table: { ...plan.table, x: '' } };
-
-  expect(summaryTables(single, samples)).toEqual([]);
 });
 
 test('a bar in a cell does not end it', () => {

@@ -1,9 +1,9 @@
 import { nearestRank } from '../../../base/nearest-rank.ts';
 import { distributionOf } from '../../../bench/core/distribution.ts';
-import { logScale, tickText } from '../../../bench/core/scale.ts';
-import { type SvgNode, svg } from '../../../bench/core/svg.ts';
 import type { Failover } from '../judge/failovers.ts';
+import { logScale, tickText } from './scale.ts';
 import { clockText, durationText } from './summary.ts';
+import { type SvgNode, svg } from './svg.ts';
 
 const width = 1260;
 const left = 40;

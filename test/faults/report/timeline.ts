@@ -1,10 +1,10 @@
-import { linearScale, logScale, type Scale, tickText } from '../../../bench/core/scale.ts';
-import { pathThrough, type SvgNode, svg } from '../../../bench/core/svg.ts';
 import type { SeenFault } from '../judge/faults.ts';
 import type { JudgedRun } from '../judge/judge-run.ts';
 import type { Bucket, Buckets } from './buckets.ts';
 import { type LeaderSpan, leaderSpans } from './leader-spans.ts';
+import { linearScale, logScale, type Scale, tickText } from './scale.ts';
 import { clockText } from './summary.ts';
+import { pathThrough, type SvgNode, svg } from './svg.ts';
 
 /** Where things are in the picture; the script that reads it aloud needs the same. */
 export const geometry = { width: 1260, left: 132, right: 26 } as const;

@@ -1,8 +1,7 @@
 import { expect, test } from 'vitest';
-import { renderCharts } from '../../../bench/core/charts.ts';
-import type { ComparisonPlan } from '../../../bench/core/comparison.ts';
-import { metric, type TurnSample } from '../../../bench/core/sample.ts';
-import { svg } from '../../../bench/core/svg.ts';
+import { renderCharts } from '../../bench/charts.ts';
+import type { ComparisonPlan } from '../../bench/core/comparison.ts';
+import { metric, type TurnSample } from '../../bench/core/sample.ts';
 
 const plan: ComparisonPlan = {
   name: 'demo',
@@ -42,13 +41,18 @@ const samples: readonly TurnSample[] = ['ours', 'a<b>&"c"'].flatMap((contender, 
   ),
 );
 
+/** ECharts draws a dot as a unit circle, which a matrix scales and moves to its place. */
+function dotsIn(content = ''): readonly (readonly [x: number, y: number])[] {
+  const dots = content.matchAll(/matrix\(3\.5,0,0,3\.5,([\d.]+),([\d.]+)\)/g);
+  return [...dots].map(([, x, y]) => [Number(x), Number(y)]);
+}
+
 test('a chart has a curve and a legend for each contender that ran, and none for others', () => {
   const [speed] = renderCharts(plan, samples);
 
   expect(speed?.fileName).toBe('demo-speed.svg');
-  expect(speed?.content.match(/<path /g)).toHaveLength(2);
   // Two dots for each of two contenders.
-  expect(speed?.content.match(/<circle /g)).toHaveLength(4);
+  expect(dotsIn(speed?.content)).toHaveLength(4);
   expect(speed?.content).toContain('>ours</text>');
   expect(speed?.content).not.toContain('absent');
 });
@@ -63,9 +67,7 @@ test('charts of what was not measured are left out', () => {
 
 test('more throughput is drawn higher, and more threads further right', () => {
   const [speed] = renderCharts(plan, samples);
-  const dots = [...(speed?.content ?? '').matchAll(/<circle cx="([\d.]+)" cy="([\d.]+)"/g)].map(
-    ([, x, y]) => [Number(x), Number(y)] as const,
-  );
+  const dots = dotsIn(speed?.content);
   const [few = [0, 0], many = [0, 0]] = dots;
 
   expect(many[0]).toBeGreaterThan(few[0]);
@@ -77,10 +79,4 @@ test('every number in a chart is finite, and every name is escaped', () => {
     expect(content).not.toMatch(/NaN|Infinity|undefined/);
     expect(content).toContain('a&lt;b&gt;&amp;&quot;c&quot;');
   }
-});
-
-test('markup is nested, and attributes are escaped', () => {
-  const { markup } = svg('g', { id: 'a"b' }, [svg('rect', { x: 1.234 }), svg('text', {}, '<')]);
-
-  expect(markup).toBe('<g id="a&quot;b">\n<rect x="1.2"/>\n<text>&lt;</text>\n</g>');
 });

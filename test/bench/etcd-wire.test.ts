@@ -1,11 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import {
-  decodeStatus,
-  encodePut,
-  encodePutAnswer,
-  encodeStatus,
-} from '../../../bench/core/etcd-wire.ts';
+import { decodeStatus, encodePut, encodePutAnswer, encodeStatus } from '../../bench/etcd-wire.ts';
 
 const text = new TextEncoder();
 const uint64 = fc.bigInt({ min: 0n, max: 2n ** 64n - 1n });

@@ -43,26 +43,6 @@ export function logScale(min: number, max: number): Scale {
   };
 }
 
-/**
- * The given values evenly apart, and others between them as on a logarithmic scale: 1, 16 and 64
- * threads.
- */
-export function listedScale(values: readonly number[]): Scale {
-  const ticks = [...new Set(values)].sort((left, right) => left - right);
-  return {
-    ticks,
-    place(value) {
-      const next = ticks.findIndex((tick) => tick >= value);
-      if (ticks.length < 2) return 0.5;
-      if (next < 0) return 1;
-      if (next === 0) return 0;
-      const [below = 1, above = 1] = [ticks[next - 1], ticks[next]];
-      const share = Math.log(value / below) / Math.log(above / below);
-      return (next - 1 + share) / (ticks.length - 1);
-    },
-  };
-}
-
 /** `1.5`, `20k`: as short as an axis needs it. */
 export function tickText(value: number): string {
   if (value >= 1_000_000) return `${tidy(value / 1_000_000)}M`;

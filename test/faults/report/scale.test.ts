@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { linearScale, listedScale, logScale, tickText } from '../../../bench/core/scale.ts';
+import { linearScale, logScale, tickText } from './scale.ts';
 
 test('a linear axis goes from nothing to a round number', () => {
   expect(linearScale(2.6).ticks).toEqual([0, 1, 2, 3]);
@@ -11,14 +11,6 @@ test('a linear axis goes from nothing to a round number', () => {
 test('a logarithmic axis of few decades marks 1, 2 and 5, one of many marks powers of ten', () => {
   expect(logScale(0.35, 7).ticks).toEqual([0.2, 0.5, 1, 2, 5, 10]);
   expect(logScale(0.1, 900).ticks).toEqual([0.1, 1, 10, 100, 1000]);
-});
-
-test('listed values stand evenly, and others between their neighbours', () => {
-  const scale = listedScale([64, 1, 16, 16]);
-
-  expect(scale.ticks).toEqual([1, 16, 64]);
-  expect([1, 16, 32, 64].map(scale.place)).toEqual([0, 0.5, 0.75, 1]);
-  expect(listedScale([16]).place(16)).toBe(0.5);
 });
 
 test('every value within an axis has its place on it, in order', () => {

@@ -1,0 +1,179 @@
+import { nearestRank } from '../../base/nearest-rank.ts';
+import { numberText, type Table } from './report.ts';
+import {
+  type Metric,
+  metric,
+  pooledDistribution,
+  roundValues,
+  type Series,
+  type TurnSample,
+} from './sample.ts';
+import { pairByRound, spreadOf } from './statistics.ts';
+
+// The tables of docs/performance.md. They use the manual's words, and show no targets.
+
+type Samples = readonly TurnSample[];
+/** The rows of a table: what the page calls each contender, or each measure. */
+type Labels = Readonly<Record<string, string>>;
+
+export interface PageTable {
+  /** The page has the table between markers with this name. */
+  readonly name: string;
+  /** The comparison whose samples it shows. */
+  readonly comparison: string;
+  readonly make: (samples: Samples) => Table;
+}
+
+const replication: Labels = {
+  'semisync-durable': 'semi-sync, relay log synced',
+  semisync: 'semi-sync, default relay log',
+  'group-replication': 'Group Replication',
+};
+const writers: Labels = {
+  binraft: '**binraft**',
+  'binraft-once': '**binraft** with `proxy.confirmOnce`',
+  ...replication,
+  single: 'one MySQL, no replication',
+};
+const readers: Labels = {
+  'binraft-read-index': '**binraft**, read-write port',
+  'binraft-lease': '**binraft**, read-write port, `reads: lease`',
+  'binraft-followers': '**binraft**, read-only ports of two followers',
+  direct: 'one MySQL, no proxy',
+  haproxy: 'one MySQL behind HAProxy',
+  'mysql-router': 'one MySQL behind MySQL Router',
+};
+const rafts: Labels = { 'binraft-raft': "**binraft's Raft**", etcd: 'etcd' };
+const sizes: Labels = { 'three-nodes': 'three nodes', 'five-nodes': 'five nodes' };
+const faults: Labels = {
+  'planned transfer': 'switchover (`binraft transfer`)',
+  'mysqld killed': "the leader's MySQL is killed",
+  'leader killed': "the leader's node is killed",
+};
+
+export const pageTables: readonly PageTable[] = [
+  { name: 'failover', comparison: 'failover', make: writeGaps },
+  { name: 'inserts', comparison: 'commit', make: speeds('oltp_insert', writers) },
+  { name: 'insert-ratios', comparison: 'commit', make: insertRatios },
+  { name: 'updates', comparison: 'commit', make: speeds('oltp_update_non_index', writers) },
+  { name: 'transactions', comparison: 'commit', make: speeds('oltp_read_write', writers) },
+  { name: 'reads', comparison: 'reads', make: speeds('oltp_point_select', readers) },
+  { name: 'tls', comparison: 'tls', make: tlsCost },
+  { name: 'raft', comparison: 'raft', make: speeds('put', rafts) },
+  { name: 'nodes', comparison: 'growth', make: speeds('oltp_insert', sizes) },
+  { name: 'log-length', comparison: 'growth', make: logLengths },
+  { name: 'entry-sizes', comparison: 'growth', make: entrySizes },
+];
+
+/** A row for each contender that ran, and a column for each number of sessions. */
+function speeds(measure: string, labels: Labels): (samples: Samples) => Table {
+  return (samples) => {
+    const xs = sessionCounts(samples, measure);
+    const cell = (series: Series): string => {
+      const latencies = [0.5, 0.99].map((share) => quantileText(samples, series, share));
+      return `${medianText(samples, series, 'throughput')}/s (${latencies.join(', ')} ms)`;
+    };
+    const rows = Object.entries(labels)
+      .filter(([name]) => samples.some((one) => one.contender === name && one.measure === measure))
+      .map(([contender, label]) => [label, ...xs.map((x) => cell({ contender, measure, x }))]);
+    return { headers: ['', ...xs.map(sessionsText)], rows };
+  };
+}
+
+function insertRatios(samples: Samples): Table {
+  const measure = 'oltp_insert';
+  const xs = sessionCounts(samples, measure);
+  const cell = (peer: string, x: number): string => {
+    const [ours = [], theirs = []] = ['binraft', peer].map((contender) =>
+      roundValues(samples, { contender, measure, x }, metric('throughput')),
+    );
+    const spread = spreadOf(pairByRound(ours, theirs, (our, their) => our / their));
+    if (spread === null) return '-';
+    return `${numberText(spread.median)} (${numberText(spread.min)} to ${numberText(spread.max)})`;
+  };
+  return {
+    headers: ['binraft divided by', ...xs.map(sessionsText)],
+    rows: Object.entries(replication).map(([peer, label]) => [
+      label,
+      ...xs.map((x) => cell(peer, x)),
+    ]),
+  };
+}
+
+function writeGaps(samples: Samples): Table {
+  return {
+    headers: ['event', 'median', '99th percentile', 'times measured'],
+    rows: Object.entries(faults).map(([measure, label]) => {
+      const series = { contender: 'binraft', measure, x: 0 };
+      const times = pooledDistribution(samples, series).reduce((sum, [, count]) => sum + count, 0);
+      const gaps = [0.5, 0.99].map((share) => `${quantileText(samples, series, share)} ms`);
+      return [label, ...gaps, String(times)];
+    }),
+  };
+}
+
+function tlsCost(samples: Samples): Table {
+  const labels: Labels = { binraft: '**binraft**', haproxy: 'one MySQL behind HAProxy' };
+  const measures = ['oltp_point_select', 'oltp_point_select with TLS'];
+  const [x = 0] = sessionCounts(samples, 'oltp_point_select');
+  return {
+    headers: [sessionsText(x), 'without TLS', 'with TLS'],
+    rows: Object.entries(labels).map(([contender, label]) => [
+      label,
+      ...measures.map(
+        (measure) => `${medianText(samples, { contender, measure, x }, 'throughput')}/s`,
+      ),
+    ]),
+  };
+}
+
+function logLengths(samples: Samples): Table {
+  const labels: Labels = { 'raft-empty': 'empty', 'raft-million': '1,000,000 entries' };
+  const measure = 'put after a start';
+  const [x = 0] = sessionCounts(samples, measure);
+  return {
+    headers: ['log', `writes of ${sessionsText(x)}`, 'start of a member', 'memory of a member'],
+    rows: Object.entries(labels).map(([contender, label]) => {
+      const text = (name: Metric): string => medianText(samples, { contender, measure, x }, name);
+      return [
+        label,
+        `${text('throughput')}/s`,
+        `${text('startMs')} ms`,
+        `${text('memoryMiB')} MiB`,
+      ];
+    }),
+  };
+}
+
+function entrySizes(samples: Samples): Table {
+  const own = samples.filter(({ contender }) => contender === 'raft-payloads');
+  const bySize = new Map(own.map((sample) => [sample.measure, sample]));
+  return {
+    headers: ['size of an entry', 'sessions', 'throughput', 'median latency', 'extra memory'],
+    rows: [...bySize].map(([measure, series]) => [
+      measure.replace('payload ', ''),
+      String(series.x),
+      `${medianText(samples, series, 'megabytesPerSecond')} MB/s`,
+      `${quantileText(samples, series, 0.5)} ms`,
+      `${medianText(samples, series, 'memoryRiseMiB')} MiB`,
+    ]),
+  };
+}
+
+function sessionCounts(samples: Samples, measure: string): readonly number[] {
+  const xs = samples.filter((sample) => sample.measure === measure).map(({ x }) => x);
+  return [...new Set(xs)].sort((left, right) => left - right);
+}
+
+function sessionsText(count: number): string {
+  return count === 1 ? '1 session' : `${count} sessions`;
+}
+
+function medianText(samples: Samples, series: Series, name: Metric): string {
+  const values = roundValues(samples, series, metric(name)).map(({ value }) => value);
+  return numberText(spreadOf(values)?.median ?? Number.NaN);
+}
+
+function quantileText(samples: Samples, series: Series, share: number): string {
+  return numberText(nearestRank(pooledDistribution(samples, series), share) ?? Number.NaN);
+}
