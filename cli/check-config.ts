@@ -1,18 +1,20 @@
-import { dirname } from 'node:path';
+import { dirname, join } from 'node:path';
+import { SystemClock } from '../base/clock.ts';
 import { messageOf } from '../base/errors.ts';
+import { dataDirectoryOf } from '../mysql-bridge/server/data-folder.ts';
+import { initialOptionFaults } from '../mysql-bridge/server/initial-options.ts';
 import { type MySqlVersion, oldestSupportedVersion } from '../mysql-bridge/server/mysql-version.ts';
+import { tryOptions } from '../mysql-bridge/server/option-trial.ts';
 import { checkOption } from '../mysql-bridge/server/server-config.ts';
 import { configRefusal, judgeNodeConfig } from '../node/config/config.ts';
 import type { NodeConfig } from '../node/config/config-schema.ts';
 import { fileFaults } from '../node/config/named-files.ts';
 import { checkDataFolder, isClaimed } from '../node/directory/data-folder.ts';
-import { locateMySql, terminalLogger } from '../tools/install/locate-mysql.ts';
+import { extraOptions } from '../node/wiring/server-options.ts';
+import { locateMySql, lookForMySql, terminalLogger } from '../tools/install/locate-mysql.ts';
 import type { Terminal } from '../tools/text/terminal.ts';
 
-/**
- * No server is looked for, as one might have to be fetched: an option must be safe for the oldest
- * and for whatever comes.
- */
+/** An option must be safe for the oldest version of MySQL, and for every later one. */
 const versions: readonly MySqlVersion[] = [
   oldestSupportedVersion,
   { major: 99, minor: 0, patch: 0 },
@@ -29,6 +31,7 @@ export async function checkConfig(configFile: string, terminal: Terminal): Promi
     ...fileFaults(input, { folder: dirname(configFile), hasData: isClaimed }).refused,
     ...(config === null ? [] : await startFaults(config, terminal)),
   ];
+  if (all.length === 0 && config !== null) all.push(...(await serverFaults(config, terminal)));
   if (all.length > 0) throw configRefusal(configFile, all);
   terminal.line(`${configFile} is valid: node ${config?.node} of cluster ${config?.clusterId}`);
 }
@@ -53,4 +56,23 @@ async function startFaults(config: NodeConfig, terminal: Terminal): Promise<read
     }
   }
   return [...found];
+}
+
+/** What only the data directory and mysqld itself can tell about `mysql.options`. */
+async function serverFaults(config: NodeConfig, terminal: Terminal): Promise<readonly string[]> {
+  const options = extraOptions(config);
+  const serverData = dataDirectoryOf(join(config.dataDirectory, 'mysql'));
+  const misfits = await initialOptionFaults(serverData, options);
+  if (misfits.length > 0 || Object.keys(options).length === 0) return misfits;
+  const installation = await lookForMySql(config.mysql.mysqld).catch(() => null);
+  if (installation === null) {
+    terminal.line(
+      'warning: mysql.options were not tried, because no MySQL server is installed yet',
+    );
+    return [];
+  }
+  terminal.line(`trying mysql.options on a temporary MySQL ${installation.version} server`);
+  const { fault, warnings } = await tryOptions(options, { installation, clock: new SystemClock() });
+  for (const warning of warnings) terminal.line(`warning: ${warning}`);
+  return fault === null ? [] : [fault];
 }

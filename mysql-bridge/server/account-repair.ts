@@ -72,7 +72,7 @@ export async function repairAccounts(options: {
 
 /** mysqld wants each statement on one line (MySQL manual, init_file). */
 function repairStatements(account: InternalAccount): string {
-  const identified = `IDENTIFIED WITH caching_sha2_password BY ${quote(account.password)}`;
+  const identified = `IDENTIFIED WITH caching_sha2_password BY ${quote(account.password)} PASSWORD EXPIRE NEVER`;
   const statements = ['localhost', '127.0.0.1'].flatMap((host) => {
     const name = `${quote(account.user)}@${quote(host)}`;
     return [

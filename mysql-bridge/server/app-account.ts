@@ -120,7 +120,10 @@ export async function ensureAppAccount(options: EnsureOptions): Promise<void> {
   };
   const found = await findAccount(options);
   if (found === null || isUnfinished(found)) {
-    await run(`CREATE USER IF NOT EXISTS ${name} ${identified} ACCOUNT LOCK`);
+    // The password comes last: under `password_history` it could not be set twice.
+    await run(
+      `CREATE USER IF NOT EXISTS ${name} IDENTIFIED WITH caching_sha2_password ACCOUNT LOCK`,
+    );
     // Without seeing `mysql`, mysqldump leaves out all databases, and says nothing.
     await run(`GRANT ${privileges}, SHOW DATABASES ON *.* TO ${name}`);
     if (account.isAdministrator === true) await run(await administrativeGrant(options, name));

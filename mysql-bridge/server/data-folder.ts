@@ -5,6 +5,7 @@ import { escape as quote } from 'mysql2';
 import { syncFolder } from '../../base/durable-files.ts';
 import { FatalError } from '../../base/fatal.ts';
 import { fatalCauseOf } from './explain-failure.ts';
+import { initialArguments, noteInitialOptions } from './initial-options.ts';
 import { dataDirectoryArgument } from './left-behind.ts';
 import { pathExists } from './machine.ts';
 import type { InternalAccount, MySqlInstallation } from './mysql-server.ts';
@@ -26,6 +27,8 @@ export interface DataFolderOptions {
   readonly directory: string;
   readonly temporaryDirectory: string;
   readonly runAs: 'root' | null;
+  /** The user's own options of the server. */
+  readonly extraOptions?: Readonly<Record<string, string>>;
 }
 
 export function dataDirectoryOf(directory: string): string {
@@ -61,6 +64,7 @@ export async function createDataFolder(options: DataFolderOptions): Promise<void
   // A server makes itself a new identity when it starts without one; a copied folder must not keep
   // another's.
   await rm(join(draft, 'auto.cnf'), { force: true });
+  await noteInitialOptions(draft, options.extraOptions ?? {});
   await writeSecret(join(options.directory, rootPasswordName), `${rootPassword}\n`);
   await rename(draft, place);
   await syncFolder(options.directory);
@@ -166,7 +170,7 @@ function mebibytes(bytes: number): number {
 function initialStatements(account: InternalAccount, rootPassword: string): string {
   const names = ['localhost', '127.0.0.1'].map((host) => `${quote(account.user)}@${quote(host)}`);
   const identified = (password: string): string =>
-    `IDENTIFIED WITH caching_sha2_password BY ${quote(password)}`;
+    `IDENTIFIED WITH caching_sha2_password BY ${quote(password)} PASSWORD EXPIRE NEVER`;
   const statements = [
     ...names.map((name) => `CREATE USER ${name} ${identified(account.password)}`),
     ...names.map((name) => `GRANT ALL ON *.* TO ${name} WITH GRANT OPTION`),
@@ -194,12 +198,13 @@ async function initialise(
     '--auto-generate-certs=OFF',
     '--secure-file-priv=NULL',
     '--default-time-zone=+00:00',
+    ...initialArguments(options.extraOptions ?? {}),
     ...(options.runAs === null ? [] : [`--user=${options.runAs}`]),
   ];
   const result = await runProgram(command, { timeoutMs: initialiseTimeoutMs });
   if (result.status === 0) return;
   const errors = result.stderr.split('\n').filter((line) => line.includes('[ERROR]'));
-  const words = errors.length === 0 ? failureOf(result) : errors.slice(-3).join(' / ');
+  const words = errors.length === 0 ? failureOf(result) : errors.slice(0, 3).join(' / ');
   const cause = fatalCauseOf([...errors, words], options.directory);
   if (cause !== null) throw cause;
   throw new FatalError('MYSQL_INIT_FAILED', `mysqld could not make ${paths.draft}: ${words}`);

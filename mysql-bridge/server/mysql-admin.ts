@@ -10,6 +10,7 @@ import { type AppAccount, ensureAppAccount } from './app-account.ts';
 import { MySqlServerError } from './errors.ts';
 import type { InternalAccount } from './mysql-server.ts';
 import { type MySqlVersion, parseVersion } from './mysql-version.ts';
+import { chosenOptions } from './option-names.ts';
 import { channelStatements, mayTakeRowsOnly } from './replica-channel.ts';
 import {
   type ReplicaStatus,
@@ -19,7 +20,6 @@ import {
 } from './replica-status.ts';
 import type { CheckedRole } from './required-settings.ts';
 import { roleStatement } from './role-settings.ts';
-import { chosenOptions } from './server-config.ts';
 import { readSemisyncCounters, readSemisyncStatus, readVariables, textOf } from './server-facts.ts';
 import { readSessionsInTheWay } from './sessions-in-the-way.ts';
 import {

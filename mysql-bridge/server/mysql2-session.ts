@@ -1,7 +1,8 @@
 import { createConnection, type RowDataPacket } from 'mysql2/promise';
+import { ownSessionSettings } from './session-settings.ts';
 import type { OpenSqlSession } from './sql-session.ts';
 
-/** A connection to a real server. */
+/** A connection to a real server, with the session settings that the node's statements need. */
 export const openMysql2Session: OpenSqlSession = async (target, { timeoutMs, onEnd }) => {
   const { user, password, endpoint } = target;
   const connection = await createConnection({
@@ -18,6 +19,12 @@ export const openMysql2Session: OpenSqlSession = async (target, { timeoutMs, onE
   // A server that dies between two statements is not an error until the next one.
   connection.on('error', onEnd);
   connection.on('end', onEnd);
+  try {
+    await connection.query({ sql: ownSessionSettings, timeout: timeoutMs });
+  } catch (error) {
+    connection.destroy();
+    throw error;
+  }
   return {
     threadId: connection.threadId,
     query: async (sql, values) => {

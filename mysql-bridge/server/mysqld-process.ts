@@ -27,6 +27,7 @@ import { lastErrorsOf, rotateErrorLog, trimErrorLog } from './error-log.ts';
 import { MySqlServerError } from './errors.ts';
 import { endedWhileStarting, startFailureOf } from './explain-failure.ts';
 import { writeIdentity } from './identity-file.ts';
+import { noteInitialOptions } from './initial-options.ts';
 import { isEnding } from './is-ending.ts';
 import { deathLauncher } from './launcher.ts';
 import { dataDirectoryArgument, killLeftBehind, removeApplierFiles } from './left-behind.ts';
@@ -160,6 +161,8 @@ export class MysqldProcess implements MySqlServer {
     // It let us in. A note that cannot be made now is made at the next start.
     const { password } = this.#options.account;
     await writeAccountMark(this.dataDirectory, password).catch(() => undefined);
+    const { extraOptions } = this.#options.tuning;
+    await noteInitialOptions(this.dataDirectory, extraOptions).catch(() => undefined);
   }
 
   async #startOnce(endsAsked: number): Promise<void> {
@@ -241,6 +244,7 @@ export class MysqldProcess implements MySqlServer {
       launcher: this.#launcher,
       temporaryDirectory: this.#temporaryDirectory,
       runAs: runAs(),
+      extraOptions: this.#options.tuning.extraOptions,
     });
   }
 

@@ -1,3 +1,4 @@
+import { isSwitchedOn } from './option-names.ts';
 import type { CheckedRole } from './required-settings.ts';
 
 /**
@@ -16,12 +17,4 @@ export function roleStatement(role: CheckedRole, chosen: ReadonlyMap<string, str
   const isPrimary = role === 'primary';
   const isStrict = isPrimary && isSwitchedOn(chosen.get(strictMode) ?? 'ON');
   return `SET GLOBAL innodb_flush_log_at_trx_commit = ${isPrimary ? 1 : 2}, GLOBAL ${strictMode} = ${isStrict ? 'ON' : 'OFF'}`;
-}
-
-/**
- * As MySQL reads a switch in a file: a name without a value is ON, and what it does not know is
- * OFF.
- */
-function isSwitchedOn(value: string): boolean {
-  return /^(?:on|true|1|)$/i.test(value.trim());
 }

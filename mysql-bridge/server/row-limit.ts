@@ -2,7 +2,8 @@ import { messageOf } from '../../base/errors.ts';
 import type { Logger } from '../../base/logger.ts';
 import { eventBytesMax } from '../binlog/event-header.ts';
 import { isAtLeast, type MySqlVersion } from './mysql-version.ts';
-import { chosenOptions, type ServerTuning } from './server-config.ts';
+import { chosenOptions } from './option-names.ts';
+import type { ServerTuning } from './server-config.ts';
 import type { SqlConnection } from './sql-connection.ts';
 
 // A server takes a row change of any size, and cannot send one that is larger than an event may be:

@@ -1,10 +1,12 @@
 import { FatalError } from '../../base/fatal.ts';
 import { ansiModes } from '../protocol/sql-modes.ts';
 import { isAtLeast, type MySqlVersion } from './mysql-version.ts';
+import { chosenOptions, plainName, spelledName } from './option-names.ts';
 import { type RequiredSetting, requiredSettings } from './required-settings.ts';
 import { strictMode } from './role-settings.ts';
 import { type ServerExtras, serverExtras } from './server-extras.ts';
 import { traceOptions } from './statement-traces.ts';
+import { unworkableReason } from './unworkable-options.ts';
 
 /** What may be chosen for a server; everything else is required or left to MySQL. */
 export interface ServerTuning {
@@ -204,13 +206,6 @@ const ownFamilies: readonly string[] = [
   'performance_schema_consumer_',
 ];
 
-/** The user's own options by their plain names. */
-export function chosenOptions(
-  extraOptions: Readonly<Record<string, string>>,
-): ReadonlyMap<string, string> {
-  return new Map(Object.entries(extraOptions).map(([name, value]) => [plainName(name), value]));
-}
-
 /**
  * What the server loads besides; rejects by FatalError MYSQL_SETTING_UNSAFE what may not be loaded.
  */
@@ -250,8 +245,15 @@ function userOptions(options: Pick<ServerConfigOptions, 'tuning' | 'version'>): 
     if (hasControlCharacter(value)) {
       throw new FatalError('MYSQL_SETTING_UNSAFE', `option ${name} holds a control character`);
     }
+    const reason = unworkableReason(plain, value);
+    if (reason !== null) {
+      throw new FatalError(
+        'MYSQL_SETTING_UNSAFE',
+        `option ${name} = ${value} cannot work: ${reason}`,
+      );
+    }
     if (plain === 'sql_mode') return [plain, value.replace(/\bANSI\b/i, ansiModes)];
-    return [plain, value];
+    return [spelledName(name), value];
   });
 }
 
@@ -266,17 +268,6 @@ function isOwn(plain: string, required: readonly RequiredSetting[]): boolean {
       names.some((own) => own.startsWith(name)) ||
       ownFamilies.some((family) => name.startsWith(family) || family.startsWith(name)),
   );
-}
-
-/** Without the dashes, prefixes and bygone words in which MySQL lets a name be written. */
-function plainName(name: string): string {
-  return name
-    .trim()
-    .toLowerCase()
-    .replaceAll('-', '_')
-    .replace(/^_+/, '')
-    .replace(/^(?:(?:loose|enable|disable|maximum)_)+/, '')
-    .replaceAll('slave', 'replica');
 }
 
 /** Values are quoted always: a path may hold a space or a `#`. */

@@ -1,9 +1,14 @@
+import { initialOptionNames } from '../../mysql-bridge/server/initial-options.ts';
+
 /**
  * Options of `mysql.options` by which each server executes DDL, or reads what others wrote: nodes
  * that have them otherwise come to differ. Sizes, threads, time-outs and logs are each node's own
  * matter.
  */
 const shared = [
+  // A server starts from another server's snapshot only if these are equal.
+  ...initialOptionNames,
+  'automatic_sp_privileges',
   'block_encryption_mode',
   'character_set_server',
   'collation_server',
@@ -11,9 +16,13 @@ const shared = [
   'div_precision_increment',
   'innodb_default_row_format',
   'innodb_native_foreign_keys',
+  'log_bin_trust_function_creators',
+  'mandatory_roles',
+  'max_sort_length',
   'ngram_token_size',
   'plugin_load',
   'plugin_load_add',
+  'restrict_fk_on_non_standard_key',
 ];
 const sharedPrefixes = ['ft_', 'innodb_ft_'];
 /** Of those, memory, threads and diagnosis. */

@@ -56,6 +56,17 @@ test('a node.yaml that a node could start with is one line, and nothing is made'
   expect(readdirSync(folder.path).sort()).toEqual(['app.password', 'cluster.secret', 'node.yaml']);
 });
 
+test('an option that cannot change on existing data is refused by name', async () => {
+  mkdirSync(join(folder.path, 'data/mysql/data'), { recursive: true });
+  write('data/node.json', '{"formatVersion":1,"clusterId":"shop-2026","node":"n1"}');
+  write('data/mysql/data/auto.cnf', '');
+  const mysql = { ...valid.mysql, options: { lower_case_table_names: 1 } };
+
+  await expect(check({ ...valid, mysql })).rejects.toThrow(
+    /option lower_case_table_names = 1 cannot work: .* was initialized with 0/,
+  );
+});
+
 test('faults of the fields and of the files that they name are told at once', async () => {
   write('app.password', 'pass \n');
   const accounts = { ...valid.accounts, clusterSecretFile: 'none' };

@@ -2,10 +2,10 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { codeOf } from '../../../base/errors.ts';
 import type { MySqlVersion } from '../../../mysql-bridge/server/mysql-version.ts';
+import { chosenOptions } from '../../../mysql-bridge/server/option-names.ts';
 import { requiredSettings } from '../../../mysql-bridge/server/required-settings.ts';
 import { roleStatement } from '../../../mysql-bridge/server/role-settings.ts';
 import {
-  chosenOptions,
   defaultTuning,
   extrasOf,
   type ServerConfigOptions,
@@ -102,6 +102,14 @@ test.each([
   ['plugin-load', 'mysql_no_login.so;group_replication.so'],
   ['init-slave', 'SET GLOBAL a = 1'],
   ['slave_max_allowed_packet', '1M'],
+  ['innodb_log_group_home_dir', '/fast/redo'],
+  ['innodb-undo-directory', '../undo'],
+  ['loose_innodb_data_home_dir', '/elsewhere'],
+  ['innodb_data_file_path', '/elsewhere/ibdata1:12M:autoextend'],
+  ['require_secure_transport', 'true'],
+  ['transaction_read_only', 'ON'],
+  ['default_table_encryption', 'ON'],
+  ['lower_case_table_names', '2'],
   ['bad name', '1'],
   ['a\nb', '1'],
   ['', '1'],
@@ -195,4 +203,14 @@ test('servers are given the parts of the mode ANSI', () => {
 
   expect(text).toContain('sql_mode = "REAL_AS_FLOAT,');
   expect(text).toContain('ONLY_FULL_GROUP_BY,TRADITIONAL"');
+});
+
+test('an option keeps the prefixes that change its meaning', () => {
+  const asked = { 'loose-newer-option': '1', maximum_sort_buffer_size: '1M', offline_mode: 'OFF' };
+
+  expect(serverConfig(optionsWith(asked)).trimEnd().split('\n').slice(-3)).toEqual([
+    'loose_newer_option = "1"',
+    'maximum_sort_buffer_size = "1M"',
+    'offline_mode = "OFF"',
+  ]);
 });

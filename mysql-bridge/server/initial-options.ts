@@ -1,0 +1,80 @@
+import { readFile, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { z } from 'zod';
+import { pathExists } from './machine.ts';
+import { chosenOptions } from './option-names.ts';
+
+// Some options decide the format of a data directory. mysqld must be given them when it initializes
+// the directory, and the same values at every later start.
+
+/** The options with MySQL's defaults. */
+const defaults: Readonly<Record<string, string>> = {
+  innodb_data_file_path: 'ibdata1:12M:autoextend',
+  innodb_page_size: '16384',
+  lower_case_table_names: '0',
+};
+
+export const initialOptionNames: readonly string[] = Object.keys(defaults);
+
+/** The size limit of the system tablespace may change later, so mysqld judges that option. */
+const unchangeable: readonly string[] = ['innodb_page_size', 'lower_case_table_names'];
+const noteSchema = z.record(z.string(), z.string());
+
+type Options = Readonly<Record<string, string>>;
+
+/** The user's options that `mysqld --initialize` needs, as its arguments. */
+export function initialArguments(extraOptions: Options): readonly string[] {
+  return [...chosenOptions(extraOptions)]
+    .filter(([name]) => initialOptionNames.includes(name))
+    .map(([name, value]) => `--${name}=${value}`);
+}
+
+/** Records the options that a data directory was initialized with, or has started with. */
+export async function noteInitialOptions(
+  dataDirectory: string,
+  extraOptions: Options,
+): Promise<void> {
+  const text = JSON.stringify(unchangeableValues(extraOptions));
+  await writeFile(notePath(dataDirectory), text, { mode: 0o600 });
+}
+
+/** One sentence for each option that does not fit the data directory, if there is one. */
+export async function initialOptionFaults(
+  dataDirectory: string,
+  extraOptions: Options,
+): Promise<readonly string[]> {
+  const noted = await readNote(dataDirectory);
+  if (noted === null) return [];
+  return Object.entries(unchangeableValues(extraOptions))
+    .filter(([name, value]) => value !== noted[name])
+    .map(
+      ([name, value]) =>
+        `option ${name} = ${value} cannot work: the data in ${dataDirectory} was initialized with ${noted[name]}, and MySQL cannot change that. Set the option in a new cluster before its first start, and import the data`,
+    );
+}
+
+function notePath(dataDirectory: string): string {
+  return join(dataDirectory, 'binraft-initial-options.json');
+}
+
+async function readNote(dataDirectory: string): Promise<Options | null> {
+  try {
+    return noteSchema.parse(JSON.parse(await readFile(notePath(dataDirectory), 'utf8')));
+  } catch {
+    // Earlier releases wrote no note, and could start a server only with the defaults.
+    const hasStarted = await pathExists(join(dataDirectory, 'auto.cnf'));
+    return hasStarted ? defaults : null;
+  }
+}
+
+function unchangeableValues(extraOptions: Options): Options {
+  const chosen = chosenOptions(extraOptions);
+  return Object.fromEntries(
+    unchangeable.map((name) => [name, inDigits(chosen.get(name) ?? defaults[name] ?? '')]),
+  );
+}
+
+/** `16K` as `16384`. */
+function inDigits(value: string): string {
+  return value.replace(/^(\d+)k$/i, (_, count: string) => String(Number(count) * 1024));
+}
