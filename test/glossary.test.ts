@@ -5,9 +5,9 @@ const root = new URL('../', import.meta.url).pathname;
 const product =
   '{admin,base,cli,cluster,history,log-store,mysql-bridge,node,proxy,raft,tools}/**/*.ts';
 
-test('each name in docs/reference/glossary.md is a name in the code', () => {
+test('each name in docs/internals/code-terms.md is a name in the code', () => {
   const known = new Set(globSync(product, { cwd: root }).flatMap(namesIn));
-  const page = readFileSync(`${root}docs/reference/glossary.md`, 'utf8');
+  const page = readFileSync(`${root}docs/internals/code-terms.md`, 'utf8');
   const cells = [...page.matchAll(/^\|[^|]*\|([^|]*)\|/gm)].map(([, cell = '']) => cell);
   const named = cells.flatMap((cell) => [...cell.matchAll(/`([^`]+)`/g)].map(([, name]) => name));
 
