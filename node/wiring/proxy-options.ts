@@ -1,6 +1,7 @@
 import { defaultProxyLimits, type ProxyOptions } from '../../proxy/index.ts';
 import type { NamedAccounts } from '../config/account-files.ts';
 import type { MemberConfig, NodeConfig } from '../config/config-schema.ts';
+import { sharedOptions } from '../config/shared-options.ts';
 
 /** Names of internal accounts; nobody logs in with them through the proxy. */
 export const internalUser = 'binraft';
@@ -8,11 +9,18 @@ export const replicaUser = 'binraft-replica';
 
 /** What the settings say about the client ports of a node. */
 export function proxyOptions(
-  { listen, proxy, proxyProtocol, reads }: NodeConfig,
+  { listen, mysql, proxy, proxyProtocol, reads }: NodeConfig,
   self: MemberConfig,
 ): Pick<
   ProxyOptions,
-  'addresses' | 'balancers' | 'confirmedOnce' | 'limits' | 'readMode' | 'reservedUsers' | 'workers'
+  | 'addresses'
+  | 'balancers'
+  | 'confirmedOnce'
+  | 'limits'
+  | 'readMode'
+  | 'reservedUsers'
+  | 'serverSettings'
+  | 'workers'
 > {
   const { host } = listen;
   return {
@@ -34,6 +42,7 @@ export function proxyOptions(
       idleTimeoutMs: proxy.idleTimeoutMs,
     },
     reservedUsers: [internalUser, replicaUser],
+    serverSettings: sharedOptions(mysql.options),
   };
 }
 

@@ -1,13 +1,13 @@
 import { assert, assertNever } from '../../base/assert.ts';
 import { CommandCode, wireHeaderBytes } from '../../mysql-bridge/protocol/constants.ts';
-import type { ClientErrorCode } from './client-error.ts';
+import { ClientHalf } from './client-half.ts';
 import { headOf, noHead } from './commit-forecast.ts';
-import type { Sight } from './driver-sight.ts';
 import { endingCode } from './ending.ts';
 import { isShutdown } from './farewell.ts';
 import { CommandGuard, type ToldError } from './guard/command-guard.ts';
-import { type ClientTls, readCertificateNote, withNote } from './login/client-tls.ts';
-import { GreetingReader, PacketGatherer, readAnswer, readChangeUser } from './login/login.ts';
+import { type LoginFacts, LoginMachine, type LoginStep } from './login/login-machine.ts';
+import type { OwnAnswer, Script } from './own-statements.ts';
+import { ServerHalf } from './server-half.ts';
 import type {
   EndCause,
   GateView,
@@ -18,10 +18,8 @@ import type {
 } from './session-types.ts';
 import { TransactionSteps } from './transaction-steps.ts';
 import { commandAtStake, mayTake, type Turn } from './turn.ts';
-import { ClientStream } from './wire/client-stream.ts';
 import { type CommandRule, checkRule, queryRule } from './wire/command-table.ts';
-import { ResponseStream } from './wire/response-stream.ts';
-import { StatementCursors } from './wire/statement-cursors.ts';
+import type { ResponseStream } from './wire/response-stream.ts';
 import type { Run } from './wire/wire-cutter.ts';
 
 /**
@@ -30,40 +28,30 @@ import type { Run } from './wire/wire-cutter.ts';
  * client sends ahead waits here. No command is ever sent twice (HAZARDS C9, H33).
  */
 export class SessionMachine {
-  /** What the client says of its TLS. Only of another node this is to be believed. */
-  saysTls: ClientTls | null = null;
-  user = '';
-  /** The server's own number of this connection, as KILL takes it. */
-  connectionId: number | null = null;
+  readonly login: LoginMachine;
   readonly #options: SessionMachineOptions;
-  readonly #client: ClientStream;
+  readonly #client: ClientHalf;
+  #server: ServerHalf;
   readonly #guard: CommandGuard;
-  readonly #greeting: GreetingReader;
-  readonly #gatherer: PacketGatherer;
-  readonly #cursors = new StatementCursors();
-  readonly #steps = new TransactionSteps(() => this.#options.confirmsOnce?.(this.user) === true);
+  readonly #steps = new TransactionSteps(
+    () => this.#options.confirmsOnce?.(this.login.user) === true,
+  );
   #effects: SessionEffect[] = [];
   #phase: SessionPhase = 'greeting';
-  #response = new ResponseStream(0);
   #rule: CommandRule | null = null;
   #refusal: ToldError = { code: 'PROXY_COMMAND_UNKNOWN' };
+  /** The proxy's own statements that run for the client's command, which waits meanwhile. */
+  #script: { readonly steps: Script; readonly command: Run } | null = null;
   #isLoggedIn = false;
   /** The command of this turn has not been passed to its end. */
   #isSending = false;
-  #isServerPaused = false;
-  #isServerGone = false;
-  /** Of the latest wire packet that either side has been given; -1 before the first. */
-  #lastSequence = -1;
-  #sight: Sight = 'unknown';
-  #offered = 0;
-  #capabilities = 0;
 
   constructor(options: SessionMachineOptions) {
     this.#options = options;
-    this.#client = new ClientStream(options.queuedBytesMax);
-    this.#greeting = new GreetingReader(options.preAuthPacketBytesMax);
+    this.login = new LoginMachine(options);
     this.#guard = new CommandGuard(options);
-    this.#gatherer = new PacketGatherer(options.preAuthPacketBytesMax);
+    this.#client = new ClientHalf(options.queuedBytesMax, (effect) => this.#effects.push(effect));
+    this.#server = this.#newServer({ capabilities: 0, isTracked: false });
   }
 
   get phase(): SessionPhase {
@@ -90,8 +78,8 @@ export class SessionMachine {
 
   /** Its client would notice the end of the session now, and take it for no error. */
   get mayPart(): boolean {
-    const isIdle = this.#phase === 'idle' && this.#client.peek() === null;
-    return this.#sight === 'watchful' && isIdle && !this.inTransaction;
+    const isIdle = this.#phase === 'idle' && this.#client.isSilent;
+    return this.login.sight === 'watchful' && isIdle && !this.inTransaction;
   }
 
   step(input: SessionInput, gate: GateView): readonly SessionEffect[] {
@@ -102,7 +90,7 @@ export class SessionMachine {
         this.#serverBytes(input.bytes, gate);
         break;
       case 'client-bytes':
-        this.#client.push(input.bytes);
+        this.#client.stream.push(input.bytes);
         this.#takeClientBytes(gate);
         break;
       case 'confirmed':
@@ -115,7 +103,7 @@ export class SessionMachine {
         this.#serverLost();
         break;
       case 'end':
-        if (input.unread !== undefined) this.#client.push(input.unread);
+        if (input.unread !== undefined) this.#client.stream.push(input.unread);
         this.#sayEnd(input.cause);
         break;
       default:
@@ -124,87 +112,84 @@ export class SessionMachine {
     return this.#effects;
   }
 
-  #serverBytes(bytes: Uint8Array, gate: GateView): void {
-    switch (this.#phase) {
-      case 'greeting':
-        this.#greet(bytes);
-        break;
-      case 'turn':
-        this.#respond(bytes, gate);
-        break;
-      default:
-        this.#farewell(bytes);
+  get #response(): ResponseStream {
+    return this.#server.response;
+  }
+
+  #newServer(login: Pick<LoginFacts, 'capabilities' | 'isTracked'>): ServerHalf {
+    return new ServerHalf(login, {
+      heldBytesMax: this.#options.heldBytesMax,
+      emit: (effect) => this.#effects.push(effect),
+      onChange: (change) => this.#guard.report(change),
+    });
+  }
+
+  #serverBytes(received: Uint8Array, gate: GateView): void {
+    if (this.#phase === 'greeting') {
+      this.#greet(received);
+      return;
+    }
+    const mayEndSilently = this.#isQuiet && !this.inTransaction;
+    const bytes = this.#response.follow(received);
+    const isAsked = this.#phase === 'turn';
+    if (bytes === null)
+      this.#abort(isAsked ? 'the response breaks the protocol' : 'the server speaks unasked');
+    else if (bytes.length === 0) return;
+    else if (mayEndSilently && this.#endsSilently(bytes)) return;
+    else if (!isAsked) this.#pass(bytes);
+    else if (this.#script === null) this.#respond(bytes, gate);
+    else {
+      const answer = this.#server.gather(bytes);
+      if (answer !== null) this.#runScript(gate, answer);
     }
   }
 
   /** The server speaks first; only what both it and this proxy can do is offered to the client. */
   #greet(bytes: Uint8Array): void {
-    const greeting = this.#greeting.take(bytes);
+    const greeting = this.login.greet(bytes);
     if (greeting === null) return;
     if (greeting.kind === 'malformed') {
       this.#abort(greeting.reason);
       return;
     }
-    this.#lastSequence = greeting.sequence;
-    this.#effects.push({ kind: 'to-client', bytes: greeting.packet });
-    if (greeting.kind === 'refused') {
-      this.#close();
-      return;
-    }
-    this.connectionId = greeting.connectionId;
-    this.#offered = greeting.capabilities;
-    this.#phase = 'answer';
+    this.#client.send(greeting.packet, greeting.sequence);
+    if (greeting.kind === 'refused') this.#close();
+    else this.#phase = 'answer';
   }
 
-  /** Of the response to the command in flight: its end is found, and it leaves or is held. */
-  #respond(received: Uint8Array, gate: GateView): void {
+  /** A part of the response to the client's command leaves, or is held. */
+  #respond(followed: Uint8Array, gate: GateView): void {
     const response = this.#response;
-    const told = this.#guard.answer(received, this.#effects);
-    if (told === null) return;
-    const bytes = response.numbered(told, (this.#lastSequence + 1) & 0xff);
-    const mayEndUnsaid = this.#rule === checkRule && this.#mayEndUnsaid(bytes);
-    if (!response.follow(bytes)) {
-      this.#abort('the response breaks the protocol');
-      return;
-    }
-    if (response.hasLastWord && mayEndUnsaid) {
-      this.#close();
-      return;
-    }
+    this.#guard.answer(followed);
+    const bytes = response.numbered(followed, this.#client.nextSequence);
     if (!response.isReleased && !gate.mayLeave && !this.#steps.mayLeave(response)) {
-      this.#hold(bytes);
+      this.#server.hold(bytes);
       return;
     }
-    this.#passHeld();
+    this.#server.release(this.#pass);
     this.#pass(bytes);
     this.#afterPassing(gate);
   }
 
-  #hold(bytes: Uint8Array): void {
-    if (this.#response.heldBytes === 0) this.#effects.push({ kind: 'held' });
-    this.#response.hold(bytes);
-    if (this.#isServerPaused || this.#response.heldBytes < this.#options.heldBytesMax) return;
-    this.#isServerPaused = true;
-    this.#effects.push({ kind: 'read-server', on: false });
+  /** Takes the script one step further: to its next statement, or to what it ends with. */
+  #runScript(gate: GateView, answer?: OwnAnswer): void {
+    assert(this.#script !== null, 'a script is running');
+    const { steps, command } = this.#script;
+    const { done, value } = answer === undefined ? steps.next() : steps.next(answer);
+    if (done) this.#script = null;
+    this.#response.begin(done ? (this.#rule ?? queryRule).shape : queryRule.shape);
+    if (value === null) this.#server.send(command.bytes);
+    else if (typeof value !== 'string') this.#serverBytes(value.bytes, gate);
+    else this.#server.send(done ? this.#guard.withText(command, value) : this.#guard.query(value));
   }
 
   #releaseHeld(gate: GateView): void {
     if (this.#response.heldBytes === 0) return;
-    this.#passHeld();
+    this.#server.release(this.#pass);
     this.#afterPassing(gate);
   }
 
-  #passHeld(): void {
-    for (const bytes of this.#response.release()) this.#pass(bytes);
-    if (!this.#isServerPaused) return;
-    this.#isServerPaused = false;
-    this.#effects.push({ kind: 'read-server', on: true });
-  }
-
-  #pass(bytes: Uint8Array): void {
-    this.#lastSequence = this.#response.sequence;
-    this.#effects.push({ kind: 'to-client', bytes });
-  }
+  readonly #pass = (bytes: Uint8Array): void => this.#client.send(bytes, this.#response.sequence);
 
   #afterPassing(gate: GateView): void {
     const response = this.#response;
@@ -214,12 +199,12 @@ export class SessionMachine {
 
   #endTurn(gate: GateView): void {
     this.#phase = 'idle';
-    this.#effects.push({ kind: 'turn-ended' }, ...this.#guard.answered(this.#response.hasFailed));
-    this.#cursors.answered(this.#response);
+    this.#effects.push({ kind: 'turn-ended' }, ...this.#guard.answered(this.#response));
+    this.#server.cursors.answered(this.#response);
     this.#steps.answered(this.#response);
     const isLoginEnd = this.#rule === null || this.#rule.shape === 'login';
     // After a refused log-in the server has nothing more to say; it closes, and so do we.
-    const hasEnded = this.#isServerGone || this.#response.hasLastWord;
+    const hasEnded = this.#server.isGone || this.#response.hasLastWord;
     if (hasEnded || (isLoginEnd && this.#response.hasFailed)) {
       this.#close();
       return;
@@ -231,21 +216,23 @@ export class SessionMachine {
     this.#takeClientBytes(gate);
   }
 
-  /** The server speaks unasked: an ERR before it closes the connection, and nothing else. */
-  #farewell(bytes: Uint8Array): void {
-    if (!this.#response.follow(bytes)) this.#abort('the server speaks unasked');
-    else if (this.#mayEndUnsaid(bytes)) this.#part();
-    else this.#pass(bytes);
-  }
-
-  #mayEndUnsaid(farewell: Uint8Array): boolean {
-    return this.#isQuiet && !this.inTransaction && isShutdown(farewell);
+  /**
+   * Ends the session without an error if the server says that it shuts down, either unasked or in
+   * answer to a pool's check. Returns whether it did.
+   */
+  #endsSilently(bytes: Uint8Array): boolean {
+    const isAsked = this.#phase === 'turn';
+    const isCheck = this.#rule === checkRule && this.#response.hasLastWord;
+    if ((isAsked && !isCheck) || !isShutdown(bytes)) return false;
+    if (isAsked) this.#close();
+    else this.#part();
+    return true;
   }
 
   get #turn(): Turn {
     return {
       phase: this.#phase,
-      client: this.#client,
+      client: this.#client.stream,
       response: this.#response,
       isLoggedIn: this.#isLoggedIn,
       isSending: this.#isSending,
@@ -256,9 +243,9 @@ export class SessionMachine {
   /** Takes what the client has sent as far as the session may go on now. */
   #takeClientBytes(gate: GateView): void {
     while (mayTake(this.#turn, gate)) {
-      const run = this.#client.next({ beginsCommand: this.#phase === 'idle' });
+      const run = this.#client.stream.next({ beginsCommand: this.#phase === 'idle' });
       if (run === null) break;
-      this.#takeRun(run);
+      this.#takeRun(run, gate);
       // A server may answer before it has read all, to say that the command is too large.
       const isEarlyAnswer =
         this.#phase === 'turn' && this.#response.isReleased && this.#response.isAnswered;
@@ -267,72 +254,53 @@ export class SessionMachine {
         return;
       }
     }
-    this.#balanceClient();
+    if (this.#phase !== 'ended') this.#client.balance();
   }
 
-  #takeRun(run: Run): void {
+  #takeRun(run: Run, gate: GateView): void {
+    this.#client.lastSequence = run.sequence;
     switch (this.#phase) {
       case 'answer':
-        this.#takeAnswer(run);
+        this.#logIn(this.login.answer(run));
         return;
       case 'idle':
-        this.#beginCommand(run);
+        this.#beginCommand(run, gate);
         return;
       case 'turn':
         this.#takeInTurn(run);
         return;
       case 'silent':
-        this.#cursors.take(run);
-        this.#toServer(run);
+        this.#server.cursors.take(run);
+        this.#server.send(run.bytes);
         if (run.isLast) this.#phase = 'idle';
         return;
       case 'quit':
-        this.#toServer(run);
+        this.#server.send(run.bytes);
         return;
       case 'refused':
-        this.#lastSequence = run.sequence;
         if (run.isLast) this.#endRefused(run);
         return;
       case 'gather':
-        this.#gatherChangeUser(run);
+        this.#logIn(this.login.changeUser(run));
         return;
       default:
         assert(false, `no client bytes are taken in phase ${this.#phase}`);
     }
   }
 
-  #takeAnswer(run: Run): void {
-    const packet = this.#gather(run);
-    if (packet === null) return;
-    const payload = packet.subarray(wireHeaderBytes);
-    const note = this.#options.isForwarded === true ? readCertificateNote(payload) : null;
-    if (note !== null) {
-      this.saysTls = { certificate: note };
+  /** The client has answered the greeting, or changes its user. */
+  #logIn(step: LoginStep): void {
+    if (step === null) return;
+    if (step.kind === 'refuse') {
+      this.#fail({ code: step.code });
       return;
     }
-    const told = this.#options.tellsTls?.() ?? null;
-    const answer = readAnswer(payload, told !== null);
-    if (answer.kind === 'refused') {
-      this.#fail(answer.code);
-      return;
-    }
-    if (!this.#admit(answer.user)) return;
-    if (answer.saysTls) this.saysTls ??= { certificate: null };
-    this.#sight = answer.sight;
-    this.#capabilities = answer.capabilities & this.#offered;
-    this.#guard.loggedIn({ schema: answer.schema, capabilities: this.#capabilities });
-    this.#response = new ResponseStream(this.#capabilities);
-    this.#beginTurn(null);
-    this.#effects.push({ kind: 'to-server', bytes: withNote(told, answer.payload, run.sequence) });
-  }
-
-  /** A packet of a log-in once it is whole. */
-  #gather(run: Run): Uint8Array | null {
-    this.#lastSequence = run.sequence;
-    const packet = this.#gatherer.add(run);
-    if (packet !== 'too-large') return packet;
-    this.#fail('PROXY_PACKET_TOO_LARGE');
-    return null;
+    if (this.#phase === 'answer') this.#server = this.#newServer(step.facts);
+    this.#guard.logIn(step.facts);
+    this.#server.cursors.clear();
+    this.#steps.clear();
+    this.#beginTurn(this.#rule);
+    this.#server.send(step.packet);
   }
 
   #beginTurn(rule: CommandRule | null, { head = noHead, isStep = false } = {}): void {
@@ -343,8 +311,7 @@ export class SessionMachine {
     this.#effects.push({ kind: 'turn-started', head, isLogin: this.#response.isLogin, isStep });
   }
 
-  #beginCommand(run: Run): void {
-    this.#lastSequence = run.sequence;
+  #beginCommand(run: Run, gate: GateView): void {
     const verdict = this.#guard.begin(run, { hasEscapes: this.#response.hasEscapes });
     if ('code' in verdict) {
       this.#refusal = verdict;
@@ -358,82 +325,51 @@ export class SessionMachine {
       const head = headOf(run.bytes.subarray(wireHeaderBytes), this.inTransaction);
       const isStep = this.#steps.begin(run, this.#guard.textOf(run), this.#response);
       this.#beginTurn(verdict, { head, isStep });
+      const steps = this.#guard.scriptFor(run, this.inTransaction);
+      if (steps !== null) {
+        this.#script = { steps, command: run };
+        this.#runScript(gate);
+        return;
+      }
       this.#isSending = true;
     }
-    this.#takeRun(run);
+    this.#takeRun(run, gate);
   }
 
   /** The client has sent all of a command that does not pass. */
   #endRefused(run: Run): void {
     const replacement = this.#guard.replacement(run);
     this.#phase = 'idle';
-    if (replacement === null) this.#error(this.#refusal);
+    if (replacement === null) this.#client.sendError(this.#refusal);
     else {
       this.#beginTurn(queryRule);
-      this.#effects.push({ kind: 'to-server', bytes: replacement });
+      this.#server.send(replacement);
     }
   }
 
   #takeInTurn(run: Run): void {
     const refusal = this.#guard.goOn(run);
     if (refusal !== null) {
-      this.#lastSequence = run.sequence;
-      this.#fail(refusal.code, refusal);
+      this.#fail(refusal);
       return;
     }
     const isLoginPacket = this.#response.isLogin && !this.#isLoggedIn;
     if (isLoginPacket && run.length > this.#options.preAuthPacketBytesMax) {
-      this.#lastSequence = run.sequence;
-      this.#fail('PROXY_PACKET_TOO_LARGE');
+      this.#fail({ code: 'PROXY_PACKET_TOO_LARGE' });
       return;
     }
-    if (this.#isSending && this.#cursors.take(run)) this.#response.expectOkBehindColumns();
-    this.#toServer(run);
+    if (this.#isSending && this.#server.cursors.take(run)) this.#response.expectOkBehindColumns();
+    this.#server.send(run.bytes);
     if (!run.isLast) return;
     this.#isSending = false;
     // An empty packet ends the file that the server asked for.
     if (this.#response.wantsFile && run.isFirst && run.length === 0) this.#response.fileSent();
   }
 
-  #toServer(run: Run): void {
-    this.#lastSequence = run.sequence;
-    this.#effects.push({ kind: 'to-server', bytes: run.bytes });
-  }
-
-  #gatherChangeUser(run: Run): void {
-    const packet = this.#gather(run);
-    if (packet === null) return;
-    const change = readChangeUser(packet);
-    if (change === null) {
-      this.#fail('PROXY_PACKET_MALFORMED');
-    } else if (this.#admit(change.user)) {
-      this.#guard.changedUser(change.schema);
-      this.#cursors.clear();
-      this.#steps.clear();
-      this.#beginTurn(this.#rule);
-      this.#effects.push({ kind: 'to-server', bytes: packet });
-    }
-  }
-
-  /** False, and the session ends, when the account may not be used here. */
-  #admit(user: string): boolean {
-    this.user = user;
-    if (!this.#options.reservedUsers.includes(user)) return true;
-    this.#fail('PROXY_ACCESS_DENIED');
-    return false;
-  }
-
-  /** Stops reading a client that sends too far ahead, and starts again once it is taken. */
-  #balanceClient(): void {
-    if (this.#phase === 'ended') return;
-    const isRead = this.#client.balance();
-    if (isRead !== null) this.#effects.push({ kind: 'read-client', on: isRead });
-  }
-
   #serverLost(): void {
     if (this.#phase === 'turn' && this.#response.isAnswered && this.#response.heldBytes > 0) {
       // The answer is whole and only waits for leave: it is still true, so it goes out first.
-      this.#isServerGone = true;
+      this.#server.isGone = true;
     } else if (this.#response.hasFarewell) this.#close();
     else this.#sayEnd('server-lost');
   }
@@ -452,35 +388,31 @@ export class SessionMachine {
       return;
     }
     // The client's answer to the greeting, number 1, is to be expected on the wire by now.
-    if (this.#phase === 'answer') this.#lastSequence = 1;
-    const { command, sequence = this.#lastSequence } = commandAtStake(this.#turn);
-    this.#lastSequence = sequence;
+    if (this.#phase === 'answer') this.#client.lastSequence = 1;
+    const { command, sequence = this.#client.lastSequence } = commandAtStake(this.#turn);
+    this.#client.lastSequence = sequence;
     if (command === 'started') this.#effects.push(...this.#guard.cut());
     const isReadWrite = this.#options.access === 'read-write';
     const mayWrite = isReadWrite && this.#rule?.mayWrite === true;
     const inTransaction = isReadWrite && this.inTransaction;
     const code = endingCode(cause, { command, mayWrite, inTransaction, isQuiet: this.#isQuiet });
-    if (code !== null) this.#error({ code });
-    if (code === null && this.#phase === 'idle' && this.#client.peek() === null) this.#part();
+    if (code !== null) this.#client.sendError({ code });
+    if (code === null && this.#phase === 'idle' && this.#client.isSilent) this.#part();
     else this.#close();
   }
 
   /** The client is idle: it would take an error for the answer to what it asks next. */
   #part(): void {
-    this.#finish({ kind: 'part', isBlind: this.#sight === 'blind' });
+    this.#finish({ kind: 'part', isBlind: this.login.sight === 'blind' });
   }
 
   get #isQuiet(): boolean {
     return this.#isLoggedIn && this.#options.isForwarded !== true;
   }
 
-  #fail(code: ClientErrorCode, error: ToldError = { code }): void {
-    this.#error(error);
+  #fail(error: ToldError): void {
+    this.#client.sendError(error);
     this.#close();
-  }
-
-  #error(error: ToldError): void {
-    this.#effects.push({ kind: 'error', ...error, sequence: (this.#lastSequence + 1) & 0xff });
   }
 
   #close(): void {
@@ -493,7 +425,7 @@ export class SessionMachine {
 
   #finish(last: SessionEffect): void {
     this.#phase = 'ended';
-    this.#client.clear();
+    this.#client.stream.clear();
     this.#effects.push(last);
   }
 }

@@ -18,6 +18,7 @@ export class Confirmation {
   #round: bigint | null = null;
   #isRoundRequested = false;
   #isAwaited = false;
+  #isInTurn = false;
 
   constructor(session: Session, host: SessionHost) {
     this.#session = session;
@@ -42,6 +43,7 @@ export class Confirmation {
     this.#isRoundRequested = !usesLease && !isBrought;
     if (this.#isRoundRequested) this.#round = this.#host.requestRound();
     else this.#round = usesLease ? null : gate.nextRound;
+    this.#setInTurn(true);
   }
 
   /** A response is there, and waits. */
@@ -60,9 +62,16 @@ export class Confirmation {
 
   /** The response has left, or never will. */
   end(): void {
+    this.#setInTurn(false);
     if (!this.#isAwaited) return;
     this.#isAwaited = false;
     this.#host.gate.countHeld(-1);
+  }
+
+  #setInTurn(isInTurn: boolean): void {
+    if (this.#isInTurn === isInTurn) return;
+    this.#isInTurn = isInTurn;
+    this.#host.countTurn(isInTurn ? 1 : -1);
   }
 
   /** The client of this connection has the whole answer. */

@@ -13,19 +13,31 @@ import {
 } from '../mysql-errors.ts';
 import type { PortName } from '../options.ts';
 import type { ListedSession } from '../proxy-api.ts';
+import { Backend } from './backend.ts';
 import { accessOf, type Binding, isForwarding, toldTls } from './binding.ts';
 import { Confirmation } from './confirmation.ts';
 import { gateView, strictView } from './gate-views.ts';
 import { type Arrival, peerOf } from './session-client.ts';
 import type { SessionHost } from './session-host.ts';
 import type { SessionSocket } from './session-socket.ts';
-import { lastWordMs, lingerMs, partedMs, retryMs } from './session-times.ts';
+
+/** How long a client may take to read the last error and close. */
+const lingerMs = 2_000;
+/**
+ * A client that sees the end of its session only by its next command has so long to send one that
+ * is answered. Then the end is as quiet as that of any idle session.
+ */
+const partedMs = 2_000;
+/** The pause between two attempts to reach a server for a session that waits. */
+const retryMs = 100;
+/** A former leader has so long to say what became of a command that was forwarded to it. */
+const lastWordMs = 300;
 
 type State = 'opening' | 'open' | 'parted' | 'closing' | 'closed';
 
 /**
- * The two sockets of a session, and its machine between them. Bytes pass as the sockets deliver
- * them; each side is read only as fast as the other takes it.
+ * A client's connection, its machine, and the `Backend` that serves it for the time being. Bytes
+ * pass as the sockets deliver them; each side is read only as fast as the other takes it.
  */
 export class Session {
   readonly port: PortName;
@@ -36,11 +48,9 @@ export class Session {
   readonly #client: SessionSocket;
   readonly #parted = new PartedClient();
   #state: State = 'opening';
-  #machine: SessionMachine;
-  #server: SessionSocket | null = null;
-  #binding: Binding | null = null;
+  readonly #machine: SessionMachine;
+  #server: Backend | null = null;
   readonly #confirmation: Confirmation;
-  #isInTurn = false;
   #mayReadClient = true;
   #mayReadServer = true;
   /** When this state must be over: waiting for a server, the log-in, being idle, lingering. */
@@ -49,7 +59,7 @@ export class Session {
   #busySinceMs: number | null = null;
   /** The command under way is the last one there; null: the session stays. */
   #lastWordDueMs: number | null = null;
-  /** Since the first look for a lull. */
+  /** What this session has done since the draining before a transfer began. */
   #latest: 'nothing' | 'command' | 'pause' = 'nothing';
 
   constructor(id: number, arrival: Arrival, host: SessionHost) {
@@ -71,7 +81,7 @@ export class Session {
   }
 
   get binding(): Binding | null {
-    return this.#binding;
+    return this.#server?.binding ?? null;
   }
 
   /** It runs a statement on the local primary, or has a transaction open there. */
@@ -81,15 +91,15 @@ export class Session {
 
   /** Of its connection to the local server, if that is a replica. */
   get readerConnectionId(): number | null {
-    const isReader = this.#binding?.permission?.kind === 'read-only';
-    return isReader && this.#state === 'open' ? this.#machine.connectionId : null;
+    const isReader = this.#server?.isLocalReplica === true;
+    return isReader && this.#state === 'open' ? this.#machine.login.connectionId : null;
   }
 
   /** Null unless somebody has logged in by it at the local server. */
   get listed(): Omit<ListedSession, 'ageMs'> | null {
-    const { connectionId, isLoggedIn, user } = this.#machine;
-    const isLocal = this.#state === 'open' && this.#binding?.permission !== null;
-    if (!isLocal || !isLoggedIn || connectionId === null) return null;
+    const { connectionId, user } = this.#machine.login;
+    const isLocal = this.#state === 'open' && this.#server?.isLocal === true;
+    if (!isLocal || !this.#machine.isLoggedIn || connectionId === null) return null;
     const who = { connectionId, user, client: this.peer, isSecure: this.#tls !== null };
     return { ...who, port: accessOf(this.port) };
   }
@@ -98,7 +108,7 @@ export class Session {
     const since = this.#busySinceMs ?? this.#host.nowMs;
     return {
       id: this.#id,
-      user: this.#machine.user,
+      user: this.#machine.login.user,
       peer: this.peer,
       inTransactionMs: Math.round(this.#host.nowMs - since),
     };
@@ -113,20 +123,16 @@ export class Session {
       return;
     }
     const client = { origin: this.#origin, tls: () => this.#tls };
-    const server = this.#host.connect(binding, client);
-    this.#binding = binding;
-    this.#server = server;
-    this.#machine = this.#newMachine();
-    server.on('data', (bytes) => this.#onServerBytes(server, bytes));
-    server.on('drain', () => this.#balance());
-    server.on('end', () => this.#onServerLost(server));
-    server.on('error', () => this.#onServerLost(server));
-    server.on('close', () => this.#onServerLost(server));
+    this.#server = new Backend({ binding, client }, this.#host, {
+      onBytes: (bytes) => this.#onServerBytes(bytes),
+      onDrain: () => this.#balance(),
+      onLost: () => this.#onServerLost(),
+    });
   }
 
   /** The view, or a permission, has changed. */
   reconsider(): void {
-    const binding = this.#binding;
+    const { binding } = this;
     if (binding === null) {
       this.attach();
       return;
@@ -205,15 +211,15 @@ export class Session {
 
   /** Another node tells by the answer to the greeting whether its client has TLS. */
   get #tls(): ClientTls | null {
-    return isForwarding(this.port) ? this.#machine.saysTls : (this.#client.tls ?? null);
+    return isForwarding(this.port) ? this.#machine.login.saysTls : (this.#client.tls ?? null);
   }
 
   get #isOnPrimary(): boolean {
-    return this.#binding?.permission?.kind === 'gate';
+    return this.#server?.isLocalPrimary === true;
   }
 
   #newMachine(): SessionMachine {
-    const { confirmsOnce, limits, reservedUsers, suspects } = this.#host;
+    const { confirmsOnce, limits, reservedUsers, serverSettings, suspects } = this.#host;
     return new SessionMachine({
       access: accessOf(this.port),
       isForwarded: isForwarding(this.port),
@@ -221,9 +227,11 @@ export class Session {
       queuedBytesMax: limits.queuedBytesMax,
       heldBytesMax: limits.heldBytesMax,
       reservedUsers,
+      serverSettings,
+      isOnPrimary: () => this.#isOnPrimary,
       suspects,
       confirmsOnce,
-      tellsTls: () => toldTls(this.#binding, this.#tls),
+      tellsTls: () => toldTls(this.binding, this.#tls),
     });
   }
 
@@ -245,8 +253,8 @@ export class Session {
     if (this.#state !== 'closing') this.#drop();
   }
 
-  #onServerBytes(server: SessionSocket, bytes: Uint8Array): void {
-    if (server !== this.#server || !this.#checkPermission()) return;
+  #onServerBytes(bytes: Uint8Array): void {
+    if (!this.#checkPermission()) return;
     if (this.#state === 'opening') {
       this.#state = 'open';
       this.#deadlineMs = this.#host.nowMs + this.#host.limits.loginTimeoutMs;
@@ -254,8 +262,7 @@ export class Session {
     this.#step({ kind: 'server-bytes', bytes }, this.#view());
   }
 
-  #onServerLost(server: SessionSocket): void {
-    if (server !== this.#server) return;
+  #onServerLost(): void {
     if (this.#state === 'opening') {
       this.#detach();
       this.#retryAtMs = this.#host.nowMs + retryMs;
@@ -270,9 +277,7 @@ export class Session {
   }
 
   #hasPermission(): boolean {
-    const permission = this.#binding?.permission;
-    if (permission === null || permission === undefined) return true;
-    return this.#host.gate.epoch(permission.kind) === permission.epoch;
+    return this.#server?.hasPermission ?? true;
   }
 
   /**
@@ -296,7 +301,7 @@ export class Session {
     const effects = this.#machine.step(input, view);
     // Several writes to one socket become one system call.
     const isCorked = effects.length > 2;
-    const server = this.#server;
+    const server = this.#server?.socket;
     if (isCorked) {
       this.#client.cork();
       server?.cork();
@@ -312,15 +317,15 @@ export class Session {
   #carryOut(effect: SessionEffect): void {
     switch (effect.kind) {
       case 'to-server':
-        if (this.#server?.write(effect.bytes) === false) this.#client.pause();
+        if (this.#server?.socket.write(effect.bytes) === false) this.#client.pause();
         break;
       case 'to-client':
-        if (!this.#client.write(effect.bytes)) this.#server?.pause();
+        if (!this.#client.write(effect.bytes)) this.#server?.socket.pause();
         break;
       case 'turn-started':
         if (effect.isLogin) {
           this.#client.logInStarted?.();
-          this.#server?.logInStarted?.();
+          this.#server?.socket.logInStarted?.();
         }
         this.#startTurn(effect);
         break;
@@ -334,7 +339,7 @@ export class Session {
         break;
       case 'statement-cut':
         // Of another node's server, that node hears by itself.
-        if (this.#binding?.permission !== null) this.#host.statementCut(effect.digest);
+        if (this.#server?.isLocal !== false) this.#host.statementCut(effect.digest);
         break;
       case 'held':
         this.#confirmation.await();
@@ -368,25 +373,15 @@ export class Session {
 
   #startTurn({ head, isStep }: { readonly head: number; readonly isStep: boolean }): void {
     this.#latest = 'command';
-    if (this.#isOnPrimary) {
-      this.#confirmation.begin(head, { isStep });
-      this.#setInTurn(true);
-    }
+    if (this.#isOnPrimary) this.#confirmation.begin(head, { isStep });
     if (!this.#machine.isLoggedIn) return;
     this.#busySinceMs ??= this.#host.nowMs;
     this.#deadlineMs = Number.POSITIVE_INFINITY;
   }
 
-  #setInTurn(isInTurn: boolean): void {
-    if (this.#isInTurn === isInTurn) return;
-    this.#isInTurn = isInTurn;
-    this.#host.countTurn(isInTurn ? 1 : -1);
-  }
-
   #endTurn(): void {
     this.#confirmation.end();
-    this.#setInTurn(false);
-    const { connectionId } = this.#machine;
+    const { connectionId } = this.#machine.login;
     if (this.#isOnPrimary && connectionId !== null) this.#confirmation.learn(connectionId);
     if (!this.#machine.inTransaction) this.#busySinceMs = null;
     const { idleTimeoutMs } = this.#host.limits;
@@ -398,7 +393,7 @@ export class Session {
   /** Reads each side as far as the machine wants it and the other side takes it. */
   #balance(): void {
     if (this.#state === 'parted') return;
-    const server = this.#server;
+    const server = this.#server?.socket;
     if (this.#state === 'open' && this.#mayReadClient && server?.writableNeedDrain !== true) {
       this.#client.resume();
     } else if (this.#state === 'open') this.#client.pause();
@@ -408,7 +403,7 @@ export class Session {
 
   #sayError(error: ClientError): void {
     const isDenied = error.code === 'PROXY_ACCESS_DENIED';
-    const text = accessDeniedText(this.#machine.user, this.#origin?.address ?? '127.0.0.1');
+    const text = accessDeniedText(this.#machine.login.user, this.#origin?.address ?? '127.0.0.1');
     const detail = isDenied ? { detail: text } : {};
     this.#client.write(encodeClientError({ ...error, ...detail }));
   }
@@ -446,7 +441,6 @@ export class Session {
     this.#detach();
     this.#state = 'closing';
     this.#deadlineMs = this.#host.nowMs + lingerMs;
-    this.#confirmation.end();
     this.#client.end();
     this.#client.resume();
     this.#host.settled();
@@ -457,7 +451,6 @@ export class Session {
     if (this.#state === 'closed') return;
     this.#detach();
     this.#state = 'closed';
-    this.#confirmation.end();
     this.#client.destroy();
     this.#host.closed(this);
     this.#host.settled();
@@ -467,12 +460,8 @@ export class Session {
     const server = this.#server;
     if (server === null) return;
     this.#server = null;
-    this.#setInTurn(false);
-    const isLocalReadOnly = this.#binding?.permission?.kind === 'read-only';
-    this.#binding = null;
-    if (isLocalReadOnly) {
-      this.#host.letReadOnlyServerGo(server, this.#machine.connectionId);
-    } else if (this.#machine.phase === 'quit') server.destroySoon();
-    else server.destroy();
+    this.#confirmation.end();
+    const { login, phase } = this.#machine;
+    server.release({ connectionId: login.connectionId, hasQuit: phase === 'quit' });
   }
 }

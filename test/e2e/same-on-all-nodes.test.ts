@@ -1,8 +1,9 @@
-import { createConnection, type RowDataPacket } from 'mysql2/promise';
+import { type ConnectionOptions, createConnection, type RowDataPacket } from 'mysql2/promise';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { connectApp } from '../support/app-connection.ts';
 import { BinraftCluster, type TestNode } from '../support/binraft-cluster.ts';
 import { basePortOf } from '../support/cluster-ports.ts';
+import { until } from '../support/eventually.ts';
 import { connectRoot } from '../support/root-connection.ts';
 import { triedSessionVariables } from '../support/session-variables.ts';
 
@@ -12,7 +13,12 @@ import { triedSessionVariables } from '../support/session-variables.ts';
 
 interface Row {
   readonly name: string;
+  /** After `prepared:` a statement goes by the binary protocol; after `!` it must fail. */
   readonly sql: readonly string[];
+  /** The rows of the last statement. */
+  readonly gives?: readonly (readonly unknown[])[];
+  /** Options of the driver. */
+  readonly login?: ConnectionOptions;
   /** How the last statement is refused; left out when it is carried out. */
   readonly refused?: RegExp;
 }
@@ -31,59 +37,218 @@ const phpMyAdmin = [
   "INSERT INTO dump (v) VALUES ('c')",
 ];
 const keyless = 'CREATE TABLE t (v INT); INSERT INTO t VALUES (3), (1), (2)';
+const invisiblyKeyed = [
+  'SET sql_generate_invisible_primary_key = ON',
+  keyless,
+  'SET sql_generate_invisible_primary_key = OFF',
+];
+const addId = 'ALTER TABLE t ADD id INT AUTO_INCREMENT PRIMARY KEY';
+const numbering = [
+  ['as text', [addId]],
+  ['prepared', [`prepared:${addId}`]],
+  ['among other statements', [`DO 1; /* key */ ${addId}; DO 2`]],
+  ['in a transaction', ['BEGIN', 'SELECT 1 FROM t', addId]],
+] as const;
+const sorted = [1, 2, 3].map((id) => [id, id]);
+const sevenths = 'CREATE TABLE t (a INT, b DECIMAL(30, 20) AS (a / 7) STORED)';
+const hiddenSetting = [
+  "SELECT 'SET div_precision_increment = 20' INTO @sql",
+  'PREPARE s FROM @sql',
+  'EXECUTE s',
+];
+const generatedUnder = [
+  ["time_zone = '+05:00'", 'CAST(ts AS DATETIME)'],
+  ["lc_time_names = 'de_DE'", "DATE_FORMAT(ts, '%M')"],
+  ["sql_mode = 'PAD_CHAR_TO_FULL_LENGTH'", "CONCAT(c, '.')"],
+] as const;
 
 const rows: readonly Row[] = [
-  // Tables without a key.
+  // Keys.
+  ...numbering.map(([name, sql]) => ({
+    name: `rows without a key are numbered in their sort order: ${name}`,
+    sql: [keyless, ...sql, 'SELECT id, v FROM t ORDER BY id'],
+    gives: sorted,
+  })),
   {
-    name: 'rows numbered by a new key',
-    sql: [keyless, 'ALTER TABLE t ADD id INT AUTO_INCREMENT PRIMARY KEY'],
-  },
-  {
-    name: 'rows numbered beside a key',
-    sql: [...days, 'ALTER TABLE days ADD at SERIAL'],
-  },
-  { name: 'a key given later, as phpMyAdmin does', sql: phpMyAdmin },
-  {
-    name: 'an invisible key that is dropped for a column of the same kind',
-    sql: [keyless, 'ALTER TABLE t DROP COLUMN my_row_id, ADD id SERIAL'],
-  },
-  {
-    name: 'rows of a table from before, which has no key at all, numbered',
+    name: 'a syntax error in such a statement leaves the transaction open',
     sql: [
-      'INSERT INTO old.t VALUES (3), (1), (2)',
-      'ALTER TABLE old.t ADD id INT AUTO_INCREMENT PRIMARY KEY',
+      keyless,
+      'BEGIN',
+      'DELETE FROM t WHERE v = 3',
+      '!ALTER TABLE t ADD id SERIAL oops',
+      'ROLLBACK',
+      'SELECT v FROM t',
     ],
-    refused: /no order that all nodes share.*INSERT … SELECT/,
+    gives: [[3], [1], [2]],
   },
   {
-    name: 'such a table given a key of its own columns',
-    sql: ['INSERT INTO old.u VALUES (3), (1), (2)', 'ALTER TABLE old.u ADD PRIMARY KEY (v)'],
+    name: 'such a statement keeps the table locks of its session',
+    sql: [keyless, 'CREATE TABLE u (v INT)', 'LOCK TABLES t WRITE', addId, 'SELECT * FROM u'],
+    refused: /'u' was not locked/,
+  },
+  {
+    name: 'such a statement that fails leaves no lock behind',
+    sql: [
+      keyless,
+      'CREATE TABLE u (v INT)',
+      '!ALTER TABLE t ADD v SERIAL',
+      'SELECT COUNT(*) FROM u',
+    ],
+    gives: [[0]],
+  },
+  {
+    name: 'rows are numbered from a counter that a failed insert has advanced',
+    sql: [
+      'CREATE TABLE t (id INT AUTO_INCREMENT PRIMARY KEY, mail VARCHAR(20) UNIQUE)',
+      ...['a', 'b', 'c'].map((mail) => `INSERT INTO t (mail) VALUES ('${mail}')`),
+      "!INSERT INTO t (mail) VALUES ('a')",
+      'ALTER TABLE t MODIFY id INT NOT NULL, DROP PRIMARY KEY, ADD nid BIGINT AUTO_INCREMENT PRIMARY KEY',
+      'DELETE FROM t WHERE nid = 5',
+      'SELECT nid, mail FROM t ORDER BY nid',
+    ],
+    gives: [
+      [6, 'b'],
+      [7, 'c'],
+    ],
+  },
+  { name: 'rows numbered beside a key', sql: [...days, 'ALTER TABLE days ADD at SERIAL'] },
+  {
+    name: 'a key given later, as phpMyAdmin does',
+    sql: [...phpMyAdmin, 'SELECT id FROM dump ORDER BY id'],
+    gives: [[1], [2], [3]],
+  },
+  {
+    name: 'LAST_INSERT_ID() after an insert into a table without a key',
+    sql: [
+      'CREATE TABLE orders (id INT AUTO_INCREMENT PRIMARY KEY) AUTO_INCREMENT = 500',
+      'CREATE TABLE tags (id INT); INSERT INTO orders VALUES ()',
+      'INSERT INTO tags VALUES (LAST_INSERT_ID())',
+      'INSERT INTO tags VALUES (LAST_INSERT_ID())',
+      'SELECT id FROM tags',
+    ],
+    gives: [[500], [500]],
+  },
+  {
+    name: 'keys are dropped and added in separate statements, prepared or not',
+    sql: [
+      'CREATE TABLE t (id INT PRIMARY KEY, v INT); INSERT INTO t VALUES (7, 1)',
+      'ALTER TABLE t DROP PRIMARY KEY',
+      'prepared:ALTER TABLE t ADD PRIMARY KEY (id)',
+      'prepared:ALTER TABLE t MODIFY id BIGINT NOT NULL AUTO_INCREMENT',
+      'ALTER TABLE t DROP COLUMN id',
+      'DO 1; ALTER TABLE t ADD PRIMARY KEY (v)',
+      'SELECT * FROM t',
+    ],
+    gives: [[1]],
   },
   {
     name: 'a partitioned table without a key',
-    sql: ['CREATE TABLE parts (d INT) PARTITION BY HASH (d) PARTITIONS 2'],
-    refused: /invisible primary key for the partitioned/,
-  },
-  {
-    name: 'a partitioned table with a unique key',
-    sql: ['CREATE TABLE parts (d INT NOT NULL UNIQUE) PARTITION BY HASH (d) PARTITIONS 2'],
+    sql: [
+      'CREATE TABLE t (v INT) PARTITION BY HASH (v) PARTITIONS 2',
+      'INSERT INTO t VALUES (3), (1), (2)',
+      'ALTER TABLE t ADD id INT AUTO_INCREMENT, ADD KEY (id)',
+    ],
   },
   {
     name: 'AUTO_INCREMENT under a key that is not unique',
     sql: ['CREATE TABLE t (id INT AUTO_INCREMENT, KEY (id))'],
-    refused: /Auto-increment column already exists/,
-  },
-  { name: 'AUTO_INCREMENT under a unique key', sql: ['CREATE TABLE t (id SERIAL, v INT)'] },
-  {
-    name: 'a key dropped without another one',
-    sql: ['CREATE TABLE t (id INT PRIMARY KEY)', 'ALTER TABLE t DROP PRIMARY KEY'],
-    refused: /without a PRIMARY KEY/,
   },
   { name: 'CREATE TABLE … SELECT', sql: [...days, 'CREATE TABLE copy SELECT * FROM days'] },
+  // Tables with an invisible key, as version 0.1.0 made them.
+  ...[addId, `prepared:${addId}`, `${addId}; DO 1`].map((sql) => ({
+    name: `a new key replaces the invisible one: ${sql}`,
+    sql: [...invisiblyKeyed, sql, 'SELECT v, id FROM t ORDER BY id'],
+    gives: [
+      [3, 1],
+      [1, 2],
+      [2, 3],
+    ],
+  })),
   {
-    name: 'the invisible key switched off',
-    sql: ['SET sql_generate_invisible_primary_key = OFF'],
-    refused: /another order on each node/,
+    name: 'a key over existing columns replaces the invisible one',
+    sql: [...invisiblyKeyed, 'ALTER TABLE t ADD PRIMARY KEY (v)', 'SELECT my_row_id FROM t'],
+    refused: /Unknown column 'my_row_id'/,
+  },
+  {
+    name: 'the invisible key stays hidden, and stays if the new key fails',
+    sql: [
+      ...invisiblyKeyed,
+      'INSERT INTO t VALUES (1)',
+      '!ALTER TABLE t ADD PRIMARY KEY (v)',
+      'SELECT MAX(my_row_id), @@show_gipk_in_create_table_and_information_schema FROM t',
+    ],
+    gives: [[4, 0]],
+  },
+  {
+    name: 'an invisible key that is dropped for a column of the same kind',
+    sql: [...invisiblyKeyed, 'ALTER TABLE t DROP COLUMN my_row_id, ADD id SERIAL'],
+  },
+  {
+    name: 'an ordinary column called my_row_id is never dropped',
+    sql: [
+      'CREATE TABLE t (my_row_id SERIAL PRIMARY KEY, v INT)',
+      'ALTER TABLE t ADD PRIMARY KEY (v)',
+    ],
+    refused: /Multiple primary key/,
+  },
+  // Text.
+  {
+    name: 'emoji in an ENUM',
+    sql: [
+      "CREATE TABLE t (post INT, vote ENUM('👍', '👎'))",
+      "INSERT INTO t VALUES (1, '👎')",
+      'SELECT vote FROM t',
+    ],
+    gives: [['👎']],
+  },
+  {
+    name: 'a default in latin1',
+    login: { charset: 'latin1' },
+    sql: [
+      "CREATE TABLE t (city VARCHAR(9) DEFAULT 'Köln')",
+      'INSERT INTO t VALUES ()',
+      'SELECT HEX(city) FROM t',
+    ],
+    gives: [['4BC3B66C6E']],
+  },
+  {
+    name: 'a name in a procedure that is also a statement',
+    sql: [
+      'CREATE TABLE dev (id INT, restart INT)',
+      'CREATE PROCEDURE p() SELECT CASE WHEN id > 0 THEN restart ELSE 0 END FROM dev',
+    ],
+  },
+  {
+    name: 'Shift-JIS, chosen at the login',
+    login: { charset: 'sjis_japanese_ci' },
+    sql: ["SELECT HEX('表'), 'step 1; restart the printer'"],
+    gives: [['955C', 'step 1; restart the printer']],
+  },
+  {
+    name: 'Shift-JIS, chosen where only the server sees it, for a client without session tracking',
+    login: { charset: 'latin1', flags: ['-SESSION_TRACK'] },
+    sql: [
+      "SET @c = 'sjis'",
+      'SET character_set_client = @c, character_set_connection = @c',
+      "SELECT HEX('\x95\\'), 'step 1; restart the printer'",
+    ],
+    gives: [['955C', 'step 1; restart the printer']],
+  },
+  {
+    name: 'temporary tables of other engines',
+    sql: [
+      'CREATE PROCEDURE p() BEGIN CREATE TEMPORARY TABLE a (v INT) ENGINE HEAP; END',
+      'CALL p()',
+      "prepared:CREATE TEMPORARY TABLE b (engine INT) ENGINE = 'MyISAM'",
+      'CREATE TEMPORARY TABLE c ENGINE=MEMORY SELECT 1 AS engine',
+      'SELECT COUNT(*) FROM a, b, c',
+    ],
+    gives: [[0]],
+  },
+  {
+    name: 'a permanent table of another engine',
+    sql: ['CREATE TABLE t (v INT) ENGINE = MEMORY'],
+    refused: /MEMORY is disabled/,
   },
   // Settings of a session.
   {
@@ -96,6 +261,29 @@ const rows: readonly Row[] = [
     sql: ['SET div_precision_increment = 12'],
     refused: /CAST\(a AS DECIMAL/,
   },
+  {
+    name: 'div_precision_increment in a hint',
+    sql: [sevenths, 'INSERT /*+ SET_VAR(div_precision_increment = 20) */ INTO t (a) VALUES (1)'],
+    refused: /CAST\(a AS DECIMAL/,
+  },
+  {
+    name: 'such a setting, taken back',
+    sql: [
+      sevenths,
+      ...hiddenSetting,
+      'SET div_precision_increment = DEFAULT',
+      'INSERT INTO t (a) VALUES (1)',
+    ],
+  },
+  ...generatedUnder.map(([setting, column]) => ({
+    name: `a generated column under ${setting}`,
+    sql: [
+      `CREATE TABLE t (ts TIMESTAMP, c CHAR(5), s VARCHAR(40) AS (${column}) STORED, v VARCHAR(40) AS (${column}), KEY (v))`,
+      `SET ${setting}`,
+      "INSERT INTO t (ts, c) VALUES ('2024-05-01 01:00', 'a'), ('2024-05-01 02:00', 'b')",
+      "UPDATE t SET ts = ts + INTERVAL 1 HOUR WHERE c LIKE 'b%'",
+    ],
+  })),
   {
     name: 'block_encryption_mode in a generated column',
     sql: ["CREATE TABLE t (id INT PRIMARY KEY, e BLOB AS (AES_ENCRYPT(id, 'k')) STORED)"],
@@ -130,10 +318,11 @@ const rows: readonly Row[] = [
   {
     name: 'sql_mode ANSI',
     sql: [
-      "SET sql_mode = 'ANSI,TRADITIONAL'",
-      'CREATE TABLE "t" (v CHAR(5)) CHARACTER SET latin1 ROW_FORMAT = COMPACT',
+      `/* app */ SET sql_mode = 'ANSI'; CREATE TABLE "t" (v CHAR(5)) CHARSET latin1 ROW_FORMAT = COMPACT`,
       "INSERT INTO t VALUES ('ä')",
+      "SELECT v, FIND_IN_SET('ANSI', @@sql_mode) > 0 FROM t",
     ],
+    gives: [['ä', 1]],
   },
   {
     name: 'restrict_fk_on_non_standard_key',
@@ -202,6 +391,7 @@ const schemaOf = (at: number): string => `same${at}`;
 
 let cluster: BinraftCluster;
 const errors = new Map<string, string>();
+const results = new Map<string, unknown>();
 /** Of each node, what each schema holds. */
 const contents = new Map<string, ReadonlyMap<string, string>>();
 
@@ -215,11 +405,6 @@ beforeAll(async () => {
     await using root = await connectRoot(cluster.node(leader.node));
     await root.query("CREATE USER dba IDENTIFIED BY 'all'");
     await root.query('GRANT ALL ON *.* TO dba WITH GRANT OPTION');
-    // As in a cluster of an earlier version.
-    await root.query('SET sql_generate_invisible_primary_key = OFF');
-    for (const sql of ['DATABASE old', 'TABLE old.t (v INT)', 'TABLE old.u (v INT)']) {
-      await root.query(`CREATE ${sql}`);
-    }
   }
   await numberCrowd(leader.ports.readWrite);
   // A forwarded session passes the guard of two nodes.
@@ -232,24 +417,48 @@ beforeAll(async () => {
 afterAll(() => cluster?.[Symbol.asyncDispose]());
 
 describe('what the binlog does not carry', () => {
-  test.each(rows.map((row, at) => ({ ...row, at })))('$name', ({ name, refused, at }) => {
+  test.each(rows.map((row, at) => ({ ...row, at })))('$name', ({ name, refused, gives, at }) => {
     const error = errors.get(name) ?? '';
     const [first, ...others] = cluster.nodes.map(({ id }) => contents.get(id)?.get(schemaOf(at)));
 
     if (refused === undefined) expect(error).toBe('');
     else expect(error).toMatch(refused);
+    if (gives !== undefined) expect(results.get(name)).toEqual(gives);
     for (const other of others) expect(other).toBe(first);
   });
 });
 
-test.each([
-  ['tables from before', 'old', 'PRIMARY KEY (`v`)'],
-  ['rows of many writers, numbered by a new key', 'crowd', 'PRIMARY KEY (`id`)'],
-])('%s', (_, schema, definition) => {
-  const [first, ...others] = cluster.nodes.map(({ id }) => contents.get(id)?.get(schema));
+test('rows are numbered alike on all nodes while many sessions insert', () => {
+  const [first, ...others] = cluster.nodes.map(({ id }) => contents.get(id)?.get('crowd'));
 
-  expect(first).toContain(definition);
+  expect(first).toContain('PRIMARY KEY (`id`)');
   for (const other of others) expect(other).toBe(first);
+});
+
+test('no replica had to be repaired for any of this', () => {
+  const events = cluster.nodes.flatMap(({ id }) => cluster.logOf(id));
+  expect(events.filter((event) => /condemn|rebuild/.test(JSON.stringify(event)))).toEqual([]);
+});
+
+test('a grant on an escaped database name gives access, and one on a pattern is refused', async () => {
+  const { node: leader } = await cluster.leader();
+  const port = cluster.nodes.find(({ id }) => id !== leader)?.readWritePort ?? 0;
+  const login = { host: '127.0.0.1', port, password: 'all' };
+  await using dba = await createConnection({ ...login, user: 'dba' });
+  await dba.query("CREATE USER xdev IDENTIFIED BY 'all'");
+  for (const [database, written] of [
+    ['x_dev', 'x\\_dev'],
+    ['100%', '100\\%'],
+  ] as const) {
+    await dba.query(`CREATE DATABASE \`${database}\``);
+    await dba.execute(`GRANT SELECT ON \`${written}\`.* TO xdev`);
+    await (await createConnection({ ...login, user: 'xdev', database })).end();
+    await dba.query(`REVOKE SELECT ON \`${written}\`.* FROM xdev`);
+    await expect(createConnection({ ...login, user: 'xdev', database })).rejects.toMatchObject({
+      errno: 1044,
+    });
+  }
+  await expect(dba.query('GRANT SELECT ON `x%`.* TO xdev')).rejects.toThrow('would have no effect');
 });
 
 test('no session variable is new to us', async () => {
@@ -268,15 +477,22 @@ test('no session variable is new to us', async () => {
 async function numberCrowd(port: number): Promise<void> {
   await using app = await connectApp(cluster, port);
   await app.query('CREATE DATABASE crowd; CREATE TABLE crowd.t (who INT, n INT)');
-  await Promise.all(
-    Array.from({ length: 8 }, async (_, who) => {
-      await using writer = await connectApp(cluster, port);
-      for (let n = 0; n < 20; n += 1) {
-        await writer.query('INSERT INTO crowd.t VALUES (?, ?)', [who, n]);
-      }
-    }),
-  );
-  await app.query('ALTER TABLE crowd.t ADD COLUMN id INT AUTO_INCREMENT PRIMARY KEY');
+  let inserted = 0;
+  let isNumbered = false;
+  const writers = Array.from({ length: 8 }, async (_, who) => {
+    await using writer = await connectApp(cluster, port);
+    for (let n = 0; !isNumbered; n += 1) {
+      await writer.query('INSERT INTO crowd.t (who, n) VALUES (?, ?), (?, ?)', [who, n, who, -n]);
+      inserted += 1;
+    }
+  });
+  await until(() => inserted >= 160, 'the table has rows');
+  await app
+    .query('ALTER TABLE crowd.t ADD COLUMN id INT AUTO_INCREMENT PRIMARY KEY')
+    .finally(() => {
+      isNumbered = true;
+    });
+  await Promise.all(writers);
 }
 
 async function run(row: Row, schema: string, port: number): Promise<void> {
@@ -286,11 +502,17 @@ async function run(row: Row, schema: string, port: number): Promise<void> {
     user: 'dba',
     password: 'all',
     multipleStatements: true,
+    rowsAsArray: true,
+    ...row.login,
   });
   try {
     await session.query(`CREATE DATABASE ${schema}`);
     await session.changeUser({ database: schema });
-    for (const sql of row.sql) await session.query(sql);
+    for (const sql of row.sql) {
+      if (sql.startsWith('!')) await expect(session.query(sql.slice(1))).rejects.toThrow();
+      else if (sql.startsWith('prepared:')) await session.execute(sql.slice('prepared:'.length));
+      else results.set(row.name, (await session.query(sql))[0]);
+    }
   } catch (thrown) {
     errors.set(row.name, String(thrown));
   } finally {
@@ -305,7 +527,7 @@ async function contentsOf(node: TestNode): Promise<ReadonlyMap<string, string>> 
   await root.query('SET group_concat_max_len = 1000000');
   const [tables] = await root.query<RowDataPacket[]>(
     `SELECT table_schema AS \`schema\`, table_name AS name, GROUP_CONCAT(CONCAT('\`', column_name, '\`') ORDER BY ordinal_position) AS columns
-     FROM information_schema.columns WHERE table_schema IN ('old', 'crowd') OR table_schema LIKE 'same%' GROUP BY 1, 2 ORDER BY 1, 2`,
+     FROM information_schema.columns WHERE table_schema = 'crowd' OR table_schema LIKE 'same%' GROUP BY 1, 2 ORDER BY 1, 2`,
   );
   const found = new Map<string, string>();
   for (const { schema, name, columns } of tables) {

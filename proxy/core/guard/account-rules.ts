@@ -34,7 +34,9 @@ export function accountRefusal(statement: Statement): Refusal | null {
 /** What is defined as an account of the nodes runs with all their privileges. */
 export function definerRefusal(statement: Statement): Refusal | null {
   const definer = statement.find(0, 'definer') + 2;
-  return isReserved(statement, definer) ? refusal(statement.name(definer)) : null;
+  return definer < statement.kindAt && isReserved(statement, definer)
+    ? refusal(statement.name(definer))
+    : null;
 }
 
 function isReserved(statement: Statement, at: number): boolean {

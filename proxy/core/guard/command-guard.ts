@@ -1,32 +1,25 @@
-import { ByteReader, BytesError, concatBytes, utf8 } from '../../../base/bytes.ts';
-import {
-  Capability,
-  CommandCode,
-  wireHeaderBytes,
-} from '../../../mysql-bridge/protocol/constants.ts';
-import { isErr, readErr, writeErr } from '../../../mysql-bridge/protocol/err-packet.ts';
+import { ByteReader, BytesError, concatBytes, fromLatin1, latin1 } from '../../../base/bytes.ts';
+import { Capability, CommandCode } from '../../../mysql-bridge/protocol/constants.ts';
 import { encodePacket } from '../../../mysql-bridge/protocol/packet-writer.ts';
 import { skipQueryAttributes } from '../../../mysql-bridge/protocol/query-attributes.ts';
 import type { ClientErrorCode } from '../client-error.ts';
+import type { LoginFacts } from '../login/login-machine.ts';
+import type { Script } from '../own-statements.ts';
 import { RunningStatement } from '../running-statement.ts';
-import type { SessionEffect } from '../session-types.ts';
-import type { Suspects } from '../suspects.ts';
+import type { SessionEffect, SessionMachineOptions } from '../session-types.ts';
 import { type CommandRule, judgeCommand } from '../wire/command-table.ts';
+import type { StateChange } from '../wire/state-report.ts';
 import type { Run } from '../wire/wire-cutter.ts';
-import { withoutAnsi } from './ansi-mode.ts';
-import { KeyChange, mayBeWritten } from './key-change.ts';
+import { CommandPlans } from './command-plans.ts';
 import type { Refusal } from './refusal.ts';
-import { beginsWithSet } from './sql-lexer.ts';
-import type { GuardContext } from './statement.ts';
+import { ReportedSettings } from './reported-settings.ts';
+import { dialectOf } from './setting-rules.ts';
 import { StatementGuard } from './statement-guard.ts';
 
-/**
- * As much of a command with a statement is kept back until it is judged, if it is not there as a
- * whole.
- */
+/** This much of a command with a statement is kept back until it is judged. */
 export const statementHeadBytesMax: number = 16 * 1024;
 
-/** What a client is told; `detail` in place of what the table of errors says of the code. */
+/** What a client is told; `detail` replaces the text that the table of errors has for the code. */
 export interface ToldError {
   readonly code: ClientErrorCode;
   readonly detail?: string;
@@ -36,46 +29,66 @@ export interface ToldError {
 const leftOutText =
   'binraft left a statement of this dump out: system tables and accounts of nodes stay as they are (docs/developing/sql.md)';
 
-/** Longer statements are sent as they are. */
-const writtenBytesMax = 16 * 1024;
-
 /** Whether a command with this first byte carries a statement. */
 export function hasText(code: number): boolean {
   return code === CommandCode.query || code === CommandCode.stmtPrepare;
 }
 
-/** The statement guard as the commands of a session pass it. */
+/** Applies the statement guard to the commands of a session. */
 export class CommandGuard {
+  readonly #options: SessionMachineOptions;
   readonly #statements: StatementGuard;
   readonly #running: RunningStatement;
+  readonly #reported: ReportedSettings;
+  readonly #plans: CommandPlans;
   #capabilities = 0;
+  /** The server's default, to which COM_RESET_CONNECTION returns. */
+  #serverCollation = 0;
+  #code = -1;
   /** A text is on its way whose end has not been seen. */
   #isReading = false;
   #mayLeaveOut = false;
-  /** Sent in place of the text at hand, one character for each byte. */
-  #written: string | null = null;
-  #keyChange: KeyChange | null = null;
 
-  constructor(
-    options: Pick<GuardContext, 'access' | 'reservedUsers'> & { readonly suspects: Suspects },
-  ) {
+  constructor(options: SessionMachineOptions) {
+    const { access, reservedUsers, serverSettings } = options;
+    this.#options = options;
     this.#running = new RunningStatement(options.suspects);
-    this.#statements = new StatementGuard(options);
+    this.#statements = new StatementGuard({ access, reservedUsers, serverSettings });
+    this.#reported = new ReportedSettings(serverSettings);
+    this.#plans = new CommandPlans(this.#statements);
   }
 
-  /** `capabilities`: those that both sides have. */
-  loggedIn(login: { readonly schema: string | null; readonly capabilities: number }): void {
+  /** A login or a change of user has begun. */
+  logIn(login: LoginFacts): void {
     this.#capabilities = login.capabilities;
-    this.#statements.chooseSchema(login.schema ?? '');
+    this.#serverCollation = login.serverCollation;
+    this.#restart(login.collation);
+    this.#statements.learn({ serverVersion: login.serverVersion });
+    this.#statements.chooseSchema(login.schema);
   }
 
-  changedUser(schema: string): void {
-    this.#statements.forgetVariables();
-    this.#statements.chooseSchema(schema);
+  /** The server has reported a change of the session. */
+  report(change: StateChange): void {
+    if (change.kind === 'schema') this.#statements.learn({ schema: change.name.toLowerCase() });
+    else {
+      this.#statements.learn(dialectOf(change.name, change.value));
+      this.#reported.report(change.name, change.value);
+    }
   }
 
-  answered(hasFailed: boolean): readonly SessionEffect[] {
-    this.#statements.answered(hasFailed);
+  /** The next bytes of the response to the client's command. */
+  answer(bytes: Uint8Array): void {
+    this.#running.answered(bytes);
+  }
+
+  answered(response: {
+    readonly hasFailed: boolean;
+    readonly preparedId: number;
+  }): readonly SessionEffect[] {
+    const isPrepared = this.#code === CommandCode.stmtPrepare;
+    this.#statements.answered(response.hasFailed || isPrepared);
+    if (isPrepared && !response.hasFailed) this.#plans.prepared(response.preparedId);
+    this.#code = -1;
     return this.#running.end();
   }
 
@@ -84,45 +97,47 @@ export class CommandGuard {
     return this.#running.cut();
   }
 
-  /** How a command is answered, or why it does not pass, by as much of it as is here. */
+  /** How a command is answered, or why it does not pass, judged by as much of it as is here. */
   begin(run: Run, options: { readonly hasEscapes: boolean }): CommandRule | ToldError {
     const verdict = this.#judge(run, options);
-    if ('code' in verdict && this.#written === null) return verdict;
-    const refusal = this.#running.begin(run, { text: this.textOf(run), ...options });
-    if (refusal !== null) this.#written = null;
-    return refusal ?? verdict;
+    if ('code' in verdict) return verdict;
+    return this.#running.begin(run, { text: this.textOf(run), ...options }) ?? verdict;
   }
 
-  #judge(run: Run, options: { readonly hasEscapes: boolean }): CommandRule | ToldError {
+  #judge(run: Run, { hasEscapes }: { readonly hasEscapes: boolean }): CommandRule | ToldError {
     const verdict = judgeCommand(run.code);
+    this.#code = run.code;
     this.#mayLeaveOut = false;
-    this.#written = null;
-    this.#keyChange = null;
     this.#isReading = hasText(run.code) && !run.isLast;
     if (typeof verdict === 'string') return { code: verdict };
-    const payload = run.bytes.subarray(run.headerBytes);
     if (run.code === CommandCode.initDb) {
-      this.#statements.chooseSchema(String.fromCharCode(...payload.subarray(1, 256)));
+      const nameAt = run.headerBytes + 1;
+      this.#statements.chooseSchema(fromLatin1(run.bytes.subarray(nameAt, nameAt + 255)));
     }
-    if (run.code === CommandCode.resetConnection) this.#statements.forgetVariables();
-    if (!hasText(run.code)) return verdict;
-    const text = payload.subarray(this.#textOffset(payload));
-    if (run.code === CommandCode.query && run.isLast) this.#write(text);
-    const refusal = this.#statements.begin(this.#written === null ? text : bytesOf(this.#written), {
-      isWhole: run.isLast,
-      hasEscapes: options.hasEscapes,
-    });
-    // Nothing is wrong with one that is written anew: it goes the way on which another command
-    // takes its place.
-    if (refusal === null) return this.#written === null ? verdict : { code: 'PROXY_NOT_EXECUTED' };
-    this.#written = null;
+    if (run.code === CommandCode.resetConnection) this.#restart(this.#serverCollation);
+    const text = this.textOf(run);
+    const refusal =
+      this.#reportedRefusal(run, text) ??
+      (text && this.#statements.begin(text, { isWhole: run.isLast, hasEscapes }));
+    if (refusal === null) return verdict;
     this.#mayLeaveOut = run.code === CommandCode.query && this.#statements.mayLeaveOut(refusal);
     return toldOf(refusal);
   }
 
-  /**
-   * The same of more of it. The server does not have the command whole yet, and has done nothing.
-   */
+  #reportedRefusal(run: Run, text: Uint8Array | null): Refusal | null {
+    const isStatement = text !== null || run.code === CommandCode.stmtExecute;
+    if (!this.#reported.isAnyChanged || !isStatement) return null;
+    const sql = fromLatin1(text?.subarray(0, statementHeadBytesMax) ?? new Uint8Array());
+    return this.#reported.refusal(this.#statements.parse(sql));
+  }
+
+  #restart(collation: number): void {
+    this.#statements.restart(collation);
+    this.#reported.clear();
+    this.#plans.clear();
+  }
+
+  /** Judges more of the same command. The server does not have all of it, and has done nothing. */
   goOn(run: Run): ToldError | null {
     if (!this.#isReading || run.isFirst) return null;
     this.#isReading = !run.isLast;
@@ -132,55 +147,38 @@ export class CommandGuard {
   }
 
   /**
-   * A whole packet for the server in place of the refused command that ends with this run: it
-   * answers with a warning. Null when the client must be told an error.
+   * What the session runs for a command that has just passed; null to send the command as it is.
+   * Only the primary's node does this, or a forwarded command would be rewritten twice.
+   */
+  scriptFor(run: Run, inTransaction: boolean): Script | null {
+    if (!run.isLast || this.#options.isOnPrimary?.() !== true) return null;
+    return this.#plans.scriptFor(run, this.textOf(run), inTransaction);
+  }
+
+  /**
+   * A packet for the server in place of the refused command that ends with this run; the server
+   * answers it with a warning. Null when the client must be told the error.
    */
   replacement(run: Run): Uint8Array | null {
-    if (this.#written !== null) return this.#query(bytesOf(this.#written));
     // A command of several wire packets would have to be answered by a later number than the
     // server's.
     if (!this.#mayLeaveOut || run.sequence > 0) return null;
-    return this.#query(utf8(`SIGNAL SQLSTATE '01000' SET MESSAGE_TEXT = '${leftOutText}'`));
+    return this.query(`SIGNAL SQLSTATE '01000' SET MESSAGE_TEXT = '${leftOutText}'`);
   }
 
-  /**
-   * The answer as the client is to have it. Null when it was an error about a key that the
-   * statement changes, and another form of the statement is sent: the server has done nothing yet
-   * and the client has heard nothing, so it is the same turn still.
-   */
-  answer(received: Uint8Array, effects: SessionEffect[]): Uint8Array | null {
-    this.#running.answered(received);
-    const change = this.#keyChange;
-    if (change === null || !isWholeErr(received)) return received;
-    const next = change.afterError(readErr(received.subarray(wireHeaderBytes)).number, received);
-    switch (next?.kind) {
-      case 'send':
-        effects.push({ kind: 'to-server', bytes: this.#query(bytesOf(next.sql)) });
-        return null;
-      case 'tell':
-        return next.error;
-      case 'explain':
-        return explained(next.text);
-      default:
-        return received;
-    }
-  }
-
-  #query(sql: Uint8Array): Uint8Array {
+  /** A COM_QUERY for this session. `sql` has one character for each byte. */
+  query(sql: string): Uint8Array {
     const hasAttributes = (this.#capabilities & Capability.queryAttributes) !== 0;
     const head = [CommandCode.query, ...(hasAttributes ? [0, 1] : [])];
-    return encodePacket(concatBytes([new Uint8Array(head), sql]), 0);
+    return encodePacket(concatBytes([new Uint8Array(head), latin1(sql)]), 0);
   }
 
-  /**
-   * Statements that MySQL would carry out differently on each node, as they are the same on all.
-   */
-  #write(text: Uint8Array): void {
-    if (text.length > writtenBytesMax || !isOpening(text)) return;
-    const sql = fromBytes(text);
-    this.#keyChange = KeyChange.of(sql);
-    const written = this.#keyChange?.sql ?? withoutAnsi(sql) ?? sql;
-    if (written !== sql) this.#written = written;
+  /** The client's command with another text. An execution of a prepared text becomes a query. */
+  withText(run: Run, sql: string): Uint8Array {
+    if (!hasText(run.code)) return this.query(sql);
+    const payload = run.bytes.subarray(run.headerBytes);
+    const head = payload.subarray(0, this.#textOffset(payload));
+    return encodePacket(concatBytes([head, latin1(sql)]), 0);
   }
 
   /** The SQL in as much of a command as is here; null when it carries none. */
@@ -189,7 +187,7 @@ export class CommandGuard {
     return hasText(run.code) ? payload.subarray(this.#textOffset(payload)) : null;
   }
 
-  /** Behind the end when attributes in front of the text fill all that is there. */
+  /** Past the end when attributes in front of the text fill all that is there. */
   #textOffset(payload: Uint8Array): number {
     const hasAttributes = (this.#capabilities & Capability.queryAttributes) !== 0;
     if (payload[0] !== CommandCode.query || !hasAttributes) return 1;
@@ -202,30 +200,6 @@ export class CommandGuard {
       throw thrown;
     }
   }
-}
-
-/** Most commands are told by their first letters. */
-function isOpening(text: Uint8Array): boolean {
-  const first = String.fromCharCode(text.find((byte) => byte > 0x20) ?? 0);
-  return ('#-/Aa'.includes(first) || beginsWithSet(text)) && mayBeWritten(fromBytes(text));
-}
-
-function isWholeErr(packet: Uint8Array): boolean {
-  const [low = 0, middle = 0, high = 0] = packet;
-  const length = low + middle * 0x100 + high * 0x10000;
-  return packet.length === wireHeaderBytes + length && isErr(packet.subarray(wireHeaderBytes));
-}
-
-function fromBytes(bytes: Uint8Array): string {
-  return String.fromCharCode(...bytes);
-}
-
-function bytesOf(text: string): Uint8Array {
-  return Uint8Array.from(text, (character) => character.charCodeAt(0));
-}
-
-function explained(message: string): Uint8Array {
-  return encodePacket(writeErr({ number: 1235, sqlState: '42000', message }), 1);
 }
 
 function toldOf({ code, text }: Refusal): ToldError {

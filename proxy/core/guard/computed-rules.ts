@@ -1,7 +1,5 @@
-import { numbersRowsByChance } from './key-change.ts';
 import { type Refusal, refuse } from './refusal.ts';
 import type { Statement } from './statement.ts';
-import { kindOf } from './table-rules.ts';
 
 /** Of the session that runs the statement, which is another one on each node. */
 const ofTheSession: ReadonlySet<string> = new Set([
@@ -14,11 +12,12 @@ const ofTheMode: ReadonlySet<string> = new Set(['aes_encrypt', 'aes_decrypt']);
 
 /** What each node would compute, or look for in its file system, by its own. */
 export function computedRefusal(statement: Statement): Refusal | null {
-  const kind = statement.word(kindOf(statement));
-  if (statement.find(0, 'datafile') < statement.tokens.length) return datafileRefusal(statement);
+  const { kind } = statement;
+  if (kind === 'tablespace') return datafileRefusal(statement);
   if (kind !== 'table' && kind !== 'index') return null;
   const called = statement.tokens.filter((token, at) => {
-    return token.kind === 'word' && statement.mark(at + 1) === '(';
+    const isName = /^(?:exists|index|key|on|references|table|unique)$/.test(statement.word(at - 1));
+    return token.kind === 'word' && statement.mark(at + 1) === '(' && !isName;
   });
   const name = called.find(({ text }) => ofTheMode.has(text))?.text;
   // Of CREATE TABLE … SELECT the rows are sent.
@@ -27,13 +26,6 @@ export function computedRefusal(statement: Statement): Refusal | null {
       what: `${name.toUpperCase()}() in the definition of a table`,
       reason: 'other nodes would compute it by their own block_encryption_mode',
       instead: 'write its value into an ordinary column',
-    });
-  }
-  if (statement.word(0) === 'alter' && numbersRowsByChance(statement.tokens)) {
-    return refuse('PROXY_NOT_REPLICATED', {
-      what: 'ALTER TABLE that numbers rows, prepared or among other statements',
-      reason: 'it cannot be seen whether they have an order that all nodes share',
-      instead: 'send it by itself, as plain text',
     });
   }
   const own = called.find(({ text }) => ofTheSession.has(text))?.text;
@@ -48,11 +40,16 @@ export function computedRefusal(statement: Statement): Refusal | null {
 }
 
 function directoryRefusal(statement: Statement): Refusal | null {
-  const at = statement.find(0, 'directory');
-  if (!/^(?:data|index)$/.test(statement.word(at - 1))) return null;
+  const hasPath = statement.tokens.some((_, at) => {
+    const pathAt = statement.mark(at + 2) === '=' ? at + 3 : at + 2;
+    const isOption =
+      /^(?:data|index)$/.test(statement.word(at)) && statement.word(at + 1) === 'directory';
+    return isOption && statement.name(pathAt).includes('/');
+  });
+  if (!hasPath) return null;
   return refuse('PROXY_NOT_REPLICATED', {
     what: 'DATA DIRECTORY',
-    reason: 'each node keeps its files in a folder of its own',
+    reason: 'each node keeps its files in a directory of its own',
     instead: 'leave it out',
   });
 }
@@ -62,7 +59,7 @@ function datafileRefusal(statement: Statement): Refusal | null {
   if (!/[/\\]/.test(path)) return null;
   return refuse('PROXY_NOT_REPLICATED', {
     what: 'ADD DATAFILE with a path',
-    reason: 'each node keeps its files in a folder of its own',
+    reason: 'each node keeps its files in a directory of its own',
     instead: "give the bare name of the file, as in 'shop.ibd'",
   });
 }

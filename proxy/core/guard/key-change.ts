@@ -1,132 +1,65 @@
-import { type SqlToken, tokensOf } from './sql-lexer.ts';
+import type { Statement } from './statement.ts';
 
-// A table without a key has an invisible one, `my_row_id`, from the start. Who gives it a key later
-// means that one to go: on a server where there was none, ALTER TABLE … ADD PRIMARY KEY just works.
-// And whoever has rows numbered needs them in an order that is the same on all nodes: that of a
-// key. Which of this is so, only the server knows. So the statement is sent in a form that fails
-// unless it holds.
-
-/** MySQL's numbers of errors. */
-const multiplePrimaryKeys = 1068;
-const secondAutoColumn = 1075;
-const nothingToDrop = 1091;
-const noSuchKey = 1176;
-const keyStaysVisible = 3522;
-
-/**
- * Fails always: with one error where there is a primary key, and with another where there is none.
- */
-const askForKey = 'ALTER INDEX `PRIMARY` VISIBLE, ';
-const insteadOfInvisible = 'DROP COLUMN my_row_id, ';
-const name = '(?:`(?:[^`]|``)+`|"[^"]+"|[\\w$\\x80-\\xff]+)';
-/** Blanks and comments, as many tools put one in front of each statement. */
-const lead = '(?:\\s|/\\*(?![!+])(?:[^*]|\\*(?!/))*\\*/|(?:--(?=\\s)|#)[^\\n]*\\n)*';
-const form = new RegExp(
-  `^(${lead}ALTER\\s+TABLE\\s+${name}(?:\\s*\\.\\s*${name})?\\s+)([\\s\\S]+)$`,
-  'i',
-);
-
-export const unorderedRowsText =
-  'its rows have no order that all nodes share, so each would number them differently; create a new table with that column, copy the rows with INSERT … SELECT, and rename it (docs/concepts/replica-consistency.md)';
-
-const opening = new RegExp(`^${lead}(?:ALTER|SET)\\b`, 'i');
-
-/** Whether a text may be one that is put into other words. */
-export function mayBeWritten(beginning: string): boolean {
-  return opening.test(beginning);
+/** What an `ALTER TABLE` says about keys. `key-script.ts` asks the server for the rest. */
+export interface KeyChange {
+  /** Which tokens of the statement make up the name of the table. */
+  readonly nameAt: readonly number[];
+  /** It makes a column AUTO_INCREMENT, which numbers the rows of the table. */
+  readonly numbersRows: boolean;
+  /** That column in lower case, if MODIFY or CHANGE names it; null for a column that is added. */
+  readonly numberedColumn: string | null;
+  /** It says by itself what becomes of a generated invisible primary key. */
+  readonly namesOldKey: boolean;
+  /** It adds a foreign key, which LOCK TABLES on this table alone would make fail. */
+  readonly hasReferences: boolean;
 }
 
-/**
- * An `ALTER TABLE` that numbers rows, and does not itself say by which key. Behind
- * `KeyChange.sql` there is none.
- */
-export function numbersRowsByChance(tokens: readonly SqlToken[]): boolean {
+/** The column of MySQL's generated invisible primary key. */
+export const invisibleKey = 'my_row_id';
+
+const notColumns =
+  /^(?:check|constraint|foreign|fulltext|index|key|partition|primary|spatial|unique)$/;
+
+/** Null unless the statement is an `ALTER TABLE` that adds a primary key or numbers rows. */
+export function keyChangeOf(statement: Statement): KeyChange | null {
+  if (statement.word(0) !== 'alter' || statement.word(1) !== 'table') return null;
+  const { tokens } = statement;
   const has = (word: string, next: string): boolean =>
-    tokens.some(({ text }, at) => text === word && tokens[at + 1]?.text.toLowerCase() === next);
-  const isSaid = has('index', 'primary') || has('drop', 'primary');
-  const namesKey = tokens.some(({ text }) => text.toLowerCase() === 'my_row_id');
-  return !isSaid && !namesKey && tokens.some((_, at) => isNumberingAt(tokens, at));
+    tokens.some((_, at) => statement.word(at) === word && statement.name(at + 1) === next);
+  // A node of version 0.1.0 forwards the statement with this clause, so that it always fails.
+  if (has('index', 'primary')) return null;
+  const changesAt = statement.behindName(2);
+  const clauses = statement.listed({ from: changesAt, to: tokens.length });
+  const numbering = clauses.find((from, index) =>
+    isNumbering(statement, from, clauses[index + 1] ?? tokens.length),
+  );
+  if (numbering === undefined && !has('primary', 'key')) return null;
+  const isAdded = numbering === undefined || statement.word(numbering) === 'add';
+  return {
+    nameAt: changesAt === 3 ? [2] : [2, 4],
+    numbersRows: numbering !== undefined,
+    numberedColumn: isAdded ? null : statement.name(statement.behind(numbering + 1, 'column')),
+    namesOldKey:
+      has('drop', 'primary') || tokens.some((_, at) => statement.name(at) === invisibleKey),
+    hasReferences: tokens.some((_, at) => statement.word(at) === 'references'),
+  };
 }
 
-/** What to do about an error of the server. */
-export type AfterError =
-  | { readonly kind: 'send'; readonly sql: string }
-  /** The client is told this error in its place. */
-  | { readonly kind: 'tell'; readonly error: Uint8Array }
-  | { readonly kind: 'explain'; readonly text: string };
-
-/**
- * One `ALTER TABLE` that gives a table a key, or numbers its rows. Texts have one character for
- * each byte.
- */
-export class KeyChange {
-  /** What is sent first. */
-  readonly sql: string;
-  readonly #asWritten: string;
-  readonly #withoutInvisible: string;
-  #hasAsked = false;
-  #firstError: Uint8Array | null = null;
-
-  private constructor(forms: {
-    readonly first: string;
-    readonly asWritten: string;
-    readonly withoutInvisible: string;
-  }) {
-    this.sql = forms.first;
-    this.#asWritten = forms.asWritten;
-    this.#withoutInvisible = forms.withoutInvisible;
+/** Whether the clause between two places defines a column as AUTO_INCREMENT or SERIAL. */
+function isNumbering(statement: Statement, from: number, to: number): boolean {
+  const verb = statement.word(from);
+  const columnAt = statement.behind(from + 1, 'column');
+  if (!/^(?:add|modify|change)$/.test(verb) || notColumns.test(statement.word(columnAt)))
+    return false;
+  const isList = statement.mark(columnAt) === '(';
+  const typesAt = isList
+    ? statement.listed({ from: columnAt + 1, to }).map((at) => at + 1)
+    : [columnAt + (verb === 'change' ? 2 : 1)];
+  if (typesAt.some((at) => statement.word(at) === 'serial')) return true;
+  for (let at = typesAt[0] ?? to; at < to; at += 1) {
+    const word = statement.word(at);
+    if (word === 'serial' && statement.word(at + 1) === 'default') return true;
+    if (word === 'auto_increment' && statement.word(at - 1) !== 'after') return true;
   }
-
-  /**
-   * Null for any other statement, and for one that says what is to become of the key that is there.
-   */
-  static of(sql: string): KeyChange | null {
-    const [, head, changes] = form.exec(sql) ?? [];
-    if (head === undefined || changes === undefined) return null;
-    const tokens = tokensOf(changes);
-    const words = tokens.map(({ kind, text }) => (kind === 'mark' ? text : text.toLowerCase()));
-    const isOne = !words.slice(0, -1).includes(';');
-    // Also what another node has written so already: a forwarded session passes the guard of both.
-    const saysKey = words.some(
-      (word, at) => /^(?:drop|index)$/.test(word) && words[at + 1] === 'primary',
-    );
-    if (!isOne || saysKey || words.includes('my_row_id')) return null;
-    const isNumbering = tokens.some((_, at) => isNumberingAt(tokens, at));
-    const isKeying = words.some((word, at) => word === 'primary' && words[at + 1] === 'key');
-    if (!isNumbering && !isKeying) return null;
-    return new KeyChange({
-      first: isNumbering ? head + askForKey + changes : sql,
-      asWritten: sql,
-      withoutInvisible: head + insteadOfInvisible + changes,
-    });
-  }
-
-  /** Null when the client is told the error as it is. */
-  afterError(number: number, error: Uint8Array): AfterError | null {
-    if (this.#firstError !== null) {
-      // It was another key that stood in the way.
-      return number === nothingToDrop ? { kind: 'tell', error: this.#firstError } : null;
-    }
-    if (number === keyStaysVisible) {
-      if (this.#hasAsked) return null;
-      this.#hasAsked = true;
-      return { kind: 'send', sql: this.#asWritten };
-    }
-    if (number === noSuchKey) return { kind: 'explain', text: unorderedRowsText };
-    if (number !== multiplePrimaryKeys && number !== secondAutoColumn) return null;
-    this.#firstError = error;
-    return { kind: 'send', sql: this.#withoutInvisible };
-  }
-}
-
-/** `AUTO_INCREMENT` of a column, not the next number of a table; or the type that has it in it. */
-function isNumberingAt(tokens: readonly SqlToken[], at: number): boolean {
-  const token = tokens[at];
-  if (token?.kind !== 'word') return false;
-  const next = tokens[at + 1]?.text ?? '';
-  if (token.text === 'auto_increment') return next !== '=' && !/^\d/.test(next);
-  const column = tokens[at - 1];
-  const isNamed =
-    column !== undefined && !/^(?:add|column|after|key|index|,|\()$/.test(column.text);
-  return token.text === 'serial' && isNamed;
+  return false;
 }

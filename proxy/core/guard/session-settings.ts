@@ -1,61 +1,80 @@
 /**
- * A variable that a session may not set as it likes: it changes what a statement does to tables,
- * and the binlog does not carry it, so other nodes would do something else. Those it does carry
- * (`sql_mode`, `time_zone`, character sets, …) are no rows here.
- *
- * To add one, write a row below: `name` as SHOW VARIABLES has it, in lower case; `allowed` the
- * values that do no harm, in lower case and without quotes (DEFAULT always is one: it is what all
- * servers are configured with); `reason` and `instead` are told to whoever sets it, as in "SET
- * default_week_format is refused: REASON; INSTEAD".
- * `test/proxy/core/guard/statement-guard.test.ts` checks the rows; docs/developing/sql.md lists
- * them for users.
+ * A variable that a session may not change: it affects what a statement does to tables, and the
+ * binlog does not carry it, so the replicas would do something else. The variables that the binlog
+ * does carry (`sql_mode`, `time_zone`, character sets and others) are not listed here.
  */
 export interface SessionSetting {
+  /** As SHOW VARIABLES has it. */
   readonly name: string;
-  readonly allowed: readonly string[];
+  /** The value on all servers, unless `mysql.options` has another. Lower case, without quotes. */
+  readonly standard: string;
+  /** The two parts of "SET name is refused: REASON; INSTEAD". */
   readonly reason: string;
   readonly instead: string;
 }
 
-const on: readonly string[] = ['1', 'on', 'true'];
-
 export const sessionSettings: readonly SessionSetting[] = [
   {
     name: 'sql_log_bin',
-    allowed: on,
+    standard: 'on',
     reason: 'what is written without a binlog would be on one node alone',
     instead:
       'leave that line out; a dump made with mysqldump --set-gtid-purged=OFF does not have it',
   },
   {
     name: 'gtid_next',
-    allowed: ['automatic'],
+    standard: 'automatic',
     reason: 'the cluster numbers transactions by itself',
     instead: 'leave that line out; mysqlbinlog does with --skip-gtids',
   },
   {
     name: 'default_week_format',
-    allowed: ['0'],
-    reason: 'other nodes would compute WEEK() in generated columns and defaults by their own',
+    standard: '0',
+    reason:
+      'other nodes would compute WEEK() in generated columns and defaults with their own setting',
     instead: 'name the mode in the call, as in WEEK(day, 3)',
   },
   {
     name: 'innodb_ft_enable_stopword',
-    allowed: on,
+    standard: 'on',
     reason: 'other nodes would fill a FULLTEXT index with other words',
-    instead: 'set it under mysql.options in the node.yaml of every node, and restart them in turn',
+    instead: 'set it under mysql.options in the node.yaml of every node, and do a rolling restart',
   },
   {
     name: 'innodb_ft_user_stopword_table',
-    allowed: ['', 'null'],
+    standard: '',
     reason: 'other nodes would fill a FULLTEXT index with other words',
     instead:
-      'set innodb_ft_server_stopword_table under mysql.options in the node.yaml of every node, and restart them in turn',
+      'set innodb_ft_server_stopword_table under mysql.options in the node.yaml of every node, and do a rolling restart',
   },
   {
     name: 'div_precision_increment',
-    allowed: ['4'],
-    reason: 'other nodes would compute divisions in generated columns by their own',
+    standard: '4',
+    reason: 'other nodes would compute divisions in generated columns with their own setting',
     instead: 'give the dividend more places, as in CAST(a AS DECIMAL(30, 10)) / b',
   },
 ];
+
+const synonyms: ReadonlyMap<string, string> = new Map([
+  ['1', 'on'],
+  ['true', 'on'],
+  ['0', 'off'],
+  ['false', 'off'],
+  ['null', ''],
+]);
+
+export function restrictedSetting(name: string): SessionSetting | undefined {
+  return sessionSettings.find((setting) => setting.name === name);
+}
+
+/** Whether `value` is the one that all servers have. */
+export function isHarmless(
+  { name, standard }: SessionSetting,
+  value: string,
+  serverSettings: Readonly<Record<string, string>> = {},
+): boolean {
+  const [given, wanted] = [value, serverSettings[name] ?? standard]
+    .map((text) => text.toLowerCase())
+    .map((text) => synonyms.get(text) ?? text);
+  return given === 'default' || given === wanted;
+}

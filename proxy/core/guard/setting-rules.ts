@@ -1,6 +1,8 @@
+import { doubleByteSetOf } from './character-sets.ts';
 import { type Refusal, refuse } from './refusal.ts';
-import { type SessionSetting, sessionSettings } from './session-settings.ts';
-import type { Statement } from './statement.ts';
+import { isHarmless, restrictedSetting } from './session-settings.ts';
+import type { SqlDialect } from './sql-lexer.ts';
+import type { GuardContext, Statement } from './statement.ts';
 
 const globalScopes: ReadonlySet<string> = new Set(['global', 'persist', 'persist_only']);
 const sessionScopes: ReadonlySet<string> = new Set(['session', 'local']);
@@ -14,7 +16,6 @@ const heldEverywhere: ReadonlyMap<string, readonly string[]> = new Map([
   ['local_infile', ['1', 'on', 'true']],
   ['log_bin_trust_function_creators', ['1', 'on', 'true']],
 ]);
-const restrictedInSessions = new Map(sessionSettings.map((setting) => [setting.name, setting]));
 
 /**
  * What mysqldump keeps in variables of the session at the head of a file; the last line of it gives
@@ -29,6 +30,10 @@ const keptByDumps: ReadonlySet<string> = new Set([
 ]);
 /** Set by mysqldump for the sake of the tables of statistics, which are left out. */
 const setByDumps = 'innodb_stats_auto_recalc';
+
+const setVar = /set_var\s*\(\s*[`"]?(\w+)[`"]?\s*=\s*['"]?([^\s'")]*)/g;
+
+type Settings = Pick<GuardContext, 'serverSettings'>;
 
 interface Assignment {
   /** Empty for a variable of the session. */
@@ -45,7 +50,9 @@ interface Assignment {
 export function settingRefusal(statement: Statement): Refusal | null {
   for (const assignment of assignmentsOf(statement)) {
     const refusal =
-      assignment.globalScope === '' ? refusedInSession(assignment) : refusedGlobally(assignment);
+      assignment.globalScope === ''
+        ? refusedInSession(assignment, statement.context)
+        : refusedGlobally(assignment);
     if (refusal !== null) return refusal;
   }
   return null;
@@ -59,14 +66,50 @@ export function dumpEdge(statement: Statement): 'begins' | 'ends' | null {
   return isLast ? 'ends' : null;
 }
 
-function refusedInSession({ name, value }: Assignment): Refusal | null {
-  const setting = restrictedInSessions.get(name);
-  if (setting === undefined || isAllowed(setting, value)) return null;
-  return refuse('PROXY_SETTING_REFUSED', { what: `SET ${name}`, ...setting });
+/** `SET_VAR` in an optimizer hint sets a variable of the session for one statement. */
+export function hintRefusal(hint: string, context: Settings): Refusal | null {
+  for (const [, name = '', value = ''] of hint.toLowerCase().matchAll(setVar)) {
+    const refusal = refusedInSession({ name, value }, context);
+    if (refusal !== null) return refusal;
+  }
+  return null;
 }
 
-function isAllowed({ allowed }: SessionSetting, value: string | null): boolean {
-  return value !== null && (value === 'default' || allowed.includes(value));
+/** How a SET changes the way in which the statements after it in the same command are read. */
+export function readingChanges(statement: Statement): Partial<SqlDialect> {
+  const names = statement
+    .listed({ from: 1, to: statement.tokens.length })
+    .filter((at) => /^(?:names|charset|character|char)$/.test(statement.word(at)))
+    .map((at) =>
+      dialectOf('character_set_client', statement.name(statement.behind(at + 1, 'set'))),
+    );
+  const assigned = assignmentsOf(statement).map(({ name, value }) =>
+    value === null ? {} : dialectOf(name, value),
+  );
+  return Object.assign({}, ...names, ...assigned);
+}
+
+/** What the value of a session variable says about how SQL is read. */
+export function dialectOf(name: string, value: string): Partial<SqlDialect> {
+  if (name === 'character_set_client')
+    return { characterSet: doubleByteSetOf(value.toLowerCase()) };
+  if (name !== 'sql_mode') return {};
+  return { hasEscapes: !/no_backslash_escapes/i.test(value), hasAnsiQuotes: /ansi/i.test(value) };
+}
+
+/** The names of the session's variables that a SET assigns. */
+export function assignedNames(statement: Statement): readonly string[] {
+  return statement.word(0) === 'set' ? assignmentsOf(statement).map(({ name }) => name) : [];
+}
+
+function refusedInSession(
+  { name, value }: Pick<Assignment, 'name' | 'value'>,
+  { serverSettings }: Settings,
+): Refusal | null {
+  const setting = restrictedSetting(name);
+  if (setting === undefined) return null;
+  if (value !== null && isHarmless(setting, value, serverSettings)) return null;
+  return refuse('PROXY_SETTING_REFUSED', { what: `SET ${name}`, ...setting });
 }
 
 function refusedGlobally({ globalScope, name, value }: Assignment): Refusal | null {

@@ -1,4 +1,6 @@
+import { fromLatin1, latin1 } from '../../../base/bytes.ts';
 import { closingQuoteAt } from '../../../base/quoted-text.ts';
+import { type DoubleByteSet, SecondByteMask } from './character-sets.ts';
 
 /** A piece of a statement. */
 export interface SqlToken {
@@ -17,6 +19,25 @@ export interface SqlToken {
 
 /** `start` and `end` are byte offsets in the whole text, and include the token's quotes. */
 type TokenListener = (token: SqlToken, start: number, end: number) => void;
+
+/** The settings of a session and its server that decide where a token ends. */
+export interface SqlDialect {
+  /** False under NO_BACKSLASH_ESCAPES. */
+  readonly hasEscapes: boolean;
+  /** Under ANSI_QUOTES, double quotes enclose a name, in which a backslash escapes nothing. */
+  readonly hasAnsiQuotes: boolean;
+  readonly characterSet: DoubleByteSet | null;
+  /** 80411 for MySQL 8.4.11. The server skips versioned comments with a higher number. */
+  readonly serverVersion: number;
+}
+
+/** Its version is above MySQL 9, and below the six digits of MariaDB. */
+export const usualDialect: SqlDialect = {
+  hasEscapes: true,
+  hasAnsiQuotes: false,
+  characterSet: null,
+  serverVersion: 99_998,
+};
 
 /** Where the lexer stands between two bytes. */
 type Place =
@@ -38,11 +59,8 @@ type Place =
   | 'dashes'
   | 'line-comment';
 
-/**
- * Versions are written with five or six digits. Those of six are MariaDB's, or of a MySQL that does
- * not exist yet.
- */
-const versionDigits = 5;
+/** Versions are written with five or six digits. */
+const versionDigitsMax = 6;
 /** What is kept of one token. */
 const tokenBytesMax = 64 * 1024;
 
@@ -73,13 +91,19 @@ const inert = classes.map((_, code) => Number(!`;/*-#'"\``.includes(String.fromC
 export class SqlLexer {
   /** Tokens are not told, but the ends of statements are. */
   isSkipping = false;
-  /** Off under NO_BACKSLASH_ESCAPES. */
-  hasEscapes = true;
+  /** May change between two statements of one text. */
+  dialect: SqlDialect = usualDialect;
   readonly #onToken: TokenListener;
-  /** Bytes of the text that came before the current `push`. */
+  readonly #onHint: ((hint: string) => void) | undefined;
+  readonly #mask = new SecondByteMask();
+  /** The piece that is being read, without the mask. */
+  #piece: Uint8Array = new Uint8Array();
+  /** How many bytes of the text came before that piece. */
   #offset = 0;
   /** Offset of the current token. */
   #start = 0;
+  /** The text of the optimizer hint that is being read; null outside of one. */
+  #hint: string | null = null;
   #place: Place = 'code';
   #quote = 0;
   #text = '';
@@ -87,8 +111,18 @@ export class SqlLexer {
   /** Within a comment that the server carries out. */
   #isInVersion = false;
 
-  constructor(onToken: TokenListener) {
+  /** `onHint` gets the text of each optimizer hint, also while tokens are skipped. */
+  constructor(onToken: TokenListener, onHint?: (hint: string) => void) {
     this.#onToken = onToken;
+    this.#onHint = onHint;
+  }
+
+  get hasEscapes(): boolean {
+    return this.dialect.hasEscapes;
+  }
+
+  set hasEscapes(hasEscapes: boolean) {
+    this.dialect = { ...this.dialect, hasEscapes };
   }
 
   /** False while the next byte would be part of quoted text or of a comment. */
@@ -96,10 +130,16 @@ export class SqlLexer {
     return !/^(?:quoted|escaped|opened|comment|comment-star|line-comment)$/.test(this.#place);
   }
 
-  push(bytes: Uint8Array): void {
+  push(piece: Uint8Array): void {
+    this.#piece = piece;
     let at = 0;
-    while (at < bytes.length) at = this.#step(bytes, at);
-    this.#offset += bytes.length;
+    while (at < piece.length) {
+      const { characterSet: set, hasEscapes } = this.dialect;
+      if (at > 0) this.#mask.reset();
+      const bytes = set === null ? piece : this.#mask.apply(piece, at, { set, hasEscapes });
+      while (at < piece.length && this.dialect.characterSet === set) at = this.#step(bytes, at);
+    }
+    this.#offset += piece.length;
   }
 
   /** The text is over: a last word or mark is told. */
@@ -115,6 +155,8 @@ export class SqlLexer {
     this.#place = 'code';
     this.#text = '';
     this.#offset = 0;
+    this.#hint = null;
+    this.#mask.reset();
     this.#isInVersion = false;
     this.isSkipping = false;
   }
@@ -130,11 +172,11 @@ export class SqlLexer {
         return this.#quoted(bytes, at);
       case 'escaped':
         this.#place = 'quoted';
-        return this.#keep(bytes, at, at + 1);
+        return this.#keep(at, at + 1);
       case 'closing':
         return this.#closing(bytes, at);
       case 'comment':
-        return this.#goBehind(bytes, at, { mark: '*', place: 'comment-star' });
+        return this.#comment(bytes, at);
       case 'line-comment':
         return this.#goBehind(bytes, at, { mark: '\n', place: 'code' });
       default:
@@ -168,18 +210,17 @@ export class SqlLexer {
   #word(bytes: Uint8Array, from: number): number {
     let at = from;
     while (at < bytes.length && classes[bytes[at] ?? 0] === 1) at += 1;
-    this.#keep(bytes, from, at);
+    this.#keep(from, at);
     if (at < bytes.length) this.#emit('word', at);
     return at;
   }
 
   #quoted(bytes: Uint8Array, from: number): number {
     const quote = this.#quote;
-    const at = closingQuoteAt(bytes, from, {
-      quote,
-      hasEscapes: this.hasEscapes && quote !== byte('`'),
-    });
-    this.#keep(bytes, from, Math.min(at, bytes.length));
+    const { hasEscapes, hasAnsiQuotes } = this.dialect;
+    const isName = quote === byte('`') || (hasAnsiQuotes && quote === byte('"'));
+    const at = closingQuoteAt(bytes, from, { quote, hasEscapes: hasEscapes && !isName });
+    this.#keep(from, Math.min(at, bytes.length));
     if (at !== bytes.length) this.#place = at < bytes.length ? 'closing' : 'escaped';
     return at + 1;
   }
@@ -190,11 +231,24 @@ export class SqlLexer {
       return at;
     }
     this.#place = 'quoted';
-    return this.#keep(bytes, at, at + 1);
+    return this.#keep(at, at + 1);
   }
 
   #endQuoted(end: number): void {
     this.#emit(quoteKinds.get(this.#quote) ?? 'text', end);
+  }
+
+  #comment(bytes: Uint8Array, from: number): number {
+    const to = this.#goBehind(bytes, from, { mark: '*', place: 'comment-star' });
+    if (this.#hint !== null && this.#hint.length < tokenBytesMax)
+      this.#hint += fromLatin1(bytes.subarray(from, to));
+    return to;
+  }
+
+  #endComment(): void {
+    if (this.#hint !== null) this.#onHint?.(this.#hint);
+    this.#hint = null;
+    this.#place = 'code';
   }
 
   /** Places that one more byte decides. */
@@ -211,11 +265,12 @@ export class SqlLexer {
       case 'opened':
         this.#place = code === byte('!') ? 'version' : 'comment';
         this.#digits = '';
+        this.#hint = code === byte('+') ? '' : null;
         return this.#place === 'version' ? at + 1 : at;
       case 'version':
         return this.#version(code, at);
       case 'comment-star':
-        if (code === byte('/')) this.#place = 'code';
+        if (code === byte('/')) this.#endComment();
         else if (code !== byte('*')) this.#place = 'comment';
         return at + 1;
       default:
@@ -257,11 +312,11 @@ export class SqlLexer {
 
   #version(code: number, at: number): number {
     const isDigit = code >= byte('0') && code <= byte('9');
-    if (isDigit && this.#digits.length <= versionDigits) {
+    if (isDigit && this.#digits.length < versionDigitsMax) {
       this.#digits += String.fromCharCode(code);
       return at + 1;
     }
-    const isLater = this.#digits.length > versionDigits && !this.#digits.startsWith('0');
+    const isLater = Number(this.#digits) > this.dialect.serverVersion;
     this.#isInVersion = !isLater;
     this.#place = isLater ? 'comment' : 'code';
     return at;
@@ -278,7 +333,8 @@ export class SqlLexer {
     return found + 1;
   }
 
-  #keep(bytes: Uint8Array, from: number, to: number): number {
+  #keep(from: number, to: number): number {
+    const bytes = this.#piece;
     if (!this.isSkipping && this.#text.length < tokenBytesMax) {
       for (let at = from; at < to; at += 1) this.#text += String.fromCharCode(bytes[at] ?? 0);
     }
@@ -292,7 +348,7 @@ export class SqlLexer {
     if (this.isSkipping) return;
     const isFolded = kind === 'word' || kind === 'name';
     this.#onToken(
-      { kind, text: isFolded ? text.toLowerCase() : text },
+      { kind, text: isFolded ? lowerAscii(text) : text },
       this.#start,
       this.#offset + end,
     );
@@ -311,11 +367,22 @@ export function beginsWithSet(text: Uint8Array): boolean {
   return setWord.every((code, place) => ((text[at + place] ?? 0) | 0x20) === code);
 }
 
-/** The tokens of a whole text that was a token itself. */
-export function tokensOf(text: string): readonly SqlToken[] {
+/** Bytes above ASCII are parts of characters, and stay as they are. */
+export function lowerAscii(text: string): string {
+  if (!/[\x80-\xff]/.test(text)) return text.toLowerCase();
+  return text.replaceAll(/[A-Z]+/g, (letters) => letters.toLowerCase());
+}
+
+/** The tokens of a whole text that has one character for each byte. */
+export function tokensOf(
+  text: string,
+  dialect: SqlDialect = usualDialect,
+  onHint?: (hint: string) => void,
+): readonly SqlToken[] {
   const tokens: SqlToken[] = [];
-  const lexer = new SqlLexer((token) => tokens.push(token));
-  lexer.push(Uint8Array.from(text, (character) => character.charCodeAt(0)));
+  const lexer = new SqlLexer((token) => tokens.push(token), onHint);
+  lexer.dialect = dialect;
+  lexer.push(latin1(text));
   lexer.end();
   return tokens;
 }
@@ -325,5 +392,8 @@ export function unquoted(token: SqlToken): string {
   const quote = token.kind === 'either' ? '""' : "''";
   return token.text
     .replaceAll(quote, quote.charAt(0))
-    .replaceAll(/\\([\s\S])/g, (_, escaped: string) => (/[0bnrtZ]/.test(escaped) ? ' ' : escaped));
+    .replaceAll(/\\([\s\S])/g, (both, escaped: string) => {
+      if (/[_%]/.test(escaped)) return both;
+      return /[0bnrtZ]/.test(escaped) ? ' ' : escaped;
+    });
 }

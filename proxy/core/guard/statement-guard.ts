@@ -1,89 +1,143 @@
+import { doubleByteSetOf } from './character-sets.ts';
+import { type KeyChange, keyChangeOf } from './key-change.ts';
+import { ProgramReader, programBodyOf } from './program-reader.ts';
 import type { Refusal } from './refusal.ts';
-import { dumpEdge } from './setting-rules.ts';
-import { SqlLexer, type SqlToken } from './sql-lexer.ts';
+import { type Rewrite, rewritesOf } from './rewrites.ts';
+import { dumpEdge, hintRefusal, readingChanges } from './setting-rules.ts';
+import { type SqlDialect, SqlLexer, type SqlToken, tokensOf, usualDialect } from './sql-lexer.ts';
 import { type GuardContext, Statement } from './statement.ts';
-import { createsProgram, isJudged, judgeProgramPart, judgeStatement } from './statement-rules.ts';
+import { isJudged, judgeStatement } from './statement-rules.ts';
 
-/**
- * What is kept of one statement; those that matter are short, or show by their beginning what they
- * are.
- */
+/** How much of one statement is kept. Those that matter show by their beginning what they are. */
 const tokensMax = 4096;
-/** Where the rows of an INSERT begin, which are none of our business. */
+/** The rows of an INSERT begin at these tokens, and are not read. */
 const rowWords: ReadonlySet<string> = new Set(['(', 'values', 'value', 'select', 'set']);
 const semicolon = 0x3b;
+const plus = 0x2b;
+
+export type GuardOptions = Pick<GuardContext, 'access' | 'reservedUsers' | 'serverSettings'>;
+
+/** The state of a session that decides how its SQL is read. */
+export interface SessionReading extends SqlDialect {
+  /** The default schema in lower case; empty when there is none. */
+  readonly schema: string;
+}
+
+/** Where a token stands in the text of its command, quotes included. */
+export interface TokenSpan {
+  readonly start: number;
+  readonly end: number;
+}
+
+/** The first key change of a command. */
+export interface FoundKeyChange {
+  readonly change: KeyChange;
+  /** The parts of the table's name. */
+  readonly name: readonly TokenSpan[];
+  readonly isFirst: boolean;
+}
+
+export type PlacedRewrite = TokenSpan & Pick<Rewrite, 'write'>;
 
 /**
- * Judges the statements of one session by their tokens, as they pass: several in one command,
- * within comments that the server carries out, in texts that are prepared, in stored programs. What
- * it cannot see (texts put together on the server, programs that are there already) is found by the
- * node afterwards: this spares everybody that, and is no wall.
+ * Judges the statements of one session by their tokens, as they pass: several in one command, in
+ * comments that the server executes, in texts that are prepared, and in stored programs. SQL that
+ * is put together on the server cannot be seen here. The node finds its effects afterwards.
  */
 export class StatementGuard {
-  readonly #access: GuardContext['access'];
-  readonly #reservedUsers: readonly string[];
-  readonly #lexer = new SqlLexer((token) => this.#take(token));
+  readonly #options: GuardOptions;
+  readonly #lexer = new SqlLexer(
+    (token, start, end) => this.#take(token, { start, end }),
+    (hint) => {
+      this.#refusal ??= hintRefusal(hint, this.#options);
+    },
+  );
   #tokens: SqlToken[] = [];
+  #spans: TokenSpan[] = [];
   #refusal: Refusal | null = null;
-  /** Of the command at hand: how many statements began. */
+  /** How many statements the current command has begun. */
   #statements = 0;
-  #isProgram = false;
+  #isWhole = false;
+  #keyChange: FoundKeyChange | null = null;
+  #rewrites: PlacedRewrite[] = [];
+  /** Reads the stored program that the current statement defines. */
+  #program: ProgramReader | null = null;
   #isLoadingDump = false;
-  #texts = new Map<string, Refusal>();
-  /** Those of the session, while a stored program is read whose variables are set when it runs. */
-  #textsOutside: Map<string, Refusal> | null = null;
-  #schema = '';
-  /** To be taken back if the server refuses the command. */
-  #schemaBefore = '';
+  readonly #sessionTexts = new Map<string, Refusal>();
+  /** A stored program sets its variables only when it runs, so it gets a map of its own. */
+  #texts = this.#sessionTexts;
+  /** What the server has reported, or has accepted a command for. */
+  #known: SessionReading = { ...usualDialect, schema: '' };
+  /** What holds if the statements of the current command so far succeed. */
+  #expected: SessionReading = this.#known;
 
-  constructor(options: Pick<GuardContext, 'access' | 'reservedUsers'>) {
-    this.#access = options.access;
-    this.#reservedUsers = options.reservedUsers;
+  constructor(options: GuardOptions) {
+    this.#options = options;
   }
 
-  /** A log-in, or a command that chooses the schema. */
+  get reading(): SessionReading {
+    return this.#known;
+  }
+
+  get keyChange(): FoundKeyChange | null {
+    return this.#keyChange;
+  }
+
+  /** What must be replaced in the current command, in the order of its text. */
+  get rewrites(): readonly PlacedRewrite[] {
+    return this.#rewrites;
+  }
+
+  get statementCount(): number {
+    return this.#statements;
+  }
+
+  /** A login or COM_INIT_DB chooses the schema, if the server agrees. */
   chooseSchema(name: string): void {
-    this.#schemaBefore = this.#schema;
-    this.#schema = name.toLowerCase();
+    this.#expect({ schema: name.toLowerCase() });
   }
 
-  /** The variables of the session are gone. */
-  forgetVariables(): void {
+  /** The server has reported a change, which outweighs what the text suggested. */
+  learn(change: Partial<SessionReading>): void {
+    this.#known = { ...this.#known, ...change };
+    this.#expect(change);
+  }
+
+  /** The variables of the session are gone. `collation` names its character set from now on. */
+  restart(collation: number): void {
     this.#isLoadingDump = false;
-    this.#texts.clear();
+    this.#sessionTexts.clear();
+    this.learn({ characterSet: doubleByteSetOf(collation), hasAnsiQuotes: false });
   }
 
-  /** The latest command has been answered. */
-  answered(hasFailed: boolean): void {
-    // Of several statements an earlier one may have chosen it before another failed.
-    if (hasFailed && this.#statements <= 1) this.#schema = this.#schemaBefore;
-    this.#schemaBefore = this.#schema;
+  /** The latest command has been answered. `isWithoutEffect`: it failed, or was only prepared. */
+  answered(isWithoutEffect: boolean): void {
+    // Of several statements, an earlier one may have taken effect before another failed.
+    if (isWithoutEffect && this.#statements <= 1) this.#expected = this.#known;
+    this.#known = this.#expected;
     this.#statements = 0;
   }
 
-  /**
-   * A refusal may be turned into a warning: a file of mysqldump is being loaded, statement by
-   * statement.
-   */
+  /** A refusal becomes a warning while a mysqldump file is loaded, statement by statement. */
   mayLeaveOut(refusal: Refusal): boolean {
     return refusal.isSkippedInDumps && this.#isLoadingDump && this.#statements === 1;
   }
 
-  /** The first bytes of a text: all of it, or enough to know what it begins with. */
+  /** Takes the first bytes of a text: all of it, or enough to know what it begins with. */
   begin(
     text: Uint8Array,
     options: { readonly isWhole: boolean; readonly hasEscapes: boolean },
   ): Refusal | null {
-    this.#reset();
+    this.#reset(options.hasEscapes);
+    this.#isWhole = options.isWhole;
     if (options.isWhole && isPlainSelect(text)) return null;
-    this.#lexer.hasEscapes = options.hasEscapes;
     this.#lexer.push(text);
-    // What is not whole by now is judged by its beginning: the rest of it passes.
-    if (!options.isWhole && !this.#isProgram) this.#judgeEarly();
+    // A statement that is not whole by now is judged by its beginning, and its rest passes.
+    if (!options.isWhole && this.#program === null) this.#judgeEarly();
     return this.#verdict({ isLast: options.isWhole });
   }
 
-  /** More of the same text. */
+  /** Takes more of the same text. */
   goOn(text: Uint8Array, options: { readonly isLast: boolean }): Refusal | null {
     this.#lexer.push(text);
     return this.#verdict(options);
@@ -94,87 +148,137 @@ export class StatementGuard {
       this.#lexer.end();
       this.#endStatement();
     }
-    // Nothing of a refused command is carried out, not even the USE in front.
-    if (this.#refusal !== null) this.#schema = this.#schemaBefore;
+    // Nothing of a refused command is executed, not even a USE in front.
+    if (this.#refusal !== null) this.#expected = this.#known;
     return this.#refusal;
   }
 
-  #reset(): void {
-    this.#tokens = [];
+  #reset(hasEscapes: boolean): void {
+    if (this.#known.hasEscapes !== hasEscapes) this.learn({ hasEscapes });
+    this.#known = this.#expected;
     this.#lexer.reset();
+    this.#lexer.dialect = this.#known;
+    this.#tokens = [];
+    this.#spans = [];
     this.#refusal = null;
     this.#statements = 0;
-    this.#isProgram = false;
-    this.#texts = this.#textsOutside ?? this.#texts;
-    this.#textsOutside = null;
-    this.#schemaBefore = this.#schema;
+    this.#keyChange = null;
+    this.#rewrites = [];
+    this.#endProgram();
   }
 
-  #take(token: SqlToken): void {
+  #expect(change: Partial<SessionReading>): void {
+    this.#expected = { ...this.#expected, ...change };
+    this.#lexer.dialect = this.#expected;
+  }
+
+  #take(token: SqlToken, span: TokenSpan): void {
     if (token.kind === 'mark' && token.text === ';') {
       this.#endStatement();
       return;
     }
     // Only SELECT stands in brackets.
     if (this.#tokens.length === 0 && token.text === '(') return;
-    if (this.#tokens.length === 0 && !this.#isProgram) this.#statements += 1;
+    if (this.#tokens.length === 0 && this.#program === null) this.#statements += 1;
     this.#tokens.push(token);
+    this.#spans.push(span);
+    if (this.#tokens.length >= tokensMax) this.#judgeEarly();
     const [first] = this.#tokens;
-    if (first === undefined) return;
-    if (this.#isProgram) {
-      this.#boundProgramPart();
-      return;
-    }
+    if (first === undefined || this.#program !== null) return;
     const isInsert = first.text === 'insert' || first.text === 'replace';
-    const isEnough = isInsert && token.kind !== 'name' && rowWords.has(token.text);
     if (first.kind !== 'word' || !isSeen(first.text)) this.#lexer.isSkipping = true;
-    else if (isEnough || this.#tokens.length >= tokensMax) this.#judgeEarly();
-  }
-
-  /** A part without end is judged in pieces. */
-  #boundProgramPart(): void {
-    if (this.#tokens.length < tokensMax) return;
-    this.#judge();
-    this.#tokens = [];
+    else if (isInsert && token.kind !== 'name' && rowWords.has(token.text)) this.#judgeEarly();
   }
 
   #judgeEarly(): void {
-    this.#judge();
-    this.#lexer.isSkipping = true;
+    if (!this.#lexer.isSkipping) this.#judge();
+    // Between two statements there is nothing to skip.
+    this.#lexer.isSkipping = this.#tokens.length > 0;
   }
 
   #endStatement(): void {
-    // One that was judged by its beginning is not judged again.
+    // A statement that was judged by its beginning is not judged again.
     if (!this.#lexer.isSkipping) this.#judge();
     this.#lexer.isSkipping = false;
     this.#tokens = [];
+    this.#spans = [];
+    if (this.#refusal === null && this.#program?.isComplete === true) this.#endProgram();
   }
 
-  #judge(): void {
-    const tokens = this.#tokens;
-    if (this.#refusal !== null || tokens.length === 0) return;
-    const context: GuardContext = {
-      access: this.#access,
-      schema: this.#schema,
-      reservedUsers: this.#reservedUsers,
+  #endProgram(): void {
+    this.#program = null;
+    this.#texts = this.#sessionTexts;
+  }
+
+  /** Reads a text as this session would, without judging it. */
+  parse(sql: string): Statement {
+    return new Statement(tokensOf(sql, this.#known), this.#context);
+  }
+
+  #statement(from = 0): Statement {
+    return new Statement(from === 0 ? this.#tokens : this.#tokens.slice(from), this.#context);
+  }
+
+  get #context(): GuardContext {
+    const { access, reservedUsers, serverSettings } = this.#options;
+    return {
+      access,
+      reservedUsers,
+      serverSettings,
+      schema: this.#expected.schema,
+      dialect: this.#expected,
       isLoadingDump: this.#isLoadingDump,
       texts: this.#texts,
     };
-    if (this.#isProgram) {
-      this.#refusal = judgeProgramPart(tokens, context);
+  }
+
+  #judge(): void {
+    if (this.#refusal !== null || this.#tokens.length === 0) return;
+    if (this.#program !== null) {
+      this.#judgeProgramPart(this.#program, 0);
       return;
     }
-    this.#isProgram = createsProgram(tokens, context);
-    this.#refusal = judgeStatement(tokens, context);
+    const statement = this.#statement();
+    const bodyAt = programBodyOf(statement);
+    if (bodyAt !== null) this.#program = new ProgramReader();
+    this.#refusal = judgeStatement(statement) ?? this.#rewrite(statement, 0);
     if (this.#refusal !== null) return;
-    const statement = new Statement(tokens, context);
-    if (statement.word(0) === 'use') this.#schema = statement.name(1).toLowerCase();
+    if (this.#program === null) this.#note(statement);
+    else {
+      this.#texts = new Map();
+      this.#judgeProgramPart(this.#program, bodyAt ?? 0);
+    }
+  }
+
+  #judgeProgramPart(program: ProgramReader, from: number): void {
+    const at = program.read(this.#statement(), from);
+    const statement = this.#statement(at);
+    const refusal = judgeStatement(statement) ?? this.#rewrite(statement, at);
+    // A program of a dump is never left out, because an application may rely on it.
+    if (refusal !== null) this.#refusal = { ...refusal, isSkippedInDumps: false };
+  }
+
+  /** A command that is passed on in pieces cannot be rewritten. `from`: the statement's place. */
+  #rewrite(statement: Statement, from: number): Refusal | null {
+    for (const { at, write, otherwise } of rewritesOf(statement)) {
+      const span = this.#spans[from + at];
+      if (!this.#isWhole || span === undefined) return otherwise;
+      this.#rewrites.push({ ...span, write });
+    }
+    return null;
+  }
+
+  /** Remembers what a statement that passes means for the statements after it. */
+  #note(statement: Statement): void {
+    if (statement.word(0) === 'use') this.chooseSchema(statement.name(1));
+    if (statement.word(0) === 'set') this.#expect(readingChanges(statement));
     const edge = dumpEdge(statement);
     if (edge !== null) this.#isLoadingDump = edge === 'begins';
-    if (!this.#isProgram) return;
-    this.#textsOutside = this.#texts;
-    this.#texts = new Map();
-    this.#refusal = judgeProgramPart(tokens, { ...context, texts: this.#texts });
+    const change = keyChangeOf(statement);
+    // After a USE in the same command, the table's name means another table than it does now.
+    if (change === null || !this.#isWhole || this.#expected.schema !== this.#known.schema) return;
+    const name = this.#spans.filter((_, at) => change.nameAt.includes(at));
+    this.#keyChange ??= { change, name, isFirst: this.#statements === 1 };
   }
 }
 
@@ -182,12 +286,12 @@ function isSeen(firstWord: string): boolean {
   return firstWord === 'use' || isJudged(firstWord);
 }
 
-/** The commonest statement, told without reading it: one SELECT and nothing behind it. */
+/** The commonest statement is recognized without the lexer: one SELECT without a hint. */
 function isPlainSelect(text: Uint8Array): boolean {
   const word = 'select';
   for (let at = 0; at < word.length; at += 1) {
     if (((text[at] ?? 0) | 0x20) !== word.charCodeAt(at)) return false;
   }
   const end = text.indexOf(semicolon);
-  return end === -1 || end === text.length - 1;
+  return (end === -1 || end === text.length - 1) && !text.includes(plus);
 }

@@ -3,10 +3,11 @@ import { computedRefusal } from './computed-rules.ts';
 import { fixedRefusal, fixedWords } from './fixed-rules.ts';
 import { maintenanceRefusal, maintenanceWords } from './maintenance-rules.ts';
 import { type Refusal, refuse } from './refusal.ts';
-import { settingRefusal } from './setting-rules.ts';
+import { grantRefusal, rewritesOf } from './rewrites.ts';
+import { hintRefusal, settingRefusal } from './setting-rules.ts';
 import { type SqlToken, tokensOf, unquoted } from './sql-lexer.ts';
 import { type GuardContext, Statement } from './statement.ts';
-import { kindOf, tableRefusal, writers } from './table-rules.ts';
+import { tableRefusal, writers } from './table-rules.ts';
 
 /** Variables with refused texts that are remembered in one session. */
 const textsMax = 100;
@@ -25,7 +26,7 @@ const rules: ReadonlyMap<string, readonly Rule[]> = new Map<string, readonly Rul
   ['create', tableRules],
   ['drop', definitionRules],
   ['rename', definitionRules],
-  ['grant', [accountRefusal]],
+  ['grant', [accountRefusal, grantRefusal]],
   ['revoke', [accountRefusal]],
   ['set', [setRefusal]],
   ['with', [behindWith]],
@@ -40,54 +41,20 @@ export function isJudged(firstWord: string): boolean {
 }
 
 /** Why one statement does not pass, or null. */
-export function judgeStatement(tokens: readonly SqlToken[], context: GuardContext): Refusal | null {
-  const statement = new Statement(tokens, context);
+export function judgeStatement(statement: Statement): Refusal | null {
   const found = rules.get(statement.word(0));
   if (found === undefined) return null;
   return firstOf([fixedRefusal, maintenanceRefusal, ...found], statement);
 }
 
-/** Words behind which a statement of a stored program begins. */
-const programOpeners: ReadonlySet<string> = new Set([
-  'begin',
-  'data',
-  'definer',
-  'deterministic',
-  'do',
-  'else',
-  'invoker',
-  'loop',
-  'repeat',
-  'row',
-  'sql',
-  'then',
-]);
-
-/** Whether this creates a stored program, whose statements are judged as if they were sent. */
-export function createsProgram(tokens: readonly SqlToken[], context: GuardContext): boolean {
+/** Judges a statement that stands in a string, where it cannot be rewritten. */
+function judgeText(text: string, context: GuardContext): Refusal | null {
+  let ofHint: Refusal | null = null;
+  const tokens = tokensOf(text, context.dialect, (hint) => {
+    ofHint ??= hintRefusal(hint, context);
+  });
   const statement = new Statement(tokens, context);
-  if (!/^(?:create|alter)$/.test(statement.word(0))) return false;
-  return /^(?:procedure|function|trigger|event)$/.test(statement.word(kindOf(statement)));
-}
-
-/** A part of a stored program, up to a semicolon. */
-export function judgeProgramPart(
-  tokens: readonly SqlToken[],
-  context: GuardContext,
-): Refusal | null {
-  for (const [at, token] of tokens.entries()) {
-    const before = tokens[at - 1];
-    const begins =
-      before === undefined ||
-      (before.kind === 'word' && programOpeners.has(before.text)) ||
-      (before.kind === 'mark' && /[):]/.test(before.text)) ||
-      before.kind === 'text';
-    if (!begins || token.kind !== 'word' || !isJudged(token.text)) continue;
-    const refusal = judgeStatement(tokens.slice(at), context);
-    // A program of a dump is not left out: somebody may count on it.
-    if (refusal !== null) return { ...refusal, isSkippedInDumps: false };
-  }
-  return null;
+  return judgeStatement(statement) ?? ofHint ?? rewritesOf(statement)[0]?.otherwise ?? null;
 }
 
 function firstOf(list: readonly Rule[], statement: Statement): Refusal | null {
@@ -114,12 +81,9 @@ function rememberTexts(statement: Statement): void {
   const begins = statement.listed({ from: 1, to: tokens.length });
   for (const [index, from] of begins.entries()) {
     if (statement.mark(from) !== '@' || statement.mark(from + 1) === '@') continue;
-    const parts = tokens
-      .slice(from + 2, begins[index + 1])
-      .filter(isText)
-      .map(unquoted);
-    const refusal = [parts.join(''), ...parts]
-      .map((text) => judgeStatement(tokensOf(text), context))
+    const valueAt = from + (statement.mark(from + 2) === ':' ? 4 : 3);
+    const refusal = possibleTexts(statement, valueAt, begins[index + 1] ?? tokens.length)
+      .map((text) => judgeText(text, context))
       .find((found) => found !== null);
     const name = statement.name(from + 1).toLowerCase();
     if (refusal === undefined) context.texts.delete(name);
@@ -127,25 +91,40 @@ function rememberTexts(statement: Statement): void {
   }
 }
 
+/**
+ * The known parts of a string, of a CONCAT() that begins with one, or of each branch of an IF().
+ */
+function possibleTexts(statement: Statement, from: number, to: number): readonly string[] {
+  if (statement.word(from) === 'if') {
+    const end = statement.behindBrackets(from + 1) - 1;
+    const [, ...branches] = statement.listed({ from: from + 2, to: end });
+    return branches.flatMap((at, index) =>
+      possibleTexts(statement, at, branches[index + 1] ?? end),
+    );
+  }
+  const parts = statement.tokens.slice(statement.word(from) === 'concat' ? from + 2 : from, to);
+  const [first] = parts;
+  return first !== undefined && isText(first) ? [parts.filter(isText).map(unquoted).join('')] : [];
+}
+
 const differs = {
   reason: 'MySQL does it on one server alone, and the nodes would differ',
 } as const;
 
 function definitionRefusal(statement: Statement): Refusal | null {
-  const end = statement.tokens.length;
-  const kind = statement.word(kindOf(statement));
+  const { kind } = statement;
+  const next = statement.word(statement.behindObject);
   if (kind === 'user' || kind === 'role') return accountRefusal(statement);
-  if (kind === 'function' && statement.find(0, 'soname') < end) {
+  if (kind === 'function' && next === 'returns') {
     return refuse('PROXY_NOT_REPLICATED', {
       what: 'CREATE FUNCTION … SONAME',
       ...differs,
       instead: 'write the function in SQL',
     });
   }
-  const tablespace = statement.find(0, 'tablespace');
-  if (kind === 'table' && /^(?:discard|import)$/.test(statement.word(tablespace - 1))) {
+  if (kind === 'table' && /^(?:discard|import)$/.test(next)) {
     return refuse('PROXY_NOT_REPLICATED', {
-      what: `ALTER TABLE … ${statement.word(tablespace - 1).toUpperCase()} TABLESPACE`,
+      what: `ALTER TABLE … ${next.toUpperCase()} TABLESPACE`,
       reason: 'the file would be there on one server alone',
       instead: 'bring the data as SQL, with mysqldump or LOAD DATA LOCAL',
     });
@@ -156,7 +135,7 @@ function definitionRefusal(statement: Statement): Refusal | null {
 /** `WITH … UPDATE`, `WITH … DELETE`. */
 function behindWith(statement: Statement): Refusal | null {
   const verb = statement.find(1, 'update', 'delete', 'select');
-  return judgeStatement(statement.tokens.slice(verb), statement.context);
+  return judgeStatement(new Statement(statement.tokens.slice(verb), statement.context));
 }
 
 /** `PREPARE name FROM 'text'`, `PREPARE name FROM @text`. */
@@ -184,7 +163,7 @@ function callRefusal(statement: Statement): Refusal | null {
 function textRefusal(statement: Statement, at: number): Refusal | null {
   const token = statement.tokens[at];
   if (token === undefined || !isText(token)) return null;
-  return judgeStatement(tokensOf(unquoted(token)), statement.context);
+  return judgeText(unquoted(token), statement.context);
 }
 
 function isText({ kind }: SqlToken): boolean {

@@ -1,11 +1,14 @@
 import type { Refusal } from './refusal.ts';
-import type { SqlToken } from './sql-lexer.ts';
+import type { SqlDialect, SqlToken } from './sql-lexer.ts';
 
 /** What of a session decides how its statements are judged. */
 export interface GuardContext {
   readonly access: 'read-write' | 'read-only';
   /** The schema that names without one mean, in lower case; empty when there is none. */
   readonly schema: string;
+  readonly dialect: SqlDialect;
+  /** The `mysql.options` that are equal on all nodes, by MySQL's names. */
+  readonly serverSettings?: Readonly<Record<string, string>> | undefined;
   /** Accounts of the nodes themselves. */
   readonly reservedUsers: readonly string[];
   /** A file of mysqldump is being loaded. */
@@ -22,6 +25,26 @@ export interface TableReference {
   readonly table: string;
 }
 
+/** The words between CREATE, ALTER or DROP and the kind of object. Two of them take a value. */
+const modifiers = [
+  'aggregate',
+  'algorithm',
+  'definer',
+  'duality',
+  'fulltext',
+  'invoker',
+  'json',
+  'or',
+  'relational',
+  'replace',
+  'security',
+  'spatial',
+  'sql',
+  'temporary',
+  'undo',
+  'unique',
+];
+
 /**
  * One statement, read by its tokens. Places are indices into them; past the end there is nothing,
  * which is no word.
@@ -33,6 +56,48 @@ export class Statement {
   constructor(tokens: readonly SqlToken[], context: GuardContext) {
     this.tokens = tokens;
     this.context = context;
+  }
+
+  /** The place of the word that says what is created, altered or dropped. */
+  get kindAt(): number {
+    let at = this.behind(1, ...modifiers);
+    while (this.mark(at) === '=') at = this.behind(this.#behindValue(at + 1), ...modifiers);
+    return at;
+  }
+
+  /** That word, such as `table`. */
+  get kind(): string {
+    return this.word(this.kindAt);
+  }
+
+  /** The place after the name of the object that is created, altered or dropped. */
+  get behindObject(): number {
+    return this.behindName(this.behind(this.kindAt + 1, 'if', 'not', 'exists'));
+  }
+
+  /** Skips the value of ALGORITHM or DEFINER: a word, `CURRENT_USER()`, or `user@host`. */
+  #behindValue(at: number): number {
+    if (this.mark(at + 1) === '(') return at + 3;
+    if (this.mark(at + 1) !== '@') return at + 1;
+    let behind = at + 3;
+    while (this.mark(behind) === '.') behind += 2;
+    return behind;
+  }
+
+  /** The place after the name that begins at `at`, with or without a schema. */
+  behindName(at: number): number {
+    return at + (this.mark(at + 1) === '.' ? 3 : 1);
+  }
+
+  /** The place after the bracket that closes the one at `from`. */
+  behindBrackets(from: number): number {
+    let depth = 0;
+    for (let at = from; at < this.tokens.length; at += 1) {
+      if (this.mark(at) === '(') depth += 1;
+      else if (this.mark(at) === ')') depth -= 1;
+      if (depth === 0) return at + 1;
+    }
+    return this.tokens.length;
   }
 
   /** The keyword, number or bare name there; empty for anything else. */
@@ -60,8 +125,8 @@ export class Statement {
   }
 
   /**
-   * The first place from here on with one of these words, outside of brackets; the end when there
-   * is none.
+   * The first place from here on with one of these keywords, outside of brackets; the end when
+   * there is none. A word after `.` or `@` is a name.
    */
   find(from: number, ...words: readonly string[]): number {
     let depth = 0;
@@ -69,7 +134,8 @@ export class Statement {
       const mark = this.mark(at);
       if (mark === '(') depth += 1;
       else if (mark === ')') depth -= 1;
-      else if (depth === 0 && words.includes(this.word(at))) return at;
+      else if (depth === 0 && words.includes(this.word(at)) && !/[.@]/.test(this.mark(at - 1)))
+        return at;
     }
     return this.tokens.length;
   }

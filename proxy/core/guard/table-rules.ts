@@ -25,26 +25,6 @@ const watchTables: ReadonlySet<string> = new Set([
   'setup_instruments',
 ]);
 
-/** What CREATE and ALTER can be about, as far as it matters here. */
-const kinds = [
-  'database',
-  'event',
-  'function',
-  'index',
-  'procedure',
-  'role',
-  'schema',
-  'table',
-  'trigger',
-  'user',
-  'view',
-];
-
-/** The place of the word that tells what is created, altered or dropped. */
-export function kindOf(statement: Statement): number {
-  return statement.find(1, ...kinds);
-}
-
 /** Where the tables stand that a statement writes to, by its first word. */
 type Targets = (statement: Statement) => readonly number[];
 
@@ -78,8 +58,8 @@ export const writers: ReadonlyMap<string, Targets> = new Map<string, Targets>([
   ['insert', behindModifiers('low_priority', 'delayed', 'high_priority', 'ignore', 'into')],
   ['replace', behindModifiers('low_priority', 'delayed', 'into')],
   ['truncate', behindModifiers('table')],
-  ['update', listedUpTo('set')],
-  ['delete', listedUpTo('where', 'order', 'limit')],
+  ['update', updatedTables],
+  ['delete', deletedTables],
   ['load', (statement) => [statement.find(1, 'into') + 2]],
   ['lock', lockedForWriting],
   ['rename', (statement) => (statement.word(1) === 'user' ? [] : listedUpTo()(statement))],
@@ -114,6 +94,43 @@ export function tableRefusal(statement: Statement): Refusal | null {
   return null;
 }
 
+/** Tables that are only joined are left out, if each assignment names its table. */
+function updatedTables(statement: Statement): readonly number[] {
+  const setAt = statement.find(1, 'set');
+  const columns = statement.listed({
+    from: setAt + 1,
+    to: statement.find(setAt, 'where', 'order', 'limit'),
+  });
+  const tables = listedUpTo('set')(statement);
+  if (columns.length === 0 || columns.some((at) => statement.mark(at + 1) !== '.')) return tables;
+  const names = columns.map((at) => statement.name(statement.mark(at + 3) === '.' ? at + 2 : at));
+  return namedBy(statement, tables, names);
+}
+
+/** `DELETE a FROM a JOIN b` and `DELETE FROM a USING a JOIN b` only read `b`. */
+function deletedTables(statement: Statement): readonly number[] {
+  const firstAt = statement.behind(1, ...openingWords);
+  const sourcesAt = statement.find(firstAt, 'from', 'using', 'where', 'order', 'limit');
+  const targets = statement.listed({ from: firstAt, to: sourcesAt });
+  const isJoin = /^(?:from|using)$/.test(statement.word(sourcesAt));
+  if (!isJoin) return targets;
+  const to = statement.find(sourcesAt, 'where');
+  const names = targets.map((at) => statement.table(at).table || statement.name(at));
+  return namedBy(statement, statement.listed({ from: sourcesAt + 1, to }, 'join'), names);
+}
+
+/** Those of the tables whose name or alias is among `names`. */
+function namedBy(
+  statement: Statement,
+  tables: readonly number[],
+  names: readonly string[],
+): readonly number[] {
+  return tables.filter((at) => {
+    const alias = statement.name(statement.behind(statement.behindName(at), 'as'));
+    return names.includes(statement.table(at).table) || names.includes(alias);
+  });
+}
+
 function lockedForWriting(statement: Statement): readonly number[] {
   const begins = statement.listed({ from: 2, to: statement.tokens.length });
   return begins.filter((begin, index) => {
@@ -132,7 +149,7 @@ function droppedTables(statement: Statement): readonly number[] {
 
 /** Behind `TABLE`, `VIEW`, or the `ON` of an index. */
 function definedTable(statement: Statement): readonly number[] {
-  const kind = kindOf(statement);
+  const kind = statement.kindAt;
   if (statement.word(kind) === 'index') return [statement.find(kind, 'on') + 1];
   const isTable = /^(?:table|view)$/.test(statement.word(kind));
   if (!isTable || statement.word(kind - 1) === 'temporary') return [];

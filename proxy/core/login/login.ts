@@ -36,6 +36,9 @@ export type PassedGreeting =
       readonly sequence: number;
       readonly capabilities: number;
       readonly connectionId: number;
+      readonly serverCollation: number;
+      /** 80411 for MySQL 8.4.11. */
+      readonly serverVersion: number;
     }
   /** An ERR in place of the greeting. */
   | { readonly kind: 'refused'; readonly packet: Uint8Array; readonly sequence: number }
@@ -49,27 +52,33 @@ export type LoginAnswer =
       readonly capabilities: number;
       readonly user: string;
       readonly schema: string | null;
+      readonly collation: number;
       readonly sight: Sight;
       /** The client says that it has TLS. Only of another node this is to be believed. */
       readonly saysTls: boolean;
     }
   | { readonly kind: 'refused'; readonly code: ClientErrorCode };
 
-/** `tellsTls`: what the client says of its TLS is passed on. */
-export function readAnswer(payload: Uint8Array, tellsTls = false): LoginAnswer {
+/**
+ * `tellsTls`: what the client says of its TLS is passed on. `added`: capabilities that the server
+ * is asked for on behalf of the proxy.
+ */
+export function readAnswer(payload: Uint8Array, tellsTls = false, added = 0): LoginAnswer {
   return orMalformed<LoginAnswer>(
     () => {
       const answer = readGreetingAnswer(payload);
       if (answer.kind === 'tls-request') return { kind: 'refused', code: 'PROXY_TLS_NOT_OFFERED' };
+      const allowed = tellsTls ? passedCapabilities | Capability.ssl : passedCapabilities;
+      const passed = filterResponseCapabilities(payload, allowed);
+      const view = new DataView(passed.buffer, passed.byteOffset);
+      view.setUint32(0, view.getUint32(0, true) | added, true);
       return {
         kind: 'answered',
-        payload: filterResponseCapabilities(
-          payload,
-          tellsTls ? passedCapabilities | Capability.ssl : passedCapabilities,
-        ),
+        payload: passed,
         capabilities: answer.response.capabilities & passedCapabilities,
         user: answer.response.user,
         schema: answer.response.database,
+        collation: answer.response.characterSet,
         sight: sightOf(answer.response.attributes),
         saysTls: (answer.response.capabilities & Capability.ssl) !== 0,
       };
@@ -139,13 +148,16 @@ function greetingOf(packet: Uint8Array, sequence: number): PassedGreeting {
   if (payload[0] === ResponseHeader.err) return { kind: 'refused', packet, sequence };
   return orMalformed<PassedGreeting>(
     () => {
-      const { connectionId, capabilities } = readGreeting(payload);
+      const { connectionId, capabilities, characterSet, serverVersion } = readGreeting(payload);
+      const [major = 0, minor = 0, patch = 0] = serverVersion.split(/\D/, 3).map(Number);
       return {
         kind: 'offered',
         packet: encodePacket(filterGreetingCapabilities(payload, passedCapabilities), sequence),
         sequence,
         capabilities: capabilities & passedCapabilities,
         connectionId,
+        serverCollation: characterSet,
+        serverVersion: major * 10_000 + minor * 100 + patch,
       };
     },
     (reason) => ({ kind: 'malformed', reason }),
@@ -155,11 +167,12 @@ function greetingOf(packet: Uint8Array, sequence: number): PassedGreeting {
 /** What a COM_CHANGE_USER packet names, wire header included; null when there is no account. */
 export function readChangeUser(
   packet: Uint8Array,
-): { readonly user: string; readonly schema: string } | null {
+): { readonly user: string; readonly schema: string; readonly collation: number | null } | null {
   try {
     const reader = new ByteReader(packet, wireHeaderBytes + 1);
     const user = fromUtf8(reader.nulTerminated());
-    return { user, schema: schemaBehindUser(reader) };
+    const schema = schemaBehindUser(reader);
+    return { user, schema, collation: reader.left >= 2 ? reader.u16() : null };
   } catch (thrown) {
     if (thrown instanceof BytesError) return null;
     throw thrown;

@@ -1,18 +1,23 @@
-import { wireHeaderBytes, wirePayloadBytesMax } from '../../../mysql-bridge/protocol/constants.ts';
+import { concatBytes } from '../../../base/bytes.ts';
+import {
+  ResponseHeader,
+  wireHeaderBytes,
+  wirePayloadBytesMax,
+} from '../../../mysql-bridge/protocol/constants.ts';
 
-/**
- * Enough of a packet to read the status flags of an OK behind its two length-encoded numbers (1 + 9
- * + 9 + 2).
- */
+/** Enough to read the status flags of an OK after its two numbers: 1 + 9 + 9 + 2 bytes. */
 const headBytesMax = 24;
+/** A packet that begins like an OK is shown whole up to this size, with its session changes. */
+const okBytesMax = 64 * 1024;
+const nothing: Uint8Array = new Uint8Array();
 
 /**
- * Walks over the packets of a byte stream without copying or keeping them: it finds where each
- * packet begins, shows its first bytes, and steps over the rest. A packet longer than one wire
- * packet (16 MiB) is one packet here.
+ * Walks over the packets of a byte stream: it finds where each packet begins, shows its first
+ * bytes, and steps over the rest. A packet longer than one wire packet (16 MiB) is one packet here.
+ * When a chunk ends inside the bytes that must be shown, they wait for the next chunk.
  *
  * ```text
- * load(chunk); while (next()) { … read length, sequence, head … }; isAtBoundary
+ * load(chunk); while (next()) { … read length, sequence, head … }; walked
  * ```
  */
 export class PacketWalker {
@@ -20,44 +25,24 @@ export class PacketWalker {
   length = 0;
   /** Sequence number of the latest wire packet seen. */
   sequence = 0;
-  /** The packet's first bytes, `min(length, 24)` of them, lie here from `headAt` on. */
-  head: Uint8Array;
+  /** The packet's first bytes, at least `min(length, 24)` of them, lie here from `headAt` on. */
+  head: Uint8Array = nothing;
   headAt = 0;
 
-  /** A wire header and a head that were cut by the end of a chunk. */
-  readonly #carry = new Uint8Array(wireHeaderBytes + headBytesMax);
-  #carryLength = 0;
-  #chunk: Uint8Array;
   #offset = 0;
   /** Payload bytes of the current wire packet still to be stepped over. */
   #payloadLeft = 0;
   /** The current wire packet was full, so the next one continues the same packet. */
   #isContinued = false;
 
-  constructor() {
-    this.head = this.#carry;
-    this.#chunk = this.#carry;
-  }
-
-  /** Valid once `next` has said false: the bytes loaded so far end exactly behind a packet. */
+  /** Valid once `next` has returned false: the bytes walked so far end exactly after a packet. */
   get isAtBoundary(): boolean {
-    return this.#payloadLeft === 0 && this.#carryLength === 0 && !this.#isContinued;
+    return this.#payloadLeft === 0 && !this.#isContinued;
   }
 
-  load(chunk: Uint8Array): void {
-    this.#chunk = chunk;
-    this.#offset = 0;
-  }
-
-  /** Finds the next packet whose head is complete; false when the chunk is used up. */
-  next(): boolean {
-    for (;;) {
-      this.#stepOverPayload();
-      if (this.#offset === this.#chunk.length) return false;
-      const found = this.#carryLength > 0 ? this.#takeCarried() : this.#takeDirect();
-      if (found === 'packet') return true;
-      if (found === 'more') return false;
-    }
+  /** Valid once `next` has returned false: the bytes since `load`, without those that wait. */
+  get walked(): Uint8Array {
+    return this.#offset === this.head.length ? this.head : this.head.subarray(0, this.#offset);
   }
 
   /** First byte of the packet, or -1 of an empty one. */
@@ -65,59 +50,47 @@ export class PacketWalker {
     return this.length === 0 ? -1 : (this.head[this.headAt] ?? -1);
   }
 
-  #stepOverPayload(): void {
-    const skipped = Math.min(this.#payloadLeft, this.#chunk.length - this.#offset);
-    this.#payloadLeft -= skipped;
-    this.#offset += skipped;
+  /** The packet's payload; null unless all of it is here. */
+  get payload(): Uint8Array | null {
+    const end = this.headAt + this.length;
+    return end > this.head.length || this.#isContinued
+      ? null
+      : this.head.subarray(this.headAt, end);
   }
 
-  /** The common case: header and head lie in the chunk, and are read where they are. */
-  #takeDirect(): 'packet' | 'continuation' | 'more' {
-    const chunk = this.#chunk;
-    const at = this.#offset;
-    const available = chunk.length - at - wireHeaderBytes;
-    if (available < 0) return this.#takeCarried();
-    const length = lengthAt(chunk, at);
-    const needed = this.#isContinued ? 0 : Math.min(length, headBytesMax);
-    if (available < needed) return this.#takeCarried();
-    this.#offset = at + wireHeaderBytes;
-    this.#payloadLeft = length;
-    return this.#begin({ head: chunk, headerAt: at, length });
+  load(chunk: Uint8Array): void {
+    const isWaiting = this.#offset < this.head.length;
+    this.head = isWaiting ? concatBytes([this.head.subarray(this.#offset), chunk]) : chunk;
+    this.#offset = 0;
   }
 
-  /** A header or head that is cut by a chunk's end is gathered byte by byte. */
-  #takeCarried(): 'packet' | 'continuation' | 'more' {
-    const carry = this.#carry;
+  /** Finds the next packet; false when the chunk is used up. */
+  next(): boolean {
+    const chunk = this.head;
     for (;;) {
-      if (this.#carryLength >= wireHeaderBytes) {
-        const length = lengthAt(carry, 0);
-        const needed = this.#isContinued ? 0 : Math.min(length, headBytesMax);
-        const gathered = this.#carryLength - wireHeaderBytes;
-        if (gathered === needed) {
-          this.#carryLength = 0;
-          this.#payloadLeft = length - gathered;
-          return this.#begin({ head: carry, headerAt: 0, length });
-        }
-      }
-      if (this.#offset === this.#chunk.length) return 'more';
-      carry[this.#carryLength] = this.#chunk[this.#offset] ?? 0;
-      this.#carryLength += 1;
-      this.#offset += 1;
+      const skipped = Math.min(this.#payloadLeft, chunk.length - this.#offset);
+      this.#payloadLeft -= skipped;
+      this.#offset += skipped;
+      const at = this.#offset;
+      const available = chunk.length - at - wireHeaderBytes;
+      if (available < 0) return false;
+      const length = (chunk[at] ?? 0) | ((chunk[at + 1] ?? 0) << 8) | ((chunk[at + 2] ?? 0) << 16);
+      const wasContinued = this.#isContinued;
+      if (available < length && !wasContinued && this.#mustWait(length, available)) return false;
+      this.#offset = at + wireHeaderBytes;
+      this.#payloadLeft = length;
+      this.#isContinued = length === wirePayloadBytesMax;
+      this.sequence = chunk[at + 3] ?? 0;
+      if (wasContinued) continue;
+      this.headAt = this.#offset;
+      this.length = length;
+      return true;
     }
   }
 
-  #begin(wire: { head: Uint8Array; headerAt: number; length: number }): 'packet' | 'continuation' {
-    const wasContinued = this.#isContinued;
-    this.#isContinued = wire.length === wirePayloadBytesMax;
-    this.sequence = wire.head[wire.headerAt + 3] ?? 0;
-    if (wasContinued) return 'continuation';
-    this.head = wire.head;
-    this.headAt = wire.headerAt + wireHeaderBytes;
-    this.length = wire.length;
-    return 'packet';
+  #mustWait(length: number, available: number): boolean {
+    const code = this.head[this.#offset + wireHeaderBytes];
+    const mayBeOk = code === ResponseHeader.ok || code === ResponseHeader.eof;
+    return available < headBytesMax || (mayBeOk && length <= okBytesMax);
   }
-}
-
-function lengthAt(bytes: Uint8Array, at: number): number {
-  return (bytes[at] ?? 0) | ((bytes[at + 1] ?? 0) << 8) | ((bytes[at + 2] ?? 0) << 16);
 }

@@ -1,8 +1,15 @@
-import { ResponseHeader } from '../../../mysql-bridge/protocol/constants.ts';
+import { BytesError, concatBytes } from '../../../base/bytes.ts';
+import {
+  Capability,
+  ResponseHeader,
+  wireHeaderBytes,
+} from '../../../mysql-bridge/protocol/constants.ts';
+import { encodePacket } from '../../../mysql-bridge/protocol/packet-writer.ts';
 import { asAnswer, isLastWord } from '../farewell.ts';
 import type { ResponseShape } from './command-table.ts';
 import { PacketWalker } from './packet-walker.ts';
 import { ResponseTracker } from './response-tracker.ts';
+import { readStateReport, type StateChange } from './state-report.ts';
 
 /**
  * What the server sends in a session after its greeting: where each response ends, and what of it
@@ -11,15 +18,22 @@ import { ResponseTracker } from './response-tracker.ts';
 export class ResponseStream {
   readonly #walker = new PacketWalker();
   readonly #tracker: ResponseTracker;
+  readonly #onChange: ((change: StateChange) => void) | undefined;
+  readonly #isReportWanted: boolean;
   #held: Uint8Array[] = [];
   #heldBytes = 0;
   #isReleased = false;
   #hasFarewell = false;
   #hasLastWord = false;
 
-  /** `capabilities`: those that both sides have. */
-  constructor(capabilities: number) {
+  /**
+   * `capabilities` are those that the client and the server have. With `onChange` the server
+   * reports changes of the session, and the reports are removed unless the client asked for them.
+   */
+  constructor(capabilities: number, onChange?: (change: StateChange) => void) {
     this.#tracker = new ResponseTracker(capabilities);
+    this.#onChange = onChange;
+    this.#isReportWanted = (capabilities & Capability.sessionTrack) !== 0;
   }
 
   /** Something of the current response has gone to the client, so the rest may follow. */
@@ -32,7 +46,7 @@ export class ResponseStream {
     return this.#tracker.isDone && this.#walker.isAtBoundary;
   }
 
-  /** What has arrived ends behind a whole packet. */
+  /** What `follow` has returned ends after a whole packet. */
   get isAtBoundary(): boolean {
     return this.#walker.isAtBoundary;
   }
@@ -105,20 +119,53 @@ export class ResponseStream {
     this.#tracker.fileSent();
   }
 
-  /** Looks at what has arrived. False when it is no response to the current command. */
-  follow(bytes: Uint8Array): boolean {
+  /**
+   * Looks at what has arrived, and returns the bytes for the client; the beginning of a packet may
+   * wait for the next call. Null when it is no response to the current command.
+   */
+  follow(received: Uint8Array): Uint8Array | null {
     const walker = this.#walker;
-    walker.load(bytes);
+    const parts: Uint8Array[] = [];
+    let copiedTo = 0;
+    walker.load(received);
     while (walker.next()) {
-      if (this.#tracker.isDone) {
-        if (walker.code !== ResponseHeader.err) return false;
-        this.#hasFarewell = true;
-      } else if (!this.#tracker.packet(walker)) return false;
-      else if (this.#tracker.hasFailed) {
-        this.#hasLastWord = isLastWord(walker.head.subarray(walker.headAt));
-      }
+      if (!this.#takePacket()) return null;
+      const untracked = this.#tracker.hasReport && !this.#hasFarewell ? this.#takeReport() : null;
+      if (untracked === null) continue;
+      parts.push(walker.head.subarray(copiedTo, walker.headAt - wireHeaderBytes));
+      parts.push(encodePacket(untracked, walker.sequence));
+      copiedTo = walker.headAt + walker.length;
     }
+    return copiedTo === 0
+      ? walker.walked
+      : concatBytes([...parts, walker.walked.subarray(copiedTo)]);
+  }
+
+  #takePacket(): boolean {
+    const walker = this.#walker;
+    if (this.#tracker.isDone) {
+      this.#hasFarewell ||= walker.code === ResponseHeader.err;
+      return walker.code === ResponseHeader.err;
+    }
+    if (!this.#tracker.packet(walker)) return false;
+    if (this.#tracker.hasFailed)
+      this.#hasLastWord = isLastWord(walker.head.subarray(walker.headAt));
     return true;
+  }
+
+  /** Returns the payload that replaces the OK; null when the OK passes as it is. */
+  #takeReport(): Uint8Array | null {
+    const { payload } = this.#walker;
+    if (payload === null || this.#onChange === undefined) return null;
+    try {
+      const { changes, untracked } = readStateReport(payload);
+      for (const change of changes) this.#onChange(change);
+      return this.#isReportWanted ? null : untracked;
+    } catch (thrown) {
+      // The flag without a report: the client gets what a server would have sent it.
+      if (thrown instanceof BytesError) return null;
+      throw thrown;
+    }
   }
 
   /** What begins a response has the number that the client expects. */

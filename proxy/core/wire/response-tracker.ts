@@ -52,6 +52,7 @@ export class ResponseTracker {
   #mayLackRows = false;
   #isSeries = false;
   #preparedId = 0;
+  #hasReport = false;
 
   constructor(capabilities: number) {
     this.#deprecatesEof = (capabilities & Capability.deprecateEof) !== 0;
@@ -108,6 +109,11 @@ export class ResponseTracker {
     return (this.#status & ServerStatus.noBackslashEscapes) === 0;
   }
 
+  /** The latest packet was an OK that reports changes of the session. */
+  get hasReport(): boolean {
+    return this.#hasReport;
+  }
+
   begin(shape: ResponseShape): void {
     this.#expecting = firstOf(shape);
     this.#hasFailed = false;
@@ -127,6 +133,7 @@ export class ResponseTracker {
 
   /** The walker stands on the head of the next packet. False when the server broke the protocol. */
   packet(walker: PacketWalker): boolean {
+    this.#hasReport = false;
     if (walker.code === ResponseHeader.err && this.#expecting !== 'nothing') {
       return this.#failed(walker);
     }
@@ -218,6 +225,7 @@ export class ResponseTracker {
     const status = statusOf(walker, { isEof });
     if (status === null) return false;
     this.#status = status;
+    this.#hasReport = !isEof && (status & ServerStatus.sessionStateChanged) !== 0;
     const hasMore = (status & ServerStatus.moreResultsExist) !== 0;
     this.#expecting = hasMore ? 'result' : 'nothing';
     this.#isSeries ||= hasMore;

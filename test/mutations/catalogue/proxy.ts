@@ -81,7 +81,7 @@ export const proxyMutations: readonly Mutation[] = [
     breaks: 'A read-write session stays on a primary that has handed over, and is answered there.',
     edits: [
       {
-        file: sessionFile,
+        file: 'proxy/worker/backend.ts',
         find: 'return this.#host.gate.epoch(permission.kind) === permission.epoch;',
         replace:
           "return permission.kind === 'gate' || this.#host.gate.epoch(permission.kind) === permission.epoch;",
@@ -153,7 +153,7 @@ export const proxyMutations: readonly Mutation[] = [
         file: 'proxy/core/session-machine.ts',
         find: '    if (!run.isLast) return;\n    this.#isSending = false;\n    // An empty',
         replace:
-          '    if (!run.isLast) return;\n    if (run.isFirst) this.#toServer(run);\n    this.#isSending = false;\n    // An empty',
+          '    if (!run.isLast) return;\n    if (run.isFirst) this.#server.send(run.bytes);\n    this.#isSending = false;\n    // An empty',
       },
     ],
     scenario: 'cluster',

@@ -68,6 +68,34 @@ const dialogue = fc.constantFrom(modern, classic).chain((capabilities) =>
   }),
 );
 
+/** The response comes in chunks, and is confirmed after chunk number `late`. */
+function respond(
+  session: SessionUnderTest,
+  response: Uint8Array,
+  { serverCut, late }: { readonly serverCut: number; readonly late: number },
+): void {
+  session.gate.mayLeave = false;
+  const before = session.toClient.length;
+  for (const [index, chunk] of cuts(response, serverCut).entries()) {
+    const left = session.toClient.length - before;
+    const whole = wholePackets(response, index * serverCut);
+    if (index <= late) expect(left, 'nothing leaves unconfirmed').toBe(0);
+    else expect(left, 'every whole packet has left').toBeGreaterThanOrEqual(whole);
+    session.server(chunk);
+    if (index === late) session.confirm();
+  }
+  session.confirm();
+}
+
+/** How many of the first `length` bytes belong to packets that are whole. */
+function wholePackets(bytes: Uint8Array, length: number): number {
+  for (let at = 0; ; ) {
+    const next = at + 4 + (bytes[at] ?? 0) + 256 * (bytes[at + 1] ?? 0);
+    if (next > length) return at;
+    at = next;
+  }
+}
+
 test('the client reads what the server wrote, byte for byte, however it is cut and whenever it is confirmed', () => {
   fc.assert(
     fc.property(dialogue, fc.nat(5), ({ capabilities, exchanges, clientCut, serverCut }, late) => {
@@ -78,14 +106,7 @@ test('the client reads what the server wrote, byte for byte, however it is cut a
 
       for (const { response } of exchanges) {
         if (response.length === 0) continue;
-        session.gate.mayLeave = false;
-        const before = session.toClient.length;
-        for (const [index, chunk] of cuts(response, serverCut).entries()) {
-          expect(session.toClient.length > before, 'nothing leaves unconfirmed').toBe(index > late);
-          session.server(chunk);
-          if (index === late) session.confirm();
-        }
-        session.confirm();
+        respond(session, response, { serverCut, late });
       }
 
       expect(session.toServer).toEqual(commands);

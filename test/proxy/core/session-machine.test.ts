@@ -26,8 +26,8 @@ test('the log-in passes, without TLS, compression, and results without columns',
     kind: 'response',
     response: { capabilities: modern, user: 'app' },
   });
-  expect(session.machine.connectionId).toBe(42);
-  expect(session.machine.user).toBe('app');
+  expect(session.machine.login.connectionId).toBe(42);
+  expect(session.machine.login.user).toBe('app');
 });
 
 test('an authentication exchange passes in both directions, up to OK', () => {
@@ -287,7 +287,7 @@ test('a change of user is an exchange; a command sent ahead waits for its end', 
   session.server(new Response(modern, 3).ok().bytes);
 
   expect(session.toServer).toEqual(concatBytes([change, proof, ahead]));
-  expect(session.machine.user).toBe('other');
+  expect(session.machine.login.user).toBe('other');
 });
 
 test('nobody becomes a reserved account by a change of user', () => {
@@ -388,7 +388,12 @@ test('a read-only session leaves nothing unknown', () => {
 test('an end in the middle of a packet that the client has begun to read destroys the session', () => {
   const session = SessionUnderTest.loggedIn();
   session.client(query('SELECT a FROM t'));
-  session.server(new Response(modern).columns(1).rows(['abc']).bytes.subarray(0, -1));
+  session.server(
+    new Response(modern)
+      .columns(1)
+      .rows(['abc'.repeat(10)])
+      .bytes.subarray(0, -1),
+  );
   session.orders.length = 0;
   session.step({ kind: 'server-lost' });
   expect(session.kinds).toEqual(['abort']);

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { utf8 } from '../../../../base/bytes.ts';
+import { latin1, utf8 } from '../../../../base/bytes.ts';
 import { sessionSettings } from '../../../../proxy/core/guard/session-settings.ts';
 import { StatementGuard } from '../../../../proxy/core/guard/statement-guard.ts';
 
@@ -51,6 +51,19 @@ const refused = {
     'CREATE PROCEDURE p() STOP REPLICA',
     "CREATE PROCEDURE p(a INT) COMMENT 'x' IF a THEN STOP REPLICA; END IF",
     'CREATE EVENT e ON SCHEDULE EVERY 1 DAY DO STOP REPLICA',
+    'CREATE PROCEDURE p() l: BEGIN DECLARE EXIT HANDLER FOR NOT FOUND, 1062 RESTART; END l',
+    "CREATE PROCEDURE p() BEGIN DECLARE EXIT HANDLER FOR SQLSTATE VALUE '23000' RESTART; END",
+    'CREATE PROCEDURE p(do INT) NOT DETERMINISTIC SQL SECURITY INVOKER WHILE do < 1 DO RESTART; END WHILE',
+    'CREATE PROCEDURE p(end INT) IF CASE WHEN end THEN end ELSE 0 END THEN RESTART; END IF',
+    'CREATE PROCEDURE p(a INT) CASE a WHEN 1 THEN SELECT 1; WHEN 2 THEN SELECT 2; ELSE RESTART; END CASE',
+    'CREATE PROCEDURE p() REPEAT RESTART; UNTIL 1 END REPEAT',
+    'CREATE FUNCTION f() RETURNS CHAR(1) CHARACTER SET utf8mb4 BEGIN RESTART; RETURN 1; END',
+    'CREATE TRIGGER t BEFORE INSERT ON a FOR EACH ROW FOLLOWS u RESTART',
+    'CREATE PROCEDURE p() BEGIN END; RESTART',
+    "SET @s = IF(@n, 'SELECT 1', CONCAT('RE', 'START')); PREPARE s FROM @s",
+    "SET sql_mode = 'NO_BACKSLASH_ESCAPES'; SELECT 'C:\\'; RESTART",
+    'GRANT SELECT ON `shop\\_%`.* TO a',
+    "PREPARE s FROM 'GRANT SELECT ON `x\\_dev`.* TO a'",
     '/*!50106 CREATE*/ /*!50117 DEFINER=`a`@`b`*/ /*!50106 EVENT e ON SCHEDULE EVERY 1 DAY DO STOP REPLICA */',
   ],
   PROXY_ACCOUNT_PROTECTED: [
@@ -82,6 +95,9 @@ const refused = {
     'UPDATE LOW_PRIORITY a JOIN mysql.user SET b = 1',
     "DELETE FROM mysql.user WHERE User = ''",
     'DELETE QUICK FROM mysql.db',
+    'UPDATE t JOIN mysql.user AS u ON u.user = t.a SET t.b = 1, u.host = 2',
+    'DELETE u FROM t JOIN mysql.user u ON u.user = t.a',
+    'DELETE FROM mysql.user USING t JOIN mysql.user',
     'ALTER TABLE mysql.user ENGINE = InnoDB',
     'CREATE TABLE IF NOT EXISTS mysql.x (a INT)',
     'RENAME TABLE mysql.user TO mysql.user2',
@@ -115,14 +131,16 @@ const refused = {
     "SET @@GLOBAL.GTID_PURGED=/*!80000 '+'*/ 'a:1-5'",
     "SET gtid_next = 'aaaaaaaa-aaaa-aaaa-aaaa-aaaaaaaaaaaa:1'",
     'SET default_week_format = 3',
+    'SELECT /*+ SET_VAR(div_precision_increment = 20) */ a FROM t',
+    'insert /*+ NO_ICP(t) set_var(`DIV_PRECISION_INCREMENT`=20) */ into t values (1)',
+    "PREPARE s FROM 'SELECT /*+ SET_VAR(div_precision_increment = 20) */ 1'",
     'CREATE PROCEDURE p() BEGIN SET sql_log_bin = 0; END',
   ],
   PROXY_NOT_REPLICATED: [
     "CREATE TABLE t (a INT, b BLOB AS (AES_ENCRYPT(a, 'k')) STORED)",
     "CREATE INDEX i ON t ((AES_DECRYPT(a, 'k')))",
     'ALTER TABLE t ADD r CHAR(99) DEFAULT (CURRENT_ROLE())',
-    'SELECT 1; ALTER TABLE t ADD id INT AUTO_INCREMENT PRIMARY KEY',
-    "PREPARE s FROM 'ALTER TABLE t ADD id SERIAL'",
+    "CREATE TABLE t (a INT) PARTITION BY HASH (a) (PARTITION p DATA DIRECTORY '/srv')",
     "CREATE TABLE t (a INT) DATA DIRECTORY = '/srv'",
     "CREATE TABLESPACE s ADD DATAFILE '/srv/s.ibd'",
     "INSTALL PLUGIN x SONAME 'x.so'",
@@ -199,6 +217,32 @@ const passing = [
   "SET @sql = IF(@n > 0, 'ALTER TABLE t ADD a INT', 'SELECT 1'); PREPARE s FROM @sql",
   'CALL shop.p(1)',
   'KILL 5',
+  'SELECT 1; ALTER TABLE t ADD id INT AUTO_INCREMENT PRIMARY KEY',
+  "PREPARE s FROM 'ALTER TABLE t ADD id SERIAL'",
+  'SET sql_generate_invisible_primary_key = ON',
+  'SELECT /*+ SET_VAR(div_precision_increment = 4) SET_VAR(sort_buffer_size = 1M) */ 1',
+  "SELECT '/*+ SET_VAR(div_precision_increment = 20) */'",
+  'GRANT SELECT ON `x\\_dev`.* TO a',
+  'GRANT SELECT ON `100\\%`.* TO a',
+  'REVOKE SELECT ON `x%`.* FROM a',
+  // Names and data are no statements.
+  'CREATE PROCEDURE p() SELECT CASE WHEN id > 0 THEN restart ELSE shutdown END FROM dev',
+  "CREATE PROCEDURE p() BEGIN SELECT COUNT(*) restart, 'a' clone, data xa FROM dev; END",
+  'CREATE PROCEDURE p() restart: LOOP IF (1) THEN ITERATE restart; END IF; END LOOP restart',
+  'CREATE PROCEDURE p(a INT) IF CASE a WHEN 1 THEN restart END THEN SELECT 1; END IF',
+  'CREATE FUNCTION f(soname INT, restart INT) RETURNS INT RETURN CASE WHEN soname THEN restart END',
+  'CREATE EVENT restart ON SCHEDULE EVERY 1 DAY DO DO shutdown()',
+  "SET @s = CONCAT('SELECT ', 'restart', ' FROM dev'); PREPARE s FROM @s",
+  "SET @s = IF(@x = 'restart', 'SELECT 1', 'SELECT 2'); PREPARE s FROM @s",
+  "SET sql_mode = ''; SELECT 'a\\'; RESTART'",
+  'ALTER TABLE t ADD INDEX directory (a), CHANGE data directory TEXT',
+  'CREATE INDEX directory ON t (a)',
+  'ALTER TABLE t CHANGE import tablespace INT',
+  "ALTER TABLE t ADD datafile TEXT COMMENT '/srv'",
+  'CREATE VIEW v AS SELECT definer, binraft FROM t',
+  'CREATE DEFINER = user@localhost VIEW v AS SELECT a FROM binraft',
+  'UPDATE t JOIN mysql.user u ON u.user = t.a SET t.b = u.host',
+  'DELETE t FROM t JOIN mysql.user u ON u.user = t.a',
 ];
 
 test.each(Object.entries(refused).flatMap(([code, all]) => all.map((sql) => [sql, code] as const)))(
@@ -293,17 +337,80 @@ test('while a file of mysqldump is loaded, system tables are left out, and only 
   isLeftOut('/*!40111 SET SQL_NOTES=@OLD_SQL_NOTES */;');
   expect(isLeftOut('DROP TABLE `user`')).toBe(false);
   isLeftOut('SET @OLD_SQL_NOTES = @@SQL_NOTES');
-  guard.forgetVariables();
+  guard.restart(0);
   expect(isLeftOut('DROP TABLE `user`')).toBe(false);
 });
 
 test('each restricted setting has one row, harmless values, and words for whoever sets it', () => {
   const names = sessionSettings.map(({ name }) => name);
   expect(new Set(names).size).toBe(names.length);
-  for (const { name, allowed, reason, instead } of sessionSettings) {
+  for (const { name, standard, reason, instead } of sessionSettings) {
     expect(name).toMatch(/^[a-z_0-9]+$/);
     expect(`${reason}${instead}`).not.toMatch(/[.;]$/);
-    for (const value of allowed) expect(codeOf(`SET ${name} = '${value}'`)).toBe(null);
+    expect(codeOf(`SET ${name} = '${standard}'`)).toBe(null);
     expect(codeOf(`SET SESSION ${name} = 'something else'`)).toBe('PROXY_SETTING_REFUSED');
   }
+});
+
+const whole = { isWhole: true, hasEscapes: true };
+
+/** In each of these character sets, the two bytes are one character that ends like a backslash. */
+test.each([
+  ['sjis', 13, '\x95\\'],
+  ['cp932', 95, '\x83\\'],
+  ['gbk', 28, '\xd5\\'],
+  ['gb18030', 248, '\xd5\\'],
+  ['big5', 1, '\xb3\\'],
+])('text in %s is read by characters, however it is cut', (name, collation, character) => {
+  const innocent = `INSERT INTO s VALUES ('${character}', 'step 1; restart the printer')`;
+  const harmful = `SELECT '${character}', \`${character.charAt(0)}\`\`; RESTART`;
+  const escapedByte = `SELECT '\\${character.charAt(0)}\\'; RESTART'`;
+  const guard = guardOf('read-write');
+  expect(guard.begin(latin1(innocent), whole)?.code).toBe('PROXY_STATEMENT_REFUSED');
+  expect(guard.begin(latin1(`SET NAMES ${name}; ${innocent}`), whole)).toBe(null);
+
+  guard.restart(collation);
+  for (const [sql, isRefused] of [
+    [innocent, false],
+    [harmful, true],
+    [escapedByte, false],
+  ] as const) {
+    const bytes = latin1(sql);
+    for (let at = 7; at < bytes.length - 8; at += 1) {
+      const first = guard.begin(bytes.subarray(0, at), { isWhole: false, hasEscapes: true });
+      const refusal = first ?? guard.goOn(bytes.subarray(at), { isLast: true });
+      expect(refusal !== null, `${sql}, cut at ${at}`).toBe(isRefused);
+    }
+  }
+});
+
+test('a versioned comment counts only if the server is that new', () => {
+  const guard = guardOf('read-write');
+  guard.learn({ serverVersion: 80_411 });
+  expect(guard.begin(utf8('/*!80411 RESTART */'), whole)?.code).toBe('PROXY_STATEMENT_REFUSED');
+  expect(guard.begin(utf8('/*!80412 RESTART */'), whole)).toBe(null);
+});
+
+test('a session may set a restricted variable only to the value of mysql.options', () => {
+  const serverSettings = { div_precision_increment: '8' };
+  const guard = new StatementGuard({ access: 'read-write', reservedUsers: [], serverSettings });
+  expect(guard.begin(utf8('SET div_precision_increment = 8'), whole)).toBe(null);
+  expect(guard.begin(utf8('SET div_precision_increment = 4'), whole)).not.toBe(null);
+});
+
+test.each([
+  ['ALTER TABLE t ADD id SERIAL', { numbersRows: true, numberedColumn: null }],
+  ['ALTER TABLE a.t ADD (a INT, id INT AUTO_INCREMENT KEY)', { numbersRows: true, nameAt: [2, 4] }],
+  ['ALTER TABLE t CHANGE COLUMN Id serial SERIAL', { numbersRows: true, numberedColumn: 'id' }],
+  ['ALTER TABLE t ADD PRIMARY KEY (a)', { numbersRows: false, namesOldKey: false }],
+  ['ALTER TABLE t DROP my_row_id, ADD PRIMARY KEY (a)', { namesOldKey: true }],
+  ['ALTER TABLE t ADD a INT, AUTO_INCREMENT 5', null],
+  ['ALTER TABLE t ADD serial INT, ADD INDEX serial (serial)', null],
+  ["ALTER TABLE t COMMENT 'primary key'", null],
+  ['USE other; ALTER TABLE t ADD id SERIAL', null],
+])('the key change of %s', (sql, change) => {
+  const guard = guardOf('read-write');
+  guard.begin(utf8(sql), whole);
+  if (change === null) expect(guard.keyChange).toBeNull();
+  else expect(guard.keyChange?.change).toMatchObject(change);
 });

@@ -1,6 +1,7 @@
+import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { ByteWriter, utf8 } from '../../../../base/bytes.ts';
-import { ServerStatus } from '../../../../mysql-bridge/protocol/constants.ts';
+import { ByteWriter, concatBytes, utf8 } from '../../../../base/bytes.ts';
+import { Capability, ServerStatus } from '../../../../mysql-bridge/protocol/constants.ts';
 import type { ResponseShape } from '../../../../proxy/core/wire/command-table.ts';
 import { ResponseStream } from '../../../../proxy/core/wire/response-stream.ts';
 import { classic, modern, Response } from '../wire.ts';
@@ -69,7 +70,7 @@ test.each([
 
     for (const [index, byte] of bytes.entries()) {
       expect(stream.isAnswered, `${name}, byte ${index}`).toBe(false);
-      expect(stream.follow(new Uint8Array([byte])), `${name}, byte ${index}`).toBe(true);
+      expect(stream.follow(new Uint8Array([byte])), `${name}, byte ${index}`).not.toBeNull();
     }
 
     expect(stream.isAnswered, name).toBe(true);
@@ -97,7 +98,7 @@ test('with EOFs, an OK behind the columns ends the response of a statement that 
     .raw(new Uint8Array([1]))
     .raw(utf8('\x03def'))
     .ok();
-  expect(stream.follow(answer.bytes)).toBe(true);
+  expect(stream.follow(answer.bytes)).not.toBeNull();
   expect(stream.isAnswered).toBe(true);
 });
 
@@ -139,20 +140,66 @@ test('an error keeps the transaction in view, a deadlock ends it', () => {
 
 test('what breaks the protocol is refused: bytes nobody asked for, a file nobody allowed, a short OK', () => {
   const unasked = new ResponseStream(modern);
-  expect(unasked.follow(new Response(modern).ok().bytes)).toBe(false);
+  expect(unasked.follow(new Response(modern).ok().bytes)).toBeNull();
 
   const withoutFiles = new ResponseStream(modern & ~0x80);
   withoutFiles.begin('results');
   const request = new Response(modern).raw(new Uint8Array([0xfb, 0x61]));
-  expect(withoutFiles.follow(request.bytes)).toBe(false);
+  expect(withoutFiles.follow(request.bytes)).toBeNull();
 
   const short = new ResponseStream(modern);
   short.begin('results');
-  expect(short.follow(new Response(modern).raw(new Uint8Array([0, 0, 0])).bytes)).toBe(false);
+  expect(short.follow(new Response(modern).raw(new Uint8Array([0, 0, 0])).bytes)).toBeNull();
 });
 
 test('an ERR that nobody asked for is a farewell', () => {
   const stream = new ResponseStream(modern);
-  expect(stream.follow(new Response(modern, 0).err(4031).bytes)).toBe(true);
+  expect(stream.follow(new Response(modern, 0).err(4031).bytes)).not.toBeNull();
   expect(stream.hasFarewell).toBe(true);
+});
+
+/** An OK as MySQL sends it after `SET NAMES sjis`, with or without session tracking. */
+function okAfterSet(status: number, message: string, isTracked: boolean): Uint8Array {
+  const flag = isTracked ? ServerStatus.sessionStateChanged : 0;
+  const ok = new ByteWriter()
+    .u8(0)
+    .u8(0)
+    .u8(0)
+    .u16(status | flag)
+    .u16(0);
+  if (isTracked || message !== '') ok.lengthEncodedText(message);
+  const variable = new ByteWriter()
+    .lengthEncodedText('character_set_client')
+    .lengthEncodedText('sjis');
+  const changes = new ByteWriter().u8(0).lengthEncodedBytes(variable.finish());
+  return (isTracked ? ok.lengthEncodedBytes(changes.finish()) : ok).finish();
+}
+
+test('changes of the session are reported, and reach only a client that asked for them', () => {
+  const response = (message: string, isTracked: boolean): Uint8Array =>
+    new Response(modern)
+      .raw(okAfterSet(more, message, isTracked))
+      .columns(1)
+      .rows(['', 'a'])
+      .end(more)
+      .raw(okAfterSet(ServerStatus.autocommit, '', isTracked)).bytes;
+  fc.assert(
+    fc.property(fc.boolean(), fc.string(), fc.array(fc.nat(30)), (isAsked, message, sizes) => {
+      const changes: unknown[] = [];
+      const capabilities = modern | (isAsked ? Capability.sessionTrack : 0);
+      const stream = new ResponseStream(capabilities, (found) => changes.push(found));
+      stream.begin('results');
+      let rest = response(message, true);
+      const passed = [...sizes, rest.length].map((size) => {
+        const chunk = rest.subarray(0, size);
+        rest = rest.subarray(size);
+        return stream.follow(chunk) ?? utf8('broken');
+      });
+
+      expect(concatBytes(passed)).toEqual(response(message, isAsked));
+      expect(stream.isAnswered).toBe(true);
+      const change = { kind: 'variable', name: 'character_set_client', value: 'sjis' };
+      expect(changes).toEqual([change, change]);
+    }),
+  );
 });

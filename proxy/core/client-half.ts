@@ -1,0 +1,44 @@
+import type { ToldError } from './guard/command-guard.ts';
+import type { SessionEffect } from './session-types.ts';
+import { ClientStream } from './wire/client-stream.ts';
+
+/**
+ * The client's side of a session: what it has sent and is still to be taken, and which packet
+ * number it expects next. It knows nothing of a server, so it can outlive one.
+ */
+export class ClientHalf {
+  readonly stream: ClientStream;
+  /** The number of the latest wire packet to or from the client; -1 before the first. */
+  lastSequence = -1;
+  readonly #emit: (effect: SessionEffect) => void;
+
+  constructor(queuedBytesMax: number, emit: (effect: SessionEffect) => void) {
+    this.stream = new ClientStream(queuedBytesMax);
+    this.#emit = emit;
+  }
+
+  get nextSequence(): number {
+    return (this.lastSequence + 1) & 0xff;
+  }
+
+  /** The client has sent nothing that waits. */
+  get isSilent(): boolean {
+    return this.stream.peek() === null;
+  }
+
+  /** `sequence` is the number of the last packet that begins in `bytes`. */
+  send(bytes: Uint8Array, sequence: number): void {
+    this.lastSequence = sequence;
+    this.#emit({ kind: 'to-client', bytes });
+  }
+
+  sendError(error: ToldError): void {
+    this.#emit({ kind: 'error', ...error, sequence: this.nextSequence });
+  }
+
+  /** Stops reading a client that sends too far ahead, and starts again once that is taken. */
+  balance(): void {
+    const isRead = this.stream.balance();
+    if (isRead !== null) this.#emit({ kind: 'read-client', on: isRead });
+  }
+}

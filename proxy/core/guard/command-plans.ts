@@ -1,0 +1,91 @@
+import { ByteReader, fromLatin1 } from '../../../base/bytes.ts';
+import { CommandCode } from '../../../mysql-bridge/protocol/constants.ts';
+import type { Script } from '../own-statements.ts';
+import type { Run } from '../wire/wire-cutter.ts';
+import { keyScript, type SentKeyChange } from './key-script.ts';
+import type { PlacedRewrite, StatementGuard } from './statement-guard.ts';
+
+/** Drivers execute DDL right after they prepare it, so only the newest statements are kept. */
+const preparedMax = 64;
+
+/** A prepared statement keeps the default schema that it was prepared under. */
+interface PreparedChange {
+  readonly change: SentKeyChange;
+  readonly schema: string;
+}
+
+/** Turns what the statement guard found in a command into the script that the session runs. */
+export class CommandPlans {
+  readonly #statements: StatementGuard;
+  readonly #prepared = new Map<number, PreparedChange>();
+  #preparing: PreparedChange | null = null;
+
+  constructor(statements: StatementGuard) {
+    this.#statements = statements;
+  }
+
+  /** `run` is a whole command, and `text` is its SQL, which the guard has just read. */
+  scriptFor(run: Run, text: Uint8Array | null, inTransaction: boolean): Script | null {
+    const { reading: dialect, rewrites } = this.#statements;
+    this.#preparing = null;
+    const change = text === null ? this.#executedChange(run) : this.#changeIn(text);
+    if (change !== null && run.code === CommandCode.stmtPrepare)
+      this.#preparing = { change, schema: dialect.schema };
+    const first =
+      change === null || this.#preparing !== null
+        ? null
+        : keyScript(change, { inTransaction, dialect });
+    if (text === null || rewrites.length === 0) return first;
+    return thenSend(first, rewritten(fromLatin1(text), rewrites));
+  }
+
+  /** The server has prepared the latest command under this number. */
+  prepared(id: number): void {
+    if (this.#preparing === null) return;
+    this.#prepared.set(id, this.#preparing);
+    this.#preparing = null;
+    const [oldest] = this.#prepared.keys();
+    if (this.#prepared.size > preparedMax && oldest !== undefined) this.#prepared.delete(oldest);
+  }
+
+  /** The server has dropped all prepared statements of the session. */
+  clear(): void {
+    this.#prepared.clear();
+  }
+
+  #executedChange({ bytes, code, headerBytes }: Run): SentKeyChange | null {
+    if (this.#prepared.size === 0 || code !== CommandCode.stmtExecute) return null;
+    const reader = new ByteReader(bytes, headerBytes + 1);
+    const found = reader.left < 4 ? undefined : this.#prepared.get(reader.u32());
+    return found?.schema === this.#statements.reading.schema ? found.change : null;
+  }
+
+  #changeIn(text: Uint8Array): SentKeyChange | null {
+    const { keyChange, rewrites, statementCount } = this.#statements;
+    if (keyChange === null) return null;
+    const { change, name, isFirst } = keyChange;
+    const written = fromLatin1(text);
+    const nameEnd = name.at(-1)?.end ?? 0;
+    const before = rewrites.filter(({ end }) => end <= nameEnd);
+    const place = statementCount === 1 ? 'alone' : 'first';
+    return {
+      ...change,
+      table: name.map(({ start, end }) => written.slice(start, end)).join('.'),
+      sql: rewritten(written, rewrites),
+      changesAt: rewritten(written.slice(0, nameEnd), before).length,
+      place: isFirst ? place : 'later',
+    };
+  }
+}
+
+function* thenSend(first: Script | null, sql: string): Script {
+  return (first && (yield* first)) ?? sql;
+}
+
+function rewritten(sql: string, rewrites: readonly PlacedRewrite[]): string {
+  return rewrites.reduceRight(
+    (text, { start, end, write }) =>
+      text.slice(0, start) + write(text.slice(start, end)) + text.slice(end),
+    sql,
+  );
+}

@@ -1,0 +1,142 @@
+import type { OwnAnswer, Script } from '../own-statements.ts';
+import { invisibleKey, type KeyChange } from './key-change.ts';
+import { lowerAscii, type SqlDialect, tokensOf } from './sql-lexer.ts';
+
+// Each server runs an ALTER TABLE by itself. When the statement numbers rows, the numbers depend on
+// two things that are not replicated: the order of the rows in a table without a key, and the
+// table's AUTO_INCREMENT counter. So the session first makes both equal on all servers, with an
+// ALTER TABLE of its own. Whatever fails here is left to the comparison of the nodes after DDL.
+//
+// All texts have one character for each byte, in the character set of the session.
+
+/** A key change, and where it stands in the client's command. */
+export interface SentKeyChange extends KeyChange {
+  /** The name of the table as the client wrote it. */
+  readonly table: string;
+  readonly sql: string;
+  /** The offset in `sql` after the name of the table. */
+  readonly changesAt: number;
+  /** Other statements of the same command come before it, or after it. */
+  readonly place: 'alone' | 'first' | 'later';
+}
+
+interface TableColumn {
+  readonly name: string;
+  readonly type: string;
+  readonly isKey: boolean;
+  readonly extra: string;
+}
+
+/** What must be made equal on all servers. `order` is empty for a table with a key. */
+interface Equalizing {
+  readonly table: string;
+  readonly order: readonly string[];
+  readonly hasCounter: boolean;
+}
+
+type Steps<Result> = Generator<string, Result, OwnAnswer>;
+
+const syntaxError = 1064;
+const tableNotLocked = 1100;
+/** KILL QUERY, `lock_wait_timeout`, a deadlock: the client's statement would have met them too. */
+const interruptions: readonly number[] = [1317, 1205, 1213];
+const showInvisibleKeys = 'show_gipk_in_create_table_and_information_schema';
+const unsortable = /^(?:json|vector|geom|(?:multi)?(?:point|linestring|polygon))/;
+
+/** What the session runs in place of a command with a key change. */
+export function* keyScript(
+  change: SentKeyChange,
+  session: { readonly inTransaction: boolean; readonly dialect: SqlDialect },
+): Script {
+  // An ALTER TABLE of ours would commit what the statements before it may still roll back.
+  if (change.place === 'later' && (session.inTransaction || !change.numbersRows)) return null;
+  const columns = yield* columnsOf(change.table);
+  if (columns.some(isInvisibleKey) && !change.namesOldKey && change.place !== 'later')
+    return inFront(change, `DROP COLUMN ${invisibleKey}, AUTO_INCREMENT = 1`);
+
+  const counted = columns.find(({ extra }) => extra.includes('auto_increment'));
+  const isCounted = counted !== undefined && lowerAscii(counted.name) === change.numberedColumn;
+  const order = columns.some(({ isKey }) => isKey) ? [] : sortOrder(columns, session.dialect);
+  const work = { table: change.table, order, hasCounter: counted !== undefined };
+  if (!change.numbersRows || isCounted || (order.length === 0 && !work.hasCounter)) return null;
+  if (session.inTransaction && (yield* hasSyntaxError(change))) return null;
+  return yield* numberRows(change, work);
+}
+
+function* numberRows(change: SentKeyChange, work: Equalizing): Script {
+  // Under LOCK TABLES of the client, a new alias is not locked.
+  const rows = yield `SELECT 1 FROM ${change.table} AS binraft_any_row LIMIT 1`;
+  if (rows.error === null && rows.rows.length === 0) return null;
+  const mayLock = change.place === 'alone' && !change.hasReferences;
+  if (!mayLock || rows.error === tableNotLocked) return yield* equalize(work);
+
+  // The lock keeps writers from bringing the rows out of order again between the two statements.
+  const locked = yield `LOCK TABLES ${change.table} WRITE`;
+  if (isInterrupted(locked)) return locked;
+  const interrupted = yield* equalize(work);
+  if (locked.error !== null) return interrupted;
+  const answer = interrupted ?? (yield change.sql);
+  yield 'UNLOCK TABLES';
+  return answer;
+}
+
+/** Empty when the table does not exist. */
+function* columnsOf(table: string): Steps<readonly TableColumn[]> {
+  const isHidden = (yield `SELECT @@${showInvisibleKeys} LIMIT 1`).rows[0]?.[0] === '0';
+  if (isHidden) yield `SET ${showInvisibleKeys} = ON`;
+  const { rows } = yield `SHOW COLUMNS FROM ${table}`;
+  if (isHidden) yield `SET ${showInvisibleKeys} = OFF`;
+  return rows.map(([name = '', type = '', , key, , extra = '']) => ({
+    name,
+    type,
+    isKey: key === 'PRI',
+    extra,
+  }));
+}
+
+function isInvisibleKey({ name, isKey, extra }: TableColumn): boolean {
+  return name === invisibleKey && isKey && extra === 'auto_increment INVISIBLE';
+}
+
+/** The quoted names of the columns that can be sorted by. */
+function sortOrder(columns: readonly TableColumn[], dialect: SqlDialect): readonly string[] {
+  return columns
+    .filter(({ type, extra }) => !unsortable.test(type) && !/(?:VIRTUAL|STORED) GEN/.test(extra))
+    .map(({ name }) => `\`${name.replaceAll('`', '``')}\``)
+    .filter(
+      (quoted) =>
+        tokensOf(`${quoted},`, dialect)
+          .map(({ kind }) => kind)
+          .join() === 'name,mark',
+    );
+}
+
+/**
+ * A syntax error leaves a transaction open, whereas any other ALTER TABLE commits it. The added
+ * clause always fails, so nothing else happens.
+ */
+function* hasSyntaxError(change: SentKeyChange): Steps<boolean> {
+  return (yield inFront(change, 'ALTER INDEX `PRIMARY` VISIBLE')).error === syntaxError;
+}
+
+/** Returns the error if the statement was interrupted, else null. */
+function* equalize({ table, order, hasCounter }: Equalizing): Steps<OwnAnswer | null> {
+  const definition = (yield `SHOW CREATE TABLE ${table}`).rows[0]?.[1] ?? '';
+  if (!definition.startsWith('CREATE TABLE')) return null;
+  const [, counter = '1'] = /^\).* ENGINE=\w+ AUTO_INCREMENT=(\d+)/m.exec(definition) ?? [];
+  const changes = [
+    ...(hasCounter ? [`AUTO_INCREMENT = ${counter}`] : []),
+    ...(order.length > 0 ? [`ORDER BY ${order.join(', ')}`] : []),
+  ];
+  const answer = yield `ALTER TABLE ${table} ${changes.join(', ')}`;
+  return isInterrupted(answer) ? answer : null;
+}
+
+function isInterrupted({ error }: OwnAnswer): boolean {
+  return error !== null && interruptions.includes(error);
+}
+
+/** The client's text with more changes in front of its own. */
+function inFront({ sql, changesAt }: SentKeyChange, changes: string): string {
+  return `${sql.slice(0, changesAt)} ${changes},${sql.slice(changesAt)}`;
+}

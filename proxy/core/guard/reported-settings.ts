@@ -1,0 +1,46 @@
+import { type Refusal, refuse } from './refusal.ts';
+import { isHarmless, restrictedSetting, type SessionSetting } from './session-settings.ts';
+import { assignedNames } from './setting-rules.ts';
+import type { GuardContext, Statement } from './statement.ts';
+
+/**
+ * The restricted settings that the server has reported as changed. Such a change comes from SQL
+ * that was put together on the server, which no rule over the text can see. The session may then
+ * run nothing but the SET that takes the change back.
+ */
+export class ReportedSettings {
+  readonly #serverSettings: GuardContext['serverSettings'];
+  readonly #changed = new Map<string, SessionSetting>();
+
+  constructor(serverSettings: GuardContext['serverSettings']) {
+    this.#serverSettings = serverSettings;
+  }
+
+  get isAnyChanged(): boolean {
+    return this.#changed.size > 0;
+  }
+
+  report(name: string, value: string): void {
+    const setting = restrictedSetting(name);
+    if (setting === undefined) return;
+    if (isHarmless(setting, value, this.#serverSettings)) this.#changed.delete(name);
+    else this.#changed.set(name, setting);
+  }
+
+  clear(): void {
+    this.#changed.clear();
+  }
+
+  /** Why a statement does not pass; null when it does. */
+  refusal(statement: Statement): Refusal | null {
+    const [setting] = this.#changed.values();
+    if (setting === undefined) return null;
+    const assigned = assignedNames(statement);
+    if (assigned.some((name) => this.#changed.has(name))) return null;
+    return refuse('PROXY_SETTING_REFUSED', {
+      what: `a statement in a session that has changed ${setting.name}`,
+      reason: setting.reason,
+      instead: `run SET ${setting.name} = DEFAULT first`,
+    });
+  }
+}

@@ -1,0 +1,83 @@
+import { fromLatin1, latin1 } from '../../../base/bytes.ts';
+import { SecondByteMask } from './character-sets.ts';
+import { type Refusal, refuse } from './refusal.ts';
+import type { SqlDialect } from './sql-lexer.ts';
+import type { Statement } from './statement.ts';
+
+// Two settings of the nodes' servers would break ordinary statements, so one token of these
+// statements is replaced:
+//
+// - `partial_revokes` keeps accounts out of the schema `mysql`. It also makes the database name in
+//   a GRANT literal, so `x\_dev` would name a database with a backslash.
+// - `disabled_storage_engines` keeps tables in InnoDB. It has no exception for temporary tables.
+
+export interface Rewrite {
+  /** The place of the token. */
+  readonly at: number;
+  /** Gives the new text for the token as it was written, with one character for each byte. */
+  readonly write: (written: string) => string;
+  /** The answer where the token cannot be replaced; null if the server refuses by itself. */
+  readonly otherwise: Refusal | null;
+}
+
+const patternEscape = /\\[_%\\]/g;
+const otherEngines = /^(?:memory|heap|myisam)$/i;
+
+export function rewritesOf(statement: Statement): readonly Rewrite[] {
+  const verb = statement.word(0);
+  if (verb === 'grant' || verb === 'revoke') return literalDatabase(statement);
+  const isTemporary = verb === 'create' && statement.word(1) === 'temporary';
+  if (!isTemporary && verb !== 'set') return [];
+  const optionAt = statement.find(2, 'engine', 'select');
+  const nameAt = isTemporary
+    ? optionAt
+    : statement.tokens.findIndex(({ text }) => text === 'default_tmp_storage_engine');
+  const at = statement.mark(nameAt + 1) === '=' ? nameAt + 2 : nameAt + 1;
+  if (
+    nameAt === -1 ||
+    statement.word(nameAt) === 'select' ||
+    !otherEngines.test(statement.name(at))
+  )
+    return [];
+  return [{ at, write: () => 'InnoDB', otherwise: null }];
+}
+
+/** A GRANT on a pattern would succeed, and give access to nothing. */
+export function grantRefusal(statement: Statement): Refusal | null {
+  const name = statement.name(databaseAt(statement));
+  const plain = masked(name, statement.context.dialect).replaceAll(patternEscape, '');
+  if (!plain.includes('%')) return null;
+  return refuse('PROXY_STATEMENT_REFUSED', {
+    what: 'GRANT on a pattern of database names',
+    reason: 'it would have no effect, because the servers run with partial_revokes',
+    instead: 'grant on each database by name, or on *.*; write \\% for a percent sign in a name',
+  });
+}
+
+function literalDatabase(statement: Statement): readonly Rewrite[] {
+  const at = databaseAt(statement);
+  const { dialect } = statement.context;
+  if (unescaped(statement.name(at), dialect) === statement.name(at)) return [];
+  const otherwise = refuse('PROXY_STATEMENT_REFUSED', {
+    what: 'a backslash in the database name of this GRANT or REVOKE',
+    reason: 'it would be taken literally in a string or in a command above 16 KiB',
+    instead: 'leave the backslash out, or send the statement by itself',
+  });
+  return [{ at, write: (written) => unescaped(written, dialect), otherwise }];
+}
+
+/** The place of `name` in `ON name.*`; -1 if the statement is about something else. */
+function databaseAt(statement: Statement): number {
+  const at = statement.behind(statement.find(1, 'on') + 1, 'table');
+  return statement.mark(at + 1) === '.' && statement.mark(at + 2) === '*' ? at : -1;
+}
+
+function unescaped(name: string, dialect: SqlDialect): string {
+  const escapes = [...masked(name, dialect).matchAll(patternEscape)].map(({ index }) => index);
+  return [...name].filter((_, at) => !escapes.includes(at)).join('');
+}
+
+function masked(name: string, { characterSet: set }: SqlDialect): string {
+  if (set === null) return name;
+  return fromLatin1(new SecondByteMask().apply(latin1(name), 0, { set, hasEscapes: false }));
+}

@@ -1,0 +1,119 @@
+import { Capability, wireHeaderBytes } from '../../../mysql-bridge/protocol/constants.ts';
+import type { ClientErrorCode } from '../client-error.ts';
+import type { Sight } from '../driver-sight.ts';
+import type { SessionMachineOptions } from '../session-types.ts';
+import type { Run } from '../wire/wire-cutter.ts';
+import { type ClientTls, readCertificateNote, withNote } from './client-tls.ts';
+import {
+  GreetingReader,
+  PacketGatherer,
+  type PassedGreeting,
+  readAnswer,
+  readChangeUser,
+} from './login.ts';
+
+/** What the two sides have agreed on in a login. */
+export interface LoginFacts {
+  /** The capabilities that both the client and the server have. */
+  readonly capabilities: number;
+  /** The server reports changes of the session, whether or not the client asked for them. */
+  readonly isTracked: boolean;
+  /** The default schema; empty when there is none. */
+  readonly schema: string;
+  /** The id of the collation that the client asked for, and that of the server's default. */
+  readonly collation: number;
+  readonly serverCollation: number;
+  /** 80411 for MySQL 8.4.11. */
+  readonly serverVersion: number;
+}
+
+/** What becomes of a packet in which the client names its account. Null while more is needed. */
+export type LoginStep =
+  | { readonly kind: 'pass'; readonly packet: Uint8Array; readonly facts: LoginFacts }
+  | { readonly kind: 'refuse'; readonly code: ClientErrorCode }
+  | null;
+
+/**
+ * The packets of a session that say who logs in: the server's greeting, the client's answer, and a
+ * later COM_CHANGE_USER. The exchange of passwords after them passes like any response.
+ */
+export class LoginMachine {
+  /** What the client says of its TLS. Only another node is believed. */
+  saysTls: ClientTls | null = null;
+  user = '';
+  /** The server's own number of this connection, as KILL takes it. */
+  connectionId: number | null = null;
+  sight: Sight = 'unknown';
+  readonly #options: SessionMachineOptions;
+  readonly #greeting: GreetingReader;
+  readonly #gatherer: PacketGatherer;
+  #offered = 0;
+  #facts: LoginFacts = {
+    capabilities: 0,
+    isTracked: false,
+    schema: '',
+    collation: 0,
+    serverCollation: 0,
+    serverVersion: 0,
+  };
+
+  constructor(options: SessionMachineOptions) {
+    this.#options = options;
+    this.#greeting = new GreetingReader(options.preAuthPacketBytesMax);
+    this.#gatherer = new PacketGatherer(options.preAuthPacketBytesMax);
+  }
+
+  /** Takes the server's first bytes. Null until the greeting is whole. */
+  greet(bytes: Uint8Array): PassedGreeting | null {
+    const greeting = this.#greeting.take(bytes);
+    if (greeting?.kind !== 'offered') return greeting;
+    const { connectionId, capabilities, serverCollation, serverVersion } = greeting;
+    const isTracked = (capabilities & Capability.sessionTrack) !== 0;
+    this.connectionId = connectionId;
+    this.#offered = capabilities;
+    this.#facts = { ...this.#facts, isTracked, serverCollation, serverVersion };
+    return greeting;
+  }
+
+  /** Takes more of the client's answer to the greeting. */
+  answer(run: Run): LoginStep {
+    const packet = this.#gatherer.add(run);
+    if (packet === null) return null;
+    if (packet === 'too-large') return { kind: 'refuse', code: 'PROXY_PACKET_TOO_LARGE' };
+    const payload = packet.subarray(wireHeaderBytes);
+    const note = this.#options.isForwarded === true ? readCertificateNote(payload) : null;
+    if (note !== null) {
+      this.saysTls = { certificate: note };
+      return null;
+    }
+    const told = this.#options.tellsTls?.() ?? null;
+    const answer = readAnswer(payload, told !== null, this.#offered & Capability.sessionTrack);
+    if (answer.kind === 'refused') return { kind: 'refuse', code: answer.code };
+    if (answer.saysTls) this.saysTls ??= { certificate: null };
+    this.sight = answer.sight;
+    return this.#admit(answer.user, withNote(told, answer.payload, run.sequence), {
+      capabilities: answer.capabilities & this.#offered,
+      schema: answer.schema ?? '',
+      collation: answer.collation,
+    });
+  }
+
+  /** Takes more of a COM_CHANGE_USER. */
+  changeUser(run: Run): LoginStep {
+    const packet = this.#gatherer.add(run);
+    if (packet === null) return null;
+    if (packet === 'too-large') return { kind: 'refuse', code: 'PROXY_PACKET_TOO_LARGE' };
+    const change = readChangeUser(packet);
+    if (change === null) return { kind: 'refuse', code: 'PROXY_PACKET_MALFORMED' };
+    const collation = change.collation ?? this.#facts.serverCollation;
+    return this.#admit(change.user, packet, { schema: change.schema, collation });
+  }
+
+  #admit(user: string, packet: Uint8Array, facts: Partial<LoginFacts>): LoginStep {
+    this.user = user;
+    if (this.#options.reservedUsers.includes(user))
+      return { kind: 'refuse', code: 'PROXY_ACCESS_DENIED' };
+    this.#facts = { ...this.#facts, ...facts };
+    return { kind: 'pass', packet, facts: this.#facts };
+  }
+}

@@ -1,0 +1,50 @@
+import { ByteReader, concatBytes, fromLatin1 } from '../../base/bytes.ts';
+import { Capability, wireHeaderBytes } from '../../mysql-bridge/protocol/constants.ts';
+import { isErr, readErr } from '../../mysql-bridge/protocol/err-packet.ts';
+import { isOk } from '../../mysql-bridge/protocol/ok-packet.ts';
+
+/** The server's response to a statement that the proxy ran in a client's session. */
+export interface OwnAnswer {
+  /** The response as it came, to be passed to the client if the script says so. */
+  readonly bytes: Uint8Array;
+  /** MySQL's error number; null on success. */
+  readonly error: number | null;
+  /** One character for each byte. NULL is the empty text. */
+  readonly rows: readonly (readonly string[])[];
+}
+
+/**
+ * Statements that a session runs before a client's command, or in its place. A script yields each
+ * statement and gets the answer, which the client does not see. It returns what happens next:
+ * null sends the client's command, a text is sent in its place, and an answer goes to the client.
+ */
+export type Script = Generator<string, string | OwnAnswer | null, OwnAnswer>;
+
+/** Reads a whole response that `ResponseStream` has found well-formed. Only one result is read. */
+export function readOwnAnswer(chunks: readonly Uint8Array[], capabilities: number): OwnAnswer {
+  const bytes = concatBytes(chunks);
+  const payloads = payloadsOf(bytes);
+  const [first = new Uint8Array()] = payloads;
+  const last = payloads.at(-1) ?? first;
+  if (isErr(last)) return { bytes, error: readErr(last).number, rows: [] };
+  if (isOk(first)) return { bytes, error: null, rows: [] };
+  const columns = Number(new ByteReader(first).lengthEncodedInteger());
+  const hasEof = (capabilities & Capability.deprecateEof) === 0;
+  const rows = payloads.slice(1 + columns + (hasEof ? 1 : 0), -1).map(valuesOf);
+  return { bytes, error: null, rows };
+}
+
+function payloadsOf(bytes: Uint8Array): Uint8Array[] {
+  const reader = new ByteReader(bytes);
+  const payloads: Uint8Array[] = [];
+  while (reader.left >= wireHeaderBytes) payloads.push(reader.bytes(reader.u32() & 0xff_ffff));
+  return payloads;
+}
+
+function valuesOf(row: Uint8Array): string[] {
+  const reader = new ByteReader(row);
+  const values: string[] = [];
+  while (reader.left > 0)
+    values.push(fromLatin1(reader.bytes(Number(reader.lengthEncodedInteger() ?? 0))));
+  return values;
+}
