@@ -37,6 +37,8 @@ export interface TestClusterOptions {
   /** Kept when given; otherwise a temporary folder that is removed in the end. */
   readonly directory?: string;
   readonly args?: readonly string[];
+  /** The `main.ts` of another version of binraft; see `ReleasedProgram`. */
+  readonly main?: string;
   /** In front of the command, such as `setpriv --pdeathsig KILL`. */
   readonly launcher?: readonly string[];
   /** Ends `binraft up` when it aborts; a start under way rejects then. */
@@ -138,7 +140,7 @@ export class BinraftCluster implements AsyncDisposable {
       program,
       [
         ...launcherArgs,
-        main,
+        this.#options.main ?? main,
         'up',
         '--data-dir',
         this.directory,

@@ -34,6 +34,7 @@ const users = [
   'large-transactions',
   'members',
   'node',
+  'oracle',
   'own-transactions',
   'power-cut',
   'read-only-port',
