@@ -6,7 +6,12 @@ export interface Client {
   /** Debian packages; the first one has the client's version. */
   readonly debian?: readonly string[];
   /** A package of npm. It is fetched into a folder of its own, or comes with this project. */
-  readonly npm?: { readonly name: string; readonly isOurs?: boolean };
+  readonly npm?: {
+    readonly name: string;
+    readonly isOurs?: boolean;
+    /** Other packages that it needs, and does not bring along. */
+    readonly companions?: readonly string[];
+  };
   /** Run once before all sessions. */
   readonly build?: readonly string[];
   /** Host, port, user, password and database follow. */

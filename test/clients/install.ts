@@ -30,7 +30,9 @@ export async function installClients(
       say(`  sudo ${command.join(' ')}`);
     }
   }
-  const modules = clients.flatMap(({ npm }) => (npm === undefined || npm.isOurs ? [] : [npm.name]));
+  const modules = clients.flatMap(({ npm }) =>
+    npm === undefined || npm.isOurs ? [] : [npm.name, ...(npm.companions ?? [])],
+  );
   if (modules.length === 0) return;
   const newest = [...new Set(modules)].map((name) => `${name}@latest`);
   say(`installs into ${npmFolder}: ${newest.join(' ')}`);

@@ -12,15 +12,17 @@ import { type Answer, checkNames, type Site, Trial } from './checks.ts';
 import { allClients, type Client } from './clients.ts';
 import { fetchPackages, installClients, versionOf } from './install.ts';
 import { type Answers, differencesOf, renderMatrix, type TriedClient } from './matrix.ts';
+import { migrationFrameworks } from './migrations/frameworks.ts';
+import { askFramework } from './migrations/migration-trial.ts';
 import { askTool, schemaTools, toolVersion } from './schema-changes.ts';
 import { clusterSite, plainSite } from './sites.ts';
 import { applicationVersion, askApplication, webApplications } from './web/web-trial.ts';
 
 const usage = `npm run test:clients -- [CLIENT…] [options]
 
-Tries client programs, libraries, web applications and tools on a cluster and on a plain MySQL server, with
-nothing but user, password, host and port. CLIENT is a name or a part of several, such as PHP;
-default: all.
+Tries client programs, libraries, migration frameworks, web applications and tools on a cluster and on a
+plain MySQL server, with nothing but user, password, host and port. CLIENT is a name or a part of several,
+such as PHP or migrations; default: all.
 
   --no-install     use what is installed; otherwise Debian's packages are installed for the whole
                    machine, by root, and those of npm into a folder of their own
@@ -46,16 +48,20 @@ async function main(): Promise<number> {
   const buildFolder = mkdtempSync(join(tmpdir(), 'binraft-clients-'));
   using _ = { [Symbol.dispose]: () => rmSync(buildFolder, { recursive: true, force: true }) };
   const all = allClients({ mysqlCommand: mysqlCommand ?? [], npmFolder, buildFolder });
-  const names = [...all, ...webApplications, ...schemaTools].map(({ name }) => name);
+  const allFrameworks = migrationFrameworks(npmFolder);
+  const names = [...all, ...allFrameworks, ...webApplications, ...schemaTools].map(
+    ({ name }) => name,
+  );
   const isChosen = ({ name }: { readonly name: string }): boolean =>
     options.names.length === 0 ||
     options.names.some((part) => (names.includes(part) ? name === part : name.includes(part)));
   const clients = all.filter(isChosen);
+  const frameworks = allFrameworks.filter(isChosen);
   const applications = webApplications.filter(isChosen);
   const tools = schemaTools.filter(isChosen);
   if (options.installs) {
     const say = (line: string): void => terminal.line(line);
-    await installClients([...clients, ...applications, ...tools], npmFolder, say);
+    await installClients([...clients, ...frameworks, ...applications, ...tools], npmFolder, say);
     const unpacked = applications.flatMap((one) => one.unpacked);
     await fetchPackages(unpacked, packageFolder);
   }
@@ -65,6 +71,10 @@ async function main(): Promise<number> {
   for (const client of clients) {
     const version = await versionOf(client, { npmFolder, serverVersion });
     candidates.push({ name: client.name, version, ask: (site) => askClient(client, site) });
+  }
+  for (const one of frameworks) {
+    const version = await versionOf(one, { npmFolder, serverVersion });
+    candidates.push({ name: one.name, version, ask: (site) => askFramework(one, site) });
   }
   const pages = { buildFolder, packageFolder };
   for (const one of applications) {
@@ -81,7 +91,7 @@ async function main(): Promise<number> {
   const present = candidates.filter(({ version }) => version !== null);
   const tried = present.length === 0 ? [] : await tryAll(present, options.basePort, terminal);
   terminal.line(`\nMySQL ${serverVersion}`);
-  const groups = [clients, applications, tools]
+  const groups = [clients, frameworks, applications, tools]
     .map((group) => tried.filter(({ name }) => group.some((one) => one.name === name)))
     .filter((group) => group.length > 0);
   for (const group of groups)
