@@ -1,5 +1,6 @@
 import { FatalError } from '../../base/fatal.ts';
 import { ansiModes } from '../protocol/sql-modes.ts';
+import { trackedVariables } from '../protocol/tracked-variables.ts';
 import { isAtLeast, type MySqlVersion } from './mysql-version.ts';
 import { chosenOptions, plainName, spelledName } from './option-names.ts';
 import { type RequiredSetting, requiredSettings } from './required-settings.ts';
@@ -121,6 +122,7 @@ function defaults(options: ServerConfigOptions): readonly Option[] {
     // square of the time.
     ['binlog_row_event_max_size', 4 * 1024 * 1024],
     [strictMode, 'OFF'],
+    ['session_track_system_variables', trackedVariables.join(',')],
     // Keys that nobody has asked for are not shown, nor dumped.
     ...(isAtLeast(version, '8.0.30')
       ? ([['show_gipk_in_create_table_and_information_schema', 'OFF']] as const)

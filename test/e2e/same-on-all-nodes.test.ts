@@ -267,6 +267,11 @@ const rows: readonly Row[] = [
     refused: /CAST\(a AS DECIMAL/,
   },
   {
+    name: 'div_precision_increment in SQL that the server puts together',
+    sql: [sevenths, ...hiddenSetting, 'INSERT INTO t (a) VALUES (1)'],
+    refused: /run SET div_precision_increment = DEFAULT first/,
+  },
+  {
     name: 'such a setting, taken back',
     sql: [
       sevenths,

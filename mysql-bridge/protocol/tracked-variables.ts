@@ -1,0 +1,17 @@
+/**
+ * The session variables whose changes a node's server reports in its OK packets. The first five are
+ * MySQL's default. The proxy needs the others to read SQL as the server does, and to notice the
+ * settings of `proxy/core/guard/session-settings.ts` however they were changed.
+ */
+export const trackedVariables: readonly string[] = [
+  'time_zone',
+  'autocommit',
+  'character_set_client',
+  'character_set_results',
+  'character_set_connection',
+  'sql_mode',
+  'default_week_format',
+  'div_precision_increment',
+  'innodb_ft_enable_stopword',
+  'innodb_ft_user_stopword_table',
+];
