@@ -12,8 +12,8 @@ export interface AdminAccess
   /** Who may read without a password: everybody, or who is on this machine. */
   readonly openReads: 'everywhere' | 'loopback';
   /**
-   * Whether a transfer needs an administrator. It does not in clusters of the first release: their
-   * programs send no password.
+   * Whether a transfer needs an administrator. It does not in clusters created by version 0.1.0a:
+   * their programs send no password.
    */
   readonly areTransfersGuarded: () => boolean;
 }

@@ -73,7 +73,9 @@ export function peerAccess(
   return { password: derivePassword(shown.secret, 'admin'), tls };
 }
 
-/** A cluster of the first release takes a transfer from everybody, until it has this or TLS. */
+/**
+ * A cluster created by version 0.1.0a takes a transfer from everybody, until it has this or TLS.
+ */
 function areTransfersGuarded({
   accounts,
   dataDirectory,

@@ -17,7 +17,7 @@ export class PlainLinks implements PlainLinkPolicy {
   #rule: PlainLinkRule;
   #isKept: boolean;
 
-  /** `isOld`: the folder is of the first release, unless it says more. */
+  /** `isOld`: the folder was written by version 0.1.0a, unless it says more. */
   constructor(options: {
     readonly directory: string;
     readonly isOld: boolean;
@@ -73,7 +73,7 @@ export function arePlainLinksAllowed(directory: string): boolean {
   return (readRule(directory) ?? 'allowed') === 'allowed';
 }
 
-/** Null: there is no file, as in folders of the first release. A damaged one opens no door. */
+/** Null: there is no file, as in directories of version 0.1.0a. A damaged one opens no door. */
 function readRule(directory: string): PlainLinkRule | null {
   try {
     const text = readFileSync(join(directory, fileName), 'utf8').trim();

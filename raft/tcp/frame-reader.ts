@@ -20,7 +20,7 @@ export const FrameKind = {
   ping: 4,
   /** Either way: why the connection is about to be closed, as text. */
   ending: 5,
-  // 6 and 7 mean something to the first release, which never sends them.
+  // 6 and 7 mean something to version 0.1.0a, which never sends them.
   /** From the caller, instead of a hello: links without TLS are refused from now on. */
   requireTls: 8,
 } as const;

@@ -164,7 +164,7 @@ function refused(reason: RefusalReason, detail: string): HelloVerdict {
   return { kind: 'refused', reason, detail };
 }
 
-/** Nodes of the first release read no further than the `true`. */
+/** Nodes of version 0.1.0a read no further than the `true`. */
 export function encodeAnswer(verdict: HelloVerdict, plainLinks: PlainLinkRule): Uint8Array {
   return verdict.kind === 'accepted'
     ? packValues([true, wireVersion, plainLinks])

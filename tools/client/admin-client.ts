@@ -5,11 +5,14 @@ import type { ClusterLatency } from '../../cluster/status/latency-report.ts';
 import type { ClusterStatus, NodeStatus } from '../../cluster/status/node-status.ts';
 import { isThisMachine, secretAuthorization, UnauthorizedError } from './administrator.ts';
 
-/** An admin port, and who asks. */
+/** The address of an admin port, and the credentials to use there. */
 export interface AdminAddress {
   readonly host: string;
   readonly port: number;
-  /** The header of that name, for when the node asks for it; absent: what this machine has. */
+  /**
+   * The Authorization header, sent if the node asks for it. Without it, the local cluster secret is
+   * used.
+   */
   readonly authorization?: string;
   /** PEM: who has signed the certificates of its nodes. Absent: any certificate will do. */
   readonly authority?: string;
@@ -50,11 +53,11 @@ async function read(address: AdminAddress, path: string): Promise<unknown> {
   return await answerOf(await askNode(address, path, { timeoutMs: statusTimeoutMs }));
 }
 
-/** `body` makes it an order. */
+/** With a `body`, the request is a POST. */
 export interface AdminQuestion {
   readonly body?: object;
   readonly timeoutMs?: number;
-  /** In place of a time-out. */
+  /** Aborts the request; it replaces the timeout. */
   readonly signal?: AbortSignal;
 }
 
@@ -113,7 +116,7 @@ export async function answerOf(response: Response): Promise<unknown> {
   return await response.json();
 }
 
-/** In the words of the node. */
+/** The error message that the node sent. */
 export async function refusalOf(response: Response): Promise<OperationalError> {
   const body: unknown = await response.json().catch(() => null);
   const hasMessage = typeof body === 'object' && body !== null && 'message' in body;

@@ -40,7 +40,7 @@ export async function secretAuthorization(
   }
 }
 
-/** What a node says of its files holds on its own machine, and is believed nowhere else. */
+/** The file paths that a node reports are trusted only on that node's own machine. */
 export async function isThisMachine(host: string): Promise<boolean> {
   const { address } = await lookup(host);
   return allOwnAddresses().includes(address) || address.startsWith('127.');

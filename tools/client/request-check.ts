@@ -5,7 +5,9 @@ import type { CheckReport } from '../../mysql-bridge/compare/check-report.ts';
 import type { AdminAddress } from './admin-client.ts';
 import { AdminUnreachableError, askNode, refusalOf } from './admin-client.ts';
 
-/** Has a node compare them all. Rejects with ADMIN_UNREACHABLE, or ADMIN_REFUSED. */
+/**
+ * Asks a node to compare the data of all nodes. Rejects with ADMIN_UNREACHABLE, or ADMIN_REFUSED.
+ */
 export async function requestCheck(
   address: AdminAddress,
   tables: readonly string[],

@@ -17,8 +17,8 @@ import { judgeMember, judgeOwnName } from './judge-members.ts';
 import { askOwnNode, readMemberFacts, resolveHost } from './member-facts.ts';
 
 /**
- * `binraft doctor`: looks at this host and the way to the others; without a `node.yaml`, whether a
- * node could live here. Answers the exit status.
+ * `binraft doctor`: checks this host and its connections to the other nodes; without a `node.yaml`,
+ * whether a node could run here. Returns the exit status.
  */
 export async function runDoctor(
   configFile: string | null,
@@ -26,14 +26,14 @@ export async function runDoctor(
 ): Promise<number> {
   const findings =
     configFile === null
-      ? await examineMachine(nodeToBe(), { clock, isRunning: false })
+      ? await examineMachine(defaultNodeConfig(), { clock, isRunning: false })
       : await examineAll(readNodeConfig(configFile), clock);
   terminal.line(renderFindings(findings, { colours: terminal.hasColours }));
   return isFailed(findings) ? 1 : 0;
 }
 
-/** As `binraft init` would make one here. */
-function nodeToBe(): NodeConfig {
+/** The configuration that `binraft init` would write here. */
+function defaultNodeConfig(): NodeConfig {
   const plan = { clusterId: 'not-there-yet', hosts: ['127.0.0.1'], self: 0, listenHost: '0.0.0.0' };
   return configOf(hostSettings(plan), resolve('node.yaml'));
 }
@@ -47,7 +47,7 @@ async function examineAll(config: NodeConfig, clock: Clock): Promise<readonly Fi
   ];
 }
 
-/** Whether a node with these settings can live here, where others look for it. */
+/** Checks that a node with this configuration can run here, at the address that other nodes use. */
 export async function examineHost(
   config: NodeConfig,
   options: { readonly clock: Clock; readonly isRunning: boolean },

@@ -1,7 +1,7 @@
 import { wrap } from '../text/status-text.ts';
 import { type Cell, renderTable } from '../text/table.ts';
 
-/** What one look at a host came to. */
+/** The result of one check of a host. */
 export interface Finding {
   readonly check: string;
   readonly verdict: 'ok' | 'warning' | 'failed';

@@ -2,8 +2,8 @@ import { once } from 'node:events';
 import { connect, createServer, type Server } from 'node:net';
 import { dialPort, type PortAnswer } from '../../base/dial-port.ts';
 
-// A host that has no node yet stands in for it at its ports, so that others see whether they get
-// through, and to whom.
+// A host without a node answers on the node's ports, so that another host can test that it reaches
+// them.
 
 const dialTimeoutMs = 3000;
 const greetingLengthMax = 100;

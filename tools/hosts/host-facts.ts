@@ -53,7 +53,7 @@ async function readMySql(mysqld: string): Promise<MySqlFact> {
   }
 }
 
-/** Of a folder that is still to be made, the one that it will be in. */
+/** The directory itself or, if it does not exist yet, its nearest existing ancestor. */
 function readDisk(directory: string, clock: Clock): DiskFact {
   let folder = directory;
   while (!existsSync(folder)) folder = dirname(folder);
@@ -61,7 +61,7 @@ function readDisk(directory: string, clock: Clock): DiskFact {
   return { folder, freeBytes: bavail * bsize, type, syncsMs: timeSyncs(folder, clock) };
 }
 
-/** As the log writes: at the end of a file that grows. */
+/** Times synced appends to a growing file, which is how the log writes. */
 function timeSyncs(folder: string, clock: Clock): readonly number[] | string {
   const path = join(folder, `.binraft-doctor-${process.pid}`);
   try {

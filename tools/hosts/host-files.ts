@@ -9,7 +9,7 @@ import { accountFiles, dataFolder, type HostSettings } from './host-settings.ts'
 
 const head = '# Every field: docs/reference/configuration.md\n';
 
-/** FatalError CONFIG_INVALID when this host has files of a node: they are never replaced. */
+/** Throws CONFIG_INVALID if this host already has a node's files, which are never overwritten. */
 export function checkNoHostFiles(configFile: string): void {
   const folder = dirname(configFile);
   const names = [configFile, ...Object.values(accountFiles).map((name) => join(folder, name))];

@@ -6,7 +6,7 @@ import { defaultBasePort, localPorts } from '../local/local-cluster.ts';
 /** A `node.yaml` as a record. */
 export type HostSettings = Readonly<Record<string, unknown>>;
 
-/** Beside `node.yaml`, by the part that each has in `accounts`. */
+/** Names of the secret files beside `node.yaml`, by their field in `accounts`. */
 export const accountFiles = {
   clusterSecret: 'cluster.secret',
   app: 'app.password',
@@ -17,14 +17,14 @@ export const dataFolder = 'data';
 
 /** Every host has the same ports: those of the first node of a local cluster. */
 const ports = localPorts(defaultBasePort, 1);
-/** Open while a host invites others. */
+/** The port that is open while a host invites others. */
 export const invitationPort: number = ports.readWrite - 1;
 
-/** Of a new cluster with a node on each of these hosts, for the one at this place. Pure. */
+/** The `node.yaml` of host number `self` in a new cluster with a node on each host. Pure. */
 export function hostSettings(plan: {
   readonly clusterId: string;
   readonly hosts: readonly string[];
-  /** The last one is. */
+  /** Whether the last host is a witness. */
   readonly hasWitness?: boolean;
   readonly self: number;
   readonly listenHost: string;
@@ -107,7 +107,10 @@ function recordOf(value: unknown): HostSettings {
   return typeof value === 'object' && value !== null ? { ...value } : {};
 }
 
-/** Of this machine: a machine often knows its own name by a loopback address. Pure. */
+/**
+ * Whether the address is this machine's. Loopback counts: a host's own name often resolves to it.
+ * Pure.
+ */
 export function isOwnAddress(address: string, own: readonly string[]): boolean {
   return own.includes(address) || address.startsWith('127.');
 }

@@ -25,7 +25,7 @@ const secretBytes = 24;
 
 /**
  * `binraft init`: makes the files of a new cluster's first host, and invites the others. FatalError
- * CONFIG_INVALID for wrong hosts and where files are, HOST_UNFIT when no node could live here.
+ * CONFIG_INVALID for wrong hosts and where files are, HOST_UNFIT when no node could run here.
  */
 export async function runInit(
   options: {
@@ -45,7 +45,7 @@ export async function runInit(
   const config = configOf(settings, configFile);
   const findings = await examineHost(config, { ...shell, isRunning: false });
   terminal.line(`${renderFindings(findings, { colours: terminal.hasColours })}\n`);
-  if (isFailed(findings)) throw unfit();
+  if (isFailed(findings)) throw hostUnfitError();
   writeHostFiles(configFile, settings, newSecrets());
   terminal.line(`Wrote ${shortPath(configFile)}, with secrets and passwords beside it.`);
   if (hosts.length > 1)
@@ -55,7 +55,7 @@ export async function runInit(
 
 /**
  * `binraft init --into`: writes the files of all hosts at once, each into a folder of its own, for
- * whoever brings them there. No host is looked at.
+ * a provisioning tool to distribute. No host is checked.
  */
 export function runInitInto(
   {
@@ -72,7 +72,10 @@ export function runInitInto(
     const configFile = join(folder, `n${self + 1}`, 'node.yaml');
     checkNoHostFiles(configFile);
     const settings = hostSettings({
-      ...{ clusterId, hosts, self, hasWitness },
+      clusterId,
+      hosts,
+      self,
+      hasWitness,
       listenHost: listenHostOf(host, [], [host]),
     });
     configOf(settings, configFile);
@@ -84,7 +87,7 @@ export function runInitInto(
   }
 }
 
-/** FatalError CONFIG_INVALID for one that others could not reach. */
+/** Throws CONFIG_INVALID for a loopback address in a cluster of several hosts. */
 function checkHosts(hosts: readonly string[]): void {
   const wrong = hosts.find((host) => /^(?:127\.[\d.]+|::1|localhost)$/.test(host));
   if (wrong === undefined || hosts.length === 1) return;
@@ -102,14 +105,14 @@ function newSecrets(): ReadonlyMap<string, Buffer> {
   );
 }
 
-/** Nothing was written. */
-export function unfit(): OperationalError {
+/** The error for a host that failed a check, before any file was written. */
+export function hostUnfitError(): OperationalError {
   const message =
     'a node cannot run on this host until the failed checks are fixed; nothing was changed';
   return new OperationalError('HOST_UNFIT', message);
 }
 
-/** The first of the hosts is this one. */
+/** The address to listen on. Throws CONFIG_INVALID if this host is listed, but not first. */
 async function ownListenHost(hosts: readonly string[]): Promise<string> {
   const own = allOwnAddresses();
   const resolved = await Promise.all(hosts.map(resolveHost));

@@ -30,7 +30,7 @@ export const settingsMessage = z.object({
   programVersion: z.string(),
   mysqlVersion: z.string().nullable(),
   clockMs: z.number(),
-  /** Absent from version 0.1.0, where the joining host chose the greeting. */
+  /** Absent from version 0.1.0b, where the joining host chose the greeting. */
   challenge: z.string().optional(),
 });
 /** `files`: name and content, as base64, and no other names; null when a port did not greet. */
@@ -54,7 +54,7 @@ export class MessageLine {
     socket.setTimeout(timeoutMs, () => socket.destroy(new Error('no answer in time')));
   }
 
-  /** From now on. */
+  /** Changes the timeout for all later messages. */
   waitFor(timeoutMs: number): void {
     this.#socket.setTimeout(timeoutMs);
   }
@@ -87,7 +87,7 @@ export class MessageLine {
   }
 }
 
-/** The other side's own words. */
+/** The other host refused; the message is its reason. */
 export class RefusedError extends Error {
   override readonly name = 'RefusedError';
 }

@@ -1,14 +1,14 @@
 import { crc32 } from '../../base/crc32.ts';
 import { OperationalError } from '../../base/errors.ts';
 
-/** What one line of text tells a host that is to join. */
+/** The content of a join token. */
 export interface InvitationText {
   /** Where the host that invites waits. */
   readonly host: string;
   readonly port: number;
   /** Whoever shows it is invited. */
   readonly key: Buffer;
-  /** Of the certificate there: nobody else gets to see the key. */
+  /** Fingerprint of the inviting host's certificate, checked before the key is sent. */
   readonly fingerprint: Buffer;
 }
 
@@ -18,7 +18,7 @@ const format = 1;
 const hostAt = 3 + 2 * keyBytes;
 const checksumBytes = 4;
 
-/** One word for any shell and any chat. Pure. */
+/** Encodes a join token as one word that needs no quoting. Pure. */
 export function writeInvitation({ host, port, key, fingerprint }: InvitationText): string {
   const head = Buffer.of(format, port >> 8, port & 0xff);
   const body = Buffer.concat([head, key, fingerprint, Buffer.from(host, 'utf8')]);

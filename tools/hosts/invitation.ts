@@ -22,26 +22,26 @@ import { keyBytes, writeInvitation } from './invitation-text.ts';
 export interface InvitationOptions {
   /** The members that may join, each once. */
   readonly guests: readonly MemberConfig[];
-  /** Told to whoever has the line. */
+  /** Sent to anybody who has the join token. It holds no secrets. */
   readonly welcome: () => Omit<z.infer<typeof settingsMessage>, 'challenge'>;
-  /** Told to a guest that is where its member should be: secrets, by the name of their file. */
+  /** The secrets by file name, sent only to a guest that answers at its member's address. */
   readonly files: ReadonlyMap<string, Buffer>;
   /** Called before the secrets leave, whether or not the guest joins afterwards. */
   readonly onSecretsSent: (id: string, address: string) => void;
   readonly onJoined: (id: string) => void;
-  /** Somebody came and did not join. */
+  /** Called when a connection ends without a join. */
   readonly onRefused: (address: string, reason: string) => void;
 }
 
-/** Strangers must not keep guests away for long. */
+/** A connection without the token may occupy a slot only this long. */
 const keyTimeoutMs = 10_000;
-/** A guest looks at its own machine between two messages. */
+/** Long enough for a guest to check its host between two messages. */
 const messageTimeoutMs = 120_000;
 const connectionsMax = 16;
 
 /**
- * Waits for hosts that show the key of one line of text. The key and the certificate live in this
- * process alone: when it ends, the line is worth nothing.
+ * Waits for hosts that show the key of one join token. The key and the certificate live in this
+ * process alone: when it ends, the token is invalid.
  */
 export class Invitation implements AsyncDisposable {
   readonly #options: InvitationOptions;
@@ -76,7 +76,7 @@ export class Invitation implements AsyncDisposable {
     return invitation;
   }
 
-  /** The line for a host that reaches this one there. */
+  /** The join token for guests that reach this host at that address. */
   textFor(at: { readonly host: string; readonly port: number }): string {
     return writeInvitation({ ...at, key: this.#key, fingerprint: this.#fingerprint });
   }
@@ -138,7 +138,7 @@ export class Invitation implements AsyncDisposable {
   }
 }
 
-/** As the line has it. */
+/** The certificate's fingerprint, shortened to its length in the join token. */
 export function fingerprintOf(certificate: Buffer): Buffer {
   return createHash('sha256').update(certificate).digest().subarray(0, keyBytes);
 }

@@ -23,15 +23,15 @@ const lifeMs = 60 * 60 * 1000;
 const healthTimeoutMs = 1500;
 
 /**
- * `binraft invite`: prints the line that other hosts join with, and waits for them. Ends when all
+ * `binraft invite`: prints the token that other hosts join with, and waits for them. Ends when all
  * of them have joined, or `signal` aborts. Rejects with INVITATION_OVER after an hour.
  */
 export async function runInvite(
   options: {
     readonly configFile: string;
-    /** Whom; none: all others. */
+    /** The nodes to invite; empty invites all other members. */
     readonly names: readonly string[];
-    /** The one that is named is no member yet. */
+    /** Set if the named node is not a member yet. */
     readonly newcomer?: Newcomer;
     readonly port: number;
   },
@@ -57,8 +57,11 @@ export async function runInvite(
       guests,
       files: filesOf(config),
       welcome: () => ({
-        ...{ self: self.id, settings },
-        ...{ programVersion: packageVersion, mysqlVersion, clockMs: clock.wallMs() },
+        self: self.id,
+        settings,
+        programVersion: packageVersion,
+        mysqlVersion,
+        clockMs: clock.wallMs(),
       }),
       onSecretsSent: (id, address) =>
         terminal.line(
@@ -176,7 +179,7 @@ function invitationText(guests: readonly MemberConfig[], text: string): string {
   ].join('\n');
 }
 
-/** FatalError CONFIG_INVALID for a name that is nobody else's. */
+/** The members with these names. Throws CONFIG_INVALID for a name that is not another member's. */
 function guestsOf(config: NodeConfig, names: readonly string[]): readonly MemberConfig[] {
   const others = config.members.filter(({ id }) => id !== config.node);
   const ids = others.map(({ id }) => id);
@@ -188,7 +191,7 @@ function guestsOf(config: NodeConfig, names: readonly string[]): readonly Member
   throw new FatalError('CONFIG_INVALID', message);
 }
 
-/** Byte for byte, under the names that they get on the other host. */
+/** The secret and password files, by the names that they get on the joining host. */
 function filesOf({ accounts }: NodeConfig): ReadonlyMap<string, Buffer> {
   const { clusterSecretFile, app, administrator, binlog } = accounts;
   const paths = [

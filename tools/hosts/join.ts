@@ -20,7 +20,7 @@ import { type Finding, isFailed, renderFindings } from './finding.ts';
 import { PortGreeter } from './greeting.ts';
 import { checkNoHostFiles, writeHostFiles } from './host-files.ts';
 import { type HostSettings, isOwnAddress, joinedSettings, listenHostOf } from './host-settings.ts';
-import { unfit } from './init.ts';
+import { hostUnfitError } from './init.ts';
 import { fingerprintOf } from './invitation.ts';
 import {
   type FilesMessage,
@@ -38,7 +38,7 @@ type Welcome = z.infer<typeof settingsMessage>;
 export interface JoinOptions {
   readonly configFile: string;
   readonly text: string;
-  /** Null: the member that has an address of this machine. */
+  /** The node to join as; null chooses the member that has an address of this machine. */
   readonly node: string | null;
 }
 
@@ -48,7 +48,7 @@ const messageTimeoutMs = 60_000;
 
 /**
  * `binraft join`: gets the files of this host's node from the host that invites. Nothing is written
- * unless both hosts reach each other at every port, and a node can live here.
+ * unless both hosts reach each other at every port, and a node can run here.
  */
 export async function runJoin(
   options: JoinOptions,
@@ -64,7 +64,7 @@ export async function runJoin(
     line.send({ key: invitation.key.toString('base64url') });
     const welcome = await line.receive(settingsMessage);
     const clockAheadMs = welcome.clockMs - clock.wallMs();
-    const settings = await settingsOfHere(welcome, options);
+    const settings = await settingsOfThisHost(welcome, options);
     const config = configOf(settings, configFile);
     const findings = [...(await examineHost(config, { clock, isRunning: false }))];
     const answer = isFailed(findings) ? null : await claim(line, config, welcome);
@@ -74,7 +74,7 @@ export async function runJoin(
     }
     terminal.line(`${renderFindings(findings, { colours: terminal.hasColours })}\n`);
     const files = answer?.files ?? null;
-    if (files === null || isFailed(findings)) throw unfit();
+    if (files === null || isFailed(findings)) throw hostUnfitError();
     const contents = Object.entries(files).map(
       ([name, content]) => [name, Buffer.from(content, 'base64')] as const,
     );
@@ -92,9 +92,9 @@ export async function runJoin(
   }
 }
 
-/** Rejects INVITATION_OVER when nobody invites there, or somebody else answers. */
+/** Rejects with INVITATION_OVER if nothing listens there, or its certificate is not the token's. */
 async function connectTo({ host, port, fingerprint }: InvitationText): Promise<TLSSocket> {
-  // Known by its fingerprint: no authority knows a certificate that lives for an hour.
+  // The certificate is self-signed, so it is verified by the fingerprint in the token.
   const socket = connect({ host, port, rejectUnauthorized: false });
   try {
     await once(socket, 'secureConnect', { signal: AbortSignal.timeout(connectTimeoutMs) });
@@ -109,7 +109,7 @@ async function connectTo({ host, port, fingerprint }: InvitationText): Promise<T
   }
 }
 
-async function settingsOfHere(
+async function settingsOfThisHost(
   welcome: Welcome,
   { configFile, node }: JoinOptions,
 ): Promise<HostSettings> {
@@ -123,7 +123,7 @@ async function settingsOfHere(
   );
   const id = node ?? memberHere(members, { own, inviter: welcome.self });
   const found = members.find(({ member }) => member.id === id);
-  if (found === undefined) throw notHere(`${id} is not a member`, there.members);
+  if (found === undefined) throw unknownMemberError(`${id} is not a member`, there.members);
   const listenHost = listenHostOf(found.member.host, found.addresses, own);
   return joinedSettings(welcome.settings, { node: id, listenHost });
 }
@@ -139,19 +139,23 @@ export function memberHere(
   const [id] = here;
   const all = members.map(({ member }) => member);
   if (id === inviter && here.length === 1)
-    throw notHere(`this is the inviting host ${inviter}: run this command on the other hosts`, all);
-  if (id === undefined) throw notHere('no member has an address of this machine', all);
-  if (here.length > 1) throw notHere(`${here.join(' and ')} have an address of this machine`, all);
+    throw unknownMemberError(
+      `this is the inviting host ${inviter}: run this command on the other hosts`,
+      all,
+    );
+  if (id === undefined) throw unknownMemberError('no member has an address of this machine', all);
+  if (here.length > 1)
+    throw unknownMemberError(`${here.join(' and ')} have an address of this machine`, all);
   return id;
 }
 
-function notHere(what: string, members: readonly MemberConfig[]): OperationalError {
+function unknownMemberError(what: string, members: readonly MemberConfig[]): OperationalError {
   const list = members.map(({ id, host }) => `${id} is ${host}`).join(', ');
   const message = `${what}; ${list}. Behind NAT, name this host's node with --node`;
   return new OperationalError('INVITATION_REFUSED', message);
 }
 
-/** Stands in for the node at its ports while the other host dials them. */
+/** Answers the challenge on the node's ports while the inviting host connects to them. */
 async function claim(
   line: MessageLine,
   config: NodeConfig,
@@ -182,6 +186,6 @@ async function judgeInviter(
 
 function memberOf({ members }: NodeConfig, wanted: string): MemberConfig {
   const found = members.find(({ id }) => id === wanted);
-  if (found === undefined) throw notHere(`${wanted} is not a member`, members);
+  if (found === undefined) throw unknownMemberError(`${wanted} is not a member`, members);
   return found;
 }

@@ -1,6 +1,6 @@
 import type { Finding } from './finding.ts';
 
-/** What was seen of a machine, and nothing judged. */
+/** Measurements of a host, before they are evaluated. */
 export interface HostFacts {
   readonly programVersion: string;
   readonly nodeVersion: string;
@@ -8,14 +8,14 @@ export interface HostFacts {
   readonly disk: DiskFact;
   /** How many files a process may have open; null: no maximum, or none that can be read. */
   readonly openFilesMax: number | null;
-  /** Of the machine, or of the container that this is. */
+  /** Total memory of the machine, or the limit of the container. */
   readonly memoryBytes: number;
   readonly ports: PortsFact;
 }
 
 export type MySqlFact =
   | { readonly kind: 'found'; readonly version: string }
-  /** A start will fetch one. */
+  /** No server is installed, and the first start will download one. */
   | { readonly kind: 'fetchable' }
   | { readonly kind: 'missing'; readonly reason: string };
 
@@ -38,24 +38,24 @@ export interface HostNeeds {
   readonly sessionsMax: number;
   readonly bufferPoolMiB: number;
   readonly diskTimeoutMs: number;
-  /** A start refuses less. */
+  /** A node refuses to start with less free space. */
   readonly freeBytesMin: number;
 }
 
 const mebibyte = 1024 * 1024;
 const gibibyte = 1024 * mebibyte;
-/** Of a node and its server, besides the buffer pool. */
+/** Memory that a node and its MySQL need in addition to the buffer pool. */
 const memoryMiB = 830;
 /** Enough for a small database with its snapshots and its log. */
 const freeBytesAdvised = 10 * gibibyte;
 const syncMsAdvised = 10;
 /** A session has a client, a server, and perhaps another node; it may be on either port. */
 const filesPerSession = 6;
-/** Of the log, and of connections between nodes. */
-const filesBesides = 2000;
+/** Open files for the log and for connections between nodes. */
+const filesWithoutSessions = 2000;
 
-/** See statfs(2). Nothing there outlives the machine's next start, or the container. */
-const passingFileSystems: Readonly<Record<number, string>> = {
+/** File system types of statfs(2) whose data does not survive a reboot, or the container. */
+const volatileFileSystems: Readonly<Record<number, string>> = {
   16914836: 'is in memory, so its data is lost when the machine stops',
   2035054128: 'is a container layer, so its data is lost with the container',
 };
@@ -101,7 +101,7 @@ function judgeMemory(bytes: number, { bufferPoolMiB }: HostNeeds): Finding {
 function judgeFiles(openFilesMax: number | null, { sessionsMax }: HostNeeds): Finding {
   const check = 'open files';
   if (openFilesMax === null) return ok(check, 'unlimited');
-  const needed = filesBesides + filesPerSession * sessionsMax;
+  const needed = filesWithoutSessions + filesPerSession * sessionsMax;
   const found = `at most ${openFilesMax}`;
   if (openFilesMax >= needed) return ok(check, found);
   const advice = `with ${sessionsMax} sessions on each port a node needs ${needed} open files; with fewer it may refuse connections. Raise the limit (LimitNOFILE= of systemd, ulimit -n of a shell), or lower proxy.sessionsMax`;
@@ -115,7 +115,7 @@ function judgeSpace({ folder, freeBytes, type }: DiskFact, { freeBytesMin }: Hos
     const advice = `a node does not start with less than ${sizeText(freeBytesMin)}. Free some space`;
     return { check, verdict: 'failed', found, advice };
   }
-  const passing = passingFileSystems[type];
+  const passing = volatileFileSystems[type];
   if (passing !== undefined) {
     const advice = `${folder} ${passing}. Keep the data of a node on a disk or a volume`;
     return { check, verdict: 'warning', found, advice };

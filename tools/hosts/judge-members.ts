@@ -3,7 +3,7 @@ import type { PortAnswer } from '../../base/dial-port.ts';
 import type { Finding } from './finding.ts';
 import { ok } from './judge-host.ts';
 
-/** Where a name leads, or why nowhere. */
+/** The addresses of a host name, or why it does not resolve. */
 export type ResolvedHost =
   | { readonly host: string; readonly addresses: readonly string[] }
   | { readonly host: string; readonly fault: string };
@@ -14,7 +14,7 @@ export interface MemberFacts {
   readonly resolved: ResolvedHost;
   /** How its ports answer this host. */
   readonly there: readonly PortAnswer[];
-  /** What it says itself, or why it says nothing. */
+  /** What the member reports about itself, or why it could not be asked. */
   readonly said: MemberWords | { readonly fault: string };
 }
 
@@ -28,18 +28,18 @@ export interface MemberWords {
   readonly clockAheadMs: number | null;
 }
 
-/** What this host is, for what is compared. */
+/** The facts about this host that other members are compared with. */
 export interface OwnWords {
   readonly programVersion: string;
   /** Null: unknown yet. */
   readonly mysqlVersion: string | null;
-  /** Others find nobody at its ports while it does not run. */
+  /** Whether this host's node runs; if not, closed ports are expected. */
   readonly isRunning: boolean;
 }
 
 const clockMsAdvised = 1000;
 
-/** Of the name by which others know this host, and where its node listens. Pure. */
+/** Checks that this host's member address resolves to it, and that the node listens there. Pure. */
 export function judgeOwnName(
   resolved: ResolvedHost,
   { own, listenHost }: { readonly own: readonly string[]; readonly listenHost: string },
@@ -64,15 +64,15 @@ export function judgeOwnName(
 export function judgeMember(facts: MemberFacts, own: OwnWords): readonly Finding[] {
   const { id, resolved, there, said } = facts;
   if ('fault' in resolved) return [unresolved(`to ${id}`, resolved)];
-  const forth = judgeForth(id, resolved.host, there);
-  if (there.every(({ kind }) => kind !== 'open')) return [forth];
+  const outbound = judgeOutbound(id, resolved.host, there);
+  if (there.every(({ kind }) => kind !== 'open')) return [outbound];
   if ('fault' in said) {
     const advice = `its admin port does not answer as a node of this cluster: ${said.fault}. Do both have the same cluster secret?`;
-    return [forth, { check: `from ${id}`, verdict: 'failed', found: 'no answer', advice }];
+    return [outbound, { check: `from ${id}`, verdict: 'failed', found: 'no answer', advice }];
   }
   return [
-    forth,
-    ...judgeBack(id, said.here, own),
+    outbound,
+    ...judgeInbound(id, said.here, own),
     ...judgeClock(id, said.clockAheadMs),
     judgeVersions(id, said, own),
   ];
@@ -83,7 +83,7 @@ function unresolved(check: string, resolved: ResolvedHost & { readonly fault: st
   return { check, verdict: 'failed', found: `${resolved.host} is unknown`, advice };
 }
 
-function judgeForth(id: string, host: string, there: readonly PortAnswer[]): Finding {
+function judgeOutbound(id: string, host: string, there: readonly PortAnswer[]): Finding {
   const check = `to ${id}`;
   const silent = there.filter(({ kind }) => kind === 'silent');
   const closed = there.filter(({ kind }) => kind === 'closed');
@@ -98,7 +98,7 @@ function judgeForth(id: string, host: string, there: readonly PortAnswer[]): Fin
   return { check, verdict: 'failed', found, advice };
 }
 
-function judgeBack(id: string, here: readonly PortAnswer[] | null, own: OwnWords): Finding[] {
+function judgeInbound(id: string, here: readonly PortAnswer[] | null, own: OwnWords): Finding[] {
   const check = `from ${id}`;
   if (here === null) return [];
   const silent = here.filter(({ kind }) => kind === 'silent');

@@ -10,7 +10,7 @@ import type { MemberConfig, NodeConfig } from '../../node/config/config-schema.t
 import { ownMember } from '../../node/wiring/raft-wiring.ts';
 import type { MemberFacts, MemberWords, ResolvedHost } from './judge-members.ts';
 
-/** A node may have to wait for ports that do not answer before it does. */
+/** Long enough for the asked node to time out on ports that do not answer. */
 const answerTimeoutMs = 5000;
 
 /** Never rejects. */
@@ -59,7 +59,7 @@ async function hear(
       programVersion: version,
       mysqlVersion: mysql.version,
       here: reach?.members.find(({ id }) => id === self)?.ports ?? null,
-      // Told as the last thing, so its way here is all that lies between.
+      // The node reads its clock last, so only the way back separates the two readings.
       clockAheadMs: reach && reach.clockMs - clock.wallMs(),
     };
   } catch (thrown) {

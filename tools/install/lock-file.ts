@@ -50,7 +50,7 @@ async function isAbandoned(path: string, clock: Clock): Promise<boolean> {
     readFile(path, 'utf8').catch(() => null),
     stat(path).catch(() => null),
   ]);
-  // Gone between two looks: not abandoned but free, and the next attempt takes it.
+  // The lock was released in the meantime, so it is free, and the next attempt takes it.
   if (text === null || status === null) return false;
   if (clock.wallMs() - status.mtimeMs > lockAgeMsMax) return true;
   const pid = Number(text);

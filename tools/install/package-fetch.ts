@@ -35,7 +35,7 @@ export interface FetchProgress {
 
 export interface PackageFetchOptions {
   readonly machine: HostSystem;
-  /** Only named when there is no room for it. */
+  /** Used only in the error for too little disk space. */
   readonly cacheDirectory: string;
   readonly clock: Clock;
   readonly logger: Logger;

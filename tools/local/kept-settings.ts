@@ -5,7 +5,7 @@ import { FatalError } from '../../base/fatal.ts';
 
 type Settings = Readonly<Record<string, unknown>>;
 
-/** They are those of the command line: what is not given there has its default. */
+/** Settings that only the command line decides: without their option they return to the default. */
 const ofCommandLine: ReadonlySet<string> = new Set(['timings']);
 
 /**

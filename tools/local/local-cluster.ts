@@ -41,7 +41,7 @@ export interface LocalCluster {
   readonly directory: string;
   readonly clusterId: string;
   readonly nodes: readonly LocalNode[];
-  /** So many of them are members; the others are to be added. */
+  /** How many of `nodes` are members already; the others are still to be added. */
   readonly memberCount: number;
   readonly appPasswordPath: string;
 }
@@ -71,9 +71,9 @@ const administratorFile = 'administrator.password';
 const configHead =
   '# Written by `binraft up` at each start. What you add stays, such as mysql.options.\n';
 /**
- * Of a new cluster alone: in an older one somebody may have an account of that name, or read its
- * status from elsewhere. Once written they are kept like all that people add, and go when people
- * remove them.
+ * Settings for new clusters only: in an older cluster somebody may have an account of that name, or
+ * read its status from elsewhere. Once written they are kept like all that people add, and go when
+ * people remove them.
  */
 const newClusterDefaults = {
   accounts: { administrator: { user: 'administrator', passwordFile: `../${administratorFile}` } },
@@ -207,7 +207,7 @@ export async function writeClusterAuthority(cluster: LocalCluster): Promise<stri
 interface ClusterIdentity {
   readonly clusterId: string;
   readonly nodes: number;
-  /** While it grows. */
+  /** How many nodes are members; present only while nodes are being added. */
   readonly members?: number;
 }
 

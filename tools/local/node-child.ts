@@ -14,7 +14,7 @@ export type ChildMessage =
   | { readonly kind: 'progress'; readonly text: string }
   /** All its listeners are open. */
   | { readonly kind: 'open' }
-  /** It cannot run now, and goes on by itself once its reason has passed. */
+  /** The node cannot run now, and resumes by itself when the cause is gone. */
   | { readonly kind: 'waiting'; readonly code: string; readonly message: string }
   | { readonly kind: 'fatal'; readonly code: string; readonly message: string };
 
@@ -26,10 +26,10 @@ export interface ParentMessage {
 
 export interface NodeChildEvents {
   onProgress(node: LocalNode, text: string): void;
-  /** The process is gone and will not be started again: its reason does not pass by itself. */
+  /** The process exited with a permanent error, and will not be restarted. */
   onFatal(node: LocalNode, code: string, message: string): void;
   onRestart(node: LocalNode, why: string): void;
-  /** The process lives, and waits for its reason to pass. */
+  /** The process is running, and waits for a temporary fault to clear. */
   onWait(node: LocalNode, code: string, message: string): void;
   /** A node that died, or waited, is open again. */
   onReturn(node: LocalNode): void;
@@ -47,7 +47,7 @@ const passingReasons: readonly string[] = [
 /** Starts the process of a node, which writes to the open file `log`. */
 export type SpawnNode = (node: LocalNode, log: number) => ChildProcess;
 
-/** One end of a process. */
+/** How a node process exited. */
 interface Exit {
   readonly why: string;
   readonly status: number | null;
@@ -87,7 +87,7 @@ export class NodeChild {
     this.#log = new NodeLog(node.logPath, clock);
   }
 
-  /** It died of what does not pass by itself, and stays down. */
+  /** Whether the node exited with a permanent error, and stays down. */
   get isGivenUp(): boolean {
     return this.#isGivenUp;
   }
@@ -196,7 +196,7 @@ export class NodeChild {
 }
 
 function spawnNode(node: LocalNode, log: number): ChildProcess {
-  // The twin of this file, in a checkout as in a build.
+  // The entry point has the same extension as this file: .ts in a checkout, .js in a build.
   const extension = import.meta.url.endsWith('.ts') ? 'ts' : 'js';
   const main = fileURLToPath(new URL(`../../cli/main.${extension}`, import.meta.url));
   // A group of its own: the terminal's Ctrl-C reaches the parent alone, which then stops the nodes

@@ -19,8 +19,8 @@ import type { Terminal } from '../text/terminal.ts';
 const pollMs = 500;
 
 /**
- * For somebody who looks on: why there are no writes yet, each reason once, and then where to
- * connect. Settles when that is said, or `signal` aborts; never rejects.
+ * Tells a person at the terminal why writes are not possible yet, each reason once, and then where
+ * to connect. Settles when that is said, or `signal` aborts; never rejects.
  */
 export async function tellWhenReady(
   config: NodeConfig,
@@ -32,7 +32,8 @@ export async function tellWhenReady(
     // A node that opens its ports, or waits for room, cannot say anything yet.
     const cluster = await fetchCluster(adminAddressOf(config)).catch(() => null);
     const summary = cluster && summarize(cluster, clock.wallMs());
-    const obstacle = summary && (isStranger(cluster) ? strangerText(config) : obstacleOf(summary));
+    const obstacle =
+      summary && (isWaitingToBeAdded(cluster) ? waitingToBeAddedText(config) : obstacleOf(summary));
     if (summary !== null && obstacle === null) {
       if (!signal.aborted) terminal.line(readyText(config, summary));
       return;
@@ -44,7 +45,7 @@ export async function tellWhenReady(
   }
 }
 
-function isStranger(cluster: ClusterStatus | null): boolean {
+function isWaitingToBeAdded(cluster: ClusterStatus | null): boolean {
   const own = cluster && reachedOf(cluster).find(({ node }) => node === cluster.askedNode);
   return (
     own?.raft.membership.incoming.length === 0 &&
@@ -53,7 +54,7 @@ function isStranger(cluster: ClusterStatus | null): boolean {
   );
 }
 
-function strangerText(config: NodeConfig): string {
+function waitingToBeAddedText(config: NodeConfig): string {
   const { id, host, raftPort } = ownMember(config);
   return `this node waits to be added; unless \`binraft invite\` is still running, run this on a member: ${ownCommand} add ${id} --host ${addressText(host, raftPort)}`;
 }

@@ -89,7 +89,7 @@ export async function runUp(options: UpOptions, signal: AbortSignal): Promise<vo
       );
       for (const child of children) child.start();
       const status = await Promise.race([
-        grown(cluster, options, signal).then(() => waitUntilWritable(cluster, clock, signal)),
+        addNewNodes(cluster, options, signal).then(() => waitUntilWritable(cluster, clock, signal)),
         failure.promise,
       ]);
       stages.end();
@@ -106,7 +106,7 @@ export async function runUp(options: UpOptions, signal: AbortSignal): Promise<vo
   }
 }
 
-/** What the nodes do until writes are possible: each thing once, whichever node is first. */
+/** Prints each start-up stage once, when the first node reaches it. */
 class Stages {
   readonly #terminal: Terminal;
   readonly #told = new Set<string>();
@@ -128,7 +128,11 @@ class Stages {
 }
 
 /** Makes members of the nodes that `--nodes` has added, one after the other. */
-async function grown(cluster: LocalCluster, shell: UpOptions, signal: AbortSignal): Promise<void> {
+async function addNewNodes(
+  cluster: LocalCluster,
+  shell: UpOptions,
+  signal: AbortSignal,
+): Promise<void> {
   const { nodes, memberCount } = cluster;
   if (memberCount === nodes.length) return;
   const adminOf = (node?: LocalNode): AdminAddress => ({

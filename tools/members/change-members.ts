@@ -12,20 +12,21 @@ import { answerOf, askNode, fetchCluster } from '../client/admin-client.ts';
 import { mayFail } from '../text/status-text.ts';
 import type { Terminal } from '../text/terminal.ts';
 
-const orderTimeoutMs = 60_000;
+const requestTimeoutMs = 60_000;
 const pollMs = 500;
-/** A node that has not answered the leader by then is off, or somewhere else. */
+/** A new node that has not connected to the leader by then is down, or has another address. */
 const arrivalMs = 10_000;
 
 export interface MemberShell {
   readonly terminal: Terminal;
   readonly clock: Clock;
-  /** Ends the waiting for a new member, which goes on by itself. */
+  /** Stops waiting for a new member. The member continues to catch up. */
   readonly signal?: AbortSignal;
 }
 
 /**
- * `binraft remove NODE`: refuses what would end all writes, and says what may still fail then.
+ * `binraft remove NODE`: refuses a removal that would stop writes, and says how many nodes may fail
+ * afterwards.
  */
 export async function runRemove(
   admin: AdminAddress,
@@ -74,7 +75,9 @@ export async function ensureMember(
   else await runAdd(admin, newcomer, shell);
 }
 
-/** `binraft replace OLD NEW`: the old one goes only when the new one has all data, and votes. */
+/**
+ * `binraft replace OLD NEW`: removes the old node only after the new node has caught up and votes.
+ */
 export async function runReplace(
   admin: AdminAddress,
   { old, ...newcomer }: Omit<MemberRequest, 'kind'> & { readonly old: string },
@@ -97,11 +100,11 @@ async function untilVoting(
 ): Promise<void> {
   const begunMs = clock.monotonicMs();
   let answeredMs = begunMs;
-  let isHere = false;
+  let hasConnected = false;
   for (; signal?.aborted !== true; await clock.delay(pollMs)) {
     // The node that is asked may be the donor, and restart.
     const cluster = await fetchCluster(admin).catch((thrown: unknown) => {
-      if (clock.monotonicMs() - answeredMs > orderTimeoutMs) throw thrown;
+      if (clock.monotonicMs() - answeredMs > requestTimeoutMs) throw thrown;
       return null;
     });
     if (cluster === null) continue;
@@ -112,8 +115,8 @@ async function untilVoting(
       terminal.line(`${node} is a member and votes. ${mayFail(failuresSurvived)}`);
       return;
     }
-    isHere ||= progress?.isConnected === true;
-    if (!isHere && answeredMs - begunMs > arrivalMs) {
+    hasConnected ||= progress?.isConnected === true;
+    if (!hasConnected && answeredMs - begunMs > arrivalMs) {
       const later = 'start it; it gets its vote automatically when it has caught up';
       throw failed(`${node} is a member without a vote, and does not answer: ${later}`);
     }
@@ -134,7 +137,7 @@ function isMember(cluster: ClusterStatus, node: string): boolean {
 }
 
 async function change(admin: AdminAddress, request: MemberRequest): Promise<void> {
-  const question = { body: bodyOfRequest(request), timeoutMs: orderTimeoutMs };
+  const question = { body: bodyOfRequest(request), timeoutMs: requestTimeoutMs };
   const answer = (await answerOf(await askNode(admin, '/members', question))) as MemberReport;
   const { outcome, reason } = answer;
   if (outcome === 'changed') return;
@@ -145,11 +148,11 @@ async function change(admin: AdminAddress, request: MemberRequest): Promise<void
 interface Progress {
   readonly isDone: boolean;
   readonly isConnected: boolean;
-  /** Null while it does not answer. */
+  /** What the new node is doing; null while it does not answer. */
   readonly stage: { readonly what: string; readonly share: number; readonly detail: string } | null;
 }
 
-/** Null while there is no leader. */
+/** How far a new member has come; null while there is no leader. */
 function progressOf(cluster: ClusterStatus, node: string): Progress | null {
   const leader = leadersOf(reachedOf(cluster))[0]?.raft;
   if (leader === undefined) return null;

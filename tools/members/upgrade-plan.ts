@@ -5,7 +5,10 @@ import { asTyped } from '../text/own-command.ts';
 import { wrap } from '../text/status-text.ts';
 import { renderTable } from '../text/table.ts';
 
-/** `binraft upgrade --plan`: in which order MySQL is upgraded, and until when one can go back. */
+/**
+ * `binraft upgrade --plan`: the order in which to upgrade MySQL, and until when a rollback is
+ * possible.
+ */
 export function upgradePlan(
   cluster: ClusterStatus,
   summary: Pick<ClusterSummary, 'failuresSurvived' | 'primary'>,
@@ -24,12 +27,12 @@ export function upgradePlan(
     mysql.role,
     left.includes(node) ? String(left.indexOf(node) + 1) : 'done',
   ]);
-  const isBackOpen = summary.primary === null || left.includes(summary.primary);
+  const canRollBack = summary.primary === null || left.includes(summary.primary);
   const paragraphs = [
     summary.failuresSurvived === 0
       ? `Do not upgrade now: stopping one more node would stop writes. See \`${asTyped('binraft status')}\`.`
       : `Next is ${left[0]}: stop the node, install the newer MySQL or set mysql.mysqld, and start the node. Continue when it is healthy.`,
-    isBackOpen
+    canRollBack
       ? `You can roll back until a newer MySQL becomes the primary, which happens at the latest when ${left.at(-1)} stops: rebuild the node with MySQL ${oldest} and an empty data directory. After that, you can only restore a backup.`
       : `${summary.primary} is the primary with MySQL ${newest}: to roll back, you must restore a backup.`,
   ];

@@ -68,7 +68,7 @@ export async function runRecover(
   const [newest, ...others] = nodes;
   assert(newest !== undefined, 'a folder is named');
   if (nodes.some(({ identity }) => identity.clusterId !== newest.identity.clusterId))
-    throw refused('these folders are of several clusters');
+    throw refused('these directories belong to different clusters');
   const known = findServerOptions([newest, ...others], configFile);
   const options = { known, origin: 'the files of the old cluster', given: mysqlOptions };
   const { source, lastCommit } = await sourceOf(newest, nodes, options);
@@ -83,7 +83,7 @@ export async function runRecover(
 
   if (apply.plan !== plan)
     throw refused(
-      `these folders are not those of plan ${apply.plan}, or have changed: make a new one`,
+      `these directories do not match plan ${apply.plan}, or have changed: run --plan again`,
     );
   const { config: founder, configFiles } = founderIn(apply.into, source.clusterId);
   // Conflicting options are refused before anything is retired.
@@ -128,7 +128,7 @@ async function sourceOf(
   const [start] = starts;
   if (start === undefined)
     throw refused(
-      `the log of ${identity.node} begins at ${firstIndex}, and no folder has a sound snapshot for it: see \`binraft rescue\``,
+      `the log of ${identity.node} begins at ${firstIndex}, and no directory has a usable snapshot for it: see \`binraft rescue\``,
     );
   const logFrom = (first: number): ReadableLog => committedLog(store, first, last.index);
   const ledger = new LedgerState(start === null ? emptyRecord(4) : recordOf(start), noMarks);
@@ -197,31 +197,31 @@ function planText(
     .filter((id) => nodes.every(({ identity }) => identity.node !== id));
   const loss =
     members.length > 0 && unread.length === 0
-      ? 'These are all members: nothing is lost.'
-      : `Any other transaction may be lost: what ${unread.join(', ') || 'other members'} committed after ${lastCommit}. Of folders on several hosts, take that with the highest term, then index.`;
+      ? 'These directories cover all members, so nothing is lost.'
+      : `Transactions that ${unread.join(', ') || 'other members'} committed after ${lastCommit} will be lost. If other hosts survive, run this there too, and use the directory with the highest term, then the highest index.`;
   const folders = nodes.map(({ directory }) => quoteForShell(shortPath(directory))).join(' ');
   const config = configFile === null ? '' : ` --config ${quoteForShell(shortPath(configFile))}`;
   const given = Object.entries(source.options.given).map(
     ([name, value]) => ` --mysql-option ${quoteForShell(`${name}=${value}`)}`,
   );
   return [
-    renderTable(['node', 'term', 'index', 'folder'], rows, { colours: false }),
+    renderTable(['node', 'term', 'index', 'directory'], rows, { colours: false }),
     `${nodes[0]?.identity.node} is newest. It has these transactions:\n${source.wanted}`,
     wrap(loss).join('\n'),
     optionSourcesText(source.options),
     wrap(retirementText(predecessor)).join('\n'),
-    'Nothing was changed. To make a new cluster, and retire these folders for good:',
+    'Nothing was changed. To create the new cluster, and disable these directories permanently:',
     `  ${asTyped('binraft recover')} ${folders}${config}${given.join('')} --apply ${plan} --into NEW`,
   ].join('\n\n');
 }
 
 function retirementText(predecessor: Predecessor | null): string {
   if (predecessor === null)
-    return 'No node.yaml near these folders leads to the secret of their cluster. Without it lost nodes that return cannot be retired, and a majority of them would serve as a second cluster. Name one with --config.';
+    return 'The secret of the old cluster was not found, so the new cluster cannot shut down old nodes that return. A majority of them would accept writes (split brain). Give a node.yaml of the old cluster with --config.';
   const places = predecessor.members.map(
     ({ id, host, adminPort }) => `${id} (${addressText(host, adminPort)})`,
   );
-  return `The new cluster will retire each old node that it ever reaches: ${places.join(', ')}. Keep them off all the same: out of its reach, a majority of them would serve.`;
+  return `The new cluster will permanently shut down every old node that it reaches: ${places.join(', ')}. Keep them powered off anyway: a majority of them that it cannot reach would accept writes (split brain).`;
 }
 
 function refused(message: string): BackupError {

@@ -1,13 +1,13 @@
-/** `binraft` as one types it in a checkout, installed for the whole machine, or in a folder. */
+/** How the user runs `binraft` here: from a checkout, a global install, or a local install. */
 export const ownCommand: string = commandOf(import.meta.url);
 
-/** Where npm keeps what is installed with `--global` (npm-folders). Pure. */
+/** Tells the three apart by the program's path; npm-folders(5) defines the global one. Pure. */
 export function commandOf(program: string): string {
   if (program.endsWith('.ts')) return 'npm run -s binraft --';
   return program.includes('/lib/node_modules/binraft/') ? 'binraft' : 'npx binraft';
 }
 
-/** A command that begins with `binraft`, as one types it here; any other as it is. */
+/** Replaces a leading `binraft` with `ownCommand`, and leaves other commands unchanged. */
 export function asTyped(command: string): string {
   return command.replace(/^binraft(?= |$)/, ownCommand);
 }

@@ -1,11 +1,11 @@
 import { relative } from 'node:path';
 
-/** One word of a command line, whatever is in it. */
+/** Quotes `word`, if necessary, so that a shell reads it as one argument. */
 export function quoteForShell(word: string): string {
   return /^[\w./:=@%+-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
 }
 
-/** Short where it can be, and always something a shell takes as a path. */
+/** A `./` path if `path` is below the current directory, otherwise `path` itself. */
 export function shortPath(path: string): string {
   const short = relative(process.cwd(), path);
   if (short.startsWith('..')) return path;

@@ -52,12 +52,12 @@ export function renderStatus(
     const rows = cluster.nodes.map((member) => memberRow(member, shown, options.nowMs));
     return renderTable(['node', ...shown.map(({ header }) => header)], rows, { colours });
   };
-  const isFitting = (shown: readonly Column[]): boolean =>
+  const fitsTerminal = (shown: readonly Column[]): boolean =>
     render(shown, false)
       .split('\n')
       .every((line) => line.length <= widthMax);
   let left = columns;
-  for (let dropRank = dropRankMax; dropRank > 0 && !isFitting(left); dropRank -= 1) {
+  for (let dropRank = dropRankMax; dropRank > 0 && !fitsTerminal(left); dropRank -= 1) {
     left = left.filter((column) => column.dropRank < dropRank);
   }
   return render(left, options.colours);
@@ -78,7 +78,7 @@ function shortName(id: string): string {
   return id.length <= nameLengthMax ? id : `${id.slice(0, nameLengthMax - 1)}…`;
 }
 
-/** A follower that counts in no quorum is called by what it is. */
+/** The Raft role, or why the node counts in no quorum: offline, removed or a learner. */
 function raftCell({ raft, mysql }: NodeStatus): Cell {
   const { role, memberKind, isRemoved } = raft;
   if (mysql.role === waitingRole) return { text: 'offline', style: 'yellow' };

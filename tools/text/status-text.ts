@@ -4,23 +4,25 @@ import type { Problem } from '../../cluster/status/problems.ts';
 import { asTyped } from './own-command.ts';
 import { duration } from './status-table.ts';
 
-/** A terminal has at least so many columns. */
+/** Output is wrapped to this width, which every terminal has. */
 export const columnsMax = 80;
 
-interface Look {
+interface RenderOptions {
   readonly colours: boolean;
   readonly nowMs: number;
 }
 
-/** What to know first: whether writes are possible, since when, and how much may still go wrong. */
-export function renderHeadline(summary: ClusterSummary, look: Look): string {
+/**
+ * The first line of `status`: whether writes are possible, since when, and how many nodes may fail.
+ */
+export function renderHeadline(summary: ClusterSummary, look: RenderOptions): string {
   const isWell = summary.areWritesPossible && summary.leaders.length < 2;
   const text = wrap(headline(summary, look.nowMs)).join('\n');
   return look.colours ? styleText(isWell ? 'green' : 'red', text) : text;
 }
 
 /** Each problem with what to do about it. Empty when there is none. */
-export function renderProblems(problems: readonly Problem[], look: Look): string {
+export function renderProblems(problems: readonly Problem[], look: RenderOptions): string {
   return problems.map((problem) => renderProblem(problem, look)).join('\n\n');
 }
 
@@ -34,7 +36,7 @@ function headline(summary: ClusterSummary, nowMs: number): string {
   return `Writes are possible on ${primary}${since}. ${mayFail(failuresSurvived)}${slowFailover(summary)}`;
 }
 
-/** Less is no news beside the election. */
+/** A shorter catch-up is not worth mentioning, because an election takes about as long. */
 const takeOverSecondsMin = 2;
 
 function slowFailover({ takeOverSeconds = 0 }: ClusterSummary): string {
@@ -49,7 +51,7 @@ export function mayFail(nodes: number): string {
 
 const dayMs = 86_400_000;
 
-/** ` since 17:52 UTC (5 min)`; the day too when it was another one. */
+/** ` since 17:52 UTC (5 min)`; with the date if it is more than a day ago. */
 function sinceText(since: string | null, nowMs: number): string {
   if (since === null) return '';
   const agoMs = Math.max(0, nowMs - Date.parse(since));
@@ -58,7 +60,7 @@ function sinceText(since: string | null, nowMs: number): string {
   return ` since ${at} (${duration(agoMs)})`;
 }
 
-function renderProblem({ nodes, text, advice, command }: Problem, look: Look): string {
+function renderProblem({ nodes, text, advice, command }: Problem, look: RenderOptions): string {
   const who = nodes.join(', ');
   const [first = '', ...others] = wrap(`${who}: ${oneLine(text)}.`, '  ');
   const painted = look.colours
@@ -74,7 +76,7 @@ function oneLine(text: string): string {
 }
 
 /**
- * Cut between words; a word that is too long, such as a path, stays whole so that it can be copied.
+ * Wraps text between words. A long word, such as a path, stays whole so that it can be copied.
  */
 export function wrap(text: string, indent = ''): string[] {
   const lines: string[] = [];
@@ -93,13 +95,13 @@ export function wrap(text: string, indent = ''): string[] {
 
 const commandIndent = '    ';
 
-/** Still one command for a shell. */
+/** Wraps a command with backslashes, so that it can still be pasted into a shell. */
 function wrapCommand(command: string): string[] {
   const lines: string[] = [];
   let line = commandIndent;
   for (const word of command.split(' ')) {
     const isFirst = line.trim() === '';
-    // Room for the sign that the command goes on.
+    // Leave space for the trailing backslash.
     if (!isFirst && line.length + word.length + 3 > columnsMax) {
       lines.push(`${line} \\`);
       line = `${commandIndent}  ${word}`;

@@ -8,7 +8,7 @@ import { wrap } from './status-text.ts';
 import type { Cell } from './table.ts';
 import { renderTable } from './table.ts';
 
-/** What each node keeps on its disk and why, and who reads the log. Empty when nobody says. */
+/** The disk usage of each node, and who retains and reads the log. Empty if no node reports it. */
 export function renderStorage(
   cluster: ClusterStatus,
   look: { readonly colours: boolean; readonly nowMs: number },

@@ -19,7 +19,7 @@ export function createTerminal(
   stream: NodeJS.WriteStream,
   options: { readonly noColor: boolean },
 ): Terminal {
-  // Whoever read may be gone, a closed window say: what is run goes on, or ends in order.
+  // A write fails when the terminal was closed. That must not crash a running cluster.
   stream.on('error', () => undefined);
   let isDrawing = false;
   let lastStep = '';
