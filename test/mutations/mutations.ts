@@ -1,4 +1,5 @@
 import { bridgeMutations } from './catalogue/bridge.ts';
+import { clusterMutations } from './catalogue/cluster.ts';
 import { peopleMutations } from './catalogue/people.ts';
 import { proxyMutations } from './catalogue/proxy.ts';
 import { raftMembershipMutations } from './catalogue/raft-membership.ts';
@@ -18,6 +19,7 @@ export const mutations: readonly Mutation[] = [
   ...bridgeMutations,
   ...proxyMutations,
   ...wiringMutations,
+  ...clusterMutations,
   ...peopleMutations,
   ...snapshotMutations,
 ];

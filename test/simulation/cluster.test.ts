@@ -55,6 +55,29 @@ test('nodes that come and go, lose their disks, or keep the log only, serve and 
   expect(report.counts['transactions of fragments']).toBeGreaterThan(0);
 });
 
+test('any node accepts a switchover, forwards it to the leader, and reports the truth (N11)', async () => {
+  const report = await clusterScenario.run(
+    {
+      scenario: 'cluster',
+      seed: 1,
+      nodeCount: 3,
+      faultyMs,
+      knobs: { delayUsMax: 2_000 },
+      faults: Array.from({ length: 8 }, (_, place) => ({
+        atMs: 1_000 + 2_000 * place,
+        kind: 'switchover',
+        pick: place,
+        forMs: 1_000,
+      })),
+    },
+    new Trace({ linesMax: 0, level: 'news' }),
+  );
+
+  expect(report.violation).toBeNull();
+  expect(report.counts['switchover handed-over']).toBeGreaterThan(1);
+  expect(report.counts['switchovers forwarded']).toBeGreaterThan(1);
+});
+
 test('a seed gives the same run, event by event', async () => {
   const first = await runSeed(7);
   const second = await runSeed(7);

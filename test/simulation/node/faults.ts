@@ -11,6 +11,7 @@ import type { Machine } from './machine.ts';
 import { changeMembers } from './member-faults.ts';
 import type { SimCluster } from './sim-cluster.ts';
 import { strikeSnapshots } from './snapshot-faults.ts';
+import { switchover } from './switchover.ts';
 
 /**
  * What faults did: for the counts of a run, and for the check that they hit somebody (HAZARDS C11).
@@ -120,11 +121,10 @@ const sequencesByKind: Readonly<Record<string, Fault>> = {
 
 export const sequenceKinds: readonly string[] = Object.keys(sequencesByKind);
 
-/**
- * No seed draws these: they need a server that leads in its first life, behind another leader.
- * Mutations name them.
- */
+/** No seed draws these. Mutations and fixed plans name them. */
 const stagedByKind: Readonly<Record<string, Fault>> = {
+  switchover: (faults, { random }) => faults.switchover(random),
+  /** Needs a server that leads in its first life, after another leader. */
   'reset-and-replay': (faults, { machine }) => faults.resetAndReplay(machine),
 };
 
@@ -318,6 +318,10 @@ export class ClusterFaults {
     const primary = this.cluster.primary ?? this.cluster.leader;
     const target = happens(random, 500) ? null : pickFrom(random, this.cluster.ids);
     void primary?.node?.transfer(target).then(({ outcome }) => this.#count(`transfer ${outcome}`));
+  }
+
+  switchover(random: Random): void {
+    void switchover(this.cluster, random, (what) => this.#count(what));
   }
 
   /** Statements of a root session on the socket, past proxy and sidecar. */

@@ -82,6 +82,8 @@ export class SimCluster {
   /** Ends the transactions of people who never do. */
   readonly readers: (() => void)[] = [];
   readonly lastCopy: LastCopy;
+  /** When each node last began to accept writes. */
+  readonly gateOpenedUs = new Map<string, number>();
   readonly #options: SimClusterOptions;
   /** Where each node's ports are. Everybody's settings name every node there ever will be. */
   readonly #addresses: MemberConfig[] = [];
@@ -228,7 +230,10 @@ export class SimCluster {
       dumpObserver: observers.dump,
       raftCheckers: this.#raftCheckers,
       onRaft: observers.onRaft,
-      onGate: observers.onGate,
+      onGate: (opened) => {
+        this.gateOpenedUs.set(opened.id, this.simulation.nowUs);
+        observers.onGate(opened);
+      },
       onRole: observers.onRole,
     });
     machine.node = node;

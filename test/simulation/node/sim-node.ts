@@ -20,6 +20,7 @@ import { simulatedVersion } from './admin-sql.ts';
 import type { CommittedLog } from './committed-log.ts';
 import { portNumbers } from './sim-workers.ts';
 import { type NodeSettings, type SimWorldOptions, simWorld } from './sim-world.ts';
+import type { StatusPort } from './status-port.ts';
 
 /** Lines that a reader of a short trace wants. */
 const newsEvents: ReadonlySet<string> = new Set([
@@ -38,7 +39,7 @@ function isNews(event: string): boolean {
   return newsEvents.has(event) || event.includes('snapshot');
 }
 
-export interface SimNodeOptions extends Omit<SimWorldOptions, 'onRaft'> {
+export interface SimNodeOptions extends Omit<SimWorldOptions, 'onRaft' | 'onAdminPort'> {
   /** Of every node; grows. */
   readonly addresses: readonly MemberConfig[];
   readonly log: CommittedLog;
@@ -79,6 +80,7 @@ export class SimNode {
   readonly #config: NodeConfig;
   #raft: RaftNode | null = null;
   #bridge: Bridge | null = null;
+  #adminPort: StatusPort | null = null;
   #openTerm: number | null = null;
   #opened: Promise<() => Promise<void>> | null = null;
 
@@ -96,6 +98,9 @@ export class SimNode {
     };
     this.#world = simWorld({
       ...options,
+      onAdminPort: (port) => {
+        this.#adminPort = port;
+      },
       onRaft: (raft) => {
         this.#raft = raft;
         log.watch(raft, process);
@@ -111,6 +116,11 @@ export class SimNode {
 
   get bridge(): Bridge | null {
     return this.#bridge;
+  }
+
+  /** Null unless the port is open. */
+  get adminPort(): StatusPort | null {
+    return this.#adminPort?.isOpen ? this.#adminPort : null;
   }
 
   /** The term that the gate is open under. */

@@ -86,6 +86,7 @@ export interface SimWorldOptions {
   readonly dumpObserver: DumpObserver;
   readonly raftCheckers: readonly RaftChecker[];
   readonly onRaft: (raft: RaftNode) => void;
+  readonly onAdminPort: (port: StatusPort) => void;
 }
 
 const noCheckpoint: CheckpointFiles = {
@@ -99,6 +100,8 @@ export function simWorld(options: SimWorldOptions): World {
   const { simulation, clock, host } = process;
   const { checkpointEntries, diesWithParent, fragmentBytesMax, snapshots } = settings;
   const server = mysqld.name;
+  const adminWire = { process, connections: wires.status };
+  const link = new SimClusterLink(adminWire);
   return {
     clock,
     random: (purpose) => simulation.random(`${purpose} ${host.name}`),
@@ -122,8 +125,12 @@ export function simWorld(options: SimWorldOptions): World {
       }),
     createSource: (source) => new SimSource({ process, connections: wires.source }, source),
     proxyPlatform: simPlatform(process, wires.proxy),
-    createAdmin: (admin) => new StatusPort({ process, connections: wires.status }, admin),
-    createClusterLink: () => new SimClusterLink({ process, connections: wires.status }),
+    createAdmin: (admin) => {
+      const port = new StatusPort(adminWire, link, admin);
+      options.onAdminPort(port);
+      return port;
+    },
+    createClusterLink: () => link,
     files: {
       checkpoint: checkpointEntries === 0 ? noCheckpoint : checkpoint.filesOf(process),
       binlog: binlogFilesOf(mysqld, process),

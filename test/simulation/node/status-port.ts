@@ -9,6 +9,7 @@ import type {
   PeerReply,
   SendOptions,
 } from '../../../cluster/cluster-link.ts';
+import type { TransferReport } from '../../../cluster/local-member.ts';
 import type { SnapshotLabel } from '../../../mysql-bridge/snapshot/core/snapshot-status.ts';
 import type { SnapshotCopy } from '../../../mysql-bridge/snapshot/snapshot-files.ts';
 import type { NodeAdmin } from '../../../node/world.ts';
@@ -18,8 +19,13 @@ import type { SimProcess } from '../kernel/sim-process.ts';
 
 // Both ends of the admin port without HTTP. Everything above them, `cluster/`, is the product's.
 
+/** What the receiver did with a forwarded transfer. Only the checker reads it. */
+interface Receipt {
+  outcome: 'not-delivered' | 'in progress' | TransferReport['outcome'];
+}
+
 export type StatusRequest =
-  | (NodeRequest & { readonly isForwarded: boolean })
+  | (NodeRequest & { readonly isForwarded: boolean; readonly receipt: Receipt })
   | { readonly kind: 'snapshot'; readonly label: SnapshotLabel };
 
 export type StatusConnections = Connections<StatusRequest, { readonly answer: unknown }>;
@@ -35,10 +41,12 @@ const pieceTimeoutMs = 1_500;
 export class StatusPort implements NodeAdmin {
   readonly #wire: Wire;
   readonly #options: AdminServerOptions;
-  #stopListening: () => void = () => undefined;
+  readonly #link: SimClusterLink;
+  #stopListening: (() => void) | null = null;
 
-  constructor(wire: Wire, options: AdminServerOptions) {
+  constructor(wire: Wire, link: SimClusterLink, options: AdminServerOptions) {
     this.#wire = wire;
+    this.#link = link;
     this.#options = options;
   }
 
@@ -56,8 +64,23 @@ export class StatusPort implements NodeAdmin {
   }
 
   close(): Promise<void> {
-    this.#stopListening();
+    this.#stopListening?.();
+    this.#stopListening = null;
     return Promise.resolve();
+  }
+
+  get isOpen(): boolean {
+    return this.#stopListening !== null && !this.#wire.process.isDead;
+  }
+
+  /** As `POST /transfer` from an operator. `receipt` is null unless the node forwarded it. */
+  async transfer(
+    target: string | null,
+  ): Promise<{ readonly report: TransferReport; readonly receipt: Receipt | null }> {
+    this.#link.lastTransfer = null;
+    const reported = this.#options.operations.transfer(target, { isForwarded: false });
+    const receipt = this.#link.lastTransfer;
+    return { report: await reported, receipt };
   }
 
   #serve(request: StatusRequest): unknown {
@@ -68,7 +91,11 @@ export class StatusPort implements NodeAdmin {
       case 'sessions':
         return local[request.kind]();
       case 'transfer':
-        return operations.transfer(request.target, request);
+        request.receipt.outcome = 'in progress';
+        return operations.transfer(request.target, request).then((report) => {
+          request.receipt.outcome = report.outcome;
+          return report;
+        });
       case 'change-members':
         return operations.changeMembers(request.change, request);
       case 'require-tls':
@@ -90,6 +117,8 @@ export class StatusPort implements NodeAdmin {
 /** The calling end: one connection for each request. */
 export class SimClusterLink implements ClusterLink {
   readonly #wire: Wire;
+  /** The receipt of the transfer that this node forwarded last. */
+  lastTransfer: Receipt | null = null;
 
   constructor(wire: Wire) {
     this.#wire = wire;
@@ -100,8 +129,13 @@ export class SimClusterLink implements ClusterLink {
     request: Request,
     { timeoutMs, forwardedBy }: SendOptions,
   ): Promise<PeerReply<NodeAnswers[Request['kind']]>> {
-    if (request.kind === 'statements') return Promise.resolve({ kind: 'unanswered', reason: '' });
-    return this.#call(peer, { ...request, isForwarded: forwardedBy !== undefined }, timeoutMs);
+    const receipt: Receipt = { outcome: 'not-delivered' };
+    if (request.kind === 'transfer') this.lastTransfer = receipt;
+    return this.#call(
+      peer,
+      { ...request, isForwarded: forwardedBy !== undefined, receipt },
+      timeoutMs,
+    );
   }
 
   /** The donor must answer for each piece. */

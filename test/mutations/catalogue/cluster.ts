@@ -1,0 +1,36 @@
+import type { Mutation } from '../mutation.ts';
+
+/** What the control plane reports to an operator. */
+export const clusterMutations: readonly Mutation[] = [
+  {
+    id: 'silent-leader-has-refused',
+    rule: 'N11',
+    breaks: 'A switchover whose leader did not answer is reported as refused, not as unknown.',
+    edits: [
+      {
+        file: 'cluster/operations.ts',
+        find: "reply.kind === 'rejected' ? 'refused' : 'unknown'",
+        replace: "'refused'",
+      },
+    ],
+    scenario: 'cluster',
+    emphasis: {
+      nodeCount: 3,
+      faults: { kinds: ['switchover', 'crash-mid-step'], everyMs: 1500 },
+    },
+  },
+  {
+    id: 'elected-is-serving',
+    rule: 'N11',
+    breaks: 'A switchover is reported as complete before the new primary accepts writes.',
+    edits: [
+      {
+        file: 'cluster/transfer.ts',
+        find: 'later.find(({ proxy }) => proxy.isGateOpen)',
+        replace: 'later[0]',
+      },
+    ],
+    scenario: 'cluster',
+    emphasis: { nodeCount: 3, faults: { kinds: ['switchover'], everyMs: 2500 } },
+  },
+];
