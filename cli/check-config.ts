@@ -1,4 +1,4 @@
-import { dirname, join } from 'node:path';
+import { dirname } from 'node:path';
 import { SystemClock } from '../base/clock.ts';
 import { messageOf } from '../base/errors.ts';
 import { dataDirectoryOf } from '../mysql-bridge/server/data-folder.ts';
@@ -10,6 +10,7 @@ import { configRefusal, judgeNodeConfig } from '../node/config/config.ts';
 import type { NodeConfig } from '../node/config/config-schema.ts';
 import { fileFaults } from '../node/config/named-files.ts';
 import { checkDataFolder, isClaimed } from '../node/directory/data-folder.ts';
+import { dataPath } from '../node/directory/layout.ts';
 import { extraOptions } from '../node/wiring/server-options.ts';
 import { locateMySql, lookForMySql, terminalLogger } from '../tools/install/locate-mysql.ts';
 import type { Terminal } from '../tools/text/terminal.ts';
@@ -61,7 +62,7 @@ async function startFaults(config: NodeConfig, terminal: Terminal): Promise<read
 /** What only the data directory and mysqld itself can tell about `mysql.options`. */
 async function serverFaults(config: NodeConfig, terminal: Terminal): Promise<readonly string[]> {
   const options = extraOptions(config);
-  const serverData = dataDirectoryOf(join(config.dataDirectory, 'mysql'));
+  const serverData = dataDirectoryOf(dataPath(config.dataDirectory, 'mysql'));
   const misfits = await initialOptionFaults(serverData, options);
   if (misfits.length > 0 || Object.keys(options).length === 0) return misfits;
   const installation = await lookForMySql(config.mysql.mysqld).catch(() => null);

@@ -143,7 +143,12 @@ export function decodeState(bytes: Uint8Array): StoredState | null {
     const hardState = { term: hardTerm, votedFor: vote === '' ? null : nodeId(vote) };
     const membershipIndexes = readIndexes(body);
     return {
-      ...{ sequence, hardState, firstIndex, lastIndex, lastChecksum, recheckFrom },
+      sequence,
+      hardState,
+      firstIndex,
+      lastIndex,
+      lastChecksum,
+      recheckFrom,
       membershipIndexes,
     };
   });

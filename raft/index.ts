@@ -36,15 +36,16 @@ export {
   TransferringError,
 } from './errors.ts';
 export type { LogBatch, LogStore, LogStoreState } from './log-store.ts';
-export { createRaftNode, RaftNode, type RaftNodeOptions } from './node.ts';
+export { createRaftNode, RaftNode } from './node.ts';
+export type { RaftNodeOptions } from './node-options.ts';
 export type { PeerStatus, ProposalReceipt, Raft, RaftStatus } from './raft-api.ts';
 export type { SnapshotOffer, SnapshotStore } from './snapshot-store.ts';
 export { defaultTransportLimits, type TransportLimits } from './tcp/limits.ts';
 export type { PlainLinkRule } from './tcp/link-security.ts';
+export type { PeerLinkStatus } from './tcp/link-status.ts';
 export type { PeerAddress } from './tcp/peer-link.ts';
 export type { RequireTlsReport } from './tcp/require-tls.ts';
 export {
-  type PeerLinkStatus,
   TcpTransport,
   type TcpTransportOptions,
 } from './tcp/tcp-transport.ts';

@@ -1,11 +1,7 @@
 import { assert, assertNever } from '../base/assert.ts';
-import type { Clock } from '../base/clock.ts';
-import type { Logger } from '../base/logger.ts';
 import type { Random } from '../base/random.ts';
-import type { RaftConfig } from './core/config.ts';
 import type { Effect } from './core/effects.ts';
 import type { Entry } from './core/entry.ts';
-import type { Input } from './core/inputs.ts';
 import { RaftMachine } from './core/machine.ts';
 import type { MemberChange } from './core/member-changes.ts';
 import { allMembers, isJoint, type Membership } from './core/membership.ts';
@@ -17,58 +13,18 @@ import { compacted, NotLeaderError, proposalError, ShuttingDownError } from './e
 import { HandOver } from './hand-over.ts';
 import { LeaderWatch } from './leader-watch.ts';
 import { LeaderLease, leaseDurationMs } from './lease.ts';
-import type { LogStore } from './log-store.ts';
 import type { Machine } from './machine.ts';
 import { MembershipCallers } from './membership-callers.ts';
+import type { RaftNodeOptions } from './node-options.ts';
 import type { EntryRange } from './peer-outbox.ts';
 import type { ProposalReceipt, Raft, RaftStatus } from './raft-api.ts';
-import type { RaftObserver } from './raft-observer.ts';
 import { isSameStatus, isStatusOf, raftStatusOf } from './raft-status.ts';
 import { SnapshotExchange } from './snapshot-exchange.ts';
-import type { SnapshotStore } from './snapshot-store.ts';
 import { Ticker } from './ticker.ts';
-import type { Transport } from './transport.ts';
+import { TurnLoop } from './turn-loop.ts';
 import { isRead, type ReadKind, WaitingReads } from './waiting-reads.ts';
 
-export interface RaftNodeOptions {
-  readonly config: RaftConfig;
-  readonly machine: Machine;
-  /** Stays open, and is closed by its owner after the node. */
-  readonly store: LogStore;
-  /** Opened and closed by the node. */
-  readonly transport: Transport;
-  readonly clock: Clock;
-  readonly logger: Logger;
-  /**
-   * Called at most once: the log failed, or an invariant broke. The node is dead already; the
-   * process should end.
-   */
-  readonly onFatal: (error: unknown) => void;
-  /**
-   * Without it this node offers no snapshot and installs none, so its log cannot be compacted
-   * unless the node has no state.
-   */
-  readonly snapshots?: SnapshotStore;
-  /** Length of a tick; equal on all nodes. */
-  readonly tickMs?: number;
-  /**
-   * Whether a leader may answer from its lease. Off by default: it trusts clocks (Raft thesis
-   * §6.4.1).
-   */
-  readonly isLeaseOn?: boolean;
-  /** By how much the monotonic clocks of two nodes may differ in rate, for leases. */
-  readonly driftBound?: number;
-  /** Memory for the newest entries. */
-  readonly cacheBytesMax?: number;
-  readonly observer?: RaftObserver;
-  /** For tests: see `Ticker`. */
-  readonly afterPendingIo?: (callback: () => void) => void;
-}
-
-/**
- * A node on the state its store was opened with. `random` decides election timeouts and nothing
- * else.
- */
+/** Creates a node from the state in its store. `random` only decides election timeouts. */
 export function createRaftNode(
   options: Omit<RaftNodeOptions, 'machine'> & { readonly random: Random },
 ): RaftNode {
@@ -85,14 +41,14 @@ const defaultCacheBytesMax = 12 * 1024 * 1024;
 type Lifecycle = 'new' | 'open' | 'closed';
 
 /**
- * One Raft member: the machine and what surrounds it. A turn takes every waiting input through the
- * machine, carries out all their effects together, then tells the listeners; turns never nest. What
- * arrives meanwhile waits for the next.
+ * One Raft member: the machine, connected to its log, its peers and a clock. `TurnLoop` steps the
+ * machine, `EffectRunner` carries out the effects, and listeners hear of changes after each turn.
  */
 export class RaftNode implements Raft {
   readonly #options: RaftNodeOptions;
   readonly #tickMs: number;
   readonly #machine: Machine;
+  readonly #loop: TurnLoop;
   readonly #runner: EffectRunner;
   readonly #ticker: Ticker;
   readonly #handOver: HandOver;
@@ -104,10 +60,6 @@ export class RaftNode implements Raft {
   readonly #listeners = new Set<(status: RaftStatus) => void>();
   readonly #closing = new AbortController();
   #lifecycle: Lifecycle = 'new';
-  #inputs: Input[] = [];
-  #effects: Effect[] = [];
-  #isTurnDue = false;
-  #isStepping = false;
   #status: RaftStatus;
   #isStatusOld = false;
   #notified: RaftStatus;
@@ -125,20 +77,21 @@ export class RaftNode implements Raft {
         driftBound: options.driftBound ?? defaultDriftBound,
       }),
     });
+    this.#loop = this.#buildLoop();
     this.#runner = this.#buildRunner(options);
     this.#handOver = new HandOver({
       clock: options.clock,
       logger: options.logger,
       abdicationMsMax: this.#electionTimeoutMs('min'),
       status: () => this.status,
-      onInput: (input) => this.#enqueue(input),
+      onInput: (input) => this.#loop.enqueue(input),
       signal: this.#closing.signal,
     });
     this.#snapshots = new SnapshotExchange({
       store: options.snapshots ?? null,
       logger: options.logger,
       send: (to, message) => options.transport.send(to, message),
-      onInput: (input) => this.#enqueue(input),
+      onInput: (input) => this.#loop.enqueue(input),
       commitIndex: () => this.#machine.status.commitIndex,
       tickMs: this.#tickMs,
       onFatal: (error) => this.#fail(error),
@@ -154,16 +107,16 @@ export class RaftNode implements Raft {
     assert(this.#lifecycle === 'new', 'a node is opened once');
     this.#lifecycle = 'open';
     await this.#options.transport.open({
-      onMessage: (from, message) => this.#enqueue({ kind: 'message', from, message }),
+      onMessage: (from, message) => this.#loop.enqueue({ kind: 'message', from, message }),
       onPeer: (peer, state) => this.#onPeer(peer, state),
     });
     if (this.#isOver) return;
     this.#tellMembers(this.#machine.status.membershipIndex, this.#machine.status.membership);
     this.#ticker.start();
-    this.#wake();
+    this.#loop.wake();
   }
 
-  /** Ends at once: nothing is sent or written any more. Whoever waits is rejected. Idempotent. */
+  /** Stops at once: nothing more is sent or written, and waiting calls reject. Idempotent. */
   async close(): Promise<void> {
     this.#end();
     await this.#options.transport.close();
@@ -185,13 +138,11 @@ export class RaftNode implements Raft {
   }
 
   propose(payloads: readonly Uint8Array[], { hasMore = false } = {}): ProposalReceipt {
-    assert(!this.#isStepping, 'a proposal is made outside of the machine');
     if (this.#isOver) throw new ShuttingDownError();
-    // What already arrived comes first: it may say that this node no longer leads.
-    this.#stepWaiting();
-    const answer = this.#step({ kind: 'propose', payloads, hasMore }).find(isProposalAnswer);
+    const answer = this.#loop
+      .stepNow({ kind: 'propose', payloads, hasMore })
+      .find(isProposalAnswer);
     assert(answer !== undefined, 'a proposal is answered in its step');
-    this.#wake();
     if (answer.kind === 'proposal-rejected') throw proposalError(answer);
     return { term: answer.term, firstIndex: answer.firstIndex, count: answer.count };
   }
@@ -219,7 +170,7 @@ export class RaftNode implements Raft {
   changeMembership(changes: readonly MemberChange[]): Promise<LogIndex> {
     if (this.#isOver) return Promise.reject(new ShuttingDownError());
     const { promise, changeId } = this.#memberships.join();
-    this.#enqueue({ kind: 'change-membership', changeId, changes });
+    this.#loop.enqueue({ kind: 'change-membership', changeId, changes });
     return promise;
   }
 
@@ -228,22 +179,22 @@ export class RaftNode implements Raft {
   }
 
   setApplied(index: LogIndex): void {
-    this.#enqueue({ kind: 'applied', index });
+    this.#loop.enqueue({ kind: 'applied', index });
   }
 
   setElectable(isElectable: boolean): void {
-    this.#enqueue({ kind: 'set-electable', isElectable });
+    this.#loop.enqueue({ kind: 'set-electable', isElectable });
   }
 
   setServerUp(isServerUp: boolean): void {
-    this.#enqueue({ kind: 'set-server-up', isServerUp });
+    this.#loop.enqueue({ kind: 'set-server-up', isServerUp });
   }
 
   compact(upTo: LogIndex): void {
     const { snapshots, config } = this.#options;
     const mayCompact = snapshots !== undefined || config.isStateless === true;
     assert(mayCompact, 'who drops entries can give away or take a snapshot in their place');
-    this.#enqueue({ kind: 'compact', upTo });
+    this.#loop.enqueue({ kind: 'compact', upTo });
   }
 
   describeSnapshot(index: LogIndex): SnapshotMeta | null {
@@ -265,12 +216,30 @@ export class RaftNode implements Raft {
   #read(kind: ReadKind): Promise<LogIndex> {
     if (this.#isOver) return Promise.reject(new ShuttingDownError());
     const { promise, opened } = this.#reads.join(kind);
-    if (opened !== null) this.#enqueue({ kind, readId: opened });
+    if (opened !== null) this.#loop.enqueue({ kind, readId: opened });
     return promise;
   }
 
   get #isOver(): boolean {
     return this.#lifecycle === 'closed';
+  }
+
+  #buildLoop(): TurnLoop {
+    return new TurnLoop({
+      machine: this.#machine,
+      beforeStep: (input) => {
+        if (isRead(input)) this.#reads.seal(input.readId);
+      },
+      afterStep: () => {
+        this.#isStatusOld = true;
+      },
+      afterInputs: () => this.#followLease(),
+      onEffects: (effects) => {
+        this.#runner.run(effects);
+        this.#notify();
+      },
+      onFailure: (error) => this.#fail(error),
+    });
   }
 
   #buildRunner(options: RaftNodeOptions): EffectRunner {
@@ -283,7 +252,7 @@ export class RaftNode implements Raft {
       appendBytesMax: options.config.appendBytesMax,
       isCurrent: ({ term }) => this.status.role === 'leader' && this.status.term === term,
       onRoundSent: (round) => this.#lease.sending(round, options.clock.monotonicMs()),
-      onInput: (input) => this.#enqueue(input),
+      onInput: (input) => this.#loop.enqueue(input),
       onNotice: (notice) => this.#onNotice(notice),
       onFatal: (error) => this.#fail(error),
       observer: options.observer,
@@ -300,7 +269,7 @@ export class RaftNode implements Raft {
       writeInFlightSinceMs: () => this.#runner.writeInFlightSinceMs,
       readIndex: () => this.readIndex(),
       abdicate: (reason) => this.abdicate(reason),
-      onInput: (input) => this.#enqueue(input),
+      onInput: (input) => this.#loop.enqueue(input),
       signal: this.#closing.signal,
     });
     return new Ticker({
@@ -309,7 +278,7 @@ export class RaftNode implements Raft {
       onTick: () => {
         watch.tick();
         this.#snapshots.tick();
-        this.#enqueue({ kind: 'tick' });
+        this.#loop.enqueue({ kind: 'tick' });
       },
       onStall: (stalledMs) => watch.stalled(stalledMs),
       ...(afterPendingIo && { afterPendingIo }),
@@ -321,71 +290,7 @@ export class RaftNode implements Raft {
     return (bound === 'min' ? electionTicksMin : electionTicksMax) * this.#tickMs;
   }
 
-  // One turn.
-
-  #enqueue(input: Input): void {
-    if (this.#isOver) return;
-    this.#inputs.push(input);
-    this.#wake();
-  }
-
-  /**
-   * All that is told in one go of the event loop shares a turn, and so a disk write and a message
-   * per peer.
-   */
-  #wake(): void {
-    if (this.#isTurnDue || this.#isOver) return;
-    this.#isTurnDue = true;
-    queueMicrotask(() => this.#turn());
-  }
-
-  #turn(): void {
-    try {
-      while (!this.#isOver) {
-        this.#stepWaiting();
-        const effects = this.#effects;
-        this.#effects = [];
-        this.#runner.run(effects);
-        this.#notify();
-        if (this.#inputs.length === 0 && this.#effects.length === 0) break;
-      }
-    } catch (error) {
-      this.#fail(error);
-    } finally {
-      this.#isTurnDue = false;
-    }
-  }
-
-  #stepWaiting(): void {
-    while (this.#inputs.length > 0) {
-      const inputs = this.#inputs;
-      this.#inputs = [];
-      for (const input of inputs) {
-        if (this.#isOver) return;
-        this.#step(input);
-      }
-    }
-    this.#followLease();
-  }
-
-  #step(input: Input): readonly Effect[] {
-    assert(!this.#isStepping, 'the machine is never entered twice');
-    if (isRead(input)) this.#reads.seal(input.readId);
-    this.#isStepping = true;
-    try {
-      const effects = this.#machine.step(input);
-      this.#effects.push(...effects);
-      return effects;
-    } catch (error) {
-      this.#fail(error);
-      throw error;
-    } finally {
-      this.#isStepping = false;
-      this.#isStatusOld = true;
-    }
-  }
-
-  /** Rounds count anew in each leadership, so the lease must forget those of the one before. */
+  /** Round numbers restart in each term, so the lease must forget the rounds of earlier terms. */
   #followLease(): void {
     const { term, role, quorumRound } = this.#machine.status;
     if (role !== 'leader' || term !== this.#leaseTerm) this.#lease.reset();
@@ -463,14 +368,12 @@ export class RaftNode implements Raft {
     this.#isStatusOld = true;
     if (state === 'up') {
       this.#connected.add(peer);
-      this.#enqueue({ kind: 'peer-connected', peer });
+      this.#loop.enqueue({ kind: 'peer-connected', peer });
       return;
     }
     this.#connected.delete(peer);
-    this.#enqueue({ kind: 'peer-unreachable', peer });
+    this.#loop.enqueue({ kind: 'peer-unreachable', peer });
   }
-
-  // The end.
 
   #fail(error: unknown): void {
     if (this.#isOver) return;
@@ -482,10 +385,9 @@ export class RaftNode implements Raft {
   #end(): void {
     if (this.#isOver) return;
     this.#lifecycle = 'closed';
+    this.#loop.stop();
     this.#ticker.stop();
     this.#runner.stop();
-    this.#inputs = [];
-    this.#effects = [];
     const error = new ShuttingDownError();
     this.#closing.abort(error);
     this.#reads.rejectAll(error);

@@ -56,7 +56,9 @@ export function commitComparison(options: ComparisonOptions): Comparison {
         'binraft with `proxy.confirmOnce`',
         (turn) =>
           startBinraft(turn, {
-            ...{ nodes: 3, reads: 'read-index', load: 'writes' },
+            nodes: 3,
+            reads: 'read-index',
+            load: 'writes',
             confirmsOnce: true,
           }),
         { tests: [readWrite] },

@@ -15,12 +15,17 @@ const [plain, secure] = [measureOf(pointSelect, 'plain'), measureOf(pointSelect,
 /** What TLS costs a client: the same load on the same servers, without it and with it. */
 export function tlsComparison(options: ComparisonOptions): Comparison {
   const plan: LoadPlan = {
-    ...{ seconds: options.seconds, threads: [threads], warmUpSeconds, awaitsFollowers: false },
+    seconds: options.seconds,
+    threads: [threads],
+    warmUpSeconds,
+    awaitsFollowers: false,
     tests: [pointSelect],
     links: ['plain', 'tls'],
   };
   const contender = (name: string, title: string, start: StartSystem): Contender => ({
-    ...{ name, title, isOurs: name === 'binraft' },
+    name,
+    title,
+    isOurs: name === 'binraft',
     turnSeconds: overheadSeconds + warmUpSeconds + 2 * (options.seconds + 0.5),
     run: (turn) => loadTurn(turn, start, plan),
   });

@@ -1,5 +1,4 @@
 import { type Bits, clearBit, hasBit, isEmptyBits, setBit } from './bits.ts';
-import type { Configuration } from './configuration.ts';
 import type { StepBudget } from './step-budget.ts';
 import type { Timeline } from './timeline.ts';
 import { anyState, at, sameState, type TransitionTable } from './transition-table.ts';
@@ -10,6 +9,13 @@ import { anyState, at, sameState, type TransitionTable } from './transition-tabl
  * - `exchange`: needs a state and leaves one, as a compare-and-set does
  */
 export type OperationKind = 'read' | 'write' | 'exchange';
+
+/** The part of a `Configuration` that decides which exchanges are worth trying. */
+interface Placement {
+  readonly done: Bits;
+  readonly offered: Bits;
+  readonly tails: readonly { readonly offered: Bits }[];
+}
 
 /**
  * The operations that are open at a place of a timeline, in their slots, by what they need and
@@ -149,7 +155,7 @@ export class OpenOperations {
    * first is as good as the other, unless it could be put before some turn that the other one was
    * called too late for.
    */
-  bestExchanges(value: number, configuration: Configuration, within: Bits | null): number[] {
+  bestExchanges(value: number, configuration: Placement, within: Bits | null): number[] {
     const set = this.#exchangesFrom.get(value);
     if (set === undefined) return [];
     const { done, offered, tails } = configuration;

@@ -3,7 +3,7 @@ import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { codeOf } from '../../base/errors.ts';
 import { writeSecret } from './data-folder.ts';
-import type { MysqldOptions } from './mysqld-process.ts';
+import type { InternalAccount } from './mysql-server.ts';
 
 /** Inside the data folder, since it says something about that. mysqld reads no such file. */
 const markName = 'binraft-account';
@@ -48,7 +48,13 @@ export async function readAccountMark(
  */
 export async function judgeAccount(
   dataDirectory: string,
-  { account, directory }: Pick<MysqldOptions, 'account' | 'directory'>,
+  {
+    account,
+    directory,
+  }: {
+    readonly account: InternalAccount & { readonly formerPassword?: string | null };
+    readonly directory: string;
+  },
 ): Promise<'same' | 'former' | 'another' | 'unknown'> {
   const mark = await readAccountMark(dataDirectory, account.password);
   if (mark !== 'another') return mark;

@@ -35,7 +35,9 @@ export class LogCompactor {
     // One that does not serve may be built from a snapshot right now.
     const isServing = isServerReady(bridge.state.kind);
     const hold = oldestHold({
-      ...{ logBytes, heeded, everyLogBytes: limits.everyLogBytes },
+      logBytes,
+      heeded,
+      everyLogBytes: limits.everyLogBytes,
       isFirstReleaseLetIn: this.#parts.isFirstReleaseLetIn(),
       own: [
         {

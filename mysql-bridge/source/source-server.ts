@@ -287,7 +287,12 @@ export class SourceServer implements AsyncDisposable {
     const indexes = new Set([raft.status.firstIndex, ledger.settledIndex + 1]);
     return {
       systemVariables: sourceVariables({
-        ...{ serverId, serverUuid, port, version, executed, commandBytesMax },
+        serverId,
+        serverUuid,
+        port,
+        version,
+        executed,
+        commandBytesMax,
         purged: ledger.purged.toString(),
       }),
       files: [...indexes].map((index) => ({ file: fileAt(index), offset })),

@@ -35,14 +35,20 @@ const relatedFields = z.object({
   members: z
     .array(
       z.object({
-        ...{ id: text, host: text, raftPort: port, adminPort: port },
-        ...{ forwardReadWritePort: port, forwardReadOnlyPort: port },
+        id: text,
+        host: text,
+        raftPort: port,
+        adminPort: port,
+        forwardReadWritePort: port,
+        forwardReadOnlyPort: port,
       }),
     )
     .min(1)
     .max(membersMax),
   listen: z.object({
-    ...{ host: z.string().catch(loopback), readWritePort: port, readOnlyPort: port },
+    host: z.string().catch(loopback),
+    readWritePort: port,
+    readOnlyPort: port,
     binlogPort: port,
   }),
   mysql: z.object({ port, adminPort: port }),

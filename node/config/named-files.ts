@@ -18,7 +18,10 @@ const account = z.object({ passwordFile: file }).nullable().catch(null);
 const fileFields = z.object({
   dataDirectory: file,
   accounts: z.object({
-    ...{ clusterSecretFile: file, app: account, administrator: account, binlog: account },
+    clusterSecretFile: file,
+    app: account,
+    administrator: account,
+    binlog: account,
   }),
   tls: z.object({ certificateFile: z.string(), keyFile: z.string() }).nullable().catch(null),
   clientAuthorityFile: file,

@@ -4,6 +4,7 @@ import { syncFolder } from '../../base/durable-files.ts';
 import { codeOf, messageOf } from '../../base/errors.ts';
 import { FatalError } from '../../base/fatal.ts';
 import { makeFolder } from '../../base/make-folder.ts';
+import { dataPath } from './layout.ts';
 
 /** Whose folder it is; written once, compared at every start. */
 export interface DataIdentity {
@@ -18,10 +19,6 @@ export interface DataIdentity {
  * middle of a write.
  */
 export const freeBytesMin: number = 256 * 1024 * 1024;
-
-const identityFile = 'node.json';
-/** A folder, while a restore makes this node the first of a new cluster. */
-export const restoringName = 'restoring';
 
 /**
  * Makes or checks the data folder of a node. FatalError DATA_NOT_WRITABLE, DATA_FOREIGN (another
@@ -38,7 +35,7 @@ export function claimDataFolder(directory: string, identity: DataIdentity): void
   if (found !== null) {
     checkSame(directory, found, identity);
   }
-  if (existsSync(join(directory, restoringName)))
+  if (existsSync(dataPath(directory, 'restoring')))
     throw new FatalError(
       'DATA_FOREIGN',
       `a restore into ${directory} is not done: type its command again`,
@@ -57,7 +54,7 @@ export function checkDataFolder(directory: string, identity: DataIdentity): void
 
 /** It is a node's already: this one's, or another's. */
 export function isClaimed(directory: string): boolean {
-  return existsSync(join(directory, identityFile));
+  return existsSync(dataPath(directory, 'identity'));
 }
 
 /** Creates a file atomically with mode 600; for secrets and identities. */
@@ -68,7 +65,7 @@ export function writePrivateFile(path: string, text: string): void {
 }
 
 export function readIdentity(directory: string): DataIdentity | null {
-  const path = join(directory, identityFile);
+  const path = dataPath(directory, 'identity');
   let found: unknown;
   try {
     found = JSON.parse(readFileSync(path, 'utf8'));
@@ -154,7 +151,7 @@ export function retiredError(directory: string): FatalError {
 }
 
 function writeIdentity(directory: string, identity: DataIdentity): void {
-  writePrivateFile(join(directory, identityFile), `${JSON.stringify(identity, null, 2)}\n`);
+  writePrivateFile(dataPath(directory, 'identity'), `${JSON.stringify(identity, null, 2)}\n`);
 }
 
 function notWritable(directory: string, cause: unknown): FatalError {

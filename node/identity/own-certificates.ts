@@ -1,5 +1,6 @@
 import { messageOf } from '../../base/errors.ts';
 import type { Logger } from '../../base/logger.ts';
+import { poll } from '../../base/poll.ts';
 import type { TlsIdentity } from '../../proxy/options.ts';
 import type { NodeConfig } from '../config/config-schema.ts';
 import type { ClusterSecrets } from '../config/secret-files.ts';
@@ -10,7 +11,7 @@ import type { NodeCredentials } from './node-credentials.ts';
 import { mayChange } from './secret-change.ts';
 import { derivePassword } from './secrets.ts';
 
-const lookMs = 5_000;
+const pollMs = 5_000;
 
 /** Null: this node has no TLS there. */
 export interface Certificates {
@@ -49,7 +50,6 @@ export class OwnCertificates implements AdminCredentials {
   readonly #options: OwnCertificatesOptions;
   readonly #first: string;
   #current: Made;
-  #isMaking = false;
   #problem: string | null = null;
   #lastFailure: string | null = null;
 
@@ -95,12 +95,10 @@ export class OwnCertificates implements AdminCredentials {
   /** Until the returned function is called. Connections that are there stay as they are. */
   keepFresh(onRenewed: (certificates: Certificates) => void): () => void {
     if (this.identity === null && this.credentials === null) return () => undefined;
-    return this.#options.world.clock.every(lookMs, () => void this.#look(onRenewed));
+    return poll(this.#options.world.clock, { everyMs: pollMs }, () => this.#renewIfDue(onRenewed));
   }
 
-  async #look(onRenewed: (certificates: Certificates) => void): Promise<void> {
-    if (this.#isMaking) return;
-    this.#isMaking = true;
+  async #renewIfDue(onRenewed: (certificates: Certificates) => void): Promise<void> {
     const { config, logger, world } = this.#options;
     try {
       const secrets = this.#readSecrets();
@@ -122,8 +120,6 @@ export class OwnCertificates implements AdminCredentials {
       const reason = messageOf(thrown);
       if (reason !== this.#lastFailure) logger.error('certificates-not-renewed', { reason });
       this.#lastFailure = reason;
-    } finally {
-      this.#isMaking = false;
     }
   }
 

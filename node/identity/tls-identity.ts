@@ -6,7 +6,6 @@ import {
   X509Certificate,
 } from 'node:crypto';
 import { readFileSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { createSecureContext } from 'node:tls';
 import { promisify } from 'node:util';
 import { messageOf } from '../../base/errors.ts';
@@ -14,6 +13,7 @@ import { FatalError } from '../../base/fatal.ts';
 import { newKeys, pemOf, type Signer, serverCertificate } from '../../base/x509.ts';
 import type { TlsIdentity } from '../../proxy/options.ts';
 import type { MemberConfig, NodeConfig } from '../config/config-schema.ts';
+import { dataPath } from '../directory/layout.ts';
 import { type Authorities, trustedCertificates, withVoucher } from './authorities.ts';
 import { validityFrom } from './certificate-life.ts';
 
@@ -22,7 +22,6 @@ const groupOrder = 0xffffffff_00000000_ffffffff_ffffffff_bce6faad_a7179e84_f3b9c
 /** 128 bits more than the key has, so that no key is likelier than another (FIPS 186-5, A.2.1). */
 const seedBytes = 48;
 const keyBytes = 32;
-const authorityFile = 'ca.pem';
 
 const deriveSlowly = promisify(scrypt) as (
   secret: string,
@@ -78,7 +77,7 @@ export function writeAuthority(
   current: Signer,
   old: Signer | null = null,
 ): string {
-  const path = join(directory, authorityFile);
+  const path = dataPath(directory, 'authority');
   writeFileSync(path, trustedCertificates({ current, old }).join(''));
   return path;
 }

@@ -2,6 +2,7 @@ import type { Clock } from '../../base/clock.ts';
 import { messageOf } from '../../base/errors.ts';
 import type { Logger } from '../../base/logger.ts';
 import { ownAddresses } from '../../base/own-addresses.ts';
+import { poll } from '../../base/poll.ts';
 import type { Bridge } from '../../mysql-bridge/role/bridge.ts';
 import type { AccountRow } from '../../mysql-bridge/server/account-rows.ts';
 import { isOutOfReach } from '../../proxy/core/login/client-place.ts';
@@ -29,15 +30,12 @@ export interface AccountWatchOptions {
 export class AccountWatch {
   readonly #options: AccountWatchOptions;
   readonly #stop: () => void;
-  #isLooking = false;
   #problem: string | null = null;
   #hosts: readonly string[] = [];
 
   constructor(options: AccountWatchOptions) {
     this.#options = options;
-    this.#stop = options.clock.every(periodMs, () => {
-      if (!this.#isLooking) void this.#look();
-    });
+    this.#stop = poll(options.clock, { everyMs: periodMs }, () => this.#read());
   }
 
   /** In words; null when there is none, or this node could not tell. */
@@ -49,8 +47,7 @@ export class AccountWatch {
     this.#stop();
   }
 
-  async #look(): Promise<void> {
-    this.#isLooking = true;
+  async #read(): Promise<void> {
     try {
       const { bridge, takesCertificates } = this.#options;
       const accounts = await bridge.readOpenAccounts([internalUser, replicaUser]);
@@ -63,7 +60,6 @@ export class AccountWatch {
     } catch (thrown) {
       this.#options.logger.debug('accounts-not-read', { reason: messageOf(thrown) });
     }
-    this.#isLooking = false;
   }
 
   #tellHosts(accounts: readonly AccountRow[]): void {

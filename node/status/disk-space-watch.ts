@@ -1,6 +1,7 @@
 import type { Clock } from '../../base/clock.ts';
 import { messageOf } from '../../base/errors.ts';
 import type { Logger } from '../../base/logger.ts';
+import { poll } from '../../base/poll.ts';
 import type { DiskStatus } from '../../cluster/status/node-status.ts';
 import { DiskForecast } from './disk-forecast.ts';
 
@@ -26,17 +27,15 @@ export class DiskSpaceWatch {
   readonly #options: DiskSpaceWatchOptions;
   readonly #forecast = new DiskForecast();
   readonly #stop: () => void;
-  #isLooking = false;
   #status: DiskStatus | null = null;
 
   constructor(options: DiskSpaceWatchOptions) {
     this.#options = options;
     const { clock, read } = options;
-    const look = (): void => {
-      if (read !== undefined && !this.#isLooking) void this.#look(read);
-    };
-    this.#stop = read === undefined ? () => undefined : clock.every(periodMs, look);
-    look();
+    this.#stop =
+      read === undefined
+        ? () => undefined
+        : poll(clock, { everyMs: periodMs, startsNow: true }, () => this.#measure(read));
   }
 
   /** Null before the first look. */
@@ -48,9 +47,8 @@ export class DiskSpaceWatch {
     this.#stop();
   }
 
-  async #look(read: () => Promise<DiskUse>): Promise<void> {
+  async #measure(read: () => Promise<DiskUse>): Promise<void> {
     const { clock, logger } = this.#options;
-    this.#isLooking = true;
     try {
       const use = await read();
       const look = { ...use, atMs: clock.monotonicMs() };
@@ -61,6 +59,5 @@ export class DiskSpaceWatch {
     } catch (thrown) {
       logger.debug('disk-not-read', { reason: messageOf(thrown) });
     }
-    this.#isLooking = false;
   }
 }

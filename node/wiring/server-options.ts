@@ -1,4 +1,3 @@
-import { join } from 'node:path';
 import type { Clock } from '../../base/clock.ts';
 import type { Logger } from '../../base/logger.ts';
 import type { MySqlInstallation } from '../../mysql-bridge/server/mysql-server.ts';
@@ -6,6 +5,7 @@ import type { MysqldOptions } from '../../mysql-bridge/server/mysqld-process.ts'
 import { defaultTuning } from '../../mysql-bridge/server/server-config.ts';
 import type { NodeConfig } from '../config/config-schema.ts';
 import type { ClusterSecrets } from '../config/secret-files.ts';
+import { dataPath } from '../directory/layout.ts';
 import { derivePassword, deriveServerId } from '../identity/secrets.ts';
 import { internalUser } from './proxy-options.ts';
 
@@ -30,7 +30,7 @@ export function serverOptions(
   } = around;
   return {
     ...others,
-    directory: join(config.dataDirectory, 'mysql'),
+    directory: dataPath(config.dataDirectory, 'mysql'),
     port: config.mysql.port,
     adminPort: config.mysql.adminPort,
     serverId: deriveServerId(config.clusterId, config.node),

@@ -1,4 +1,3 @@
-import { join } from 'node:path';
 import type { SnapshotLender } from '../../admin/snapshot-transfer.ts';
 import { assert } from '../../base/assert.ts';
 import type { Peers } from '../../cluster/peers.ts';
@@ -18,6 +17,7 @@ import type { SnapshotShelf } from '../../mysql-bridge/snapshot/snapshot-shelf.t
 import type { RaftStatus } from '../../raft/raft-api.ts';
 import type { SnapshotStore } from '../../raft/snapshot-store.ts';
 import type { NodeConfig } from '../config/config-schema.ts';
+import { dataPath } from '../directory/layout.ts';
 import { deriveServerId } from '../identity/secrets.ts';
 import type { NodeOptions } from '../node-options.ts';
 import type { NodeLogStore, NodeSource, NodeTransport } from '../world.ts';
@@ -97,7 +97,12 @@ export class NodeSnapshots {
     const endpoint = { kind: 'port', port: parts.server.adminPort } as const;
     const ownId = deriveServerId(config.clusterId, config.node);
     this.#keeper = new SnapshotKeeper({
-      ...{ raft, ledger, bridge, clock, logger, shelf: this.shelf },
+      raft,
+      ledger,
+      bridge,
+      clock,
+      logger,
+      shelf: this.shelf,
       limits: { ...snapshotLimits(config), ...world.sizes?.snapshots },
       mysqlVersion: parts.installation.version,
       connect: () => new SqlConnection({ ...account, endpoint }, clock, openSession),
@@ -121,8 +126,8 @@ export function folderOptions(
 ): SnapshotFolderOptions {
   return {
     ...around,
-    directory: join(dataDirectory, 'snapshots'),
-    serverDirectory: join(dataDirectory, 'mysql'),
+    directory: dataPath(dataDirectory, 'snapshots'),
+    serverDirectory: dataPath(dataDirectory, 'mysql'),
     mebibytesPerSecond: snapshots.mebibytesPerSecond,
   };
 }
@@ -148,7 +153,11 @@ export function snapshotPeers({ nodes }: ClusterStatus, raft: RaftStatus): reado
     if (theirs.isRemoved && raft.peers.every(({ id }) => id !== member.id)) return [];
     const { firstIndex, commitIndex, persistedIndex } = theirs;
     const told = {
-      ...{ firstIndex, commitIndex, persistedIndex, snapshots, mysqlVersion: mysql.version },
+      firstIndex,
+      commitIndex,
+      persistedIndex,
+      snapshots,
+      mysqlVersion: mysql.version,
       isLeader: theirs.role === 'leader',
       isPrimary: mysql.role === 'primary',
       isReplica: mysql.role === 'replica' && mysql.rebuild === 'none' && mysql.standstill === null,

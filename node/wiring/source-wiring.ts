@@ -25,7 +25,11 @@ export function buildSource(wiring: {
 }): NodeSource {
   const { config, logger, world, raft, ledger, valve, intake, accounts } = wiring;
   return world.createSource({
-    ...{ accounts, internalUser, raft, ledger, logger },
+    accounts,
+    internalUser,
+    raft,
+    ledger,
+    logger,
     listen: { host: config.listen.host, port: config.listen.binlogPort },
     primary: {
       endpoint: {

@@ -1,4 +1,3 @@
-import type { CatchUp } from './catch-up.ts';
 import type { ChangeRequest } from './member-changes.ts';
 import type { Progress } from './progress.ts';
 import type { QuickQuorum } from './quick-quorum.ts';
@@ -79,4 +78,16 @@ export interface Transfer {
   readonly transferId: number | null;
   readonly target: NodeId;
   readonly sinceTick: number;
+}
+
+/**
+ * A catch-up of a learner ends when it holds all that was in the log when the catch-up began, and
+ * the next one begins (a "round" of the Raft thesis, §4.2.1). While the last one took less than the
+ * shortest election timeout, and so far the present one too, making the learner a voter delays no
+ * commit for longer than an election would.
+ */
+export interface CatchUp {
+  readonly targetIndex: LogIndex;
+  readonly sinceTick: number;
+  readonly wasQuick: boolean;
 }

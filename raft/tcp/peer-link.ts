@@ -126,7 +126,12 @@ export class PeerLink {
     const { peer, hello, limits, clock } = this.#options;
     const { host, port } = peer;
     const stream = new OutboundStream({
-      ...{ host, port, security, hello: hello(), limits, clock },
+      host,
+      port,
+      security,
+      hello: hello(),
+      limits,
+      clock,
       onRoom: () => this.#queue?.resume(),
     });
     const stopListening = onAbort(this.#closing.signal, () => stream.close('closing'));

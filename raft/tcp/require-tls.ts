@@ -1,6 +1,6 @@
 import type { NodeId } from '../core/types.ts';
+import type { PeerLinkStatus } from './link-status.ts';
 import type { OutboundStream } from './outbound-stream.ts';
-import type { PeerLinkStatus } from './tcp-transport.ts';
 
 /** How the order to speak TLS alone ended, which holds for all nodes of a cluster. */
 export interface RequireTlsReport {

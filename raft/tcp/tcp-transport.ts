@@ -12,6 +12,7 @@ import type { Cluster, Hello } from './handshake.ts';
 import { InboundServer } from './inbound-server.ts';
 import { defaultTransportLimits, type TransportLimits } from './limits.ts';
 import type { LinkSecurity, PlainLinkRule } from './link-security.ts';
+import type { PeerLinkStatus } from './link-status.ts';
 import { OutboundStream } from './outbound-stream.ts';
 import { type PeerAddress, PeerLink, type PeerLinkOptions } from './peer-link.ts';
 import { PeerLinks } from './peer-links.ts';
@@ -43,16 +44,6 @@ export interface TcpTransportOptions {
   readonly random: Random;
   readonly clock: Clock;
   readonly limits?: Partial<TransportLimits>;
-}
-
-/** A peer as the transport sees it. */
-export interface PeerLinkStatus {
-  readonly id: NodeId;
-  readonly isConnected: boolean;
-  /** What messages to it travel over; null while it is not connected. */
-  readonly channel: 'tls' | 'plain' | null;
-  /** `refused: cluster-id, …` while the peer refuses this node; null otherwise. */
-  readonly lastRefusal: string | null;
 }
 
 /** Messages over TCP: one connection per peer and direction, each opened by the side that sends. */
@@ -164,7 +155,11 @@ export class TcpTransport implements Transport {
       .then(() => `nothing for ${handshakeTimeoutMs} ms`);
     tooLate.catch(() => undefined);
     const call = new OutboundStream({
-      ...{ host: place.host, port: place.port, security, clock, limits: this.#limits },
+      host: place.host,
+      port: place.port,
+      security,
+      clock,
+      limits: this.#limits,
       hello: this.#helloTo(to),
       purpose: FrameKind.requireTls,
     });
@@ -194,7 +189,10 @@ export class TcpTransport implements Transport {
     return {
       wireVersion: plainWireVersion,
       ...this.#cluster,
-      ...{ from: self, to, address: advertise, membershipIndex: this.#membershipIndex },
+      from: self,
+      to,
+      address: advertise,
+      membershipIndex: this.#membershipIndex,
       plainLinks: this.#security?.plainLinks.rule ?? 'allowed',
     };
   }

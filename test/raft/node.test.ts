@@ -6,7 +6,8 @@ import type { Input } from '../../raft/core/inputs.ts';
 import { membershipOfVoters, voterMember } from '../../raft/core/membership.ts';
 import type { MachineStatus } from '../../raft/core/status.ts';
 import { logIndex, term } from '../../raft/core/types.ts';
-import { RaftNode, type RaftNodeOptions } from '../../raft/node.ts';
+import { RaftNode } from '../../raft/node.ts';
+import type { RaftNodeOptions } from '../../raft/node-options.ts';
 import { FakeClock } from '../support/fake-clock.ts';
 import {
   entries,

@@ -11,6 +11,7 @@ import {
 import { BackupError } from '../../backup/errors.ts';
 import { isWorthCopying, retained } from '../../backup/retention.ts';
 import { optionsText, withSettings } from '../../backup/server-settings.ts';
+import type { Clock } from '../../base/clock.ts';
 import { sizeText } from '../../cluster/status/transfer-text.ts';
 import type {
   ReaderPlace,
@@ -22,14 +23,19 @@ import { isSuspect, joinSuspicions } from '../../mysql-bridge/snapshot/core/snap
 import type { SnapshotCopy } from '../../mysql-bridge/snapshot/snapshot-files.ts';
 import { bytesOf, recordOf } from '../../mysql-bridge/snapshot/snapshot-note.ts';
 import { SnapshotDamagedError } from '../../raft/errors.ts';
+import type { Terminal } from '../text/terminal.ts';
 import type { LogNode } from './cluster-log.ts';
 import { openNodeCopy, tellPlace } from './cluster-log.ts';
-import type { LogCopyShell } from './copy-log.ts';
 import { isUrl } from './open-store.ts';
 
 const dayMs = 24 * 3_600_000;
 /** A proof that failed is repeated so much later. */
 const retryMs = 3_600_000;
+
+interface CareShell {
+  readonly terminal: Terminal;
+  readonly clock: Clock;
+}
 
 export interface CareOptions {
   /** Every moment of so many days can be restored; absent: all. */
@@ -42,13 +48,13 @@ export interface CareOptions {
 export class ArchiveCare {
   readonly #writer: ArchiveWriter;
   readonly #options: CareOptions;
-  readonly #shell: LogCopyShell;
+  readonly #shell: CareShell;
   /** By node and name: not fetched again. */
   readonly #damaged = new Set<string>();
   #copying: number | undefined;
   #provedMs = Number.NEGATIVE_INFINITY;
 
-  constructor(writer: ArchiveWriter, options: CareOptions, shell: LogCopyShell) {
+  constructor(writer: ArchiveWriter, options: CareOptions, shell: CareShell) {
     this.#writer = writer;
     this.#options = options;
     this.#shell = shell;

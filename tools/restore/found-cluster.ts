@@ -15,7 +15,8 @@ import type { NoteHead } from '../../mysql-bridge/snapshot/snapshot-note.ts';
 import { encodeNote } from '../../mysql-bridge/snapshot/snapshot-note.ts';
 import { readNodeConfig } from '../../node/config/config.ts';
 import type { NodeConfig } from '../../node/config/config-schema.ts';
-import { isClaimed, restoringName } from '../../node/directory/data-folder.ts';
+import { isClaimed } from '../../node/directory/data-folder.ts';
+import { dataPath } from '../../node/directory/layout.ts';
 import { isWitness, listedMembers } from '../../node/wiring/raft-wiring.ts';
 import type { Member } from '../../raft/core/membership.ts';
 import { isWithoutState } from '../../raft/core/membership.ts';
@@ -51,7 +52,7 @@ export async function foundCluster(
 ): Promise<void> {
   const { config, command, configFiles } = founderIn(into, source.clusterId);
   const options = withOptionsOf(configFiles[0], source.options);
-  const directory = join(config.dataDirectory, restoringName);
+  const directory = dataPath(config.dataDirectory, 'restoring');
   const restored = await restore({ ...source, options }, { directory, port }, shell, signal);
   await restored[Symbol.asyncDispose]();
   if ((await restored.ended).status !== 0)
@@ -63,10 +64,10 @@ export async function foundCluster(
   const { clusterId, dataDirectory, node } = config;
   const mysqlOptions = mergedOptions(options);
   for (const file of configFiles) addOptionsTo(file, mysqlOptions);
-  for (const name of ['log', 'snapshots'])
-    await rm(join(dataDirectory, name), { recursive: true, force: true });
+  for (const name of ['log', 'snapshots'] as const)
+    await rm(dataPath(dataDirectory, name), { recursive: true, force: true });
   await using store = await openLevelLogStore({
-    directory: join(dataDirectory, 'log'),
+    directory: dataPath(dataDirectory, 'log'),
     clusterId,
     nodeId: nodeId(node),
     logger: silentLogger,
@@ -82,7 +83,7 @@ export async function foundCluster(
   });
   const membership = { index: start.index, membership: { incoming, outgoing: [] } };
   const empty = emptyRecord(4);
-  await makeSnapshot(directory, join(dataDirectory, 'snapshots', String(start.index)), {
+  await makeSnapshot(directory, join(dataPath(dataDirectory, 'snapshots'), String(start.index)), {
     version: 2,
     ...start,
     membership,

@@ -9,6 +9,7 @@ import { openLevelLogStore } from '../../log-store/level-log-store.ts';
 import { SnapshotFolder } from '../../mysql-bridge/snapshot/snapshot-folder.ts';
 import type { DataIdentity } from '../../node/directory/data-folder.ts';
 import { readIdentity } from '../../node/directory/data-folder.ts';
+import { dataPath } from '../../node/directory/layout.ts';
 import type { EntryId } from '../../raft/core/types.ts';
 import { nodeId, term } from '../../raft/core/types.ts';
 import type { LogStore } from '../../raft/log-store.ts';
@@ -26,7 +27,7 @@ export interface SurvivingNode extends AsyncDisposable {
 /** Changes nothing in the folder. FatalError DATA_FOREIGN, DATA_IN_USE, LOG_STORE_CORRUPT. */
 export async function readFolder(directory: string, clock: Clock): Promise<SurvivingNode> {
   const identity = readIdentity(directory);
-  if (identity === null || !existsSync(join(directory, 'log', 'level')))
+  if (identity === null || !existsSync(dataPath(directory, 'logDatabase')))
     throw new FatalError(
       'DATA_FOREIGN',
       `${directory} is no data folder of a node: that has node.json and log/`,
@@ -34,7 +35,7 @@ export async function readFolder(directory: string, clock: Clock): Promise<Survi
   await using closers = new AsyncDisposableStack();
   const mirror = await mkdtemp(join(tmpdir(), 'binraft-recover-'));
   closers.defer(() => rm(mirror, { recursive: true, force: true }));
-  await mirrorLog(join(directory, 'log'), mirror);
+  await mirrorLog(dataPath(directory, 'log'), mirror);
   const around = { clock, logger: silentLogger };
   const store = await openLevelLogStore({
     ...around,
@@ -43,13 +44,13 @@ export async function readFolder(directory: string, clock: Clock): Promise<Survi
     nodeId: nodeId(identity.node),
   }).catch((thrown: unknown) => {
     if (thrown instanceof Error)
-      thrown.message = `${identity.node}: ${thrown.message.replaceAll(mirror, join(directory, 'log'))}`;
+      thrown.message = `${identity.node}: ${thrown.message.replaceAll(mirror, dataPath(directory, 'log'))}`;
     throw thrown;
   });
   closers.use(store);
   const snapshots = await SnapshotFolder.open({
     ...around,
-    directory: join(directory, 'snapshots'),
+    directory: dataPath(directory, 'snapshots'),
     serverDirectory: '',
     mebibytesPerSecond: 0,
   });
