@@ -37,6 +37,8 @@ export interface LocalMember {
   sessions(): Promise<SessionList>;
   /** Transfers leadership to `target`; null lets Raft choose. Never rejects. */
   transfer(target: string | null): Promise<TransferReport>;
+  /** Verifies pending statements at once, and waits for that at most this long. Needs MySQL. */
+  verifyNow?(msMax: number): Promise<void>;
   /** Proposes a membership change, which only a leader can. Never rejects. */
   changeMembers(request: MemberRequest): Promise<MemberReport>;
   /** Makes all members that this node knows refuse links without TLS. Never rejects. */

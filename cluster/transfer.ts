@@ -1,7 +1,7 @@
 import type { Clock } from '../base/clock.ts';
 import type { LocalMember, TransferReport } from './local-member.ts';
 import type { Peers } from './peers.ts';
-import type { NodeStatus } from './status/node-status.ts';
+import { type NodeStatus, reachedOf } from './status/node-status.ts';
 import { chooseSuccessor, type Successor } from './status/successor.ts';
 
 const pollMs = 50;
@@ -9,11 +9,13 @@ const pollMs = 50;
 const readyWaitMs = 3000;
 /** The most time that a successor may need to apply its backlog before it can serve. */
 const takeOverMsMax = 2000;
+/** How long to wait for the latest DDL and account statements to be verified. */
+const verifyWaitMs = 8000;
 const servingWaitMs = 15_000;
 
 export interface TransferOptions {
   readonly self: string;
-  readonly local: Pick<LocalMember, 'status' | 'transfer'>;
+  readonly local: Pick<LocalMember, 'status' | 'transfer' | 'verifyNow'>;
   readonly peers: Pick<Peers, 'status'>;
   readonly clock: Clock;
 }
@@ -50,14 +52,19 @@ export async function transferLeadership(
 
 async function awaitSuccessor(
   target: string | null,
-  { self, clock, peers }: TransferOptions,
+  { self, clock, local, peers }: TransferOptions,
 ): Promise<Successor> {
+  let { nodes } = await peers.status();
+  if (reachedOf({ nodes }).some(({ verification }) => verification?.unverifiedStatements)) {
+    await local.verifyNow?.(verifyWaitMs);
+    ({ nodes } = await peers.status());
+  }
   const untilMs = clock.monotonicMs() + readyWaitMs;
   for (;;) {
-    const { nodes } = await peers.status();
     const successor = chooseSuccessor(nodes, { self, target, takeOverMsMax });
     if (successor.kind === 'ready' || clock.monotonicMs() >= untilMs) return successor;
     await clock.delay(pollMs);
+    ({ nodes } = await peers.status());
   }
 }
 

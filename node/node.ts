@@ -11,6 +11,9 @@ import { otherNodesView, raftWiring } from './wiring/raft-wiring.ts';
 import { sourceAccounts } from './wiring/source-wiring.ts';
 import { openStorage } from './wiring/storage-wiring.ts';
 
+/** How long a primary that is stopping waits for its last statements to be verified. */
+const verifyMsMax = 3000;
+
 /**
  * Starts a node with MySQL. This file has the order in which the parts open; they close in reverse.
  * Rejects with FatalError or OperationalError. The caller must close `lifetime` in any case.
@@ -24,7 +27,7 @@ export async function startNode(options: NodeOptions, lifetime: Lifetime): Promi
   );
   const foundation = { ...options, shell, storage, installation };
   const parts: NodeParts = new NodeParts(foundation);
-  const { bridge, comparison, control, server } = parts;
+  const { bridge, comparison, control, server, verification } = parts;
   const { raft, ledger, snapshots } = storage;
   lifetime.attachServer({ handOver: () => handOver(shell, parts), kill: () => server.kill() });
   observer?.built({ bridge, ledger });
@@ -43,6 +46,7 @@ export async function startNode(options: NodeOptions, lifetime: Lifetime): Promi
   lifetime.own(comparison);
   if (!world.exists(server.dataDirectory)) onProgress('initialising its data folder');
   if (snapshots !== undefined) lifetime.own(snapshots.keeper).open();
+  if (verification !== null) await lifetime.own(verification).open();
   await bridge.open();
   comparison.open();
   publishView(foundation, parts);
@@ -97,7 +101,8 @@ function publishView({ shell, storage }: NodeFoundation, parts: NodeParts): void
   });
 }
 
-async function handOver({ logger }: NodeShell, { bridge }: NodeParts): Promise<void> {
+async function handOver({ logger }: NodeShell, { bridge, verification }: NodeParts): Promise<void> {
+  if (verification?.status.unverifiedStatements) await verification.verifyNow(verifyMsMax);
   if (bridge.state.kind !== 'primary') return;
   const { outcome, reason } = await bridge.transfer(null);
   logger.info('transfer-before-stop', { outcome, reason });

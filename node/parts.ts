@@ -10,6 +10,7 @@ import type {
   MySqlInstallation,
   MySqlServer,
 } from '../mysql-bridge/server/mysql-server.ts';
+import type { Verification } from '../mysql-bridge/verify/verification.ts';
 import type { NodeProxy } from '../proxy/index.ts';
 import { changeMembers } from './change-members.ts';
 import { derivePassword, deriveServerId, deriveUuid } from './identity/secrets.ts';
@@ -28,6 +29,7 @@ import { linkStatus, requireTls } from './wiring/raft-wiring.ts';
 import { extraOptions, serverOptions } from './wiring/server-options.ts';
 import { buildSource, sourceAccounts } from './wiring/source-wiring.ts';
 import type { NodeStorage } from './wiring/storage-wiring.ts';
+import { buildVerification } from './wiring/verify-wiring.ts';
 import { noSnapshots } from './without-server.ts';
 import type { NodeSource } from './world.ts';
 
@@ -52,6 +54,8 @@ export class NodeParts {
   readonly bridge: Bridge;
   readonly control: ControlPlane;
   readonly comparison: NodeComparison;
+  /** Null in the simulation. */
+  readonly verification: Verification | null;
   readonly #foundation: NodeFoundation;
   /** The account with which this process logs in to its own MySQL. */
   readonly #account: InternalAccount;
@@ -92,7 +96,15 @@ export class NodeParts {
 
     const { source, server, proxy, bridge } = this;
     const { access, peers } = this.control;
-    this.comparison = new NodeComparison({ ...wiring, server, bridge, account, access });
+    const verification = (): Verification | null => this.verification;
+    this.comparison = new NodeComparison({
+      ...wiring,
+      server,
+      bridge,
+      account,
+      access,
+      verification,
+    });
     this.#statements = lifetime.own(new StatementWatch({ server, proxy, peers, clock, logger }));
     const takesCertificates = config.clientAuthorityFile !== null;
     this.#accountWatch = lifetime.own(
@@ -101,6 +113,25 @@ export class NodeParts {
     const read = world.diskUse?.bind(world, config.dataDirectory);
     this.#disk = lifetime.own(new DiskSpaceWatch({ read, clock, logger }));
     storage.snapshots?.build({ ...storage, bridge, server, source, peers, installation, account });
+    this.verification = this.#buildVerification();
+  }
+
+  #buildVerification(): Verification | null {
+    const { shell, storage, installation, world } = this.#foundation;
+    const { raft, ledger, snapshots } = storage;
+    if (world.canVerify !== true || snapshots === undefined) return null;
+    return buildVerification({
+      raft,
+      ledger,
+      snapshots,
+      bridge: this.bridge,
+      mysqlVersion: installation.version,
+      dataDirectory: shell.config.dataDirectory,
+      cluster: () => this.control.peers.status(),
+      nodes: (signal) => this.comparison.nodes(signal),
+      clock: shell.clock,
+      logger: shell.logger,
+    });
   }
 
   #buildBridge(): Bridge {
@@ -146,6 +177,7 @@ export class NodeParts {
       latency: () => shell.latency(raft.status, timings, this.proxy),
       sessions: () => this.proxy.sessions(),
       transfer: (target) => this.#transfer(target),
+      verifyNow: async (msMax) => await this.verification?.verifyNow(msMax),
       changeMembers: (request) => changeMembers(raft, shell.config, request),
       requireTls: () => requireTls(transport),
       takeSnapshot: () => snapshots?.keeper.order() ?? noSnapshots,
@@ -164,6 +196,7 @@ export class NodeParts {
       server: this.server,
       version: installation.version,
       check: this.comparison.status,
+      verification: this.verification?.status,
       lostAccounts: this.#accountWatch.problem,
       disk: this.#disk.status,
       snapshots: storage.snapshots?.keeper.status,

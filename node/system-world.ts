@@ -56,6 +56,7 @@ export function systemWorld(clock: Clock): World {
     createTransport: (options) => new TcpTransport(options),
     createRaft: createRaftNode,
     createServer: (options) => new MysqldProcess(options),
+    canVerify: true,
     openShelf: async (options) => {
       const folder = await SnapshotFolder.open(options);
       await folder.sweep();

@@ -76,6 +76,8 @@ export interface World {
   createServer(options: MysqldOptions): MySqlServer;
   /** Without it a node has no snapshots, and keeps its whole log. */
   openShelf?(options: SnapshotFolderOptions): Promise<SnapshotShelf>;
+  /** Whether the servers have definitions to compare, so that statements can be verified. */
+  readonly canVerify?: boolean;
   /** Statements on the node's own server. */
   readonly openSession: OpenSqlSession;
   /** The dump of its binlog. */

@@ -1,5 +1,6 @@
 import type { CheckSummary } from '../../mysql-bridge/compare/check-report.ts';
 import type { SnapshotStatus } from '../../mysql-bridge/snapshot/core/snapshot-status.ts';
+import type { VerificationStatus } from '../../mysql-bridge/verify/verification-status.ts';
 import type { RaftStatus } from '../../raft/raft-api.ts';
 import type { OwnProblem } from './problems.ts';
 import type { SuspectStatement } from './statement-news.ts';
@@ -58,6 +59,8 @@ export interface NodeStatus {
   readonly disk?: DiskStatus | null;
   /** Comparisons of all nodes that began at this one. */
   readonly check?: CheckStatus;
+  /** How far DDL and account statements are verified on this node. */
+  readonly verification?: VerificationStatus;
   readonly snapshots?: SnapshotStatus;
 }
 

@@ -1,4 +1,4 @@
-import type { MemberStatus, MySqlStatus } from './node-status.ts';
+import { type MemberStatus, type MySqlStatus, reachedOf } from './node-status.ts';
 import { olderThan } from './version-order.ts';
 
 /**
@@ -36,14 +36,26 @@ export function chooseSuccessor(
     const reason = judged.map(({ id, obstacle }) => `${id} cannot take over now: ${obstacle}`);
     return { kind: 'none', reason: reason.join('; ') };
   }
-  if (target !== null || ready.length === judged.length) return { kind: 'ready', target };
-  const [soonest] = ready.sort((one, other) => one.takeOverMs - other.takeOverMs);
+  const fewest = Math.min(...ready.map(({ id }) => unverifiedOn(nodes, id)));
+  const best = ready.filter(({ id }) => unverifiedOn(nodes, id) === fewest);
+  if (target !== null || best.length === judged.length) return { kind: 'ready', target };
+  const [soonest] = best.sort((one, other) => one.takeOverMs - other.takeOverMs);
   return { kind: 'ready', target: soonest?.id ?? null };
 }
 
 interface Judgement {
   readonly takeOverMs: number;
   readonly obstacle: string | null;
+}
+
+/** The number of statements that may have left this node different from the primary. */
+function unverifiedOn(nodes: readonly MemberStatus[], id: string): number {
+  const counts = reachedOf({ nodes }).map(({ node, verification }) => ({
+    node,
+    count: verification?.unverifiedStatements ?? 0,
+  }));
+  const own = counts.find(({ node }) => node === id);
+  return own?.count ?? Math.max(0, ...counts.map(({ count }) => count));
 }
 
 function tooNew(nodes: readonly MemberStatus[], id: string): Pick<Judgement, 'obstacle'> | null {
@@ -57,8 +69,11 @@ function tooNew(nodes: readonly MemberStatus[], id: string): Pick<Judgement, 'ob
 
 function judge(node: MemberStatus, takeOverMsMax: number): Judgement {
   if (node.kind === 'unreachable') return { takeOverMs: takeOverMsMax, obstacle: null };
-  const { mysql } = node.status;
+  const { mysql, verification } = node.status;
   const takeOverMs = takeOverMsOf(mysql);
+  if (verification?.reseed) {
+    return { takeOverMs, obstacle: `it is being reseeded, because ${verification.reseed.reason}` };
+  }
   if (mysql.role !== 'replica') {
     return { takeOverMs, obstacle: `its MySQL is ${mysql.role}, ${mysql.reason}` };
   }

@@ -11,6 +11,8 @@ import {
 } from './check-report.ts';
 import { type ComparedNode, CompareError } from './compare-protocol.ts';
 import { ComparedViews } from './compared-views.ts';
+import { mentionTest } from './core/mentions.ts';
+import type { StatementScope } from './core/statement-scope.ts';
 import type { TableName } from './core/table-sql.ts';
 import type { WantedName } from './core/wanted-names.ts';
 import { compareDefinitions } from './definition-check.ts';
@@ -21,6 +23,11 @@ export interface CheckRunOptions {
   readonly clock: Clock;
   /** Empty: everything. */
   readonly wanted: readonly WantedName[];
+  /**
+   * Compares only what some statements have touched. The primary then counts as right, and the
+   * caller decides what follows from a difference.
+   */
+  readonly scope?: StatementScope;
   /** Gives way to a comparison that a person asked for. */
   readonly isBackground: boolean;
   /** Part of the time that may be spent on it, up to 1. */
@@ -37,9 +44,9 @@ const workMsMax = 300;
  * report; rejects only with the signal's reason.
  */
 export async function runCheck(options: CheckRunOptions): Promise<CheckReport> {
-  const { clock, nodes, signal } = options;
+  const { clock, nodes, scope, signal } = options;
   const startedAt = new Date(clock.wallMs()).toISOString();
-  const views = new ComparedViews(options);
+  const views = new ComparedViews({ ...options, isPrimaryRight: scope !== undefined });
   const found: Findings = { tables: [], differences: [], notCompared: [] };
   try {
     await compareAll(options, views, found);
@@ -60,7 +67,7 @@ export async function runCheck(options: CheckRunOptions): Promise<CheckReport> {
     primary: views.primary === '' ? null : views.primary,
     logIndex: views.index,
     ...found,
-    rebuilds: await rebuildOdd(nodes, found.differences),
+    rebuilds: scope === undefined ? await rebuildOdd(nodes, found.differences) : [],
   };
 }
 
@@ -92,22 +99,27 @@ async function compareAll(
   views: ComparedViews,
   found: Findings,
 ): Promise<void> {
-  const { wanted, signal, nodes, onProgress } = options;
-  const memberCount = nodes.length;
+  const { wanted, scope, signal, onProgress } = options;
   onProgress({ share: 0, doing: 'definitions' });
   await views.renew();
-  const definitions = await compareDefinitions({ views, wanted, memberCount, signal });
+  const definitions = await compareDefinitions({
+    views,
+    wanted,
+    mentions: scope?.definitions,
+    signal,
+  });
   found.differences.push(...definitions.differences);
   found.notCompared.push(...definitions.notCompared);
-  const rowsMax = definitions.tables.reduce((sum, { rows }) => sum + Math.max(1, rows), 0);
+  const hasRows = scope === undefined ? () => true : mentionTest(scope.rows);
+  const tables = definitions.tables.filter((table) => hasRows(nameOf(table)));
+  const rowsMax = tables.reduce((sum, { rows }) => sum + Math.max(1, rows), 0);
   let rowsDone = 0;
   const rest = restBetween(options, views);
-  for (const table of definitions.tables) {
+  for (const table of tables) {
     const name = nameOf(table);
     const check = new RowCheck({
       views,
       table,
-      memberCount,
       clock: options.clock,
       pause: async (rowsOfIt) => {
         signal.throwIfAborted();

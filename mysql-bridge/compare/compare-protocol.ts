@@ -1,5 +1,6 @@
 import { OperationalError } from '../../base/errors.ts';
 import type { ObjectKind } from './core/definition-text.ts';
+import type { Mentions } from './core/mentions.ts';
 import type { Key, RowRange, TableName } from './core/table-sql.ts';
 import type { WantedName } from './core/wanted-names.ts';
 
@@ -59,6 +60,10 @@ export interface CompareAnswers {
    * anew.
    */
   readonly rebuild: Record<string, never>;
+  /** From the primary: this replica equals it in all that some statements have touched. */
+  readonly verified: Record<string, never>;
+  /** From the primary: a statement left this replica different, and it must take a copy. */
+  readonly reseed: Record<string, never>;
 }
 
 interface CompareArguments {
@@ -66,7 +71,10 @@ interface CompareArguments {
   readonly hold: Record<string, never>;
   readonly lead: { readonly behind: readonly string[] };
   readonly join: LogPoint;
-  readonly objects: { readonly wanted: readonly WantedName[] };
+  readonly objects: {
+    readonly wanted: readonly WantedName[];
+    readonly mentions?: Mentions | undefined;
+  };
   readonly nextKey: {
     readonly table: TableName;
     readonly after: Key | null;
@@ -76,6 +84,16 @@ interface CompareArguments {
   readonly end: Record<string, never>;
   /** What differs. */
   readonly rebuild: { readonly names: readonly string[] };
+  /** The statements are those after one log index, up to another. */
+  readonly verified: { readonly primary: string; readonly after: number; readonly upTo: number };
+  readonly reseed: {
+    readonly primary: string;
+    readonly reason: string;
+    /** The replica's data was right up to this log index. */
+    readonly after: number;
+    /** The copy must include this log index. */
+    readonly fromIndex: number;
+  };
 }
 
 export type CompareName = keyof CompareAnswers;

@@ -6,6 +6,7 @@ import { textOf } from '../server/server-facts.ts';
 import type { SqlConnection } from '../server/sql-connection.ts';
 import type { SqlRow } from '../server/sql-session.ts';
 import { type CompareAnswers, CompareError, type ObjectDigest } from './compare-protocol.ts';
+import type { Mentions } from './core/mentions.ts';
 import {
   hashSql,
   type Key,
@@ -109,11 +110,15 @@ export class CompareSession {
     await this.#ask(this.#view, 'START TRANSACTION WITH CONSISTENT SNAPSHOT, READ ONLY');
   }
 
-  async definitions(wanted: readonly WantedName[]): Promise<readonly ObjectDigest[]> {
+  async definitions(
+    wanted: readonly WantedName[],
+    mentions?: Mentions,
+  ): Promise<readonly ObjectDigest[]> {
     try {
       const objects = await readDefinitions(
         (sql) => this.#facts.query(sql, { timeoutMs: definitionTimeoutMs }),
         wanted,
+        mentions,
       );
       this.#expectSameThreads();
       return objects;

@@ -9,11 +9,12 @@ import {
   compareMethod,
   type LogPoint,
 } from './compare-protocol.ts';
+import { type Answer, type CheckVerdict, judge, judgeByPrimary } from './core/judge.ts';
 
 /** Old row versions are kept for an open view. */
 const viewMsMax = 5_000;
 const pauseMs = 500;
-const giveWayMs = 5_000;
+const giveWayMs = 1_000;
 /** How often a node may fail before the others go on without it. */
 const faultsMax: Readonly<Record<CompareFaultKind, number>> = {
   never: 1,
@@ -33,6 +34,7 @@ export class ComparedViews {
   readonly #nodes: readonly ComparedNode[];
   readonly #clock: Clock;
   readonly #isBackground: boolean;
+  readonly #isPrimaryRight: boolean;
   readonly #signal: AbortSignal;
   readonly #faults = new Map<string, number>();
   readonly #missing = new Map<string, string>();
@@ -46,11 +48,14 @@ export class ComparedViews {
     readonly clock: Clock;
     /** Waits while a person compares. */
     readonly isBackground: boolean;
+    /** Otherwise the majority of the nodes is right. */
+    readonly isPrimaryRight: boolean;
     readonly signal: AbortSignal;
   }) {
     this.#nodes = options.nodes;
     this.#clock = options.clock;
     this.#isBackground = options.isBackground;
+    this.#isPrimaryRight = options.isPrimaryRight;
     this.#signal = options.signal;
   }
 
@@ -70,6 +75,13 @@ export class ComparedViews {
   /** Of the newest views, open or not. */
   get index(): number {
     return this.#index;
+  }
+
+  /** Which of the nodes that gave these answers differ. */
+  judge(answers: readonly Answer[]): CheckVerdict {
+    const { primary } = this;
+    if (this.#isPrimaryRight) return judgeByPrimary(answers, primary);
+    return judge(answers, { primary, memberCount: this.#nodes.length });
   }
 
   /** Opens views unless there are some, and not for too long. */
@@ -158,12 +170,12 @@ export class ComparedViews {
   }
 
   /** All answers, or the first fault. A node that fails too often is left out from then on. */
-  async #each<Answer>(
+  async #each<Result>(
     nodes: readonly ComparedNode[],
-    ask: (node: ComparedNode) => Promise<Answer>,
-  ): Promise<readonly { readonly node: string; readonly answer: Answer }[]> {
+    ask: (node: ComparedNode) => Promise<Result>,
+  ): Promise<readonly { readonly node: string; readonly answer: Result }[]> {
     const settled = await Promise.allSettled(nodes.map((node) => ask(node)));
-    const answers: { node: string; answer: Answer }[] = [];
+    const answers: { node: string; answer: Result }[] = [];
     let fault: CompareError | null = null;
     for (const [place, result] of settled.entries()) {
       const node = nodes[place]?.id ?? '';

@@ -39,6 +39,9 @@ export interface ComparerParts {
   readonly rebuilds: Pick<RebuildNote, 'earlierOf' | 'add'>;
   /** This node's server holds something else than the others. */
   onDifference(reason: string): void;
+  /** These two carry out the primary's orders after a statement. They throw CompareError. */
+  onVerified(order: CompareRequest<'verified'>['with']): void;
+  onReseed(order: CompareRequest<'reseed'>['with']): Promise<void>;
 }
 
 /** Whoever compares asks more often, and nobody's view must outlive him. */
@@ -95,6 +98,14 @@ export class Comparer {
   async #answer(request: CompareRequest): Promise<CompareAnswers[CompareName]> {
     if (request.name === 'begin') return await this.#begin(request.session, request.with);
     if (request.name === 'rebuild') return await this.#rebuild(request.with.names);
+    if (request.name === 'verified') {
+      this.#parts.onVerified(request.with);
+      return {};
+    }
+    if (request.name === 'reseed') {
+      await this.#parts.onReseed(request.with);
+      return {};
+    }
     const { session } = this.#comparison(request.session);
     switch (request.name) {
       case 'hold':
@@ -104,7 +115,7 @@ export class Comparer {
       case 'join':
         return await this.#join(session, request.with);
       case 'objects':
-        return { objects: await session.definitions(request.with.wanted) };
+        return { objects: await session.definitions(request.with.wanted, request.with.mentions) };
       case 'nextKey':
         return await session.nextKey(request.with.table, request.with.after, request.with.rows);
       case 'hash':

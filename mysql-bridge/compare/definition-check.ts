@@ -1,7 +1,8 @@
 import type { CheckDifference, NotCompared } from './check-report.ts';
 import type { ObjectDigest } from './compare-protocol.ts';
 import type { ComparedViews, NodeAnswer } from './compared-views.ts';
-import { type CheckVerdict, judge } from './core/judge.ts';
+import type { CheckVerdict } from './core/judge.ts';
+import type { Mentions } from './core/mentions.ts';
 import type { TableName } from './core/table-sql.ts';
 import { isWanted, type WantedName } from './core/wanted-names.ts';
 
@@ -33,16 +34,17 @@ interface OddDefinition {
 export async function compareDefinitions(options: {
   readonly views: ComparedViews;
   readonly wanted: readonly WantedName[];
-  readonly memberCount: number;
+  /** Only the objects that these words name; absent: all that are wanted. */
+  readonly mentions?: Mentions | undefined;
   readonly signal: AbortSignal;
 }): Promise<DefinitionFindings> {
-  const { views, wanted, signal } = options;
+  const { views, wanted, mentions, signal } = options;
   let earlier: ReadonlyMap<string, OddDefinition> = new Map();
   for (let look = 1; ; look += 1) {
     signal.throwIfAborted();
-    const answers = await views.askAll('objects', { wanted });
+    const answers = await views.askAll('objects', { wanted, mentions });
     const objects = allObjects(answers);
-    const odd = oddOnes(answers, objects, { ...options, index: views.index });
+    const odd = oddOnes(answers, objects, views);
     const confirmed = new Map(
       [...odd].flatMap(([id, one]) => {
         const before = earlier.get(id);
@@ -72,7 +74,7 @@ function idOf({ kind, schema, name }: ObjectDigest): string {
 function oddOnes(
   answers: Answers,
   objects: ReadonlyMap<string, ObjectDigest>,
-  facts: { readonly views: ComparedViews; readonly memberCount: number; readonly index: number },
+  views: ComparedViews,
 ): ReadonlyMap<string, OddDefinition> {
   const known = answers.map(({ node, answer }) => ({
     node,
@@ -81,9 +83,9 @@ function oddOnes(
   const odd = new Map<string, OddDefinition>();
   for (const [id, object] of objects) {
     const each = known.map(({ node, digests }) => ({ node, text: digests.get(id) ?? 'missing' }));
-    const verdict = judge(each, { primary: facts.views.primary, memberCount: facts.memberCount });
+    const verdict = views.judge(each);
     if (verdict.kind === 'equal' && each[0]?.text !== 'unread') continue;
-    odd.set(id, { object, verdict, texts: JSON.stringify(each), seenAt: [facts.index] });
+    odd.set(id, { object, verdict, texts: JSON.stringify(each), seenAt: [views.index] });
   }
   return odd;
 }

@@ -5,6 +5,7 @@ import { textOf } from '../server/server-facts.ts';
 import type { SqlRow } from '../server/sql-session.ts';
 import type { ObjectDigest } from './compare-protocol.ts';
 import { comparableText, type ObjectKind } from './core/definition-text.ts';
+import { allMentions, type Mentions, mentionTest } from './core/mentions.ts';
 import { quoteName } from './core/table-sql.ts';
 import { isWanted, type WantedName } from './core/wanted-names.ts';
 import { readTableDetails } from './table-details.ts';
@@ -12,11 +13,11 @@ import type { SqlAsk } from './table-shape.ts';
 
 const ownSchemas = "('mysql', 'information_schema', 'performance_schema', 'sys')";
 
-/** Everything that is compared but accounts, in one list. */
-const objectsSql = `
+/** Lists everything that is compared, except accounts. `rows` is the estimate for a table. */
+const objectsSql = (rows: string): string => `
   SELECT 'schema' AS kind, SCHEMA_NAME AS \`schema\`, '' AS name, 0 AS row_count
     FROM information_schema.SCHEMATA WHERE SCHEMA_NAME NOT IN ${ownSchemas}
-  UNION ALL SELECT IF(TABLE_TYPE = 'VIEW', 'view', 'table'), TABLE_SCHEMA, TABLE_NAME, IFNULL(TABLE_ROWS, 0)
+  UNION ALL SELECT IF(TABLE_TYPE = 'VIEW', 'view', 'table'), TABLE_SCHEMA, TABLE_NAME, ${rows}
     FROM information_schema.TABLES WHERE TABLE_SCHEMA NOT IN ${ownSchemas}
   UNION ALL SELECT LOWER(ROUTINE_TYPE), ROUTINE_SCHEMA, ROUTINE_NAME, 0
     FROM information_schema.ROUTINES WHERE ROUTINE_SCHEMA NOT IN ${ownSchemas}
@@ -48,18 +49,23 @@ export const definitionSettingsSql = `SET SESSION sql_mode = '', time_zone = '+0
 export async function readDefinitions(
   ask: SqlAsk,
   wanted: readonly WantedName[],
+  mentions: Mentions = allMentions,
 ): Promise<readonly ObjectDigest[]> {
   const digests: ObjectDigest[] = [];
-  for (const row of await ask(objectsSql)) {
+  const isMentioned = mentionTest(mentions);
+  // An estimate may open the table, which is too much for those that are not compared.
+  const rowsSql = mentions.words === null ? 'IFNULL(TABLE_ROWS, 0)' : '0';
+  for (const row of await ask(objectsSql(rowsSql))) {
     const kind = textOf(row, 'kind') as ObjectKind;
     const object = { kind, schema: textOf(row, 'schema'), name: textOf(row, 'name') };
-    if (!isWanted(wanted, object)) continue;
+    if (!isWanted(wanted, object) || !isMentioned(`${object.schema}.${object.name}`)) continue;
     const found = await digestOf(kind, () => definitionTexts(ask, object));
     if (found === null) continue;
     const rows = kind === 'table' ? { rows: Number(textOf(row, 'row_count')) } : {};
     digests.push({ ...object, ...found, ...rows });
   }
-  return wanted.length > 0 ? digests : [...digests, ...(await readAccounts(ask))];
+  const hasAccounts = wanted.length === 0 && mentions.hasAccounts;
+  return hasAccounts ? [...digests, ...(await readAccounts(ask))] : digests;
 }
 
 async function definitionTexts(

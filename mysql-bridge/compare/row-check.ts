@@ -2,7 +2,7 @@ import type { Clock } from '../../base/clock.ts';
 import type { CheckDifference } from './check-report.ts';
 import { CompareError } from './compare-protocol.ts';
 import type { ComparedViews } from './compared-views.ts';
-import { type CheckVerdict, isSameVerdict, judge } from './core/judge.ts';
+import { type CheckVerdict, isSameVerdict } from './core/judge.ts';
 import type { Key, RowRange, TableName } from './core/table-sql.ts';
 
 /**
@@ -41,7 +41,6 @@ type Step =
 export class RowCheck {
   readonly #views: ComparedViews;
   readonly #table: TableName;
-  readonly #memberCount: number;
   readonly #clock: Clock;
   readonly #pause: (rows: number) => Promise<void>;
   #after: Key | null = null;
@@ -53,14 +52,12 @@ export class RowCheck {
   constructor(options: {
     readonly views: ComparedViews;
     readonly table: TableName;
-    readonly memberCount: number;
     readonly clock: Clock;
     /** Between two ranges; told how many rows were compared so far. */
     readonly pause: (rows: number) => Promise<void>;
   }) {
     this.#views = options.views;
     this.#table = options.table;
-    this.#memberCount = options.memberCount;
     this.#clock = options.clock;
     this.#pause = options.pause;
   }
@@ -117,7 +114,7 @@ export class RowCheck {
     const texts = answers.map(({ node, answer }) => ({ node, text: answer.text }));
     const { primary } = this.#views;
     return {
-      verdict: judge(texts, { primary, memberCount: this.#memberCount }),
+      verdict: this.#views.judge(texts),
       rows: answers.find(({ node }) => node === primary)?.answer.rows ?? 0,
     };
   }

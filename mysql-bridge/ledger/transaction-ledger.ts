@@ -3,6 +3,7 @@ import { after, type Clock } from '../../base/clock.ts';
 import { codeOf, messageOf } from '../../base/errors.ts';
 import { endOnAssertion } from '../../base/fatal.ts';
 import type { Logger } from '../../base/logger.ts';
+import type { Entry } from '../../raft/core/entry.ts';
 import { type LogIndex, logIndex } from '../../raft/core/types.ts';
 import type { Gtid } from '../binlog/gtid.ts';
 import { GtidSet } from '../binlog/gtid-set.ts';
@@ -79,6 +80,7 @@ export class TransactionLedger {
   /** What lies in front of the log, or is about to. */
   #purged: CommittedMark;
   readonly #listeners = new Set<(ledgerIndex: LogIndex) => void>();
+  readonly #entryListeners = new Set<(entries: readonly Entry[]) => void>();
   readonly #waiting = new Set<{
     readonly index: LogIndex;
     readonly reached: PromiseWithResolvers<void>;
@@ -269,6 +271,11 @@ export class TransactionLedger {
     return () => this.#listeners.delete(listener);
   }
 
+  /** Shows committed entries as the ledger reads them, so that nobody has to read them again. */
+  onEntries(listener: (entries: readonly Entry[]) => void): void {
+    this.#entryListeners.add(listener);
+  }
+
   /** Stops following and writes a last checkpoint. Idempotent. */
   async close(): Promise<void> {
     this.#stop(new LedgerError('MYSQL_LEDGER_STOPPED', 'the ledger is closed'));
@@ -383,6 +390,7 @@ export class TransactionLedger {
     const isLong = range.last - range.first >= this.#limits.checkpointEntries;
     for await (const entries of readLog(this.#raft, range)) {
       for (const entry of entries) this.#state.take(entry);
+      for (const listener of this.#entryListeners) listener(entries);
       this.#advanced();
       if (this.#stopped !== null) return;
       if (this.#isCheckpointDue) {

@@ -7,7 +7,7 @@ import type { BridgeParts, ServerAdmin } from './bridge-parts.ts';
 import { type ApplierFailure, judgeApplierError } from './core/applier-errors.ts';
 import { ApplierPolicy, type Remedy, type Standstill } from './core/applier-policy.ts';
 import { judgeApplierFailure, type Trust } from './core/server-trust.ts';
-import { standstillText } from './core/standstill-text.ts';
+import { reseedText, standstillText } from './core/standstill-text.ts';
 import type { Rebuilds } from './rebuilds.ts';
 
 /** A server that follows, as it was last seen. */
@@ -24,6 +24,10 @@ export interface ApplierCareOptions {
   readonly server: () => FollowingServer | null;
   /** Its server cannot go on as it is. If it is to be built anew, its turn has come. */
   readonly onJudged: (trust: Trust) => void;
+  /**
+   * A transaction keeps failing. Answers whether the server is reseeded from the primary for it.
+   */
+  readonly onStuck: (standstill: Standstill) => Promise<boolean>;
   /** It stands still, or goes on. */
   readonly onChange: () => void;
 }
@@ -48,12 +52,13 @@ export class ApplierCare {
   /** In words, for `status`, beside what is wrong with replication by MySQL's own words. */
   complaintsWith(faults: readonly string[]): readonly string[] {
     const { standstill } = this;
-    const { waitsFor } = this.#options.rebuilds;
+    const { waitsFor, reseedReason } = this.#options.rebuilds;
     if (standstill !== null) {
       // MySQL says the same, and no way out of it.
       const others = faults.filter((fault) => !isApplierError(fault));
-      return [standstillText(standstill, waitsFor), ...others];
+      return [standstillText(standstill, waitsFor, reseedReason !== null), ...others];
     }
+    if (reseedReason !== null) return [`${reseedReason}. ${reseedText(waitsFor)}`, ...faults];
     if (waitsFor === null) return faults;
     return [`its server is to be built anew from the log, and waits: ${waitsFor}`, ...faults];
   }
@@ -109,13 +114,16 @@ export class ApplierCare {
       parts.logger.warn('applier-stands-still', { ...failure, isReplayed });
       onChange();
     }
-    if (isReplayed) rebuilds.withdraw();
+    if (isReplayed && rebuilds.reseedReason === null) rebuilds.withdraw();
     // Not at its first failure: a plug-in that is missing, say, is there a moment later.
     if (remedy === 'wait' && isReplayed) {
       rebuilds.getsOn(judgeApplierError(failure).kind === 'passing');
     }
     this.#handOn(following.appliedIndex);
-    await this.#remedy(remedy, failure, admin);
+    const { standstill, isLasting } = this.#policy;
+    const isReseeded =
+      standstill !== null && isLasting && (await this.#options.onStuck(standstill));
+    if (!isReseeded || remedy === 'try-again') await this.#remedy(remedy, failure, admin);
   }
 
   async #remedy(remedy: Remedy, failure: ApplierFailure, admin: ServerAdmin): Promise<void> {

@@ -7,6 +7,7 @@ import { AppAccountKeeper, type KeptAccounts } from './app-account-keeper.ts';
 import type { BridgeOptions, BridgeParts } from './bridge-parts.ts';
 import type { BridgeStatus, ServerFailure, TransferOutcome } from './bridge-status.ts';
 import { ConnectedServer } from './connected-server.ts';
+import type { Standstill } from './core/applier-policy.ts';
 import { leadershipView } from './core/leadership-view.ts';
 import { RoleMachine } from './core/role-machine.ts';
 import { isServerUp } from './core/role-servers.ts';
@@ -47,6 +48,9 @@ export class Bridge {
   #isStepping = false;
   #isClosed = false;
   #isDeferring = false;
+  /** What the role machine says, and what a pending reseed says; Raft is told when both agree. */
+  readonly #electable = { byRole: true, byReseed: true };
+  #onStuck: (standstill: Standstill) => Promise<boolean> = () => Promise.resolve(false);
   #stopTicks: () => void = () => undefined;
   #unsubscribe: () => void = () => undefined;
   #watching: Promise<void> = Promise.resolve();
@@ -74,6 +78,7 @@ export class Bridge {
       feed: (input) => this.#feed(input),
       feedJudged: (trust) => this.#tasks.feedJudged(trust),
       onStandstill: () => this.#tellRaft(),
+      onStuck: (standstill) => this.#onStuck(standstill),
     });
   }
 
@@ -161,13 +166,39 @@ export class Bridge {
    * its turn has come.
    */
   differs(reason: string): void {
-    const isWanted = (): boolean => !this.#isClosed && this.#isServerUp();
+    // A reseed replaces the data anyway.
+    const isWanted = (): boolean =>
+      !this.#isClosed && this.#isServerUp() && this.#rebuilds.reseedReason === null;
     this.#rebuilds.untilMayRebuild(isWanted).then(
       (mayRebuild) => {
         if (mayRebuild) this.#tasks.feedErrant(reason, { isInCopies: true });
       },
       (thrown) => this.#parts.logger.warn('rebuild-not-asked', { reason: messageOf(thrown) }),
     );
+  }
+
+  /** Asks the handler whether a transaction that keeps failing is cured by a reseed. */
+  onStuck(handler: (standstill: Standstill) => Promise<boolean>): void {
+    this.#onStuck = handler;
+  }
+
+  /** This server waits for a snapshot of the primary, for this reason; null: it does not. */
+  awaitReseed(wait: { readonly reason: string; readonly mayLead: boolean } | null): void {
+    this.#rebuilds.reseedReason = wait?.reason ?? null;
+    const mayLead = wait?.mayLead ?? true;
+    if (mayLead === this.#electable.byReseed) return;
+    this.#electable.byReseed = mayLead;
+    this.#tellElectable();
+  }
+
+  /**
+   * The primary's snapshot is here: condemns the server once its turn has come, if it is still
+   * wanted.
+   */
+  async reseed(reason: string, isWanted: () => boolean): Promise<void> {
+    const isDue = (): boolean =>
+      !this.#isClosed && ['replica', 'catching-up'].includes(this.state.kind) && isWanted();
+    if (isDue() && (await this.#rebuilds.untilMayReseed(isDue))) this.#tasks.feedErrant(reason);
   }
 
   /** This node then campaigns as late as one without a server. */
@@ -277,7 +308,8 @@ export class Bridge {
         raft.abdicate(effect.reason);
         return;
       case 'set-electable':
-        raft.setElectable(effect.isElectable);
+        this.#electable.byRole = effect.isElectable;
+        this.#tellElectable();
         return;
       case 'condemn':
         this.#condemn(effect.condemnation);
@@ -380,6 +412,10 @@ export class Bridge {
   #tellRaft(): void {
     const isUp = this.#isServerUp() && this.#watch.standstill === null;
     this.#parts.raft.setServerUp(isUp && !this.#isDeferring);
+  }
+
+  #tellElectable(): void {
+    this.#parts.raft.setElectable(this.#electable.byRole && this.#electable.byReseed);
   }
 
   /** Not while it is being killed or started. */

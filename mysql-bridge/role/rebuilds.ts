@@ -23,6 +23,8 @@ export class Rebuilds {
     BridgeParts,
     'server' | 'ledger' | 'raft' | 'clock' | 'logger' | 'otherServers' | 'snapshots'
   >;
+  /** Why the server waits for a snapshot of the primary; null when it does not. */
+  reseedReason: string | null = null;
   /** Of the next rebuild. */
   #asking: RebuildStage = 'none';
   /** The server was built anew, and may still come to all that the log held then. */
@@ -46,6 +48,7 @@ export class Rebuilds {
 
   get stage(): RebuildStage {
     if (this.#asking !== 'none') return this.#asking;
+    if (this.reseedReason !== null) return 'wanted';
     return this.#isReplaying ? 'under-way' : 'none';
   }
 
@@ -139,6 +142,23 @@ export class Rebuilds {
   }
 
   /**
+   * Asks until a running server may be replaced by a snapshot of the primary; false when nobody
+   * wants that any more. That snapshot is a better copy than the server, so none is lost by this,
+   * and a member that does not answer is not awaited for ever.
+   */
+  async untilMayReseed(isWanted: () => boolean): Promise<boolean> {
+    while (isWanted() && !this.#isGranted) {
+      if (await this.#hasTurn({ isRunning: false, stuckAt: null })) {
+        this.#isGranted = isWanted();
+        if (this.#isGranted) return true;
+      }
+      await this.#parts.clock.delay(askEveryMs);
+    }
+    this.withdraw();
+    return false;
+  }
+
+  /**
    * Waits for a snapshot if it needs one, for room and for its turn. Rejects when the signal aborts
    * before, or no data folder can be made.
    */
@@ -159,6 +179,7 @@ export class Rebuilds {
     if (copy !== null) logger.warn('server-from-snapshot', { index: copy.note.index });
     await this.#lookAtOrigin();
     this.#isGranted = false;
+    this.#isOutdated = false;
     this.#isComplete = false;
     this.#isReplaying = true;
     this.#asking = 'none';

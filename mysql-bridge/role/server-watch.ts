@@ -4,6 +4,7 @@ import { isApplierError } from '../server/replica-status.ts';
 import { ApplierCare, type FollowingServer } from './applier-care.ts';
 import type { BridgeOptions, BridgeParts } from './bridge-parts.ts';
 import type { ConnectedServer } from './connected-server.ts';
+import type { Standstill } from './core/applier-policy.ts';
 import { isServerUp } from './core/role-servers.ts';
 import type { RoleInput, RoleState } from './core/role-types.ts';
 import { judgeExecuted, judgeMissing, type Trust } from './core/server-trust.ts';
@@ -21,6 +22,8 @@ interface Surroundings {
   readonly feedJudged: (trust: Trust) => void;
   /** Replication came to a standstill, or goes on. */
   readonly onStandstill: () => void;
+  /** See `ApplierCareOptions`. */
+  readonly onStuck: (standstill: Standstill) => Promise<boolean>;
 }
 
 /**
@@ -49,6 +52,7 @@ export class ServerWatch {
       server: () => this.#following(),
       onJudged: feedJudged,
       onChange: onStandstill,
+      onStuck: around.onStuck,
     });
     this.#monitor = new ServerMonitor({
       clock: parts.clock,

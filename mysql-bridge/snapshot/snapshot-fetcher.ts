@@ -13,7 +13,7 @@ import type { SnapshotParts } from './snapshot-parts.ts';
 /** A donor that restarts is back within so many looks. */
 const patienceLooks = 6;
 
-export type SnapshotRange = Pick<SnapshotWish, 'from' | 'to' | 'takesUnsound'>;
+export type SnapshotRange = Pick<SnapshotWish, 'from' | 'to' | 'takenBy' | 'takesUnsound'>;
 
 /** Gets snapshots of other nodes onto the shelf, and says how far it is. */
 export class SnapshotFetcher {

@@ -13,6 +13,7 @@ import {
   isSnapshotDue,
   mayLaterOneCome,
   restMs,
+  seedIndexOf,
 } from './core/snapshot-policy.ts';
 import type {
   ReaderPlace,
@@ -21,12 +22,18 @@ import type {
   SnapshotStatus,
 } from './core/snapshot-status.ts';
 import { labelOf } from './core/snapshot-status.ts';
-import { canRunOn, startingSnapshot } from './core/snapshot-trust.ts';
+import {
+  barrierName,
+  barriersOf,
+  canRunOn,
+  type ReplayBarrier,
+  startingSnapshot,
+} from './core/snapshot-trust.ts';
 import { LogCompactor } from './log-compactor.ts';
 import { SnapshotFetcher } from './snapshot-fetcher.ts';
 import type { SnapshotCopy } from './snapshot-files.ts';
 import { SnapshotMemory } from './snapshot-memory.ts';
-import { bytesOf, metaOf } from './snapshot-note.ts';
+import { bytesOf, metaOf, type SnapshotNote } from './snapshot-note.ts';
 import type { SnapshotParts } from './snapshot-parts.ts';
 import { takeSnapshot } from './snapshot-taker.ts';
 
@@ -34,6 +41,12 @@ import { takeSnapshot } from './snapshot-taker.ts';
 export interface SnapshotOrderReport {
   readonly outcome: 'begun' | 'refused';
   readonly reason: string;
+}
+
+/** The snapshot of the primary that a replica is to be reseeded from. */
+export interface SeedWish {
+  readonly takenBy: string;
+  readonly fromIndex: number;
 }
 
 /** The one thing at a time that is written to the shelf. */
@@ -59,6 +72,7 @@ export class SnapshotKeeper implements Omit<SnapshotSupply, 'origin'>, SnapshotS
   /** As of the last look; null before the first. */
   #peers: readonly SnapshotPeer[] | null = null;
   #job: Job | null = null;
+  #seedWish: SeedWish | null = null;
   #takenMs = -Infinity;
   #failure: { readonly reason: string; readonly count: number; readonly atMs: number } | null =
     null;
@@ -79,6 +93,7 @@ export class SnapshotKeeper implements Omit<SnapshotSupply, 'origin'>, SnapshotS
       fetching: this.#fetcher.progress,
       damaged: this.#fetcher.damaged,
       wantedFrom: this.#isMissing ? this.#memory.oldestIndex : null,
+      seedWantedFrom: this.#missingSeed?.fromIndex ?? null,
       ...this.#memory.known,
       logHold: this.#compactor.hold,
     };
@@ -150,6 +165,32 @@ export class SnapshotKeeper implements Omit<SnapshotSupply, 'origin'>, SnapshotS
     return metaOf(await outcome);
   }
 
+  // For verification.
+
+  /** From now on no server is built by replaying these entries. Durable when it settles. */
+  async forbidReplay(barrier: ReplayBarrier): Promise<void> {
+    const known = barriersOf(this.#memory.known.suspicions);
+    if (known.some(({ first, last }) => first <= barrier.last && barrier.last <= last)) return;
+    this.#parts.logger.warn('replay-forbidden', { first: barrier.first, last: barrier.last });
+    await this.#memory.suspect({ takenBy: barrierName(barrier), takenAt: this.#now });
+  }
+
+  /** This server's data may be wrong after this index, and so may its copies that reach further. */
+  async distrustAfter(index: number): Promise<void> {
+    const { raft, shelf } = this.#parts;
+    const own = shelf.held.filter(({ takenBy }) => takenBy === raft.status.id);
+    await this.#memory.suspect(...own.filter(({ reachesAtMost }) => reachesAtMost > index));
+  }
+
+  /** Asks the primary for a snapshot of itself, fetches it, and begins the next rebuild from it. */
+  wantSeed(wish: SeedWish | null): void {
+    this.#seedWish = wish;
+  }
+
+  get hasSeed(): boolean {
+    return this.#seed !== undefined;
+  }
+
   // For the bridge.
 
   async distrust(untilMs: number): Promise<void> {
@@ -168,10 +209,15 @@ export class SnapshotKeeper implements Omit<SnapshotSupply, 'origin'>, SnapshotS
     const { mysqlVersion, raft, shelf } = this.#parts;
     const builtFrom = (await shelf.origin())?.index ?? null;
     const { firstIndex } = raft.status;
-    const fault = { isLogWhole: firstIndex === 1, isFresh: condemned?.isFresh === true, builtFrom };
-    const note = startingSnapshot(this.#memory.sound, fault);
+    const { isLogWhole, oldestIndex } = this.#memory;
+    const fault = { isLogWhole, isFresh: condemned?.isFresh === true, builtFrom };
+    const note = this.#seed ?? startingSnapshot(this.#memory.sound, fault);
     if (note !== 'none-fits') return { kind: 'ready', copy: note && shelf.copyOf(note) };
-    const reason = `the log begins at ${firstIndex}, and no sound snapshot for MySQL ${mysqlVersion} has come from another node yet`;
+    const why =
+      firstIndex > 1
+        ? `the log begins at ${firstIndex}`
+        : `the log cannot be replayed up to ${oldestIndex}`;
+    const reason = `${why}, and no sound snapshot for MySQL ${mysqlVersion} has come from another node yet`;
     return { kind: 'wait', reason };
   }
 
@@ -229,6 +275,15 @@ export class SnapshotKeeper implements Omit<SnapshotSupply, 'origin'>, SnapshotS
   async #dueDonation(peers: readonly SnapshotPeer[]): Promise<Donation | null> {
     const { bridge, ledger, limits, logBytesBehind, raft } = this.#parts;
     const newest = this.#memory.sound.at(-1);
+    const to = Math.max(raft.status.commitIndex, ledger.ledgerIndex);
+    const seed = this.#missingSeed;
+    if (seed !== null) {
+      const range = { from: seed.fromIndex, to, takenBy: seed.takenBy, takesUnsound: false };
+      const donation = this.#fetcher.choose(peers, range);
+      // A server that was condemned meanwhile takes any sound snapshot.
+      if (donation !== null || bridge.state.kind !== 'rebuilding') return donation;
+    }
+    if (this.#isSeedDue) return null;
     if (!this.#isMissing) {
       if (bridge.state.kind !== 'primary' || limits.everyLogBytes === 0) return null;
       if ((await logBytesBehind(0)) <= limits.everyLogBytes) return null;
@@ -237,7 +292,6 @@ export class SnapshotKeeper implements Omit<SnapshotSupply, 'origin'>, SnapshotS
       ({ id, told }) =>
         id === newest?.takenBy && told?.isReplica === true && told.snapshots.fault === null,
     );
-    const to = Math.max(raft.status.commitIndex, ledger.ledgerIndex);
     const from = newest === undefined ? this.#memory.oldestIndex : newest.index + 1;
     return this.#fetcher.choose(usual.length > 0 ? usual : peers, {
       from,
@@ -251,7 +305,7 @@ export class SnapshotKeeper implements Omit<SnapshotSupply, 'origin'>, SnapshotS
     if (this.#copyFault !== null || peers.some(({ told }) => told?.snapshots.isTaking))
       return false;
     const { index = 0, takenAt = this.#openedAt } = this.#memory.sound.at(-1) ?? {};
-    if (this.#isMissing || isAwaited(peers, index)) return true;
+    if (this.#isMissing || this.#isSeedDue || isAwaited(peers, index)) return true;
     const since = {
       ...limits,
       // The store counts bytes only once they have left its memory.
@@ -317,13 +371,38 @@ export class SnapshotKeeper implements Omit<SnapshotSupply, 'origin'>, SnapshotS
     if (this.#failure === null) return false;
     const { atMs, count } = this.#failure;
     const newestIndex = this.#memory.sound.at(-1)?.index ?? 0;
-    const isNeeded = this.#isMissing || isAwaited(this.#peers ?? [], newestIndex);
+    const isNeeded =
+      this.#isMissing || this.#isSeedDue || isAwaited(this.#peers ?? [], newestIndex);
     return clock.monotonicMs() - atMs < restMs(count, limits.lookMs, isNeeded);
   }
 
   /** No server could be built from this node's folder. */
   get #isMissing(): boolean {
-    return this.#parts.raft.status.firstIndex > 1 && this.#memory.sound.length === 0;
+    return !this.#memory.isLogWhole && this.#memory.sound.length === 0;
+  }
+
+  get #seed(): SnapshotNote | undefined {
+    return this.#seedWish === null ? undefined : this.#soundOf(this.#seedWish);
+  }
+
+  get #missingSeed(): SeedWish | null {
+    const wish = this.#seedWish;
+    if (wish === null || this.hasSeed) return null;
+    return { ...wish, fromIndex: Math.max(wish.fromIndex, this.#memory.oldestIndex) };
+  }
+
+  /** This node is the primary, and a replica waits for a snapshot that it has yet to take. */
+  get #isSeedDue(): boolean {
+    const { bridge, raft } = this.#parts;
+    const fromIndex = seedIndexOf(this.#peers ?? []);
+    if (fromIndex === 0 || bridge.state.kind !== 'primary') return false;
+    return this.#soundOf({ takenBy: raft.status.id, fromIndex }) === undefined;
+  }
+
+  #soundOf({ takenBy, fromIndex }: SeedWish): SnapshotNote | undefined {
+    return this.#memory.sound.findLast(
+      (note) => note.takenBy === takenBy && note.index >= fromIndex,
+    );
   }
 
   get #copyFault(): string | null {
@@ -336,7 +415,7 @@ export class SnapshotKeeper implements Omit<SnapshotSupply, 'origin'>, SnapshotS
     );
     return copyFault({
       role: bridge.state.kind,
-      isAlone: !(hasReplica ?? raft.status.peers.length > 0),
+      isAlone: this.#isSeedDue || !(hasReplica ?? raft.status.peers.length > 0),
       isRebuilding: rebuild !== 'none',
     });
   }

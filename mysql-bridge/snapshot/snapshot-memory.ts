@@ -3,7 +3,7 @@ import { z } from 'zod';
 import { joinReaders } from './core/log-holds.ts';
 import type { SnapshotLabel, SnapshotStatus } from './core/snapshot-status.ts';
 import { isSameSnapshot } from './core/snapshot-status.ts';
-import { canRunOn, isSuspect, joinSuspicions } from './core/snapshot-trust.ts';
+import { canRunOn, isSuspect, joinSuspicions, oldestStartFor } from './core/snapshot-trust.ts';
 import type { SnapshotNote } from './snapshot-note.ts';
 import type { SnapshotParts } from './snapshot-parts.ts';
 
@@ -73,7 +73,17 @@ export class SnapshotMemory {
 
   /** An older snapshot is of no use here. */
   get oldestIndex(): number {
-    return Math.max(this.#parts.raft.status.firstIndex - 1, this.#outgrownIndex);
+    return Math.max(this.#replayableAfter, this.#outgrownIndex);
+  }
+
+  /** Whether an empty server could be built from this node's log alone. */
+  get isLogWhole(): boolean {
+    return this.#replayableAfter === 0;
+  }
+
+  get #replayableAfter(): number {
+    const { firstIndex } = this.#parts.raft.status;
+    return Math.max(firstIndex - 1, oldestStartFor(Infinity, this.#known.suspicions));
   }
 
   /** A server that begins behind this entry cannot fail on what is in front of it again. */

@@ -20,7 +20,10 @@ export async function takeSnapshot(
   // As text: the ledger goes on.
   const ledger = encodeCheckpoint(record);
   if (index === 0) throw new Error('the log is empty');
-  if (memory.sound.some((note) => note.index === index)) return;
+  // A replica's copy does not do for a primary that is asked for its own.
+  const isPrimary = bridge.state.kind === 'primary';
+  const there = memory.sound.find((note) => note.index === index);
+  if (there !== undefined && (!isPrimary || there.takenBy === raft.status.id)) return;
 
   const until = async (isSo: () => boolean): Promise<void> => {
     const endsMs = clock.monotonicMs() + waitMsMax;

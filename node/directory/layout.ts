@@ -23,6 +23,8 @@ export const dataLayout = {
   cutBinlogs: 'cut-binlogs',
   /** The difference for which a consistency check last had this node rebuilt. */
   rebuildNote: 'built-anew-for.json',
+  /** How far DDL and account statements are verified, and whether a reseed is pending. */
+  verification: 'verification.json',
   /** The current members, for the next start and for commands on this host. */
   members: 'members.json',
   /** The certificate authority with which clients verify the nodes. */

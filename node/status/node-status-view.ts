@@ -11,6 +11,7 @@ import type { TransactionLedger } from '../../mysql-bridge/ledger/transaction-le
 import type { Bridge, BridgeStatus } from '../../mysql-bridge/role/bridge.ts';
 import type { MySqlServer } from '../../mysql-bridge/server/mysql-server.ts';
 import type { SnapshotStatus } from '../../mysql-bridge/snapshot/core/snapshot-status.ts';
+import type { VerificationStatus } from '../../mysql-bridge/verify/verification-status.ts';
 import type { Member } from '../../raft/core/membership.ts';
 import type { Raft, RaftStatus } from '../../raft/raft-api.ts';
 import type { MemberConfig, NodeConfig } from '../config/config-schema.ts';
@@ -28,6 +29,7 @@ export interface StatusFacts {
   /** The version of MySQL. */
   readonly version: string;
   readonly check: CheckStatus;
+  readonly verification: VerificationStatus | undefined;
   readonly lostAccounts: string | null;
   readonly disk: DiskStatus | null;
   readonly snapshots: SnapshotStatus | undefined;
@@ -56,6 +58,7 @@ export function nodeStatus(facts: StatusFacts): NodeStatus {
         secretProblem: facts.secretProblem,
         passwordFaults: facts.passwordFaults,
         snapshots: facts.snapshots,
+        verification: facts.verification,
         isSeeding: raft.status.installingIndex !== null,
         waitsFor: raft.status.waitsFor,
         disk: facts.disk,
@@ -71,6 +74,7 @@ export function nodeStatus(facts: StatusFacts): NodeStatus {
     writes: facts.writes,
     disk: facts.disk,
     check: facts.check,
+    ...(facts.verification && { verification: facts.verification }),
     ...(facts.snapshots && { snapshots: facts.snapshots }),
   };
 }

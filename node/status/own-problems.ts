@@ -4,11 +4,14 @@ import { transferText } from '../../cluster/status/transfer-text.ts';
 import type { BridgeStatus } from '../../mysql-bridge/role/bridge.ts';
 import { isFull } from '../../mysql-bridge/server/data-disk.ts';
 import type { SnapshotStatus } from '../../mysql-bridge/snapshot/core/snapshot-status.ts';
+import type { VerificationStatus } from '../../mysql-bridge/verify/verification-status.ts';
 
 /** A server that is back sooner is no matter for a person. */
 const passingMsMax = 5000;
 /** Time enough to get a larger disk. */
 const fullInHoursMax = 7 * 24;
+/** Statements are normally verified within seconds. */
+const unverifiedSecondsMax = 60;
 
 /** Failures that name a cause of their own. */
 const codes: Readonly<Record<string, ProblemCode>> = {
@@ -31,6 +34,7 @@ type Facts = Pick<BridgeStatus, 'complaints' | 'diskFault' | 'failure' | 'stands
   /** See `RoomWatch.status`. */
   readonly disk: DiskStatus | null;
   readonly snapshots?: SnapshotStatus | undefined;
+  readonly verification?: VerificationStatus | undefined;
   /** It lacks entries that the leader's log no longer has. */
   readonly isSeeding?: boolean;
   /** Nodes may still speak without TLS. */
@@ -46,10 +50,11 @@ export function ownProblems(facts: Facts, nowMs: number): readonly OwnProblem[] 
   if (diskFault !== null && problems.every(({ code }) => code !== 'disk-full')) {
     problems.push({ code: isFull(diskFault) ? 'disk-full' : 'disk-fault', text: diskFault });
   }
-  problems.push(...roomProblem(facts), ...snapshotProblem(facts));
+  problems.push(...roomProblem(facts), ...snapshotProblem(facts), ...verificationProblems(facts));
+  const waiting = isWaiting ? 'applier-waits' : 'stands-still';
+  const complaintCode = facts.verification?.reseed ? 'seeding' : waiting;
   for (const text of complaints) {
-    if (text !== diskFault)
-      problems.push({ code: isWaiting ? 'applier-waits' : 'stands-still', text });
+    if (text !== diskFault) problems.push({ code: complaintCode, text });
   }
   if (missingAccount !== null) problems.push({ code: 'no-app-account', text: missingAccount });
   if (facts.lostAccounts !== null)
@@ -73,15 +78,25 @@ export function admissionProblem({ waitsFor }: Pick<Facts, 'waitsFor'>): readonl
   return [{ code: 'not-admitted', text }];
 }
 
-function snapshotProblem({ snapshots, isSeeding }: Facts): readonly OwnProblem[] {
+function verificationProblems({ verification, state, standstill }: Facts): readonly OwnProblem[] {
+  if (verification === undefined) return [];
+  const { findings, reseed, unverifiedSeconds, unverifiedStatements } = verification;
+  const isFollowing = state.kind === 'replica' && standstill === null && reseed === null;
+  if (!isFollowing || unverifiedSeconds < unverifiedSecondsMax) return findings;
+  const text = `DDL or account statements that are not verified against the primary yet: ${unverifiedStatements}, the oldest for ${unverifiedSeconds} s`;
+  return [{ code: 'not-compared', text }];
+}
+
+function snapshotProblem({ snapshots, isSeeding, verification }: Facts): readonly OwnProblem[] {
   if (snapshots === undefined) return [];
   const { fetching, fault, wantedFrom, isTaking } = snapshots;
   const why = fault === null ? '' : `: ${fault}`;
-  if (isSeeding === true || (wantedFrom !== null && fetching !== null)) {
+  const isReseeding = Boolean(verification?.reseed);
+  if (isSeeding === true || ((wantedFrom !== null || isReseeding) && fetching !== null)) {
     const how = fetching === null ? '' : `, ${transferText(fetching)}`;
     return [{ code: 'seeding', text: `it fetches a snapshot${how}${fetching?.donor ? '' : why}` }];
   }
-  if (isTaking || (fault === null && wantedFrom === null)) return [];
+  if (isTaking || (fault === null && (wantedFrom === null || isReseeding))) return [];
   const what =
     wantedFrom === null
       ? 'its last snapshot failed'

@@ -28,6 +28,7 @@ import type { TransactionLedger } from '../../mysql-bridge/ledger/transaction-le
 import type { Bridge } from '../../mysql-bridge/role/bridge.ts';
 import type { InternalAccount, MySqlServer } from '../../mysql-bridge/server/mysql-server.ts';
 import { SqlConnection } from '../../mysql-bridge/server/sql-connection.ts';
+import type { Verification } from '../../mysql-bridge/verify/verification.ts';
 import { isWithoutState } from '../../raft/core/membership.ts';
 import type { Raft } from '../../raft/raft-api.ts';
 import type { NodeConfig } from '../config/config-schema.ts';
@@ -44,6 +45,8 @@ export interface CompareWiring {
   readonly valve: FeedValve;
   readonly intake: { readonly current: BinlogIntake | null };
   readonly account: InternalAccount;
+  /** Null in a world in which statements are not verified. */
+  readonly verification: () => Verification | null;
   /** To the admin ports of the others. */
   readonly access: PeerAccess;
 }
@@ -75,6 +78,8 @@ export class NodeComparison implements CheckHost {
         ),
       rebuilds: new RebuildNote(join(config.dataDirectory, 'built-anew-for.json')),
       onDifference: (reason) => bridge.differs(reason),
+      onVerified: (order) => wiring.verification()?.verified(order),
+      onReseed: async (order) => await wiring.verification()?.reseed(order),
     });
     this.#background = new BackgroundCheck({
       clock,
@@ -117,7 +122,7 @@ export class NodeComparison implements CheckHost {
     this.#running += 1;
     try {
       const { clock } = this.#wiring.world;
-      const report = await runCheck({ ...order, nodes: this.#nodes(order.signal), clock });
+      const report = await runCheck({ ...order, nodes: this.nodes(order.signal), clock });
       if (order.wanted.length === 0) this.#last = summaryOf(report);
       return report;
     } finally {
@@ -128,7 +133,7 @@ export class NodeComparison implements CheckHost {
   /**
    * All members that have a server: who they are is in the log, and where they are in the settings.
    */
-  #nodes(signal: AbortSignal): readonly ComparedNode[] {
+  nodes(signal: AbortSignal): readonly ComparedNode[] {
     const { config, access, raft } = this.#wiring;
     const { incoming } = raft.status.membership;
     const logged = incoming.filter((member) => !isWithoutState(member)).map(({ id }) => id);

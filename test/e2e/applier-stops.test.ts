@@ -1,4 +1,4 @@
-import { cpSync, existsSync, mkdtempSync, rmSync } from 'node:fs';
+import { existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Connection, RowDataPacket } from 'mysql2/promise';
@@ -111,7 +111,7 @@ test('followers whose data differs from the log are built anew once, one after t
   );
 });
 
-test('a server that was built anew and stops again keeps its data, restarts included, and no other one is rebuilt for that', async () => {
+test('a replica that was rebuilt from the log and stops again is reseeded from the primary, and so is the other', async () => {
   const leader = await primary();
   const others = all.filter((id) => id !== leader.id);
   // There would be no room for one more beside them on the small disk.
@@ -119,63 +119,18 @@ test('a server that was built anew and stops again keeps its data, restarts incl
     rmSync(join(folderOf(node), 'data.previous'), { recursive: true, force: true });
   await withoutTrace(leader, 'CREATE TABLE shop.hidden (id INT PRIMARY KEY)');
   await using app = await writer();
+
   await app.query('INSERT INTO shop.hidden VALUES (1)');
 
-  const rebuilt = await eventually(async () => {
+  const { mysql } = await eventually(async () => {
     const statuses = await Promise.all(others.map((id) => cluster.nodeStatus(id)));
-    // On its way it may stop for a moment at what it can be given.
-    return (
-      statuses.find(({ mysql: { standstill } }) => {
-        return standstill?.isReplayed === true && standstill.number === 1146;
-      }) ?? null
-    );
-  }, 'one was built anew, and stopped again');
-  const other = others.find((id) => id !== rebuilt.node) ?? '';
-  const waiting = await eventually(async () => {
-    const { mysql } = await cluster.nodeStatus(other);
-    return /cannot apply the same transaction either/.test(mysql.complaints.join()) ? mysql : null;
-  }, 'the other one knows');
-  kill(rebuilt.pid, 'SIGKILL');
-  const again = await eventually(async () => {
-    const status = await cluster.nodeStatus(rebuilt.node);
-    const hasStopped = status.mysql.standstill?.number === 1146;
-    return status.pid !== rebuilt.pid && hasStopped ? status.mysql : null;
-  }, 'it stops there in its next life too');
-
-  expect(rebuilt.mysql.complaints.join()).toContain('docs/operating/replication-stopped.md');
-  expect(waiting.standstill).toMatchObject({ number: 1146, kind: 'data', isReplayed: false });
-  expect(again.standstill).toMatchObject({ number: 1146, isReplayed: true });
-  expect(nodesSetAside()).toEqual([rebuilt.node]);
-  await app.query('INSERT INTO shop.stock VALUES (5, 50)');
-});
-
-// The followers still stand where the last test has left them.
-test('while no follower can apply the log nobody takes writes but the old leader, and a copy of its data ends that', async () => {
-  const leader = await cluster.leader();
-  const others = all.filter((id) => id !== leader.node);
-
-  await pause(leader.pid);
-  const successor = await eventually(async () => {
-    const statuses = await Promise.all(others.map((id) => cluster.nodeStatus(id)));
-    const found = statuses.find(({ raft }) => raft.role === 'leader');
-    return found === undefined || found.mysql.standstill === null ? null : found;
-  }, 'another node leads, and says what it cannot apply');
-  kill(leader.pid, 'SIGCONT');
-  const again = await eventually(async () => {
-    const now = await cluster.leader();
-    return now.raft.term > successor.raft.term ? now : null;
-  }, 'somebody serves again');
-
-  expect(successor.mysql.complaints.join()).toContain('cannot apply');
-  expect(again.node).toBe(leader.node);
-
-  // As docs/operating/replication-stopped.md says.
-  await cluster.stop();
-  for (const id of others) copyData(cluster.node(leader.node), cluster.node(id));
-  await cluster.up();
-
+    return statuses.find(({ verification }) => verification?.reseed) ?? null;
+  }, 'a replica waits for a snapshot of the primary');
+  expect(mysql.standstill).toMatchObject({ number: 1146, kind: 'data', isReplayed: true });
+  expect(mysql.complaints.join()).toContain('reseeded from a snapshot of the primary');
   await expectEqualNodes();
   expect(await onEach('SELECT id FROM shop.hidden')).toEqual(all.map(() => [{ id: 1 }]));
+  expect((await primary()).id).toBe(leader.id);
 });
 
 test('a server that lacks what the primary has stands still with its data', async () => {
@@ -196,13 +151,26 @@ test('a server that lacks what the primary has stands still with its data', asyn
   expect(nodesSetAside()).toEqual(before);
 });
 
-function copyData(from: TestNode, to: TestNode): void {
-  const target = join(folderOf(to), 'data');
-  rmSync(target, { recursive: true });
-  cpSync(join(folderOf(from), 'data'), target, { recursive: true });
-  rmSync(join(target, 'auto.cnf'));
-  cpSync(join(folderOf(from), 'root.password'), join(folderOf(to), 'root.password'));
-}
+// The replicas still stand where the last test has left them.
+test('while no replica can apply the log, only the old leader takes writes again', async () => {
+  const leader = await cluster.leader();
+  const others = all.filter((id) => id !== leader.node);
+
+  await pause(leader.pid);
+  const successor = await eventually(async () => {
+    const statuses = await Promise.all(others.map((id) => cluster.nodeStatus(id)));
+    const found = statuses.find(({ raft }) => raft.role === 'leader');
+    return found === undefined || found.mysql.standstill === null ? null : found;
+  }, 'another node leads, and says what it cannot apply');
+  kill(leader.pid, 'SIGCONT');
+  const again = await eventually(async () => {
+    const now = await cluster.leader();
+    return now.raft.term > successor.raft.term ? now : null;
+  }, 'somebody serves again');
+
+  expect(successor.mysql.complaints.join()).toContain('cannot apply');
+  expect(again.node).toBe(leader.node);
+});
 
 async function primary(): Promise<TestNode> {
   return cluster.node((await cluster.leader()).node);

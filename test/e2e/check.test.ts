@@ -1,19 +1,24 @@
-import { appendFileSync, existsSync } from 'node:fs';
+import { appendFileSync, existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { type Connection, createConnection } from 'mysql2/promise';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import type { NodeStatus } from '../../cluster/status/node-status.ts';
+import { type NodeStatus, reachedOf } from '../../cluster/status/node-status.ts';
+import { requestTransfer } from '../../tools/client/request-transfer.ts';
 import { connectApp } from '../support/app-connection.ts';
 import { BinraftCluster } from '../support/binraft-cluster.ts';
 import { basePortOf } from '../support/cluster-ports.ts';
 import { eventually } from '../support/eventually.ts';
 import { writeHidden } from '../support/hidden-write.ts';
-import { kill } from '../support/processes.ts';
-import { type Ended, runCommand } from '../support/run-command.ts';
+import { kill, pause } from '../support/processes.ts';
+import { connectRoot } from '../support/root-connection.ts';
+import { type Ended, mustSucceed, runCommand, whileRunning } from '../support/run-command.ts';
+import { temporaryFolder } from '../support/temporary-folder.ts';
 import { Workload } from '../support/workload.ts';
 
 // Goal: `binraft check` says "equal" when all nodes hold the same, whatever is written meanwhile,
-// and finds what nothing else can. Method: one cluster; rows and definitions are changed on one
-// server alone, without a trace.
+// and finds what nothing else can; nodes verify statements, and repair what those made different.
+// Method: one cluster; rows and definitions are changed on one server alone, without a trace, or by
+// statements that MySQL replicates wrongly.
 
 let cluster: BinraftCluster;
 
@@ -30,6 +35,24 @@ beforeAll(async () => {
 
 afterAll(async () => {
   await cluster?.[Symbol.asyncDispose]();
+});
+
+test('statements are verified without anybody asking, and another spelling is no difference', async () => {
+  const before = await cluster.settled();
+  await using app = await connectApp(cluster, (await cluster.leader()).ports.readWrite);
+
+  await app.query('CREATE TABLE shop.coll (v VARCHAR(9)) COLLATE utf8mb4_unicode_ci');
+  await app.query(
+    'CREATE TABLE shop.coll_copy (w CHAR(9)) COLLATE utf8mb4_bin SELECT v FROM shop.coll',
+  );
+  await app.query("CREATE TABLE shop.r (id INT PRIMARY KEY, v ENUM('👍', '👎'))");
+  await app.query("CREATE TABLE shop.likes (vote ENUM('👍', 'no'))");
+  await app.query("INSERT INTO shop.likes VALUES ('👍')");
+  await app.query("INSERT INTO shop.r VALUES (1, '👎')");
+  await app.query('ALTER TABLE shop.r ADD at TIMESTAMP(6) DEFAULT NOW(6)');
+
+  expect(serverPids(await verified())).toEqual(serverPids(before));
+  expect(await check()).toMatchObject({ status: 0 });
 });
 
 test('nodes are equal under load', async () => {
@@ -120,6 +143,99 @@ test('a table that cannot be compared is named, and is not called equal', async 
   });
 });
 
+test('replicas that a statement left different are reseeded one at a time, although they agree', async () => {
+  await verified();
+  await using app = await connectApp(cluster, (await cluster.leader()).ports.readWrite);
+  await using latin1 = await connectLatin1Administrator();
+
+  // MySQL logs these statements in its own words, with a question mark or in another character set.
+  await app.query('CREATE TABLE shop.votes AS SELECT vote FROM shop.likes');
+  await latin1.query("CREATE USER 'jürgen' IDENTIFIED BY 'secret'");
+  await latin1.query('CREATE USER anna');
+  await latin1.query('GRANT SELECT ON büro.* TO anna');
+
+  const { problems } = await eventually(
+    async () => (await reached()).find(({ verification }) => verification?.reseed) ?? null,
+    'a replica waits for a snapshot of the primary',
+  );
+  expect(problems).toContainEqual({
+    code: 'seeding',
+    text: expect.stringMatching(/different from the primary in .*reseeded from a snapshot/),
+  });
+  let mostDown = 0;
+  await eventually(async () => {
+    const statuses = await reached();
+    const down = statuses.filter(({ mysql }) => mysql.pid === null).length;
+    mostDown = Math.max(mostDown, down);
+    return statuses.every(isVerified) ? true : null;
+  }, 'both replicas were reseeded');
+  await verified();
+
+  expect(mostDown).toBeLessThanOrEqual(1);
+  expect(
+    await onEach(`SELECT (SELECT vote FROM shop.votes) AS vote,
+      (SELECT CONVERT(User USING utf8mb4) FROM mysql.user WHERE User LIKE 'j%') AS user,
+      (SELECT CONVERT(Db USING utf8mb4) FROM mysql.db WHERE User = 'anna') AS db`),
+  ).toEqual(cluster.nodes.map(() => [{ vote: '👍', user: 'jürgen', db: 'büro' }]));
+  expect(await check()).toMatchObject({ status: 0 });
+});
+
+test('replicas that cannot apply a statement are reseeded, and a backup is restored across it', async () => {
+  using folder = temporaryFolder();
+  const archive = join(folder.path, 'archive');
+  const admin = ['--admin', String(cluster.nodes[0]?.adminPort)];
+  await mustSucceed(['backup', archive, ...admin]);
+  await using app = await connectApp(cluster, (await cluster.leader()).ports.readWrite);
+
+  await app.query('CREATE TABLE shop.copy AS SELECT v FROM shop.r');
+
+  await verified();
+  const read = 'SELECT v FROM shop.copy';
+  expect(await onEach(read)).toEqual(cluster.nodes.map(() => [{ v: '👎' }]));
+  await mustSucceed(['backup', archive, ...admin]);
+  const into = join(folder.path, 'restored');
+  const port = String(basePortOf('check') + 400);
+  const restore = ['restore', archive, '--into', into, '--port', port];
+  const restored = await whileRunning(restore, /Ctrl-C/, async () => {
+    const password = readFileSync(join(into, 'root.password'), 'utf8').trim();
+    const socketPath = join(into, 'run', 'mysqld.sock');
+    await using copy = await createConnection({ socketPath, user: 'root', password });
+    expect((await copy.query(read))[0]).toEqual([{ v: '👎' }]);
+  });
+  expect(restored.status, restored.output).toBe(0);
+});
+
+test('rows that an ALTER TABLE left different are found by a later primary, on a node that was away', async () => {
+  await using app = await connectApp(cluster, (await cluster.leader()).ports.readWrite);
+  await app.query('CREATE TABLE shop.prices (id INT PRIMARY KEY, net INT)');
+  await app.query('INSERT INTO shop.prices VALUES (1, 100)');
+  const [away, next] = (await verified()).filter(({ mysql }) => mysql.role === 'replica');
+  if (away === undefined || next === undefined) throw new Error('there are two replicas');
+  await writeHidden(cluster.node(away.node), away, ['UPDATE shop.prices SET net = 7']);
+  await pause(away.pid);
+
+  await app.query('ALTER TABLE shop.prices ADD gross INT AS (net * 2) STORED');
+  await app.query('RENAME TABLE shop.prices TO shop.tariff');
+  await eventually(async () => {
+    const { outcome } = await requestTransfer(
+      { host: '127.0.0.1', port: next.ports.admin },
+      next.node,
+    );
+    return outcome === 'handed-over' ? true : null;
+  }, `${next.node} leads`);
+  kill(away.pid, 'SIGKILL');
+
+  await eventually(async () => {
+    const { verification } = await cluster.nodeStatus(away.node);
+    return verification?.reseed?.reason.includes('shop.tariff') ? true : null;
+  }, `${away.node} is found to differ`);
+  expect(await cluster.transfer(away.node)).toMatchObject({ outcome: 'refused' });
+  await verified();
+  expect(await onEach('SELECT gross FROM shop.tariff')).toEqual(
+    cluster.nodes.map(() => [{ gross: 200 }]),
+  );
+});
+
 test('the primary compares by itself, and a follower that differs is built anew', async () => {
   const before = await cluster.settled();
   for (const { node, pid } of before) {
@@ -146,6 +262,41 @@ test('the primary compares by itself, and a follower that differs is built anew'
     return seen?.last?.outcome === 'equal' ? true : null;
   }, 'the next comparison finds all nodes equal');
 });
+
+/** Waits until every node has applied and verified everything, and none is being reseeded. */
+async function verified(): Promise<readonly NodeStatus[]> {
+  return await eventually(async () => {
+    const statuses = await cluster.settled();
+    return statuses.every(isVerified) ? statuses : null;
+  }, 'all statements are verified');
+}
+
+function isVerified({ raft, verification }: NodeStatus): boolean {
+  return verification?.reseed === null && verification.verifiedIndex >= raft.commitIndex;
+}
+
+async function connectLatin1Administrator(): Promise<Connection> {
+  const user = 'administrator';
+  const password = readFileSync(join(cluster.directory, `${user}.password`), 'utf8').trim();
+  const port = (await cluster.leader()).ports.readWrite;
+  return await createConnection({ host: '127.0.0.1', port, user, password, charset: 'LATIN1' });
+}
+
+async function reached(): Promise<readonly NodeStatus[]> {
+  return reachedOf(await cluster.status());
+}
+
+function serverPids(statuses: readonly NodeStatus[]): readonly (number | null)[] {
+  return statuses.map(({ mysql }) => mysql.pid);
+}
+
+async function onEach(sql: string): Promise<readonly unknown[]> {
+  const answers = cluster.nodes.map(async (node) => {
+    await using root = await connectRoot(node);
+    return (await root.query(sql))[0];
+  });
+  return await Promise.all(answers);
+}
 
 /** Waits until another mysqld serves there, with everything applied. */
 async function replaced({ node, mysql: { pid } }: NodeStatus): Promise<void> {

@@ -37,6 +37,13 @@ export function judge(
   return { kind: most.includes(primary) ? 'followers-odd' : 'primary-odd', odd };
 }
 
+/** After a statement the primary is right, because clients were shown its result. */
+export function judgeByPrimary(answers: readonly Answer[], primary: string): CheckVerdict {
+  const right = answers.find(({ node }) => node === primary)?.text;
+  const odd = answers.filter(({ text }) => text !== right).map(({ node }) => node);
+  return odd.length === 0 ? { kind: 'equal' } : { kind: 'followers-odd', odd };
+}
+
 export function isSameVerdict(left: CheckVerdict, right: CheckVerdict): boolean {
   return JSON.stringify(left) === JSON.stringify(right);
 }

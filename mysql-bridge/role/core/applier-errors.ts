@@ -60,17 +60,24 @@ const ofTheRelayLog: ReadonlySet<number> = new Set([
 ]);
 
 /**
- * ILLEGAL_HA, INVALID_DEFAULT, TOO_LONG_KEY, UNKNOWN_CHARACTER_SET, TOO_BIG_ROWSIZE,
- * CANT_OPEN_LIBRARY, CANT_FIND_DL_ENTRY, FUNCTION_NOT_DEFINED, NET_PACKET_TOO_LARGE,
- * UNKNOWN_SYSTEM_VARIABLE, SPECIFIC_ACCESS_DENIED_ERROR, WRONG_VALUE_FOR_VAR, NOT_SUPPORTED_YET,
- * UNKNOWN_COLLATION, UNKNOWN_STORAGE_ENGINE, OPTION_PREVENTS_STATEMENT, UNKNOWN_TIME_ZONE,
- * SP_DOES_NOT_EXIST (said of a component's function), STACK_OVERRUN_NEED_MORE,
- * ILLEGAL_HA_CREATE_OPTION, PLUGIN_IS_NOT_LOADED, INDEX_COLUMN_TOO_LONG, NOT_VALID_PASSWORD,
- * DISABLED_STORAGE_ENGINE, TABLESPACE_CANNOT_ENCRYPT, CANNOT_FIND_KEY_IN_KEYRING
+ * The server lacks something that it would also need for a copy of the primary's data:
+ * UNKNOWN_CHARACTER_SET, CANT_OPEN_LIBRARY, CANT_FIND_DL_ENTRY, FUNCTION_NOT_DEFINED,
+ * UNKNOWN_SYSTEM_VARIABLE, UNKNOWN_COLLATION, UNKNOWN_STORAGE_ENGINE, SP_DOES_NOT_EXIST (said of a
+ * component's function), PLUGIN_IS_NOT_LOADED, DISABLED_STORAGE_ENGINE, TABLESPACE_CANNOT_ENCRYPT,
+ * CANNOT_FIND_KEY_IN_KEYRING
  */
-const ofTheServer: ReadonlySet<number> = new Set([
-  1031, 1067, 1071, 1115, 1118, 1126, 1127, 1128, 1153, 1193, 1227, 1231, 1235, 1273, 1286, 1290,
-  1298, 1305, 1436, 1478, 1524, 1709, 1819, 3161, 3183, 3185,
+const missingFeatures: ReadonlySet<number> = new Set([
+  1115, 1126, 1127, 1128, 1193, 1273, 1286, 1305, 1524, 3161, 3183, 3185,
+]);
+
+/**
+ * The server refuses the statement itself: ILLEGAL_HA, INVALID_DEFAULT, TOO_LONG_KEY,
+ * TOO_BIG_ROWSIZE, NET_PACKET_TOO_LARGE, SPECIFIC_ACCESS_DENIED_ERROR, WRONG_VALUE_FOR_VAR,
+ * NOT_SUPPORTED_YET, OPTION_PREVENTS_STATEMENT, UNKNOWN_TIME_ZONE, STACK_OVERRUN_NEED_MORE,
+ * ILLEGAL_HA_CREATE_OPTION, INDEX_COLUMN_TOO_LONG, NOT_VALID_PASSWORD
+ */
+const refusals: ReadonlySet<number> = new Set([
+  1031, 1067, 1071, 1118, 1153, 1227, 1231, 1235, 1290, 1298, 1436, 1478, 1709, 1819,
 ]);
 
 /**
@@ -96,10 +103,16 @@ export function judgeApplierError({
   if (noRoom.test(error)) return { kind: 'passing', lacks: room };
   if (noMemory.test(error)) return { kind: 'passing', lacks: memory };
   if (ofTheRelayLog.has(number)) return { kind: 'relay-log' };
-  if (ofTheServer.has(number)) {
+  if (missingFeatures.has(number) || refusals.has(number)) {
     return { kind: 'server', plugin: unloadedPlugin.exec(error)?.[1] ?? null };
   }
   return { kind: 'data' };
+}
+
+/** Whether a server gets past this error by starting from a later copy of the primary's data. */
+export function isCuredByCopy(failure: Pick<ApplierFailure, 'number' | 'error'>): boolean {
+  const { kind } = judgeApplierError(failure);
+  return kind === 'data' || (kind === 'server' && refusals.has(failure.number));
 }
 
 const place =

@@ -58,6 +58,11 @@ export class ApplierPolicy {
     return { ...failure, kind: judgeApplierError(failure).kind, isReplayed: this.#isReplayed };
   }
 
+  /** Whether the same transaction has failed too often for chance. */
+  get isLasting(): boolean {
+    return this.#tries >= triesBeforeRebuild;
+  }
+
   /** Told again and again for as long as the applier stands. */
   failed(failure: ApplierFailure, situation: ApplierSituation): Remedy {
     const { nowMs, freeBytes, isReplayed } = situation;

@@ -9,11 +9,22 @@ const errorCharactersMax = 400;
  * What a server cannot apply, why, and what ends it, for `status` and the log. `waitsFor`: what
  * stands against building it anew.
  */
-export function standstillText(standstill: Standstill, waitsFor: string | null): string {
+export function standstillText(
+  standstill: Standstill,
+  waitsFor: string | null,
+  isReseeding = false,
+): string {
   const { gtid, number, error, statement } = standstill;
   const what = statement === '' ? gtid : `${gtid}, ${shortened(statement, statementCharactersMax)}`;
   const why = `error ${number}, ${shortened(error, errorCharactersMax)}`;
-  return `cannot apply ${what}: ${why}. ${remedyText(standstill, waitsFor)}`;
+  const remedy = isReseeding ? reseedText(waitsFor) : remedyText(standstill, waitsFor);
+  return `cannot apply ${what}: ${why}. ${remedy}`;
+}
+
+/** `waitsFor`: what stands against the rebuild, once the primary's snapshot is here. */
+export function reseedText(waitsFor: string | null): string {
+  const text = 'It is being reseeded from a snapshot of the primary';
+  return waitsFor === null ? text : `${text}, and waits: ${waitsFor}`;
 }
 
 const keeps = 'Its data is kept and can be read';
@@ -31,7 +42,7 @@ function remedyText(standstill: Standstill, waitsFor: string | null): string {
       return `${keeps}. The primary has a plug-in, component or setting that this server lacks: give it the same, and it goes on within a minute`;
     case 'data':
       if (standstill.isReplayed) {
-        return `${keeps}. It was built anew from the log and stopped here again: copy the data of a node that has this transaction, as docs/operating/replication-stopped.md says`;
+        return `${keeps}. It was built anew from the log and stopped here again: it is reseeded as soon as a primary with the same versions of binraft and MySQL is there, see docs/operating/replication-stopped.md`;
       }
       return waitsFor === null
         ? 'It tries again, and is built anew from the log if that does not help'

@@ -11,6 +11,8 @@ export interface SnapshotWish {
   /** Indexes that will do, both included. */
   readonly from: number;
   readonly to: number;
+  /** The node whose server must have been copied; absent: any. */
+  readonly takenBy?: string;
   readonly isSound: (snapshot: SnapshotLabel) => boolean;
   /** One that no server may begin from still lets the node follow the log, and vote. */
   readonly takesUnsound: boolean;
@@ -30,7 +32,10 @@ export function chooseDonation(
 ): Donation | null {
   const { from, to, isSound, begun } = wish;
   const fits = (snapshot: SnapshotLabel): boolean =>
-    from <= snapshot.index && snapshot.index <= to && (wish.takesUnsound || isSound(snapshot));
+    from <= snapshot.index &&
+    snapshot.index <= to &&
+    snapshot.takenBy === (wish.takenBy ?? snapshot.takenBy) &&
+    (wish.takesUnsound || isSound(snapshot));
   const rank = ({ donor, snapshot }: Donation): number =>
     (isSound(snapshot) ? 0 : 2) +
     (peers.some(({ id, told }) => id === donor && told?.isLeader) ? 1 : 0);

@@ -11,7 +11,7 @@ const spareBytes = 256 * mebibyte;
 export function copyFault(facts: {
   /** Of the server, see `RoleState`. */
   readonly role: string;
-  /** No other member has a replica that could be copied. */
+  /** No replica's copy would do: there is no replica, or one is to be reseeded from the primary. */
   readonly isAlone: boolean;
   /** Built anew, and not done with the log yet. */
   readonly isRebuilding: boolean;
@@ -62,6 +62,13 @@ export function isSnapshotDue(since: {
 /** Whether another member waits for a snapshot that is newer than any sound one here. */
 export function isAwaited(peers: readonly SnapshotPeer[], newestIndex: number): boolean {
   return peers.some(({ told }) => (told?.snapshots.wantedFrom ?? 0) > newestIndex);
+}
+
+/**
+ * The index that a snapshot of the primary must have for the replicas that want one; 0: none does.
+ */
+export function seedIndexOf(peers: readonly SnapshotPeer[]): number {
+  return Math.max(0, ...peers.map(({ told }) => told?.snapshots.seedWantedFrom ?? 0));
 }
 
 /** Whether another member could take a snapshot of what the log holds now. */

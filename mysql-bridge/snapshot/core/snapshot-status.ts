@@ -15,7 +15,7 @@ export interface DamagedCopy extends SnapshotLabel {
   readonly donor: string;
 }
 
-/** By node: its snapshots up to this time may hold wrong data. */
+/** By node: its snapshots up to this time may hold wrong data. See also `barrierName`. */
 export type Suspicions = Readonly<Record<string, string>>;
 
 /** A backup or a replica outside of the cluster, as it was last seen at any node. */
@@ -58,6 +58,8 @@ export interface SnapshotStatus {
   readonly damaged?: DamagedCopy | null;
   /** It lacks a sound snapshot of this index or a later one; null: it lacks none. */
   readonly wantedFrom: number | null;
+  /** It needs a snapshot of the primary itself, of this index or a later one, to be reseeded. */
+  readonly seedWantedFrom?: number | null;
   readonly suspicions: Suspicions;
   readonly readers: readonly ReaderPlace[];
   /** Why its log does not begin later; null before it has looked. */

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import type { MemberStatus, MySqlStatus } from '../../../cluster/status/node-status.ts';
 import { chooseSuccessor } from '../../../cluster/status/successor.ts';
+import type { VerificationStatus } from '../../../mysql-bridge/verify/verification-status.ts';
 import { nodeStatus } from '../../support/node-status.ts';
 
 function member(id: string, mysql: Partial<MySqlStatus> = {}): MemberStatus {
@@ -42,4 +43,31 @@ test('a node that does not answer, or is of an earlier version, is left to Raft'
   const gone: MemberStatus = { kind: 'unreachable', id: 'n2', address: 'n2:7105', reason: '' };
   expect(choose([gone], 'n2')).toEqual({ kind: 'ready', target: 'n2' });
   expect(choose([member('n3')], 'n3')).toEqual({ kind: 'ready', target: 'n3' });
+});
+
+function verifying(id: string, change: Partial<VerificationStatus>): MemberStatus {
+  const verification = {
+    verifiedIndex: 7,
+    unverifiedStatements: 0,
+    unverifiedSeconds: 0,
+    reseed: null,
+    pausedBecause: null,
+    findings: [],
+    ...change,
+  };
+  return { kind: 'reached', id, status: { ...nodeStatus({ node: id }), verification } };
+}
+
+test('a verified replica is preferred, and one that differs from the primary is refused', () => {
+  const unverified = verifying('n2', { unverifiedStatements: 1 });
+  const reseed = { reason: 'it differs', fromIndex: 8, isStuck: false, primary: 'n1' };
+  expect(choose([unverified, verifying('n3', {})])).toEqual({ kind: 'ready', target: 'n3' });
+  expect(choose([unverified, verifying('n3', { reseed })])).toEqual({
+    kind: 'ready',
+    target: 'n2',
+  });
+  expect(choose([verifying('n3', { reseed })], 'n3')).toEqual({
+    kind: 'none',
+    reason: 'n3 cannot take over now: it is being reseeded, because it differs',
+  });
 });

@@ -92,5 +92,5 @@ test('status says what, why, and what ends it', () => {
     /a setting that this server lacks|plug-in, component or setting/,
   );
   expect(text(1062, false, 'n3 does not answer')).toMatch(/waits: n3 does not answer$/);
-  expect(text(1062, true, null)).toMatch(/stopped here again: copy the data of a node/);
+  expect(text(1062, true, null)).toMatch(/stopped here again: it is reseeded/);
 });

@@ -1,0 +1,50 @@
+// Which objects some statements may have touched. Nothing is parsed: a statement can only change an
+// object directly by naming it, so every object whose name is made of the statement's words counts.
+// That errs on the safe side, whatever the syntax, quoting or SQL mode.
+
+/** The words of some statements, in lower case. */
+export interface Mentions {
+  /** Null: every object counts as mentioned. */
+  readonly words: readonly string[] | null;
+  /** A statement has characters that were not decoded, so any word outside ASCII may be in it. */
+  readonly hasUndecoded: boolean;
+  /** A statement may have changed accounts. One role or grant can affect all of them. */
+  readonly hasAccounts: boolean;
+}
+
+export const noMentions: Mentions = { words: [], hasUndecoded: false, hasAccounts: false };
+export const allMentions: Mentions = { words: null, hasUndecoded: false, hasAccounts: true };
+
+/** The words must fit into one request to another node. */
+const wordsMax = 4000;
+/** No name in MySQL is longer. */
+const wordLengthMax = 64;
+
+export function wordsOf(text: string): readonly string[] {
+  const words = text.match(/[\w$\u0080-\uffff]+/g) ?? [];
+  return words.filter(({ length }) => length <= wordLengthMax).map((word) => word.toLowerCase());
+}
+
+export function joinMentions(all: readonly Mentions[]): Mentions {
+  const words = new Set(all.flatMap((one) => one.words ?? []));
+  const isAll = words.size > wordsMax || all.some((one) => one.words === null);
+  return {
+    words: isAll ? null : [...words],
+    hasUndecoded: all.some((one) => one.hasUndecoded),
+    hasAccounts: all.some((one) => one.hasAccounts),
+  };
+}
+
+export function isEmptyMentions({ words }: Mentions): boolean {
+  return words?.length === 0;
+}
+
+/** Returns a test for a qualified name, such as `shop.orders`. */
+export function mentionTest({ words, hasUndecoded }: Mentions): (name: string) => boolean {
+  if (words === null) return () => true;
+  if (words.length === 0) return () => false;
+  const known = new Set(words);
+  const isKnown = (word: string): boolean =>
+    known.has(word) || (hasUndecoded && /[\u0080-\uffff]/.test(word));
+  return (name) => wordsOf(name).every(isKnown);
+}

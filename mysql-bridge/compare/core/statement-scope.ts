@@ -1,0 +1,76 @@
+import {
+  allMentions,
+  isEmptyMentions,
+  joinMentions,
+  type Mentions,
+  noMentions,
+  wordsOf,
+} from './mentions.ts';
+
+/** A DDL or account statement, as the log has it. */
+export interface ReplicatedStatement {
+  /** The default schema of its session; empty when there was none. */
+  readonly schema: string;
+  readonly text: string;
+  /** Its character set is not UTF-8, and its bytes outside ASCII were replaced by spaces. */
+  readonly hasUndecoded: boolean;
+  /** It is too long for one log entry, and `text` is only its beginning. */
+  readonly isCut: boolean;
+}
+
+/** What must be compared after some statements. */
+export interface StatementScope {
+  readonly definitions: Mentions;
+  /** Tables in which every server may have computed values by itself. */
+  readonly rows: Mentions;
+  /** Old and new names of tables that may have been renamed. */
+  readonly renames: Mentions;
+}
+
+/** For statements that are no longer in the log. */
+export const wholeScope: StatementScope = {
+  definitions: allMentions,
+  rows: allMentions,
+  renames: noMentions,
+};
+
+/** Creating or dropping a routine grants or revokes privileges on it. */
+const accountWords = ['user', 'role', 'grant', 'revoke', 'password', 'procedure', 'function'];
+/** These rebuild a table, which computes its stored generated columns again. */
+const rebuildWords = ['alter', 'optimize', 'repair'];
+
+const namePart = '(?:`(?:[^`]|``)+`|"(?:[^"]|"")+"|[\\w$\\u0080-\\uffff]+)';
+const plainAlter = new RegExp(
+  `^\\s*ALTER\\s+TABLE\\s+(${namePart}(?:\\s*\\.\\s*${namePart})?)\\s+(?=[a-z])`,
+  'i',
+);
+
+export function scopeOf(statement: ReplicatedStatement): StatementScope {
+  const { schema, text, hasUndecoded, isCut } = statement;
+  // The number of a versioned comment may stand directly in front of a name.
+  const words = wordsOf(text.replaceAll(/\/\*!\d{5,6}/g, ' '));
+  const has = (...some: readonly string[]): boolean => some.some((word) => words.includes(word));
+  const mentionsOf = (named: readonly string[], hasAccounts = false): Mentions =>
+    joinMentions([{ words: [...named, ...wordsOf(schema)], hasUndecoded, hasAccounts }]);
+  const isAboutTables = has('table', 'tables');
+  const renames = isAboutTables && has('rename', 'exchange') ? mentionsOf(words) : noMentions;
+  // Where the altered table is plain to see, a column named like a large table costs no scan.
+  const altered = hasUndecoded ? undefined : plainAlter.exec(text)?.[1];
+  const rebuilt = altered === undefined ? words : wordsOf(altered);
+  return {
+    definitions: isCut ? allMentions : mentionsOf(words, has(...accountWords)),
+    rows: isAboutTables && has(...rebuildWords) ? mentionsOf(rebuilt) : noMentions,
+    renames,
+  };
+}
+
+/** The scope of all these statements, in which rows are also compared under their new names. */
+export function joinScopes(all: readonly StatementScope[]): StatementScope {
+  const rows = joinMentions(all.map((one) => one.rows));
+  const renames = joinMentions(all.map((one) => one.renames));
+  return {
+    definitions: joinMentions(all.map((one) => one.definitions)),
+    rows: isEmptyMentions(rows) ? rows : joinMentions([rows, renames]),
+    renames,
+  };
+}
