@@ -121,6 +121,7 @@ export class NodeProxy implements ProxyContract {
       limits,
       readMode,
       reservedUsers,
+      administrator: this.#options.administrator,
       serverSettings: this.#options.serverSettings,
     };
     const pool = this.#platform.createWorkers({

@@ -132,6 +132,8 @@ export interface ProxyOptions {
    * from loopback here.
    */
   readonly reservedUsers: readonly string[];
+  /** The user of `accounts.administrator`, whose sessions may end those of others. */
+  readonly administrator?: string | undefined;
   /** The `mysql.options` that are equal on all nodes. A session may set such a value again. */
   readonly serverSettings?: Readonly<Record<string, string>>;
   readonly clock: Clock;

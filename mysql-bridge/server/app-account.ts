@@ -2,6 +2,7 @@ import { randomBytes, scrypt, timingSafeEqual } from 'node:crypto';
 import { promisify } from 'node:util';
 import { escape as quote } from 'mysql2';
 import type { Clock } from '../../base/clock.ts';
+import { killRole } from '../protocol/kill-role.ts';
 import { MySqlServerError } from './errors.ts';
 import { SqlConnection } from './sql-connection.ts';
 import type { OpenSqlSession, SqlRow } from './sql-session.ts';
@@ -56,7 +57,6 @@ const administrativePrivileges = [
 /** Those of them that not every version has. */
 const dynamicPrivileges: readonly string[] = [
   'ALLOW_NONEXISTENT_DEFINER',
-  'CONNECTION_ADMIN',
   'FLUSH_OPTIMIZER_COSTS',
   'FLUSH_PRIVILEGES',
   'FLUSH_STATUS',
@@ -134,9 +134,10 @@ export async function ensureAppAccount(options: EnsureOptions): Promise<void> {
       await run(`GRANT ${readingPrivileges} ON \`mysql\`.* TO ${name}`);
       for (const table of timeZoneTables)
         await run(`GRANT INSERT, DROP ON \`mysql\`.${table} TO ${name}`);
-      await run(`CREATE ROLE IF NOT EXISTS ${importRole}`);
+      await run(`CREATE ROLE IF NOT EXISTS ${importRole}, '${killRole}'`);
+      await run(`GRANT CONNECTION_ADMIN ON *.* TO '${killRole}' WITH GRANT OPTION`);
       await run(`GRANT REPLICATION_APPLIER ON *.* TO ${importRole}`);
-      await run(`GRANT ${importRole} TO ${name}`);
+      await run(`GRANT ${importRole}, '${killRole}' TO ${name}`);
     }
     await run(`ALTER USER ${name} ${identified} ACCOUNT UNLOCK ${await noteOf(account)}`);
     return;

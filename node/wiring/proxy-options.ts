@@ -9,11 +9,12 @@ export const replicaUser = 'binraft-replica';
 
 /** What the settings say about the client ports of a node. */
 export function proxyOptions(
-  { listen, mysql, proxy, proxyProtocol, reads }: NodeConfig,
+  { accounts, listen, mysql, proxy, proxyProtocol, reads }: NodeConfig,
   self: MemberConfig,
 ): Pick<
   ProxyOptions,
   | 'addresses'
+  | 'administrator'
   | 'balancers'
   | 'confirmedOnce'
   | 'limits'
@@ -42,6 +43,7 @@ export function proxyOptions(
       idleTimeoutMs: proxy.idleTimeoutMs,
     },
     reservedUsers: [internalUser, replicaUser],
+    administrator: accounts.administrator?.user,
     serverSettings: sharedOptions(mysql.options),
   };
 }

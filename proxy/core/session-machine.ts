@@ -5,6 +5,7 @@ import { headOf, noHead } from './commit-forecast.ts';
 import { endingCode } from './ending.ts';
 import { isShutdown } from './farewell.ts';
 import { CommandGuard, type ToldError } from './guard/command-guard.ts';
+import { administratorScript } from './login/administrator-script.ts';
 import { type LoginFacts, LoginMachine, type LoginStep } from './login/login-machine.ts';
 import type { OwnAnswer, Script } from './own-statements.ts';
 import { ServerHalf } from './server-half.ts';
@@ -41,7 +42,9 @@ export class SessionMachine {
   #rule: CommandRule | null = null;
   #refusal: ToldError = { code: 'PROXY_COMMAND_UNKNOWN' };
   /** The proxy's own statements that run for the client's command, which waits meanwhile. */
-  #script: { readonly steps: Script; readonly command: Run } | null = null;
+  #script: { readonly steps: Script; readonly command: Run | null } | null = null;
+  /** The end of the current login is held back for `administratorScript`. */
+  #isAdministratorLogin = false;
   #isLoggedIn = false;
   /** The command of this turn has not been passed to its end. */
   #isSending = false;
@@ -137,11 +140,20 @@ export class SessionMachine {
     else if (bytes.length === 0) return;
     else if (mayEndSilently && this.#endsSilently(bytes)) return;
     else if (!isAsked) this.#pass(bytes);
-    else if (this.#script === null) this.#respond(bytes, gate);
-    else {
+    else this.#answered(bytes, gate);
+  }
+
+  /** A part of a response has come: to the client's command, or to a statement of a script. */
+  #answered(bytes: Uint8Array, gate: GateView): void {
+    const { hasFailed, isAnswered } = this.#response;
+    if (this.#script !== null) {
       const answer = this.#server.gather(bytes);
       if (answer !== null) this.#runScript(gate, answer);
-    }
+    } else if (this.#isAdministratorLogin && isAnswered && !hasFailed) {
+      this.#isAdministratorLogin = false;
+      this.#script = { steps: administratorScript(bytes), command: null };
+      this.#runScript(gate);
+    } else this.#respond(bytes, gate);
   }
 
   /** The server speaks first; only what both it and this proxy can do is offered to the client. */
@@ -177,10 +189,13 @@ export class SessionMachine {
     const { steps, command } = this.#script;
     const { done, value } = answer === undefined ? steps.next() : steps.next(answer);
     if (done) this.#script = null;
-    this.#response.begin(done ? (this.#rule ?? queryRule).shape : queryRule.shape);
-    if (value === null) this.#server.send(command.bytes);
-    else if (typeof value !== 'string') this.#serverBytes(value.bytes, gate);
-    else this.#server.send(done ? this.#guard.withText(command, value) : this.#guard.query(value));
+    this.#response.begin(done ? (this.#rule?.shape ?? 'login') : queryRule.shape);
+    if (value !== null && typeof value !== 'string') this.#serverBytes(value.bytes, gate);
+    else if (!done) this.#server.send(this.#guard.query(value));
+    else {
+      assert(command !== null, 'only the script of a command ends by sending it');
+      this.#server.send(value === null ? command.bytes : this.#guard.withText(command, value));
+    }
   }
 
   #releaseHeld(gate: GateView): void {
@@ -296,6 +311,8 @@ export class SessionMachine {
       return;
     }
     if (this.#phase === 'answer') this.#server = this.#newServer(step.facts);
+    const { administrator, isLocal } = this.#options;
+    this.#isAdministratorLogin = this.login.user === administrator && isLocal?.() === true;
     this.#guard.logIn(step.facts);
     this.#server.cursors.clear();
     this.#steps.clear();

@@ -126,8 +126,10 @@ export interface SessionMachineOptions {
   readonly reservedUsers: readonly string[];
   /** The `mysql.options` that are equal on all nodes, by MySQL's names. */
   readonly serverSettings?: Readonly<Record<string, string>> | undefined;
-  /** Whether the server is this node's own primary. It is not when this is left out. */
-  readonly isOnPrimary?: () => boolean;
+  /** The user of `accounts.administrator`. */
+  readonly administrator?: string | undefined;
+  /** Whether the server is this node's own. It is not when this is left out. */
+  readonly isLocal?: () => boolean;
   /**
    * Whether the transactions of this account are confirmed once, at their end, and not with each
    * answer. None are when this is left out.

@@ -48,8 +48,8 @@ export class Confirmation {
 
   /** A response is there, and waits. */
   await(): void {
+    if (!this.#isAwaited) this.#host.gate.countHeld(1);
     this.#isAwaited = true;
-    this.#host.gate.countHeld(1);
     if (!this.#isRoundRequested) {
       const requested = this.#host.requestRound();
       this.#isRoundRequested = true;

@@ -14,6 +14,7 @@ export interface SessionHost {
   readonly usesLease: boolean;
   readonly reservedUsers: readonly string[];
   /** See `SessionMachineOptions`. */
+  readonly administrator: string | undefined;
   readonly serverSettings: Readonly<Record<string, string>> | undefined;
   readonly confirmsOnce: (user: string) => boolean;
   readonly suspects: Suspects;

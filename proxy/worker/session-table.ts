@@ -41,6 +41,7 @@ export class SessionTable implements SessionHost {
   readonly usesLease: boolean;
   readonly confirmsOnce: (user: string) => boolean;
   readonly reservedUsers: readonly string[];
+  readonly administrator: string | undefined;
   readonly serverSettings: SessionHost['serverSettings'];
   readonly suspects: Suspects = new Suspects();
   readonly #settings: WorkerSettings;
@@ -83,6 +84,7 @@ export class SessionTable implements SessionHost {
     const once = settings.confirmedOnce;
     this.confirmsOnce = (user) => once === 'all' || once.includes(user);
     this.reservedUsers = settings.reservedUsers;
+    this.administrator = settings.administrator;
     this.serverSettings = settings.serverSettings;
     this.links = nodeLinks(settings, (event, fields) => this.log(event, fields));
     this.#serverTls = settings.serverTrust === null ? null : new ServerTls(settings.serverTrust);

@@ -26,6 +26,7 @@ export interface WorkerSettings extends ProxyCertificates {
   readonly readMode: ReadMode;
   readonly confirmedOnce: ConfirmedOnce;
   readonly reservedUsers: readonly string[];
+  readonly administrator?: string | undefined;
   readonly serverSettings?: Readonly<Record<string, string>> | undefined;
 }
 

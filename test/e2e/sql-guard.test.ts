@@ -3,6 +3,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type Connection, createConnection, type RowDataPacket } from 'mysql2/promise';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { rowBytesMax } from '../../mysql-bridge/server/row-limit.ts';
 import { socketPathFor } from '../../mysql-bridge/server/socket-path.ts';
 import { readSecret } from '../../node/config/secret-files.ts';
 import { connectApp } from '../support/app-connection.ts';
@@ -132,6 +133,34 @@ test('what people do on one server works', async () => {
     expect([sql, await answerTo(session, sql)]).toEqual([sql, 'done']);
   }
   await cluster.settled();
+});
+
+test("the administrator's row above the size limit is refused, and it may still end sessions", async () => {
+  const before = await lives();
+  const { node, ports } = await cluster.leader();
+  const port = cluster.nodes.find(({ id }) => id !== node)?.readWritePort ?? 0;
+  const password = readSecret(join(cluster.directory, 'administrator.password'));
+  const login = { host: '127.0.0.1', port, user: 'administrator', password };
+  const administrator = await createConnection(login);
+  administrator.on('error', () => undefined);
+
+  await using app = await connectApp(cluster, ports.readWrite);
+  await administrator.query(`KILL QUERY ${app.threadId}`);
+  await administrator.changeUser(login);
+  await administrator.query(`KILL ${app.threadId}`);
+  await administrator.query('CREATE USER killer');
+  await administrator.query('GRANT CONNECTION_ADMIN ON *.* TO killer');
+  await administrator.query('CREATE TABLE shop.wide (a LONGBLOB, b LONGBLOB)');
+  // The limit is lowered, so that a small row exceeds it. `test/load/large.ts` has the true size.
+  await using root = await connectRoot(cluster.node(node));
+  await root.query('SET GLOBAL connection_memory_limit = 10000000');
+  await administrator.changeUser(login);
+  await root.query(`SET GLOBAL connection_memory_limit = ${rowBytesMax}`);
+  await expect(
+    administrator.query("INSERT INTO shop.wide VALUES (REPEAT('x', 6e6), REPEAT('x', 6e6))"),
+  ).rejects.toMatchObject({ errno: 4082 });
+  administrator.destroy();
+  expect(await lives()).toEqual(before);
 });
 
 test('a dump with the defaults of mysqldump is refused at the line that would harm', async () => {

@@ -1,6 +1,8 @@
+import { join } from 'node:path';
 import { parseArgs } from 'node:util';
+import { createConnection } from 'mysql2/promise';
 import { messageOf } from '../../base/errors.ts';
-import { connectApp } from '../support/app-connection.ts';
+import { readSecret } from '../../node/config/secret-files.ts';
 import { BinraftCluster } from '../support/binraft-cluster.ts';
 import {
   digests,
@@ -58,13 +60,16 @@ async function measure(cluster: BinraftCluster, table: string, statement: string
 /** One that no binlog event can carry ends its own session, and nobody else notices. */
 async function refuseRow(cluster: BinraftCluster): Promise<void> {
   const { ports, raft } = await cluster.leader();
-  await using session = await connectApp(cluster, ports.readWrite);
+  const password = readSecret(join(cluster.directory, 'administrator.password'));
+  const login = { host: '127.0.0.1', port: ports.readWrite, user: 'administrator', password };
+  const session = (await createConnection(login)).on('error', () => undefined);
   await session.query(`CREATE TABLE ${largeDatabase}.wide (a LONGBLOB, b LONGBLOB)`);
   const half = `REPEAT('x', ${520 * 2 ** 20})`;
   const begunMs = performance.now();
   const told = await session
     .query(`INSERT INTO ${largeDatabase}.wide VALUES (${half}, ${half})`)
     .then(() => 'acked', messageOf);
+  session.destroy();
   print(`a row of 1040 MiB, after ${Math.round(performance.now() - begunMs)} ms: ${told}`);
   if (!told.includes('memory limit')) violations.push('that row was not refused with the limit');
   if ((await cluster.settled()).some((status) => status.raft.term !== raft.term))

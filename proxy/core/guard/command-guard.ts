@@ -148,10 +148,10 @@ export class CommandGuard {
 
   /**
    * What the session runs for a command that has just passed; null to send the command as it is.
-   * Only the primary's node does this, or a forwarded command would be rewritten twice.
+   * Only the server's own node does this, or a forwarded command would be rewritten twice.
    */
   scriptFor(run: Run, inTransaction: boolean): Script | null {
-    if (!run.isLast || this.#options.isOnPrimary?.() !== true) return null;
+    if (!run.isLast || this.#options.isLocal?.() !== true) return null;
     return this.#plans.scriptFor(run, this.textOf(run), inTransaction);
   }
 
