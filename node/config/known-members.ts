@@ -49,8 +49,8 @@ export function checkMembers(
       'node.yaml names other members than the log of this cluster:',
       `  node.yaml: ${named.toSorted().join(', ')}`,
       `  the log:   ${members.toSorted().join(', ')}`,
-      '  The log decides. Put its members back into node.yaml, with their addresses, and start again; a node that was removed may stay in',
-      '  the list. Members change by `binraft remove` and `binraft add`, never by this file.',
+      '  List the members of the log in node.yaml, with their addresses, and start again. A removed node may stay in the list.',
+      '  To change the membership, use `binraft add` and `binraft remove`; editing this file does not change it.',
     ].join('\n'),
   );
 }
