@@ -3,8 +3,9 @@ import { LedgerState } from '../mysql-bridge/ledger/ledger-state.ts';
 import { type ReadableLog, readLog } from '../mysql-bridge/ledger/log-reader.ts';
 import type { Entry } from '../raft/core/entry.ts';
 import { type LogIndex, logIndex } from '../raft/core/types.ts';
-import { type Archive, readPiece } from './archive.ts';
+import type { Archive } from './archive.ts';
 import { BackupError } from './errors.ts';
+import { readPieceContent } from './piece-content.ts';
 import { decodeBefore, noMarks, type PieceRecord, pieceName } from './piece-record.ts';
 
 /** The ledger, the dump, and the look ahead of each read another piece. */
@@ -61,7 +62,10 @@ export class ArchiveLog implements ReadableLog {
   #entriesOf(piece: PieceRecord): Promise<readonly Entry[]> {
     const known = this.#kept.get(piece.first);
     if (known !== undefined) return known;
-    const entries = readPiece(this.#archive, piece);
+    const entries = readPieceContent(this.#archive.store, piece).then((content) => {
+      if (content.damage !== null) throw new BackupError('BACKUP_DAMAGED', content.damage);
+      return content.entries;
+    });
     this.#kept.set(piece.first, entries);
     const [oldest] = this.#kept.keys();
     if (this.#kept.size > piecesKept && oldest !== undefined) this.#kept.delete(oldest);

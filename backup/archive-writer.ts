@@ -2,20 +2,24 @@ import { randomUUID } from 'node:crypto';
 import { assert } from '../base/assert.ts';
 import { concatBytes } from '../base/bytes.ts';
 import { crc32 } from '../base/crc32.ts';
+import { GtidSet } from '../mysql-bridge/binlog/gtid-set.ts';
 import { emptyRecord, LedgerState } from '../mysql-bridge/ledger/ledger-state.ts';
 import type { SnapshotNote } from '../mysql-bridge/snapshot/snapshot-note.ts';
 import { recordOf } from '../mysql-bridge/snapshot/snapshot-note.ts';
 import type { Entry } from '../raft/core/entry.ts';
 import { logIndex } from '../raft/core/types.ts';
 import type { Archive } from './archive.ts';
-import { findArchive, identityName, readPieceBytes } from './archive.ts';
+import { findArchive, identityCopyName, identityName } from './archive.ts';
 import { ledgerAt } from './archive-log.ts';
+import { planArchive } from './archive-plan.ts';
 import { snapshotName } from './archived-snapshot.ts';
 import { BackupError } from './errors.ts';
 import { encodeFrames } from './log-frames.ts';
+import { compress, readPieceContent } from './piece-content.ts';
 import type { ArchiveIdentity, PieceRecord } from './piece-record.ts';
 import {
   decodeArchiveIdentity,
+  emptyIdentity,
   encodeArchiveIdentity,
   encodeBefore,
   encodePieceRecord,
@@ -24,6 +28,7 @@ import {
   pieceName,
 } from './piece-record.ts';
 import { commitTimeOf } from './read-entry.ts';
+import { manifestOf } from './rebuild-index.ts';
 import type { ObjectStore } from './store/object-store.ts';
 import { severalAtOnce } from './store/object-store.ts';
 
@@ -34,13 +39,17 @@ const partsMax = 600;
 export interface ArchiveWriterOptions {
   readonly store: ObjectStore;
   readonly clusterId: string;
+  /** The cluster's GTID set. It identifies an archive that has lost its cluster id. */
+  readonly executed?: string;
+  /** The id under which this process writes; by default a new one. */
+  readonly writer?: string;
   /** See `defaultPieceBytes`. */
   readonly pieceBytes?: number;
 }
 
 /** What is known of the open piece, besides what its ledger tells. */
 interface OpenPiece extends Pick<PieceRecord, 'before' | 'first' | 'previousLast'> {
-  /** As they lie in the store. */
+  /** The parts in the store, before compression. */
   readonly parts: { readonly offset: number; readonly bytes: Uint8Array }[];
   bytes: number;
   crc32: number;
@@ -54,6 +63,8 @@ interface OpenPiece extends Pick<PieceRecord, 'before' | 'first' | 'previousLast
  * open it anew.
  */
 export class ArchiveWriter {
+  /** The damage that was found when the archive was opened, and is being repaired. */
+  readonly repairs: string[] = [];
   readonly #store: ObjectStore;
   readonly #pieceBytes: number;
   #identity: ArchiveIdentity;
@@ -72,39 +83,36 @@ export class ArchiveWriter {
   static async open(options: ArchiveWriterOptions): Promise<ArchiveWriter> {
     const { store, clusterId } = options;
     const found = await findArchive(store);
-    if (found !== null && found.identity.clusterId !== clusterId) {
-      const message = `${store.place} has the backup of cluster ${found.identity.clusterId}, this one is ${clusterId}: give another place`;
+    if (found !== null && !isOfCluster(found, options)) {
+      const message = `${store.place} has the backup of cluster ${found.identity.clusterId || 'unknown'}, this one is ${clusterId}: give another place`;
       throw new BackupError('BACKUP_FOREIGN', message);
     }
-    const [fault] = found?.faults ?? [];
-    if (fault !== undefined)
-      throw new BackupError('BACKUP_DAMAGED', `${store.place}: ${fault.what}`);
+    const lostEnd = found?.faults.find(({ to }) => to === null);
+    if (lostEnd !== undefined)
+      throw new BackupError('BACKUP_DAMAGED', `${store.place}: ${lostEnd.what}`);
     const writer = new ArchiveWriter(options, found?.identity);
-    await store.put(identityName, encodeArchiveIdentity(writer.#identity));
+    await writer.#putIdentity(writer.#identity);
     if (found !== null) await writer.#resume(found);
     return writer;
   }
 
-  private constructor(
-    { store, clusterId, pieceBytes }: ArchiveWriterOptions,
-    found?: ArchiveIdentity,
-  ) {
+  private constructor(options: ArchiveWriterOptions, found?: ArchiveIdentity) {
+    const { store, clusterId, pieceBytes = defaultPieceBytes, writer = randomUUID() } = options;
     this.#store = store;
-    this.#pieceBytes = pieceBytes ?? defaultPieceBytes;
-    const empty = {
-      oldestPiece: 1,
-      newestPiece: 0,
-      snapshots: [],
-      suspicions: {},
-      serverSettings: [],
-      provenAt: null,
-    };
-    this.#identity = { version: 1, clusterId, ...empty, ...found, writer: randomUUID() };
+    this.#pieceBytes = pieceBytes;
+    this.#identity = { ...(found ?? emptyIdentity(clusterId)), clusterId, writer };
   }
 
-  /** As far as it is saved. */
+  /** The archive as far as it is saved. */
   get archive(): Archive {
-    return { store: this.#store, identity: this.#identity, pieces: this.#pieces, faults: [] };
+    const listed = this.#pieces.map((record) => ({ first: record.first, record }));
+    const plan = planArchive(listed, this.#identity);
+    return { store: this.#store, identity: this.#identity, rebuilt: [], ...plan };
+  }
+
+  /** Whether all entries that were added are in the store. */
+  get isSaved(): boolean {
+    return (this.#pieces.at(-1)?.last ?? 0) === this.#ledger.index;
   }
 
   /** All that the archive knows of the log so far. */
@@ -138,7 +146,7 @@ export class ArchiveWriter {
     await this.#checkOwner();
     const bytes = encodeFrames(this.#waiting);
     if (bytes.length > 0) {
-      await this.#store.put(partName(piece.first, piece.bytes), bytes);
+      await this.#putPart(partName(piece.first, piece.bytes), bytes);
       piece.parts.push({ offset: piece.bytes, bytes });
       piece.bytes += bytes.length;
       piece.crc32 = crc32(bytes, piece.crc32);
@@ -154,7 +162,7 @@ export class ArchiveWriter {
       committed: committed.toString(),
       completeUntil: this.#completeUntil,
     };
-    await this.#store.put(`${pieceName(piece.first)}.json`, encodePieceRecord(record));
+    await this.#putManifest(record);
     this.#pieces = [...this.#pieces.filter(({ first }) => first !== piece.first), record];
     if (this.#identity.newestPiece !== piece.first)
       await this.note(() => ({ newestPiece: piece.first }));
@@ -177,7 +185,7 @@ export class ArchiveWriter {
     const noted = this.#noted.then(async () => {
       const identity = { ...this.#identity, ...change(this.#identity) };
       await this.#checkOwner();
-      await this.#store.put(identityName, encodeArchiveIdentity(identity));
+      await this.#putIdentity(identity);
       this.#identity = identity;
       this.#pieces = this.#pieces.filter(({ first }) => first >= identity.oldestPiece);
     });
@@ -197,18 +205,28 @@ export class ArchiveWriter {
     );
   }
 
-  /** Without what stands behind its manifest's end: that will come again. */
+  /** Whatever follows the newest manifest's end, or a damaged part, is copied again. */
   async #resume(found: Archive): Promise<void> {
-    const newest = found.pieces.at(-1);
+    this.repairs.push(...found.rebuilt.map((name) => `${name} was damaged or missing`));
+    for (const piece of found.pieces)
+      if (found.rebuilt.includes(`${pieceName(piece.first)}.json`)) await this.#putManifest(piece);
+    let newest = found.pieces.at(-1);
     if (newest === undefined) return await this.note(() => ({ oldestPiece: 1 }));
-    this.#pieces = found.pieces;
-    this.#ledger = await ledgerAt(found, logIndex(newest.last));
+    const content = await readPieceContent(this.#store, newest);
+    if (content.damage !== null) {
+      this.repairs.push(content.damage);
+      newest = await manifestOf(found, newest, content);
+      await this.#putManifest(newest);
+    }
+    this.#pieces = found.pieces.with(-1, newest);
+    this.#ledger = await ledgerAt(this.archive, logIndex(newest.last));
     this.#completeUntil = newest.completeUntil;
-    const bytes = await readPieceBytes(this.#store, newest);
+    const { bytes } = content;
     this.#piece = { ...newest, parts: bytes.length === 0 ? [] : [{ offset: 0, bytes }] };
+    const { first } = newest;
     const isPart = (name: string): boolean =>
-      new RegExp(`^${pieceName(newest.first)}\\.\\d+\\.log$`).test(name);
-    await this.#join(newest.first, bytes, (await this.#store.list()).filter(isPart));
+      new RegExp(`^${pieceName(first)}\\.\\d+\\.log$`).test(name);
+    await this.#join(first, bytes, (await this.#store.list()).filter(isPart));
   }
 
   #beginPiece(): OpenPiece {
@@ -233,16 +251,48 @@ export class ArchiveWriter {
 
   /** The first part becomes the whole piece. A reader then asks for no other. */
   async #join(first: number, bytes: Uint8Array, later: readonly string[]): Promise<void> {
-    await this.#store.put(partName(first, 0), bytes);
+    if (bytes.length > 0) await this.#putPart(partName(first, 0), bytes);
     await severalAtOnce(later, (name) => this.#store.remove(name));
   }
 
-  /** A store has no locks. Rejects with BACKUP_FOREIGN. */
+  async #putPart(name: string, bytes: Uint8Array): Promise<void> {
+    await this.#store.put(name, this.#identity.version === 1 ? bytes : await compress(bytes));
+  }
+
+  async #putManifest(record: PieceRecord): Promise<void> {
+    await this.#store.put(`${pieceName(record.first)}.json`, encodePieceRecord(record));
+  }
+
+  async #putIdentity(identity: ArchiveIdentity): Promise<void> {
+    for (const name of [identityName, identityCopyName])
+      await this.#store.put(name, encodeArchiveIdentity(identity));
+  }
+
+  /**
+   * A store has no locks, so the writer's id fences off older writers. Rejects with BACKUP_FOREIGN.
+   */
   async #checkOwner(): Promise<void> {
-    const found = decodeArchiveIdentity(await this.#store.get(identityName));
-    if (found?.writer === this.#identity.writer) return;
+    const found = await writerOf(this.#store);
+    if (found === this.#identity.writer) return;
     const what =
       found === null ? 'is gone or damaged' : 'is written by another `binraft backup` now';
     throw new BackupError('BACKUP_FOREIGN', `${this.#store.place} ${what}`);
   }
+}
+
+/** The id of the process that opened the archive last; null if there is no archive. */
+export async function writerOf(store: ObjectStore): Promise<string | null> {
+  const identity =
+    decodeArchiveIdentity(await store.get(identityName)) ??
+    decodeArchiveIdentity(await store.get(identityCopyName));
+  return identity?.writer ?? null;
+}
+
+function isOfCluster(
+  { identity, pieces }: Archive,
+  { clusterId, executed = '' }: ArchiveWriterOptions,
+): boolean {
+  if (identity.clusterId !== '') return identity.clusterId === clusterId;
+  const archived = GtidSet.parse(pieces.at(-1)?.committed ?? '');
+  return archived.isEmpty || archived.subtract(GtidSet.parse(executed)).count < archived.count;
 }

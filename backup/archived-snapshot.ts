@@ -1,12 +1,14 @@
 import { promisify } from 'node:util';
-import { constants, zstdCompress, zstdDecompress } from 'node:zlib';
+import { zstdDecompress } from 'node:zlib';
 import { BytesError, concatBytes, fromUtf8, utf8 } from '../base/bytes.ts';
 import { crc32 } from '../base/crc32.ts';
 import type { SnapshotLabel } from '../mysql-bridge/snapshot/core/snapshot-status.ts';
 import { labelOf } from '../mysql-bridge/snapshot/core/snapshot-status.ts';
 import type { SnapshotCopy } from '../mysql-bridge/snapshot/snapshot-files.ts';
+import type { SnapshotNote } from '../mysql-bridge/snapshot/snapshot-note.ts';
 import { bytesOf, decodeNote, encodeNote } from '../mysql-bridge/snapshot/snapshot-note.ts';
 import { SnapshotDamagedError } from '../raft/errors.ts';
+import { compress } from './piece-content.ts';
 import type { ArchivedSnapshot } from './piece-record.ts';
 import { pieceName } from './piece-record.ts';
 import type { ObjectStore } from './store/object-store.ts';
@@ -14,7 +16,8 @@ import type { ObjectStore } from './store/object-store.ts';
 // A snapshot in an archive: its note, and its files one behind the other, in compressed blocks.
 
 const blockBytes = 16 * 1024 * 1024;
-const compression = { chunkSize: 1024 * 1024, params: { [constants.ZSTD_c_compressionLevel]: 1 } };
+/** So many blocks are compressed and written, or read, at the same time. */
+const blocksAtOnce = 4;
 
 export function snapshotName({ index, takenAt }: SnapshotLabel): string {
   return `snapshot.${pieceName(index)}.${Date.parse(takenAt)}`;
@@ -31,39 +34,62 @@ export async function archiveSnapshot(
   const names = new Set(await store.list());
   let block = 0;
   while (names.has(`${name}.${block}.zst`)) block += 1;
-  const queue = { pieces: [] as Uint8Array[], bytes: 0, written: Promise.resolve() };
-  // One block is written while the next one comes.
-  const flush = async (): Promise<void> => {
-    const all = concatBytes(queue.pieces);
-    const [bytes, rest, object] = [
-      all.subarray(0, blockBytes),
-      all.subarray(blockBytes),
-      `${name}.${block}.zst`,
-    ];
-    await queue.written;
-    const written = promisify(zstdCompress)(bytes, compression).then((packed) =>
-      store.put(object, packed),
-    );
-    written.catch(() => undefined);
-    Object.assign(queue, { pieces: [rest], bytes: rest.length, written });
-    onProgress(block * blockBytes + bytes.length);
-    block += 1;
-  };
+  const writes: Promise<void>[] = [];
   try {
-    for await (const piece of checkedBytes(copy, block * blockBytes)) {
-      queue.pieces.push(piece);
-      queue.bytes += piece.length;
-      while (queue.bytes > blockBytes) await flush();
+    for await (const bytes of blocksOf(checkedBytes(copy, block * blockBytes))) {
+      const object = `${name}.${block}.zst`;
+      const written = compress(bytes).then((packed) => store.put(object, packed));
+      written.catch(() => undefined);
+      onProgress(block * blockBytes + bytes.length);
+      block += 1;
+      if (writes.push(written) === blocksAtOnce) await writes.shift();
     }
-    if (queue.bytes > 0) await flush();
+    await Promise.all(writes);
   } finally {
-    await queue.written;
+    await Promise.allSettled(writes);
   }
-  await store.put(`${name}.json`, utf8(encodeNote(note)));
-  const archived = { ...labelOf(note), reachesAtMost: note.reachesAtMost, bytes: bytesOf(note) };
+  // A backup holds no password. A restore gives root a new one.
+  await store.put(`${name}.json`, utf8(encodeNote({ ...note, rootPassword: '' })));
+  const archived = archivedOf(note);
   // A file that two attempts have brought was checked by neither.
   if (names.has(`${name}.0.zst`)) await readWhole(await openArchivedSnapshot(store, archived));
   return archived;
+}
+
+/** The snapshots that have an intact note among these objects, oldest first. */
+export async function findArchivedSnapshots(
+  store: ObjectStore,
+  names: readonly string[],
+): Promise<readonly ArchivedSnapshot[]> {
+  const found: ArchivedSnapshot[] = [];
+  for (const name of names.filter((one) => /^snapshot\.\d+\.\d+\.json$/.test(one)).toSorted()) {
+    const bytes = (await store.get(name)) ?? new Uint8Array(0);
+    try {
+      found.push(archivedOf(decodeNote(fromUtf8(bytes))));
+    } catch {
+      // Without its note a snapshot cannot be restored.
+    }
+  }
+  return found;
+}
+
+function archivedOf(note: SnapshotNote): ArchivedSnapshot {
+  return { ...labelOf(note), reachesAtMost: note.reachesAtMost, bytes: bytesOf(note) };
+}
+
+async function* blocksOf(pieces: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+  let waiting: Uint8Array[] = [];
+  let bytes = 0;
+  for await (const piece of pieces) {
+    waiting.push(piece);
+    bytes += piece.length;
+    if (bytes < blockBytes) continue;
+    let all = concatBytes(waiting);
+    for (; all.length >= blockBytes; all = all.subarray(blockBytes))
+      yield all.subarray(0, blockBytes);
+    [waiting, bytes] = [[all], all.length];
+  }
+  if (bytes > 0) yield concatBytes(waiting);
 }
 
 /** Rejects, and so does each read, with RAFT_SNAPSHOT_DAMAGED. */
@@ -89,7 +115,7 @@ export async function openArchivedSnapshot(
   const blockAt = (block: number): Promise<Uint8Array> => {
     const length = Math.min(blockBytes, total - block * blockBytes);
     const loading = blocks.get(block) ?? load(`${block}.zst`, (packed) => unpack(packed, length));
-    blocks.set(block, loading).delete(block - 2);
+    blocks.set(block, loading).delete(block - blocksAtOnce - 1);
     return loading;
   };
   let end = 0;
@@ -104,7 +130,9 @@ export async function openArchivedSnapshot(
       for (let at = place.start + from; at < place.end; ) {
         const block = Math.floor(at / blockBytes);
         const bytes = await blockAt(block);
-        if ((block + 1) * blockBytes < total) blockAt(block + 1).catch(() => undefined);
+        const lastAhead = Math.min(block + blocksAtOnce, Math.ceil(total / blockBytes)) - 1;
+        for (let next = block + 1; next <= lastAhead; next += 1)
+          blockAt(next).catch(() => undefined);
         const piece = bytes.subarray(at - block * blockBytes, place.end - block * blockBytes);
         at += piece.length;
         yield piece;
@@ -123,7 +151,7 @@ export async function readWhole(
 
 async function unpack(packed: Uint8Array, length: number): Promise<Uint8Array> {
   const bytes = await promisify(zstdDecompress)(packed, {
-    chunkSize: blockBytes,
+    chunkSize: Math.max(length + 1, 1024),
     maxOutputLength: blockBytes,
   });
   if (bytes.length !== length) throw new BytesError(`it has ${bytes.length} of ${length} bytes`);

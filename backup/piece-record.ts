@@ -23,19 +23,24 @@ const settingsSchema = z.object({
   options: z.record(z.string(), z.string()).readonly(),
 });
 const identitySchema = z.object({
-  version: z.literal(1),
+  /**
+   * 1: begun by release 0.1.0, and continued so that it can still read it. 2: the log is
+   * compressed.
+   */
+  version: z.literal([1, 2]),
+  /** Empty if `archive.json` was lost without a copy. */
   clusterId: z.string(),
   /** First log index of the newest piece: without that one, the end is missing. */
   newestPiece: count,
-  /** That of the oldest. Older ones do not count, and are being removed. */
+  /** First log index of the oldest piece. Older ones do not count, and are being removed. */
   oldestPiece: count.default(1),
-  /** Those that are whole, oldest first. */
+  /** The snapshots that were copied completely, oldest first. */
   snapshots: z.array(snapshotSchema).readonly().default([]),
   suspicions: z.record(z.string(), z.string()).default({}),
   /** Oldest first. Empty in a backup that release 0.1.0 wrote. */
   serverSettings: z.array(settingsSchema).readonly().default([]),
   provenAt: time.default(null),
-  /** Drawn by the backup that was started last: any other one must stop. */
+  /** A random id of the backup process that opened the archive last. Any other must stop. */
   writer: z.string().default(''),
 });
 
@@ -51,7 +56,7 @@ const pieceSchema = z.object({
   last: count,
   /** Where the piece before ends, if no node had the entries in between any more. */
   previousLast: count.optional(),
-  /** Of the piece; what stands behind them does not count. */
+  /** The length of the piece before compression. Bytes after these do not count. */
   bytes: count,
   crc32: count,
   logHash: z.string(),
@@ -75,6 +80,10 @@ export const noMarks: MarkLimits = {
   markBytes: Number.MAX_SAFE_INTEGER,
   marksMax: 4,
 };
+
+export function emptyIdentity(clusterId: string): ArchiveIdentity {
+  return identitySchema.parse({ version: 2, clusterId, newestPiece: 0 });
+}
 
 /** Indexes have the same length, so that names are in the order of the log. */
 export function pieceName(first: number): string {

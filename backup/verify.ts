@@ -1,14 +1,16 @@
 import { codeOf, messageOf } from '../base/errors.ts';
 import { GtidSet } from '../mysql-bridge/binlog/gtid-set.ts';
 import { LedgerState } from '../mysql-bridge/ledger/ledger-state.ts';
+import type { Entry } from '../raft/core/entry.ts';
 import { SnapshotDamagedError } from '../raft/errors.ts';
-import { type Archive, readPiece } from './archive.ts';
+import type { Archive } from './archive.ts';
 import type { RestorableSpan } from './archive-plan.ts';
 import { type ArchiveFault, endOf, spanOf, stretchesOf } from './archive-plan.ts';
 import { openArchivedSnapshot, readWhole } from './archived-snapshot.ts';
-import { BackupError } from './errors.ts';
+import { type PieceContent, readPieceContent } from './piece-content.ts';
 import type { ArchivedSnapshot } from './piece-record.ts';
 import { decodeBefore, noMarks, type PieceRecord, pieceName } from './piece-record.ts';
+import { manifestOf } from './rebuild-index.ts';
 
 /** What an archive is worth. */
 export interface ArchiveReport {
@@ -19,7 +21,7 @@ export interface ArchiveReport {
   readonly restorableTo: number;
   /** Oldest first. */
   readonly spans: readonly RestorableSpan[];
-  /** In words. */
+  /** One message for each, which names the object. */
   readonly damagedSnapshots: readonly string[];
   readonly faults: readonly ArchiveFault[];
 }
@@ -29,32 +31,18 @@ export async function verifyArchive(
   archive: Archive,
   onProgress: (share: number) => void,
 ): Promise<ArchiveReport> {
-  const faults = [...archive.faults];
   const bytes = [...archive.pieces, ...archive.identity.snapshots].reduce(
     (sum, one) => sum + one.bytes,
     0,
   );
-  let ledger: LedgerState | null = null;
-  let before: PieceRecord | null = null;
   let readBytes = 0;
-  for (const piece of archive.pieces) {
-    const isNext: boolean = ledger !== null && ledger.index === piece.first - 1;
-    const known: LedgerState | null = isNext ? ledger : ledgerBefore(piece);
-    const what = await faultOf(archive, piece, known);
-    ledger = what === null ? known : null;
-    const { first: from, last: to } = piece;
-    if (what !== null) faults.push({ from, to, after: endOf(before), until: endOf(piece), what });
-    before = piece;
-    readBytes += piece.bytes;
-    onProgress(readBytes / bytes);
-  }
-  faults.sort((left, right) => left.from - right.from);
-  const { sound: snapshots, damaged } = await verifySnapshots(archive, (more) => {
+  const onBytes = (more: number): void => {
     readBytes += more;
     onProgress(readBytes / bytes);
-  });
-  const whole = archive.pieces.filter(({ first }) => !faults.some(({ from }) => from === first));
-  const spans = stretchesOf(whole).flatMap(
+  };
+  const { pieces, faults } = await intactLog(archive, onBytes);
+  const { sound: snapshots, damaged } = await verifySnapshots(archive, onBytes);
+  const spans = stretchesOf(pieces).flatMap(
     (stretch) => spanOf(stretch, { ...archive.identity, snapshots }) ?? [],
   );
   const newest = spans.at(-1)?.end ?? null;
@@ -67,6 +55,52 @@ export async function verifyArchive(
     damagedSnapshots: damaged,
     faults,
   };
+}
+
+/** Reads the whole log. In the result, each damaged piece ends before its damaged object. */
+export async function intactLog(
+  archive: Archive,
+  onBytes: (bytes: number) => void,
+): Promise<Archive> {
+  const { store } = archive;
+  const faults = [...archive.faults];
+  const pieces: PieceRecord[] = [];
+  let ledger: LedgerState | null = null;
+  for (const piece of archive.pieces) {
+    const isNext: boolean = ledger !== null && ledger.index === piece.first - 1;
+    const known: LedgerState | null = isNext ? ledger : ledgerBefore(piece);
+    const content = await readPieceContent(store, piece);
+    const what: string | null = content.damage ?? mismatchOf(piece, content.entries, known);
+    ledger = what === null ? known : null;
+    onBytes(piece.bytes);
+    if (what === null) {
+      pieces.push(piece);
+      continue;
+    }
+    const part = await intactPart({ store, pieces }, piece, content);
+    if (part !== null) pieces.push(part);
+    faults.push({
+      from: (part?.last ?? piece.first - 1) + 1,
+      to: piece === archive.pieces.at(-1) ? null : piece.last,
+      after: endOf(pieces.at(-1) ?? null),
+      until: endOf(piece),
+      what,
+    });
+  }
+  return { ...archive, pieces, faults: faults.toSorted((left, right) => left.from - right.from) };
+}
+
+/** The manifest of what precedes the damaged object in a piece; null if nothing does. */
+async function intactPart(
+  earlier: Pick<Archive, 'pieces' | 'store'>,
+  piece: PieceRecord,
+  content: PieceContent,
+): Promise<PieceRecord | null> {
+  if (content.damage === null || content.entries.length === 0) return null;
+  return await manifestOf(earlier, piece, content).catch((thrown: unknown) => {
+    if (codeOf(thrown) === 'BACKUP_DAMAGED') return null;
+    throw thrown;
+  });
 }
 
 async function verifySnapshots(
@@ -92,25 +126,21 @@ function ledgerBefore(piece: PieceRecord): LedgerState | null {
   return record?.settled.index === piece.first - 1 ? new LedgerState(record, noMarks) : null;
 }
 
-/** In words, what is wrong with a piece; null when it is right. `ledger` takes its entries. */
-async function faultOf(
-  archive: Archive,
+/** Why the entries are not what the manifest says; null if they are. `ledger` takes them. */
+function mismatchOf(
   piece: PieceRecord,
+  entries: readonly Entry[],
   ledger: LedgerState | null,
-): Promise<string | null> {
+): string | null {
+  if (ledger === null) return null;
   try {
-    const entries = await readPiece(archive, piece);
-    if (ledger === null) return null;
     for (const entry of entries) ledger.take(entry);
-    const isSame =
-      ledger.logHash === piece.logHash && ledger.committed.toString() === piece.committed;
-    return isSame ? null : `${pieceName(piece.first)}.log does not continue what is before it`;
   } catch (thrown) {
-    if (codeOf(thrown) === 'BACKUP_INTERRUPTED') throw thrown;
-    return thrown instanceof BackupError
-      ? thrown.message
-      : `${pieceName(piece.first)}.log: ${messageOf(thrown)}`;
+    return `${pieceName(piece.first)}.log: ${messageOf(thrown)}`;
   }
+  const isSame =
+    ledger.logHash === piece.logHash && ledger.committed.toString() === piece.committed;
+  return isSame ? null : `${pieceName(piece.first)}.log does not continue what is before it`;
 }
 
 function countOf(piece: PieceRecord | null): bigint {

@@ -1,20 +1,25 @@
 import { resolve } from 'node:path';
-import { type Command, InvalidArgumentError, Option } from 'commander';
-import type { WantedMoment } from '../backup/find-moment.ts';
+import { type Command, Option } from 'commander';
 import type { Clock } from '../base/clock.ts';
-import { environment } from '../node/config/config.ts';
 import type { CareOptions } from '../tools/backup/archive-care.ts';
-import type { LogCopyShell } from '../tools/backup/copy-log.ts';
 import type { StoreArguments } from '../tools/backup/open-store.ts';
 import { openStore } from '../tools/backup/open-store.ts';
 import { runBackup } from '../tools/backup/run-backup.ts';
+import { runList } from '../tools/backup/run-list.ts';
+import { type LogSearch, runLog } from '../tools/backup/run-log.ts';
 import { runVerify } from '../tools/backup/run-verify.ts';
-import { locateMySql, terminalLogger } from '../tools/install/locate-mysql.ts';
-import type { RestoreShell } from '../tools/restore/restoration.ts';
-import type { MySqlOptions } from '../tools/restore/restore-options.ts';
 import type { Terminal } from '../tools/text/terminal.ts';
 import { type AskingArguments, askedAddress, asking } from './asking.ts';
-import { portNumber, wholeNumber } from './numbers.ts';
+import type { ServerArguments } from './backup-arguments.ts';
+import {
+  restoreShell,
+  schemaOrTable,
+  timeParser,
+  withServer,
+  withTarget,
+} from './backup-arguments.ts';
+import { examplesText } from './help.ts';
+import { wholeNumber } from './numbers.ts';
 import { untilStopped } from './until-stopped.ts';
 
 export interface BackupCommandShell {
@@ -24,73 +29,31 @@ export interface BackupCommandShell {
   end(status: number): void;
 }
 
-const keyOption = ['--key-file <file>', 'its first line encrypts the backup'] as const;
-const targetText = 'a folder, or s3://BUCKET/PREFIX';
-
-export interface ServerArguments {
-  readonly port: number;
-  readonly mysqld?: string;
-}
-
-/** For a command that runs a server of its own. */
-export function withServer(command: Command, port = 7120): Command {
-  return command
-    .option(
-      '--port <number>',
-      'where a restored server answers, on this host alone',
-      portNumber,
-      port,
-    )
-    .option('--mysqld <path>', 'server to run (default: as of up)');
-}
-
-export interface MySqlOptionArguments {
-  readonly mysqlOption?: MySqlOptions;
-}
-
-/** For a command that applies a log: `--mysql-option NAME=VALUE`, any number of times. */
-export function withMySqlOptions(command: Command): Command {
-  return command.option(
-    '--mysql-option <name=value>',
-    'set a server option that the cluster had, such as div_precision_increment=8 (repeatable)',
-    (text: string, before: MySqlOptions | undefined): MySqlOptions => {
-      const [, name, value] = /^([\w.-]+)=(.*)$/.exec(text) ?? [];
-      if (name === undefined || value === undefined)
-        throw new InvalidArgumentError('NAME=VALUE is needed');
-      return { ...before, [name.toLowerCase().replaceAll('-', '_')]: value };
-    },
-  );
-}
-
-export function restoreShell(
-  { terminal, clock }: LogCopyShell,
-  { mysqld }: ServerArguments,
-): RestoreShell {
-  const program = mysqld ?? environment.mysqld ?? '';
-  return {
-    terminal,
-    clock,
-    findMySql: () => locateMySql(program, { logger: terminalLogger(terminal), terminal }),
-  };
-}
-
 interface BackupArguments extends AskingArguments, ServerArguments, StoreArguments {
   readonly follow: boolean;
   readonly keepDays?: number;
   readonly proveIn?: string;
 }
 
-/** `binraft backup TARGET`, and `binraft backup verify TARGET`. */
+/** `binraft backup TARGET`, and its commands that read a backup. */
 export function addBackup(program: Command, shell: BackupCommandShell): void {
   const backup = program
     .command('backup')
-    .description('copy a snapshot and the log, or what is new since the last time')
-    .argument('<target>', targetText);
-  withServer(asking(backup), 7130)
-    .option('--follow', 'go on with what commits later, a second or two behind', false)
-    .option(...keyOption)
-    .option('--keep-days <number>', 'remove what no moment of so many days needs', wholeNumber)
-    .option('--prove-in <folder>', 'restore it there once a day, and compare')
+    .description('copy a snapshot and the log to a backup, or add what is new');
+  withServer(asking(withTarget(backup)), 7130)
+    .option('--follow', 'keep copying new commits, a second or two behind', false)
+    .option('--keep-days <number>', 'keep only enough to restore the last N days', wholeNumber)
+    .option(
+      '--prove-in <folder>',
+      'restore into this directory once a day, and compare with the cluster',
+    )
+    .addHelpText(
+      'after',
+      examplesText([
+        ['backup /backup/shop', 'Copy everything that has committed so far, and exit'],
+        ['backup s3://backups/shop --follow --keep-days 14', 'Keep a backup in S3 up to date'],
+      ]),
+    )
     .action(async (target: string, options: BackupArguments) => {
       const { follow: isFollowed, keepDays, proveIn, port } = options;
       const prove: CareOptions['prove'] =
@@ -112,87 +75,74 @@ export function addBackup(program: Command, shell: BackupCommandShell): void {
       };
       await untilStopped(shell.clock, (signal) => runBackup(order, shell, signal));
     });
-  backup
-    .command('verify')
-    .description('read a backup whole, and say which moments it can restore: 0 whole, 1 damaged')
-    .argument('<target>', targetText)
-    .option(...keyOption)
+  addVerify(backup, shell);
+  addList(backup, shell);
+  addLog(backup, shell);
+}
+
+function addVerify(backup: Command, shell: BackupCommandShell): void {
+  withTarget(backup.command('verify'))
+    .description('read a whole backup and say what it can restore; exit with 1 if it is damaged')
+    .addHelpText('after', examplesText([['backup verify /backup/shop', 'Check every object']]))
     .action(async (target: string, _options: unknown, command: Command) =>
       shell.end(await runVerify(await openStore(target, command.optsWithGlobals()), shell)),
     );
 }
 
-interface RestoreArguments
-  extends MySqlOptionArguments,
-    AskingArguments,
-    ServerArguments,
-    StoreArguments {
-  readonly into: string;
-  readonly toTime?: number;
-  readonly toGtid?: string;
-  readonly beforeGtid?: string;
-  readonly before?: string;
-  readonly exit: boolean;
-  readonly cluster: boolean;
-}
-
-/** `binraft restore TARGET --into FOLDER`. */
-export function addRestore(
-  program: Command,
-  { terminal, clock }: Omit<BackupCommandShell, 'end'>,
-): void {
-  const moments = ['toTime', 'toGtid', 'beforeGtid', 'before'];
-  const moment = (flags: string, description: string): Option => {
-    const option = new Option(flags, description);
-    return option.conflicts(moments.filter((name) => name !== option.attributeName()));
-  };
-  asking(
-    withMySqlOptions(withServer(program.command('restore')))
-      .description('run a MySQL server with what the cluster held at a moment (default: the last)')
-      .argument('<target>', targetText),
-  )
-    .requiredOption('--into <folder>', 'a new folder, for the server that is made')
-    .addOption(
-      moment(
-        '--to-time <time>',
-        'as 2027-01-31T03:00:00Z; without Z it is the time of this host',
-      ).argParser(timeOf),
+function addList(backup: Command, shell: BackupCommandShell): void {
+  withTarget(backup.command('list'))
+    .description('show the restorable time spans and the snapshots, without reading the data')
+    .option('--json', 'print JSON', false)
+    .addHelpText(
+      'after',
+      examplesText([['backup list s3://backups/shop', 'See how far back it goes']]),
     )
-    .addOption(moment('--to-gtid <gtid>', 'with this transaction as the last one'))
-    .addOption(moment('--before-gtid <gtid>', 'with everything before this transaction'))
-    .addOption(moment('--before <statement>', "such as 'DROP TABLE shop.orders'"))
-    .option('--exit', 'end once it is restored, and do not run it', false)
-    .option('--cluster', 'make a new cluster there: for `up`, or that of its node.yaml', false)
-    .option(...keyOption)
-    .action(async (target: string, options: RestoreArguments) => {
-      const { into, port, exit: isEnding, cluster: isCluster } = options;
-      const order = { into: resolve(into), moment: momentOf(options), port, isEnding, isCluster };
-      const store = await openStore(target, options);
-      const { runRestore } = await import('../tools/restore/run-restore.ts');
-      await untilStopped(clock, (signal) =>
-        runRestore(
-          {
-            ...order,
-            store,
-            mysqlOptions: options.mysqlOption ?? {},
-            admin: askedAddress(options),
-          },
-          restoreShell({ terminal, clock }, options),
-          signal,
-        ),
-      );
+    .action(async (target: string, { json }: { readonly json: boolean }, command: Command) =>
+      runList(await openStore(target, command.optsWithGlobals()), { isJson: json }, shell),
+    );
+}
+
+interface LogArguments {
+  readonly since?: number;
+  readonly until?: number;
+  readonly table?: LogSearch['table'];
+  readonly only?: LogSearch['only'];
+  readonly minRows?: number;
+  readonly limit: number;
+  readonly json: boolean;
+}
+
+function addLog(backup: Command, shell: BackupCommandShell): void {
+  const kinds = ['insert', 'update', 'delete', 'statement'];
+  withTarget(backup.command('log'))
+    .description('list the transactions in a backup, to find the one to stop before')
+    .option('--since <time>', 'start at this time', timeParser(shell.clock))
+    .option('--until <time>', 'end at this time', timeParser(shell.clock))
+    .option('--table <schema.table>', 'list only changes of this table or schema', schemaOrTable)
+    .addOption(new Option('--only <kind>', 'list only changes of this kind').choices(kinds))
+    .option('--min-rows <number>', 'list only changes of at least N rows', wholeNumber)
+    .option('--limit <number>', 'show the newest N matches', wholeNumber, 100)
+    .option('--json', 'print JSON', false)
+    .addHelpText(
+      'after',
+      examplesText([
+        [
+          "backup log /backup/shop --table shop.orders --only delete --since '2 hours ago'",
+          'Find a wrong DELETE',
+        ],
+        ['backup log /backup/shop --only statement', 'List schema and account changes'],
+      ]),
+    )
+    .action(async (target: string, options: LogArguments, command: Command) => {
+      const search = {
+        sinceMs: options.since ?? null,
+        untilMs: options.until ?? null,
+        table: options.table ?? null,
+        only: options.only ?? null,
+        rowsMin: options.minRows ?? null,
+        limit: options.limit,
+        isJson: options.json,
+      };
+      await runLog(await openStore(target, command.optsWithGlobals()), search, shell);
     });
-}
-
-function momentOf({ toTime, toGtid, beforeGtid, before }: RestoreArguments): WantedMoment {
-  if (toTime !== undefined) return { kind: 'to-time', ms: toTime };
-  if (toGtid !== undefined) return { kind: 'to-gtid', gtid: toGtid };
-  if (beforeGtid !== undefined) return { kind: 'before-gtid', gtid: beforeGtid };
-  return before === undefined ? { kind: 'end' } : { kind: 'before', statement: before };
-}
-
-function timeOf(text: string): number {
-  const ms = /^\d{4}-\d\d-\d\d/.test(text) ? Date.parse(text) : Number.NaN;
-  if (Number.isNaN(ms)) throw new InvalidArgumentError('a time is 2027-01-31T03:00:00Z');
-  return ms;
 }

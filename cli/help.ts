@@ -97,7 +97,7 @@ export function arrangeHelp(program: Command): void {
     );
 }
 
-function examplesText(list: readonly Example[]): string {
+export function examplesText(list: readonly Example[]): string {
   const lines = list.map(([line, effect]) => `  # ${effect}\n  binraft ${line}`);
   return `\nExamples:\n${lines.join('\n\n')}`;
 }

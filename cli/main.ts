@@ -23,7 +23,7 @@ import { runUp } from '../tools/local/up.ts';
 import { createTerminal, type Terminal } from '../tools/text/terminal.ts';
 import { runStatus, runTransfer } from './admin-commands.ts';
 import { type AskingArguments, askedAddress, asking } from './asking.ts';
-import { addBackup, addRestore } from './backup-commands.ts';
+import { addBackup } from './backup-commands.ts';
 import { type CheckArguments, runCheckNodes } from './check.ts';
 import { checkConfig } from './check-config.ts';
 import { type CheckHistoryArguments, runCheckHistory } from './check-history.ts';
@@ -33,6 +33,7 @@ import { defaultLatencySeconds, type LatencyArguments, runLatency } from './late
 import { addMemberCommands } from './member-commands.ts';
 import { wholeNumber } from './numbers.ts';
 import { runRequireTls } from './require-tls.ts';
+import { addRestore } from './restore-command.ts';
 import { runSessions } from './sessions.ts';
 import { runSnapshot } from './snapshot.ts';
 import { untilStopped } from './until-stopped.ts';

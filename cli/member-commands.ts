@@ -13,13 +13,13 @@ import { runAdd, runRemove, runReplace } from '../tools/members/change-members.t
 import { upgradePlan } from '../tools/members/upgrade-plan.ts';
 import type { AskingArguments } from './asking.ts';
 import { askedAddress, asking } from './asking.ts';
-import type { ServerArguments } from './backup-commands.ts';
+import type { ServerArguments } from './backup-arguments.ts';
 import {
   type MySqlOptionArguments,
   restoreShell,
   withMySqlOptions,
   withServer,
-} from './backup-commands.ts';
+} from './backup-arguments.ts';
 import { portNumber } from './numbers.ts';
 import { untilStopped } from './until-stopped.ts';
 

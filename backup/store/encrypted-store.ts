@@ -3,8 +3,13 @@ import { utf8 } from '../../base/bytes.ts';
 import { BackupError } from '../errors.ts';
 import type { ObjectStore } from './object-store.ts';
 
-/** The only object in the clear: the salt, and an empty object sealed with the key. */
+/**
+ * The key record is the only object in the clear: the salt, and an empty object sealed with the
+ * key.
+ */
 const saltName = 'encryption.v1';
+/** Nothing can be decrypted without the salt, so it is stored twice. */
+const saltCopyName = 'encryption.copy.v1';
 const cipher = 'aes-256-gcm';
 const [saltBytes, nonceBytes, tagBytes] = [32, 12, 16];
 const cost = { cost: 2 ** 16, maxmem: 128 * 1024 * 1024 };
@@ -18,36 +23,63 @@ export async function withEncryption(
   secret: string | null,
 ): Promise<ObjectStore> {
   const { place } = store;
-  const found = await store.get(saltName);
+  const names = [saltName, saltCopyName];
+  const records = await Promise.all(names.map((name) => store.get(name)));
+  const found = records.filter((one) => one !== null);
   if (secret === null) {
-    if (found === null) return store;
+    if (found.length === 0) return store;
     throw new BackupError('BACKUP_KEY', `${place} is encrypted: give --key-file`);
   }
-  if (found === null && (await store.list()).length > 0)
+  if (found.length === 0 && (await store.list()).length > 0)
     throw new BackupError(
       'BACKUP_KEY',
-      `${place} is not encrypted: leave --key-file out, or give a new place`,
+      `${place} is not encrypted (it has no ${saltName}): leave --key-file out, or give a new place`,
     );
-  const salt = found?.subarray(0, saltBytes) ?? randomBytes(saltBytes);
-  const key = scryptSync(secret, salt, 32, cost);
-  if (found !== null && unseal(key, saltName, found.subarray(saltBytes)) === null)
+  const opened = found.length === 0 ? newKey(secret) : keyOf(found, secret);
+  if (opened === null)
     throw new BackupError('BACKUP_KEY', `${place} is encrypted with another key`);
-  let isSalted = found !== null;
+  const { key, record } = opened;
+  let unwritten = names.filter(
+    (_, at) => Buffer.compare(records[at] ?? new Uint8Array(0), record) !== 0,
+  );
+  const [original = null, duplicate = null] = names.map((name) =>
+    found.length > 0 && unwritten.includes(name) ? name : null,
+  );
   return {
     ...store,
-    list: async () => (await store.list()).filter((name) => name !== saltName),
+    lostKeyRecords: { original, duplicate },
+    list: async () => (await store.list()).filter((name) => !names.includes(name)),
     get: async (name) => {
       const sealed = await store.get(name);
       // To its reader, an object that was changed is as damaged as one that was cut short.
       return sealed && (unseal(key, name, sealed) ?? new Uint8Array(0));
     },
     put: async (name, bytes) => {
-      if (!isSalted)
-        await store.put(saltName, Buffer.concat([salt, seal(key, saltName, new Uint8Array(0))]));
-      isSalted = true;
+      for (const each of unwritten) await store.put(each, record);
+      unwritten = [];
       await store.put(name, seal(key, name, bytes));
     },
   };
+}
+
+interface StoreKey {
+  readonly key: Uint8Array;
+  readonly record: Uint8Array;
+}
+
+function newKey(secret: string): StoreKey {
+  const salt = randomBytes(saltBytes);
+  const key = scryptSync(secret, salt, 32, cost);
+  return { key, record: Buffer.concat([salt, seal(key, saltName, new Uint8Array(0))]) };
+}
+
+/** The key from the first record that the secret opens; null if it opens none. */
+function keyOf(records: readonly Uint8Array[], secret: string): StoreKey | null {
+  for (const record of records) {
+    const key = scryptSync(secret, record.subarray(0, saltBytes), 32, cost);
+    if (unseal(key, saltName, record.subarray(saltBytes)) !== null) return { key, record };
+  }
+  return null;
 }
 
 function seal(key: Uint8Array, name: string, bytes: Uint8Array): Uint8Array {

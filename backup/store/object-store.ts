@@ -5,6 +5,8 @@ import { BackupError } from '../errors.ts';
 export interface ObjectStore {
   /** For people: a path or a URL. */
   readonly place: string;
+  /** The names of an encrypted store's two key records, where they are damaged or missing. */
+  readonly lostKeyRecords?: { readonly original: string | null; readonly duplicate: string | null };
   list(): Promise<readonly string[]>;
   /** Null when there is none. */
   get(name: string): Promise<Uint8Array | null>;

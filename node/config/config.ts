@@ -130,14 +130,12 @@ export const environment: {
   readonly mysqld: string | undefined;
   readonly noColor: boolean;
   readonly passwordFile: string | undefined;
-  readonly s3: { readonly endpoint: string | undefined; readonly region: string | undefined };
   readonly searchPath: string;
   readonly xdgCacheHome: string | undefined;
 } = {
   mysqld: process.env['BINRAFT_MYSQLD'],
   noColor: process.env['NO_COLOR'] !== undefined,
   passwordFile: process.env['BINRAFT_PASSWORD_FILE'],
-  s3: { endpoint: process.env['AWS_ENDPOINT_URL'], region: process.env['AWS_REGION'] },
   searchPath: process.env['PATH'] ?? '',
   xdgCacheHome: process.env['XDG_CACHE_HOME'],
 };

@@ -1,6 +1,6 @@
 import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import fc from 'fast-check';
 import { afterAll, expect, test } from 'vitest';
 import { findArchive, openArchive } from '../../backup/archive.ts';
@@ -110,7 +110,7 @@ test('a damaged piece is named, and what is before it can be restored', async ()
   const report = await verify(directory);
   expect(report.faults).toHaveLength(1);
   expect(report.faults[0]).toMatchObject({ from: second?.first, to: second?.last });
-  expect(report.faults[0]?.what).toContain('is damaged: its checksum is wrong');
+  expect(report.faults[0]?.what).toContain(`${basename(path)} is damaged`);
   expect(report.restorableTo).toBe(first?.last);
 });
 
@@ -130,11 +130,11 @@ test.each([
     [Number(gone.slice(0, 15)), `${gone.slice(0, 15)} is missing`],
   ]);
   expect(restorableTo).toBe(Number(gone.slice(0, 15)) - 1);
-  await expect(
-    ArchiveWriter.open({ store: folderStore(directory), ...small }),
-  ).rejects.toMatchObject({
-    code: 'BACKUP_DAMAGED',
-  });
+  // The log goes on after a gap, but not after a lost end.
+  const opened = ArchiveWriter.open({ store: folderStore(directory), ...small });
+  if (faults[0]?.to === null)
+    await expect(opened).rejects.toMatchObject({ code: 'BACKUP_DAMAGED' });
+  else expect((await opened).archive.faults).toEqual(faults);
 });
 
 test('a folder of another cluster, or of anything else, is refused and left alone', async () => {

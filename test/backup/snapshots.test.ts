@@ -4,45 +4,17 @@ import { openArchive } from '../../backup/archive.ts';
 import { startsFor } from '../../backup/archive-plan.ts';
 import { ArchiveWriter } from '../../backup/archive-writer.ts';
 import { archiveSnapshot, snapshotName } from '../../backup/archived-snapshot.ts';
-import { findMoment } from '../../backup/find-moment.ts';
-import { firstOfPiece, noMarks } from '../../backup/piece-record.ts';
+import { firstOfPiece } from '../../backup/piece-record.ts';
 import { isWorthCopying, retained } from '../../backup/retention.ts';
 import { folderStore } from '../../backup/store/folder-store.ts';
 import { verifyArchive } from '../../backup/verify.ts';
 import { utf8 } from '../../base/bytes.ts';
-import { encodeCheckpoint } from '../../mysql-bridge/ledger/ledger-checkpoint.ts';
-import { emptyRecord, LedgerState } from '../../mysql-bridge/ledger/ledger-state.ts';
 import { barrierName } from '../../mysql-bridge/snapshot/core/snapshot-trust.ts';
-import { EntryKind } from '../../raft/core/entry.ts';
-import { logIndex, term } from '../../raft/core/types.ts';
-import { gtidOf } from '../mysql-bridge/ledger/log-arbitrary.ts';
-import { madeSnapshot } from '../mysql-bridge/snapshot/made-snapshot.ts';
+import { findMoment } from '../../tools/restore/find-moment.ts';
 import { temporaryFolder } from '../support/temporary-folder.ts';
-import { statementPayload } from './statement-payload.ts';
+import { entries, snapshotAt } from './numbered-log.ts';
 
 // Archives with snapshots. Transaction n stands at log index n, and committed in second 10 n.
-
-const entries = Array.from({ length: 20 }, (_, at) => ({
-  ...{ term: term(1), index: logIndex(at + 1), kind: EntryKind.data },
-  payload: statementPayload(gtidOf(at + 1), 10 * (at + 1), `DROP TABLE t${at + 1}`),
-}));
-
-/** It may have the next transaction too. */
-function snapshotAt(index: number) {
-  const ledger = new LedgerState(emptyRecord(4), noMarks);
-  for (const entry of entries.slice(0, index)) ledger.take(entry);
-  const takenAt = new Date(10_000 * index + 1000).toISOString();
-  const told = {
-    index,
-    reachesAtMost: index + 1,
-    takenAt,
-    ledger: encodeCheckpoint(ledger.record),
-  };
-  return madeSnapshot(
-    { empty: '', ibdata1: 'abc', 'shop/': '', 'shop/a.ibd': `rows ${index}` },
-    told,
-  );
-}
 
 async function addSnapshot(writer: ArchiveWriter, index: number): Promise<void> {
   const archived = await archiveSnapshot(writer.archive.store, snapshotAt(index), () => undefined);
@@ -88,7 +60,7 @@ test('a backup that the log has left behind goes on from a snapshot, and restore
   expect(await wayTo(folder.path, 155)).toBe('15 from 14');
   expect(await findMoment(archive, { kind: 'before', statement: 'DROP TABLE t17' })).toBe(16);
   for (const second of [15, 110])
-    await expect(wayTo(folder.path, second)).rejects.toThrow('has nothing of then');
+    await expect(wayTo(folder.path, second)).rejects.toThrow('does not cover');
 });
 
 test('no restore begins from a snapshot that may hold what came later, or from a suspect one first', async () => {

@@ -1,8 +1,7 @@
-import { type ChildProcess, execFile } from 'node:child_process';
+import type { ChildProcess } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { promisify } from 'node:util';
 import { type Connection, createConnection } from 'mysql2/promise';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { BinraftCluster } from '../support/binraft-cluster.ts';
@@ -131,19 +130,8 @@ test('a backup outlives leaders and itself, and brings back what was before a DR
     ...admin(),
   ];
   const drop = ['--before', 'DROP TABLE shop.orders'];
-  const restored = await whileRunning(
-    [...into('drop'), ...drop],
-    /Ctrl-C stops it/,
-    async (said) => {
-      // The command that it prints, with the password that it would ask for.
-      const [copy = said] = said
-        .split('\n')
-        .filter((line) => line.includes('--single-transaction'));
-      const password = `--password=${administratorPassword()}`;
-      await promisify(execFile)('sh', ['-c', copy.replace('--password', password)]);
-    },
-  );
-  expect(restored.status).toBe(0);
+  const restored = await runCommand([...into('drop'), ...drop, '--copy-back', 'shop.orders']);
+  expect(restored.status, restored.output).toBe(0);
   expect(restored.output).toContain('default_week_format=3, div_precision_increment=8 (from the');
   expect(await checksums(connection, 'shop.orders')).toEqual(orders);
 

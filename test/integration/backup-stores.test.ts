@@ -1,10 +1,12 @@
 import { spawn, spawnSync } from 'node:child_process';
-import { mkdirSync, readFileSync } from 'node:fs';
+import { createHash, randomBytes } from 'node:crypto';
+import { once } from 'node:events';
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { createServer, type IncomingHttpHeaders, request } from 'node:http';
 import { join } from 'node:path';
 import { expect, test, vi } from 'vitest';
 import { withEncryption } from '../../backup/store/encrypted-store.ts';
 import { folderStore } from '../../backup/store/folder-store.ts';
-import type { ObjectStore } from '../../backup/store/object-store.ts';
 import { severalAtOnce } from '../../backup/store/object-store.ts';
 import { s3Store } from '../../backup/store/s3-store.ts';
 import { utf8 } from '../../base/bytes.ts';
@@ -41,36 +43,84 @@ test('an encrypted store opens with its key alone, and takes no object under ano
 
 const hasMinio = spawnSync('minio', ['--version']).status === 0;
 
-test.skipIf(!hasMinio)(
-  'a bucket of MinIO is a store, beyond one page of names too',
-  async ({ onTestFinished }) => {
-    const folder = temporaryFolder();
-    mkdirSync(join(folder.path, 'data', 'backups'), { recursive: true });
-    const address = `127.0.0.1:${await lowPort()}`;
-    const [user, password] = ['binraft', 'only for this test'];
-    const quiet = { MINIO_UPDATE: 'off', MINIO_BROWSER: 'off', HOME: folder.path };
-    const minio = spawn('minio', ['server', '--address', address, join(folder.path, 'data')], {
-      env: { ...process.env, ...quiet, MINIO_ROOT_USER: user, MINIO_ROOT_PASSWORD: password },
+/** Runs MinIO on loopback, and gives this process only its credentials and no AWS files. */
+async function startMinio(): Promise<AsyncDisposable & { port: number; configFile: string }> {
+  const folder = temporaryFolder();
+  mkdirSync(join(folder.path, 'data', 'backups'), { recursive: true });
+  const port = await lowPort();
+  const [user, password] = ['binraft', 'only for this test'];
+  const quiet = { MINIO_UPDATE: 'off', MINIO_BROWSER: 'off', HOME: folder.path };
+  const account = { MINIO_ROOT_USER: user, MINIO_ROOT_PASSWORD: password };
+  const minio = spawn(
+    'minio',
+    ['server', '--address', `127.0.0.1:${port}`, join(folder.path, 'data')],
+    {
+      env: { ...process.env, ...quiet, ...account, MINIO_SITE_REGION: 'eu-west-3' },
       stdio: 'ignore',
-    });
-    onTestFinished(async () => {
-      if (minio.pid !== undefined) await killAndAwait(minio.pid);
-      folder[Symbol.dispose]();
-      vi.unstubAllEnvs();
-    });
-    vi.stubEnv('AWS_EC2_METADATA_DISABLED', 'true');
-    vi.stubEnv('AWS_PROFILE', undefined);
-    vi.stubEnv('AWS_ACCESS_KEY_ID', user);
-    vi.stubEnv('AWS_SECRET_ACCESS_KEY', password);
-    const at = (place: string): ObjectStore =>
-      s3Store(place, { endpoint: `http://${address}`, region: undefined });
-    const other = at('s3://backups/shop-2');
+    },
+  );
+  for (const name of Object.keys(process.env))
+    if (name.startsWith('AWS_')) vi.stubEnv(name, undefined);
+  const configFile = join(folder.path, 'aws-config');
+  vi.stubEnv('AWS_EC2_METADATA_DISABLED', 'true');
+  vi.stubEnv('AWS_CONFIG_FILE', configFile);
+  vi.stubEnv('AWS_SHARED_CREDENTIALS_FILE', join(folder.path, 'aws-credentials'));
+  vi.stubEnv('AWS_ACCESS_KEY_ID', user);
+  vi.stubEnv('AWS_SECRET_ACCESS_KEY', password);
+  const stop = async (): Promise<void> => {
+    if (minio.pid !== undefined) await killAndAwait(minio.pid);
+    folder[Symbol.dispose]();
+    vi.unstubAllEnvs();
+  };
+  return { port, configFile, [Symbol.asyncDispose]: stop };
+}
+
+test.skipIf(!hasMinio)(
+  'a bucket is a store, configured as for the AWS CLI, over a link that breaks',
+  async () => {
+    await using minio = await startMinio();
+    const endpoint = `http://localhost:${minio.port}`;
+    writeFileSync(minio.configFile, `[default]\nregion = eu-west-3\nendpoint_url = ${endpoint}\n`);
+    const other = await s3Store('s3://backups/shop-2');
     await eventually(() => other.list(), 'MinIO answers');
     await severalAtOnce([...Array(1001).keys()], (name) => other.put(String(name), utf8('x')));
 
-    await checkStore(at('s3://backups/shop/'));
+    await checkStore(await s3Store('s3://backups/shop/'));
 
     expect(await other.list()).toHaveLength(1001);
-    await expect(at('s3://another').get('a')).rejects.toMatchObject({ code: 'BACKUP_INTERRUPTED' });
+    await expect((await s3Store('s3://another')).get('a')).rejects.toMatchObject({
+      code: 'BACKUP_INTERRUPTED',
+    });
+
+    const seen: IncomingHttpHeaders[] = [];
+    let breaks = 2;
+    await using relay = createServer((incoming, outgoing) => {
+      const { method, url: path, headers } = incoming;
+      seen.push(headers);
+      const passed = request(
+        { host: '127.0.0.1', port: minio.port, method, path, headers, agent: false },
+        (answer) => {
+          outgoing.writeHead(answer.statusCode ?? 500, answer.headers);
+          if (method !== 'GET' || breaks === 0) return void answer.pipe(outgoing);
+          breaks -= 1;
+          answer.once('data', (chunk: Buffer) =>
+            outgoing.write(chunk.subarray(0, 10), () => outgoing.destroy()),
+          );
+        },
+      );
+      incoming.pipe(passed);
+    });
+    const relayPort = await lowPort();
+    await once(relay.listen(relayPort, '127.0.0.1'), 'listening');
+    vi.stubEnv('AWS_ENDPOINT_URL_S3', `http://127.0.0.1:${relayPort}`);
+    vi.stubEnv('AWS_DEFAULT_REGION', 'eu-west-3');
+    const relayed = await s3Store('s3://backups/relayed');
+    const bytes = randomBytes(200_000);
+    await relayed.put('a', bytes);
+
+    expect(bytes.equals((await relayed.get('a')) ?? utf8(''))).toBe(true);
+    expect(seen).toHaveLength(4);
+    expect(seen[0]?.['content-md5']).toBe(createHash('md5').update(bytes).digest('base64'));
+    relay.closeAllConnections();
   },
 );

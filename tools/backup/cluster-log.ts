@@ -23,6 +23,8 @@ export interface LogNode {
   readonly id: string;
   readonly clusterId: string;
   readonly address: AdminAddress;
+  /** The GTID set of its server. */
+  readonly executed: string;
   /** Where its log begins. */
   readonly firstIndex: number;
   readonly snapshots: SnapshotStatus | undefined;
@@ -56,6 +58,7 @@ export async function findLogNodes(known: Map<string, AdminAddress>): Promise<re
       id: status.node,
       clusterId: status.clusterId,
       address,
+      executed: status.mysql.gtidExecuted,
       firstIndex: status.raft.firstIndex,
       snapshots: status.snapshots,
       settings,

@@ -153,10 +153,12 @@ export class LogCopy {
   async #opened({
     id,
     clusterId,
+    executed,
   }: LogNode): Promise<{ readonly writer: ArchiveWriter; readonly care: ArchiveCare }> {
     if (this.#open === null) {
       await this.#stopTending();
-      const writer = await ArchiveWriter.open({ store: this.#options.store, clusterId });
+      const writer = await ArchiveWriter.open({ store: this.#options.store, clusterId, executed });
+      for (const what of writer.repairs) this.#shell.terminal.line(`repairing the backup: ${what}`);
       this.#open = { writer, care: new ArchiveCare(writer, this.#options, this.#shell) };
     }
     const known = this.#open.writer.archive.identity.clusterId;

@@ -3,7 +3,6 @@ import { BackupError } from '../../backup/errors.ts';
 import { withEncryption } from '../../backup/store/encrypted-store.ts';
 import { folderStore } from '../../backup/store/folder-store.ts';
 import type { ObjectStore } from '../../backup/store/object-store.ts';
-import { environment } from '../../node/config/config.ts';
 import { readExactPassword } from '../../node/config/secret-files.ts';
 
 export interface StoreArguments {
@@ -18,7 +17,7 @@ export async function openStore(target: string, { keyFile }: StoreArguments): Pr
     throw new BackupError('BACKUP_FOREIGN', `${target} is neither a folder nor s3://BUCKET/PREFIX`);
   // No other command should have to load its library.
   const { s3Store } = await import('../../backup/store/s3-store.ts');
-  return await withEncryption(s3Store(target, environment.s3), secret);
+  return await withEncryption(await s3Store(target), secret);
 }
 
 export function isUrl(target: string): boolean {

@@ -4,7 +4,9 @@ import { endOf } from '../../backup/archive-plan.ts';
 import type { ObjectStore } from '../../backup/store/object-store.ts';
 import { verifyArchive } from '../../backup/verify.ts';
 import { GtidSet } from '../../mysql-bridge/binlog/gtid-set.ts';
+import { counted } from '../restore/transaction-text.ts';
 import type { Terminal } from '../text/terminal.ts';
+import { timeText } from '../text/time-text.ts';
 
 /** `binraft backup verify`. Answers the exit status: 1 when something is damaged or missing. */
 export async function runVerify(
@@ -15,26 +17,27 @@ export async function runVerify(
   const report = await verifyArchive(archive, (share) => terminal.progress('reading', share));
   for (const fault of report.faults) terminal.line(faultText(fault));
   for (const text of report.damagedSnapshots) terminal.line(text);
+  for (const name of archive.rebuilt)
+    terminal.line(
+      `${name} is damaged or missing\n  lost: nothing; the next \`binraft backup\` writes it again`,
+    );
   const { pieces, bytes, spans, faults, damagedSnapshots } = report;
-  const isWhole = faults.length + damagedSnapshots.length === 0;
+  const isWhole = faults.length + damagedSnapshots.length + archive.rebuilt.length === 0;
   const size = `${counted(archive.identity.snapshots.length, 'snapshot')}, ${counted(pieces, 'piece')} of the log, ${(bytes / 1e6).toFixed(1)} MB`;
   terminal.line(`${isWhole ? 'The backup is whole' : 'THE BACKUP IS DAMAGED'}: ${size}.`);
   if (spans.length === 0) terminal.line('Nothing can be restored.');
   for (const { since, end } of spans) {
     const transactions = counted(GtidSet.parse(end.committed).count, 'transaction');
+    const until = endOf(end) ?? since;
     terminal.line(
-      `It can restore any moment ${since === null ? '' : `from about ${since} `}until ${endOf(end) ?? since}: ${transactions}.`,
+      `It can restore any moment ${since === null ? '' : `from about ${timeText(since)} `}until ${until === null ? 'its end' : timeText(until)}: ${transactions}.`,
     );
   }
   return isWhole && spans.length > 0 ? 0 : 1;
 }
 
-function counted(count: number | bigint, noun: string): string {
-  return `${count.toLocaleString('en')} ${noun}${Number(count) === 1 ? '' : 's'}`;
-}
-
 function faultText({ from, to, after, until, what }: ArchiveFault): string {
   const range = `log indexes ${from} to ${to ?? 'the end'}`;
-  const span = `${after ?? 'the beginning'} to ${until ?? 'the end'}`;
+  const span = `${after === null ? 'the beginning' : timeText(after)} to ${until === null ? 'the end' : timeText(until)}`;
   return `${what}\n  lost: ${range}, committed from ${span}`;
 }

@@ -17,6 +17,7 @@ import { locateMySql, terminalLogger } from '../install/locate-mysql.ts';
 import { asTyped } from '../text/own-command.ts';
 import { quoteForShell, shortPath } from '../text/shell-words.ts';
 import type { Terminal } from '../text/terminal.ts';
+import { checkServerPorts } from './restored-server.ts';
 
 const statementTimeoutMs = 10_000;
 const stopDeadlineMs = 60_000;
@@ -46,10 +47,7 @@ export async function runRescue(
   }
   // A node that runs has its server itself.
   await checkPortsFree(listen.host, portsOf(config));
-  await checkPortsFree('127.0.0.1', [
-    { port, purpose: 'MySQL' },
-    { port: port + 1, purpose: 'MySQL, for binraft' },
-  ]);
+  await checkServerPorts(port);
   const logger = terminalLogger(terminal);
   const installation = await locateMySql(config.mysql.mysqld, { logger, terminal });
   const secrets = readSecrets(config.accounts.clusterSecretFile);

@@ -22,7 +22,6 @@ import type { SnapshotCopy } from '../../mysql-bridge/snapshot/snapshot-files.ts
 import type { SnapshotNote } from '../../mysql-bridge/snapshot/snapshot-note.ts';
 import { bytesOf, recordOf } from '../../mysql-bridge/snapshot/snapshot-note.ts';
 import { lockFolder } from '../../node/directory/folder-lock.ts';
-import { checkPortsFree } from '../../node/ports.ts';
 import { internalUser } from '../../node/wiring/proxy-options.ts';
 import type { LogIndex } from '../../raft/core/types.ts';
 import { SnapshotDamagedError } from '../../raft/errors.ts';
@@ -31,7 +30,12 @@ import type { Terminal } from '../text/terminal.ts';
 import { claimRestoreFolder } from './restore-folder.ts';
 import type { MySqlOptions, OptionSources } from './restore-options.ts';
 import { mergedOptions, optionSourcesText } from './restore-options.ts';
-import { feedServer, restoredServer } from './restored-server.ts';
+import {
+  checkServerPorts,
+  ensureRootPassword,
+  feedServer,
+  restoredServer,
+} from './restored-server.ts';
 
 const stopDeadlineMs = 10 * 60_000;
 const statementTimeoutMs = 24 * 3_600_000;
@@ -61,6 +65,8 @@ export interface Restoration extends AsyncDisposable {
   readonly server: MysqldProcess;
   readonly installation: MySqlInstallation;
   readonly ended: Promise<MySqlExit>;
+  /** binraft's own account on this server. */
+  readonly login: { readonly socketPath: string; readonly user: string; readonly password: string };
   ask(sql: string): Promise<readonly SqlRow[]>;
 }
 
@@ -101,10 +107,7 @@ export async function restore(
   const { password } = claimRestoreFolder(directory, { clusterId, mysqlOptions });
   const inUse = `another \`binraft restore\` uses ${directory}; stop it, or give another folder`;
   closers.adopt(await lockFolder(directory, 'restore', inUse), (lock) => void lock.close());
-  await checkPortsFree('127.0.0.1', [
-    { port, purpose: 'MySQL' },
-    { port: port + 1, purpose: 'MySQL, for binraft' },
-  ]);
+  await checkServerPorts(port);
   const installation = await findMySql();
   terminal.line(`${seriesText(source, installation)}\n${optionSourcesText(source.options)}`);
   const account = { user: internalUser, password };
@@ -147,12 +150,15 @@ export async function restore(
     clock,
   );
   closers.defer(() => connection.close());
+  const ask: Restoration['ask'] = (sql) => connection.query(sql, { timeoutMs: statementTimeoutMs });
+  await ensureRootPassword(directory, ask);
   const kept = closers.move();
   return {
     server,
     installation,
     ended,
-    ask: (sql) => connection.query(sql, { timeoutMs: statementTimeoutMs }),
+    login: { ...account, socketPath: server.socketPath },
+    ask,
     [Symbol.asyncDispose]: () => kept.disposeAsync(),
   };
 }
@@ -197,7 +203,7 @@ async function begin(
       await installSnapshot(copy, place, (bytes) => {
         if (signal.aborted) throw new BackupError('RESTORE_INCOMPLETE', 'it was stopped');
         count.bytes += bytes;
-        terminal.progress(`copying the snapshot of ${start.takenAt}`, count.bytes / count.total);
+        terminal.progress('copying the snapshot', count.bytes / count.total);
       });
       return copy.note;
     } catch (thrown) {

@@ -1,14 +1,16 @@
 import { randomBytes } from 'node:crypto';
-import { open } from 'node:fs/promises';
+import { open, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { BackupError } from '../../backup/errors.ts';
 import type { Clock } from '../../base/clock.ts';
 import type { Logger } from '../../base/logger.ts';
 import { decodeEventHeader, eventHeaderBytes } from '../../mysql-bridge/binlog/event-header.ts';
 import { GtidSet } from '../../mysql-bridge/binlog/gtid-set.ts';
+import type { SqlAsk } from '../../mysql-bridge/compare/table-shape.ts';
 import type { ReadableLog } from '../../mysql-bridge/ledger/log-reader.ts';
 import { TransactionLedger } from '../../mysql-bridge/ledger/transaction-ledger.ts';
 import { statementRefused } from '../../mysql-bridge/role/core/applier-errors.ts';
+import { rootPasswordName, writeSecret } from '../../mysql-bridge/server/data-folder.ts';
 import { MySqlAdmin } from '../../mysql-bridge/server/mysql-admin.ts';
 import type { MySqlInstallation } from '../../mysql-bridge/server/mysql-server.ts';
 import { MysqldProcess } from '../../mysql-bridge/server/mysqld-process.ts';
@@ -16,6 +18,7 @@ import { defaultTuning } from '../../mysql-bridge/server/server-config.ts';
 import type { SnapshotNote } from '../../mysql-bridge/snapshot/snapshot-note.ts';
 import { SourceServer } from '../../mysql-bridge/source/source-server.ts';
 import { deriveServerId, deriveUuid } from '../../node/identity/secrets.ts';
+import { checkPortsFree } from '../../node/ports.ts';
 import { internalUser, replicaUser } from '../../node/wiring/proxy-options.ts';
 
 const host = '127.0.0.1';
@@ -49,6 +52,29 @@ export function restoredServer(options: RestoredServerOptions): MysqldProcess {
     tuning: { ...defaultTuning, extraOptions: options.mysqlOptions },
     startTimeoutMs,
   });
+}
+
+/** FatalError PORT_TAKEN unless `port` and the next one are free. */
+export async function checkServerPorts(port: number): Promise<void> {
+  await checkPortsFree(host, [
+    { port, purpose: 'MySQL' },
+    { port: port + 1, purpose: 'MySQL, for binraft' },
+  ]);
+}
+
+/**
+ * A backup does not hold root's password, so a server that starts from its snapshot gets a new one.
+ */
+export async function ensureRootPassword(directory: string, ask: SqlAsk): Promise<void> {
+  const path = join(directory, rootPasswordName);
+  if ((await readFile(path, 'utf8').catch(() => '')) !== '') return;
+  const password = randomBytes(24).toString('base64url');
+  await ask('SET SESSION sql_log_bin = OFF');
+  await ask('SET GLOBAL super_read_only = OFF');
+  // The suffix satisfies a password policy that the cluster may have installed.
+  await ask(`ALTER USER IF EXISTS 'root'@'localhost' IDENTIFIED BY '${password}-aA1'`);
+  await ask('SET GLOBAL super_read_only = ON');
+  await writeSecret(path, `${password}-aA1\n`);
 }
 
 /**

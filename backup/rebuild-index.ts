@@ -1,0 +1,110 @@
+import { crc32 } from '../base/crc32.ts';
+import { emptyRecord } from '../mysql-bridge/ledger/ledger-state.ts';
+import { recordOf } from '../mysql-bridge/snapshot/snapshot-note.ts';
+import { logIndex } from '../raft/core/types.ts';
+import { SnapshotDamagedError } from '../raft/errors.ts';
+import type { Archive } from './archive.ts';
+import { ledgerAt } from './archive-log.ts';
+import { endOf } from './archive-plan.ts';
+import { findArchivedSnapshots, openArchivedSnapshot } from './archived-snapshot.ts';
+import { BackupError } from './errors.ts';
+import { type PieceContent, readParts } from './piece-content.ts';
+import type { ArchiveIdentity, PieceRecord } from './piece-record.ts';
+import { emptyIdentity, encodeBefore, firstOfPiece, noMarks } from './piece-record.ts';
+import { commitTimeOf } from './read-entry.ts';
+import type { ObjectStore } from './store/object-store.ts';
+
+// `archive.json` and the manifests only describe the other objects, so they can be computed again.
+
+type Pieces = Pick<Archive, 'pieces' | 'store'>;
+type PieceStart = Pick<PieceRecord, 'before' | 'first' | 'previousLast'>;
+
+/**
+ * `archive.json` from the objects that are there. `copy` adds what they cannot tell: the cluster's
+ * id, its server settings, and which snapshots are suspect. Null if the objects are no backup.
+ */
+export async function rebuildIdentity(
+  store: ObjectStore,
+  names: readonly string[],
+  copy: ArchiveIdentity | null,
+): Promise<ArchiveIdentity | null> {
+  const known = copy ?? { ...emptyIdentity(''), version: 1 };
+  const firsts = names
+    .flatMap((name) => firstOfPiece(name) ?? [])
+    .filter((first) => first >= known.oldestPiece)
+    .toSorted((left, right) => left - right);
+  if (copy === null && firsts.length === 0) return null;
+  return {
+    ...known,
+    oldestPiece: firsts[0] ?? known.oldestPiece,
+    newestPiece: Math.max(known.newestPiece, firsts.at(-1) ?? 0),
+    snapshots: await findArchivedSnapshots(store, names),
+  };
+}
+
+/** The manifest of a piece from its parts. `earlier` has the pieces before it. Null: impossible. */
+export async function rebuildManifest(
+  earlier: Pieces & Pick<Archive, 'identity'>,
+  first: number,
+): Promise<PieceRecord | null> {
+  try {
+    const start = await startOf(earlier, first);
+    const content = await readParts(earlier.store, first, Number.POSITIVE_INFINITY);
+    // Only a piece that follows a snapshot may have no entries yet.
+    const mayBeEmpty = earlier.identity.snapshots.some(({ index }) => index === first - 1);
+    if (start === null || (content.entries.length === 0 && !mayBeEmpty)) return null;
+    return await manifestOf(earlier, start, content);
+  } catch (thrown) {
+    const isDamage = thrown instanceof BackupError && thrown.code === 'BACKUP_DAMAGED';
+    if (isDamage || thrown instanceof SnapshotDamagedError) return null;
+    throw thrown;
+  }
+}
+
+async function startOf(
+  earlier: Pieces & Pick<Archive, 'identity'>,
+  first: number,
+): Promise<PieceStart | null> {
+  if (first === 1) return { first, before: encodeBefore(emptyRecord(noMarks.marksMax)) };
+  const previousLast = earlier.pieces.at(-1)?.last;
+  if (previousLast === first - 1) {
+    const { record } = await ledgerAt(earlier, logIndex(previousLast));
+    return { first, before: encodeBefore(record) };
+  }
+  const snapshot = earlier.identity.snapshots.find(({ index }) => index === first - 1);
+  if (snapshot === undefined) return null;
+  const { note } = await openArchivedSnapshot(earlier.store, snapshot);
+  return { first, previousLast, before: encodeBefore(recordOf(note)) };
+}
+
+/** The manifest of a piece that ends after `content`. Rejects with BACKUP_DAMAGED. */
+export async function manifestOf(
+  { store, pieces }: Pieces,
+  { first, before, previousLast }: PieceStart,
+  { entries, bytes }: PieceContent,
+): Promise<PieceRecord> {
+  const earlier = pieces.filter((piece) => piece.first < first);
+  const previous = earlier.findLast(({ last }) => last === first - 1) ?? null;
+  const times = entries
+    .flatMap((entry) => commitTimeOf(entry) ?? [])
+    .toSorted((left, right) => left - right);
+  const [earliestCommit = null, latestCommit = null] = [times[0], times.at(-1)].map((ms) =>
+    ms === undefined ? null : new Date(ms).toISOString(),
+  );
+  const draft: PieceRecord = {
+    version: 1,
+    first,
+    last: first + entries.length - 1,
+    previousLast,
+    before,
+    bytes: bytes.length,
+    crc32: crc32(bytes),
+    earliestCommit,
+    latestCommit,
+    completeUntil: latestCommit ?? endOf(previous),
+    logHash: '',
+    committed: '',
+  };
+  const ledger = await ledgerAt({ store, pieces: [...earlier, draft] }, logIndex(draft.last));
+  return { ...draft, logHash: ledger.logHash, committed: ledger.committed.toString() };
+}

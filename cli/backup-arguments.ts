@@ -1,0 +1,80 @@
+import { type Command, InvalidArgumentError } from 'commander';
+import type { Clock } from '../base/clock.ts';
+import { messageOf } from '../base/errors.ts';
+import type { TableName } from '../mysql-bridge/compare/core/table-sql.ts';
+import { parseWantedName } from '../mysql-bridge/compare/core/wanted-names.ts';
+import { environment } from '../node/config/config.ts';
+import { locateMySql, terminalLogger } from '../tools/install/locate-mysql.ts';
+import type { RestoreShell } from '../tools/restore/restoration.ts';
+import type { MySqlOptions } from '../tools/restore/restore-options.ts';
+import { parseTime } from '../tools/text/time-text.ts';
+import { portNumber } from './numbers.ts';
+
+// Arguments that `backup`, `restore` and `recover` share.
+
+/** For a command that reads or writes a backup. */
+export function withTarget(command: Command): Command {
+  return command
+    .argument('<target>', 'a directory, or s3://BUCKET/PREFIX')
+    .option('--key-file <file>', 'encrypt and decrypt the backup with the first line of this file');
+}
+
+export interface ServerArguments {
+  readonly port: number;
+  readonly mysqld?: string;
+}
+
+/** For a command that runs a server of its own. */
+export function withServer(command: Command, port = 7120): Command {
+  return command
+    .option('--port <number>', 'serve the restored data on this loopback port', portNumber, port)
+    .option('--mysqld <path>', 'run this mysqld (default: the one that `up` would run)');
+}
+
+export interface MySqlOptionArguments {
+  readonly mysqlOption?: MySqlOptions;
+}
+
+/** For a command that applies a log: `--mysql-option NAME=VALUE`, any number of times. */
+export function withMySqlOptions(command: Command): Command {
+  return command.option(
+    '--mysql-option <name=value>',
+    'set a server option that the cluster had, such as div_precision_increment=8 (repeatable)',
+    (text: string, before: MySqlOptions | undefined): MySqlOptions => {
+      const [, name, value] = /^([\w.-]+)=(.*)$/.exec(text) ?? [];
+      if (name === undefined || value === undefined)
+        throw new InvalidArgumentError('NAME=VALUE is needed');
+      return { ...before, [name.toLowerCase().replaceAll('-', '_')]: value };
+    },
+  );
+}
+
+export function restoreShell(
+  { terminal, clock }: Pick<RestoreShell, 'clock' | 'terminal'>,
+  { mysqld }: ServerArguments,
+): RestoreShell {
+  const program = mysqld ?? environment.mysqld ?? '';
+  return {
+    terminal,
+    clock,
+    findMySql: () => locateMySql(program, { logger: terminalLogger(terminal), terminal }),
+  };
+}
+
+export function timeParser(clock: Clock): (text: string) => number {
+  return (text) => {
+    try {
+      return parseTime(text, clock.wallMs());
+    } catch (thrown) {
+      throw new InvalidArgumentError(messageOf(thrown));
+    }
+  };
+}
+
+/** The name is empty if only a schema was given. */
+export function schemaOrTable(text: string): TableName {
+  const wanted = parseWantedName(text);
+  if (wanted === null)
+    throw new InvalidArgumentError('write it as shop.orders, or as `my.shop`.orders');
+  return { schema: wanted.schema, name: wanted.name ?? '' };
+}

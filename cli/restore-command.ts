@@ -1,0 +1,136 @@
+import { resolve } from 'node:path';
+import { type Command, InvalidArgumentError, Option } from 'commander';
+import type { TableName } from '../mysql-bridge/compare/core/table-sql.ts';
+import { environment } from '../node/config/config.ts';
+import { openStore, type StoreArguments } from '../tools/backup/open-store.ts';
+import type { WantedMoment } from '../tools/restore/find-moment.ts';
+import type { RestoreShell } from '../tools/restore/restoration.ts';
+import type { RestoreUse } from '../tools/restore/run-restore.ts';
+import { type AskingArguments, askedAddress, asking } from './asking.ts';
+import type { MySqlOptionArguments, ServerArguments } from './backup-arguments.ts';
+import {
+  restoreShell,
+  schemaOrTable,
+  timeParser,
+  withMySqlOptions,
+  withServer,
+  withTarget,
+} from './backup-arguments.ts';
+import { examplesText } from './help.ts';
+import { untilStopped } from './until-stopped.ts';
+
+interface RestoreArguments
+  extends MySqlOptionArguments,
+    AskingArguments,
+    ServerArguments,
+    StoreArguments {
+  readonly into?: string;
+  readonly toTime?: number;
+  readonly toGtid?: string;
+  readonly beforeGtid?: string;
+  readonly before?: string;
+  readonly dryRun: boolean;
+  readonly copyBack?: readonly TableName[];
+  readonly exit: boolean;
+  readonly cluster: boolean;
+}
+
+/** `binraft restore TARGET --into FOLDER`. */
+export function addRestore(
+  program: Command,
+  shell: Pick<RestoreShell, 'clock' | 'terminal'>,
+): void {
+  const moments = ['toTime', 'toGtid', 'beforeGtid', 'before'];
+  const moment = (flags: string, description: string): Option => {
+    const option = new Option(flags, description);
+    return option.conflicts(moments.filter((name) => name !== option.attributeName()));
+  };
+  const command = withTarget(program.command('restore'))
+    .description(
+      'restore a backup to a point in time (default: its end) on a separate MySQL server',
+    )
+    .option('--into <folder>', 'restore into this new directory')
+    .addOption(
+      moment(
+        '--to-time <time>',
+        "restore up to this time; without a zone it is this host's time",
+      ).argParser(timeParser(shell.clock)),
+    )
+    .addOption(moment('--to-gtid <gtid>', 'stop just after this transaction'))
+    .addOption(moment('--before-gtid <gtid>', 'stop just before this transaction'))
+    .addOption(
+      moment(
+        '--before <statement>',
+        "stop just before this statement, such as 'DROP TABLE shop.orders'",
+      ),
+    )
+    .option('--dry-run', 'show where the restore would stop, and write nothing', false)
+    .addOption(
+      new Option(
+        '--copy-back <schema.table>',
+        'replace this table in the cluster with the restored one (repeatable)',
+      )
+        .argParser(addTable)
+        .conflicts('cluster'),
+    )
+    .option('--exit', 'exit after the restore instead of serving the data', false)
+    .option('--cluster', 'restore as the first node of a new cluster', false)
+    .addHelpText(
+      'after',
+      examplesText([
+        [
+          "restore /backup/shop --to-time '2027-01-31 03:00' --dry-run",
+          'See where a restore would stop',
+        ],
+        [
+          "restore /backup/shop --into then --before 'DROP TABLE shop.orders' --copy-back shop.orders",
+          'Bring back a dropped table',
+        ],
+        ['restore /backup/shop --into new --cluster', 'Make a new cluster from the backup'],
+      ]),
+    );
+  asking(withMySqlOptions(withServer(command))).action(
+    async (target: string, options: RestoreArguments) => {
+      const order = {
+        use: await useOf(options, command),
+        store: await openStore(target, options),
+        moment: momentOf(options),
+        mysqlOptions: options.mysqlOption ?? {},
+        port: options.port,
+      };
+      const { runRestore } = await import('../tools/restore/run-restore.ts');
+      await untilStopped(shell.clock, (signal) =>
+        runRestore(order, restoreShell(shell, options), signal),
+      );
+    },
+  );
+}
+
+function addTable(text: string, before: readonly TableName[] | undefined): readonly TableName[] {
+  const table = schemaOrTable(text);
+  if (table.name === '') throw new InvalidArgumentError('name the schema too, as in shop.orders');
+  return [...(before ?? []), table];
+}
+
+async function useOf(options: RestoreArguments, command: Command): Promise<RestoreUse> {
+  if (options.dryRun) return { kind: 'dry-run' };
+  if (options.into === undefined) command.error('error: give --into <folder>, or --dry-run');
+  const into = resolve(options.into);
+  if (options.cluster) return { kind: 'cluster', into };
+  if (options.copyBack === undefined) return { kind: options.exit ? 'exit' : 'serve', into };
+  const { findTarget } = await import('../tools/import/target.ts');
+  const passwordFile = options.passwordFile ?? environment.passwordFile ?? '';
+  const target = await findTarget({
+    admin: askedAddress(options),
+    user: options.user,
+    passwordFile,
+  });
+  return { kind: 'copy-back', into, tables: options.copyBack, target };
+}
+
+function momentOf({ toTime, toGtid, beforeGtid, before }: RestoreArguments): WantedMoment {
+  if (toTime !== undefined) return { kind: 'to-time', ms: toTime };
+  if (toGtid !== undefined) return { kind: 'to-gtid', gtid: toGtid };
+  if (beforeGtid !== undefined) return { kind: 'before-gtid', gtid: beforeGtid };
+  return before === undefined ? { kind: 'end' } : { kind: 'before', statement: before };
+}

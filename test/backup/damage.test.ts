@@ -1,0 +1,162 @@
+import fc from 'fast-check';
+import { expect, test } from 'vitest';
+import { openArchive } from '../../backup/archive.ts';
+import { ArchiveLog } from '../../backup/archive-log.ts';
+import { ArchiveWriter } from '../../backup/archive-writer.ts';
+import { archiveSnapshot } from '../../backup/archived-snapshot.ts';
+import { encodeFrames } from '../../backup/log-frames.ts';
+import { emptyIdentity, encodeArchiveIdentity, partName } from '../../backup/piece-record.ts';
+import { withEncryption } from '../../backup/store/encrypted-store.ts';
+import type { ObjectStore } from '../../backup/store/object-store.ts';
+import { verifyArchive } from '../../backup/verify.ts';
+import { formatGtid } from '../../mysql-bridge/binlog/gtid.ts';
+import { readLog } from '../../mysql-bridge/ledger/log-reader.ts';
+import { logIndex } from '../../raft/core/types.ts';
+import { planRestore } from '../../tools/restore/plan-restore.ts';
+import { gtidOf } from '../mysql-bridge/ledger/log-arbitrary.ts';
+import { entries, snapshotAt } from './numbered-log.ts';
+
+// No single object is fatal: what was archived before it can be restored, and it is named.
+
+type Objects = Map<string, Uint8Array>;
+
+/** A store in memory. It leaves out durability, and never fails. */
+function storeOf(objects: Objects): ObjectStore {
+  return {
+    place: 'memory',
+    list: () => Promise.resolve([...objects.keys()]),
+    get: (name) => Promise.resolve(objects.get(name) ?? null),
+    put: (name, bytes) => Promise.resolve(void objects.set(name, Uint8Array.from(bytes))),
+    remove: (name) => Promise.resolve(void objects.delete(name)),
+  };
+}
+
+const options = { clusterId: 'shop', pieceBytes: 1500, executed: formatGtid(gtidOf(1)) };
+
+/** Writes the log entry by entry; answers the first log index in each object of the log. */
+async function fill(store: ObjectStore, start: number): Promise<ReadonlyMap<string, number>> {
+  const writer = await ArchiveWriter.open({ store, ...options });
+  for (const index of start === 0 ? [] : [start]) {
+    const archived = await archiveSnapshot(store, snapshotAt(index), () => undefined);
+    await writer.note(() => ({ snapshots: [archived] }));
+    await writer.leapTo(snapshotAt(index).note);
+  }
+  const firsts = new Map<string, number>();
+  for (const entry of entries.slice(start)) {
+    await writer.add(entry);
+    await writer.save(10_000 * entry.index + 5000);
+    for (const name of await store.list())
+      if (name.endsWith('.log') && !firsts.has(name)) firsts.set(name, entry.index);
+  }
+  return firsts;
+}
+
+function damage(objects: Objects, name: string, how: 'remove' | 'cut' | 'flip', at: number): void {
+  const bytes = Uint8Array.from(objects.get(name) ?? []);
+  // A last newline, and the window size in the header of a zstd frame, carry no data.
+  const place = 6 + (at % (bytes.length - 7));
+  if (how === 'remove') objects.delete(name);
+  else if (how === 'cut') objects.set(name, bytes.subarray(0, place));
+  else objects.set(name, bytes.with(place, (bytes[place] ?? 0) ^ 0xff));
+}
+
+const damages = ['remove', 'cut', 'flip'] as const;
+
+test.each([
+  ['a new backup', 2, 0],
+  ['a new backup that begins with a snapshot', 2, 2],
+  ['a backup begun by release 0.1.0', 1, 2],
+] as const)('in %s, any one object can be removed, cut or flipped', async (_, version, start) => {
+  const intact: Objects = new Map();
+  intact.set('archive.json', encodeArchiveIdentity({ ...emptyIdentity('shop'), version }));
+  const firsts = await fill(storeOf(intact), start);
+  if (version === 1) intact.delete('archive.copy.json');
+  expect([...intact.keys()].filter((name) => /\d\.\d+\.log$/.test(name))).not.toEqual([]);
+
+  const cases = [...intact.keys()].flatMap((name) => damages.map((how) => ({ name, how })));
+  for (const [seed, { name, how }] of cases.entries()) {
+    const property = fc.asyncProperty(fc.nat(), async (at) => {
+      const objects = new Map(intact);
+      damage(objects, name, how, at);
+      const archive = await openArchive(storeOf(objects));
+      const report = await verifyArchive(archive, () => undefined);
+      const said = [...report.faults.map(({ what }) => what), ...report.damagedSnapshots];
+      expect([...said, ...archive.rebuilt].join('\n')).toContain(name);
+
+      const last = (firsts.get(name) ?? entries.length + 1) - 1;
+      if (name.startsWith('snapshot.') || last === start) return;
+      expect(report.restorableTo).toBe(last);
+      const gtid = formatGtid(gtidOf(last));
+      const plan = await planRestore(archive, { kind: 'to-gtid', gtid }, {});
+      const range = { first: logIndex(start + 1), last: logIndex(last) };
+      const read = await Array.fromAsync(readLog(new ArchiveLog(plan.archive, range.last), range));
+      expect(encodeFrames(read.flat())).toEqual(encodeFrames(entries.slice(start, last)));
+    });
+    await fc.assert(property, { numRuns: 1, seed, unbiased: true });
+  }
+});
+
+test('a restore to the end of a damaged log names the object and the last intact GTID', async () => {
+  const objects: Objects = new Map();
+  const [name = ''] = [...(await fill(storeOf(objects), 2))].at(-1) ?? [];
+  objects.delete(name);
+
+  const planned = planRestore(await openArchive(storeOf(objects)), { kind: 'end' }, {});
+
+  await expect(planned).rejects.toMatchObject({
+    code: 'BACKUP_DAMAGED',
+    message: expect.stringMatching(new RegExp(`${name} is missing.*--to-gtid \\S+:19$`, 's')),
+  });
+});
+
+test('the next backup repairs the index and the newest piece', async () => {
+  const objects: Objects = new Map();
+  const store = storeOf(objects);
+  const [newestPart = ''] = [...(await fill(store, 2))].at(-1) ?? [];
+  const lost = ['archive.json', 'archive.copy.json', '000000000000003.json', newestPart];
+  for (const name of lost.slice(0, 2)) objects.delete(name);
+  const stranger = { store, clusterId: 'other', executed: formatGtid(gtidOf(99)) };
+  await expect(ArchiveWriter.open(stranger)).rejects.toMatchObject({ code: 'BACKUP_FOREIGN' });
+  await ArchiveWriter.open({ store, ...options, executed: formatGtid(gtidOf(5)) });
+  for (const name of [lost[2] ?? '', partName((await openArchive(store)).identity.newestPiece, 0)])
+    objects.delete(name);
+
+  const writer = await ArchiveWriter.open({ store, ...options });
+  for (const entry of entries.slice(writer.ledger.index)) await writer.add(entry);
+  await writer.save(null);
+
+  const archive = await openArchive(store);
+  expect(archive).toMatchObject({ rebuilt: [], identity: { clusterId: 'shop' } });
+  expect(await verifyArchive(archive, () => undefined)).toMatchObject({
+    faults: [],
+    restorableTo: 20,
+  });
+});
+
+test('an encrypted backup survives the loss of either key record', async () => {
+  const intact: Objects = new Map();
+  await fill(await withEncryption(storeOf(intact), 'key'), 2);
+  for (const [name, how] of [
+    ['encryption.v1', 'flip'],
+    ['encryption.copy.v1', 'remove'],
+  ] as const) {
+    const objects = new Map(intact);
+    damage(objects, name, how, 3);
+    const archive = await openArchive(await withEncryption(storeOf(objects), 'key'));
+    expect(archive.rebuilt).toEqual([name]);
+    expect(await verifyArchive(archive, () => undefined)).toMatchObject({ restorableTo: 20 });
+  }
+});
+
+test('no password is archived, and only a new backup has a compressed log', async () => {
+  for (const version of [1, 2] as const) {
+    const identity = encodeArchiveIdentity({ ...emptyIdentity('shop'), version });
+    const objects: Objects = new Map([['archive.json', identity]]);
+    await fill(storeOf(objects), 2);
+    const all = Buffer.concat([...objects.values()]);
+    expect(all.includes(snapshotAt(2).note.rootPassword.trim())).toBe(false);
+    const [piece] = (await openArchive(storeOf(objects))).pieces;
+    const stored = objects.get(partName(3, 0))?.length ?? 0;
+    expect(stored < (piece?.bytes ?? 0)).toBe(version === 2);
+  }
+});

@@ -1,0 +1,36 @@
+import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { parseTime, timeText } from '../../../tools/text/time-text.ts';
+
+const nowMs = Date.parse('2027-01-31T23:30:00Z');
+
+beforeAll(() => void vi.stubEnv('TZ', 'Europe/Berlin'));
+afterAll(() => void vi.unstubAllEnvs());
+
+test.each([
+  ['2027-01-31T03:00:00Z', '2027-01-31 04:00:00.000 +01:00'],
+  ['2027-01-31 03:00', '2027-01-31 03:00:00.000 +01:00'],
+  ['2027-7-1 3:00:05.25 UTC', '2027-07-01 05:00:05.250 +02:00'],
+  ['2027-01-31 03:00:00.123456-0530', '2027-01-31 09:30:00.123 +01:00'],
+  ['2027-01-31', '2027-01-31 00:00:00.000 +01:00'],
+  ['0:15', '2027-02-01 00:15:00.000 +01:00'],
+  ['23:15 UTC', '2027-02-01 00:15:00.000 +01:00'],
+  ['Yesterday 18:00', '2027-01-31 18:00:00.000 +01:00'],
+  ['90 minutes ago', '2027-01-31 23:00:00.000 +01:00'],
+])('%s is %s, which reads back as the same time', (typed, printed) => {
+  const ms = parseTime(typed, nowMs);
+  expect(timeText(ms)).toBe(printed);
+  expect(parseTime(printed, nowMs)).toBe(ms);
+});
+
+test.each([
+  ['2026-11-31T10:00', 'no such day'],
+  ['2027-02-29', 'no such day'],
+  ['2027-01-31 24:00', 'no such day or time'],
+  ['2027-01-31 03:00 +15:00', 'no such time zone'],
+  ['2027-03-28 02:30', 'skips this time'],
+  ['2027-10-31 02:30', 'occurs twice'],
+  ['01/02/2027', 'not a time'],
+  ['', 'not a time'],
+])('"%s" is refused: %s', (typed, reason) => {
+  expect(() => parseTime(typed, nowMs)).toThrow(reason);
+});

@@ -1,0 +1,99 @@
+import { type Archive, openArchive } from '../../backup/archive.ts';
+import { endOf, spanOf, stretchesOf } from '../../backup/archive-plan.ts';
+import { optionsText } from '../../backup/server-settings.ts';
+import type { ObjectStore } from '../../backup/store/object-store.ts';
+import { isSuspect } from '../../mysql-bridge/snapshot/core/snapshot-trust.ts';
+import { counted } from '../restore/transaction-text.ts';
+import { renderTable } from '../text/table.ts';
+import type { Terminal } from '../text/terminal.ts';
+import { timeText } from '../text/time-text.ts';
+
+/** What `binraft backup list --json` prints. Times are ISO 8601; sizes are before compression. */
+export interface BackupListing {
+  readonly target: string;
+  readonly clusterId: string;
+  readonly mysqlSeries: string | null;
+  readonly serverOptions: Readonly<Record<string, string>> | null;
+  readonly provenAt: string | null;
+  readonly logBytes: number;
+  /** `since` is null for a span that begins with the cluster. */
+  readonly spans: readonly { readonly since: string | null; readonly until: string | null }[];
+  readonly snapshots: readonly {
+    readonly index: number;
+    readonly takenAt: string;
+    readonly takenBy: string;
+    readonly mysqlVersion: string;
+    readonly bytes: number;
+    readonly isSuspect: boolean;
+  }[];
+  readonly faults: readonly string[];
+}
+
+/** `binraft backup list`: reads only `archive.json` and the manifests. */
+export async function runList(
+  store: ObjectStore,
+  { isJson }: { readonly isJson: boolean },
+  { terminal }: { readonly terminal: Terminal },
+): Promise<void> {
+  const listing = listingOf(await openArchive(store));
+  terminal.line(isJson ? JSON.stringify(listing, null, 2) : listingText(listing, terminal));
+}
+
+function listingOf({ store, identity, pieces, faults, rebuilt }: Archive): BackupListing {
+  const settings = identity.serverSettings.at(-1);
+  return {
+    target: store.place,
+    clusterId: identity.clusterId,
+    mysqlSeries: settings?.mysqlSeries ?? null,
+    serverOptions: settings?.options ?? null,
+    provenAt: identity.provenAt,
+    logBytes: pieces.reduce((sum, { bytes }) => sum + bytes, 0),
+    spans: stretchesOf(pieces)
+      .flatMap((stretch) => spanOf(stretch, identity) ?? [])
+      .map(({ since, end }) => ({ since, until: endOf(end) ?? since })),
+    snapshots: identity.snapshots.map(({ reachesAtMost: _, ...snapshot }) => ({
+      ...snapshot,
+      isSuspect: isSuspect(snapshot, identity.suspicions),
+    })),
+    faults: [
+      ...faults.map(({ what }) => what),
+      ...rebuilt.map((name) => `${name} is damaged or missing`),
+    ],
+  };
+}
+
+function listingText(listing: BackupListing, { hasColours: colours }: Terminal): string {
+  const { mysqlSeries, serverOptions: options, provenAt, snapshots } = listing;
+  const facts = [
+    `Backup:          ${listing.target}`,
+    `Cluster:         ${listing.clusterId || 'unknown'}`,
+    `MySQL series:    ${mysqlSeries ?? 'not recorded'}`,
+    `Server options:  ${options === null ? 'not recorded' : optionsText({ options })}`,
+    `Last proof:      ${provenAt === null ? 'none' : timeText(provenAt)}`,
+    `Contents:        ${counted(snapshots.length, 'snapshot')}, ${megabytes(listing.logBytes)} MB of log (before compression)`,
+  ];
+  const spans = listing.spans.map(({ since, until }) => [
+    since === null ? 'the first transaction' : timeText(since),
+    until === null ? '-' : timeText(until),
+  ]);
+  const rows = snapshots.map((one) => [
+    timeText(one.takenAt),
+    one.isSuspect ? `${one.takenBy} (data found to differ)` : one.takenBy,
+    String(one.index),
+    one.mysqlVersion,
+    megabytes(one.bytes),
+  ]);
+  const headers = ['snapshot taken', 'node', 'log index', 'MySQL', 'MB'];
+  return [
+    facts.join('\n'),
+    spans.length === 0
+      ? 'Nothing can be restored.'
+      : renderTable(['restorable from', 'until'], spans, { colours }),
+    ...(rows.length === 0 ? [] : [renderTable(headers, rows, { colours })]),
+    ...listing.faults.map((what) => `Warning: ${what}`),
+  ].join('\n\n');
+}
+
+function megabytes(bytes: number): string {
+  return (bytes / 1e6).toFixed(1);
+}

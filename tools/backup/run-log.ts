@@ -1,0 +1,98 @@
+import { type Archive, openArchive } from '../../backup/archive.ts';
+import { type ArchivedTransaction, transactionsOf } from '../../backup/archived-transactions.ts';
+import type { RowOperation } from '../../backup/row-events.ts';
+import type { ObjectStore } from '../../backup/store/object-store.ts';
+import { intactLog } from '../../backup/verify.ts';
+import { codeOf } from '../../base/errors.ts';
+import type { TableName } from '../../mysql-bridge/compare/core/table-sql.ts';
+import { isAbout } from '../restore/statement-search.ts';
+import { counted, transactionTable } from '../restore/transaction-text.ts';
+import type { Terminal } from '../text/terminal.ts';
+import { timeText } from '../text/time-text.ts';
+
+export interface LogSearch {
+  readonly sinceMs: number | null;
+  readonly untilMs: number | null;
+  /** An empty name stands for all tables of the schema. */
+  readonly table: TableName | null;
+  readonly only: RowOperation | 'statement' | null;
+  /** Only changes of at least so many rows. */
+  readonly rowsMin: number | null;
+  /** So many of the newest matches are shown. */
+  readonly limit: number;
+  readonly isJson: boolean;
+}
+
+interface Matches {
+  readonly newest: readonly ArchivedTransaction[];
+  readonly count: number;
+}
+
+/** `binraft backup log`: lists the transactions of a backup that match. */
+export async function runLog(
+  store: ObjectStore,
+  search: LogSearch,
+  { terminal }: { readonly terminal: Terminal },
+): Promise<void> {
+  let archive = await openArchive(store);
+  const { newest, count } = await findMatches(archive, search).catch(async (thrown: unknown) => {
+    if (codeOf(thrown) !== 'BACKUP_DAMAGED') throw thrown;
+    archive = await intactLog(archive, () => undefined);
+    return await findMatches(archive, search);
+  });
+  const faults = archive.faults.map(({ what }) => what);
+  if (search.isJson) {
+    const transactions = newest.map(({ gtid, commitMs, statement, changes }) => ({
+      gtid,
+      committedAt: new Date(commitMs).toISOString(),
+      statement,
+      changes,
+    }));
+    return terminal.line(JSON.stringify({ matches: count, transactions, faults }, null, 2));
+  }
+  const { sinceMs, untilMs } = search;
+  const span = `${sinceMs === null ? '' : ` since ${timeText(sinceMs)}`}${untilMs === null ? '' : ` until ${timeText(untilMs)}`}`;
+  const shown =
+    count > newest.length ? `; these are the newest ${newest.length} (see --limit)` : '';
+  if (count > 0) terminal.line(`${transactionTable(newest)}\n`);
+  terminal.line(`Found ${counted(count, 'transaction')}${span}${shown}.`);
+  for (const what of faults) terminal.line(`Warning: ${what}; its transactions are not listed.`);
+}
+
+async function findMatches(archive: Archive, search: LogSearch): Promise<Matches> {
+  const sinceMs = search.sinceMs ?? Number.NEGATIVE_INFINITY;
+  const untilMs = search.untilMs ?? Number.POSITIVE_INFINITY;
+  const from = archive.pieces.find(({ latestCommit }) => Date.parse(latestCommit ?? '') >= sinceMs);
+  const end = archive.pieces.findLast(
+    ({ earliestCommit }) => Date.parse(earliestCommit ?? '') <= untilMs,
+  );
+  const newest: ArchivedTransaction[] = [];
+  let count = 0;
+  for await (const one of transactionsOf(archive, from)) {
+    if (one.firstIndex > (end?.last ?? 0)) break;
+    const match = sinceMs <= one.commitMs && one.commitMs <= untilMs ? narrowed(one, search) : null;
+    if (match === null) continue;
+    count += 1;
+    if (newest.push(match) > search.limit) newest.shift();
+  }
+  return { newest, count };
+}
+
+/** The transaction with only the changes that match; null if nothing in it does. */
+function narrowed(
+  transaction: ArchivedTransaction,
+  { table, only, rowsMin }: LogSearch,
+): ArchivedTransaction | null {
+  const { statement } = transaction;
+  const changes = transaction.changes.filter(
+    (change) =>
+      (only === null || change.operation === only) &&
+      (change.rows === null || change.rows >= (rowsMin ?? 0)) &&
+      (table === null ||
+        (change.schema === table.schema && ['', change.table].includes(table.name))),
+  );
+  const isStatementWanted = only === 'statement' || (only === null && rowsMin === null);
+  const hasStatement =
+    statement !== null && isStatementWanted && (table === null || isAbout(statement, table));
+  return hasStatement || changes.length > 0 ? { ...transaction, changes } : null;
+}

@@ -1,0 +1,137 @@
+import { assert } from '../../base/assert.ts';
+
+// MySQL stores JSON with types that its text cannot express: as text, a DECIMAL becomes a DOUBLE
+// and a DATE becomes a STRING. So a document is copied as an expression that builds each value with
+// its own type. Pure.
+
+type JsonNode =
+  | { readonly kind: 'scalar'; readonly text: string }
+  | {
+      readonly kind: 'array' | 'object';
+      readonly text: string;
+      /** Empty for an array. */
+      readonly keys: readonly string[];
+      readonly children: readonly JsonNode[];
+    };
+
+/**
+ * An expression for the JSON_TYPE of every value in a document, separated by commas: first those of
+ * the document and all array elements, then those of all object members. It needs a large
+ * `group_concat_max_len`.
+ */
+export function jsonTypesSql(column: string): string {
+  const values = `JSON_EXTRACT(JSON_ARRAY(${column}), '$**[*]', '$**.*')`;
+  return `(SELECT GROUP_CONCAT(IFNULL(JSON_TYPE(j.v), 'NULL') ORDER BY j.n)
+    FROM JSON_TABLE(${values}, '$[*]' COLUMNS (n FOR ORDINALITY, v JSON PATH '$')) AS j)`;
+}
+
+/** An expression for the document with this text, and with the types that `jsonTypesSql` gave. */
+export function jsonSql(text: string, typeList: string): string {
+  const root = parse(text);
+  const nodes = [root, ...childrenOf(root, 'array'), ...childrenOf(root, 'object')];
+  const names = typeList.split(',');
+  assert(names.length === nodes.length, 'the server names one type for each JSON value');
+  const types = new Map(nodes.map((node, at) => [node, names[at] ?? '']));
+  return `CAST(${typedSql(root, types) ?? stringSql(text)} AS JSON)`;
+}
+
+/** The children of all containers of one kind, in the order in which `**` finds them. */
+function* childrenOf(node: JsonNode, kind: 'array' | 'object'): Generator<JsonNode> {
+  if (node.kind === 'scalar') return;
+  if (node.kind === kind) yield* node.children;
+  for (const child of node.children) yield* childrenOf(child, kind);
+}
+
+/** Null if the text of the value is exact. */
+function typedSql(node: JsonNode, types: ReadonlyMap<JsonNode, string>): string | null {
+  if (node.kind === 'scalar') return scalarSql(node.text, types.get(node) ?? '');
+  const typed = node.children.map((child) => typedSql(child, types));
+  if (typed.every((sql) => sql === null)) return null;
+  const parts = node.children.map((child, at) => {
+    const value = typed[at] ?? `CAST(${stringSql(child.text)} AS JSON)`;
+    return node.kind === 'array' ? value : `${stringSql(node.keys[at] ?? '')}, ${value}`;
+  });
+  return `JSON_${node.kind.toUpperCase()}(${parts.join(', ')})`;
+}
+
+function scalarSql(text: string, type: string): string | null {
+  const unquoted = text.slice(1, -1);
+  switch (type) {
+    case 'INTEGER':
+      // The parser takes a larger number for unsigned.
+      return Number(text) < 2 ** 32 ? null : text;
+    case 'UNSIGNED INTEGER':
+      return `CAST(${text} AS UNSIGNED)`;
+    case 'DOUBLE':
+      // The JSON parser can be off in the last digit; the SQL parser is exact.
+      return text.includes('e') ? text : `${text}e0`;
+    case 'DECIMAL':
+      return text.includes('.') ? text : `CAST('${text}' AS DECIMAL(65))`;
+    case 'DATE':
+      return `CAST('${unquoted}' AS DATE)`;
+    case 'TIME':
+    case 'DATETIME':
+      return `CAST('${unquoted}' AS ${type}(6))`;
+    case 'TIMESTAMP':
+      return columnValueSql('TIMESTAMP(6)', `'${text}'`);
+    case 'BLOB':
+    case 'BIT':
+    case 'OPAQUE':
+      return binarySql(JSON.parse(text));
+    default:
+      return null;
+  }
+}
+
+/** A binary value, from its text `base64:type15:…`; null for types that no expression gives. */
+function binarySql(text: string): string | null {
+  const [, type, digits = ''] = text.split(':');
+  const bytes = `X'${Buffer.from(digits, 'base64').toString('hex')}'`;
+  return type === 'type15' ? `CAST(${bytes} AS BINARY)` : null;
+}
+
+/** A value of a column type that CAST does not offer. */
+function columnValueSql(type: string, json: string): string {
+  return `(SELECT CAST(j.v AS JSON) FROM JSON_TABLE(${json}, '$' COLUMNS (v ${type} PATH '$')) AS j)`;
+}
+
+function stringSql(text: string): string {
+  return `_utf8mb4 X'${Buffer.from(text).toString('hex')}'`;
+}
+
+/** Unlike JSON.parse, this keeps the order of numeric keys and the digits of numbers. */
+function parse(text: string): JsonNode {
+  let at = 0;
+  const value = (): JsonNode => {
+    const start = at;
+    const opening = text.charAt(at);
+    if (opening !== '[' && opening !== '{') {
+      at = endOfScalar(text, at);
+      return { kind: 'scalar', text: text.slice(start, at) };
+    }
+    const keys: string[] = [];
+    const children: JsonNode[] = [];
+    // MySQL separates with a comma or a colon, and one space.
+    for (at += 1; at < text.length && !']}'.includes(text.charAt(at)); ) {
+      if (children.length > 0) at += 2;
+      if (opening === '{') {
+        keys.push(JSON.parse(value().text));
+        at += 2;
+      }
+      children.push(value());
+    }
+    at += 1;
+    const kind = opening === '[' ? 'array' : 'object';
+    return { kind, text: text.slice(start, at), keys, children };
+  };
+  return value();
+}
+
+function endOfScalar(text: string, start: number): number {
+  const isString = text.charAt(start) === '"';
+  const ends = isString ? '"' : ',]}';
+  let at = start + 1;
+  while (at < text.length && !ends.includes(text.charAt(at)))
+    at += text.charAt(at) === '\\' ? 2 : 1;
+  return isString ? at + 1 : at;
+}

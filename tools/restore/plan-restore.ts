@@ -1,0 +1,143 @@
+import type { Archive } from '../../backup/archive.ts';
+import { endOf, spanOf, stretchesOf } from '../../backup/archive-plan.ts';
+import type { ArchivedTransaction } from '../../backup/archived-transactions.ts';
+import { BackupError } from '../../backup/errors.ts';
+import { optionsText } from '../../backup/server-settings.ts';
+import { intactLog } from '../../backup/verify.ts';
+import { codeOf, messageOf } from '../../base/errors.ts';
+import { isSuspect } from '../../mysql-bridge/snapshot/core/snapshot-trust.ts';
+import { timeText } from '../text/time-text.ts';
+import type { MomentNeighbours, WantedMoment } from './find-moment.ts';
+import { findMoment, neighboursOf } from './find-moment.ts';
+import { archiveSource, type RestoreSource } from './restoration.ts';
+import type { MySqlOptions } from './restore-options.ts';
+import { effectText } from './transaction-text.ts';
+
+/** What a restore is going to do. */
+export interface RestorePlan extends MomentNeighbours {
+  /** The archive without its damaged parts, as far as damage was met. */
+  readonly archive: Archive;
+  readonly last: number;
+  readonly source: RestoreSource;
+}
+
+/**
+ * Finds the point to restore, and what leads there. Damage elsewhere in the log is no obstacle.
+ * Rejects with RESTORE_MOMENT_UNKNOWN, or with BACKUP_DAMAGED and what can be restored instead.
+ */
+export async function planRestore(
+  archive: Archive,
+  moment: WantedMoment,
+  options: MySqlOptions,
+): Promise<RestorePlan> {
+  try {
+    return await planIn(archive, moment, options);
+  } catch (thrown) {
+    const mayBeDamage = codeOf(thrown) === 'BACKUP_DAMAGED' || archive.faults.length > 0;
+    if (!(thrown instanceof BackupError && mayBeDamage)) throw thrown;
+  }
+  const intact = await intactLog(archive, () => undefined);
+  try {
+    return await planIn(intact, moment, options);
+  } catch (thrown) {
+    if (!(thrown instanceof BackupError) || thrown.code === 'BACKUP_INTERRUPTED') throw thrown;
+    const lines = [
+      ...intact.faults.map(({ what }) => what),
+      messageOf(thrown),
+      await advice(intact),
+    ];
+    throw new BackupError('BACKUP_DAMAGED', `${archive.store.place}: ${lines.join('\n')}`);
+  }
+}
+
+async function planIn(
+  archive: Archive,
+  moment: WantedMoment,
+  options: MySqlOptions,
+): Promise<RestorePlan> {
+  // To restore to the end of what is left would lose the rest without a word.
+  if (moment.kind === 'end' && archive.faults.some(({ to }) => to === null))
+    throw new BackupError('BACKUP_DAMAGED', 'The end of the log is lost.');
+  if (archive.pieces.length === 0)
+    throw new BackupError(
+      'RESTORE_MOMENT_UNKNOWN',
+      `the backup in ${archive.store.place} has nothing yet`,
+    );
+  const last = await findMoment(archive, moment);
+  const source = await archiveSource(archive, last, options);
+  return { archive, last, source, ...(await neighboursOf(archive, last)) };
+}
+
+async function advice(archive: Archive): Promise<string> {
+  const spans = stretchesOf(archive.pieces).flatMap((one) => spanOf(one, archive.identity) ?? []);
+  const end = spans.at(-1)?.end;
+  const { previous = null } = end === undefined ? {} : await neighboursOf(archive, end.last);
+  if (previous === null) return 'No intact transaction can be restored.';
+  return `Everything up to ${timeText(previous.commitMs)} is intact. To restore it, give --to-gtid ${previous.gtid}`;
+}
+
+/** Says what was understood, where the restore stops, and what it starts from. */
+export function planText(plan: RestorePlan, moment: WantedMoment): string {
+  const { archive, previous, next, source } = plan;
+  const [start = null] = source.starts;
+  const facts: readonly (readonly [string, string])[] = [
+    ['Restore point', momentText(moment, archive)],
+    ['Last included', transactionText(previous, 'nothing after the start')],
+    ['Stops before', transactionText(next, 'nothing: the backup has no next transaction')],
+    [
+      'Starts from',
+      start === null
+        ? 'an empty server'
+        : `the snapshot of ${timeText(start.takenAt)}, taken on ${start.takenBy}`,
+    ],
+  ];
+  const lines = facts.map(
+    ([label, text]) => `${label}:`.padEnd(16) + text.replaceAll('\n', `\n${' '.repeat(16)}`),
+  );
+  return [...lines, ...warningsOf(plan).map((text) => `Warning: ${text}`)].join('\n');
+}
+
+function momentText(moment: WantedMoment, { pieces }: Archive): string {
+  const end = endOf(pieces.at(-1) ?? null);
+  switch (moment.kind) {
+    case 'end':
+      return `the end of the backup${end === null ? '' : `: all that was acknowledged until ${timeText(end)}`}`;
+    case 'to-time':
+      return timeText(moment.ms);
+    case 'to-gtid':
+      return `after ${moment.gtid}`;
+    case 'before-gtid':
+      return `before ${moment.gtid}`;
+    case 'before':
+      return `before ${moment.statement}`;
+  }
+}
+
+function transactionText(transaction: ArchivedTransaction | null, otherwise: string): string {
+  if (transaction === null) return otherwise;
+  return `${effectText(transaction)}\n${timeText(transaction.commitMs)}, GTID ${transaction.gtid}`;
+}
+
+function warningsOf({ archive, last, source }: RestorePlan): readonly string[] {
+  const { identity, faults, rebuilt } = archive;
+  const [start = null] = source.starts;
+  const changes = identity.serverSettings.flatMap((settings, at) => {
+    const earlier = identity.serverSettings[at - 1];
+    const isWithin = (start?.index ?? 0) + 1 < settings.firstIndex && settings.firstIndex <= last;
+    return earlier && isWithin && optionsText(earlier) !== optionsText(settings)
+      ? `the log before index ${settings.firstIndex} was written with other server options (${optionsText(earlier)}). Check generated columns that depend on them.`
+      : [];
+  });
+  const suspect =
+    start !== null && isSuspect(start, identity.suspicions)
+      ? [
+          `only a snapshot of ${start.takenBy} leads there, whose data was later found to differ: check what you restore.`,
+        ]
+      : [];
+  return [
+    ...faults.map(({ what }) => what),
+    ...rebuilt.map((name) => `${name} is damaged or missing, and was rebuilt from other objects.`),
+    ...changes,
+    ...suspect,
+  ];
+}

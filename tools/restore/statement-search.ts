@@ -1,0 +1,125 @@
+import type { LoggedStatement } from '../../backup/archived-transactions.ts';
+import { utf8 } from '../../base/bytes.ts';
+import type { TableName } from '../../mysql-bridge/compare/core/table-sql.ts';
+import { quoteName } from '../../mysql-bridge/compare/core/table-sql.ts';
+import { SqlLexer, type SqlToken } from '../../proxy/core/guard/sql-lexer.ts';
+
+// Finds the statement that somebody remembers, however it was spelled. Pure.
+
+/** A keyword, a name or a string, in lower case. */
+interface Term {
+  /** The part before the dot of a qualified name; otherwise null. */
+  readonly schema: string | null;
+  readonly text: string;
+  readonly kind: SqlToken['kind'];
+}
+
+/** What a statement does, to which objects, and its remaining terms. */
+interface Meaning {
+  /** Such as `drop table`; only the verb if the statement names no kind of object. */
+  readonly action: string;
+  readonly targets: readonly Term[];
+  readonly rest: readonly Term[];
+}
+
+const synonyms: ReadonlyMap<string, string> = new Map([
+  ['tables', 'table'],
+  ['schema', 'database'],
+  ['key', 'index'],
+]);
+const objectKinds: ReadonlySet<string> = new Set(
+  'table database view index trigger procedure function event user role tablespace'.split(' '),
+);
+const definingVerbs: ReadonlySet<string> = new Set(['create', 'alter', 'drop', 'rename']);
+/** Words that can be left out without changing what a statement does. */
+const optionalWords: ReadonlySet<string> = new Set(['if', 'exists', 'column']);
+/** The beginning of a statement is enough to recognise it. */
+const charactersMax = 64 * 1024;
+
+/**
+ * A test for statements that do the same to the same objects, and have the remaining words of
+ * `remembered` in the same order. A name without a schema matches in every schema.
+ */
+export function statementMatcher(remembered: string): (logged: LoggedStatement) => boolean {
+  const wanted = meaningOf(remembered);
+  return ({ schema, text }) => {
+    const { action, targets, rest } = meaningOf(text);
+    if (action !== wanted.action && !action.startsWith(`${wanted.action} `)) return false;
+    const current = foldedName(schema);
+    const isThere = (one: Term): boolean => targets.some((term) => isSame(one, term, current));
+    if (wanted.action === '' || !wanted.targets.every(isThere)) return false;
+    let found = 0;
+    for (const term of wanted.targets.length === 0 ? [...targets, ...rest] : rest) {
+      const next = wanted.rest[found];
+      if (next !== undefined && isSame(next, term, current)) found += 1;
+    }
+    return found === wanted.rest.length;
+  };
+}
+
+/** Whether a statement names this table or drops its schema. An empty `name` means any table. */
+export function isAbout({ schema, text }: LoggedStatement, table: TableName): boolean {
+  const { action, targets, rest } = meaningOf(text);
+  const wanted = { schema: foldedName(table.schema), text: foldedName(table.name) };
+  if (action.endsWith(' database'))
+    return targets[0]?.text === wanted.schema && (action === 'drop database' || table.name === '');
+  const current = foldedName(schema);
+  if (table.name === '') return targets.some((term) => (term.schema ?? current) === wanted.schema);
+  return [...targets, ...rest].some(
+    (term) => term.kind !== 'text' && isSame({ ...wanted, kind: 'name' }, term, current),
+  );
+}
+
+function isSame(wanted: Term, term: Term, currentSchema: string): boolean {
+  if (wanted.text !== term.text) return false;
+  return wanted.schema === null || wanted.schema === (term.schema ?? currentSchema);
+}
+
+function meaningOf(sql: string): Meaning {
+  const [first, ...terms] = termsOf(sql);
+  const verb = first?.text ?? '';
+  const isKind = ({ kind, schema, text }: Term): boolean =>
+    kind === 'word' && schema === null && objectKinds.has(text);
+  if (verb === 'truncate') {
+    const targets = terms.filter((term) => term.kind !== 'word' || term.text !== 'table');
+    return { action: 'truncate table', targets, rest: [] };
+  }
+  const at = definingVerbs.has(verb) ? terms.findIndex(isKind) : -1;
+  if (at === -1) return { action: verb, targets: [], rest: terms };
+  const action = `${verb} ${terms[at]?.text}`;
+  const named = terms.slice(at + 1);
+  // These statements name several objects, in any order.
+  const isList = verb === 'rename' || ['drop table', 'drop view', 'drop user'].includes(action);
+  const count = isList ? named.length : 1;
+  return { action, targets: named.slice(0, count), rest: named.slice(count) };
+}
+
+/** Without punctuation and optional words; a qualified name is one term. */
+function termsOf(sql: string): readonly Term[] {
+  const terms: Term[] = [];
+  const tokens = lexed(sql.slice(0, charactersMax));
+  for (const [at, { kind, text }] of tokens.entries()) {
+    if (kind === 'mark') continue;
+    const before = tokens[at - 1];
+    const isQualified = before?.kind === 'mark' && before.text === '.';
+    const isKeyword = kind === 'word' && !isQualified;
+    const isNotOfIf = text === 'not' && before?.text === 'if';
+    if (isKeyword && (optionalWords.has(text) || isNotOfIf)) continue;
+    const schema = isQualified ? (terms.pop()?.text ?? null) : null;
+    terms.push({ schema, kind, text: (isKeyword && synonyms.get(text)) || text.toLowerCase() });
+  }
+  return terms;
+}
+
+function lexed(sql: string): readonly SqlToken[] {
+  const tokens: SqlToken[] = [];
+  const lexer = new SqlLexer((token) => tokens.push(token));
+  lexer.push(utf8(sql));
+  lexer.end();
+  return tokens;
+}
+
+/** A name in the form in which the lexer reports names. */
+function foldedName(name: string): string {
+  return lexed(quoteName(name))[0]?.text.toLowerCase() ?? '';
+}
