@@ -60,6 +60,7 @@ export function adminRoutes(parts: RouteParts): readonly AdminRoute[] {
     ['GET', '/cluster/sessions', 'administrator', () => peers.sessions()],
     ['GET', '/log', 'administrator', log && logRoute(log, clock)],
     ['GET', '/snapshot', 'administrator', snapshots && snapshotFilesRoute(snapshots, clock)],
+    ['GET', '/statements', 'node', async () => ({ suspects: await local.suspects() })],
     ['POST', '/transfer', 'transfer', transferRoute(parts)],
     ['POST', '/members', 'administrator', membersRoute(parts)],
     ['POST', '/require-tls', 'administrator', requireTlsRoute(parts)],

@@ -6,7 +6,7 @@ import type { SnapshotReport, TransferReport } from './local-member.ts';
 import type { MemberReport, MemberRequest } from './member-change.ts';
 import type { LatencyReport } from './status/latency-report.ts';
 import type { LastWords, NodeStatus } from './status/node-status.ts';
-import type { StatementRequest } from './status/statement-news.ts';
+import type { StatementRequest, SuspectStatement } from './status/statement-news.ts';
 
 /** The address at which a member takes requests from other nodes. */
 export interface AdminPeer {
@@ -20,6 +20,7 @@ export type NodeRequest =
   | { readonly kind: 'status' }
   | { readonly kind: 'latency' }
   | { readonly kind: 'sessions' }
+  | { readonly kind: 'suspects' }
   | { readonly kind: 'transfer'; readonly target: string | null }
   | { readonly kind: 'change-members'; readonly change: MemberRequest }
   | { readonly kind: 'require-tls' }
@@ -32,6 +33,7 @@ export interface NodeAnswers {
   readonly status: NodeStatus;
   readonly latency: LatencyReport;
   readonly sessions: SessionList;
+  readonly suspects: { readonly suspects: readonly SuspectStatement[] };
   readonly transfer: TransferReport;
   readonly 'change-members': MemberReport;
   readonly 'require-tls': RequireTlsReport;

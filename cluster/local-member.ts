@@ -4,7 +4,7 @@ import type { RequireTlsReport } from '../raft/index.ts';
 import type { MemberReport, MemberRequest } from './member-change.ts';
 import type { LatencyReport } from './status/latency-report.ts';
 import type { NodeStatus } from './status/node-status.ts';
-import type { StatementRequest } from './status/statement-news.ts';
+import type { StatementRequest, SuspectStatement } from './status/statement-news.ts';
 
 /** How a leadership transfer (switchover) ended. */
 export interface TransferReport {
@@ -45,6 +45,8 @@ export interface LocalMember {
   requireTls(): Promise<RequireTlsReport>;
   /** Starts a snapshot of this node's MySQL. */
   takeSnapshot(): SnapshotOrderReport;
+  /** The statements that ran when servers died, including a death that has only just happened. */
+  suspects(): Promise<readonly SuspectStatement[]>;
   /** Applies what a peer or an operator reports about statements that may crash MySQL. */
   applyStatementNews(news: StatementRequest): void;
 }

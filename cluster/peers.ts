@@ -16,7 +16,7 @@ import type {
   UnreachableMember,
 } from './status/node-status.ts';
 import type { ClusterSessions } from './status/session-report.ts';
-import type { StatementRequest } from './status/statement-news.ts';
+import type { StatementRequest, SuspectStatement } from './status/statement-news.ts';
 
 export interface ClusterOptions {
   readonly self: string;
@@ -79,6 +79,15 @@ export class Peers {
     for (const member of members) {
       if (member.id !== self) void link.send(member, { kind: 'statements', news }, options);
     }
+  }
+
+  /** The suspect statements that a member knows. None if it does not answer, or runs 0.1.0. */
+  async suspectsOf(id: string): Promise<readonly SuspectStatement[]> {
+    const { link, members } = this.#options;
+    const peer = members.find((member) => member.id === id);
+    if (peer === undefined) return [];
+    const reply = await link.send(peer, { kind: 'suspects' }, { timeoutMs: queryTimeoutMs });
+    return reply.kind === 'answered' ? reply.answer.suspects : [];
   }
 
   /** Records why a member exited. Its status shows the reason until it answers again. */

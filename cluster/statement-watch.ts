@@ -3,6 +3,7 @@ import type { Logger } from '../base/logger.ts';
 import type { MySqlServer } from '../mysql-bridge/server/mysql-server.ts';
 import type { NodeProxy } from '../proxy/index.ts';
 import type { StatementNews } from '../proxy/options.ts';
+import type { RaftStatus } from '../raft/raft-api.ts';
 import { DeadlyStatements } from './deadly-statements.ts';
 import type { Peers } from './peers.ts';
 import type { StatementRequest, SuspectStatement } from './status/statement-news.ts';
@@ -21,20 +22,30 @@ export interface StatementWatchOptions {
   readonly logger: Logger;
   readonly server: Pick<MySqlServer, 'onExit'>;
   /** Its sessions watch and refuse statements. */
-  readonly proxy: Pick<NodeProxy, 'setSuspects'>;
+  readonly proxy: Pick<NodeProxy, 'setSuspects' | 'sessions'>;
   /** Tells all other nodes: the statement may come to any of them next. */
-  readonly peers: Pick<Peers, 'tellStatements'>;
+  readonly peers: Pick<Peers, 'tellStatements' | 'suspectsOf'>;
+  /** Whether this node has given up its server, and waits for the process to end. */
+  readonly isFencing: () => boolean;
 }
 
 /**
  * Finds which statements ran when this node's server died, and keeps those that did so twice in the
  * cluster from the next server.
+ *
+ * A leader whose server dies hands over at once, before it knows what ran there, so its news may
+ * reach the successor too late. The successor therefore asks it, and serves only after the answer.
  */
 export class StatementWatch {
   readonly #options: StatementWatchOptions;
   readonly #deadly = new DeadlyStatements();
   #cuts: { readonly digest: string; readonly atMs: number }[] = [];
   readonly #stops: readonly (() => void)[];
+  /** Deaths of this node's server for which sessions may still report their statements. */
+  #openDeaths = 0;
+  /** The leader that this node followed at the last change of Raft's status. */
+  #followed: string | null = null;
+  #inherited: Promise<void> = Promise.resolve();
 
   constructor(options: StatementWatchOptions) {
     this.#options = options;
@@ -59,6 +70,36 @@ export class StatementWatch {
     for (const stop of this.#stops) stop();
   }
 
+  /** Settles when the leader that handed over to this node has answered, or failed to. */
+  get inherited(): Promise<void> {
+    return this.#inherited;
+  }
+
+  /**
+   * Only a hand-over makes a follower campaign without a pre-vote, and shows that the leader was
+   * alive a moment ago. To wait for a leader that has fallen silent would prolong the failover.
+   */
+  noteRaft({ role, leaderId }: Pick<RaftStatus, 'role' | 'leaderId'>): void {
+    const predecessor = this.#followed;
+    this.#followed = role === 'follower' ? leaderId : null;
+    if (predecessor === null || (role !== 'candidate' && role !== 'leader')) return;
+    this.#inherited = this.#options.peers.suspectsOf(predecessor).then((suspects) => {
+      if (suspects.length > 0) this.#merge(suspects);
+    });
+  }
+
+  /** All suspects, once a death of this node's server that is under way has been counted. */
+  async suspects(): Promise<readonly SuspectStatement[]> {
+    const { clock, proxy, isFencing } = this.#options;
+    const endMs = clock.monotonicMs() + afterMs;
+    // Workers answer in order: by now they have reported what the closing of the gate has cut off.
+    await proxy.sessions();
+    const isCounting = (): boolean =>
+      this.#cuts.length > 0 && (isFencing() || this.#openDeaths > 0);
+    while (isCounting() && clock.monotonicMs() < endMs) await clock.delay(gatherMs);
+    return this.#deadly.all;
+  }
+
   /** What a session of this node tells. */
   hear({ kind, digest }: StatementNews): void {
     if (kind === 'ended') {
@@ -77,11 +118,13 @@ export class StatementWatch {
   async #serverDied(): Promise<void> {
     const { clock } = this.#options;
     const diedMs = clock.monotonicMs();
+    this.#openDeaths += 1;
     let blamed = this.#blame(diedMs, new Set());
     while (clock.monotonicMs() - diedMs < afterMs) {
       await clock.delay(gatherMs);
       blamed = blamed.union(this.#blame(diedMs, blamed));
     }
+    this.#openDeaths -= 1;
   }
 
   /**

@@ -105,7 +105,11 @@ export class NodeParts {
       access,
       verification,
     });
-    this.#statements = lifetime.own(new StatementWatch({ server, proxy, peers, clock, logger }));
+    const isFencing = (): boolean => bridge.state.kind === 'fencing';
+    this.#statements = lifetime.own(
+      new StatementWatch({ server, proxy, peers, isFencing, clock, logger }),
+    );
+    raft.onChange((status) => this.#statements.noteRaft(status));
     const takesCertificates = config.clientAuthorityFile !== null;
     this.#accountWatch = lifetime.own(
       new AccountWatch({ bridge, proxy, takesCertificates, clock, logger }),
@@ -166,7 +170,7 @@ export class NodeParts {
       openSession: world.openSession,
       logger,
     });
-    return new Bridge(parts, options);
+    return new Bridge({ ...parts, beforeServing: () => this.#statements.inherited }, options);
   }
 
   #localMember(): LocalMember {
@@ -181,6 +185,7 @@ export class NodeParts {
       changeMembers: (request) => changeMembers(raft, shell.config, request),
       requireTls: () => requireTls(transport),
       takeSnapshot: () => snapshots?.keeper.order() ?? noSnapshots,
+      suspects: () => this.#statements.suspects(),
       applyStatementNews: (news) => this.#statements.take(news),
     };
   }

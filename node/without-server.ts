@@ -48,6 +48,7 @@ export function localMemberWithoutServer(
     changeMembers: () => Promise.resolve(refused),
     requireTls: () => Promise.resolve(refused),
     takeSnapshot: () => noSnapshots,
+    suspects: () => Promise.resolve([]),
     applyStatementNews: () => undefined,
   };
 }

@@ -62,6 +62,8 @@ function encode(request: NodeRequest): Pick<PeerRequest, 'path' | 'body' | 'isUr
       return { path: '/latency' };
     case 'sessions':
       return { path: '/sessions' };
+    case 'suspects':
+      return { path: '/statements' };
     case 'transfer':
       return { path: '/transfer', body: { target: request.target } };
     case 'change-members':

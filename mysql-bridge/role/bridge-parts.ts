@@ -196,6 +196,8 @@ export interface BridgeParts {
    * not. Never rejects.
    */
   otherServers(): Promise<readonly OtherServer[]>;
+  /** A new leader waits for this before its server becomes writable. Never rejects. */
+  readonly beforeServing?: () => Promise<void>;
   /** Absent: servers are built from the whole log alone. */
   readonly snapshots?: SnapshotSupply;
   /** Cuts everything behind the last committed transaction; answers the GTIDs that were cut. */

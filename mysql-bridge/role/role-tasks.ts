@@ -247,6 +247,7 @@ export class RoleTasks {
       await this.#endSessionsInTheWay();
     }
     await readersGone;
+    await this.#parts.beforeServing?.();
     signal.throwIfAborted();
   }
 

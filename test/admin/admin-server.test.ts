@@ -10,7 +10,7 @@ import type { LocalMember, TransferReport } from '../../cluster/local-member.ts'
 import type { MemberReport, MemberRequest } from '../../cluster/member-change.ts';
 import type { LatencyReport } from '../../cluster/status/latency-report.ts';
 import type { NodeStatus } from '../../cluster/status/node-status.ts';
-import type { StatementRequest } from '../../cluster/status/statement-news.ts';
+import type { StatementRequest, SuspectStatement } from '../../cluster/status/statement-news.ts';
 import type { SnapshotOrderReport } from '../../mysql-bridge/snapshot/snapshot-keeper.ts';
 import type { ListedSession, SessionList } from '../../proxy/index.ts';
 import { nodeId, term } from '../../raft/core/types.ts';
@@ -67,6 +67,10 @@ class FakeHost implements LocalMember {
 
   readonly changes: MemberRequest[] = [];
   readonly heeded: StatementRequest[] = [];
+
+  suspects(): Promise<readonly SuspectStatement[]> {
+    return Promise.resolve([]);
+  }
 
   applyStatementNews(request: StatementRequest): void {
     this.heeded.push(request);

@@ -1,9 +1,11 @@
 import { expect, test } from 'vitest';
 import { silentLogger } from '../../base/logger.ts';
+import type { Peers } from '../../cluster/peers.ts';
 import { StatementWatch } from '../../cluster/statement-watch.ts';
 import type { StatementRequest } from '../../cluster/status/statement-news.ts';
 import type { MySqlExit } from '../../mysql-bridge/server/mysql-server.ts';
 import type { Suspect } from '../../proxy/core/suspects.ts';
+import { nodeId } from '../../raft/core/types.ts';
 import { settle } from '../mysql-bridge/role/bridge-fakes.ts';
 import { FakeClock } from '../support/fake-clock.ts';
 
@@ -17,7 +19,8 @@ const crash: MySqlExit = {
 };
 
 /** A node whose sessions and neighbours are played by the test. */
-function node() {
+function node(suspectsOf: Peers['suspectsOf'] = () => Promise.resolve([])) {
+  const local = { isFencing: false, workersAnswer: Promise.resolve() };
   const clock = new FakeClock();
   const told: StatementRequest[] = [];
   const published: (readonly Suspect[])[] = [];
@@ -31,8 +34,12 @@ function node() {
         return () => undefined;
       },
     },
-    proxy: { setSuspects: (suspects) => void published.push(suspects) },
-    peers: { tellStatements: (news) => void told.push(news) },
+    proxy: {
+      setSuspects: (suspects) => void published.push(suspects),
+      sessions: () => local.workersAnswer.then(() => ({ sessions: [], total: 0 })),
+    },
+    isFencing: () => local.isFencing,
+    peers: { tellStatements: (news) => void told.push(news), suspectsOf },
   });
   const die = async (exit: MySqlExit): Promise<void> => {
     watch.hear({ kind: 'cut', digest });
@@ -40,7 +47,7 @@ function node() {
     clock.advance(1000);
     await settle();
   };
-  return { watch, die, told, published, clock, exit: () => exited(crash) };
+  return { watch, die, told, published, clock, local, exit: () => exited(crash) };
 }
 
 test('what ran when two servers died is refused here, and the other nodes are told each time', async () => {
@@ -79,4 +86,52 @@ test('a session that tells only after the death is passed on before another node
     await settle();
     expect(told).toMatchObject([{ suspects: [{ digest, deaths: 1 }] }]);
   }
+});
+
+test('a successor learns of a death that the old leader counts only after the hand-over', async () => {
+  const old = node();
+  await old.die(crash);
+  const successor = node(() => old.watch.suspects());
+  const workers = Promise.withResolvers<void>();
+  Object.assign(old.local, { isFencing: true, workersAnswer: workers.promise });
+  let mayServe = false;
+
+  successor.watch.noteRaft({ role: 'follower', leaderId: nodeId('n1') });
+  successor.watch.noteRaft({ role: 'candidate', leaderId: null });
+  void successor.watch.inherited.then(() => {
+    mayServe = true;
+  });
+  const lateSteps = [() => old.watch.hear({ kind: 'cut', digest }), workers.resolve, old.exit];
+  for (const step of lateSteps) {
+    old.clock.advance(100);
+    await settle();
+    expect(mayServe).toBe(false);
+    step();
+  }
+  old.clock.advance(100);
+  await successor.watch.inherited;
+
+  expect(successor.published.at(-1)).toEqual([{ digest, isRefused: true }]);
+});
+
+test('a server that does not end holds up the answer for a second, and a switchover not at all', async () => {
+  const { watch, local, clock } = node();
+  watch.hear({ kind: 'cut', digest });
+  expect(await watch.suspects()).toEqual([]);
+
+  local.isFencing = true;
+  const answer = watch.suspects();
+  await settle();
+  clock.advance(1000);
+  expect(await answer).toEqual([]);
+});
+
+test('a node that is elected because its leader fell silent does not wait for that leader', async () => {
+  const { watch } = node(() => Promise.reject(new Error('the silent leader was asked')));
+
+  watch.noteRaft({ role: 'follower', leaderId: nodeId('n1') });
+  for (const role of ['pre-candidate', 'candidate', 'leader'] as const)
+    watch.noteRaft({ role, leaderId: null });
+
+  await expect(watch.inherited).resolves.toBeUndefined();
 });

@@ -1,7 +1,7 @@
 import type { RowDataPacket } from 'mysql2/promise';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { connectApp } from '../support/app-connection.ts';
-import { BinraftCluster, type TestNode } from '../support/binraft-cluster.ts';
+import { BinraftCluster, type ServingNode, type TestNode } from '../support/binraft-cluster.ts';
 import { basePortOf } from '../support/cluster-ports.ts';
 import { eventually } from '../support/eventually.ts';
 import { kill } from '../support/processes.ts';
@@ -94,15 +94,20 @@ test('readers, locks and backups on the followers do not hold up the next leader
   await expect(next.query('INSERT INTO ends.t (id) VALUES (3)')).resolves.toBeDefined();
 }, 120_000);
 
+/** A node reports its server as the primary until it has noticed the server's death. */
+function leaderAfter(deadPid: number | null): Promise<ServingNode> {
+  return eventually(async () => {
+    const serving = await cluster.leader();
+    return serving.mysql.pid === deadPid ? null : serving;
+  }, 'another server is the primary');
+}
+
 /**
  * Runs a statement on the primary until its server is killed, as a bug of MySQL would; answers the
  * process that died.
  */
 async function killServerWith(sql: string, lastPid: number | null): Promise<number> {
-  const leader = await eventually(async () => {
-    const serving = await cluster.leader();
-    return serving.mysql.pid === lastPid ? null : serving;
-  }, 'another server is the primary');
+  const leader = await leaderAfter(lastPid);
   await using app = await connectApp(cluster, leader.ports.readWrite);
   const outcome = app.query(sql).then(
     () => 'answered',
@@ -122,12 +127,12 @@ async function killServerWith(sql: string, lastPid: number | null): Promise<numb
 }
 
 test('a statement that ran while two servers died does not get to the third, until somebody allows it', async () => {
-  // A node that is still down from the test before would not hear of the first death.
+  // Each hand-over needs a successor whose server runs.
   await cluster.settled();
   const first = await killServerWith('SELECT SLEEP(600) AS deadly', null);
-  await killServerWith('SELECT SLEEP(601) AS deadly', first);
+  const second = await killServerWith('SELECT SLEEP(601) AS deadly', first);
 
-  const { ports, node } = await cluster.leader();
+  const { ports, node } = await leaderAfter(second);
   await using app = await connectApp(cluster, ports.readWrite);
   await expect(app.query('SELECT SLEEP(0) AS deadly')).rejects.toThrow('PROXY_STATEMENT_DEADLY');
   await expect(app.query('SELECT SLEEP(0) AS other')).resolves.toBeDefined();

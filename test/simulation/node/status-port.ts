@@ -90,6 +90,8 @@ export class StatusPort implements NodeAdmin {
       case 'latency':
       case 'sessions':
         return local[request.kind]();
+      case 'suspects':
+        return local.suspects().then((suspects) => ({ suspects }));
       case 'transfer':
         request.receipt.outcome = 'in progress';
         return operations.transfer(request.target, request).then((report) => {
