@@ -48,7 +48,9 @@ function inAnyLayout(code: string): RegExp {
       if (/^\w/.test(token)) return String.raw`\b${token}\b`;
       return at > 0 && isCloser(token) ? `(?:,${gap})?\\${token}` : `\\${token}`;
     });
-  return new RegExp(patterns.join(gap));
+  // An indented `#count = 0` does not mean the end of `this.#count = 0`.
+  const start = /^\s/.test(code) ? String.raw`(?<!\.)` : '';
+  return new RegExp(start + patterns.join(gap));
 }
 
 /**
