@@ -23,12 +23,14 @@ function script(name: string, command: string): Stage {
   return { name, command: { program: ['npm', 'run', '--silent', scriptName, '--', ...args] } };
 }
 
-function projects(name: string, names: readonly string[], files: readonly string[] = []): Stage {
-  return { name, command: { vitest: [...names.map((each) => `--project=${each}`), ...files] } };
+function projects(name: string, names: readonly string[], more: readonly string[] = []): Stage {
+  return { name, command: { vitest: [...names.map((each) => `--project=${each}`), ...more] } };
 }
 
 const cheap = [script('check', 'check'), projects('unit', ['unit', 'proof'])];
-const simulation = projects('simulation', ['simulation']);
+/** Node's own loader. Through Vite's, every call of an imported function is slower. */
+const nativeImports = ['--experimental.viteModuleRunner=false', '--experimental.nodeLoader=false'];
+const simulation = projects('simulation', ['simulation'], nativeImports);
 const smokeTests = ['kill-leader', 'sql-guard', 'transfer'].map(
   (name) => `test/e2e/${name}.test.ts`,
 );
