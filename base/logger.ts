@@ -1,15 +1,14 @@
+import type { LogEvent } from './log-events.ts';
+
 /** Fields of a log line; never a secret (HAZARDS S2). */
 export type LogFields = Readonly<Record<string, unknown>>;
 
-/**
- * A log line is an event name in kebab-case and its fields. The composition root gives pino behind
- * it.
- */
+/** Writes a line for an event that `log-events.ts` lists under the level of the method. */
 export interface Logger {
-  debug(event: string, fields?: LogFields): void;
-  info(event: string, fields?: LogFields): void;
-  warn(event: string, fields?: LogFields): void;
-  error(event: string, fields?: LogFields): void;
+  debug(event: LogEvent<'debug'>, fields?: LogFields): void;
+  info(event: LogEvent<'info'>, fields?: LogFields): void;
+  warn(event: LogEvent<'warn'>, fields?: LogFields): void;
+  error(event: LogEvent<'error'>, fields?: LogFields): void;
   /** A logger whose lines all carry these fields too. */
   child(fields: LogFields): Logger;
 }

@@ -28,13 +28,13 @@ export class Parent {
     return this.#isClusterStopping;
   }
 
-  /** Settles when the parent asks to stop, or is gone. */
+  /** Resolves when the parent asks this node to stop, or has exited. */
   get stopped(): Promise<void> {
     return this.#stopped.promise;
   }
 
   tell(message: ChildMessage): void {
-    // The parent may be gone between two lines: then nobody reads, which is fine.
+    // The parent may exit at any moment. The message is then lost, which is harmless.
     if (process.connected === true) process.send?.(message, () => undefined);
   }
 

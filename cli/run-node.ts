@@ -39,19 +39,17 @@ import { createLogger } from './pino-logger.ts';
 
 export interface RunNodeOptions {
   readonly config: NodeConfig;
-  /** Where it was read from. */
+  /** The path from which `config` was read. */
   readonly configFile: string;
   readonly clock: Clock;
-  /** Where a person looks on; null: nobody does, and the log has all. */
+  /** The operator's terminal; null if there is none, and the log is the only output. */
   readonly terminal: Terminal | null;
 }
 
-/**
- * A node that hangs while it stops is ended after this long, and after what a transfer may take.
- */
+/** A node that hangs while it stops is killed after this time, plus the deadline of a transfer. */
 const closeDeadlineMs = 15_000;
 const killDeadlineMs = 2000;
-const roomPollMs = 1000;
+const spacePollMs = 1000;
 
 /**
  * A node did not stop in time. Its mysqld is killed; whatever still hangs ends with the process.
@@ -74,8 +72,8 @@ export async function runNode(options: RunNodeOptions, signal: AbortSignal): Pro
   const { config } = options;
   const logger = createLogger(config.logLevel, { node: config.node });
   const parent = new Parent();
-  // The last line of a process that dies of a bug of ours. It dies as Node lets it: a state nobody
-  // foresaw must serve nobody, and mysqld goes with it (its launcher asks the kernel for that).
+  // Logs a bug before it ends the process. The process must end, because an unforeseen state must
+  // not serve clients. The kernel ends mysqld with it.
   const logBug = (error: Error, origin: string): void =>
     logger.error('node-bug', { origin, message: messageOf(error), stack: error.stack });
   process.on('uncaughtExceptionMonitor', logBug);
@@ -87,7 +85,7 @@ export async function runNode(options: RunNodeOptions, signal: AbortSignal): Pro
       const full = await runOnce(options, { logger, parent, signal });
       if (full === null) return;
       const pauseMs = pause.after(options.clock.monotonicMs() - begunMs);
-      if (!(await waitForRoom(options, { logger, parent, signal }, { full, pauseMs }))) return;
+      if (!(await waitForSpace(options, { logger, parent, signal }, { full, pauseMs }))) return;
     }
   } catch (thrown) {
     const message = messageOf(thrown);
@@ -98,7 +96,7 @@ export async function runNode(options: RunNodeOptions, signal: AbortSignal): Pro
       stack: thrown instanceof Error ? thrown.stack : undefined,
     });
     parent.tell({ kind: 'fatal', code, message });
-    await tellOthers(options, { code, message });
+    await reportExit(options, { code, message });
     throw thrown;
   } finally {
     parent.close();
@@ -115,8 +113,8 @@ function watchPredecessor(
   return predecessor && new PredecessorWatch({ predecessor, into, dataDirectory, clock, logger });
 }
 
-/** Whoever looks for a node that is gone asks another one. Never rejects. */
-async function tellOthers(
+/** Tells the other members why this node exits, so that their status can show it. Never rejects. */
+async function reportExit(
   { config, clock }: RunNodeOptions,
   words: { readonly code: string; readonly message: string },
 ): Promise<void> {
@@ -125,7 +123,7 @@ async function tellOthers(
     const link = new HttpClusterLink(await accessOfHost(config), clock);
     await announceExit(others, { node: config.node, ...words }, link);
   } catch {
-    // Without the secret nobody would listen.
+    // Without a readable cluster secret, no node would accept the message.
   }
 }
 
@@ -136,12 +134,12 @@ interface Around {
 }
 
 /**
- * Null when the node was asked to stop; the error when it ended, in order, for want of room on its
- * disk. Rejects with any other.
+ * Resolves with null if the node was asked to stop, and with the error if it shut down cleanly
+ * because its disk is full. Rejects with any other error.
  */
 async function runOnce(options: RunNodeOptions, around: Around): Promise<Error | null> {
   const { config } = options;
-  // What hangs still has files and ports, and only goes with the process.
+  // A node that hangs keeps its files and ports until the process exits, so it cannot restart.
   let isHanging = false;
   const onHang = (): void => {
     isHanging = true;
@@ -163,8 +161,8 @@ async function runOnce(options: RunNodeOptions, around: Around): Promise<Error |
 }
 
 /**
- * FatalError CONFIG_INVALID for secrets and certificates that cannot be used, or are not as
- * somebody typed them, before anything is made with them.
+ * Throws FatalError CONFIG_INVALID for unusable secret and certificate files, before anything is
+ * derived from them.
  */
 function checkFiles({ config, configFile }: RunNodeOptions, logger: Logger): void {
   const { refused, tolerated } = fileFaults(config, {
@@ -176,10 +174,10 @@ function checkFiles({ config, configFile }: RunNodeOptions, logger: Logger): voi
 }
 
 /**
- * Stands in for the node until there is room, and at least for a pause. False when it was asked to
- * stop.
+ * Runs degraded mode for at least `pauseMs`, and until the disk has free space. False if the node
+ * was asked to stop.
  */
-async function waitForRoom(
+async function waitForSpace(
   options: RunNodeOptions,
   around: Around,
   { full, pauseMs }: { readonly full: Error; readonly pauseMs: number },
@@ -199,7 +197,7 @@ async function waitForRoom(
     const pause = (ms: number): Promise<void> =>
       clock.delay(ms, { signal: over.signal }).catch(() => undefined);
     await pause(pauseMs);
-    while (!over.signal.aborted && !hasRoomToStart(config.dataDirectory)) await pause(roomPollMs);
+    while (!over.signal.aborted && !hasRoomToStart(config.dataDirectory)) await pause(spacePollMs);
   } finally {
     await lifetime.close({ skipHandover: true, isBroken: false });
     over.abort();
@@ -218,7 +216,8 @@ async function runClaimed(
   const { terminal } = options;
   const closing = new AbortController();
   const fatal = Promise.withResolvers<never>();
-  // Heeded once the node is open, which is before it serves: a half-open one cannot close in order.
+  // Awaited only once the node is open, because a half-open node cannot shut down cleanly. It does
+  // not serve before then.
   const retired = Promise.withResolvers<never>();
   for (const { promise } of [fatal, retired]) promise.catch(() => undefined);
   const start = isWitness(options.config) ? startWitness : startNode;
@@ -232,7 +231,7 @@ async function runClaimed(
     onRetire: async ({ into }) => {
       const { dataDirectory } = options.config;
       logger.error('node-retired', { into });
-      // It ends also when its disk does not take the mark.
+      // The node also stops if the mark cannot be written.
       await retireFolder(dataDirectory, options.config).finally(() =>
         retired.reject(retiredError(dataDirectory)),
       );
@@ -265,7 +264,9 @@ async function runClaimed(
   }
 }
 
-/** A node that is broken already ends with its first failure, whatever its end looks like. */
+/**
+ * Closes the node within a deadline. A node that has already failed exits with that first error.
+ */
 async function closeInTime(
   node: Lifetime,
   how: StopOptions,

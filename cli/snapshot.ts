@@ -1,8 +1,8 @@
 import type { Clock } from '../base/clock.ts';
 import { OperationalError } from '../base/errors.ts';
+import { sizeText } from '../base/size-text.ts';
 import type { SnapshotReport } from '../cluster/local-member.ts';
 import type { ClusterStatus, NodeStatus } from '../cluster/status/node-status.ts';
-import { sizeText } from '../cluster/status/transfer-text.ts';
 import type { AdminAddress } from '../tools/client/admin-client.ts';
 import { answerOf, askNode, fetchCluster } from '../tools/client/admin-client.ts';
 import type { Terminal } from '../tools/text/terminal.ts';

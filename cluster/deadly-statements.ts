@@ -1,17 +1,15 @@
 import { type SuspectStatement, suspectsMax } from './status/statement-news.ts';
 
-/**
- * Two servers die by chance while the same thing runs; a third death would be the last that three
- * nodes can have.
- */
+/** One crash during a statement may be chance. A third crash would take the last of three nodes. */
 export const deathsMax = 2;
-/** After so long a statement may be tried again: whatever made it deadly may have been mended. */
+/** How long a statement stays refused. The cause of the crashes may have been fixed by then. */
 export const refusedMs: number = 10 * 60 * 1000;
 
 /**
- * Which statements may have killed servers. One that has been carried out anywhere since is
- * cleared: what everybody runs all the time runs whenever a server dies. Whoever is left after two
- * deaths is refused for a while. Nodes tell each other, so deaths are merged, not added up.
+ * Tracks statements that may crash MySQL (queries of death). A suspect that later completes on any
+ * node is cleared, because frequent statements are running at every crash. A suspect that remains
+ * after two crashes is refused for a while. Nodes share their counts, so counts are merged, not
+ * added.
  */
 export class DeadlyStatements {
   #suspects: ReadonlyMap<string, SuspectStatement> = new Map();
@@ -24,7 +22,7 @@ export class DeadlyStatements {
     return this.all.filter((suspect) => suspect.deaths >= deathsMax && isRecent(suspect, nowMs));
   }
 
-  /** A server died by itself while these ran. */
+  /** Records that these statements were running when MySQL crashed. */
   died(digests: readonly string[], nowMs: number): void {
     this.merge(
       [...new Set(digests)].map((digest) => {
@@ -35,7 +33,7 @@ export class DeadlyStatements {
     );
   }
 
-  /** What another node knows. */
+  /** Merges the suspects that another node reports. */
   merge(others: readonly SuspectStatement[], nowMs: number): void {
     const merged = new Map(this.#suspects);
     for (const suspect of others) {
@@ -49,7 +47,9 @@ export class DeadlyStatements {
     this.#suspects = new Map(newest.map((suspect) => [suspect.digest, suspect]));
   }
 
-  /** It was carried out, or an operator allows it again. False when it was no suspect. */
+  /**
+   * Clears a suspect that has completed, or that an operator allows. False if it was not a suspect.
+   */
   clear(digest: string): boolean {
     if (!this.#suspects.has(digest)) return false;
     this.#suspects = new Map([...this.#suspects].filter(([key]) => key !== digest));

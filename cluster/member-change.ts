@@ -5,18 +5,18 @@ import { isNodeId } from '../raft/core/types.ts';
 import type { MemberStatus, NodeStatus } from './status/node-status.ts';
 import { versionOrder } from './status/version-order.ts';
 
-/** A change of members asked for over HTTP: one node leaves, comes back, or is new. */
+/** A request to remove a member, to add it again, or to add a new node. */
 export interface MemberRequest {
-  /** `add`: as a learner, which the leader makes a voter once it is caught up. */
+  /** `add` adds a learner, which the leader promotes to a voter once it has caught up. */
   readonly kind: 'add' | 'remove';
   readonly node: string;
-  /** The Raft port of a new one. Its admin port is the next. */
+  /** The Raft address of a new node. Its admin port is the next port. */
   readonly address?: MemberAddress;
-  /** As the new one says of itself. */
+  /** Whether the new node reports that it is a witness. */
   readonly isWitness?: boolean;
 }
 
-/** How a change of members that was asked for over HTTP ended. */
+/** How a membership change ended. */
 export interface MemberReport {
   /**
    * `changed`: the configuration is committed. `refused`: nothing was changed. `unknown`: the
@@ -36,7 +36,7 @@ const requestSchema = z.union([
   }),
 ]);
 
-/** Null when the body is none of ours. */
+/** Parses a request body; null if it is not a membership change. */
 export function memberRequestOf(body: unknown): MemberRequest | null {
   const { data } = requestSchema.safeParse(body);
   if (data === undefined) return null;
@@ -52,7 +52,7 @@ export function bodyOfRequest({ kind, node, address }: MemberRequest): object {
   return { [kind]: node, ...address };
 }
 
-/** Why the node that answered so at the address of a newcomer cannot be added; null: it can. */
+/** Why a new node cannot be added, given the status that it reported; null if it can. */
 export function newcomerFault(
   answer: MemberStatus,
   { leader, raftPort }: { readonly leader: NodeStatus; readonly raftPort: number },

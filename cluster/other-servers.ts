@@ -3,7 +3,7 @@ import { isServerUp } from '../mysql-bridge/role/core/role-servers.ts';
 import type { RaftStatus } from '../raft/raft-api.ts';
 import type { ClusterStatus, MySqlStatus } from './status/node-status.ts';
 
-/** The servers of all other members that have one, from what their nodes answered. */
+/** The state of MySQL on all other members that run it, for deciding which node may rebuild. */
 export function otherServers(cluster: ClusterStatus, raft: RaftStatus): readonly OtherServer[] {
   const peers = raft.peers.filter(({ kind }) => kind !== 'witness');
   return peers.map(({ id }) => {
@@ -20,7 +20,7 @@ function serverOf(
   return {
     isUp: isServerUp(role),
     isPrimary: role === 'primary',
-    // Nodes of before 0.2 do not say, and ask nobody.
+    // Version 0.1.0a does not report `rebuild`, and rebuilds without asking.
     rebuild: mysql.rebuild ?? (role === 'rebuilding' ? 'under-way' : 'none'),
     appliedIndex,
     standstill,

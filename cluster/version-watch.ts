@@ -5,11 +5,11 @@ import type { ClusterStatus } from './status/node-status.ts';
 import { chooseSuccessor } from './status/successor.ts';
 import { olderThan } from './status/version-order.ts';
 
-/** A transfer that fails has held statements up for seconds. */
+/** The pause after a failed transfer, because each attempt holds statements for seconds. */
 const retryMs = 60_000;
 const takeOverMsMax = 2000;
 
-/** While MySQL is upgraded, leaves leadership to a node that has the older one. */
+/** During a MySQL upgrade, moves leadership to a node that still runs the older version. */
 export class VersionWatch {
   readonly #parts: VersionWatchParts;
   #failedMs = Number.NEGATIVE_INFINITY;

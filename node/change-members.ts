@@ -6,16 +6,15 @@ import type { NodeConfig } from './config/config-schema.ts';
 
 type Settings = Pick<NodeConfig, 'members' | 'witnesses'>;
 
-/** Nothing says whether it came about. */
+/** After these errors it is not known whether the change took effect. */
 const unsettledCodes: readonly (string | undefined)[] = [
   'RAFT_MEMBERSHIP_UNSETTLED',
   'RAFT_SHUTTING_DOWN',
 ];
 
 /**
- * Has the leader change the members, and says how that ended. Never rejects. A node that comes back
- * is a learner until it is caught up; what it held before is a part of the log, or is overwritten
- * like every other old tail.
+ * Proposes a membership change, and reports how it ended. Never rejects. A node that is added again
+ * is a learner until it has caught up. Its old entries either match the log or are overwritten.
  */
 export async function changeMembers(
   raft: Pick<Raft, 'changeMembership'>,

@@ -1,23 +1,23 @@
 import { setFlagsFromString } from 'node:v8';
 
 /**
- * How much the heap may grow over what was alive after the last full collection before the next
- * one, in percent. V8 lets it grow up to fourfold where memory abounds: a heap with 45 MiB alive
- * peaked at 195 MiB under a steady load, and at 109 MiB so. The more frequent collections are
- * concurrent; the load took no longer.
+ * How far the heap may grow beyond its live size before the next full collection, in percent. By
+ * default V8 lets it grow fourfold: under steady load, a heap with 45 MiB live peaks at 195 MiB by
+ * default and at 109 MiB with this limit. The extra collections are concurrent and do not slow the
+ * load.
  */
 const heapGrowingPercent = 50;
 
-/** For every heap of this process, worker threads included. To be called before much is alive. */
+/** Applies to every heap of this process, worker threads included. Call it early in the start. */
 export function boundHeapGrowth(): void {
   setFlagsFromString(`--heap-growing-percent=${heapGrowingPercent}`);
   collectBuffersYoung();
 }
 
 /**
- * By default each 64 MiB of buffers that pass cost a full collection: a third of the processor time
- * of a node that replicates large transactions. So they count like the heap, and a quarter of that
- * brings on a collection of the young generation.
+ * By default, every 64 MiB of buffers trigger a full collection, which costs a third of the CPU
+ * time of a node that replicates large transactions. With these flags, buffers count towards the
+ * heap limit, and 16 MiB of them trigger only a collection of the young generation.
  */
 export function collectBuffersYoung(): void {
   setFlagsFromString('--external-memory-accounted-in-global-limit');
@@ -25,9 +25,8 @@ export function collectBuffersYoung(): void {
 }
 
 /**
- * For the command line of a node: V8 reads it before it makes a heap. The young generation of each
- * thread may have halves of so many MiB, not of 16 or more. Under load a node's private memory is
- * 153 to 185 MiB so, and 193 to 290 without; halves of 4 MiB save hardly more. What it costs in
- * processor time is less than the spread of the measurements.
+ * Flags for a node's command line, because V8 reads them before it creates a heap. They limit each
+ * thread's semi-spaces, which are otherwise 16 MiB or more. Under load a node then uses 153 to 185
+ * MiB of private memory instead of 193 to 290, at no measurable cost in CPU time.
  */
 export const youngGenerationFlags: readonly string[] = ['--max-semi-space-size=8'];

@@ -7,7 +7,7 @@ import type { RaftStatus } from '../raft/raft-api.ts';
 import type { MemberConfig, NodeConfig } from './config/config-schema.ts';
 import type { NodeRaft, NodeTransport, World } from './world.ts';
 
-/** The other ports of a member that the log alone names lie beside its Raft port, as usual. */
+/** The ports of a member that only the log names. They lie at fixed offsets from its Raft port. */
 export function usualMember(id: string, { host, port }: MemberAddress): MemberConfig {
   return {
     id,
@@ -25,7 +25,7 @@ export interface MemberBookOptions {
   readonly logger: Logger;
 }
 
-/** Where nodes are: those that `node.yaml` names, and those that were added since. */
+/** The addresses of all members: those in `node.yaml`, and those that were added since. */
 export class MemberBook {
   readonly #options: MemberBookOptions;
   readonly #places: MemberConfig[];
@@ -40,7 +40,7 @@ export class MemberBook {
     this.config = { ...options.config, members: this.#places, witnesses: this.#witnesses };
   }
 
-  /** Call it before anybody else listens to Raft. */
+  /** Follows membership changes. Call it before any other part subscribes to Raft. */
   follow(raft: NodeRaft, transport: NodeTransport): void {
     let seen: RaftStatus | null = null;
     const look = (status: RaftStatus): void => {
@@ -51,7 +51,7 @@ export class MemberBook {
         if (isWithoutState(member) && !this.#witnesses.includes(member.id))
           this.#witnesses.push(member.id);
       }
-      // A node that was away for long, or emptied, may not know its leader from any log.
+      // After a long absence or with an empty directory, a node's log may not name its leader.
       if (leaderId !== null) this.#note(leaderId, transport.addressOf?.(leaderId) ?? null);
       if (membership !== seen?.membership) this.#keep(membership);
       seen = status;

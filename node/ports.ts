@@ -6,7 +6,7 @@ import { addressText } from '../base/host.ts';
 import { findPortOwner } from '../base/port-owner.ts';
 import type { NodeConfig } from './config/config-schema.ts';
 
-/** A port about to be used, and what for. */
+/** A port that is about to be opened, and its purpose. */
 export interface PortUse {
   readonly port: number;
   readonly purpose: string;
@@ -24,8 +24,8 @@ export function portsOf({ listen, members, node }: NodeConfig): readonly PortUse
           { port: self.forwardReadWritePort, purpose: 'forwarded read-write sessions' },
           { port: self.forwardReadOnlyPort, purpose: 'forwarded read-only sessions' },
         ];
-  // mysqld's own ports are left out: one left behind by a killed sidecar may still hold them, and
-  // is killed at the start.
+  // The ports of mysqld are left out. A mysqld left by a killed node may still hold them, and the
+  // start kills it.
   return [
     { port: listen.readWritePort, purpose: 'read-write' },
     { port: listen.readOnlyPort, purpose: 'read-only' },
@@ -34,7 +34,7 @@ export function portsOf({ listen, members, node }: NodeConfig): readonly PortUse
   ];
 }
 
-/** FatalError PORT_TAKEN naming every port that is taken, and by what where the system tells. */
+/** Rejects with FatalError PORT_TAKEN, naming each port in use and, if known, its process. */
 export async function checkPortsFree(host: string, uses: readonly PortUse[]): Promise<void> {
   const taken: string[] = [];
   for (const { port, purpose } of uses) {
@@ -47,7 +47,7 @@ export async function checkPortsFree(host: string, uses: readonly PortUse[]): Pr
   throw new FatalError('PORT_TAKEN', `${taken.join('; ')}; stop it, or choose other ports${hint}`);
 }
 
-/** A port that any outgoing connection may be given is free today and taken at some later start. */
+/** Warns of a port in the ephemeral range, which an outgoing connection may take at any time. */
 export function outgoingHint(
   uses: readonly PortUse[],
   range: readonly [lowest: number, highest: number] | null,

@@ -3,8 +3,8 @@ import type { NodeStatus } from './node-status.ts';
 import { type Problem, problemOf } from './problems.ts';
 
 /**
- * What the newest comparison of all nodes left to a person: a follower that builds its server anew
- * is none of it.
+ * The findings of the latest consistency check that need an operator. A follower that is being
+ * rebuilt needs none.
  */
 export function checkProblems(statuses: readonly NodeStatus[]): Problem[] {
   const reports = statuses.flatMap(({ check }) =>

@@ -8,11 +8,11 @@ import { type Problem, problemOf } from './problems.ts';
 import { secretProblems } from './secret-problems.ts';
 import { placeOf } from './status-place.ts';
 
-/** What the status of all nodes comes to. */
+/** The state of the whole cluster, derived from the status of its nodes. */
 export interface ClusterSummary {
   readonly areWritesPossible: boolean;
   /**
-   * Since when writes are possible, or not: wall clock of a node, ISO 8601. Null when no node that
+   * When `areWritesPossible` last changed, on a node's wall clock (ISO 8601). Null if no node that
    * answers knows.
    */
   readonly since: string | null;
@@ -20,25 +20,25 @@ export interface ClusterSummary {
   readonly reason: string | null;
   /** The node whose MySQL takes writes. */
   readonly primary: string | null;
-  /** Every node that takes itself for the leader: more than one is a matter for a person. */
+  /** Every node that claims to lead. More than one needs an operator's attention. */
   readonly leaders: readonly string[];
-  /** So many more nodes may fail, whichever they are, and writes stay possible. */
+  /** How many more nodes may fail, whichever they are, with writes still possible. */
   readonly failuresSurvived: number;
   /** What the best replica has left to apply before it could take over; absent without one. */
   readonly takeOverSeconds?: number;
   readonly problems: readonly Problem[];
 }
 
-/** A state that ends by itself is a problem once it has lasted this long. */
+/** A transient state counts as a problem once it has lasted this long. */
 const passingMsMax = 60_000;
-/** `mysql.role` of a node that cannot run now: its process answers, and takes no part. */
+/** `mysql.role` of a node in degraded mode: its process answers, but it does not vote. */
 export const waitingRole = 'waiting';
 /** `mysql.role` of a member that has no server. */
 export const witnessRole = 'witness';
-/** A node that lacks more entries than this helps no majority soon. */
+/** A node that lacks more entries than this cannot contribute to a majority soon. */
 const entriesBehindMax = 10_000;
 
-/** Judges what the nodes say about themselves and each other. Pure. */
+/** Summarises what the nodes report about themselves and each other. Pure. */
 export function summarize(cluster: ClusterStatus, nowMs: number): ClusterSummary {
   const view = new ClusterView(cluster);
   const { leader, leaders, primary } = view;
@@ -67,19 +67,21 @@ export function summarize(cluster: ClusterStatus, nowMs: number): ClusterSummary
   };
 }
 
-/** Highest term first: whoever leads a lower one does not know yet that it is over. */
+/** Highest term first. The leader of a lower term does not know yet that it was replaced. */
 export function leadersOf(statuses: readonly NodeStatus[]): readonly NodeStatus[] {
   return statuses
     .filter(({ raft }) => raft.role === 'leader')
     .toSorted((left, right) => right.raft.term - left.raft.term);
 }
 
-/** Its MySQL could be the primary. An earlier version tells of no standstill. */
+/**
+ * Whether the node's MySQL could be the primary. An earlier version does not report `standstill`.
+ */
 export function hasWorkingServer({ mysql: { role, standstill = null } }: NodeStatus): boolean {
   return isServerReady(role) && standstill === null;
 }
 
-/** Who is there, and what they are to each other. */
+/** Which members are reachable, and which roles they have. */
 class ClusterView {
   readonly reached: readonly NodeStatus[];
   readonly unreachable: readonly UnreachableMember[];
@@ -92,7 +94,7 @@ class ClusterView {
     this.leaders = leadersOf(this.reached);
     const newest = this.leaders[0] ?? newestOf(this.reached);
     const membership = newest?.raft.membership;
-    // A node that waits to be added knows nobody: the settings do.
+    // A node that waits to be added has no membership in its log, so its settings are used.
     this.#membership =
       membership === undefined || membership.incoming.length === 0
         ? membershipOfVoters(nodes.map(({ id }) => nodeId(id)))
@@ -107,7 +109,7 @@ class ClusterView {
     return this.leader?.proxy.isGateOpen === true ? this.leader : null;
   }
 
-  /** By the leader, and so whether or not the admin port answers. */
+  /** Whether the leader is connected to this member, even if its admin port does not answer. */
   isConnected(id: string): boolean {
     const { leader } = this;
     if (leader === null) {
@@ -119,8 +121,8 @@ class ClusterView {
   }
 
   /**
-   * Voters that count, beyond those that each decision needs; the smaller number while the members
-   * are being changed.
+   * Counts the available voters beyond a majority. During a membership change, the smaller of the
+   * two counts applies.
    */
   quorum(isThere: (id: string) => boolean): Quorum {
     const { incoming, outgoing } = this.#membership;
@@ -173,7 +175,7 @@ function newestOf(statuses: readonly NodeStatus[]): NodeStatus | undefined {
   )[0];
 }
 
-/** The first who noticed is right: others may have been started since. */
+/** The earliest report is used, because other nodes may have restarted since. */
 function lostSince(statuses: readonly NodeStatus[]): string | null {
   const times = statuses.flatMap(({ writes }) =>
     writes === undefined || writes.arePossible ? [] : [writes.since],
@@ -207,7 +209,7 @@ function ownProblems(status: NodeStatus, nowMs: number): Problem[] {
     const text = 'it is not a member of the cluster: it was removed, or never added';
     return [problemOf({ code: 'removed', nodes, text }, place)];
   }
-  // An earlier version has its complaints alone.
+  // An earlier version reports only `complaints`.
   const found =
     problems ?? mysql.complaints.map((said) => ({ code: 'other' as const, text: said }));
   if (found.length > 0) return found.map((own) => problemOf({ ...own, nodes }, place));
@@ -218,8 +220,8 @@ function ownProblems(status: NodeStatus, nowMs: number): Problem[] {
 }
 
 /**
- * One problem for each node that is refused and reason why. Nodes that disagree refuse each other:
- * told is who is refused by more, as that is where something is to be corrected.
+ * One problem for each refused node and reason. Nodes that disagree refuse each other, so the node
+ * that more peers refuse is reported: that is where the settings must be corrected.
  */
 function refusalProblems(statuses: readonly NodeStatus[]): Problem[] {
   const countOf = (id: string): number =>
@@ -229,7 +231,7 @@ function refusalProblems(statuses: readonly NodeStatus[]): Problem[] {
     const refusals = (status.refusals ?? []).filter(
       ({ by, reason }) =>
         countOf(node) >= countOf(by) &&
-        // That one cannot be asked either, and is told of.
+        // A node with a wrong certificate cannot be queried either, and is reported as unreachable.
         (!reason.startsWith('certificate') || statuses.some((other) => other.node === by)),
     );
     const reasons = new Set(refusals.map(({ reason }) => reason));
@@ -248,8 +250,8 @@ function refusalProblems(statuses: readonly NodeStatus[]): Problem[] {
 }
 
 /**
- * What OpenSSL says of the certificate of a node that has another cluster secret, which comes with
- * or without that of its authority.
+ * OpenSSL's errors for the certificate of a node with another cluster secret, sent with or without
+ * the certificate of its authority.
  */
 const otherAuthority = /unable to verify the first certificate|self-signed certificate/;
 

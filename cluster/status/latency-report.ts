@@ -2,11 +2,11 @@ import type { HistogramSnapshot } from '../../base/histogram-snapshot.ts';
 import type { UnreachableMember } from './node-status.ts';
 
 /**
- * The way of a commit on the primary, in order; `propose-to-durable` passes beside
- * `propose-to-quorum`, which alone is waited for.
+ * The stages of a commit on the primary, in order. `propose-to-durable` runs in parallel with
+ * `propose-to-quorum`, and a commit waits only for the latter.
  */
 export const commitStages = [
-  // With the sync of the binlog.
+  // This stage includes the sync of the binlog.
   'binlog-to-bridge',
   'propose-to-durable',
   'propose-to-quorum',
@@ -23,17 +23,14 @@ export type CommitStage = (typeof commitStages)[number];
  */
 export interface LatencyReport {
   readonly node: string;
-  /** With `uptimeMs`, tells one life of the process from the next, whose counts begin at 0. */
+  /** Together with `uptimeMs`, reveals a restart, after which the counts begin at 0. */
   readonly pid: number;
   readonly uptimeMs: number;
   readonly role: string;
   readonly term: number;
-  /** Of transactions that committed while this node was the primary. */
+  /** The stages of transactions that committed while this node was the primary. */
   readonly stages: Readonly<Record<CommitStage, HistogramSnapshot>>;
-  /**
-   * Writes of entries to the log of this node, leader or not, each with its sync; one may hold many
-   * commits.
-   */
+  /** The duration of this node's log writes, sync included. One write may hold many commits. */
   readonly logWrite: HistogramSnapshot;
 }
 

@@ -2,6 +2,7 @@ import type { CheckSummary } from '../../mysql-bridge/compare/check-report.ts';
 import type { SnapshotStatus } from '../../mysql-bridge/snapshot/core/snapshot-status.ts';
 import type { VerificationStatus } from '../../mysql-bridge/verify/verification-status.ts';
 import type { RaftStatus } from '../../raft/raft-api.ts';
+import type { NodeFiles } from './node-files.ts';
 import type { OwnProblem } from './problems.ts';
 import type { SuspectStatement } from './statement-news.ts';
 
@@ -75,15 +76,6 @@ export interface WritesSeen {
   readonly arePossible: boolean;
   /** Wall clock, ISO 8601. */
   readonly since: string;
-}
-
-/** Absolute paths on the machine of a node, for the commands that are shown to people. */
-export interface NodeFiles {
-  /** `node.yaml`; null when the node was not started from a file. */
-  readonly config: string | null;
-  readonly data: string;
-  readonly clusterSecret: string;
-  readonly mysqldLog: string;
 }
 
 export interface DiskStatus {

@@ -1,11 +1,11 @@
 import type { NodeStatus } from './node-status.ts';
-import { oddOnes } from './odd-ones.ts';
+import { outliers } from './outliers.ts';
 import { type Problem, problemOf } from './problems.ts';
 import { placeOf } from './status-place.ts';
 
 /**
- * Nodes whose `mysql.options` differ from those of most, where they must not. Of two that differ,
- * nobody can tell which is right.
+ * Reports nodes that differ from the majority in `mysql.options` that must be equal. If there is no
+ * majority, all nodes are reported.
  */
 export function optionProblems(statuses: readonly NodeStatus[]): Problem[] {
   const known = statuses.filter(({ sharedOptions }) => sharedOptions !== undefined);
@@ -24,7 +24,7 @@ export function optionProblems(statuses: readonly NodeStatus[]): Problem[] {
 
 function oddTexts(statuses: readonly NodeStatus[], name: string): [NodeStatus, string][] {
   const settingOf = ({ sharedOptions }: NodeStatus): string | undefined => sharedOptions?.[name];
-  return oddOnes(statuses, settingOf).map((status) => {
+  return outliers(statuses, settingOf).map((status) => {
     const value = settingOf(status);
     return [status, value === undefined ? `no ${name}` : `${name} = ${value}`];
   });

@@ -1,4 +1,4 @@
-import type { NodeFiles } from './node-status.ts';
+import type { NodeFiles } from './node-files.ts';
 
 /**
  * What can be wrong with a cluster, as far as `binraft status` tells it apart. Each has a heading
@@ -34,19 +34,19 @@ export const problemCodes = [
 ] as const;
 export type ProblemCode = (typeof problemCodes)[number];
 
-/** What a node knows to be wrong with itself. */
+/** A problem that a node has detected in itself. */
 export interface OwnProblem {
   readonly code: ProblemCode;
-  /** In words, with the values that matter; names no node. */
+  /** A description with the relevant values. It does not name the node. */
   readonly text: string;
 }
 
-/** Something that a person should know of, or do something about. */
+/** Something that an operator should know or act on. */
 export interface Problem {
   readonly code: ProblemCode;
-  /** Whom it concerns. */
+  /** The nodes that have the problem. */
   readonly nodes: readonly string[];
-  /** What is seen, and why. */
+  /** What was observed, and why. */
   readonly text: string;
   /** What to do. */
   readonly advice: string;
@@ -54,7 +54,7 @@ export interface Problem {
   readonly command: string;
 }
 
-/** What commands need to know of a node. */
+/** What a suggested command needs to know about a node. */
 export interface Place {
   readonly pid: number | null;
   /** `HOST:PORT` of its admin port. */
@@ -76,7 +76,7 @@ const readServerLog = ({ files }: Place): string =>
   `tail -n 20 ${wordOf(files?.mysqldLog ?? 'mysql/log/mysqld.log')}`;
 const startAgain = 'stop the node; systemd or `binraft up` restarts it';
 
-/** What helps against a problem that one node has. */
+/** The advice and the next command for each problem. */
 const remedies: Readonly<Record<ProblemCode, Remedy>> = {
   'two-leaders': {
     advice: 'Compare this with the status that the other leader reports:',
@@ -181,7 +181,7 @@ const remedies: Readonly<Record<ProblemCode, Remedy>> = {
 
 const unknownPlace: Place = { pid: null, admin: null, files: null };
 
-/** A problem with what helps against it. */
+/** Adds the advice and the next command to a problem. */
 export function problemOf(
   found: { readonly code: ProblemCode; readonly nodes: readonly string[]; readonly text: string },
   place: Place = unknownPlace,

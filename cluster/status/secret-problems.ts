@@ -1,9 +1,9 @@
 import type { NodeStatus, UnreachableMember } from './node-status.ts';
-import { oddOnes } from './odd-ones.ts';
+import { outliers } from './outliers.ts';
 import { type Problem, problemOf } from './problems.ts';
 import { placeOf } from './status-place.ts';
 
-/** What the nodes' cluster secrets say of each other. Pure. */
+/** Reports nodes whose cluster secrets differ, or are in the middle of a change. Pure. */
 export function secretProblems(
   statuses: readonly NodeStatus[],
   unreachable: readonly UnreachableMember[],
@@ -14,7 +14,7 @@ export function secretProblems(
   const others = known.filter(({ secretCheck }) => !inChange.includes(secretCheck));
   return [
     ...(holder === undefined ? [] : [changeProblem(known, holder, unreachable)]),
-    ...(holder === undefined ? oddOnes(known, ({ secretCheck }) => secretCheck) : others)
+    ...(holder === undefined ? outliers(known, ({ secretCheck }) => secretCheck) : others)
       .filter(({ problems = [] }) => problems.every(({ code }) => code !== 'wrong-secret'))
       .map((status) => {
         const file = status.files?.clusterSecret ?? 'its cluster secret';
@@ -24,7 +24,9 @@ export function secretProblems(
   ];
 }
 
-/** The next step of a change, and where. `holder`: for which both secrets hold. */
+/**
+ * The next step in changing the secret, and its node. `holder` is a node that accepts both secrets.
+ */
 function changeProblem(
   known: readonly NodeStatus[],
   holder: NodeStatus,

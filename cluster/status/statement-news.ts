@@ -1,28 +1,28 @@
-/** A statement that ran when a server died by itself, as nodes tell each other. */
+/** A statement that was running when MySQL crashed, as nodes report it to each other. */
 export interface SuspectStatement {
   /** The statement without its values. */
   readonly digest: string;
-  /** Servers that died while it ran. */
+  /** The number of crashes during which the statement was running. */
   readonly deaths: number;
-  /** Wall clock, of the newest. */
+  /** The wall-clock time of the latest such crash. */
   readonly diedMs: number;
 }
 
-/** What is said of such statements at `POST /statements`. */
+/** What a node or an operator reports about suspect statements. */
 export type StatementRequest =
   /**
-   * A node tells what ran when its server died. Needs the password: whoever says so can have a
-   * statement refused.
+   * A node reports what was running when its MySQL crashed. Only nodes may send this, because it
+   * can make the cluster refuse a statement.
    */
   | { readonly kind: 'suspects'; readonly suspects: readonly SuspectStatement[] }
-  /** A server lived through it, or an operator wants it to pass again. */
+  /** The statement completed without a crash, or an operator allows it again. */
   | { readonly kind: 'allow'; readonly digest: string };
 
-/** As many as a node remembers. */
+/** The most suspects that a node remembers. */
 export const suspectsMax = 1000;
 const digestLengthMax = 1000;
 
-/** Null when the body is none of ours: it is `{"allow": DIGEST}`, or what nodes send each other. */
+/** Parses `{"allow": DIGEST}` or `{"suspects": […]}`; null for any other body. */
 export function statementRequestOf(body: unknown): StatementRequest | null {
   if (typeof body !== 'object' || body === null) return null;
   if ('allow' in body) return isDigest(body.allow) ? { kind: 'allow', digest: body.allow } : null;

@@ -1,7 +1,7 @@
 import type { NodeStatus } from './node-status.ts';
 import type { Place } from './problems.ts';
 
-/** What commands about a node need to know of it. */
+/** What a suggested command needs to know about this node. */
 export function placeOf({ pid, admin, files }: NodeStatus): Place {
   return { pid, admin: admin ?? null, files: files ?? null };
 }

@@ -1,12 +1,5 @@
+import { sizeText } from '../../base/size-text.ts';
 import type { TransferProgress } from '../../mysql-bridge/snapshot/core/snapshot-status.ts';
-
-/** `12 MiB`, `35 GiB`: for people. */
-export function sizeText(bytes: number): string {
-  const mebibytes = bytes / 1024 / 1024;
-  return mebibytes < 10_240
-    ? `${Math.round(mebibytes)} MiB`
-    : `${Math.round(mebibytes / 1024)} GiB`;
-}
 
 /** Donor, bytes, rate and time left. */
 export function transferText({

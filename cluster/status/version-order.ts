@@ -9,14 +9,14 @@ export function versionOrder(left: string, right: string, depth: 2 | 3): number 
   return (one ?? '').localeCompare(other ?? '', 'en', { numeric: true });
 }
 
-/** The members that answer and have a server, the oldest version first. */
+/** The reachable members that run MySQL, oldest version first. */
 export function serversOf(cluster: Pick<ClusterStatus, 'nodes'>): readonly NodeStatus[] {
   return reachedOf(cluster)
     .filter(({ raft, mysql }) => mysql.version !== '' && !raft.isRemoved)
     .toSorted((left, right) => versionOrder(left.mysql.version, right.mysql.version, 3));
 }
 
-/** A voter of an older series than this node's that could be the primary now; null: none. */
+/** A voter that runs an older series than this node and could be the primary now; null if none. */
 export function olderThan(cluster: Pick<ClusterStatus, 'nodes'>, node: string): NodeStatus | null {
   const own = reachedOf(cluster).find((status) => status.node === node)?.mysql.version ?? '';
   if (reachedOf(cluster).every(({ mysql }) => ['', own].includes(mysql.version))) return null;

@@ -4,8 +4,8 @@ import type { ClusterStatus, NodeStatus } from './node-status.ts';
 import { reachedOf } from './node-status.ts';
 
 /**
- * The same cluster once this node is no member: to be judged by `summarize` before anything
- * changes. Pure.
+ * The cluster as it would be without this member, so that `summarize` can assess a removal in
+ * advance. Pure.
  */
 export function withoutMember(cluster: ClusterStatus, id: string): ClusterStatus {
   return {
@@ -24,7 +24,9 @@ export function hasLastServer(cluster: ClusterStatus, id: string): boolean {
   return servers.length === 1 && servers[0]?.node === id;
 }
 
-/** One that leads hands leadership on before it goes: until then it says how the others are. */
+/**
+ * A leader that is removed transfers leadership first. Until then its view of the others counts.
+ */
 function isLeader(member: ClusterStatus['nodes'][number]): boolean {
   return member.kind === 'reached' && member.status.raft.role === 'leader';
 }

@@ -5,11 +5,11 @@ import { GtidSet } from '../binlog/gtid-set.ts';
 import type { CommittedMark } from './committed-marks.ts';
 import { LedgerError } from './errors.ts';
 import { decodeCheckpoint, readCheckpoint } from './ledger-checkpoint.ts';
+import type { TransactionLedgerOptions } from './ledger-options.ts';
 import type { LedgerRecord } from './ledger-state.ts';
 import { emptyRecord } from './ledger-state.ts';
 import type { ReadableLog } from './log-reader.ts';
 import { readLog } from './log-reader.ts';
-import type { TransactionLedgerOptions } from './transaction-ledger.ts';
 import { TransactionScan } from './transaction-scan.ts';
 
 // Where a ledger begins to read, and what it knows of entries that the log no longer has.

@@ -1,5 +1,5 @@
 import { assert } from '../../base/assert.ts';
-import { after, type Clock } from '../../base/clock.ts';
+import { after } from '../../base/clock.ts';
 import { codeOf, messageOf } from '../../base/errors.ts';
 import { endOnAssertion } from '../../base/fatal.ts';
 import type { Logger } from '../../base/logger.ts';
@@ -10,20 +10,12 @@ import { GtidSet } from '../binlog/gtid-set.ts';
 import type { MissingTransaction } from '../role/bridge-parts.ts';
 import type { CommittedMark } from './committed-marks.ts';
 import { LedgerError } from './errors.ts';
-import { type CheckpointFiles, writeCheckpoint } from './ledger-checkpoint.ts';
+import { writeCheckpoint } from './ledger-checkpoint.ts';
+import type { LedgerLimits, LedgerPace, TransactionLedgerOptions } from './ledger-options.ts';
 import { installedRecord, markOf, markUpTo, purgedMark, startingRecord } from './ledger-start.ts';
-import { type LedgerRecord, LedgerState, type MarkLimits } from './ledger-state.ts';
+import { type LedgerRecord, LedgerState } from './ledger-state.ts';
 import { type ReadableLog, readLog } from './log-reader.ts';
 import { type LoggedTransaction, TransactionScan } from './transaction-scan.ts';
-
-export interface LedgerLimits extends MarkLimits {
-  /**
-   * A checkpoint is written when so many entries, or so many bytes, were read since the last one: a
-   * start reads again what came behind it.
-   */
-  readonly checkpointEntries: number;
-  readonly checkpointBytes: number;
-}
 
 export const defaultLedgerLimits: LedgerLimits = {
   checkpointEntries: 20_000,
@@ -38,32 +30,6 @@ export const defaultLedgerLimits: LedgerLimits = {
  * Ten times as long saves a seventh of the processor time of one session, and makes reads as stale.
  */
 export const ledgerPauseMs = 10;
-
-/**
- * A commit that comes alone is followed at once, and those behind it together, when the pause is
- * over: several cost hardly more than one, here and in the server that is fed, three of whose
- * threads wake up for each time. Whoever asks `caughtUpTo` does not wait for a pause.
- */
-export interface LedgerPace {
-  readonly clock: Clock;
-  readonly pauseMs: number;
-}
-
-export interface TransactionLedgerOptions {
-  readonly raft: ReadableLog;
-  /** Null keeps no checkpoint: each start reads the whole log. */
-  readonly checkpointPath: string | null;
-  /** For tests; the file system by default. */
-  readonly checkpointFiles?: CheckpointFiles;
-  /** What ledgers knew where the snapshots of this node were taken, oldest first. */
-  readonly snapshots?: { readonly held: readonly { readonly ledger: string }[] } | undefined;
-  readonly logger: Logger;
-  readonly limits?: Partial<LedgerLimits>;
-  /** Absent: each commit is followed at once. */
-  readonly pace?: LedgerPace;
-  /** The log cannot be read or understood any more; the node must not go on. */
-  readonly onFailure: (error: unknown) => void;
-}
 
 /**
  * What the committed part of the Raft log says about transactions: which are committed, and how far

@@ -1,15 +1,14 @@
 import { type ChildProcess, spawn } from 'node:child_process';
-import { mkdir, open, readFile, writeFile } from 'node:fs/promises';
+import { mkdir, open, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { assert } from '../../base/assert.ts';
 import type { Clock } from '../../base/clock.ts';
 import { messageOf } from '../../base/errors.ts';
-import { FatalError } from '../../base/fatal.ts';
 import type { Logger } from '../../base/logger.ts';
 import { installSnapshot } from '../snapshot/install-snapshot.ts';
 import type { SnapshotCopy } from '../snapshot/snapshot-files.ts';
 import { judgeAccount, writeAccountMark } from './account-mark.ts';
-import { areAccountsWhole, isAccountRefused, repairAccounts } from './account-repair.ts';
+import { repairAccounts } from './account-repair.ts';
 import { condemnedError, readCondemnedMark, writeCondemnedMark } from './condemned-mark.ts';
 import { DataDisk } from './data-disk.ts';
 import {
@@ -45,11 +44,9 @@ import { readReplayNote, writeReplayNote } from './replay-note.ts';
 import { limitRows } from './row-limit.ts';
 import { noteComponents, writeInitFile } from './server-components.ts';
 import { extrasOf, type ServerTuning, serverConfig } from './server-config.ts';
-import { readVariables } from './server-facts.ts';
-import { checkSettings, formatFaults } from './settings-check.ts';
 import { makeSocketFolder, removeSocketFiles, socketPathFor } from './socket-path.ts';
 import { SqlConnection } from './sql-connection.ts';
-import type { SqlRow } from './sql-session.ts';
+import { AccountsLostError, StartProbe } from './start-probe.ts';
 
 export interface MysqldOptions {
   readonly installation: MySqlInstallation;
@@ -73,7 +70,6 @@ export interface MysqldOptions {
 }
 
 const readyPollMs = 20;
-const connectTimeoutMs = 5_000;
 const trimEveryMs = 60_000;
 const repairStopMs = 60_000;
 
@@ -90,6 +86,7 @@ export class MysqldProcess implements MySqlServer {
   readonly #temporaryDirectory: string;
   readonly #listeners = new Map<(exit: MySqlExit) => void, boolean>();
   readonly #disk: DataDisk;
+  readonly #probe: StartProbe;
   #launcher: readonly string[] = [];
   #run: Run | null = null;
   #isReady = false;
@@ -108,6 +105,8 @@ export class MysqldProcess implements MySqlServer {
     this.errorLogPath = join(options.directory, 'log', 'mysqld.log');
     this.#temporaryDirectory = join(options.directory, 'tmp');
     this.#disk = new DataDisk({ directory: this.dataDirectory, clock: options.clock });
+    const { dataDirectory, socketPath } = this;
+    this.#probe = new StartProbe({ ...options, dataDirectory, socketPath, version });
   }
 
   get state(): MySqlServerState {
@@ -144,7 +143,7 @@ export class MysqldProcess implements MySqlServer {
     const condemned = await this.condemnedMark();
     if (condemned !== null) throw condemnedError(condemned);
     if ((await judgeAccount(this.dataDirectory, this.#options)) === 'another')
-      throw this.#otherSecret;
+      throw this.#probe.otherSecretError;
     await this.#writeConfig();
     await rotateErrorLog(this.errorLogPath);
     await removeApplierFiles(this.#temporaryDirectory);
@@ -380,7 +379,7 @@ export class MysqldProcess implements MySqlServer {
     try {
       while (clock.monotonicMs() < until) {
         if (run.isOver) throw startFailureOf(await run.exited.promise, this.#options);
-        problem = await this.#problemOf(connection);
+        problem = await this.#probe.problemOf(connection);
         if (problem === null) {
           await this.#noteComponents(connection);
           await limitRows(connection, { ...this.#options, version: this.#version });
@@ -404,84 +403,6 @@ export class MysqldProcess implements MySqlServer {
     const missing = await noteComponents(connection, { dataDirectory, components });
     if (missing.length > 0) this.#options.logger.warn('mysqld-components-missing', { missing });
   }
-
-  /** Why the server cannot be used yet, or null. Rejects with what waiting will not cure. */
-  async #problemOf(connection: SqlConnection): Promise<string | null> {
-    let variables: ReadonlyMap<string, string>;
-    try {
-      variables = await readVariables(connection, { timeoutMs: connectTimeoutMs });
-    } catch (error) {
-      const answer = isAccountRefused(error) ? await this.#answerOnSocket() : 'none';
-      if (answer === 'refused' && (await this.#isOtherSecret())) throw this.#otherSecret;
-      if (answer !== 'none') throw new AccountsLostError(messageOf(error));
-      return messageOf(error);
-    }
-    // Whoever holds our port already would answer in its place until mysqld gives up.
-    const socket = variables.get('socket');
-    if (socket !== this.socketPath) return `another server, with socket ${socket}, has its port`;
-    const faults = checkSettings({ variables, role: 'replica', version: this.#version });
-    if (faults.length > 0) throw new FatalError('MYSQL_SETTING_UNSAFE', formatFaults(faults));
-    const { account } = this.#options;
-    if (await areAccountsWhole(connection, account, { timeoutMs: connectTimeoutMs })) return null;
-    throw new AccountsLostError(`${account.user} lacks an account, or privileges`);
-  }
-
-  /**
-   * Whoever has our port may be another server, which knows nobody of ours. Behind the socket is
-   * the one that was started.
-   */
-  async #answerOnSocket(): Promise<'welcome' | 'refused' | 'none'> {
-    const { account } = this.#options;
-    try {
-      await this.#askOnSocket(account, 'SELECT 1');
-      // Only the account for the port is gone.
-      return 'welcome';
-    } catch (error) {
-      return isAccountRefused(error) ? 'refused' : 'none';
-    }
-  }
-
-  /**
-   * Whether an account of ours that is refused is there, and was made with another cluster secret:
-   * nothing but the old one helps.
-   */
-  async #isOtherSecret(): Promise<boolean> {
-    const { account, directory } = this.#options;
-    const mark = await judgeAccount(this.dataDirectory, this.#options);
-    if (mark !== 'unknown') return mark === 'another';
-    // Data of a version that took no note. Where root is refused too, somebody replaced all
-    // accounts.
-    const password = await readFile(join(directory, 'root.password'), 'utf8').catch(() => '');
-    const sql = 'SELECT User FROM mysql.user WHERE User = ?';
-    const root = { user: 'root', password: password.trim() };
-    const found = await this.#askOnSocket(root, sql, [account.user]).catch(() => []);
-    return found.length > 0;
-  }
-
-  async #askOnSocket(
-    account: InternalAccount,
-    sql: string,
-    values: readonly string[] = [],
-  ): Promise<readonly SqlRow[]> {
-    const endpoint = { kind: 'socket', path: this.socketPath } as const;
-    const connection = new SqlConnection({ ...account, endpoint }, this.#options.clock);
-    try {
-      return await connection.query(sql, { values, timeoutMs: connectTimeoutMs });
-    } finally {
-      connection.close();
-    }
-  }
-
-  get #otherSecret(): MySqlServerError {
-    const { secretFile = 'its file' } = this.#options;
-    const message = `the cluster secret in ${secretFile} is not the one that this node's data was made with`;
-    return new MySqlServerError('MYSQL_ACCESS_DENIED', message);
-  }
-}
-
-/** The server runs, and does not let this node in, or not do its work. */
-class AccountsLostError extends Error {
-  override readonly name = 'AccountsLostError';
 }
 
 /** One life of the process. */

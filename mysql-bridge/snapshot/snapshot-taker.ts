@@ -53,7 +53,8 @@ export async function takeSnapshot(
   const { membership } = meta;
   await shelf.copyServer({
     head: { version: 2, index, term, ledger, membership, mysqlVersion, takenBy, takenAt },
-    ...{ signal, connect },
+    signal,
+    connect,
     // A whole look at the server, begun behind the copy, finds what got past the log before it.
     vouch: async () => {
       const { commitIndex } = raft.status;

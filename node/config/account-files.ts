@@ -41,12 +41,12 @@ export class AccountFiles {
     return this.#current;
   }
 
-  /** Why a file is not taken. Its account keeps the password that it had. */
+  /** Why password files were not accepted. Their accounts keep the previous passwords. */
   get faults(): readonly string[] {
     return [...this.#faults.values()];
   }
 
-  /** Until the returned function is called. */
+  /** Reloads the files until the returned function is called. */
   keepFresh(onChanged: (accounts: NamedAccounts) => void): () => void {
     if (purposes.every((purpose) => this.#current[purpose] === null)) return () => undefined;
     return this.#options.world.clock.every(lookMs, () => {

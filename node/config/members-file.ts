@@ -4,12 +4,13 @@ import { dataPath } from '../directory/layout.ts';
 import type { NodeConfig } from './config-schema.ts';
 import { memberSchema } from './config-schema.ts';
 
-// What a node remembers of members outside of its log. Nothing that safety rests on.
+// `members.json`: what a node remembers about members outside its log. Safety does not depend on
+// it.
 
 const fileSchema = z.object({
-  /** Whom `node.yaml` named at the last start. */
+  /** The members that `node.yaml` named at the last start. */
   listed: z.array(z.string()),
-  /** The members by the log, for commands that cannot open it. */
+  /** The members according to the log, for commands that cannot open it. */
   members: z.array(memberSchema),
   witnesses: z.array(z.string()),
 });

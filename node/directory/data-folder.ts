@@ -6,9 +6,12 @@ import { FatalError } from '../../base/fatal.ts';
 import { makeFolder } from '../../base/make-folder.ts';
 import { dataPath } from './layout.ts';
 
-/** Whose folder it is; written once, compared at every start. */
+/** The owner of a data directory. It is written once, and compared at every start. */
 export interface DataIdentity {
-  /** `retired`: by a recovery. No release starts on a format that it does not know. */
+  /**
+   * `retired`: disaster recovery has disabled the directory. No version starts on an unknown
+   * format.
+   */
   readonly formatVersion: 1 | 'retired';
   readonly clusterId: string;
   readonly node: string;
@@ -21,9 +24,9 @@ export interface DataIdentity {
 export const freeBytesMin: number = 256 * 1024 * 1024;
 
 /**
- * Makes or checks the data folder of a node. FatalError DATA_NOT_WRITABLE, DATA_FOREIGN (another
- * cluster's or node's), DISK_FULL, each naming the folder and what to do. Changes nothing in a
- * foreign folder.
+ * Creates or checks the data directory of a node. Throws FatalError DATA_NOT_WRITABLE, DISK_FULL,
+ * or DATA_FOREIGN if the directory belongs to another cluster or node, in which case nothing is
+ * changed.
  */
 export function claimDataFolder(directory: string, identity: DataIdentity): void {
   try {
@@ -45,14 +48,16 @@ export function claimDataFolder(directory: string, identity: DataIdentity): void
   if (found === null) writeIdentity(directory, identity);
 }
 
-/** FatalError DATA_FOREIGN when it is another cluster's or node's. Changes nothing. */
+/**
+ * Throws FatalError DATA_FOREIGN if the directory belongs to another cluster or node. Only reads.
+ */
 export function checkDataFolder(directory: string, identity: DataIdentity): void {
   const found = readIdentity(directory);
-  // Its data can still be rescued.
+  // The data of a retired directory can still be rescued.
   if (found !== null && found.formatVersion !== 'retired') checkSame(directory, found, identity);
 }
 
-/** It is a node's already: this one's, or another's. */
+/** Whether the directory already belongs to some node. */
 export function isClaimed(directory: string): boolean {
   return existsSync(dataPath(directory, 'identity'));
 }
@@ -78,7 +83,7 @@ export function readIdentity(directory: string): DataIdentity | null {
   throw new FatalError('DATA_FOREIGN', `${path} names no node; give another data folder`);
 }
 
-/** Any format version: which ones can be read is asked later, so that the refusal names it. */
+/** Accepts any format version. The version is checked later, so that the error can name it. */
 function isIdentity(value: unknown): value is DataIdentity {
   return (
     typeof value === 'object' &&
@@ -126,7 +131,7 @@ export function hasRoomToStart(directory: string): boolean {
   try {
     return freeBytesOf(directory) >= freeBytesMin;
   } catch {
-    // Not there, or not to be read: the start itself says more.
+    // The directory is missing or unreadable. The start itself reports that.
     return true;
   }
 }
@@ -136,7 +141,7 @@ function freeBytesOf(directory: string): number {
   return bavail * bsize;
 }
 
-/** No node starts on it again. Durable when it settles. */
+/** Disables the directory permanently. The mark is durable when the promise resolves. */
 export async function retireFolder(
   directory: string,
   { clusterId, node }: Pick<DataIdentity, 'clusterId' | 'node'>,

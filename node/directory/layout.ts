@@ -29,6 +29,8 @@ export const dataLayout = {
   members: 'members.json',
   /** The certificate authority with which clients verify the nodes. */
   authority: 'ca.pem',
+  /** Whether this node still accepts links without TLS from other nodes. */
+  plainLinks: 'links-without-tls',
   /** The cluster from which this one was recovered. */
   predecessor: 'predecessor.json',
   /** Exists while a restore makes this node the first of a new cluster. */

@@ -8,14 +8,16 @@ import { dataPath } from './layout.ts';
 
 const predecessorSchema = z.object({
   clusterId: z.string(),
-  /** Orders are given in the name of this node, which the others know as a member. */
+  /**
+   * Requests are sent in the name of this old node, which the other old nodes accept as a member.
+   */
   node: z.string(),
   secret: z.string(),
   oldSecret: z.string().nullable(),
   members: z.array(z.object({ id: z.string(), host: z.string(), adminPort: z.int().positive() })),
 });
 
-/** The cluster that this one was recovered from: what it takes to retire its nodes. */
+/** The cluster from which this one was recovered, with what is needed to shut its nodes down. */
 export type Predecessor = z.infer<typeof predecessorSchema>;
 
 export async function writePredecessor(
@@ -28,16 +30,16 @@ export async function writePredecessor(
   await syncFolder(dataDirectory);
 }
 
-/** Null: this node keeps none. FatalError CONFIG_INVALID for a file that cannot be used. */
+/** Null if there is no such file. Throws FatalError CONFIG_INVALID if the file cannot be used. */
 export function readPredecessor(dataDirectory: string): Predecessor | null {
   const path = dataPath(dataDirectory, 'predecessor');
-  // What is wrong with the folder itself is said when it is claimed.
+  // `claimDataFolder` reports any fault of the directory itself.
   if (!existsSync(path)) return null;
   try {
     return predecessorSchema.parse(JSON.parse(readFileSync(path, 'utf8')));
   } catch (thrown) {
     const code = codeOf(thrown);
-    // What a parser says may quote the secret.
+    // The parser's message is left out, because it may quote the secret.
     const message = `${path} ${code === undefined ? 'is damaged' : `cannot be read (${code})`}: repair it, or delete it if the nodes of the old cluster cannot return`;
     throw new FatalError('CONFIG_INVALID', message);
   }

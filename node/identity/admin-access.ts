@@ -13,24 +13,27 @@ import {
 import { arePlainLinksAllowed } from './plain-links.ts';
 import { derivePassword } from './secrets.ts';
 
-/** What this node shows to others at its admin port and at theirs; may be replaced at any time. */
+/**
+ * This node's credentials at its own admin port and at those of others. They may change at any
+ * time.
+ */
 export interface AdminCredentials {
   readonly secret: string;
-  /** The one before, while both hold. */
+  /** The previous secret, while both are accepted. */
   readonly oldSecret?: string | null;
-  /** To clients; null: the port has no TLS. */
+  /** The certificate shown to clients; null if the port has no TLS. */
   readonly identity: TlsIdentity | null;
-  /** To nodes; null: they speak without TLS. */
+  /** The certificate shown to nodes; null if links have no TLS. */
   readonly credentials: NodeCredentials | null;
 }
 
 export interface AroundAdmin {
   readonly administrator: AdminAccess['account'];
-  /** Whether that node was removed from the cluster; left out where nobody knows. */
+  /** Whether a node was removed from the cluster. Omitted where that is not known. */
   readonly hasLeft?: (id: string) => boolean;
 }
 
-/** Whom the admin port of this node answers, and what. */
+/** Who may use the admin port of this node. */
 export function adminAccess(
   config: Pick<NodeConfig, 'accounts' | 'admin' | 'dataDirectory' | 'members'>,
   shown: AdminCredentials,
@@ -48,7 +51,7 @@ export function adminAccess(
   };
 }
 
-/** How this node shows others at their admin ports that it is one. */
+/** How this node authenticates at the admin ports of other nodes. */
 export function peerAccess(
   { members, dataDirectory }: Pick<NodeConfig, 'dataDirectory' | 'members'>,
   shown: AdminCredentials,
@@ -74,7 +77,8 @@ export function peerAccess(
 }
 
 /**
- * A cluster created by version 0.1.0a takes a transfer from everybody, until it has this or TLS.
+ * A cluster created by version 0.1.0a accepts a transfer from anyone, until it has an administrator
+ * account or requires TLS.
  */
 function areTransfersGuarded({
   accounts,

@@ -2,8 +2,9 @@ import { authorityCertificate, type Signer } from '../../base/x509.ts';
 import type { ClusterSecrets } from '../config/secret-files.ts';
 
 /**
- * The authority of the cluster secret, and that of the one before while both hold. The old one
- * vouches for the new one: so whoever knows either of them verifies every node.
+ * The certificate authority of the cluster secret and, during a change, that of the previous
+ * secret. The old authority cross-signs the new one, so a client that trusts either can verify
+ * every node.
  */
 export interface Authorities {
   readonly current: Signer;
@@ -18,12 +19,12 @@ export async function authoritiesOf(
   return { current, old: old || null };
 }
 
-/** Certificates by which others are verified; PEM. */
+/** The certificates that are trusted when verifying others, as PEM. */
 export function trustedCertificates({ current, old }: Authorities): readonly string[] {
   return [current, ...(old === null ? [] : [old])].map((one) => authorityCertificate(one));
 }
 
-/** A certificate of the current authority, with the word of the old one for that behind it. */
+/** Appends the old authority's cross-signature to a certificate from the current authority. */
 export function withVoucher(certificate: string, { current, old }: Authorities): string {
   return old === null ? certificate : `${certificate}${authorityCertificate(current, old)}`;
 }

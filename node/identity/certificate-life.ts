@@ -3,14 +3,17 @@ import type { Validity } from '../../base/x509.ts';
 const monthMs = 31 * 24 * 60 * 60 * 1000;
 
 /**
- * What a node shows holds for three months, is renewed after two, and was made out a month early: a
- * clock that is wrong by a month refuses nobody.
+ * A node's certificate is valid for three months, is renewed after two, and is backdated by one. A
+ * clock that is wrong by a month therefore causes no refusals.
  */
 export function validityFrom(nowMs: number): Validity {
   return { fromMs: nowMs - monthMs, untilMs: nowMs + 3 * monthMs };
 }
 
-/** A clock that was set back has made certificates that do not hold yet for others. */
+/**
+ * Renewal is also due after the clock was set back, because other nodes may see the certificate as
+ * not yet valid.
+ */
 export function isRenewalDue(madeMs: number, nowMs: number): boolean {
   return nowMs < madeMs || nowMs >= madeMs + 2 * monthMs;
 }

@@ -10,12 +10,12 @@ import { nodeAuthority } from './tls-identity.ts';
 export { acceptOptions, dialOptions, type NodeCredentials } from '../../base/node-tls.ts';
 
 /**
- * Made in memory, at each start and before they expire: there is no file to distribute, to protect
- * or to lose.
+ * Creates a node's credentials in memory, at each start and before they expire. There is no file to
+ * distribute, protect or lose.
  */
 export async function makeNodeCredentials(cluster: {
   readonly secret: string;
-  /** The one before, while both hold. */
+  /** The previous secret, while both are accepted. */
   readonly oldSecret?: string | null;
   readonly clusterId: string;
   readonly node: string;
@@ -39,7 +39,7 @@ export async function makeNodeCredentials(cluster: {
   };
 }
 
-/** What a node shows at the moment of each call; null for one that speaks without TLS. */
+/** A function that returns the node's current credentials; null if the node has no TLS. */
 export function currentCredentials(shown: {
   readonly credentials: NodeCredentials | null;
 }): (() => NodeCredentials) | null {
@@ -48,8 +48,8 @@ export function currentCredentials(shown: {
 }
 
 /**
- * Which node speaks at the other end. A certificate outlives the membership of its node, so
- * `isMember` is asked each time: by what this node knows now.
+ * Identifies the node at the other end. A certificate stays valid after its node is removed, so
+ * `isMember` is asked each time.
  */
 export function nodeOf(
   socket: Pick<TLSSocket, 'authorized' | 'authorizationError' | 'getPeerCertificate'>,

@@ -13,17 +13,17 @@ import { derivePassword } from './secrets.ts';
 
 const pollMs = 5_000;
 
-/** Null: this node has no TLS there. */
+/** The certificates for clients and for nodes. Null means no TLS on those connections. */
 export interface Certificates {
   readonly identity: TlsIdentity | null;
   readonly credentials: NodeCredentials | null;
 }
 
-/** Everything that comes from the secrets, at one moment. */
+/** Everything that was derived from the secrets at one time. */
 interface Made extends Certificates, ClusterSecrets {
   readonly atMs: number;
   readonly secretCheck: string;
-  /** Undefined: one secret holds. */
+  /** Undefined unless a change of the secret is in progress. */
   readonly oldSecretCheck: string | undefined;
 }
 
@@ -43,8 +43,8 @@ export interface OwnCertificatesOptions {
 }
 
 /**
- * What this node shows to clients and to other nodes. It is replaced while the node runs, before it
- * expires and when the cluster secret changes: whoever uses it asks each time.
+ * The certificates that this node shows to clients and to other nodes. They are replaced before
+ * they expire and when the cluster secret changes, so callers must not cache them.
  */
 export class OwnCertificates implements AdminCredentials {
   readonly #options: OwnCertificatesOptions;
@@ -82,7 +82,7 @@ export class OwnCertificates implements AdminCredentials {
     return this.#current.credentials;
   }
 
-  /** For the status of this node. */
+  /** The fields about the secret in this node's status. */
   get secretStatus(): {
     readonly secretCheck: string;
     readonly oldSecretCheck: string | undefined;
@@ -92,7 +92,9 @@ export class OwnCertificates implements AdminCredentials {
     return { secretCheck, oldSecretCheck, secretProblem: this.#problem };
   }
 
-  /** Until the returned function is called. Connections that are there stay as they are. */
+  /**
+   * Renews the certificates until the returned function is called. Open connections are unaffected.
+   */
   keepFresh(onRenewed: (certificates: Certificates) => void): () => void {
     if (this.identity === null && this.credentials === null) return () => undefined;
     return poll(this.#options.world.clock, { everyMs: pollMs }, () => this.#renewIfDue(onRenewed));
@@ -108,7 +110,7 @@ export class OwnCertificates implements AdminCredentials {
         world.isIdentityReplaced?.(config, this.#current.identity) === true;
       if (!isChanged && !isDue) return;
       const made = await make(this.#options, secrets);
-      // The server of this process goes on with the password that it was started with.
+      // The running mysqld keeps the password with which it was started.
       if (isChanged)
         await world.keepServerPassword?.(config, derivePassword(this.#first, 'mysqld'));
       this.#current = made;
@@ -116,14 +118,14 @@ export class OwnCertificates implements AdminCredentials {
       this.#lastFailure = null;
       logger.info('certificates-renewed', { isSecretChanged: isChanged });
     } catch (thrown) {
-      // What is there still holds for a month, and the next look tries again.
+      // The current certificates stay valid for a month, and the next poll tries again.
       const reason = messageOf(thrown);
       if (reason !== this.#lastFailure) logger.error('certificates-not-renewed', { reason });
       this.#lastFailure = reason;
     }
   }
 
-  /** Those in use, while the files have none that could take their place. */
+  /** Reads the secrets from their files. Returns those in use if the files cannot replace them. */
   #readSecrets(): ClusterSecrets {
     const { config, world } = this.#options;
     const path = config.accounts.clusterSecretFile;
@@ -145,7 +147,7 @@ function isSame(left: ClusterSecrets, right: ClusterSecrets): boolean {
   return left.secret === right.secret && left.oldSecret === right.oldSecret;
 }
 
-/** Keys are derived slowly, so all at once. */
+/** Key derivation is slow, so all keys are derived in parallel. */
 async function make(
   { config, world }: OwnCertificatesOptions,
   { secret, oldSecret }: ClusterSecrets,

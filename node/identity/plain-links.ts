@@ -1,15 +1,14 @@
 import { closeSync, fsyncSync, openSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { dirname } from 'node:path';
 import { codeOf, messageOf } from '../../base/errors.ts';
 import type { Logger } from '../../base/logger.ts';
 import type { PlainLinkPolicy, PlainLinkRule } from '../../raft/tcp/link-security.ts';
-
-const fileName = 'links-without-tls';
+import { dataPath } from '../directory/layout.ts';
 
 /**
- * Whether this node takes and makes links without TLS, kept in its folder. `refused` is for ever:
- * the command `binraft require-tls` brings it, and each node tells it to each other one, so that an
- * old copy of a folder learns it as well.
+ * Whether this node accepts and opens links without TLS, as stored in its data directory. `refused`
+ * is permanent. `binraft require-tls` sets it, and nodes tell each other, so that a node restored
+ * from an old copy learns it too.
  */
 export class PlainLinks implements PlainLinkPolicy {
   readonly #path: string;
@@ -17,14 +16,14 @@ export class PlainLinks implements PlainLinkPolicy {
   #rule: PlainLinkRule;
   #isKept: boolean;
 
-  /** `isOld`: the folder was written by version 0.1.0a, unless it says more. */
+  /** `isOld`: version 0.1.0a wrote the directory. A stored rule takes precedence. */
   constructor(options: {
     readonly directory: string;
     readonly isOld: boolean;
     readonly logger: Logger;
   }) {
     const kept = readRule(options.directory);
-    this.#path = join(options.directory, fileName);
+    this.#path = dataPath(options.directory, 'plainLinks');
     this.#logger = options.logger;
     this.#rule = kept ?? (options.isOld ? 'allowed' : 'unknown');
     this.#isKept = kept !== null || options.isOld;
@@ -48,7 +47,7 @@ export class PlainLinks implements PlainLinkPolicy {
     try {
       this.#keep(rule);
     } catch (thrown) {
-      // It holds all the same, and the next link brings it again.
+      // The rule still applies in memory, and the next link retries the write.
       this.#logger.error('links-not-kept', { path: this.#path, reason: messageOf(thrown) });
     }
   }
@@ -62,21 +61,21 @@ export class PlainLinks implements PlainLinkPolicy {
   }
 }
 
-/** What a node holds to when another one of its cluster says what it holds to. Pure. */
+/** The rule that a node adopts when a peer reports its own. Pure. */
 export function ruleAfter(own: PlainLinkRule, other: PlainLinkRule): PlainLinkRule {
   if (own === 'refused' || other === 'refused') return 'refused';
   return own === 'unknown' ? other : own;
 }
 
-/** As the folder of a node says; for whoever asks seldom, or before the node runs. */
+/** Reads the rule from the data directory, for rare checks and for use before the node runs. */
 export function arePlainLinksAllowed(directory: string): boolean {
   return (readRule(directory) ?? 'allowed') === 'allowed';
 }
 
-/** Null: there is no file, as in directories of version 0.1.0a. A damaged one opens no door. */
+/** Null if there is no file, as with version 0.1.0a. A damaged file counts as `refused`. */
 function readRule(directory: string): PlainLinkRule | null {
   try {
-    const text = readFileSync(join(directory, fileName), 'utf8').trim();
+    const text = readFileSync(dataPath(directory, 'plainLinks'), 'utf8').trim();
     return text === 'allowed' || text === 'unknown' ? text : 'refused';
   } catch (thrown) {
     if (codeOf(thrown) === 'ENOENT') return null;
@@ -84,7 +83,7 @@ function readRule(directory: string): PlainLinkRule | null {
   }
 }
 
-/** Once or twice in the life of a node: nothing else waits for long. */
+/** Synchronous I/O is acceptable here, because it happens once or twice in the life of a node. */
 function replaceDurably(path: string, text: string): void {
   const unfinished = `${path}.new`;
   writeFileSync(unfinished, text, { flush: true });

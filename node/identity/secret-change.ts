@@ -1,8 +1,8 @@
 import type { ClusterSecrets } from '../config/secret-files.ts';
 
 /**
- * Whether a running node takes the secrets that its files have now. One of those in use must stay:
- * the other nodes know no other, and would let this one in no more. Pure.
+ * Whether a running node may switch to the secrets that its files now hold. One of the secrets in
+ * use must remain, because the other nodes would otherwise refuse this node. Pure.
  */
 export function mayChange(inUse: ClusterSecrets, found: ClusterSecrets): boolean {
   const known = [inUse.secret, inUse.oldSecret];

@@ -37,8 +37,8 @@ export function deriveUuid(clusterId: string, purpose: string): string {
 const checkBytes = 4;
 
 /**
- * Shows whether nodes were given the same cluster secret, and is open to everybody: derived slowly,
- * and so short that a great many secrets have the same one.
+ * A public check value that shows whether nodes have the same cluster secret. It is slow to derive,
+ * and so short that very many secrets share it.
  */
 export async function deriveSecretCheck(clusterSecret: string, clusterId: string): Promise<string> {
   const derive = promisify(scrypt) as (

@@ -30,9 +30,9 @@ const deriveSlowly = promisify(scrypt) as (
 ) => Promise<Buffer>;
 
 /**
- * The certificate authority of a cluster: its key comes from the cluster secret, so each node has
- * it and no file travels. Every client sees a signature by it, and could try secrets against that:
- * so it is derived slowly.
+ * The certificate authority of a cluster. Its key is derived from the cluster secret, so no file
+ * must be copied between nodes. Any client could test guessed secrets against its signatures, so
+ * the derivation is slow.
  */
 export async function clusterAuthority(secret: string, clusterId: string): Promise<Signer> {
   const keys = await deriveKeys(secret, `binraft authority ${clusterId}`);
@@ -40,8 +40,8 @@ export async function clusterAuthority(secret: string, clusterId: string): Promi
 }
 
 /**
- * The authority behind what nodes show to each other. Another key than that for clients: no
- * certificate that clients trust, or that was issued to one, makes a node.
+ * The authority for certificates between nodes. Its key differs from that for clients, so no client
+ * certificate can pass as a node's.
  */
 export async function nodeAuthority(secret: string, clusterId: string): Promise<Signer> {
   const keys = await deriveKeys(secret, `binraft authority for nodes ${clusterId}`);
@@ -71,7 +71,10 @@ async function deriveKeys(
   return { privateKey, publicKey: createPublicKey(privateKey) };
 }
 
-/** Writes what clients verify nodes with, and answers the path. `old`: while it still holds. */
+/**
+ * Writes the authority with which clients verify nodes, and returns the path. `old` is included
+ * while it is still accepted.
+ */
 export function writeAuthority(
   directory: string,
   current: Signer,
@@ -83,8 +86,8 @@ export function writeAuthority(
 }
 
 /**
- * What a node shows to clients: the certificate of its settings, or one made now by the cluster's
- * authority. FatalError CONFIG_INVALID when that of the settings cannot be used.
+ * The certificate that a node shows to clients: the one in its settings, or a new one from the
+ * cluster's authority. Throws FatalError CONFIG_INVALID if the configured one cannot be used.
  */
 export function tlsIdentity(
   config: Pick<NodeConfig, 'node' | 'tls'> & {
@@ -105,7 +108,10 @@ export function tlsIdentity(
   };
 }
 
-/** As `tlsIdentity`, for clients that know either authority, and with those of clients. */
+/**
+ * Like `tlsIdentity`, but valid under either authority, and with the authorities for client
+ * certificates.
+ */
 export function vouchedIdentity(
   config: Parameters<typeof tlsIdentity>[0] & Pick<NodeConfig, 'clientAuthorityFile'>,
   authorities: Authorities,
@@ -121,7 +127,7 @@ export function vouchedIdentity(
   };
 }
 
-/** FatalError CONFIG_INVALID when they cannot be used. */
+/** Throws FatalError CONFIG_INVALID if the file cannot be used. */
 export function readClientAuthorities(path: string): string {
   const text = readPem('clientAuthorityFile', path);
   try {
@@ -134,7 +140,7 @@ export function readClientAuthorities(path: string): string {
   return text;
 }
 
-/** FatalError CONFIG_INVALID when the two cannot be read, or do not belong together. */
+/** Throws FatalError CONFIG_INVALID if certificate or key cannot be read, or do not match. */
 export function givenIdentity(files: NonNullable<NodeConfig['tls']>): TlsIdentity {
   const certificate = readPem('tls.certificateFile', files.certificateFile);
   const key = readPem('tls.keyFile', files.keyFile);
@@ -147,7 +153,10 @@ export function givenIdentity(files: NonNullable<NodeConfig['tls']>): TlsIdentit
   return { certificate, key };
 }
 
-/** Files that are just being replaced may not be there: then it is asked again. */
+/**
+ * Whether the configured files hold another certificate or key. Files may be missing while they are
+ * replaced; the next poll checks again.
+ */
 export function isReplaced(
   { clientAuthorityFile, tls }: Pick<NodeConfig, 'clientAuthorityFile' | 'tls'>,
   identity: TlsIdentity | null,

@@ -11,21 +11,21 @@ import { internalUser, replicaUser } from '../wiring/proxy-options.ts';
 
 const periodMs = 5000;
 const namedMax = 5;
-/** Different hosts that the proxy considers at each log-in. */
+/** The most distinct account hosts that the proxy considers at a login. */
 const hostsMax = 100;
 
 export interface AccountWatchOptions {
   readonly bridge: Pick<Bridge, 'readOpenAccounts' | 'state'>;
   readonly proxy: Pick<NodeProxy, 'setAccountHosts'>;
-  /** Clients may show certificates. */
+  /** Whether the proxy accepts client certificates. */
   readonly takesCertificates: boolean;
   readonly clock: Clock;
   readonly logger: Logger;
 }
 
 /**
- * Looks at the hosts of accounts: for the proxy, and for accounts that nobody can log in with
- * through it.
+ * Polls MySQL's accounts, tells the proxy their hosts, and finds accounts that cannot log in
+ * through the proxy.
  */
 export class AccountWatch {
   readonly #options: AccountWatchOptions;
@@ -38,7 +38,9 @@ export class AccountWatch {
     this.#stop = poll(options.clock, { everyMs: periodMs }, () => this.#read());
   }
 
-  /** In words; null when there is none, or this node could not tell. */
+  /**
+   * Describes the accounts that cannot log in; null if there are none, or this node cannot tell.
+   */
   get problem(): string | null {
     return this.#problem;
   }
@@ -51,7 +53,7 @@ export class AccountWatch {
     try {
       const { bridge, takesCertificates } = this.#options;
       const accounts = await bridge.readOpenAccounts([internalUser, replicaUser]);
-      // One node speaks for all.
+      // Only the primary reports this, so that the problem appears once.
       const isPrimary = bridge.state.kind === 'primary';
       this.#problem = isPrimary
         ? lostAccounts(accounts, { addresses: ownAddresses(), takesCertificates })
@@ -70,7 +72,7 @@ export class AccountWatch {
   }
 }
 
-/** Null when somebody can log in with each of them. Pure. */
+/** Describes the accounts that cannot log in; null if all can. Pure. */
 export function lostAccounts(
   accounts: readonly AccountRow[],
   options: { readonly addresses: readonly string[]; readonly takesCertificates: boolean },

@@ -1,5 +1,5 @@
 const minuteMs = 60_000;
-/** A load that comes for some minutes says nothing about the days to come. */
+/** The least time observed before a forecast, because a short burst says nothing about days. */
 const lookedForMsMin = 30 * minuteMs;
 const windowMs = 24 * 60 * minuteMs;
 const betweenMs = 10 * minuteMs;
@@ -7,11 +7,11 @@ const betweenMs = 10 * minuteMs;
 interface Look {
   readonly atMs: number;
   readonly freeBytes: number;
-  /** What copies take that come and go: they do not fill the disk. */
+  /** The space of snapshots. They come and go, so they do not count as growth. */
   readonly snapshotBytes: number;
 }
 
-/** When a disk will be full if it goes on as in the last day. Pure. */
+/** Predicts when a disk will be full, from its growth in the last day. Pure. */
 export class DiskForecast {
   #looks: readonly Look[] = [];
 
@@ -21,7 +21,9 @@ export class DiskForecast {
     this.#looks = isClose ? kept : [...kept, look];
   }
 
-  /** Milliseconds from this look on; null while it is not known, or the disk does not fill up. */
+  /**
+   * Milliseconds from this sample until the disk is full; null if unknown, or if it is not filling.
+   */
   fullInMs({ atMs, freeBytes, snapshotBytes }: Look): number | null {
     const [oldest] = this.#looks;
     if (oldest === undefined || atMs - oldest.atMs < lookedForMsMin) return null;

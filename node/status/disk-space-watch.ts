@@ -16,13 +16,13 @@ export interface DiskUse {
 }
 
 interface DiskSpaceWatchOptions {
-  /** Without it nobody knows, as in a simulation. */
+  /** Measures the disk. Undefined in the simulation. */
   readonly read: (() => Promise<DiskUse>) | undefined;
   readonly clock: Clock;
   readonly logger: Logger;
 }
 
-/** Looks how much room this node takes, and when there will be none. */
+/** Measures how much disk space this node uses, and predicts when the disk will be full. */
 export class DiskSpaceWatch {
   readonly #options: DiskSpaceWatchOptions;
   readonly #forecast = new DiskForecast();
@@ -38,7 +38,7 @@ export class DiskSpaceWatch {
         : poll(clock, { everyMs: periodMs, startsNow: true }, () => this.#measure(read));
   }
 
-  /** Null before the first look. */
+  /** Null before the first measurement. */
   get status(): DiskStatus | null {
     return this.#status;
   }

@@ -1,3 +1,4 @@
+import { sizeText } from '../../base/size-text.ts';
 import type { DiskStatus } from '../../cluster/status/node-status.ts';
 import type { OwnProblem, ProblemCode } from '../../cluster/status/problems.ts';
 import { transferText } from '../../cluster/status/transfer-text.ts';
@@ -108,13 +109,9 @@ export function roomProblem({ disk }: Pick<Facts, 'disk'>): readonly OwnProblem[
   const hours = disk?.fullInHours ?? null;
   if (disk === null || hours === null || hours > fullInHoursMax) return [];
   const when = hours < 48 ? `${hours} hours` : `${Math.round(hours / 24)} days`;
-  const [free, log, mysql] = [disk.freeBytes, disk.logBytes, disk.mysqlBytes].map(gibibytes);
-  const text = `its disk will be full in about ${when} at the current rate: ${free} GiB are free, the log takes ${log} GiB, MySQL ${mysql} GiB`;
+  const [free, log, mysql] = [disk.freeBytes, disk.logBytes, disk.mysqlBytes].map(sizeText);
+  const text = `its disk will be full in about ${when} at the current rate: ${free} are free, the log takes ${log}, MySQL ${mysql}`;
   return [{ code: 'disk-fills', text }];
-}
-
-function gibibytes(bytes: number): string {
-  return (bytes / 1024 ** 3).toFixed(1);
 }
 
 function failureProblem({ failure }: Facts, nowMs: number): readonly OwnProblem[] {

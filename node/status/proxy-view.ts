@@ -4,12 +4,11 @@ import type { RaftStatus } from '../../raft/raft-api.ts';
 import type { MemberConfig } from '../config/config-schema.ts';
 
 /**
- * Where this node's two ports lead, from what Raft and the bridge say. Pure.
- *
- * Read-write: the local primary, else the leader's node. Read-only: the local server while it is a
- * replica, else another node that is connected and does not lead. A witness has no server. A node
- * that was removed shows the past for ever and does not hear who leads now: whom it would send a
- * session to may serve that port no more. Null: nobody can serve now, and new sessions wait.
+ * Where this node's two ports lead, given the state of Raft and of the bridge. Pure. The read-write
+ * port leads to the local primary, or else to the leader. The read-only port leads to the local
+ * MySQL while it is a replica, or else to a connected follower that is not a witness. A removed
+ * node serves neither, because its data is stale and it no longer learns who leads. Null means that
+ * no node can serve now, and new sessions wait.
  */
 export function proxyView(facts: {
   readonly self: string;
@@ -17,7 +16,7 @@ export function proxyView(facts: {
   readonly mysqlPort: number;
   readonly raft: RaftStatus;
   readonly role: RoleState;
-  /** Why nobody takes writes, if that is so. */
+  /** Why the cluster accepts no writes, if it does not. */
   readonly reason?: string | null;
 }): ProxyView {
   const { reason = null } = facts;
@@ -40,15 +39,15 @@ function readWriteTarget({ self, members, mysqlPort, raft, role }: Facts): Proxy
   if (raft.isRemoved) return { kind: 'removed' };
   const leader = members.find((member) => member.id === raft.leaderId && member.id !== self);
   const peer = raft.peers.find(({ id }) => id === leader?.id);
-  // A witness leads for as long as it takes to hand on.
+  // A witness leads only until it has transferred leadership.
   if (leader === undefined || peer === undefined || peer.kind === 'witness') return null;
   return { kind: 'remote', nodeId: peer.id, host: leader.host, port: leader.forwardReadWritePort };
 }
 
 function readOnlyTarget({ members, mysqlPort, raft, role }: Facts): ProxyTarget | null {
   if (raft.isRemoved) return { kind: 'removed' };
-  // One that catches up to be primary cannot wait for readers: they would hold what its applier
-  // needs.
+  // A server that is catching up for promotion takes no readers, whose locks would block its
+  // applier.
   if (role.kind === 'replica') return { kind: 'local', port: mysqlPort };
   const peers = raft.peers.filter(
     ({ id, kind, isConnected }) => isConnected && kind !== 'witness' && id !== raft.leaderId,

@@ -2,7 +2,7 @@ import { assertNever } from '../../base/assert.ts';
 import type { RoleState } from '../../mysql-bridge/role/core/role-types.ts';
 
 /**
- * What a node is doing, for a person who waits for the cluster; null where there is nothing to wait
+ * What a node is doing, for an operator who waits for it to start; null if there is nothing to wait
  * for.
  */
 export function stageText(state: RoleState): string | null {

@@ -1,5 +1,4 @@
 import { randomUUID } from 'node:crypto';
-import { join } from 'node:path';
 import type { CheckHost } from '../../admin/check-routes.ts';
 import type { PeerAccess } from '../../admin/client/peer-request.ts';
 import { answerOf, comparedPeer } from '../../admin/compare-peer.ts';
@@ -32,6 +31,7 @@ import type { Verification } from '../../mysql-bridge/verify/verification.ts';
 import { isWithoutState } from '../../raft/core/membership.ts';
 import type { Raft } from '../../raft/raft-api.ts';
 import type { NodeConfig } from '../config/config-schema.ts';
+import { dataPath } from '../directory/layout.ts';
 import type { World } from '../world.ts';
 
 export interface CompareWiring {
@@ -76,7 +76,7 @@ export class NodeComparison implements CheckHost {
           clock,
           openSession,
         ),
-      rebuilds: new RebuildNote(join(config.dataDirectory, 'built-anew-for.json')),
+      rebuilds: new RebuildNote(dataPath(config.dataDirectory, 'rebuildNote')),
       onDifference: (reason) => bridge.differs(reason),
       onVerified: (order) => wiring.verification()?.verified(order),
       onReseed: async (order) => await wiring.verification()?.reseed(order),
@@ -89,8 +89,11 @@ export class NodeComparison implements CheckHost {
       isPrimary: () => bridge.state.kind === 'primary' && wiring.raft.status.peers.length > 0,
       check: (signal) =>
         this.#run({
-          ...{ wanted: [], signal, onProgress: () => undefined },
-          ...{ isBackground: true, share: config.check.percent / 100 },
+          wanted: [],
+          signal,
+          onProgress: () => undefined,
+          isBackground: true,
+          share: config.check.percent / 100,
         }),
     });
   }

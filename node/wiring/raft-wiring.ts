@@ -31,8 +31,10 @@ import type { Lifetime } from '../lifetime.ts';
 import type { MemberBook } from '../member-book.ts';
 import type { NodeLogStore, NodeRaft, NodeTransport, World } from '../world.ts';
 
-/** Other nodes dial each second at the latest. */
-const birthMs = 2000;
+/**
+ * How long a new node listens before it bootstraps a cluster. Peers dial at least once a second.
+ */
+const bootstrapWaitMs = 2000;
 
 export interface RaftWiring {
   readonly config: NodeConfig;
@@ -95,7 +97,7 @@ export async function openLog(wiring: RaftWiring): Promise<NodeLogStore> {
   return lifetime.own(await world.openLogStore(options, config));
 }
 
-/** The nodes that refuse this one, and whether it speaks TLS alone. */
+/** The peers that refuse this node, and whether this node requires TLS. */
 export function linkStatus(
   transport: NodeTransport,
 ): Required<Pick<NodeStatus, 'refusals' | 'isTlsRequired'>> {
@@ -140,7 +142,7 @@ export function buildRaft(
       isThrifty: config.thrifty,
       self: nodeId(config.node),
       disk: store.disk,
-      birthTicks: Math.ceil(birthMs / tickMs),
+      birthTicks: Math.ceil(bootstrapWaitMs / tickMs),
       initialMembers: config.newcomer ? [] : listedMembers(config),
       isStateless: isWitness(config),
     },
@@ -165,8 +167,8 @@ export async function requireTls(transport: NodeTransport): Promise<RequireTlsRe
 }
 
 /**
- * A log of a release before TLS is of a cluster that may still have other such nodes. A new one is
- * of a new cluster, or of a node that was emptied.
+ * A log written before TLS existed belongs to a cluster that may still have nodes without TLS. A
+ * new log belongs to a new cluster, or to a node whose directory was emptied.
  */
 function plainLinksOf({ disk }: NodeLogStore, { config, logger }: RaftWiring): PlainLinks {
   return new PlainLinks({
@@ -180,13 +182,15 @@ function linkSecurity(credentials: () => NodeCredentials, plainLinks: PlainLinks
   return {
     dialOptions: (to) => dialOptions(credentials(), to),
     acceptOptions: acceptOptions(credentials),
-    // Who is a member may not be known here yet: the transport asks `hasLeft`.
+    // The members may not be known here yet, so the transport checks `hasLeft` instead.
     nodeOf: (socket) => nodeOf(socket, () => true),
     plainLinks,
   };
 }
 
-/** Which nodes the proxy must not take for one like itself, by what is known now. */
+/**
+ * The nodes that the proxy must treat differently: those without TLS, and those that were removed.
+ */
 export function otherNodesView(
   { members }: Pick<NodeConfig, 'members'>,
   { status }: Pick<NodeRaft, 'status'>,
@@ -201,14 +205,15 @@ export function otherNodesView(
 }
 
 /**
- * Whether a committed configuration has left that node out. Who leads until then still hands on.
+ * Whether a committed configuration excludes this node. A removed leader counts until it has handed
+ * over.
  */
 export function hasLeft(
   status: Pick<RaftStatus, 'membership' | 'membershipIndex' | 'commitIndex' | 'leaderId'>,
   id: NodeId,
 ): boolean {
   const { membership, membershipIndex, commitIndex, leaderId } = status;
-  // By what the cluster began with nobody was removed.
+  // The initial configuration, at index 0, removes no node.
   const isSettled = membershipIndex > 0 && membershipIndex <= commitIndex && !isJoint(membership);
   return isSettled && memberOf(membership, id) === null && leaderId !== id;
 }

@@ -26,8 +26,9 @@ const mebibyte = 1024 * 1024;
 const lookMs = 5000;
 
 /**
- * The snapshots of a node. Raft, the ledger, the bridge and the admin port need them, and their
- * keeper needs all of those: so it is built last, and they reach it through this.
+ * The snapshots of a node. Raft, the ledger, the bridge and the admin port need the snapshot
+ * keeper, which itself needs all of them. So the keeper is built last, and they reach it through
+ * this class.
  */
 export class NodeSnapshots {
   readonly shelf: SnapshotShelf;
@@ -143,7 +144,10 @@ export function snapshotLimits({ snapshots }: NodeConfig): SnapshotLimits {
   };
 }
 
-/** All that answer, since a node that is seeded does not know the members yet; and who is away. */
+/**
+ * Every node that answered, and every Raft peer that did not. Non-members are included, because a
+ * node that is being seeded does not know the members yet.
+ */
 export function snapshotPeers({ nodes }: ClusterStatus, raft: RaftStatus): readonly SnapshotPeer[] {
   const there = nodes.flatMap((member) => {
     if (member.kind !== 'reached' || member.id === raft.id || member.status.node !== member.id)

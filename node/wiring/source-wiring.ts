@@ -50,7 +50,9 @@ export function buildSource(wiring: {
   });
 }
 
-/** Who may attach there: the node's own server, replicas, and tools of the administrator. */
+/**
+ * The accounts of the binlog port: the node's own MySQL, external replicas and the administrator.
+ */
 export function sourceAccounts(
   { administrator, binlog }: NamedAccounts,
   replicaPassword: string,

@@ -1,6 +1,7 @@
 import type { Socket } from 'node:net';
 import { connect, type TLSSocket } from 'node:tls';
 import { codeOf, messageOf } from '../../base/errors.ts';
+import type { LogEvent } from '../../base/log-events.ts';
 import { acceptOptions, dialOptions, type NodeCredentials } from '../../base/node-tls.ts';
 import { beginsTls, TlsAcceptor } from '../../base/tls-acceptor.ts';
 import { type ClientOrigin, writeProxyHeader } from '../core/login/proxy-header.ts';
@@ -22,7 +23,7 @@ export interface Forwarded {
 export interface NodeLinksOptions {
   readonly credentials: NodeCredentials;
   readonly timeoutMs: number;
-  readonly log: (event: string, fields: Readonly<Record<string, string>>) => void;
+  readonly log: (event: LogEvent<'warn'>, fields: Readonly<Record<string, string>>) => void;
 }
 
 /**

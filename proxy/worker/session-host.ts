@@ -1,3 +1,4 @@
+import type { LogEvent } from '../../base/log-events.ts';
 import type { Suspects } from '../core/suspects.ts';
 import type { PortName, ProxyLimits } from '../options.ts';
 import type { SharedGate } from '../shared-gate.ts';
@@ -56,5 +57,5 @@ export interface SessionHost {
   /** A command has ended, or the session. */
   settled(): void;
   closed(session: Session): void;
-  log(event: string, fields: Readonly<Record<string, unknown>>): void;
+  log(event: LogEvent<'warn'>, fields: Readonly<Record<string, unknown>>): void;
 }

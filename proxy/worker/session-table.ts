@@ -1,4 +1,5 @@
 import { assertNever } from '../../base/assert.ts';
+import type { LogEvent } from '../../base/log-events.ts';
 import type { LogFields } from '../../base/logger.ts';
 import type { Account } from '../core/login/account-hosts.ts';
 import type { ClientOrigin } from '../core/login/proxy-header.ts';
@@ -291,7 +292,7 @@ export class SessionTable implements SessionHost {
     if (this.#sessions.delete(session)) this.gate.leaveSession(session.port);
   }
 
-  log(event: string, fields: LogFields): void {
+  log(event: LogEvent<'warn'>, fields: LogFields): void {
     this.#post({ kind: 'log', event, fields });
   }
 
@@ -367,7 +368,7 @@ export class SessionTable implements SessionHost {
 
 function nodeLinks(
   { limits, nodeCredentials }: WorkerSettings,
-  log: (event: string, fields: LogFields) => void,
+  log: (event: LogEvent<'warn'>, fields: LogFields) => void,
 ): NodeLinks | null {
   if (nodeCredentials === null) return null;
   return new NodeLinks({ credentials: nodeCredentials, timeoutMs: limits.loginTimeoutMs, log });

@@ -5,6 +5,7 @@ import { assertNever } from '../../base/assert.ts';
 import { concatBytes } from '../../base/bytes.ts';
 import { type CertificateNames, namesOf } from '../../base/certificate-names.ts';
 import { codeOf, messageOf } from '../../base/errors.ts';
+import type { LogEvent } from '../../base/log-events.ts';
 import { TlsAcceptor } from '../../base/tls-acceptor.ts';
 import { ResponseHeader, wireHeaderBytes } from '../../mysql-bridge/protocol/constants.ts';
 import { offerTls, readGreeting } from '../../mysql-bridge/protocol/handshake.ts';
@@ -20,7 +21,7 @@ import type { SessionSocket } from './session-socket.ts';
 /** Ends TLS for the clients of a worker. */
 export function tlsForClients(
   { certificate, clientAuthorities, key }: TlsIdentity,
-  log: (event: string, fields: Readonly<Record<string, string>>) => void,
+  log: (event: LogEvent<'warn'>, fields: Readonly<Record<string, string>>) => void,
 ): TlsAcceptor {
   const asking = clientAuthorities === undefined ? {} : askingFor(clientAuthorities);
   // No ALPN: some clients are refused with it.

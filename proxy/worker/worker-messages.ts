@@ -1,3 +1,4 @@
+import type { LogEvent } from '../../base/log-events.ts';
 import type { LogFields } from '../../base/logger.ts';
 import type { Account } from '../core/login/account-hosts.ts';
 import type { Suspect } from '../core/suspects.ts';
@@ -87,4 +88,4 @@ export type FromWorker =
   /** It ran on the local server, whose connection has ended. */
   | { readonly kind: 'statement-cut'; readonly digest: string }
   | { readonly kind: 'closed' }
-  | { readonly kind: 'log'; readonly event: string; readonly fields: LogFields };
+  | { readonly kind: 'log'; readonly event: LogEvent<'warn'>; readonly fields: LogFields };

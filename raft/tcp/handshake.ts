@@ -2,6 +2,7 @@ import { isAddress, type MemberAddress } from '../core/membership.ts';
 import { isNodeId, type LogIndex, logIndex, type NodeId, nodeId } from '../core/types.ts';
 import { helloBytesMax } from './limits.ts';
 import { type Channel, type PlainLinkRule, plainLinkRule } from './link-security.ts';
+import type { RefusalReason } from './refusal-reason.ts';
 import { plainWireVersion, wireVersion } from './wire-codec.ts';
 import { packValues, type TupleReader, unpackValues, WireFault } from './wire-values.ts';
 
@@ -37,18 +38,6 @@ export interface Hello extends Cluster {
   /** Said over TLS alone. */
   readonly plainLinks: PlainLinkRule;
 }
-
-export type RefusalReason =
-  | 'malformed'
-  | 'wire-version'
-  | 'cluster-id'
-  | 'config-fingerprint'
-  | 'initial-members'
-  | 'wrong-node'
-  | 'certificate'
-  | 'no-tls'
-  | 'not-kept'
-  | 'removed';
 
 export type HelloAnswer =
   /** `wireVersion`: what the called side speaks. */

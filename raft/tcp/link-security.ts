@@ -2,7 +2,7 @@ import type { ConnectionOptions, TLSSocket, TlsOptions } from 'node:tls';
 import { codeOf, messageOf } from '../../base/errors.ts';
 import { foundNoTls } from '../../base/tls-acceptor.ts';
 import type { NodeId } from '../core/types.ts';
-import type { RefusalReason } from './handshake.ts';
+import type { RefusalReason } from './refusal-reason.ts';
 
 /** How the nodes of a cluster know each other: mutual TLS, each by the certificate of its node. */
 export interface LinkSecurity {

@@ -12,7 +12,7 @@ import { BackupError } from '../../backup/errors.ts';
 import { isWorthCopying, retained } from '../../backup/retention.ts';
 import { optionsText, withSettings } from '../../backup/server-settings.ts';
 import type { Clock } from '../../base/clock.ts';
-import { sizeText } from '../../cluster/status/transfer-text.ts';
+import { sizeText } from '../../base/size-text.ts';
 import type {
   ReaderPlace,
   SnapshotStatus,

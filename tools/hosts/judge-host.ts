@@ -1,3 +1,4 @@
+import { sizeText } from '../../base/size-text.ts';
 import type { Finding } from './finding.ts';
 
 /** Measurements of a host, before they are evaluated. */
@@ -154,12 +155,6 @@ function judgePorts(ports: PortsFact): Finding {
     case 'fault':
       return { check, verdict: 'failed', found: 'cannot be used', advice: ports.reason };
   }
-}
-
-function sizeText(bytes: number): string {
-  return bytes < gibibyte
-    ? `${Math.floor(bytes / mebibyte)} MiB`
-    : `${(bytes / gibibyte).toFixed(1)} GiB`;
 }
 
 function msText(ms: number): string {

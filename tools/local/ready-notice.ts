@@ -1,4 +1,3 @@
-import { join } from 'node:path';
 import type { Clock } from '../../base/clock.ts';
 import { addressText } from '../../base/host.ts';
 import {
@@ -10,6 +9,7 @@ import type { ClusterStatus } from '../../cluster/status/node-status.ts';
 import { reachedOf } from '../../cluster/status/node-status.ts';
 import type { NodeConfig } from '../../node/config/config-schema.ts';
 import { adminAddressOf } from '../../node/config/own-node.ts';
+import { dataPath } from '../../node/directory/layout.ts';
 import { ownMember } from '../../node/wiring/raft-wiring.ts';
 import { fetchCluster } from '../client/admin-client.ts';
 import { ownCommand } from '../text/own-command.ts';
@@ -88,7 +88,7 @@ export function readyText(
     '',
     `  mysql --host=${host} --port=${listen.readWritePort} ${login}`,
     '',
-    ...(config.tls === null ? [verifyText(join(config.dataDirectory, 'ca.pem'))] : []),
+    ...(config.tls === null ? [verifyText(dataPath(config.dataDirectory, 'authority'))] : []),
     `Ctrl-C stops this node. \`${ownCommand} status\` shows the cluster.`,
   ].join('\n');
 }

@@ -1,6 +1,6 @@
+import { sizeText } from '../../base/size-text.ts';
 import type { ClusterStatus, NodeStatus } from '../../cluster/status/node-status.ts';
 import { reachedOf } from '../../cluster/status/node-status.ts';
-import { sizeText } from '../../cluster/status/transfer-text.ts';
 import { joinReaders } from '../../mysql-bridge/snapshot/core/log-holds.ts';
 import type { ReaderPlace } from '../../mysql-bridge/snapshot/core/snapshot-status.ts';
 import { duration } from './status-table.ts';

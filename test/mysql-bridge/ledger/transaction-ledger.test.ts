@@ -6,11 +6,8 @@ import { expect, test } from 'vitest';
 import { silentLogger } from '../../../base/logger.ts';
 import { GtidSet } from '../../../mysql-bridge/binlog/gtid-set.ts';
 import { encodeCheckpoint } from '../../../mysql-bridge/ledger/ledger-checkpoint.ts';
-import {
-  type LedgerLimits,
-  type LedgerPace,
-  TransactionLedger,
-} from '../../../mysql-bridge/ledger/transaction-ledger.ts';
+import type { LedgerLimits, LedgerPace } from '../../../mysql-bridge/ledger/ledger-options.ts';
+import { TransactionLedger } from '../../../mysql-bridge/ledger/transaction-ledger.ts';
 import { EntryKind } from '../../../raft/core/entry.ts';
 import { logIndex } from '../../../raft/core/types.ts';
 import { ArrayRaft } from '../../support/array-raft.ts';

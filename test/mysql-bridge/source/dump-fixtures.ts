@@ -19,10 +19,8 @@ import {
 import { EventType } from '../../../mysql-bridge/binlog/event-types.ts';
 import { formatGtid, type Gtid } from '../../../mysql-bridge/binlog/gtid.ts';
 import { GtidSet } from '../../../mysql-bridge/binlog/gtid-set.ts';
-import {
-  type LedgerPace,
-  TransactionLedger,
-} from '../../../mysql-bridge/ledger/transaction-ledger.ts';
+import type { LedgerPace } from '../../../mysql-bridge/ledger/ledger-options.ts';
+import { TransactionLedger } from '../../../mysql-bridge/ledger/transaction-ledger.ts';
 import { PacketCollector, PacketFramer } from '../../../mysql-bridge/protocol/packet-framer.ts';
 import { type DumpEnd, DumpStream } from '../../../mysql-bridge/source/dump-stream.ts';
 import {

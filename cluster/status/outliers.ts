@@ -1,9 +1,10 @@
 import type { NodeStatus } from './node-status.ts';
 
 /**
- * Nodes that differ from most. Of two that differ, nobody can tell which is right: then it is both.
+ * The nodes whose value differs from the majority's. If there is no majority, all of them are
+ * returned.
  */
-export function oddOnes(
+export function outliers(
   statuses: readonly NodeStatus[],
   settingOf: (status: NodeStatus) => string | undefined,
 ): readonly NodeStatus[] {

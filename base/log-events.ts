@@ -1,0 +1,210 @@
+/**
+ * Every event that binraft logs, by level and name, with what it means to an operator. Logging an
+ * event that is not listed under its level is a type error. Users match on the names, so a released
+ * name never changes.
+ *
+ * docs/reference/log-events.md is generated from this table: `npx vitest run test/docs.test.ts -u`.
+ */
+export const logEvents = {
+  error: {
+    'admin-failed':
+      'A request to the admin port failed with an internal error. Report it with its `stack`.',
+    'certificates-not-renewed':
+      'The node could not renew its certificates. It keeps the old ones and retries; fix `reason` before they expire.',
+    'check-failed': 'A consistency check failed with an error, so the nodes were not compared.',
+    'condemn-failed':
+      'The node could not record on disk that its MySQL must be rebuilt. Check the disk.',
+    'frame-refused': 'A peer sent a malformed Raft message, and the connection was closed.',
+    'links-not-kept':
+      'The node could not record on disk whether links without TLS are allowed. The rule still applies until the node restarts.',
+    'log-store-failed':
+      'The Raft log cannot be read or written, so the node stops. `code` is explained in the list of errors.',
+    'message-too-large': 'A Raft message for `peer` exceeded the size limit and was not sent.',
+    'node-bug': 'The process is exiting because of a bug in binraft. Report it with its `stack`.',
+    'node-close-hangs':
+      'The node did not shut down in time, so its mysqld is killed. No acknowledged write is lost.',
+    'node-failed': 'The node is exiting with the error in `code` and `message`.',
+    'node-retired':
+      'This cluster was recovered into the new cluster `into`. The node stops, and its data directory is disabled permanently.',
+    'node-waits':
+      'The disk is full. The node only forwards clients to other nodes until there is free space again.',
+    'peer-refused':
+      '`peer` refuses Raft connections from this node. `reason` and `detail` say why, usually a setting that differs.',
+    'raft-failed': 'Raft stopped with an error, so the node stops.',
+    'raft-listener-failed': 'The Raft port reported an error, and may not accept new connections.',
+    'server-condemned':
+      "This node's MySQL has data that the Raft log does not have, such as errant transactions, or lacks data that it should have. It is marked for rebuild.",
+    'source-dump-failed':
+      'The binlog port could not read the Raft log for a replica, and closed that connection.',
+  },
+  warn: {
+    abdicating:
+      'This leader is giving up leadership, for example because its MySQL failed. A failover follows.',
+    'accounts-not-read': "The proxy could not read a user's accounts from MySQL during a login.",
+    'app-account-failed':
+      'The primary could not create or update an account that `node.yaml` names. It retries.',
+    'applier-stands-still':
+      "Replication stopped: this node's MySQL cannot apply the transaction `gtid`. `binraft status` says what to do.",
+    'applier-unknown': 'The node could not read the replication status of its MySQL.',
+    'binlog-cut':
+      'Before starting MySQL, the node removed transactions from the end of the binlog that the cluster never committed. No client was told that they succeeded.',
+    'close-failed':
+      'A part of the node failed to close during shutdown. The other parts are still closed.',
+    'cluster-watch-failed':
+      'A poll of the status of all nodes failed. The node polls again within seconds.',
+    'entries-not-sent':
+      'Log entries for `peer` could not be read, and were not sent. The leader retries.',
+    'errant-unsettled':
+      "MySQL has GTIDs that this node's log does not have yet. The node asks the leader whether they are errant.",
+    'forward-refused':
+      'The node refused a session that was forwarded to it, because the sender did not prove that it is a current member.',
+    'hello-refused':
+      'This node refused a Raft connection from `peer`. `reason` and `detail` say why.',
+    'kill-failed':
+      'The proxy could not kill MySQL connections whose sessions have ended. It retries.',
+    'ledger-checkpoint-not-written':
+      'The node could not write `ledger.json`. Its next start reads more of the log and takes longer.',
+    'ledger-checkpoint-refused':
+      '`ledger.json` is damaged or does not match the log. The node rebuilds its content from the log.',
+    'link-refused':
+      'A connection to the Raft port failed the TLS handshake, or had no certificate of this cluster.',
+    'members-not-kept':
+      'The node could not write `members.json`. Commands on this host may use an old list of members.',
+    'mysql-disk-fault': "The disk under this node's MySQL is full, failing or not responding.",
+    'mysql-skipped': 'The mysqld at `path` is not suitable, so the search for MySQL continues.',
+    'mysqld-components-missing': 'MySQL did not load the components in `missing`.',
+    'mysqld-left-behind-killed':
+      'The node killed mysqld processes that an earlier run had left on its data directory.',
+    'mysqld-rows-unlimited':
+      'The node could not limit the row size in MySQL. A row that is too large then causes a failover instead of an error.',
+    'node-ended':
+      'The peer `node` reported that it is exiting with the error in `code` and `message`.',
+    'nodes-compared':
+      'The background consistency check found differences, or could not compare everything. Run `binraft check`.',
+    'old-node-not-retired':
+      'After disaster recovery, something answers at the address of the old node `peer` and could not be shut down. If it is the old node, stop it to prevent split brain.',
+    'old-node-retired':
+      'After disaster recovery, the old node `peer` came back and was shut down permanently.',
+    'order-refused': "This node refused a peer's request to require TLS between nodes.",
+    'own-accounts-lost':
+      "binraft's internal MySQL accounts were dropped or changed. The node creates them again.",
+    'plugin-installed': 'The node installed a MySQL plugin that a replicated transaction needs.',
+    'plugin-missing':
+      'A replicated transaction needs a MySQL plugin that the node could not install. Install it on this host.',
+    'rebuild-not-asked':
+      "A consistency check found that this node's data differs, but the node could not start the rebuild.",
+    'rebuild-waits':
+      "This node's MySQL must be rebuilt, and the rebuild waits for the cause in `reason`.",
+    'replay-forbidden':
+      'No replica could replay the log entries `first` to `last` correctly. From now on, rebuilds and restores start from a snapshot taken after them.',
+    'replay-note-lost':
+      'The node could not read its record of which transactions the last rebuild replayed.',
+    'reseed-wanted':
+      'Verification found that this replica differs from the primary. It will be rebuilt from a snapshot of the primary.',
+    'role-task-failed': "A step in starting, promoting or demoting this node's MySQL failed.",
+    'secret-files':
+      'A secret or password file has a fault that the node tolerates. `faults` says how to fix it.',
+    'server-died-with':
+      'MySQL crashed while these `statements` were running. A statement that was running at two crashes is refused for ten minutes.',
+    'server-from-snapshot':
+      "The node created its MySQL's data from the snapshot at log index `index`.",
+    'session-aborted':
+      'The proxy closed a client session for the cause in `reason`, such as a protocol violation.',
+    'sessions-in-the-way-ended':
+      'The node killed sessions whose locks blocked replication or a promotion.',
+    'snapshot-failed':
+      'The node could not install the snapshot that the leader offered. The leader offers it again.',
+    'snapshot-install-slow':
+      'The installation of a snapshot has made no progress for `stalledMs`. The node stops if this continues.',
+    'snapshot-missing':
+      '`peer` needs log entries that were compacted, and this node has no snapshot that replaces them yet.',
+    'snapshot-not-fetched':
+      'The download of a snapshot from another node failed. The next attempt resumes it.',
+    'snapshot-not-taken':
+      'The node could not take a snapshot of its MySQL. Without snapshots the log keeps growing.',
+    'snapshot-unreadable': 'The snapshot at `path` is damaged or incomplete, and is not used.',
+    'snapshots-not-judged':
+      'The periodic decision about snapshots and log compaction failed. It is repeated within seconds.',
+    'source-dump-refused':
+      'The binlog port refused what a replica asked for, for example transactions that were compacted.',
+    stalled:
+      'The process did not run for `stalledMs`, which is long enough for an election. Look for CPU starvation, swapping or a paused virtual machine.',
+    'statements-verified':
+      'After DDL or account statements, the primary found that a replica differs, or could not compare everything. `binraft status` has the details.',
+    'stop-impolite':
+      'The primary could not make MySQL read-only before a shutdown, so mysqld is killed. No acknowledged write is lost.',
+    'tail-shut':
+      'The primary is no longer the leader, and stopped adding transactions to the Raft log. The outcome of the `unacked` transactions is not known yet.',
+    'time-zones-missing':
+      'The primary could not load the time zone tables. The next primary tries again.',
+    'tls-failed': "A client's TLS handshake at the read-write or the read-only port failed.",
+    'transfer-to-older-mysql':
+      'During a MySQL upgrade, this primary tried a switchover to `target`, because an older MySQL cannot replicate from a newer one.',
+    'verification-failed':
+      'The verification of DDL and account statements, or saving its progress, failed. The node tries again.',
+    'wrong-password': 'The admin port received a wrong password from `address`.',
+  },
+  info: {
+    'applier-goes-on': 'Replication resumed: the transaction at which it had stopped is applied.',
+    'certificates-renewed':
+      'The node renewed its certificates, because they were due or their files or the cluster secret changed.',
+    'gate-closed': 'This node stopped answering clients as the primary.',
+    'gate-opened': 'This node started to accept writes as the primary in `term`.',
+    'ledger-reading': 'The node is reading a long part of the Raft log, and has reached `index`.',
+    'links-without-tls': 'The node recorded whether it accepts links without TLS from other nodes.',
+    'log-compacted':
+      'The node removed the Raft log up to index `upTo`. `heldBy` says what needs the rest.',
+    'log-store-checked': 'The background verification of the Raft log found no damage.',
+    'log-store-opened': 'The node opened its Raft log.',
+    'membership-changed': 'The list of members changed at log index `index`.',
+    'node-closed': 'The node has shut down.',
+    'node-goes-on': 'The disk has free space again, and the node restarts.',
+    'node-open': 'The node has opened its ports. Its MySQL may still be starting.',
+    'node-starting':
+      'The node is starting. `fingerprint` stands for the settings that must be equal on all nodes.',
+    'nodes-compared': 'The background consistency check found the data equal on all nodes.',
+    'own-accounts-made-again': "binraft's internal MySQL accounts exist again.",
+    'password-changed': 'The node read a new password for `user` from its file.',
+    'peer-down': 'The Raft connection to `peer` closed.',
+    'peer-unreachable': 'The node cannot connect to the Raft port of `peer`, and keeps trying.',
+    'peer-up': 'The Raft connection to `peer` is established.',
+    'predecessor-watched':
+      'After disaster recovery, this node watches the addresses of the old `nodes`, to shut down any that comes back.',
+    role: "This node's MySQL entered the state in `kind`, such as `primary` or `replica`.",
+    'role-changed': "This node's Raft role, term or known leader changed.",
+    'role-task-cancelled':
+      "A step in changing the role of this node's MySQL was cancelled, because it is no longer needed.",
+    'role-task-done': "A step in starting, promoting or demoting this node's MySQL finished.",
+    'snapshot-fetched': 'The node downloaded a snapshot from `donor`.',
+    'snapshot-fetching': 'The node started or resumed the download of a snapshot from `donor`.',
+    'snapshot-installed':
+      'The node received a snapshot in place of log entries that the leader no longer has.',
+    'snapshot-taken': 'The node took a snapshot of its MySQL at log index `index`.',
+    'source-dump-started':
+      "A replica, which may be this node's own MySQL, started to read from the binlog port.",
+    'statements-verified':
+      'After `count` DDL or account statements, the primary found the objects that they changed equal on the `replicas`.',
+    'time-zones':
+      "The primary checked MySQL's time zone tables, and loaded them if they were empty.",
+    'transfer-before-stop':
+      'The primary tried a switchover before shutting down. `outcome` says whether it succeeded.',
+    writes:
+      'The cluster started or stopped accepting writes, as seen from this node. `arePossible` says which.',
+  },
+  debug: {
+    'accounts-not-read':
+      "The periodic check of MySQL's accounts failed, usually because MySQL is not running.",
+    'disk-not-read': 'The node could not measure its disk usage.',
+    'leadership-round-rejected':
+      'A quorum did not confirm that this node still leads, so the responses that wait for it are held back.',
+    'mysql-source-failed':
+      'A package source for the download of MySQL failed, so the next one is tried.',
+    'source-session-ended': 'A connection to the binlog port ended.',
+    'source-tls-failed': 'A TLS handshake at the binlog port failed.',
+  },
+} as const;
+
+export type LogLevel = keyof typeof logEvents;
+
+/** The name of an event that `logEvents` lists under this level. */
+export type LogEvent<Level extends LogLevel> = keyof (typeof logEvents)[Level];
