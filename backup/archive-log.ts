@@ -3,7 +3,7 @@ import { LedgerState } from '../mysql-bridge/ledger/ledger-state.ts';
 import { type ReadableLog, readLog } from '../mysql-bridge/ledger/log-reader.ts';
 import type { Entry } from '../raft/core/entry.ts';
 import { type LogIndex, logIndex } from '../raft/core/types.ts';
-import type { Archive } from './archive.ts';
+import type { Archive } from './archive-state.ts';
 import { BackupError } from './errors.ts';
 import { readPieceContent } from './piece-content.ts';
 import { decodeBefore, noMarks, type PieceRecord, pieceName } from './piece-record.ts';

@@ -1,7 +1,8 @@
-import type { ArchivePlan, ListedPiece } from './archive-plan.ts';
+import type { ListedPiece } from './archive-plan.ts';
 import { planArchive } from './archive-plan.ts';
+import type { Archive } from './archive-state.ts';
 import { BackupError } from './errors.ts';
-import type { ArchiveIdentity, PieceRecord } from './piece-record.ts';
+import type { PieceRecord } from './piece-record.ts';
 import {
   decodeArchiveIdentity,
   decodePieceRecord,
@@ -14,14 +15,6 @@ import { severalAtOnce } from './store/object-store.ts';
 
 export const identityName = 'archive.json';
 export const identityCopyName = 'archive.copy.json';
-
-/** A backup as it lies in its store. */
-export interface Archive extends ArchivePlan {
-  readonly store: ObjectStore;
-  readonly identity: ArchiveIdentity;
-  /** Damaged or missing objects whose content was found again in other objects. */
-  readonly rebuilt: readonly string[];
-}
 
 /** Null when nothing is there. Rejects with BACKUP_FOREIGN when something else is. */
 export async function findArchive(store: ObjectStore): Promise<Archive | null> {

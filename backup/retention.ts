@@ -4,8 +4,8 @@ import {
   isSuspect,
   oldestStartFor,
 } from '../mysql-bridge/snapshot/core/snapshot-trust.ts';
-import type { Archive } from './archive.ts';
 import { startsFor, stretchesOf } from './archive-plan.ts';
+import type { Archive } from './archive-state.ts';
 import type { ArchiveIdentity } from './piece-record.ts';
 import { decodeBefore } from './piece-record.ts';
 

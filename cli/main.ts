@@ -173,7 +173,7 @@ function addNode(program: Command): void {
         const configFile = configFileOf(options.config, command);
         if (options.check) return checkConfig(configFile, terminal);
         // Other commands need not wait until a whole node is loaded.
-        const { runNode } = await import('./run-node.ts');
+        const { runNode } = await import('../tools/node-process/run-node.ts');
         return untilStopped(clock, (signal) =>
           runNode(
             { config: readNodeConfig(configFile), configFile, clock, terminal: operatorTerminal() },

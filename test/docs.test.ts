@@ -3,8 +3,10 @@ import { dirname, join } from 'node:path';
 import { expect, test } from 'vitest';
 import { parse as parseYaml } from 'yaml';
 import { FatalReason } from '../base/fatal.ts';
+import { logEvents } from '../base/log-events.ts';
 import { modelNames } from '../history/models/registry.ts';
 import { parseNodeConfig } from '../node/config/config.ts';
+import { logEventsPage } from './support/log-events-page.ts';
 import { productFolders, sourceFiles } from './support/source-files.ts';
 
 // The pages say what the code does: each name that a reader may look up has its place, and each
@@ -110,6 +112,17 @@ test('the figures of the README are those of docs/performance.md', () => {
   const page = read('docs/performance.md');
   expect(figures.length).toBeGreaterThan(5);
   expect(figures.filter((figure) => !page.includes(figure))).toEqual([]);
+});
+
+test('docs/reference/log-events.md is current (regenerate it: vitest run test/docs.test.ts -u)', async () => {
+  await expect(logEventsPage()).toMatchFileSnapshot('../docs/reference/log-events.md');
+});
+
+test('every event in the table of log events is logged somewhere', () => {
+  const files = productFolders.flatMap(sourceFiles);
+  const source = textOf(files.filter((file) => file !== 'base/log-events.ts'));
+  const events = Object.values(logEvents).flatMap(Object.keys);
+  expect(events.filter((event) => !source.includes(`'${event}'`))).toEqual([]);
 });
 
 test('every link leads to a file that exists, and to a heading in it', () => {

@@ -1,3 +1,4 @@
+import { quoteForShell } from '../../base/shell-quote.ts';
 import type { NodeFiles } from './node-files.ts';
 
 /**
@@ -73,7 +74,7 @@ const ask =
     `binraft ${command}${admin === null ? '' : ` --admin ${admin}`}`;
 const restart = ({ pid }: Place): string => `kill ${pid ?? 'PID'}`;
 const readServerLog = ({ files }: Place): string =>
-  `tail -n 20 ${wordOf(files?.mysqldLog ?? 'mysql/log/mysqld.log')}`;
+  `tail -n 20 ${quoteForShell(files?.mysqldLog ?? 'mysql/log/mysqld.log')}`;
 const startAgain = 'stop the node; systemd or `binraft up` restarts it';
 
 /** The advice and the next command for each problem. */
@@ -92,7 +93,7 @@ const remedies: Readonly<Record<ProblemCode, Remedy>> = {
   },
   unreachable: {
     advice: 'Check its host and the network. If the node is not running, start it:',
-    command: ({ files }) => `binraft node --config ${wordOf(files?.config ?? 'node.yaml')}`,
+    command: ({ files }) => `binraft node --config ${quoteForShell(files?.config ?? 'node.yaml')}`,
   },
   'other-secret': {
     advice: `Copy the cluster secret from another node, then ${startAgain}:`,
@@ -108,19 +109,19 @@ const remedies: Readonly<Record<ProblemCode, Remedy>> = {
   },
   'secret-change': {
     advice: 'Continue with docs/operating/cluster-secret.md. To list the secret files:',
-    command: ({ files }) => `ls -l ${wordOf(files?.clusterSecret ?? 'cluster.secret')}*`,
+    command: ({ files }) => `ls -l ${quoteForShell(files?.clusterSecret ?? 'cluster.secret')}*`,
   },
   'disk-full': {
     advice: 'Free or add disk space; the node then recovers. To see the free space:',
-    command: ({ files }) => `df -h ${wordOf(files?.data ?? '.')}`,
+    command: ({ files }) => `df -h ${quoteForShell(files?.data ?? '.')}`,
   },
   'disk-fault': {
     advice: 'Check the disk; the node recovers once writes succeed. To see the free space:',
-    command: ({ files }) => `df -h ${wordOf(files?.data ?? '.')}`,
+    command: ({ files }) => `df -h ${quoteForShell(files?.data ?? '.')}`,
   },
   'disk-fills': {
     advice: 'Add disk space, or see above what retains the log. To see the free space:',
-    command: ({ files }) => `df -h ${wordOf(files?.data ?? '.')}`,
+    command: ({ files }) => `df -h ${quoteForShell(files?.data ?? '.')}`,
   },
   'port-taken': {
     advice: 'Stop the process that uses the port; the node then recovers. To find it:',
@@ -189,9 +190,4 @@ export function problemOf(
   // A later version may know codes that this one does not.
   const { advice, command } = remedies[found.code] ?? remedies.other;
   return { ...found, advice, command: command(place) };
-}
-
-/** One word of a command line, whatever is in it. */
-export function wordOf(text: string): string {
-  return /^[\w./:=@%+,-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
 }

@@ -1,6 +1,6 @@
 import { hostname } from 'node:os';
-import type { Archive } from '../../backup/archive.ts';
 import { endOf } from '../../backup/archive-plan.ts';
+import type { Archive } from '../../backup/archive-state.ts';
 import type { ArchiveWriter } from '../../backup/archive-writer.ts';
 import {
   archiveSnapshot,

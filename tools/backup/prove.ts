@@ -1,6 +1,6 @@
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { Archive } from '../../backup/archive.ts';
+import type { Archive } from '../../backup/archive-state.ts';
 import { BackupError } from '../../backup/errors.ts';
 import { definitionSettingsSql, readDefinitions } from '../../mysql-bridge/compare/definitions.ts';
 import { checksumTable } from '../../mysql-bridge/compare/table-checksum.ts';

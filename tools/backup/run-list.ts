@@ -1,5 +1,6 @@
-import { type Archive, openArchive } from '../../backup/archive.ts';
+import { openArchive } from '../../backup/archive.ts';
 import { endOf, spanOf, stretchesOf } from '../../backup/archive-plan.ts';
+import type { Archive } from '../../backup/archive-state.ts';
 import { optionsText } from '../../backup/server-settings.ts';
 import type { ObjectStore } from '../../backup/store/object-store.ts';
 import { isSuspect } from '../../mysql-bridge/snapshot/core/snapshot-trust.ts';

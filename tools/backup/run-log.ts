@@ -1,4 +1,5 @@
-import { type Archive, openArchive } from '../../backup/archive.ts';
+import { openArchive } from '../../backup/archive.ts';
+import type { Archive } from '../../backup/archive-state.ts';
 import { type ArchivedTransaction, transactionsOf } from '../../backup/archived-transactions.ts';
 import type { RowOperation } from '../../backup/row-events.ts';
 import type { ObjectStore } from '../../backup/store/object-store.ts';

@@ -1,13 +1,13 @@
 import { dialPeer } from '../../admin/reach-route.ts';
 import { OperationalError } from '../../base/errors.ts';
 import { addressText } from '../../base/host.ts';
+import { quoteForShell } from '../../base/shell-quote.ts';
 import { readNodeConfig } from '../../node/config/config.ts';
 import { adminAddressOf } from '../../node/config/own-node.ts';
 import { usualMember } from '../../node/member-book.ts';
 import { ownMember } from '../../node/wiring/raft-wiring.ts';
 import { ensureMember, type MemberShell } from '../members/change-members.ts';
 import { asTyped } from '../text/own-command.ts';
-import { quoteForShell } from '../text/shell-words.ts';
 
 const pollMs = 500;
 const startMsMax = 60 * 60 * 1000;

@@ -1,8 +1,9 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { quoteForShell } from '../../base/shell-quote.ts';
 import type { MySqlInstallation } from '../../mysql-bridge/server/mysql-server.ts';
 import { clientProgram } from '../import/dump-source.ts';
-import { quoteForShell, shortPath } from '../text/shell-words.ts';
+import { shortPath } from '../text/shell-words.ts';
 
 /**
  * A client program as one types it. That of a fetched tree needs its own loader: a script in this

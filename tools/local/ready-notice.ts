@@ -1,5 +1,6 @@
 import type { Clock } from '../../base/clock.ts';
 import { addressText } from '../../base/host.ts';
+import { quoteForShell } from '../../base/shell-quote.ts';
 import {
   type ClusterSummary,
   summarize,
@@ -13,7 +14,7 @@ import { dataPath } from '../../node/directory/layout.ts';
 import { ownMember } from '../../node/wiring/raft-wiring.ts';
 import { fetchCluster } from '../client/admin-client.ts';
 import { ownCommand } from '../text/own-command.ts';
-import { quoteForShell, shortPath } from '../text/shell-words.ts';
+import { shortPath } from '../text/shell-words.ts';
 import type { Terminal } from '../text/terminal.ts';
 
 const pollMs = 500;

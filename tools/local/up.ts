@@ -1,6 +1,7 @@
 import { aborted } from '../../base/aborted.ts';
 import type { Clock } from '../../base/clock.ts';
 import { FatalError } from '../../base/fatal.ts';
+import { quoteForShell } from '../../base/shell-quote.ts';
 import { witnessRole } from '../../cluster/status/cluster-summary.ts';
 import type { ClusterStatus } from '../../cluster/status/node-status.ts';
 import type { MySqlInstallation } from '../../mysql-bridge/server/mysql-server.ts';
@@ -11,7 +12,7 @@ import type { AdminAddress } from '../client/admin-client.ts';
 import { fetchCluster } from '../client/admin-client.ts';
 import { ensureMember } from '../members/change-members.ts';
 import { ownCommand } from '../text/own-command.ts';
-import { quoteForShell, shortPath } from '../text/shell-words.ts';
+import { shortPath } from '../text/shell-words.ts';
 import { type Cell, renderTable } from '../text/table.ts';
 import type { Terminal } from '../text/terminal.ts';
 import { writeClientScript } from './client-script.ts';

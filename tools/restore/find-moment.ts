@@ -1,5 +1,5 @@
-import type { Archive } from '../../backup/archive.ts';
 import { endOf, spanOf, stretchesOf } from '../../backup/archive-plan.ts';
+import type { Archive } from '../../backup/archive-state.ts';
 import { type ArchivedTransaction, transactionsOf } from '../../backup/archived-transactions.ts';
 import { BackupError } from '../../backup/errors.ts';
 import type { PieceRecord } from '../../backup/piece-record.ts';

@@ -5,6 +5,7 @@ import { BackupError } from '../../backup/errors.ts';
 import { optionsText } from '../../backup/server-settings.ts';
 import { replaceFile, syncFolder } from '../../base/durable-files.ts';
 import { silentLogger } from '../../base/logger.ts';
+import { quoteForShell } from '../../base/shell-quote.ts';
 import { openLevelLogStore } from '../../log-store/level-log-store.ts';
 import { encodeCheckpoint } from '../../mysql-bridge/ledger/ledger-checkpoint.ts';
 import { emptyRecord } from '../../mysql-bridge/ledger/ledger-state.ts';
@@ -28,7 +29,7 @@ import {
   writeLocalCluster,
 } from '../local/local-cluster.ts';
 import { asTyped } from '../text/own-command.ts';
-import { quoteForShell, shortPath } from '../text/shell-words.ts';
+import { shortPath } from '../text/shell-words.ts';
 import type { RestoreShell, RestoreSource } from './restoration.ts';
 import { restore } from './restoration.ts';
 import type { MySqlOptions } from './restore-options.ts';

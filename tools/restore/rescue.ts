@@ -4,6 +4,7 @@ import { optionsText } from '../../backup/server-settings.ts';
 import { aborted } from '../../base/aborted.ts';
 import type { Clock } from '../../base/clock.ts';
 import { FatalError } from '../../base/fatal.ts';
+import { quoteForShell } from '../../base/shell-quote.ts';
 import { GtidSet } from '../../mysql-bridge/binlog/gtid-set.ts';
 import { type MysqldOptions, MysqldProcess } from '../../mysql-bridge/server/mysqld-process.ts';
 import { SqlConnection } from '../../mysql-bridge/server/sql-connection.ts';
@@ -11,11 +12,12 @@ import { readNodeConfig } from '../../node/config/config.ts';
 import { readSecrets } from '../../node/config/secret-files.ts';
 import { sharedOptions } from '../../node/config/shared-options.ts';
 import { checkDataFolder } from '../../node/directory/data-folder.ts';
+import { dataPath } from '../../node/directory/layout.ts';
 import { checkPortsFree, portsOf } from '../../node/ports.ts';
 import { serverOptions } from '../../node/wiring/server-options.ts';
 import { locateMySql, terminalLogger } from '../install/locate-mysql.ts';
 import { asTyped } from '../text/own-command.ts';
-import { quoteForShell, shortPath } from '../text/shell-words.ts';
+import { shortPath } from '../text/shell-words.ts';
 import type { Terminal } from '../text/terminal.ts';
 import { checkServerPorts } from './restored-server.ts';
 
@@ -42,7 +44,7 @@ export async function runRescue(
   const config = { ...given, mysql: { ...given.mysql, port, adminPort: port + 1 } };
   const { clusterId, dataDirectory, listen, node } = config;
   checkDataFolder(dataDirectory, { formatVersion: 1, clusterId, node });
-  if (!existsSync(join(dataDirectory, 'mysql', 'data'))) {
+  if (!existsSync(dataPath(dataDirectory, 'mysqlData'))) {
     throw new FatalError('CONFIG_INVALID', `${dataDirectory} has no data of a MySQL server`);
   }
   // A node that runs has its server itself.

@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
-import type { Archive } from '../../backup/archive.ts';
 import { ArchiveLog, ledgerAt } from '../../backup/archive-log.ts';
 import { startsFor } from '../../backup/archive-plan.ts';
+import type { Archive } from '../../backup/archive-state.ts';
 import { openArchivedSnapshot } from '../../backup/archived-snapshot.ts';
 import { BackupError } from '../../backup/errors.ts';
 import { seriesOf, settingsAt } from '../../backup/server-settings.ts';

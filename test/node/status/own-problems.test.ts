@@ -36,7 +36,7 @@ test.each([
     'a disk that is full in some days',
     { disk: { ...disk, fullInHours: 70 } },
     [
-      'disk-fills its disk will be full in about 3 days at the current rate: 40.0 GiB are free, the log takes 100.0 GiB, MySQL 60.5 GiB',
+      'disk-fills its disk will be full in about 3 days at the current rate: 40 GiB are free, the log takes 100 GiB, MySQL 61 GiB',
     ],
   ],
   [

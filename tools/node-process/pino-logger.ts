@@ -1,5 +1,5 @@
 import { type Logger as Pino, pino } from 'pino';
-import type { LogFields, Logger } from '../base/logger.ts';
+import type { LogFields, Logger } from '../../base/logger.ts';
 
 /** Of lines that found no room on the disk; more than that is lost. */
 const unwrittenBytesMax = 1024 * 1024;

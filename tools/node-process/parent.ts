@@ -1,4 +1,4 @@
-import type { ChildMessage, ParentMessage } from '../tools/local/node-child.ts';
+import type { ChildMessage, ParentMessage } from '../local/node-child.ts';
 
 /**
  * The `binraft up` that started this process, if one did. A node without its parent stops: it would

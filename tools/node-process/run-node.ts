@@ -1,39 +1,39 @@
 import { dirname } from 'node:path';
-import { HttpClusterLink } from '../admin/client/http-cluster-link.ts';
-import { aborted } from '../base/aborted.ts';
-import type { Clock } from '../base/clock.ts';
-import { codeOf, messageOf, OperationalError } from '../base/errors.ts';
-import type { Logger } from '../base/logger.ts';
-import { RestartDelay } from '../base/restart-delay.ts';
-import { withinDeadline } from '../base/within-deadline.ts';
-import { announceExit } from '../cluster/exit-reason.ts';
-import { clusterFingerprint, configRefusal } from '../node/config/config.ts';
-import type { NodeConfig } from '../node/config/config-schema.ts';
-import { withCurrentMembers } from '../node/config/members-file.ts';
-import { fileFaults } from '../node/config/named-files.ts';
-import { accessOfHost } from '../node/config/own-node.ts';
-import { startDegradedMode } from '../node/degraded-mode.ts';
-import { DataDirectoryWatch } from '../node/directory/data-directory-watch.ts';
+import { HttpClusterLink } from '../../admin/client/http-cluster-link.ts';
+import { aborted } from '../../base/aborted.ts';
+import type { Clock } from '../../base/clock.ts';
+import { codeOf, messageOf, OperationalError } from '../../base/errors.ts';
+import type { Logger } from '../../base/logger.ts';
+import { RestartDelay } from '../../base/restart-delay.ts';
+import { withinDeadline } from '../../base/within-deadline.ts';
+import { announceExit } from '../../cluster/exit-reason.ts';
+import { clusterFingerprint, configRefusal } from '../../node/config/config.ts';
+import type { NodeConfig } from '../../node/config/config-schema.ts';
+import { withCurrentMembers } from '../../node/config/members-file.ts';
+import { fileFaults } from '../../node/config/named-files.ts';
+import { accessOfHost } from '../../node/config/own-node.ts';
+import { startDegradedMode } from '../../node/degraded-mode.ts';
+import { DataDirectoryWatch } from '../../node/directory/data-directory-watch.ts';
 import {
   claimDataFolder,
   hasRoomToStart,
   isClaimed,
   retiredError,
   retireFolder,
-} from '../node/directory/data-folder.ts';
-import { readPredecessor } from '../node/directory/predecessor-file.ts';
-import { boundHeapGrowth } from '../node/heap-growth.ts';
-import { Lifetime, type StopOptions } from '../node/lifetime.ts';
-import { startNode } from '../node/node.ts';
-import type { NodeOptions } from '../node/node-options.ts';
-import { checkPortsFree, portsOf } from '../node/ports.ts';
-import { PredecessorWatch } from '../node/predecessor-watch.ts';
-import { systemWorld } from '../node/system-world.ts';
-import { isWitness } from '../node/wiring/raft-wiring.ts';
-import { startWitness } from '../node/witness.ts';
-import { locateMySql } from '../tools/install/locate-mysql.ts';
-import { tellWhenReady } from '../tools/local/ready-notice.ts';
-import type { Terminal } from '../tools/text/terminal.ts';
+} from '../../node/directory/data-folder.ts';
+import { readPredecessor } from '../../node/directory/predecessor-file.ts';
+import { boundHeapGrowth } from '../../node/heap-growth.ts';
+import { Lifetime, type StopOptions } from '../../node/lifetime.ts';
+import { startNode } from '../../node/node.ts';
+import type { NodeOptions } from '../../node/node-options.ts';
+import { checkPortsFree, portsOf } from '../../node/ports.ts';
+import { PredecessorWatch } from '../../node/predecessor-watch.ts';
+import { systemWorld } from '../../node/system-world.ts';
+import { isWitness } from '../../node/wiring/raft-wiring.ts';
+import { startWitness } from '../../node/witness.ts';
+import { locateMySql } from '../install/locate-mysql.ts';
+import { tellWhenReady } from '../local/ready-notice.ts';
+import type { Terminal } from '../text/terminal.ts';
 import { Parent } from './parent.ts';
 import { createLogger } from './pino-logger.ts';
 

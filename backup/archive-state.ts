@@ -1,0 +1,11 @@
+import type { ArchivePlan } from './archive-plan.ts';
+import type { ArchiveIdentity } from './piece-record.ts';
+import type { ObjectStore } from './store/object-store.ts';
+
+/** A backup as it lies in its store. */
+export interface Archive extends ArchivePlan {
+  readonly store: ObjectStore;
+  readonly identity: ArchiveIdentity;
+  /** Damaged or missing objects whose content was found again in other objects. */
+  readonly rebuilt: readonly string[];
+}
