@@ -4,7 +4,13 @@ import { driverOptions, load, login, serveStages } from './program.ts';
 const { Sequelize, DataTypes } = load('sequelize');
 
 const { user: username, ...address } = login;
-const sequelize = new Sequelize({ dialect: 'mysql', ...address, username, dialectOptions: driverOptions, logging: false });
+const sequelize = new Sequelize({
+  dialect: 'mysql',
+  ...address,
+  username,
+  dialectOptions: driverOptions,
+  logging: false,
+});
 const schema = sequelize.getQueryInterface();
 
 const numbered = { autoIncrement: true, allowNull: false };

@@ -27,7 +27,13 @@ await serveStages(async (stage) => {
     readonly up = migrations[stage];
   }
   const { user: username, ...address } = login;
-  const source = new DataSource({ type: 'mysql', ...address, username, extra: driverOptions, migrations: [Migration] });
+  const source = new DataSource({
+    type: 'mysql',
+    ...address,
+    username,
+    extra: driverOptions,
+    migrations: [Migration],
+  });
   await source.initialize();
   await source.runMigrations().finally(() => source.destroy());
 });

@@ -1,0 +1,208 @@
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { setTimeout as delay } from 'node:timers/promises';
+import type { Connection, RowDataPacket } from 'mysql2/promise';
+import { messageOf } from '../../base/errors.ts';
+import type { NodeStatus } from '../../cluster/status/node-status.ts';
+import { BinraftCluster, type TestClusterOptions } from '../support/binraft-cluster.ts';
+import { eventually } from '../support/eventually.ts';
+import { connectRoot } from '../support/root-connection.ts';
+import { type Contents, firstMismatch, readContents } from './contents.ts';
+import { contentsFind, type Find } from './finds.ts';
+import { reset } from './reset.ts';
+import { type Answer, connect, type Login, Sessions } from './sessions.ts';
+import type { Statement } from './statement.ts';
+
+/** What the nodes hold when nothing changes any more. */
+export interface Outcome {
+  /** What the primary holds; null if it could not be read. */
+  readonly contents: Contents | null;
+  /** Null if all nodes hold the same, and have applied everything. */
+  readonly find: Find | null;
+}
+
+/** One reading of all nodes. A find is not final while a replica is merely behind. */
+interface Reading extends Outcome {
+  readonly isFinal: boolean;
+}
+
+const pollMs = 200;
+/** Ample time for a node to read a new statement in its log, and to count it as unverified. */
+const noticeMs = 3000;
+/** Waiting for the nodes' own verification takes a second, so it is done for one run in so many. */
+const runsPerVerification = 4;
+/** How long all repairs after one case may take. */
+const settleMsMax = 300_000;
+
+/** One cluster, used for case after case. */
+export class ClusterSide implements AsyncDisposable {
+  readonly #cluster: BinraftCluster;
+  readonly #roots = new Map<string, Connection>();
+  /** The reseeds since `takeReseeds`, each in words. */
+  readonly #reseeds = new Set<string>();
+  #runCount = 0;
+
+  private constructor(cluster: BinraftCluster) {
+    this.#cluster = cluster;
+  }
+
+  static async start(options: TestClusterOptions): Promise<ClusterSide> {
+    const cluster = await BinraftCluster.start({ ...options, isPatient: true });
+    return new ClusterSide(cluster);
+  }
+
+  /** The statements that give the administrator its global privileges. */
+  async administratorGrants(): Promise<readonly string[]> {
+    const [rows] = await this.#administer((one) => one.query<RowDataPacket[]>('SHOW GRANTS'));
+    return rows.flatMap(Object.values).filter((grant) => /^GRANT .* ON \*\.\* /.test(grant));
+  }
+
+  reset(): Promise<void> {
+    return this.#administer(reset);
+  }
+
+  /** Runs take turns at the read-write ports of all nodes. */
+  async run(statements: readonly Statement[]): Promise<readonly Answer[]> {
+    this.#runCount += 1;
+    await using sessions = new Sessions(this.#login());
+    const answers: Promise<Answer>[] = [];
+    for (const statement of statements) {
+      answers.push(sessions.send(statement));
+      if (statement.isRacing !== true) await Promise.all(answers);
+    }
+    return await Promise.all(answers);
+  }
+
+  /** Waits until the nodes agree, or until `status` shows nothing that could make them agree. */
+  async settle(): Promise<Outcome> {
+    const deadline = performance.now() + settleMsMax;
+    const awaitsVerification = this.#runCount % runsPerVerification === 0;
+    for (;;) {
+      const statuses = await this.#statuses();
+      const isBusy = statuses.some(awaitsVerification ? mayStillChange : isBeingRepaired);
+      const reading = isBusy ? unreadable(activityOf(statuses)) : await this.#read(statuses);
+      if (reading.find === null || performance.now() > deadline) return reading;
+      if (reading.isFinal && (await this.#staysAtRest(statuses))) return reading;
+      await delay(pollMs);
+    }
+  }
+
+  takeReseeds(): readonly string[] {
+    const reseeds = [...this.#reseeds];
+    this.#reseeds.clear();
+    return reseeds;
+  }
+
+  /** Whether no node has had anything to verify or to repair since these statuses were read. */
+  async #staysAtRest(before: readonly NodeStatus[]): Promise<boolean> {
+    if (before.every(({ verification }) => verification === undefined)) return true;
+    if (before.some(mayStillChange)) return false;
+    await delay(noticeMs);
+    return !(await this.#statuses()).some(mayStillChange);
+  }
+
+  async #statuses(): Promise<readonly NodeStatus[]> {
+    const statuses = await eventually(
+      () => Promise.all(this.#cluster.nodes.map(({ id }) => this.#cluster.nodeStatus(id))),
+      'all nodes report their status',
+    );
+    for (const { node, verification } of statuses)
+      if (verification?.reseed) this.#reseeds.add(`${node}: ${verification.reseed.reason}`);
+    return statuses;
+  }
+
+  async #read(statuses: readonly NodeStatus[]): Promise<Reading> {
+    const primary = statuses.find(({ mysql }) => mysql.role === 'primary');
+    if (primary === undefined) return unreadable('no node is the primary');
+    const stop = statuses.map(stopFind).find((find) => find !== null);
+    if (stop !== undefined) return { contents: null, find: stop, isFinal: true };
+    try {
+      const replicas = statuses.filter((one) => one !== primary).map(({ node }) => node);
+      return await this.#compare(primary.node, replicas);
+    } catch (thrown) {
+      this.#closeRoots();
+      return unreadable(messageOf(thrown));
+    }
+  }
+
+  async #compare(primary: string, replicas: readonly string[]): Promise<Reading> {
+    const executed = await this.#value(primary, 'SELECT @@GLOBAL.gtid_executed');
+    for (const id of replicas)
+      if ((await this.#value(id, `SELECT WAIT_FOR_EXECUTED_GTID_SET('${executed}', 1)`)) !== '0')
+        return unreadable(`${id} has not applied ${executed}`);
+    const contents = await readContents(await this.#root(primary));
+    for (const id of replicas) {
+      const mismatch = firstMismatch(contents, await readContents(await this.#root(id)));
+      if (mismatch === null) continue;
+      const find = contentsFind('the nodes differ', ['the primary', `replica ${id}`], mismatch);
+      return { contents, find, isFinal: true };
+    }
+    return { contents, find: null, isFinal: true };
+  }
+
+  async #value(id: string, sql: string): Promise<string> {
+    const [rows] = await (await this.#root(id)).query<RowDataPacket[]>(sql);
+    return String(rows.flatMap(Object.values)[0]);
+  }
+
+  async #root(id: string): Promise<Connection> {
+    const root = this.#roots.get(id) ?? (await connectRoot(this.#cluster.node(id)));
+    this.#roots.set(id, root);
+    return root;
+  }
+
+  #closeRoots(): void {
+    for (const root of this.#roots.values()) root.destroy();
+    this.#roots.clear();
+  }
+
+  #login(): Login {
+    const { nodes, directory } = this.#cluster;
+    return {
+      port: nodes[this.#runCount % nodes.length]?.readWritePort ?? 0,
+      user: 'administrator',
+      password: readFileSync(join(directory, 'administrator.password'), 'utf8').trim(),
+    };
+  }
+
+  async #administer<Result>(use: (connection: Connection) => Promise<Result>): Promise<Result> {
+    const connection = await connect(this.#login());
+    return await use(connection).finally(() => connection.end());
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.#closeRoots();
+    await this.#cluster[Symbol.asyncDispose]();
+  }
+}
+
+function unreadable(reason: string): Reading {
+  const find = { kind: 'the cluster does not come to rest', details: [reason] };
+  return { contents: null, find, isFinal: false };
+}
+
+function stopFind({ node, mysql: { standstill } }: NodeStatus): Find | null {
+  if (standstill === null) return null;
+  const details = [`${node}: ${standstill.error}`];
+  return { kind: `a replica stops with error ${standstill.number}`, details };
+}
+
+/** Version 0.1.0 reports no verification and repairs nothing, so waiting for it is useless. */
+function isBeingRepaired({ mysql, verification }: NodeStatus): boolean {
+  if (verification === undefined) return false;
+  const isServing = mysql.role === 'primary' || mysql.role === 'replica';
+  return verification.reseed !== null || mysql.rebuild !== 'none' || !isServing;
+}
+
+function mayStillChange(status: NodeStatus): boolean {
+  return isBeingRepaired(status) || (status.verification?.unverifiedStatements ?? 0) > 0;
+}
+
+function activityOf(statuses: readonly NodeStatus[]): string {
+  return statuses
+    .filter(mayStillChange)
+    .map(
+      ({ node, mysql, verification }) => `${node}: ${mysql.role}, ${JSON.stringify(verification)}`,
+    )
+    .join('; ');
+}

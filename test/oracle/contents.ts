@@ -1,0 +1,173 @@
+import { isUtf8 } from 'node:buffer';
+import type { Connection, RowDataPacket } from 'mysql2/promise';
+import { database } from './statement.ts';
+
+// Reads what a server holds, over a direct connection. It shares no code with `binraft check`, so
+// that a blind spot there is none here.
+
+export interface Section {
+  /** Groups finds, such as `columns` or `enum values`. */
+  readonly topic: string;
+  /** Tells sections of the same topic apart, such as `t.vote`. */
+  readonly subject: string;
+  readonly lines: readonly string[];
+}
+
+/** Ordered from cause to effect: definitions come before the rows that depend on them. */
+export type Contents = readonly Section[];
+
+export interface Mismatch {
+  readonly topic: string;
+  readonly subject: string;
+  /** The lines that only the left side has, and those that only the right side has. */
+  readonly left: readonly string[];
+  readonly right: readonly string[];
+}
+
+/** True for the accounts that cases create, given the column with the user name. */
+export const isCaseAccount = (column: string): string =>
+  `${column} NOT IN ('root', 'app', 'administrator', 'binraft')
+   AND ${column} NOT LIKE 'mysql.%' AND ${column} NOT LIKE 'binraft-%'`;
+
+const described = (columns: string, view: string, schema: string): string =>
+  `SELECT ${columns} FROM information_schema.${view} WHERE ${schema} = '${database}'`;
+
+const granted = (columns: string, table: string, user = 'user'): string =>
+  `SELECT ${columns} FROM mysql.${table} WHERE ${isCaseAccount(user)}`;
+
+const context = 'definer, sql_mode, character_set_client, collation_connection, database_collation';
+
+const definitionQueries: Readonly<Record<string, string>> = {
+  database: described('default_collation_name', 'schemata', 'schema_name'),
+  tables: described(
+    'table_name, table_type, engine, row_format, table_collation, create_options, table_comment',
+    'tables',
+    'table_schema',
+  ),
+  columns: described(
+    `table_name, RANK() OVER (PARTITION BY table_name ORDER BY ordinal_position), column_name,
+     column_type, collation_name, is_nullable, column_default,
+     extra, generation_expression, column_comment, srs_id`,
+    'columns',
+    'table_schema',
+  ),
+  indexes: described(
+    `table_name, index_name, seq_in_index, column_name, expression, non_unique, sub_part,
+     collation, index_type, is_visible`,
+    'statistics',
+    'table_schema',
+  ),
+  checks: described('constraint_name, check_clause', 'check_constraints', 'constraint_schema'),
+  'foreign keys': described(
+    'table_name, constraint_name, referenced_table_name, update_rule, delete_rule',
+    'referential_constraints',
+    'constraint_schema',
+  ),
+  partitions: described(
+    'table_name, partition_name, partition_method, partition_expression',
+    'partitions',
+    'table_schema',
+  ),
+  views: described('table_name, view_definition, definer, security_type', 'views', 'table_schema'),
+  triggers: described(
+    `trigger_name, event_object_table, action_timing, action_order, action_statement, ${context}`,
+    'triggers',
+    'trigger_schema',
+  ),
+  routines: described(
+    `routine_name, dtd_identifier, routine_definition, routine_comment, ${context}`,
+    'routines',
+    'routine_schema',
+  ),
+  // Without the status, which MySQL itself changes on a replica.
+  events: described(
+    `event_name, event_definition, starts, interval_value, time_zone, event_comment, ${context}`,
+    'events',
+    'event_schema',
+  ),
+  accounts: granted(
+    `user, host, plugin, account_locked, password_expired, password_lifetime, max_user_connections,
+     JSON_REMOVE(user_attributes, '$.additional_password')`,
+    'user',
+  ),
+  'database grants': granted('*', 'db'),
+  'table grants': granted('user, host, db, table_name, table_priv, column_priv', 'tables_priv'),
+  'column grants': granted('user, host, db, table_name, column_name, column_priv', 'columns_priv'),
+  roles: granted('*', 'role_edges', 'to_user'),
+  'default roles': granted('*', 'default_roles'),
+  // Salted, so equal only among the nodes of a cluster.
+  passwords: granted(
+    "user, host, authentication_string, user_attributes -> '$.additional_password'",
+    'user',
+  ),
+};
+
+export async function readContents(root: Connection): Promise<Contents> {
+  // Values arrive as they are stored, without conversion to another character set.
+  await root.query("SET character_set_results = NULL, time_zone = '+00:00'");
+  const sections: Section[] = [];
+  for (const [topic, sql] of Object.entries(definitionQueries)) {
+    // Whether a stored expression quotes its names depends on the session that defined it.
+    const lines = linesOf(await readCells(root, sql)).map((line) => line.replaceAll('`', ''));
+    sections.push({ topic, subject: '', lines });
+  }
+  const [columns] = await root.query<RowDataPacket[]>(
+    `SELECT table_name AS tableName, column_name AS name, CONVERT(data_type USING ascii) AS type,
+       extra AS extra
+     FROM information_schema.columns JOIN information_schema.tables USING (table_schema, table_name)
+     WHERE table_schema = '${database}' AND table_type = 'BASE TABLE'
+     ORDER BY table_name, ordinal_position`,
+  );
+  for (const [table, own] of Map.groupBy(columns, (row): string => row['tableName']))
+    sections.push(...(await readTable(root, table, own)));
+  return sections;
+}
+
+/** Each column by itself, which names the type at fault, and then whole rows. */
+async function readTable(
+  root: Connection,
+  table: string,
+  columns: readonly RowDataPacket[],
+): Promise<readonly Section[]> {
+  // A FLOAT is printed with six digits, unless it is widened first.
+  const list = columns.map(
+    ({ name, type }) => root.escapeId(name) + (type === 'float' ? ' * 1e0' : ''),
+  );
+  const rows = await readCells(root, `SELECT ${list} FROM ${database}.${root.escapeId(table)}`);
+  const byColumn = columns.map(({ name, type, extra }, place) => ({
+    topic: `${/auto_increment|(?:VIRTUAL|STORED) GENERATED/.exec(extra)?.[0] ?? type} values`,
+    subject: `${table}.${name}`,
+    lines: rows.map((cells) => cells[place] ?? '').sort(),
+  }));
+  return [...byColumn, { topic: 'rows', subject: table, lines: linesOf(rows) }];
+}
+
+async function readCells(root: Connection, sql: string): Promise<readonly string[][]> {
+  const [rows] = await root.query({ sql, rowsAsArray: true, typeCast: (field) => field.buffer() });
+  return (rows as unknown as (Buffer | null)[][]).map((cells) => cells.map(textOf));
+}
+
+function textOf(cell: Buffer | null): string {
+  if (cell === null) return 'NULL';
+  return isUtf8(cell) ? JSON.stringify(cell.toString()) : `0x${cell.toString('hex')}`;
+}
+
+function linesOf(rows: readonly (readonly string[])[]): readonly string[] {
+  return rows.map((cells) => cells.join(' ')).sort();
+}
+
+export function firstMismatch(left: Contents, right: Contents): Mismatch | null {
+  // Sections correspond by position, because equal `columns` sections imply equal lists.
+  for (const [place, { topic, subject, lines }] of left.entries()) {
+    const others = right[place]?.lines ?? [];
+    const only = { left: surplus(lines, others), right: surplus(others, lines) };
+    if (only.left.length + only.right.length > 0) return { topic, subject, ...only };
+  }
+  return null;
+}
+
+/** The lines that remain after each of the others has cancelled one equal line. */
+function surplus(lines: readonly string[], others: readonly string[]): readonly string[] {
+  const unmatched = Map.groupBy(others, (line) => line);
+  return lines.filter((line) => unmatched.get(line)?.pop() === undefined);
+}

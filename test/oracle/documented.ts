@@ -1,0 +1,74 @@
+import type { Catalog, Column } from './catalog.ts';
+import type { Answer } from './sessions.ts';
+import { quoteName, type Statement } from './statement.ts';
+
+// Everything in which the cluster may differ from the plain server. Each entry stands in
+// docs/developing/sql.md. A difference that is not documented there is a fault, and never
+// belongs here.
+
+export interface Refusal {
+  readonly code: string;
+  /** A word that the error message and the documentation both contain. */
+  readonly subject: string;
+  /** What the session must have sent to deserve it. */
+  readonly cause: RegExp;
+}
+
+export const refusals: readonly Refusal[] = [
+  { code: 'PROXY_SETTING_REFUSED', subject: 'div_precision_increment', cause: /div_precision/ },
+  { code: 'PROXY_SETTING_REFUSED', subject: 'default_week_format', cause: /default_week_format/ },
+  // A pattern of database names; an escape in a name that stands inside a string.
+  { code: 'PROXY_STATEMENT_REFUSED', subject: 'GRANT', cause: /%`\.\*|\\\\_\w*`\.\*/ },
+];
+
+/** Settings that every node has, and that the plain server is given too. */
+export const globalSettings: readonly string[] = ['log_bin_trust_function_creators = ON'];
+
+/** `sent` ends with the statement that got the answer; an earlier one may be the reason. */
+export function isDocumentedRefusal(sent: readonly Statement[], { aspects }: Answer): boolean {
+  const { message = '' } = aspects;
+  return refusals.some(
+    ({ code, subject, cause }) =>
+      message.includes(`${code}:`) &&
+      message.includes(subject) &&
+      sent.some(({ sql }) => cause.test(sql)),
+  );
+}
+
+/**
+ * The proxy takes an escaped name in a grant literally, and makes a temporary table an InnoDB
+ * table. This returns the statement that has the same effect on the plain server.
+ */
+export function asTheProxySends(statement: Statement): Statement {
+  const sql = statement.sql
+    .replace(/(?<=ON `\w*)\\_/, '_')
+    .replace(/(?<=CREATE TEMPORARY TABLE \w+ ENGINE = )MEMORY/, 'InnoDB');
+  return { ...statement, sql };
+}
+
+/** The proxy cannot replace the engine in SQL that stands inside a string, so MySQL refuses it. */
+export function namesEngineInString({ sql }: Statement): boolean {
+  return /'CREATE TEMPORARY TABLE \w+ ENGINE = MEMORY/.test(sql);
+}
+
+/** The cluster looks up no host names. */
+export function withoutHostNames({ outcome, aspects }: Answer): Answer {
+  const { message } = aspects;
+  if (message === undefined) return { outcome, aspects };
+  return { outcome, aspects: { message: message.replaceAll("'localhost'", "'127.0.0.1'") } };
+}
+
+/**
+ * The rows of a table without a key are numbered in the order of their values. This returns the
+ * statement that makes the plain server do the same, or null if the table needs none.
+ */
+export function sortBeforeNumbering({ numbers, sql }: Statement, catalog: Catalog): string | null {
+  const columns = catalog.find(({ name }) => quoteName(name) === numbers)?.columns ?? [];
+  const keepsItsNumbers = ({ name, isAutoIncrement }: Column): boolean =>
+    isAutoIncrement && new RegExp(`MODIFY ${quoteName(name)} [^,]*AUTO_INCREMENT`).test(sql);
+  if (columns.some((column) => column.isKey || keepsItsNumbers(column))) return null;
+  const order = columns
+    .filter(({ type, isGenerated }) => !isGenerated && !/^(?:json|vector|geom|point)/.test(type))
+    .map(({ name }) => quoteName(name));
+  return order.length === 0 ? null : `ALTER TABLE ${numbers} ORDER BY ${order.join(', ')}`;
+}

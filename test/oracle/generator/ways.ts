@@ -1,0 +1,69 @@
+import fc from 'fast-check';
+import { quoteText, type Statement } from '../statement.ts';
+import { type Step, type Writer, weighted } from './choices.ts';
+
+/** A way to get a statement to the server. */
+type Way = (sql: string) => readonly Statement[];
+
+/** The proxy sees the statement itself. */
+const direct =
+  (wrap: (sql: string) => Statement): Way =>
+  (sql) => {
+    const numbered = /^ALTER TABLE (\S+) .*(?:AUTO_INCREMENT(?! =)|SERIAL)/.exec(sql)?.[1];
+    return [{ ...wrap(sql), ...(numbered !== undefined && { numbers: numbered }) }];
+  };
+
+/** The server puts the statement together, or finds it in a stored program. */
+const indirect =
+  (wrap: (sql: string) => readonly string[]): Way =>
+  (sql) =>
+    wrap(sql).map((one) => ({ sql: one }));
+
+const asString = (sql: string): string => quoteText(sql.replaceAll('\\', '\\\\'));
+
+const text: Way = direct((sql) => ({ sql }));
+
+const prepared: Way = direct((sql) => ({ sql, parameters: [] }));
+
+const amongOthers: readonly Way[] = [
+  direct((sql) => ({ sql: `DO 0; ${sql}` })),
+  direct((sql) => ({ sql: `${sql}; SELECT ROW_COUNT(), LAST_INSERT_ID()` })),
+];
+
+const behindComments: readonly Way[] = [
+  direct((sql) => ({ sql: `/* app; it's */ ${sql}` })),
+  direct((sql) => ({ sql: `-- shutdown;\n${sql} # it's` })),
+  direct((sql) => ({ sql: sql.includes('*/') ? sql : `/*!80000 ${sql} */` })),
+  direct((sql) => ({ sql: `/*!99999 SELECT */ ${sql}` })),
+];
+
+const onTheServer: readonly Way[] = [
+  indirect((sql) => [`CREATE PROCEDURE p() BEGIN ${sql}; END`, 'CALL p()', 'DROP PROCEDURE p']),
+  indirect((sql) => [`PREPARE s FROM ${asString(sql)}`, 'EXECUTE s', 'DEALLOCATE PREPARE s']),
+  indirect((sql) => [
+    `SET @sql = ${asString(sql)}`,
+    'PREPARE s FROM @sql',
+    'EXECUTE s',
+    'DEALLOCATE PREPARE s',
+  ]),
+];
+
+const way: fc.Arbitrary<Way> = weighted(
+  [10, fc.constant(text)],
+  [3, fc.constant(prepared)],
+  [2, fc.constantFrom(...amongOthers)],
+  [2, fc.constantFrom(...behindComments)],
+  [2, fc.constantFrom(...onTheServer)],
+);
+
+/** MySQL cannot prepare some of these, and a transaction or lock left open would block others. */
+const controlsTransaction = /^(?:BEGIN|START|COMMIT|ROLLBACK|SAVEPOINT|(?:UN)?LOCK|SET autocommit)/;
+
+/** Sends the statements of a writer in one of all ways. */
+export function sent(writer: fc.Arbitrary<Writer>): fc.Arbitrary<Step> {
+  return fc.tuple(writer, way).map(
+    ([write, send]) =>
+      (catalog) =>
+        write(catalog).flatMap((sql) => (controlsTransaction.test(sql) ? text(sql) : send(sql))),
+  );
+}

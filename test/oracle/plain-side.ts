@@ -1,0 +1,74 @@
+import type { Connection } from 'mysql2/promise';
+import { StockMySql } from '../support/stock-mysql.ts';
+import { type Catalog, readCatalog } from './catalog.ts';
+import { type Contents, readContents } from './contents.ts';
+import {
+  asTheProxySends,
+  globalSettings,
+  sortBeforeNumbering,
+  withoutHostNames,
+} from './documented.ts';
+import type { Step } from './generator/choices.ts';
+import { reset } from './reset.ts';
+import { type Answer, type Login, Sessions } from './sessions.ts';
+import type { Statement } from './statement.ts';
+
+/** A case as the plain server has run it. */
+export interface Expectation {
+  readonly statements: readonly Statement[];
+  readonly answers: readonly Answer[];
+  readonly contents: Contents;
+}
+
+const account = { user: 'administrator', password: 'plain' };
+
+/** The oracle: a MySQL server with default settings. */
+export class PlainSide implements AsyncDisposable {
+  readonly #server: StockMySql;
+  readonly #root: Connection;
+  readonly #login: Login;
+
+  private constructor(server: StockMySql, root: Connection) {
+    this.#server = server;
+    this.#root = root;
+    this.#login = { port: server.port, ...account };
+  }
+
+  /** Its administrator gets the global privileges that the cluster's administrator has. */
+  static async start(grants: readonly string[]): Promise<PlainSide> {
+    await using stack = new AsyncDisposableStack();
+    const server = stack.use(await StockMySql.start());
+    const root = await server.connect();
+    for (const setting of globalSettings) await root.query(`SET GLOBAL ${setting}`);
+    await root.query(`CREATE USER ${account.user} IDENTIFIED BY '${account.password}'`);
+    for (const grant of grants) await root.query(grant);
+    stack.move();
+    return new PlainSide(server, root);
+  }
+
+  /** Turns steps into statements one after the other, each against the tables of that moment. */
+  async run(steps: readonly Step[]): Promise<Expectation> {
+    await reset(this.#root);
+    const statements: Statement[] = [];
+    const answers: Answer[] = [];
+    let catalog: Catalog = [];
+    await using sessions = new Sessions(this.#login);
+    for (const step of steps) {
+      const written = step(catalog);
+      for (const statement of written) {
+        const sort = sortBeforeNumbering(statement, catalog);
+        if (sort !== null) await sessions.send({ sql: sort });
+        statements.push(statement);
+        answers.push(withoutHostNames(await sessions.send(asTheProxySends(statement))));
+      }
+      if (written.some(({ sql }) => /\b(?:TABLE|INDEX)\b/.test(sql)))
+        catalog = await readCatalog(this.#root);
+    }
+    return { statements, answers, contents: await readContents(this.#root) };
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.#root.destroy();
+    await this.#server[Symbol.asyncDispose]();
+  }
+}

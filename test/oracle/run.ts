@@ -1,0 +1,166 @@
+import { randomInt } from 'node:crypto';
+import { parseArgs } from 'node:util';
+import { messageOf } from '../../base/errors.ts';
+import { renderTable } from '../../tools/text/table.ts';
+import { createTerminal } from '../../tools/text/terminal.ts';
+import { basePortOf } from '../support/cluster-ports.ts';
+import { ReleasedProgram } from '../support/released-program.ts';
+import { Oracle, type Verdict } from './oracle.ts';
+import { type CaseId, renderCounterexample, renderReseeds, runCase, shrink } from './search.ts';
+
+const usage = `npm run test:oracle -- [options]
+
+Runs generated SQL on a cluster and on a plain MySQL server. Compares the answers, the data, and
+the nodes with each other, and shrinks what differs to a few statements.
+
+  --minutes N          start new cases for this long (default: 5)
+  --seed N             generate the same cases as an earlier run (default: a random seed)
+  --case N             run only this case of the seed; may be given several times
+  --release COMMIT     test this commit of binraft instead of the working tree
+  --keep-going         go on after a find, and report the first find of each kind
+  --shrink-seconds N   shrink each find for at most this long (default: 300)
+  --kind TEXT          report only finds whose kind contains this text; may be given several times
+  --base-port N        the cluster's first port (default: ${basePortOf('oracle')})
+
+Exit status: 0 nothing was found; 1 something was found; 2 wrong usage.`;
+
+interface Options {
+  readonly minutes: number;
+  readonly seed: number;
+  readonly caseNumbers: readonly number[];
+  readonly release: string | undefined;
+  readonly keepsGoing: boolean;
+  readonly shrinkSeconds: number;
+  readonly kinds: readonly string[];
+  readonly basePort: number;
+}
+
+const terminal = createTerminal(process.stdout, { noColor: process.env['NO_COLOR'] !== undefined });
+const totals = { cases: 0, fullyCompared: 0, statements: 0, succeeded: 0, reseeds: 0 };
+/** The numbers of the cases that showed each kind of find. */
+const casesByKind = new Map<string, number[]>();
+
+process.exitCode = await main();
+
+async function main(): Promise<number> {
+  const options = readOptions();
+  if (options === null) return 2;
+  using release = options.release === undefined ? null : new ReleasedProgram(options.release);
+  terminal.line(`Seed ${options.seed}. Starting a cluster and a plain server.`);
+  await using oracle = await Oracle.start({
+    basePort: options.basePort,
+    ...(release !== null && { main: release.main }),
+  });
+  const isInterrupted = watchInterrupt();
+  for (const { number, share } of schedule(options)) {
+    await tryCase(oracle, { seed: options.seed, number }, options);
+    const counts = `${totals.cases} cases, ${totals.statements} statements`;
+    terminal.progress('searching', share(), `  ${counts}, ${casesByKind.size} kinds of finds`);
+    if (isInterrupted() || (casesByKind.size > 0 && !options.keepsGoing)) break;
+  }
+  printSummary(options);
+  return casesByKind.size === 0 ? 0 : 1;
+}
+
+/** The cases to run, each with the share of the run that is over after it. */
+function* schedule(options: Options): Generator<{ number: number; share: () => number }> {
+  const { caseNumbers, minutes } = options;
+  for (const [done, number] of caseNumbers.entries())
+    yield { number, share: () => (done + 1) / caseNumbers.length };
+  if (caseNumbers.length > 0) return;
+  const start = performance.now();
+  const share = (): number => (performance.now() - start) / (minutes * 60_000);
+  for (let number = 1; share() < 1; number += 1) yield { number, share };
+}
+
+async function tryCase(oracle: Oracle, id: CaseId, options: Options): Promise<void> {
+  const verdict = await runCase(oracle, id);
+  count(verdict);
+  if (verdict.reseeds.length > 0) terminal.line(`\n${renderReseeds(id, verdict)}\n`);
+  for (const find of verdict.finds.filter(({ kind }) =>
+    options.kinds.some((text) => kind.includes(text)),
+  )) {
+    const numbers = casesByKind.get(find.kind) ?? [];
+    casesByKind.set(find.kind, [...new Set([...numbers, id.number])]);
+    if (numbers.length > 0) continue;
+    terminal.line(`Case ${id.number}: ${find.kind}. Shrinking.`);
+    const found = { id, find, statements: verdict.statements };
+    const smallest = await shrink(oracle, found, options.shrinkSeconds * 1000);
+    terminal.line(`\n${renderCounterexample(smallest)}\n`);
+    if (!options.keepsGoing) return;
+  }
+}
+
+function count({ statements, succeeded, isFullyCompared, reseeds }: Verdict): void {
+  totals.cases += 1;
+  totals.fullyCompared += isFullyCompared ? 1 : 0;
+  totals.statements += statements.length;
+  totals.succeeded += succeeded;
+  totals.reseeds += reseeds.length;
+}
+
+function printSummary({ seed }: Options): void {
+  terminal.line(
+    `\nSeed ${seed}: ${totals.cases} cases, of which ${totals.fullyCompared} were compared with the plain server to their end.
+${totals.statements} statements, of which ${totals.succeeded} succeeded on the plain server. ${totals.reseeds} replicas were reseeded.\n`,
+  );
+  const rows = [...casesByKind].map(([kind, numbers]) => [
+    kind,
+    String(numbers.length),
+    numbers.slice(0, 5).join(' '),
+  ]);
+  const colours = terminal.hasColours;
+  terminal.line(
+    rows.length === 0
+      ? 'Nothing was found.'
+      : renderTable(['kind of find', 'cases', 'the first cases'], rows, { colours }),
+  );
+}
+
+/** The first SIGINT or SIGTERM ends the run after the current case, with its summary. */
+function watchInterrupt(): () => boolean {
+  let isInterrupted = false;
+  for (const signal of ['SIGINT', 'SIGTERM'])
+    process.once(signal, () => {
+      isInterrupted = true;
+    });
+  return () => isInterrupted;
+}
+
+/** Null after the usage was printed. */
+function readOptions(): Options | null {
+  try {
+    const { values } = parseArgs({
+      options: {
+        minutes: { type: 'string', default: '5' },
+        seed: { type: 'string', default: String(randomInt(1_000_000)) },
+        case: { type: 'string', multiple: true, default: [] },
+        release: { type: 'string' },
+        'keep-going': { type: 'boolean', default: false },
+        'shrink-seconds': { type: 'string', default: '300' },
+        kind: { type: 'string', multiple: true, default: [''] },
+        'base-port': { type: 'string', default: String(basePortOf('oracle')) },
+        help: { type: 'boolean', default: false },
+      },
+    });
+    if (values.help) throw new Error('');
+    return {
+      minutes: numberOf('minutes', values.minutes),
+      seed: numberOf('seed', values.seed),
+      caseNumbers: values.case.map((text) => numberOf('case', text)),
+      release: values.release,
+      keepsGoing: values['keep-going'],
+      shrinkSeconds: numberOf('shrink-seconds', values['shrink-seconds']),
+      kinds: values.kind,
+      basePort: numberOf('base-port', values['base-port']),
+    };
+  } catch (thrown) {
+    process.stderr.write(`${messageOf(thrown)}\n${usage}\n`);
+    return null;
+  }
+}
+
+function numberOf(option: string, text: string): number {
+  if (!/^\d+(?:\.\d+)?$/.test(text)) throw new Error(`--${option} needs a number, not "${text}"`);
+  return Number(text);
+}
