@@ -12,6 +12,13 @@ const reasonLengthMax = 300;
 
 export type ClusterListener = (cluster: ClusterStatus) => void;
 
+interface Subscription {
+  readonly listener: ClusterListener;
+  readonly everyMs: number;
+  /** When the listener is to be called next, on the monotonic clock. */
+  dueMs: number;
+}
+
 export interface ClusterWatchOptions {
   readonly peers: Pick<Peers, 'status'>;
   readonly clock: Clock;
@@ -25,6 +32,7 @@ export interface ClusterWatchOptions {
 export class ClusterWatch {
   readonly #options: ClusterWatchOptions;
   readonly #listeners: ClusterListener[] = [];
+  readonly #periodic: Subscription[] = [];
   readonly #stop = new AbortController();
   #pause = new AbortController();
   #leaderId: string | null = null;
@@ -50,6 +58,14 @@ export class ClusterWatch {
     this.#listeners.push(listener);
   }
 
+  /**
+   * Calls `listener` after one poll in each period, and polls at least that often. This suits a
+   * listener that measures time by counting its calls. Subscribe before `run`.
+   */
+  subscribeEvery(everyMs: number, listener: ClusterListener): void {
+    this.#periodic.push({ listener, everyMs, dueMs: this.#options.clock.monotonicMs() + everyMs });
+  }
+
   /** Polls at once if the leader is not the one noted before. */
   noteLeader(leaderId: string | null): void {
     if (leaderId === this.#leaderId) return;
@@ -69,13 +85,14 @@ export class ClusterWatch {
     while (!this.#stop.signal.aborted) {
       this.#pause = new AbortController();
       const { signal } = this.#pause;
+      let ms = pauseWithoutWritesMs;
       try {
         const cluster = await peers.status();
         if (!this.#stop.signal.aborted) this.#publish(cluster);
+        ms = this.#untilNextPollMs();
       } catch (thrown) {
         logger.warn('cluster-watch-failed', { reason: messageOf(thrown) });
       }
-      const ms = this.#writes.arePossible ? pauseMs : pauseWithoutWritesMs;
       if (!this.#stop.signal.aborted) await clock.delay(ms, { signal }).catch(() => undefined);
     }
   }
@@ -92,6 +109,17 @@ export class ClusterWatch {
     }
     this.#reason = arePossible ? null : reasonText(summary);
     for (const listener of this.#listeners) listener(cluster);
+    const nowMs = clock.monotonicMs();
+    for (const subscription of this.#periodic.filter(({ dueMs }) => dueMs <= nowMs)) {
+      subscription.dueMs = nowMs + subscription.everyMs;
+      subscription.listener(cluster);
+    }
+  }
+
+  #untilNextPollMs(): number {
+    const nowMs = this.#options.clock.monotonicMs();
+    const waits = this.#periodic.map(({ dueMs }) => Math.max(1, Math.ceil(dueMs - nowMs)));
+    return Math.min(this.#writes.arePossible ? pauseMs : pauseWithoutWritesMs, ...waits);
   }
 }
 

@@ -116,7 +116,16 @@ export class NodeParts {
     );
     const read = world.diskUse?.bind(world, config.dataDirectory);
     this.#disk = lifetime.own(new DiskSpaceWatch({ read, clock, logger }));
-    storage.snapshots?.build({ ...storage, bridge, server, source, peers, installation, account });
+    storage.snapshots?.build({
+      ...storage,
+      bridge,
+      server,
+      source,
+      peers,
+      watch: this.control.watch,
+      installation,
+      account,
+    });
     this.verification = this.#buildVerification();
   }
 

@@ -1,4 +1,3 @@
-import { messageOf } from '../base/errors.ts';
 import { witnessRole } from '../cluster/status/cluster-summary.ts';
 import type { ClusterStatus, NodeStatus } from '../cluster/status/node-status.ts';
 import { MemberHolds, witnessHold } from '../mysql-bridge/snapshot/core/log-holds.ts';
@@ -41,7 +40,6 @@ class Witness {
   readonly #proxy: NodeProxy;
   readonly #disk: DiskSpaceWatch;
   readonly #control: ControlPlane;
-  readonly #compactionMs: number;
   readonly #holds = new MemberHolds();
   readonly #since: string;
   #logHold: LogHold | null = null;
@@ -51,7 +49,6 @@ class Witness {
     this.#shell = shell;
     this.#consensus = consensus;
     this.#since = new Date(clock.wallMs()).toISOString();
-    this.#compactionMs = world.sizes?.snapshots?.lookMs ?? snapshotLimits(config).lookMs;
     this.#proxy = shell.createProxy(noBackend);
     const read = world.diskUse?.bind(world, config.dataDirectory);
     this.#disk = lifetime.own(new DiskSpaceWatch({ read, clock, logger }));
@@ -61,19 +58,17 @@ class Witness {
       reason: `${config.node} is a witness, and no other node leads`,
     });
     this.#control = shell.createControlPlane(local, consensus.hasLeft);
+    const { lookMs } = { ...snapshotLimits(config), ...world.sizes?.snapshots };
+    this.#control.watch.subscribeEvery(lookMs, (cluster) => this.#compact(cluster));
   }
 
   async open(): Promise<void> {
     const { raft } = this.#consensus;
-    const { clock, lifetime, logger } = this.#shell;
     await this.#shell.openClientPorts(this.#proxy);
     await this.#shell.openAdminPort(this.#control);
     raft.onChange(() => this.#publishView());
     await raft.open();
-    const look = async (): Promise<void> => this.#compact(await this.#control.peers.status());
-    const warn = (thrown: unknown): void =>
-      logger.warn('snapshots-not-judged', { reason: messageOf(thrown) });
-    lifetime.defer(clock.every(this.#compactionMs, () => void look().catch(warn)));
+    this.#shell.startPolling(this.#control);
   }
 
   /** Drops the part of the log that no member can need from this witness any more. */

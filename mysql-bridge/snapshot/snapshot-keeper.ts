@@ -234,12 +234,12 @@ export class SnapshotKeeper implements Omit<SnapshotSupply, 'origin'>, SnapshotS
   // By itself.
 
   async #keepLooking(): Promise<void> {
-    const { clock, limits, logger, raft } = this.#parts;
+    const { logger, nextPoll, raft } = this.#parts;
     const { signal } = this.#closing;
     while (!signal.aborted) {
       try {
-        await clock.delay(limits.lookMs, { signal });
-        if (!raft.status.isRemoved) await this.#look();
+        const peers = await nextPoll(signal);
+        if (!raft.status.isRemoved) await this.#look(this.#hear(peers));
       } catch (thrown) {
         endOnAssertion(thrown);
         if (!signal.aborted) logger.warn('snapshots-not-judged', { reason: messageOf(thrown) });
@@ -247,9 +247,8 @@ export class SnapshotKeeper implements Omit<SnapshotSupply, 'origin'>, SnapshotS
     }
   }
 
-  async #look(): Promise<void> {
+  async #look(peers: readonly SnapshotPeer[]): Promise<void> {
     const { raft, replicas, shelf } = this.#parts;
-    const peers = await this.#ask();
     if (!mayLaterOneCome(peers, raft.status.leaderId !== null)) this.#memory.outgrow(0);
     for (const replica of this.#trails.look(replicas())) this.holdFor(replica);
     await shelf.refresh();
@@ -359,7 +358,10 @@ export class SnapshotKeeper implements Omit<SnapshotSupply, 'origin'>, SnapshotS
   }
 
   async #ask(): Promise<readonly SnapshotPeer[]> {
-    const peers = await this.#parts.peers();
+    return this.#hear(await this.#parts.peers());
+  }
+
+  #hear(peers: readonly SnapshotPeer[]): readonly SnapshotPeer[] {
     this.#peers = peers;
     this.#memory.hear(...peers.map(({ told }) => told?.snapshots));
     this.#fetcher.hear(peers);

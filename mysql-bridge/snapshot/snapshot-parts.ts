@@ -33,6 +33,8 @@ export interface SnapshotParts {
   readonly logBytesBehind: (index: number) => Promise<number>;
   /** All other members, as each says now. */
   readonly peers: () => Promise<readonly SnapshotPeer[]>;
+  /** Waits for the node's next periodic poll of the other members, about every `lookMs`. */
+  readonly nextPoll: (signal: AbortSignal) => Promise<readonly SnapshotPeer[]>;
   readonly openCopy: (donation: Donation, signal: AbortSignal) => Promise<SnapshotCopy>;
   /** Replicas outside of the cluster that read this node's log now. */
   readonly replicas: () => readonly Omit<ReaderPlace, 'seenAt'>[];

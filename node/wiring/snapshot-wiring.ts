@@ -1,5 +1,7 @@
+import { EventEmitter, once } from 'node:events';
 import type { SnapshotLender } from '../../admin/snapshot-transfer.ts';
 import { assert } from '../../base/assert.ts';
+import type { ClusterWatch } from '../../cluster/cluster-watch.ts';
 import type { Peers } from '../../cluster/peers.ts';
 import type { ClusterStatus } from '../../cluster/status/node-status.ts';
 import type { SnapshotSupply } from '../../mysql-bridge/role/bridge-parts.ts';
@@ -88,6 +90,7 @@ export class NodeSnapshots {
       readonly source: NodeSource;
       readonly server: MySqlServer;
       readonly peers: Peers;
+      readonly watch: ClusterWatch;
       readonly installation: MySqlInstallation;
       readonly account: InternalAccount;
     },
@@ -97,6 +100,9 @@ export class NodeSnapshots {
     const { clock, openSession } = world;
     const endpoint = { kind: 'port', port: parts.server.adminPort } as const;
     const ownId = deriveServerId(config.clusterId, config.node);
+    const limits = { ...snapshotLimits(config), ...world.sizes?.snapshots };
+    const polls = new EventEmitter();
+    parts.watch.subscribeEvery(limits.lookMs, (cluster) => polls.emit('status', cluster));
     this.#keeper = new SnapshotKeeper({
       raft,
       ledger,
@@ -104,11 +110,15 @@ export class NodeSnapshots {
       clock,
       logger,
       shelf: this.shelf,
-      limits: { ...snapshotLimits(config), ...world.sizes?.snapshots },
+      limits,
       mysqlVersion: parts.installation.version,
       connect: () => new SqlConnection({ ...account, endpoint }, clock, openSession),
       logBytesBehind: (index) => parts.store.bytesBehind(index),
       peers: async () => snapshotPeers(await peers.status(), raft.status),
+      nextPoll: async (signal) => {
+        const [cluster] = await once(polls, 'status', { signal });
+        return snapshotPeers(cluster, raft.status);
+      },
       openCopy: (donation, signal) => peers.openCopy(donation, signal),
       replicas: () =>
         (source.dumps ?? []).flatMap(({ replicaServerId: id, nextIndex, isOneShot }) =>

@@ -55,6 +55,30 @@ test('it asks more often without writes, at once when the leader is another, and
   expect(looks).toHaveLength(3);
 });
 
+test('periodic subscribers share the polls, and are not called more often when polls are', async () => {
+  const clock = new FakeClock();
+  let isServing = true;
+  let polls = 0;
+  const status = (): Promise<ClusterStatus> => {
+    polls += 1;
+    return Promise.resolve(clusterOf(isServing));
+  };
+  const watch = new ClusterWatch({ peers: { status }, clock, logger: silentLogger });
+  const calls: string[] = [];
+  for (const name of ['one', 'other']) watch.subscribeEvery(5000, () => calls.push(name));
+  const running = watch.run();
+  await pass(clock, 0);
+  isServing = false;
+  await pass(clock, 5000);
+  expect([polls, calls]).toEqual([2, ['one', 'other']]);
+
+  for (let second = 0; second < 5; second += 1) await pass(clock, 1000);
+  expect([polls, calls.length]).toEqual([7, 4]);
+
+  watch.close();
+  await running;
+});
+
 test('the reason for clients fits into an error', () => {
   const problem = { code: 'other', nodes: ['n1'], advice: '', command: '' } as const;
   const summary = {

@@ -48,12 +48,16 @@ async function keeperOf(directory: string, how: { copies: 'at once' | 'never' })
   };
   mkdirSync(join(directory, 'data'));
   writeFileSync(join(directory, 'root.password'), 'secret\n');
+  const lookMs = how.copies === 'never' ? 600_000 : 10;
   const options = {
     shelf: await SnapshotFolder.open({
-      ...{ directory: join(directory, 'snapshots'), serverDirectory: directory },
-      ...{ mebibytesPerSecond: 1000, clock, logger: silentLogger },
+      directory: join(directory, 'snapshots'),
+      serverDirectory: directory,
+      mebibytesPerSecond: 1000,
+      clock,
+      logger: silentLogger,
     }),
-    limits: { everyLogBytes: 0, kept: 2, lookMs: how.copies === 'never' ? 600_000 : 10 },
+    limits: { everyLogBytes: 0, kept: 2, lookMs },
     raft: {
       status: {
         id: 'n1',
@@ -98,6 +102,7 @@ async function keeperOf(directory: string, how: { copies: 'at once' | 'never' })
       ),
     logBytesBehind: () => Promise.resolve(0),
     peers: () => Promise.resolve([]),
+    nextPoll: (signal: AbortSignal) => clock.delay(lookMs, { signal }).then(() => []),
     replicas: () => [],
     isFirstReleaseLetIn: () => false,
     clock,
