@@ -18,14 +18,14 @@ export interface NodeStatus {
   readonly uptimeMs: number;
   readonly raft: RaftStatus;
   readonly mysql: MySqlStatus;
-  /** Servers died twice while these ran: they do not pass for a while. */
+  /** Statements that were running at two crashes of MySQL, and are refused for a while. */
   readonly refusedStatements?: readonly SuspectStatement[];
   readonly proxy: {
     readonly readWriteSessions: number;
     readonly readOnlySessions: number;
     readonly refusedSessions: number;
     readonly heldResponses: number;
-    /** Responses of this node's primary may leave. */
+    /** Whether this node's primary may send responses to clients. */
     readonly isGateOpen: boolean;
   };
   readonly ports: {
@@ -41,34 +41,32 @@ export interface NodeStatus {
   readonly problems?: readonly OwnProblem[];
   /** Nodes that refuse this one, each with its reason. */
   readonly refusals?: readonly PeerRefusal[];
-  /** Whether this node speaks with others over TLS alone. */
+  /** Whether this node requires TLS on links to other nodes. */
   readonly isTlsRequired?: boolean;
   /** Equal on nodes that were given the same cluster secret, and no help in guessing it. */
   readonly secretCheck?: string;
-  /** The same of the secret before, while both hold. */
+  /** The same check value for the previous secret, while both are accepted. */
   readonly oldSecretCheck?: string;
-  /** Of its `mysql.options` those that must be equal on all nodes. */
+  /** The entries of `mysql.options` that must be equal on all nodes. */
   readonly sharedOptions?: Readonly<Record<string, string>>;
-  /**
-   * Whether anybody took writes when this node last asked all others, and since when that is so.
-   */
+  /** Whether the cluster accepted writes at this node's last poll, and since when. */
   readonly writes?: WritesSeen;
   /** `HOST:PORT` of this node's admin port, as others reach it. */
   readonly admin?: string;
   readonly files?: NodeFiles;
-  /** What this node takes of its disk; null until it has looked. */
+  /** This node's disk usage; null until it has been measured. */
   readonly disk?: DiskStatus | null;
-  /** Comparisons of all nodes that began at this one. */
+  /** The consistency checks that were started on this node. */
   readonly check?: CheckStatus;
   /** How far DDL and account statements are verified on this node. */
   readonly verification?: VerificationStatus;
   readonly snapshots?: SnapshotStatus;
 }
 
-/** Why another node lets this one send it nothing. */
+/** Why a peer refuses Raft connections from this node. */
 export interface PeerRefusal {
   readonly by: string;
-  /** `wire-version`, `cluster-id`, `config-fingerprint`, …: see `raft/tcp/handshake.ts`. */
+  /** `wire-version`, `cluster-id`, `config-fingerprint`, …: see `raft/tcp/refusal-reason.ts`. */
   readonly reason: string;
 }
 
@@ -80,18 +78,18 @@ export interface WritesSeen {
 
 export interface DiskStatus {
   readonly freeBytes: number;
-  /** The log of the cluster. */
+  /** The size of the Raft log. */
   readonly logBytes: number;
   readonly mysqlBytes: number;
   /** Absent in the answer of an earlier version. */
   readonly snapshotBytes?: number;
-  /** If it goes on as in the last day; null while that is not known, or nothing is taken. */
+  /** A forecast from the growth of the last day; null if unknown, or if the disk is not filling. */
   readonly fullInHours: number | null;
 }
 
 export interface CheckStatus {
   readonly isRunning: boolean;
-  /** The last one of everything; null when there was none since this node's start. */
+  /** The last check of all tables; null if there was none since this node started. */
   readonly last: CheckSummary | null;
 }
 
@@ -113,20 +111,20 @@ export interface MySqlStatus {
   readonly standstill: {
     readonly gtid: string;
     readonly statement: string;
-    /** MySQL's number and words. */
+    /** MySQL's error number. Its message follows. */
     readonly number: number;
     readonly error: string;
     /**
-     * `passing` ends by itself, `server` is about the program and its settings, `data` about what
-     * it holds.
+     * `passing`: a transient error. `server`: caused by the program or its settings. `data`: caused
+     * by the server's data.
      */
     readonly kind: string;
-    /** It was built anew from the log, and stopped at the same. */
+    /** Whether the server was rebuilt from the log, and stopped at the same transaction again. */
     readonly isReplayed: boolean;
   } | null;
   /**
-   * Whether it is to be built anew from the log: `none`, `wanted` while it waits for its turn,
-   * `under-way` until that is applied.
+   * Whether the server is to be rebuilt: `wanted` while it waits for its turn, `under-way` until it
+   * has applied the log.
    */
   readonly rebuild: 'none' | 'wanted' | 'under-way';
   readonly version: string;
@@ -145,11 +143,11 @@ export interface MySqlStatus {
   /** Transactions whose commit waits for the quorum. Only a primary has any. */
   readonly unackedTransactions: number;
   /**
-   * How long this server would need to apply what is committed before it could be the primary, at
-   * the pace of late. Nodes of earlier versions do not tell, nor who holds them up.
+   * How long this server would need, at its recent pace, to apply its backlog before it could be
+   * the primary. Earlier versions report neither this nor `heldBy`.
    */
   readonly takeOverSeconds?: number;
-  /** The session that its applier waits for, in words; null: none. */
+  /** Describes the session that blocks the applier; null if there is none. */
   readonly heldBy?: string | null;
 }
 
@@ -163,7 +161,7 @@ export type MemberStatus =
   | { readonly kind: 'reached'; readonly id: string; readonly status: NodeStatus }
   | UnreachableMember;
 
-/** A member that gave no answer, whatever it was asked. */
+/** A member that did not answer a query. */
 export interface UnreachableMember {
   readonly kind: 'unreachable';
   readonly id: string;
@@ -171,11 +169,11 @@ export interface UnreachableMember {
   readonly reason: string;
   /** When the node that was asked last reached it; absent when it never did. */
   readonly lastSeen?: LastSeen;
-  /** What it said when it ended because it could not go on; absent when it said nothing. */
+  /** The error with which it exited; absent if it reported none. */
   readonly lastWords?: LastWords;
 }
 
-/** Why a node ended, as it told the others. */
+/** The error with which a node exited, as it reported it to the others. */
 export interface LastWords {
   /** A code of docs/reference/errors.md, such as `PORT_TAKEN`. */
   readonly code: string;
@@ -189,7 +187,7 @@ export interface LastSeen {
   readonly files: NodeFiles | null;
 }
 
-/** What those say that answer. */
+/** The status of every member that answered. */
 export function reachedOf({ nodes }: Pick<ClusterStatus, 'nodes'>): readonly NodeStatus[] {
   return nodes.flatMap((member) => (member.kind === 'reached' ? [member.status] : []));
 }

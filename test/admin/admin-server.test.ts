@@ -59,8 +59,12 @@ class FakeHost implements LocalMember {
 
   sessions(): Promise<SessionList> {
     const session: ListedSession = {
-      ...{ connectionId: 7, user: this.current.node, client: '10.0.0.5:1234' },
-      ...{ port: 'read-write', isSecure: true, ageMs: 9 },
+      connectionId: 7,
+      user: this.current.node,
+      client: '10.0.0.5:1234',
+      port: 'read-write',
+      isSecure: true,
+      ageMs: 9,
     };
     return Promise.resolve({ sessions: [session], total: 1 });
   }
@@ -388,7 +392,9 @@ test.for([
   const headers = { 'content-type': 'application/json', authorization: `Bearer ${password}` };
 
   const response = await fetch(`http://${host}:${ports.n1}/members`, {
-    ...{ method: 'POST', headers, body },
+    method: 'POST',
+    headers,
+    body,
   });
 
   expect(response.status).toBe(400);
@@ -421,7 +427,12 @@ test('why a node ended is in the status of the others, until it answers again', 
   const members = [{ id: 'n1', host, adminPort: ports.n1 }];
   const listen = { host, port: ports.n1 };
   const server = adminServer({
-    ...{ listen, self: 'n1', members, access, local: n1, logger: silentLogger },
+    listen,
+    self: 'n1',
+    members,
+    access,
+    local: n1,
+    logger: silentLogger,
   });
   opened.push(server);
   await server.open();

@@ -26,7 +26,12 @@ const host = '127.0.0.1';
 const secret = 'the secret of this cluster';
 const clusterId = '12345678';
 const members = ['n1', 'n2'].map((id) => ({
-  ...{ id, host, raftPort: 1, adminPort: 0, forwardReadWritePort: 1, forwardReadOnlyPort: 1 },
+  id,
+  host,
+  raftPort: 1,
+  adminPort: 0,
+  forwardReadWritePort: 1,
+  forwardReadOnlyPort: 1,
 }));
 const authority = await clusterAuthority(secret, clusterId);
 const ca = authorityCertificate(authority);
@@ -67,7 +72,8 @@ async function serve(
   const transfers: unknown[] = [];
   const node: Partial<LocalMember> = {
     status: () => ({
-      ...{ ...nodeStatus({ node: 'n2' }), clusterId },
+      ...nodeStatus({ node: 'n2' }),
+      clusterId,
       files: { config: '', data: '', clusterSecret, mysqldLog: '' },
     }),
     transfer: (to) => {
@@ -77,8 +83,12 @@ async function serve(
     },
   };
   const server = adminServer({
-    ...{ listen: { host, port: adminPort }, self: 'n2', members: [], access },
-    ...{ local: node as LocalMember, logger: silentLogger },
+    listen: { host, port: adminPort },
+    self: 'n2',
+    members: [],
+    access,
+    local: node as LocalMember,
+    logger: silentLogger,
   });
   opened.push(server);
   await server.open();
@@ -173,8 +183,16 @@ test('a client with a certificate for clients is no node', async () => {
   const { certificate: cert, key } = tlsIdentity({ node: 'n1', tls: null, members }, authority);
   const { promise, resolve, reject } = Promise.withResolvers<number | undefined>();
   const asked = request({
-    ...{ host, port: adminPort, path: '/transfer', method: 'POST', servername: 'localhost' },
-    ...{ ca, cert, key, agent: false, headers: { 'content-type': 'application/json' } },
+    host,
+    port: adminPort,
+    path: '/transfer',
+    method: 'POST',
+    servername: 'localhost',
+    ca,
+    cert,
+    key,
+    agent: false,
+    headers: { 'content-type': 'application/json' },
   });
   asked.once('response', ({ statusCode }) => resolve(statusCode));
   asked.once('error', reject).end('{"target":null}');

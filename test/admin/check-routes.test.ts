@@ -30,7 +30,10 @@ async function serve(comparison: Partial<CheckHost> | null): Promise<number> {
     self: 'n2',
     members: [],
     access: {
-      ...{ password, tls: null, account: () => null, openReads: 'everywhere' },
+      password,
+      tls: null,
+      account: () => null,
+      openReads: 'everywhere',
       areTransfersGuarded: () => true,
     },
     local: node as LocalMember,

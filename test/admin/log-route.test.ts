@@ -26,7 +26,10 @@ async function serve(): Promise<string> {
     self: 'n2',
     members: [],
     access: {
-      ...{ password: 'admin-password', tls: null, account: () => null, openReads: 'everywhere' },
+      password: 'admin-password',
+      tls: null,
+      account: () => null,
+      openReads: 'everywhere',
       areTransfersGuarded: () => true,
     },
     local: node as LocalMember,

@@ -36,7 +36,10 @@ test('a node says which ports of the others answer it; who asks meanwhile gets t
       { id: 'n2', host, raftPort: raft, adminPort: admin, ...ports },
     ],
     access: {
-      ...{ password: 'secret', tls: null, account: () => null, openReads: 'everywhere' },
+      password: 'secret',
+      tls: null,
+      account: () => null,
+      openReads: 'everywhere',
       areTransfersGuarded: () => true,
     },
     local: {} as LocalMember,

@@ -41,7 +41,11 @@ async function serve(change: Partial<AdminAccess> = {}): Promise<Served> {
     transfer: (to) => {
       transfers.push(to);
       return Promise.resolve({
-        ...{ outcome: 'refused', reason: 'asked', from: 'n1', to, durationMs: 0 },
+        outcome: 'refused',
+        reason: 'asked',
+        from: 'n1',
+        to,
+        durationMs: 0,
       });
     },
   };
@@ -229,7 +233,9 @@ test.each(['text/plain', 'application/x-www-form-urlencoded', 'multipart/form-da
 
 test('programs of a cluster of the first release move the leadership as before', async () => {
   const { port, transfers } = await serve({
-    ...{ account: () => null, openReads: 'everywhere', areTransfersGuarded: () => false },
+    account: () => null,
+    openReads: 'everywhere',
+    areTransfersGuarded: () => false,
   });
   for (const headers of [json, { ...json, host: 'any.example' }])
     expect((await ask(port, '/transfer', { ...anyOrder, headers })).status).toBe(200);

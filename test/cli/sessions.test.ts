@@ -4,8 +4,12 @@ import type { ListedSession } from '../../proxy/index.ts';
 
 test('sessions are listed with the address of the client, and what is missing is said', () => {
   const first: ListedSession = {
-    ...{ connectionId: 12, user: 'app', client: '10.0.0.5:50312', ageMs: 3_000_000 },
-    ...{ port: 'read-write', isSecure: true },
+    connectionId: 12,
+    user: 'app',
+    client: '10.0.0.5:50312',
+    ageMs: 3_000_000,
+    port: 'read-write',
+    isSecure: true,
   };
   const odd = { user: 'a\u001b[2J', connectionId: 140, client: '[::1]:9', ageMs: 4000 };
   const sessions = [first, { ...first, ...odd, isSecure: false }];

@@ -120,8 +120,12 @@ test('a tool of the administrator has tables and binlog at one address', async (
   const dump = await DumpClient.open({
     endpoint: { kind: 'tcp', host: '127.0.0.1', port },
     account: { user: 'administrator', password: passwordOf('administrator') },
-    ...{ serverId: 7, replicaUuid: 'tool', heartbeatPeriodMs: 1000, isSemisync: false },
-    ...{ loginTimeoutMs: 60_000, clock: new SystemClock() },
+    serverId: 7,
+    replicaUuid: 'tool',
+    heartbeatPeriodMs: 1000,
+    isSemisync: false,
+    loginTimeoutMs: 60_000,
+    clock: new SystemClock(),
   });
   let heard = '';
   dump.start(GtidSet.parse(await gtidsOf(tool)).encode(), {

@@ -102,7 +102,10 @@ function authorityOf(id: string): string {
 /** A client that verifies the node by the file that all clients have. */
 async function verifiedClient(id: string, ca = authorityOf(id)): Promise<Connection> {
   const client = await createConnection({
-    ...{ host: '127.0.0.1', port: nodes.ports(id).readWrite, user: 'app', password: 'secret' },
+    host: '127.0.0.1',
+    port: nodes.ports(id).readWrite,
+    user: 'app',
+    password: 'secret',
     ssl: { ca },
   });
   client.on('error', () => undefined);

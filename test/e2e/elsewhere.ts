@@ -29,8 +29,13 @@ const directory = mkdtempSync(join(tmpdir(), 'binraft-elsewhere-'));
 using other = await makeOtherHost(`${host}/24`, '10.77.0.2/24');
 
 const options: LocalClusterOptions = {
-  ...{ directory, basePort: defaultBasePort, nodeCount: 1, appPassword: 'secret', mysqld: '' },
-  ...{ reads: 'read-index', tickMs: null },
+  directory,
+  basePort: defaultBasePort,
+  nodeCount: 1,
+  appPassword: 'secret',
+  mysqld: '',
+  reads: 'read-index',
+  tickMs: null,
 };
 const cluster = planLocalCluster(options);
 const [node] = cluster.nodes;

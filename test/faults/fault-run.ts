@@ -144,7 +144,11 @@ async function strikeAndRecord(
   const { ratePerSecond, seed } = given;
   print('making tables and clients');
   await using load = await startLoad(site, {
-    ...{ workloads, ratePerSecond, seed, out, signal },
+    workloads,
+    ratePerSecond,
+    seed,
+    out,
+    signal,
     plannedMs: durationMs,
   });
   const backupPlace = { folder: join(out, 'backup'), port: given.basePort + 50 };
@@ -178,7 +182,11 @@ async function strikeAndRecord(
   return {
     ...concluded,
     others: [...concluded.others, ...restored],
-    ...{ events, control, ratePerSecond, workloads, leaders },
+    events,
+    control,
+    ratePerSecond,
+    workloads,
+    leaders,
     schedule: given.nemeses.length === 0 ? null : { planned: plan.length, leftOut },
   };
 }

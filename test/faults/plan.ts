@@ -57,8 +57,13 @@ export function planFaults({ seed, durationMs, nemeses }: PlanOptions): readonly
     const { entry, variant } = drawn;
     const fault = planned.length;
     planned.push({
-      ...{ fault, nemesis: entry.name, variant, beginMs, endMs },
-      ...{ seed: random.below(0, 0x1_0000_0000), overlaps },
+      fault,
+      nemesis: entry.name,
+      variant,
+      beginMs,
+      endMs,
+      seed: random.below(0, 0x1_0000_0000),
+      overlaps,
     });
   };
   for (let beginMs = leadMs; ; ) {

@@ -49,7 +49,8 @@ export async function concludeLoad(run: {
     convergence.outcome === 'held' && asked !== undefined
       ? [
           await checkComparison({
-            ...{ host: asked.host, port: asked.adminPort },
+            host: asked.host,
+            port: asked.adminPort,
             authorization: `Bearer ${site.adminPassword}`,
           }),
         ]

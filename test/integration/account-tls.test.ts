@@ -19,7 +19,10 @@ interface Login {
 async function accountOf({ port, user, password, isSecure, then }: Login): Promise<string> {
   return await accountBy(async () => {
     const connection = await createConnection({
-      ...{ host: '127.0.0.1', port, user, password },
+      host: '127.0.0.1',
+      port,
+      user,
+      password,
       ...(isSecure ? { ssl: { rejectUnauthorized: false } } : {}),
     });
     connection.on('error', () => undefined);
@@ -82,8 +85,10 @@ test('accounts that ask for TLS let in whom the server itself lets in', async ()
   }
   expect(
     await accountOf({
-      ...{ port: proxy.proxy.ports.readWrite, user: 'secure' },
-      ...{ password: 'p', isSecure: true },
+      port: proxy.proxy.ports.readWrite,
+      user: 'secure',
+      password: 'p',
+      isSecure: true,
     }),
   ).toBe('secure@%');
   for (const then of ['free', 'secure', 'old', 'open', 'certified', 'nobody']) {

@@ -88,7 +88,8 @@ function shown(authority: Signer, behind = ''): NonNullable<ConnectionOptions['s
   const { publicKey, privateKey } = newKeys();
   const owner = {
     subject: { organization: 'shop', common: 'till' },
-    ...{ publicKey, validity: withoutEnd },
+    publicKey,
+    validity: withoutEnd,
   };
   const cert = `${peerCertificate(owner, authority)}${behind}`;
   return { rejectUnauthorized: false, cert, key: pemOf(privateKey) };

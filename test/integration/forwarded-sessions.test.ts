@@ -68,14 +68,21 @@ async function configOf(folder: string, ports: TestProxy['proxy']['ports']): Pro
       const own = { forwardReadWrite: readWrite, forwardReadOnly: readOnly };
       const { forwardReadWrite, forwardReadOnly } = id === leader ? ports : own;
       return {
-        ...{ id, host, raftPort, adminPort },
-        ...{ forwardReadWritePort: forwardReadWrite, forwardReadOnlyPort: forwardReadOnly },
+        id,
+        host,
+        raftPort,
+        adminPort,
+        forwardReadWritePort: forwardReadWrite,
+        forwardReadOnlyPort: forwardReadOnly,
       };
     }),
   );
   const [readWritePort, readOnlyPort, binlogPort, port, adminPort] = await lowPorts(5);
   const config = parseNodeConfig({
-    ...{ clusterId: '12345678', members, node: follower, dataDirectory: folder },
+    clusterId: '12345678',
+    members,
+    node: follower,
+    dataDirectory: folder,
     accounts: { clusterSecretFile: join(folder, 'cluster.secret') },
     listen: { host, readWritePort, readOnlyPort, binlogPort },
     mysql: { port, adminPort },
@@ -89,12 +96,15 @@ async function openLeaderAdmin(config: NodeConfig): Promise<AsyncDisposable> {
   const shown = { secret: 'secret', identity, credentials: leaderCredentials };
   const status = nodeStatus({ node: leader });
   const serving = {
-    ...{ ...status, isTlsRequired: true },
+    ...status,
+    isTlsRequired: true,
     proxy: { ...status.proxy, isGateOpen: true },
   };
   const admin = adminServer({
     listen: { host: '127.0.0.1', port: config.members[0]?.adminPort ?? 0 },
-    ...{ self: leader, members: config.members, logger: silentLogger },
+    self: leader,
+    members: config.members,
+    logger: silentLogger,
     access: adminAccess(config, shown, { administrator: () => null }),
     local: { status: () => serving } as Partial<LocalMember> as LocalMember,
   });

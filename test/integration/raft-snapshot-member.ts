@@ -98,7 +98,12 @@ async function start(settings: SnapshotMemberSettings): Promise<void> {
     const { applied, sum } = state;
     const isReady = leaderReadyIndex !== null;
     const report: SnapshotMemberReport = {
-      ...{ isReady, firstIndex, commitIndex, lastIndex, applied, sum },
+      isReady,
+      firstIndex,
+      commitIndex,
+      lastIndex,
+      applied,
+      sum,
     };
     process.send?.(report);
   });

@@ -83,7 +83,9 @@ export class RealBridge implements AsyncDisposable {
     const mysql = await startTestMySql({ isStarted: false });
     const raft = new ArrayRaft();
     const ledger = await TransactionLedger.open({
-      ...{ raft, checkpointPath: null, logger: silentLogger },
+      raft,
+      checkpointPath: null,
+      logger: silentLogger,
       onFailure(error) {
         throw error;
       },
@@ -146,7 +148,11 @@ export class RealBridge implements AsyncDisposable {
     const { raft, mysql, clock } = this;
     const { server, account, installation } = mysql;
     return bridgeParts({
-      ...{ raft, server, account, installation, logger: silentLogger },
+      raft,
+      server,
+      account,
+      installation,
+      logger: silentLogger,
       world: systemWorld(clock),
       ledger: this.#ledger,
       gate: this.#gate(),

@@ -68,8 +68,12 @@ async function logIn(port: number): Promise<Outcome> {
   const took = (): number => performance.now() - startMs;
   try {
     const connection = await createConnection({
-      ...{ host: '127.0.0.1', port, user: 'app', password: cluster.appPassword },
-      ...{ connectTimeout: patienceMs, ...(values.tls && { ssl: { rejectUnauthorized: false } }) },
+      host: '127.0.0.1',
+      port,
+      user: 'app',
+      password: cluster.appPassword,
+      connectTimeout: patienceMs,
+      ...(values.tls && { ssl: { rejectUnauthorized: false } }),
     });
     connection.on('error', () => undefined);
     await connection.query('SELECT 1');

@@ -55,7 +55,10 @@ async function serve(
   const accounts = { clusterSecretFile: '', app: null, administrator: null, binlog: null };
   const orders: RetireOrder[] = [];
   const server = adminServer({
-    ...{ listen: { host, port }, self: 'n1', members, logger: silentLogger },
+    listen: { host, port },
+    self: 'n1',
+    members,
+    logger: silentLogger,
     access: adminAccess(
       { members, dataDirectory, accounts, admin: { openReads: 'loopback' } },
       { secret, identity: null, credentials },

@@ -296,7 +296,9 @@ test('§4.2.3 followers tell as well: the leader may be none of those whom the r
   const node = new LoneNode({ terms: [1], memberships: [voters(n1, n2)] });
   const ask = (): void =>
     node.receive('n3', {
-      ...{ kind: 'pre-vote-request', term: term(9), last: id(1, 1) },
+      kind: 'pre-vote-request',
+      term: term(9),
+      last: id(1, 1),
       appliedIndex: logIndex(0),
     });
   node.receiveAppend('n2', { term: 1, previous: id(1, 2) });
@@ -337,7 +339,9 @@ test('§4.2.3 a stranger that says this node was removed is not believed (S3)', 
   node.campaign();
 
   node.receive('n9', {
-    ...{ kind: 'removed-notice', term: term(1), member: n1 },
+    kind: 'removed-notice',
+    term: term(1),
+    member: n1,
     membershipIndex: logIndex(5),
   });
 
@@ -348,7 +352,9 @@ test('§4.2.3 who is told so stops its campaigns until a newer configuration nam
   const node = new LoneNode();
   node.campaign();
   node.receive('n2', {
-    ...{ kind: 'removed-notice', term: term(1), member: n1 },
+    kind: 'removed-notice',
+    term: term(1),
+    member: n1,
     membershipIndex: logIndex(5),
   });
   expect(node.status).toMatchObject({ role: 'follower', isRemoved: true });
@@ -531,7 +537,9 @@ test('a witness that leads serves nothing, and hands on to the best applied vote
     ['n4', 1],
   ] as const) {
     node.receive(peer, {
-      ...{ kind: 'append-response', term: term(1), readRound: 0 },
+      kind: 'append-response',
+      term: term(1),
+      readRound: 0,
       appliedIndex: logIndex(appliedIndex),
       result: { kind: 'matched', matchIndex: logIndex(1) },
     });
@@ -595,7 +603,9 @@ test('§4.2.3 a removed node that restarts, and knows no commit yet, is told as 
   node.campaign();
 
   node.receive('n2', {
-    ...{ kind: 'removed-notice', term: term(1), member: n1 },
+    kind: 'removed-notice',
+    term: term(1),
+    member: n1,
     membershipIndex: logIndex(3),
   });
 
@@ -627,13 +637,16 @@ test('a node that is being added and still reads the configurations from before 
   const withLearner = { incoming: [...incoming, learner(n1)], outgoing: [] };
 
   node.receiveAppend('n2', {
-    ...{ term: 1, commitIndex: logIndex(1) },
+    term: 1,
+    commitIndex: logIndex(1),
     entries: [membershipEntry(voters(n2, n3), id(1, 1))],
   });
   expect(node.status).toMatchObject({ commitIndex: 1, memberKind: null, isRemoved: false });
 
   node.receiveAppend('n2', {
-    ...{ term: 1, previous: id(1, 1), commitIndex: logIndex(3) },
+    term: 1,
+    previous: id(1, 1),
+    commitIndex: logIndex(3),
     entries: [membershipEntry(withLearner, id(1, 2)), membershipEntry(voters(n2, n3), id(1, 3))],
   });
   expect(node.status).toMatchObject({ commitIndex: 3, memberKind: null, isRemoved: true });

@@ -89,11 +89,15 @@ test('a node with a state drops what it has applied and no more, though it is a 
 
 test('a witness drops nothing past its own log, however far the others are', () => {
   const node = follower({
-    ...{ members: withWitness.incoming, terms: [1, 1, 1], commit: 2 },
+    members: withWitness.incoming,
+    terms: [1, 1, 1],
+    commit: 2,
     config: { isStateless: true },
   });
   node.receiveAppend('n2', {
-    ...{ term: 1, previous: id(1, 3), commitIndex: logIndex(5) },
+    term: 1,
+    previous: id(1, 3),
+    commitIndex: logIndex(5),
     entries: entriesOf([1, 1], 4),
   });
 
@@ -115,12 +119,10 @@ test('a leader offers what its log begins behind to those that need no more, and
   node.takeEffectsOf('persist');
   const lag = (peer: string): void =>
     node.receive(peer, {
-      ...{
-        kind: 'append-response',
-        term: node.status.term,
-        readRound: 0,
-        appliedIndex: logIndex(0),
-      },
+      kind: 'append-response',
+      term: node.status.term,
+      readRound: 0,
+      appliedIndex: logIndex(0),
       result: { kind: 'conflict', previousIndex: logIndex(9), conflict: id(0, 0) },
     });
 

@@ -35,8 +35,13 @@ export class LoneNodes implements AsyncDisposable {
     this.#basePort = basePort;
     this.#hostOf = hostOf;
     const options: LocalClusterOptions = {
-      ...{ directory: this.directory, basePort, nodeCount: 5 },
-      ...{ appPassword: 'secret', mysqld: '', reads: 'read-index', tickMs: null },
+      directory: this.directory,
+      basePort,
+      nodeCount: 5,
+      appPassword: 'secret',
+      mysqld: '',
+      reads: 'read-index',
+      tickMs: null,
     };
     writeLocalCluster(planLocalCluster(options), options);
     for (const id of ['n1', 'n2', 'n3']) this.editMembers(id, ['n1', 'n2', 'n3']);
@@ -77,8 +82,12 @@ export class LoneNodes implements AsyncDisposable {
       const { forwardReadWrite: forwardReadWritePort, forwardReadOnly: forwardReadOnlyPort } =
         ports;
       return {
-        ...{ id: member, host: this.#hostOf(member), raftPort, adminPort },
-        ...{ forwardReadWritePort, forwardReadOnlyPort },
+        id: member,
+        host: this.#hostOf(member),
+        raftPort,
+        adminPort,
+        forwardReadWritePort,
+        forwardReadOnlyPort,
       };
     });
     // An earlier release does not know these fields.

@@ -111,7 +111,10 @@ export class BackupTrial implements Disposable {
     await using writers = new Workload({
       ports: site.nodes.map(({ readWritePort }) => readWritePort),
       hosts: site.nodes.map(({ host }) => host),
-      ...{ user: site.appUser, password: site.appPassword, writers: 4, table: lastWrites },
+      user: site.appUser,
+      password: site.appPassword,
+      writers: 4,
+      table: lastWrites,
     });
     kill(site.sidecarPid(leader) ?? Number.NaN, 'SIGKILL');
     await writers.progress(100);

@@ -52,8 +52,14 @@ test.each<[string, Partial<SeenFault>, boolean]>([
   'a fault without a majority %s: could a majority serve all through the gap?',
   (_name, times, could) => {
     const fault: SeenFault = {
-      ...{ fault: 0, kind: 'kill', name: 'kill all', detail: '', unconfirmed: [] },
-      ...{ beginMs: 0, endMs: 12_000, isMajorityWhole: false },
+      fault: 0,
+      kind: 'kill',
+      name: 'kill all',
+      detail: '',
+      unconfirmed: [],
+      beginMs: 0,
+      endMs: 12_000,
+      isMajorityWhole: false,
       ...times,
     };
     const operations = [0, 10_000, 12_500, 13_000].map(write);

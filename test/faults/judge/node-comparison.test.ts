@@ -25,8 +25,13 @@ test('nodes that are equal hold; a difference, and what was not compared, do not
     outcome: 'differ',
     differences: [
       {
-        ...{ kind: 'table', name: 'shop.orders', what: 'rows', keys: '1 to 4' },
-        ...{ verdict: 'followers-odd', odd: ['n3'], seenAt: [6, 7] },
+        kind: 'table',
+        name: 'shop.orders',
+        what: 'rows',
+        keys: '1 to 4',
+        verdict: 'followers-odd',
+        odd: ['n3'],
+        seenAt: [6, 7],
       },
     ],
   });

@@ -26,7 +26,9 @@ export const clock: Nemesis = {
     const atMs = performance.now();
     const seen = await Promise.all(ids.map((id) => clocks.set(id, faultsByName[name])));
     return {
-      ...{ atMs, confirmed: seen.every(Boolean), isMajorityWhole: true },
+      atMs,
+      confirmed: seen.every(Boolean),
+      isMajorityWhole: true,
       detail: `clock of ${ids.join(', ')} ${name}; ${leader.id} led in term ${leader.term}`,
       end: () => resetAll(site, ids),
     };

@@ -35,7 +35,9 @@ export const disk: Nemesis = {
     const atMs = performance.now();
     const struck = await strikes[fault](site, { disks, id, part, over });
     return {
-      ...{ atMs, confirmed: struck.confirmed, isMajorityWhole: true },
+      atMs,
+      confirmed: struck.confirmed,
+      isMajorityWhole: true,
       detail: `disk of ${id}/${part} ${fault}; ${struck.detail}${leader.id} led in term ${leader.term}`,
       end: async () => {
         const ended = await struck.end();
@@ -68,11 +70,13 @@ interface Place {
 
 const strikes: Readonly<Record<DiskFault, (site: FaultSite, place: Place) => Promise<Struck>>> = {
   full: async (_site, { disks, id, part }) => ({
-    ...{ confirmed: await disks.fill(id, part), detail: '' },
+    confirmed: await disks.fill(id, part),
+    detail: '',
     end: async () => ({ detail: '', isWell: await disks.free(id, part) }),
   }),
   hangs: async (_site, { disks, id, part }) => ({
-    ...{ confirmed: await disks.freeze(id, part), detail: '' },
+    confirmed: await disks.freeze(id, part),
+    detail: '',
     end: async () => ({ detail: '', isWell: await disks.thaw(id, part) }),
   }),
   slow: async (_site, place) => {
@@ -80,7 +84,8 @@ const strikes: Readonly<Record<DiskFault, (site: FaultSite, place: Place) => Pro
     const confirmed = await disks.freeze(id, part);
     const crawling = crawl(place);
     return {
-      ...{ confirmed, detail: '' },
+      confirmed,
+      detail: '',
       end: async () => {
         const detail = `hung ${await crawling} times; `;
         return { detail, isWell: await disks.thaw(id, part) };

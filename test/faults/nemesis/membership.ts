@@ -27,7 +27,9 @@ export const membership: Nemesis = {
     const atMs = performance.now();
     const left = await changed(site, { kind: 'remove', node: node.id }, leavesMs);
     return {
-      ...{ atMs, confirmed: left !== null, isMajorityWhole: true },
+      atMs,
+      confirmed: left !== null,
+      isMajorityWhole: true,
       detail: `${node.id}, ${variant} until then, ${left === null ? 'did NOT leave' : `left: ${left}`}`,
       end: () => comesBack(site, node.id),
     };

@@ -28,8 +28,11 @@ export const loss: Nemesis = {
   async strike({ site, variant }): Promise<StruckFault> {
     const lostPermille = Number.parseInt(variant, 10) * 10;
     const links = pairs(site.nodes.map(({ id }) => id)).map(([from, to]) => ({
-      ...{ from, to, lostPermille },
-      ...{ traffic: 'everything' as const, delayMs: 0 },
+      from,
+      to,
+      lostPermille,
+      traffic: 'everything' as const,
+      delayMs: 0,
     }));
     return await strikeLinks(site, { links: () => links, needsLeader: false, flapping: null });
   },
@@ -40,7 +43,10 @@ export const delays: Nemesis = {
   async strike({ site, variant }): Promise<StruckFault> {
     const delayMs = Number.parseInt(variant, 10);
     const links = pairs(site.nodes.map(({ id }) => id)).map(([from, to]) => ({
-      ...{ from, to, delayMs, lostPermille: 0 },
+      from,
+      to,
+      delayMs,
+      lostPermille: 0,
       traffic: 'everything' as const,
     }));
     return await strikeLinks(site, { links: () => links, needsLeader: false, flapping: null });

@@ -37,7 +37,9 @@ async function emptyFolder({ site }: Strike, follower: FaultNode): Promise<Struc
   emptyDataFolder(follower);
   site.revive(follower.id);
   return {
-    ...{ atMs, confirmed: true, isMajorityWhole: true },
+    atMs,
+    confirmed: true,
+    isMajorityWhole: true,
     detail: `${follower.id} was stopped, its folder emptied but for node.yaml, and it was started`,
     end: () => allPlayRoles(site),
   };
@@ -71,7 +73,9 @@ async function editMembers({ site }: Strike, follower: FaultNode): Promise<Struc
   ).catch(() => null);
   const lives = site.exits(follower.id).length - livesBefore;
   return {
-    ...{ atMs, confirmed: refusal !== null, isMajorityWhole: true },
+    atMs,
+    confirmed: refusal !== null,
+    isMajorityWhole: true,
     detail: `${follower.id} was started with a member n9 in its node.yaml: ${refusal === null ? 'NOT refused' : `refused with ${refusal} in ${lives} lives`}`,
     end: async () => {
       if (refusal === null) await site.stop(follower.id);

@@ -75,7 +75,9 @@ async function readersInTheWay(
     () => false,
   );
   return {
-    ...{ atMs, confirmed: isGone, isMajorityWhole: true },
+    atMs,
+    confirmed: isGone,
+    isMajorityWhole: true,
     detail: `${readers.length} sessions after ${statements.join('; ')} stand before an ALTER TABLE; the server of ${leader.id}, process ${server.pid}, ${isGone ? 'is killed' : 'lives on'}`,
     end: async () => {
       for (const each of readers) each.destroy();
@@ -115,7 +117,10 @@ async function reader(
   return await eventually(
     async () => {
       const session = await createConnection({
-        ...{ host, port: readOnlyPort, user: site.appUser, password: site.appPassword },
+        host,
+        port: readOnlyPort,
+        user: site.appUser,
+        password: site.appPassword,
       });
       session.on('error', () => undefined);
       try {

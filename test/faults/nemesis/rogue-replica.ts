@@ -74,7 +74,8 @@ async function strikeRogue({ site, node, pid, leaves = false }: RogueStrike): Pr
     await rogue.close();
   }
   const fault = await replacedFault(site, {
-    ...{ atMs, isReplaced: () => isDead(server) },
+    atMs,
+    isReplaced: () => isDead(server),
     detail: `a second replica ${leaves ? 'came and went' : 'acknowledges'} on ${node.id}, process ${pid}`,
   });
   await rogue.close();

@@ -63,7 +63,9 @@ export async function stormFault(
     seenMs,
   ).catch(() => false);
   return {
-    ...{ atMs, confirmed: seen, isMajorityWhole: true },
+    atMs,
+    confirmed: seen,
+    isMajorityWhole: true,
     detail: `${detail}; ${seen ? 'seen' : 'NOT seen'}`,
     end: async (): Promise<Observation> => {
       await ended;
@@ -85,7 +87,9 @@ export async function replacedFault(
     seenMs,
   ).catch(() => false);
   return {
-    ...{ atMs, confirmed: gone, isMajorityWhole: true },
+    atMs,
+    confirmed: gone,
+    isMajorityWhole: true,
     detail: `${detail}: ${gone ? 'that server is gone' : 'that server lives on'}`,
     end: () => allPlayRoles(site),
   };
@@ -94,7 +98,10 @@ export async function replacedFault(
 export async function appSession(site: FaultSite, id: string): Promise<Connection> {
   const { host, readWritePort } = nodeOf(site, id);
   const session = await createConnection({
-    ...{ host, port: readWritePort, user: site.appUser, password: site.appPassword },
+    host,
+    port: readWritePort,
+    user: site.appUser,
+    password: site.appPassword,
   });
   // Errors of an idle session surface at the next statement.
   session.on('error', () => undefined);

@@ -69,7 +69,9 @@ async function killStorm({ site, over }: Strike, leader: ServingLeader): Promise
     }
   });
   return await stormFault(site, {
-    ...{ atMs, storm, detail: `sessions of ${site.appUser} on ${leader.id} are killed` },
+    atMs,
+    storm,
+    detail: `sessions of ${site.appUser} on ${leader.id} are killed`,
     close: () => session?.destroy(),
   });
 }
@@ -83,7 +85,9 @@ async function flushLogs({ site, over }: Strike, leader: ServingLeader): Promise
     return true;
   });
   return await stormFault(site, {
-    ...{ atMs, storm, detail: `the binlog of ${leader.id} is rotated` },
+    atMs,
+    storm,
+    detail: `the binlog of ${leader.id} is rotated`,
     close: () => root.destroy(),
   });
 }
@@ -113,7 +117,8 @@ async function harm(
   // The server may be gone before it answers.
   await root.query(statement).catch(() => undefined);
   return await replacedFault(site, {
-    ...{ atMs, isReplaced: () => isDead(server) },
+    atMs,
+    isReplaced: () => isDead(server),
     detail: `${statement} on ${leader.id}, process ${server.pid}`,
   });
 }
@@ -135,7 +140,8 @@ async function writableFollower(strike: Strike, leader: ServingLeader): Promise<
     .then(() => 'was answered')
     .catch(() => 'was refused');
   const fault = await replacedFault(site, {
-    ...{ atMs, isReplaced: () => isDead(server) },
+    atMs,
+    isReplaced: () => isDead(server),
     detail: `a write on ${follower.id}, process ${pid}, ${answer}`,
   });
   return { ...fault, confirmed: fault.confirmed && answer === 'was refused' };

@@ -57,7 +57,9 @@ async function unlogged(
     .catch(() => 'did not get through');
   const reason = await verdictOf(site, id);
   return {
-    ...{ atMs, confirmed: reason !== null, isMajorityWhole: true },
+    atMs,
+    confirmed: reason !== null,
+    isMajorityWhole: true,
     detail: `a database without binlog on ${id}, process ${pid}, ${written}; ${reason ?? 'NOT condemned'}`,
     end: () => allPlayRoles(site, [server]),
   };

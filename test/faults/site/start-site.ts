@@ -79,7 +79,12 @@ export async function startSite(options: SiteOptions, signal: AbortSignal): Prom
     const clocks = options.withClocks ? new Clocks(machines) : null;
     const proxies = new LinkProxies(machines, (id) => site.sidecarPid(id));
     const site: RunningSite = new RunningSite(options, {
-      ...{ machines, disks, clocks, appPassword, adminPassword, namespaces },
+      machines,
+      disks,
+      clocks,
+      appPassword,
+      adminPassword,
+      namespaces,
       network: namespaces === null ? proxies : new NamespaceNetwork(namespaces, machines),
     });
     try {

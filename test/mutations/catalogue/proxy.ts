@@ -42,8 +42,15 @@ export const proxyMutations: readonly Mutation[] = [
     emphasis: {
       // A whole transaction must pass between two leaders.
       knobs: {
-        ...{ isLeaseOn: 0, isConfirmedOnce: 1, thinkMs: 60, isOrphaning: 0, transactionReaders: 4 },
-        ...{ delayUsMax: 300, lossPermille: 0, slowPermille: 0, diskSlowPermille: 0 },
+        isLeaseOn: 0,
+        isConfirmedOnce: 1,
+        thinkMs: 60,
+        isOrphaning: 0,
+        transactionReaders: 4,
+        delayUsMax: 300,
+        lossPermille: 0,
+        slowPermille: 0,
+        diskSlowPermille: 0,
       },
       faults: { kinds: ['isolate-and-pause', 'partition', 'pause-sidecar'], everyMs: 4000 },
     },

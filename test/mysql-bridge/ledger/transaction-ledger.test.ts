@@ -24,8 +24,11 @@ import {
 } from './log-arbitrary.ts';
 
 const smallLimits: LedgerLimits = {
-  ...{ checkpointEntries: 5, checkpointBytes: Infinity },
-  ...{ markEntries: 3, markBytes: Infinity, marksMax: 4 },
+  checkpointEntries: 5,
+  checkpointBytes: Infinity,
+  markEntries: 3,
+  markBytes: Infinity,
+  marksMax: 4,
 };
 
 function refuseFailure(error: unknown): never {
@@ -222,7 +225,10 @@ test('a start after a crash reads few bytes again, however large the transaction
     const few = await raft.read({ first: logIndex(1), last: logIndex(10), bytesMax: Infinity });
     const checkpointBytes = few.reduce((sum, { payload }) => sum + payload.length, 0);
     const crashed = await TransactionLedger.open({
-      ...{ raft, checkpointPath, logger: silentLogger, onFailure: refuseFailure },
+      raft,
+      checkpointPath,
+      logger: silentLogger,
+      onFailure: refuseFailure,
       limits: { checkpointEntries: Infinity, checkpointBytes },
     });
     await crashed.caughtUpTo(logIndex(100));

@@ -18,15 +18,16 @@ export function madeSnapshot(
     crc32: crc32(utf8(text)),
   }));
   const note: SnapshotNote = {
-    ...{
-      version: 2,
-      index: 7,
-      reachesAtMost: fields.index ?? 7,
-      term: 1,
-      membership: null,
-      mysqlVersion: '9.7.4',
-    },
-    ...{ takenBy: 'n2', takenAt: '2030-01-02T03:04:05.000Z', rootPassword: 'of then\n', files },
+    version: 2,
+    index: 7,
+    reachesAtMost: fields.index ?? 7,
+    term: 1,
+    membership: null,
+    mysqlVersion: '9.7.4',
+    takenBy: 'n2',
+    takenAt: '2030-01-02T03:04:05.000Z',
+    rootPassword: 'of then\n',
+    files,
     ledger: encodeCheckpoint({ ...emptyRecord(4), committed: GtidSet.parse(gtids) }),
     ...fields,
   };

@@ -87,7 +87,11 @@ test('a file is as old as its first transaction, so that --stop-datetime does no
   const timeline = { formatDescription: withTimestamp(formatDescription, 4_000_000_000) };
 
   const { reader, end } = startDump({
-    ...{ raft, ledger, timeline, clock: new FakeClock(), request: oneShot },
+    raft,
+    ledger,
+    timeline,
+    clock: new FakeClock(),
+    request: oneShot,
   });
   await end;
 
@@ -106,7 +110,10 @@ test('a client that asks for one file gets the whole log as that file', async ()
   const ledger = await ledgerOf(raft);
 
   const { reader, end } = startDump({
-    ...{ raft, ledger, clock: new FakeClock(), request: oneShot },
+    raft,
+    ledger,
+    clock: new FakeClock(),
+    request: oneShot,
     timeline: { onlyFile: 'binlog.000001' },
   });
   await end;

@@ -134,7 +134,9 @@ test('the status names the end of the log, as numbers and text, once everything 
     const [[end]] = await client.query<RowDataPacket[]>('SHOW BINARY LOG STATUS');
     // The transaction that is not complete is behind it.
     expect(end).toMatchObject({
-      ...{ File: 'binraft.000000000002', Position: 4, Binlog_Do_DB: '' },
+      File: 'binraft.000000000002',
+      Position: 4,
+      Binlog_Do_DB: '',
       Executed_Gtid_Set: GtidSet.of(gtidOf(1)).toString(),
     });
   });

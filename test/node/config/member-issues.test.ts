@@ -41,8 +41,10 @@ test.each<[string, Change, string]>([
     'with one port of a machine that they share',
     member(1, {
       host: '10.0.0.1',
-      ...{ raftPort: 11, adminPort: 3 },
-      ...{ forwardReadWritePort: 13, forwardReadOnlyPort: 14 },
+      raftPort: 11,
+      adminPort: 3,
+      forwardReadWritePort: 13,
+      forwardReadOnlyPort: 14,
     }),
     'members.1.adminPort: must differ from members.0.forwardReadWritePort: both are 10.0.0.1:3',
   ],

@@ -150,7 +150,8 @@ test('while the old secret holds, nodes link whichever of the two they know', as
   for (const [left, leftId, right, rightId] of pairs) {
     expect(await meet(() => left, dialOptions(right, leftId))).toMatchObject({ failure: null });
     expect(await meet(() => right, dialOptions(left, rightId))).toMatchObject({
-      ...{ failure: null, caller: { kind: 'node', id: leftId } },
+      failure: null,
+      caller: { kind: 'node', id: leftId },
     });
   }
   expect(await meet(() => older, dialOptions(newer, 'n1'))).toMatchObject({ caller: null });

@@ -93,7 +93,9 @@ test('another secret counts while the one in use still holds, and the server kee
   files.secrets = { secret: 'b', oldSecret: 'a' };
   await pass(clock, lookMs);
   expect(own.secretStatus).toEqual({
-    ...{ secretCheck: 'check of b', oldSecretCheck: 'check of a', secretProblem: null },
+    secretCheck: 'check of b',
+    oldSecretCheck: 'check of a',
+    secretProblem: null,
   });
   files.secrets = { secret: 'b', oldSecret: null };
   await pass(clock, lookMs);

@@ -73,7 +73,12 @@ async function ends({ contentBytesMax = 1000, allowHalfOpen = false } = {}): Pro
     await new Promise((resolve) => server.close(resolve));
   };
   return {
-    ...{ clock, connection, socket, bare, frames, ended: ended.promise },
+    clock,
+    connection,
+    socket,
+    bare,
+    frames,
+    ended: ended.promise,
     [Symbol.asyncDispose]: dispose,
   };
 }

@@ -96,7 +96,9 @@ async function until(condition: () => boolean): Promise<void> {
 
 const vote: Message = { kind: 'vote-response', term: term(1), granted: true };
 const question: Message = {
-  ...{ kind: 'pre-vote-request', term: term(1), appliedIndex: logIndex(0) },
+  kind: 'pre-vote-request',
+  term: term(1),
+  appliedIndex: logIndex(0),
   last: { term: term(0), index: logIndex(0) },
 };
 

@@ -33,8 +33,13 @@ export class Greetings {
     const known = this.#verdicts.get(key);
     if (known !== undefined) return known;
     const hello = {
-      ...{ wireVersion: plainWireVersion, ...caller, from, to },
-      ...{ address: null, membershipIndex: logIndex(0), plainLinks: 'refused' as const },
+      wireVersion: plainWireVersion,
+      ...caller,
+      from,
+      to,
+      address: null,
+      membershipIndex: logIndex(0),
+      plainLinks: 'refused' as const,
     };
     const here = { ...called, self: nodeId(host) };
     const verdict = judgeHello(encodeHello(hello, 'tls'), here, { kind: 'tls', caller: from });

@@ -119,7 +119,10 @@ export function simWorld(options: SimWorldOptions): World {
     openSession: adminSessions({ process, connections: wires.admin, server }),
     openDump: ({ loginTimeoutMs, replicaUuid }) =>
       SimDump.open({
-        ...{ process, connections: wires.dump, server, replicaUuid },
+        process,
+        connections: wires.dump,
+        server,
+        replicaUuid,
         timeoutMs: loginTimeoutMs,
         observer: options.dumpObserver,
       }),

@@ -38,12 +38,10 @@ async function serve(passwords: readonly string[]): Promise<number> {
       self,
       members,
       access: {
-        ...{
-          password: passwords[at] ?? '',
-          tls: null,
-          account: () => null,
-          openReads: 'everywhere',
-        },
+        password: passwords[at] ?? '',
+        tls: null,
+        account: () => null,
+        openReads: 'everywhere',
         areTransfersGuarded: () => true,
       },
       local: { status: () => status } as Partial<LocalMember> as LocalMember,

@@ -23,8 +23,11 @@ import { lowPorts } from '../../support/low-port.ts';
 
 const host = '127.0.0.1';
 const welcome: z.infer<typeof settingsMessage> = {
-  ...{ self: 'n1', settings: { clusterId: 'shop-2026' }, programVersion: '1.2.3' },
-  ...{ mysqlVersion: null, clockMs: 7 },
+  self: 'n1',
+  settings: { clusterId: 'shop-2026' },
+  programVersion: '1.2.3',
+  mysqlVersion: null,
+  clockMs: 7,
 };
 let invitation: Invitation;
 let guest: MemberConfig;

@@ -36,12 +36,10 @@ beforeEach(async () => {
   adminPortOfOthers = last;
   port = first;
   const settings = hostSettings({
-    ...{
-      clusterId: 'shop-2026',
-      hosts: [host, '127.0.0.2', '127.0.0.3'],
-      self: 0,
-      listenHost: host,
-    },
+    clusterId: 'shop-2026',
+    hosts: [host, '127.0.0.2', '127.0.0.3'],
+    self: 0,
+    listenHost: host,
   });
   const { members, ...others } = parse(stringify(settings));
   const self = { raftPort, adminPort, forwardReadWritePort, forwardReadOnlyPort };

@@ -11,8 +11,10 @@ import {
 const ports = [7104, 7105, 7108, 7109];
 const own: OwnWords = { programVersion: '1.2.3', mysqlVersion: '9.7.4', isRunning: true };
 const words: MemberWords = {
-  ...{ programVersion: '1.2.3', mysqlVersion: '9.7.4' },
-  ...{ here: answers({}), clockAheadMs: 40 },
+  programVersion: '1.2.3',
+  mysqlVersion: '9.7.4',
+  here: answers({}),
+  clockAheadMs: 40,
 };
 const good: MemberFacts = {
   id: 'n2',

@@ -22,7 +22,11 @@ function other(id: string, server: Partial<OtherServer['server']> | null = {}): 
 
 function turn(wish: Partial<Parameters<typeof rebuildTurn>[0]>): unknown {
   return rebuildTurn({
-    ...{ self: 'n2', isRunning: true, stuckAt, others: [], givenUp: nobody },
+    self: 'n2',
+    isRunning: true,
+    stuckAt,
+    others: [],
+    givenUp: nobody,
     ...wish,
   });
 }

@@ -16,8 +16,14 @@ export function toldPeer(
 ): SnapshotPeer {
   const quiet = { isTaking: false, held: [], fault: null, fetching: null, wantedFrom: null };
   const told = {
-    ...{ isLeader: false, isPrimary: false, isReplica: true, mysqlVersion: '9.7.4' },
-    ...{ firstIndex: 1, commitIndex: index, persistedIndex: index, ...more },
+    isLeader: false,
+    isPrimary: false,
+    isReplica: true,
+    mysqlVersion: '9.7.4',
+    firstIndex: 1,
+    commitIndex: index,
+    persistedIndex: index,
+    ...more,
     snapshots: { ...quiet, suspicions: {}, readers: [], logHold: null, ...snapshots },
   };
   return { id, told };
