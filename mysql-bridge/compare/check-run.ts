@@ -38,6 +38,8 @@ export interface CheckRunOptions {
 
 /** Work in one piece, before a rest that is as long as `share` demands. */
 const workMsMax = 300;
+/** Each rest costs new views, and after a migration hundreds of small tables may be waiting. */
+const scopedWorkMsMax = 3000;
 
 /**
  * Compares all nodes, and answers with what was found. What cannot be compared is named in the
@@ -140,10 +142,11 @@ async function compareAll(
 /** No view stays open over a rest. */
 function restBetween(options: CheckRunOptions, views: ComparedViews): () => Promise<void> {
   const { clock, share, signal } = options;
+  const pieceMs = options.scope === undefined ? workMsMax : scopedWorkMsMax;
   let begunMs = clock.monotonicMs();
   return async () => {
     const workedMs = clock.monotonicMs() - begunMs;
-    if (share >= 1 || workedMs < workMsMax) return;
+    if (share >= 1 || workedMs < pieceMs) return;
     await views.close();
     await clock.delay(workedMs * (1 / share - 1), { signal });
     begunMs = clock.monotonicMs();

@@ -18,7 +18,7 @@ const idleLookMs = 5000;
 const restFactor = 4;
 const restMsMax = 30_000;
 /** The part of the time in which rows are read. */
-const rowShare = 0.25;
+const rowShare = 0.5;
 /** What could not be compared in this many rounds is left to a person. */
 const attemptsMax = 3;
 const namesShownMax = 5;

@@ -11,7 +11,11 @@ import { emptyRecord, LedgerState } from '../../mysql-bridge/ledger/ledger-state
 import type { ReadableLog } from '../../mysql-bridge/ledger/log-reader.ts';
 import { readLog } from '../../mysql-bridge/ledger/log-reader.ts';
 import type { SnapshotLabel } from '../../mysql-bridge/snapshot/core/snapshot-status.ts';
-import { isSuspect, joinSuspicions } from '../../mysql-bridge/snapshot/core/snapshot-trust.ts';
+import {
+  isSuspect,
+  joinSuspicions,
+  oldestStartFor,
+} from '../../mysql-bridge/snapshot/core/snapshot-trust.ts';
 import type { SnapshotCopy } from '../../mysql-bridge/snapshot/snapshot-files.ts';
 import { decodeMemory } from '../../mysql-bridge/snapshot/snapshot-memory.ts';
 import { recordOf } from '../../mysql-bridge/snapshot/snapshot-note.ts';
@@ -116,16 +120,15 @@ async function sourceOf(
   const suspicions = joinSuspicions(
     nodes.map(({ snapshots }) => decodeMemory(snapshots.memory).suspicions),
   );
+  const oldest = Math.max(firstIndex - 1, oldestStartFor(last.index, suspicions));
   const copies = nodes
     .flatMap(({ snapshots }) => snapshots.held.map((note) => snapshots.copyOf(note)))
     .filter(
       ({ note }) =>
-        !isSuspect(note, suspicions) &&
-        firstIndex - 1 <= note.index &&
-        note.reachesAtMost <= last.index,
+        !isSuspect(note, suspicions) && oldest <= note.index && note.reachesAtMost <= last.index,
     )
     .toSorted((one, other) => other.note.index - one.note.index);
-  const starts = [...copies.map(({ note }) => note), ...(firstIndex === 1 ? [null] : [])];
+  const starts = [...copies.map(({ note }) => note), ...(oldest === 0 ? [null] : [])];
   const [start] = starts;
   if (start === undefined)
     throw refused(

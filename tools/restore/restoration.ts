@@ -16,7 +16,7 @@ import type { MysqldProcess } from '../../mysql-bridge/server/mysqld-process.ts'
 import { SqlConnection } from '../../mysql-bridge/server/sql-connection.ts';
 import type { SqlRow } from '../../mysql-bridge/server/sql-session.ts';
 import type { SnapshotLabel } from '../../mysql-bridge/snapshot/core/snapshot-status.ts';
-import { canRunOn } from '../../mysql-bridge/snapshot/core/snapshot-trust.ts';
+import { canRunOn, oldestStartFor } from '../../mysql-bridge/snapshot/core/snapshot-trust.ts';
 import { installSnapshot, originOf } from '../../mysql-bridge/snapshot/install-snapshot.ts';
 import type { SnapshotCopy } from '../../mysql-bridge/snapshot/snapshot-files.ts';
 import type { SnapshotNote } from '../../mysql-bridge/snapshot/snapshot-note.ts';
@@ -78,6 +78,10 @@ export async function archiveSource(
 ): Promise<RestoreSource> {
   const { store, identity, pieces } = archive;
   const starts = startsFor(last, pieces, identity);
+  if (starts.length === 0 && oldestStartFor(last, identity.suspicions) > 0) {
+    const message = `that moment follows a statement that cannot be replayed, and the backup has no snapshot between the two: restore a time before the statement or after the next snapshot (docs/operating/verification.md)`;
+    throw new BackupError('RESTORE_MOMENT_UNKNOWN', message);
+  }
   if (starts.length === 0) {
     const message = `no snapshot and log of the backup lead to that moment: \`${asTyped('binraft backup verify')}\` says which they do`;
     throw new BackupError('RESTORE_MOMENT_UNKNOWN', message);
