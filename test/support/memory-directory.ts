@@ -7,8 +7,8 @@ import { afterAll, expect } from 'vitest';
 const memory = '/dev/shm';
 /** Leaves room for the other files that run at the same time. */
 const freeBytesMin = 8 * 1024 ** 3;
-/** These test disks, crashes of the log or power cuts, or copy whole installations. */
-const needsDisk = /\/(?:faults-|power-cut|log-store-|raft-.*kill|installed)[^/]*$/;
+/** These test disks, crashes of the log, power cuts or `binraft doctor`, or copy installations. */
+const needsDisk = /\/(?:faults-|power-cut|log-store-|raft-.*kill|hosts\.|installed)[^/]*$/;
 
 const isChosenByUser = process.env['TMPDIR'] !== undefined;
 if (!isChosenByUser && !needsDisk.test(expect.getState().testPath ?? '') && isMemoryUsable()) {
