@@ -76,11 +76,11 @@ export function readIdentity(directory: string): DataIdentity | null {
     found = JSON.parse(readFileSync(path, 'utf8'));
   } catch (cause) {
     if (codeOf(cause) === 'ENOENT') return null;
-    const message = `${path} cannot be read: ${messageOf(cause)}; restore it, or give another data folder`;
+    const message = `${path} cannot be read: ${messageOf(cause)}; restore it, or give another data directory`;
     throw new FatalError('DATA_FOREIGN', message, { cause });
   }
   if (isIdentity(found)) return found;
-  throw new FatalError('DATA_FOREIGN', `${path} names no node; give another data folder`);
+  throw new FatalError('DATA_FOREIGN', `${path} names no node; give another data directory`);
 }
 
 /** Accepts any format version. The version is checked later, so that the error can name it. */
@@ -106,7 +106,7 @@ function checkSame(directory: string, found: DataIdentity, wanted: DataIdentity)
   throw new FatalError(
     'DATA_FOREIGN',
     `${directory} belongs to node ${found.node} of cluster ${found.clusterId}, not to node ${wanted.node} of cluster ` +
-      `${wanted.clusterId}; give this node its own data folder`,
+      `${wanted.clusterId}; give this node its own data directory`,
   );
 }
 
@@ -162,7 +162,7 @@ function writeIdentity(directory: string, identity: DataIdentity): void {
 function notWritable(directory: string, cause: unknown): FatalError {
   return new FatalError(
     'DATA_NOT_WRITABLE',
-    `cannot write to the data folder ${directory}: ${messageOf(cause)}`,
+    `cannot write to the data directory ${directory}: ${messageOf(cause)}`,
     { cause },
   );
 }
