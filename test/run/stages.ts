@@ -61,7 +61,7 @@ export const plans: Readonly<Record<string, Plan>> = {
       script('raft seeds', 'simulate --scenario raft --seeds 5000 --jobs 2'),
       script('cluster seeds', 'simulate --scenario cluster --seeds 3000 --jobs 2'),
       script('mutations', 'test:mutations'),
-      script('SQL generator', 'test:oracle'),
+      script('SQL generator', 'test:oracle --minutes 20'),
       script('faults', 'test:faults --minutes 60'),
       script('faults with a backup', 'test:faults --minutes 5 --backup'),
     ],
