@@ -33,6 +33,8 @@ export interface RaftNodeOptions {
    * §6.4.1).
    */
   readonly isLeaseOn?: boolean;
+  /** Whether the log must stay readable for the previous release. Asked at each tick. */
+  readonly isUpgrading?: () => boolean;
   /** By how much the monotonic clocks of two nodes may differ in rate, for leases. */
   readonly driftBound?: number;
   /** Memory for the newest entries. */

@@ -278,7 +278,8 @@ export class RaftNode implements Raft {
       onTick: () => {
         watch.tick();
         this.#snapshots.tick();
-        this.#loop.enqueue({ kind: 'tick' });
+        const isUpgrading = this.#options.isUpgrading?.() === true;
+        this.#loop.enqueue(isUpgrading ? { kind: 'tick', isUpgrading } : { kind: 'tick' });
       },
       onStall: (stalledMs) => watch.stalled(stalledMs),
       ...(afterPendingIo && { afterPendingIo }),

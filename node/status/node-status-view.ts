@@ -13,6 +13,7 @@ import type { MySqlServer } from '../../mysql-bridge/server/mysql-server.ts';
 import type { SnapshotStatus } from '../../mysql-bridge/snapshot/core/snapshot-status.ts';
 import type { VerificationStatus } from '../../mysql-bridge/verify/verification-status.ts';
 import type { Member } from '../../raft/core/membership.ts';
+import { namesDisks } from '../../raft/core/membership.ts';
 import type { Raft, RaftStatus } from '../../raft/raft-api.ts';
 import type { MemberConfig, NodeConfig } from '../config/config-schema.ts';
 import { sharedOptions } from '../config/shared-options.ts';
@@ -63,6 +64,7 @@ export function nodeStatus(facts: StatusFacts): NodeStatus {
         waitsFor: raft.status.waitsFor,
         disk: facts.disk,
         // One voice is enough, and the leader carries out the command.
+        hasOldFormat: !namesDisks(raft.status.membership),
         isTlsMissing: !facts.isTlsRequired && raft.status.role === 'leader',
       },
       facts.nowMs,

@@ -40,6 +40,8 @@ type Facts = Pick<BridgeStatus, 'complaints' | 'diskFault' | 'failure' | 'stands
   readonly isSeeding?: boolean;
   /** Nodes may still speak without TLS. */
   readonly isTlsMissing: boolean;
+  /** The log still has the format of version 0.1.0a. */
+  readonly hasOldFormat?: boolean;
 };
 
 /** What a node has to say against itself, each thing once. Pure. */
@@ -63,11 +65,14 @@ export function ownProblems(facts: Facts, nowMs: number): readonly OwnProblem[] 
   if (facts.secretProblem !== null)
     problems.push({ code: 'secret-change', text: facts.secretProblem });
   problems.push(...facts.passwordFaults.map((text) => ({ code: 'password-file' as const, text })));
-  if (facts.isTlsMissing) {
-    const text = 'connections without TLS are still accepted, for nodes of version 0.1.0a';
-    problems.push({ code: 'tls-optional', text });
-  }
-  return problems;
+  return [...problems, ...upgradeProblem(facts)];
+}
+
+function upgradeProblem({ isTlsMissing, hasOldFormat = false }: Facts): readonly OwnProblem[] {
+  if (!isTlsMissing) return [];
+  const wayBack = hasOldFormat ? '; every node can still go back to that version' : '';
+  const text = `connections without TLS are still accepted, for nodes of version 0.1.0a${wayBack}`;
+  return [{ code: 'tls-optional', text }];
 }
 
 export function admissionProblem({ waitsFor }: Pick<Facts, 'waitsFor'>): readonly OwnProblem[] {

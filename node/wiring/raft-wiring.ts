@@ -154,6 +154,7 @@ export function buildRaft(
     onFatal,
     ...extras,
     tickMs,
+    isUpgrading: () => transport.plainLinks === 'allowed',
     isLeaseOn: config.reads === 'lease',
   });
   wiring.lifetime.own(raft);

@@ -12,15 +12,13 @@ import type { NodeId } from './types.ts';
 
 /**
  * Writes down the disks that members came with, and takes the vote from those that lost theirs.
- * Logs from before disks had names get them all at once, when every member has told its own: only
- * then do all nodes run a release that knows of them.
  */
 export function admitDisks(state: RaftState, leader: LeaderState): void {
   if (state.config.disk === undefined || leader.transfer !== null) return;
   if (!mayChange(state, leader)) return;
   const { membership } = state.memberships.current;
   const { incoming } = membership;
-  if (!namesDisks(membership) && !incoming.every(({ id }) => diskOf(state, id) !== null)) return;
+  if (!namesDisks(membership) && !mayNameDisks(state, incoming)) return;
   const next = incoming.map((member) => withDisk(state, member));
   const isNews = next.some((member, place) => member !== incoming[place]);
   // The others must be able to commit it, and everything behind it, without those that lose their
@@ -30,6 +28,18 @@ export function admitDisks(state: RaftState, leader: LeaderState): void {
     if (told.hasForgotten) state.disks.set(id, { ...told, hasForgotten: false });
   }
   moveTo(state, leader, next);
+}
+
+/**
+ * A log from before disks had names gets them all at once, which raises its format. Every member
+ * must have told its disk, because only then do all nodes run a release that knows of them. And the
+ * operator must have ended the upgrade, unless a member has lost its disk: it could never vote
+ * again without being named.
+ */
+function mayNameDisks(state: RaftState, members: readonly Member[]): boolean {
+  const disks = members.map(({ id }) => diskOf(state, id));
+  if (disks.includes(null)) return false;
+  return !state.isUpgrading || disks.some((disk) => disk?.isNew || disk?.hasForgotten);
 }
 
 function withDisk(state: RaftState, member: Member): Member {

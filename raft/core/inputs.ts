@@ -6,7 +6,8 @@ import type { LogIndex, NodeId } from './types.ts';
 
 /** Facts told to the machine; it never asks, waits, or reads a clock. */
 export type Input =
-  | { readonly kind: 'tick' }
+  /** `isUpgrading`: see `RaftState.isUpgrading`. */
+  | { readonly kind: 'tick'; readonly isUpgrading?: boolean }
   | { readonly kind: 'message'; readonly from: NodeId; readonly message: Message }
   /** Answered in the same step. */
   | ({ readonly kind: 'propose' } & Proposal)

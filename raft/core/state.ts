@@ -71,6 +71,8 @@ export class RaftState {
    * must lead.
    */
   isServerUp = true;
+  /** The operator has not ended an upgrade yet, so the previous release must still read the log. */
+  isUpgrading = false;
   /** The newest quorum round seen from the leader of the current term. */
   seenReadRound = 0;
   /** The write that the latest answer to a heartbeat waits for. */

@@ -30,7 +30,7 @@ afterAll(async () => {
   released?.[Symbol.dispose]();
 });
 
-test('an upgrade node by node loses nothing, and then the members stand in the log with their disks', async () => {
+test('an upgrade node by node loses nothing, and each node can still go back', async () => {
   const writer = new Writer();
   const writing = writer.run();
   for (const [place, id] of ids.entries()) {
@@ -46,14 +46,13 @@ test('an upgrade node by node loses nothing, and then the members stand in the l
     expect(early.output).toMatch(new RegExp(old.join('|')));
   }
 
-  const statuses = await eventually(async () => {
-    const found = await Promise.all(ids.map((id) => nodes.status(id)));
-    return found.every(({ raft }) => raft.membershipIndex > 0) ? found : null;
-  }, 'the members are written into the log');
-  for (const { raft } of statuses) {
-    expect(raft.membership.incoming).toMatchObject(
-      ids.map((id) => ({ id, kind: 'voter', disk: expect.stringMatching(/^[0-9a-f]{32}$/) })),
-    );
+  const { output } = await runCommand(['status', '--admin', nodes.adminAddress('n1')]);
+  expect(output.replaceAll(/\s+/g, ' ')).toContain('every node can still go back');
+  for (const program of [released.main, undefined]) {
+    await nodes.stop('n2');
+    nodes.start('n2', program);
+    const statuses = await settled();
+    expect(statuses.map(({ raft }) => raft.membershipIndex)).toEqual([0, 0, 0]);
   }
   await writer.progress();
   writer.stop();
@@ -67,7 +66,7 @@ test('an upgrade node by node loses nothing, and then the members stand in the l
   expect(writer.acknowledged.length).toBeGreaterThan(20);
 });
 
-test('one command ends links without TLS, also for a node whose folder is emptied', async () => {
+test('one command raises the format and ends links without TLS, also for a node that is rebuilt', async () => {
   expect(await isTlsRequired()).toEqual([false, false, false]);
 
   const ended = await requireTls();
@@ -77,6 +76,15 @@ test('one command ends links without TLS, also for a node whose folder is emptie
     output: expect.stringContaining('TLS is now required'),
   });
   expect(await isTlsRequired()).toEqual([true, true, true]);
+  const statuses = await eventually(async () => {
+    const found = await Promise.all(ids.map((id) => nodes.status(id)));
+    return found.every(({ raft }) => raft.membershipIndex > 0) ? found : null;
+  }, 'the members are written into the log');
+  for (const { raft } of statuses) {
+    expect(raft.membership.incoming).toMatchObject(
+      ids.map((id) => ({ id, kind: 'voter', disk: expect.stringMatching(/^[0-9a-f]{32}$/) })),
+    );
+  }
   const leader = (await settled()).find(({ proxy }) => proxy.isGateOpen)?.node;
   const [follower = ''] = ids.filter((id) => id !== leader);
   await nodes.stop(follower);
