@@ -20,7 +20,7 @@ const mysqlErrors: Readonly<Record<ClientErrorCode, MySqlError>> = {
     sqlState: '08007',
     message:
       'the server was lost before it answered: the statement may have been executed and committed, or not; ' +
-      'connect again and look before repeating it',
+      'connect again and check whether it took effect before you repeat it',
   },
   PROXY_TRANSACTION_ROLLED_BACK: {
     number: 1053,
@@ -61,7 +61,8 @@ const mysqlErrors: Readonly<Record<ClientErrorCode, MySqlError>> = {
   PROXY_NODE_REMOVED: {
     number: 3032,
     sqlState: '08004',
-    message: 'this node was removed from the cluster and serves nobody; connect to another node',
+    message:
+      'this node was removed from the cluster and serves no clients; connect to another node',
   },
   PROXY_TOO_MANY_SESSIONS: { number: 1040, sqlState: '08004', message: 'Too many connections' },
   PROXY_LOGIN_TIMEOUT: {
@@ -90,7 +91,7 @@ const mysqlErrors: Readonly<Record<ClientErrorCode, MySqlError>> = {
   PROXY_COMMAND_REFUSED: {
     number: 1227,
     sqlState: '42000',
-    message: 'this command of the protocol is not allowed on the ports of applications',
+    message: 'this protocol command is not allowed on the read-write and read-only ports',
   },
   PROXY_XA_REFUSED: {
     number: 1235,
@@ -101,7 +102,7 @@ const mysqlErrors: Readonly<Record<ClientErrorCode, MySqlError>> = {
   PROXY_STATEMENT_REFUSED: {
     number: 1227,
     sqlState: '42000',
-    message: 'this statement would take a server out of the hands of its node',
+    message: 'this statement is not allowed, because binraft manages replication and restarts',
   },
   PROXY_ACCOUNT_PROTECTED: {
     number: 1227,
@@ -111,17 +112,17 @@ const mysqlErrors: Readonly<Record<ClientErrorCode, MySqlError>> = {
   PROXY_SYSTEM_TABLE: {
     number: 1227,
     sqlState: '42000',
-    message: 'system tables are not written to; use CREATE USER, GRANT and their like',
+    message: 'system tables cannot be written directly; use CREATE USER, GRANT and their like',
   },
   PROXY_SETTING_REFUSED: {
     number: 1227,
     sqlState: '42000',
-    message: 'this setting is one of all nodes, not of a session',
+    message: 'this setting must be equal on all nodes; change it in node.yaml',
   },
   PROXY_NOT_REPLICATED: {
     number: 1235,
     sqlState: '42000',
-    message: 'MySQL does this on one server alone, and the nodes would differ',
+    message: 'MySQL does not replicate this statement, so the nodes would diverge',
   },
   PROXY_READ_ONLY: {
     number: 1290,

@@ -45,9 +45,9 @@ export class NodeProxy implements ProxyContract {
   readonly #options: ProxyOptions;
   readonly #platform: ProxyPlatform;
   readonly #gate: SharedGate;
-  /** Of commits, from the ack to the answer. */
+  /** The times of commits, from the acknowledgement to the answer. */
   readonly timings: SharedTimings = SharedTimings.allocate();
-  /** Of the proposals of the node. */
+  /** Counts the node's committed proposals as quorum rounds. */
   readonly commitRounds: CommitRounds;
   readonly #rounds: LeadershipRounds;
   readonly #hold: StatementHold;
@@ -201,7 +201,7 @@ export class NodeProxy implements ProxyContract {
     this.#pool?.postAll({ kind: 'suspects', suspects });
   }
 
-  /** For connections from now on. */
+  /** Applies to new connections. */
   setCertificates(certificates: ProxyCertificates): void {
     this.#pool?.postAll({ kind: 'certificates', certificates });
   }
@@ -232,7 +232,7 @@ export class NodeProxy implements ProxyContract {
     this.#hold.end({ isHandedOver: outcome === 'handed-over' });
   }
 
-  /** Of clients on this node's server. */
+  /** Lists the sessions of clients on this node's server. */
   async sessions(): Promise<SessionList> {
     return this.#pool === null ? { sessions: [], total: 0 } : await this.#lists.read();
   }

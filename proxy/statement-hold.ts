@@ -22,7 +22,7 @@ interface Hold {
   readonly blocking: BlockingSession[];
   readonly restlessWorkers: Set<number>;
   readonly stopLooking: () => void;
-  /** Of the deadline at first, then of forgetting the hold. */
+  /** The timer runs first for the deadline, and then until the hold is forgotten. */
   stopTimer: () => void;
 }
 

@@ -15,7 +15,7 @@ const headBytes = 9;
 /** Beginnings remembered at once; a power of two. */
 const slots = 64;
 
-/** Of the log-in, and of whatever is not asked about. */
+/** The head of a login, and of any command that needs no forecast. */
 export const noHead = 0;
 
 /**

@@ -82,7 +82,7 @@ export class SessionMachine {
   /** Its client would notice the end of the session now, and take it for no error. */
   get mayPart(): boolean {
     const isIdle = this.#phase === 'idle' && this.#client.isSilent;
-    return this.login.sight === 'watchful' && isIdle && !this.inTransaction;
+    return this.login.closeDetection === 'watchful' && isIdle && !this.inTransaction;
   }
 
   step(input: SessionInput, gate: GateView): readonly SessionEffect[] {
@@ -420,7 +420,7 @@ export class SessionMachine {
 
   /** The client is idle: it would take an error for the answer to what it asks next. */
   #part(): void {
-    this.#finish({ kind: 'part', isBlind: this.login.sight === 'blind' });
+    this.#finish({ kind: 'part', isBlind: this.login.closeDetection === 'blind' });
   }
 
   get #isQuiet(): boolean {

@@ -38,7 +38,7 @@ export interface StepAnswer {
   readonly inTransaction: boolean;
   /** More than one result came. */
   readonly isSeries: boolean;
-  /** Of the statement that was prepared. */
+  /** The id of the statement that was prepared. */
   readonly preparedId: number;
 }
 

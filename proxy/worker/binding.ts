@@ -8,7 +8,7 @@ import type { EpochKind, SharedGate } from '../shared-gate.ts';
 export interface Binding {
   readonly host: string;
   readonly port: number;
-  /** Of another node; null: the local server. */
+  /** The other node's id; null for the local server. */
   readonly nodeId: NodeId | null;
   /** Null: another node's, where that node's own gate decides. */
   readonly permission: { readonly kind: EpochKind; readonly epoch: number } | null;

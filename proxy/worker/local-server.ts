@@ -22,10 +22,10 @@ import type { SessionSocket } from './session-socket.ts';
 
 export interface LocalServerOptions {
   readonly socket: SessionSocket;
-  /** Of the client, as it is, and as the server sees it. */
+  /** The client's real address, and the address that the server sees. */
   readonly address: string;
   readonly seenAddress: string;
-  /** Of the client; asked once it has answered the greeting. */
+  /** The client's TLS; asked once it has answered the greeting. */
   readonly tls: () => ClientTls | null;
   /** Largest packet of a log-in (HAZARDS S6). */
   readonly packetBytesMax: number;

@@ -35,7 +35,7 @@ export class NodeLinks {
   readonly #acceptor: TlsAcceptor;
   #credentials: NodeCredentials;
   #removedNodes: readonly string[] = [];
-  /** From other nodes, by the name in their certificate. */
+  /** The links from other nodes, by the name in their certificate. */
   readonly #accepted = new Map<TLSSocket, string>();
 
   constructor(options: NodeLinksOptions) {
@@ -49,7 +49,7 @@ export class NodeLinks {
     });
   }
 
-  /** For links from now on. */
+  /** Applies to new links. */
   renew(credentials: NodeCredentials): void {
     this.#credentials = credentials;
   }
@@ -60,7 +60,7 @@ export class NodeLinks {
     for (const [socket, node] of this.#accepted) if (removedNodes.includes(node)) socket.destroy();
   }
 
-  /** To another node, for this client. */
+  /** Connects to another node for this client. */
   dial(
     {
       host,

@@ -22,7 +22,7 @@ const padding = constants.RSA_PKCS1_OAEP_PADDING;
 /** TLS to the local server, for accounts that ask for it. */
 export class ServerTls {
   readonly #trust: ServerTrust;
-  /** Of those who sign for clients here, and of the clients. */
+  /** The keys of the local signers of client certificates, and of those certificates. */
   readonly #signing = newKeys();
   readonly #keys = newKeys();
   #key: Promise<PasswordKey> | null = null;

@@ -33,7 +33,7 @@ export interface SessionHost {
   /** A command is with the local primary (1), and no longer (-1). */
   countTurn(change: 1 | -1): void;
   bind(port: PortName): Binding | null;
-  /** To the server that the binding names, for this client. */
+  /** Connects to the server that the binding names, for this client. */
   connect(binding: Binding, client: SessionClient): SessionSocket;
   /** Nobody will ever serve this port. */
   isRemoved(port: PortName): boolean;

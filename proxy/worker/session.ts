@@ -89,7 +89,7 @@ export class Session {
     return this.#isOnPrimary && this.#state === 'open' && this.#machine.isBusy;
   }
 
-  /** Of its connection to the local server, if that is a replica. */
+  /** The id of its connection to the local server, if that is a replica. */
   get readerConnectionId(): number | null {
     const isReader = this.#server?.isLocalReplica === true;
     return isReader && this.#state === 'open' ? this.#machine.login.connectionId : null;

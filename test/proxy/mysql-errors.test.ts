@@ -8,7 +8,7 @@ test('an error is a packet with its number, SQLSTATE, code and sequence number',
   const err = readErr(bytes.subarray(4));
   expect(bytes[3]).toBe(7);
   expect(err).toMatchObject({ number: 1105, sqlState: '08007' });
-  expect(err.message).toMatch(/^PROXY_OUTCOME_UNKNOWN: .*look before repeating/);
+  expect(err.message).toMatch(/^PROXY_OUTCOME_UNKNOWN: .*check whether it took effect/);
 });
 
 test('only what is unknown is called unknown (C9)', () => {

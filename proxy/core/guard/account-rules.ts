@@ -48,7 +48,7 @@ function refusal(account: string): Refusal {
     ...refuse('PROXY_ACCOUNT_PROTECTED', {
       what: `a statement about the account ${account}`,
       reason: 'no server of the cluster works without it',
-      instead: 'name your own accounts alone',
+      instead: 'leave this account out of the statement',
     }),
     isSkippedInDumps: true,
   };

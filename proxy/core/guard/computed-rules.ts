@@ -1,7 +1,7 @@
 import { type Refusal, refuse } from './refusal.ts';
 import type { Statement } from './statement.ts';
 
-/** Of the session that runs the statement, which is another one on each node. */
+/** These functions describe the session, and each node runs the statement in another session. */
 const ofTheSession: ReadonlySet<string> = new Set([
   'current_role',
   'ps_current_thread_id',

@@ -13,8 +13,8 @@ interface FixedRule {
 
 const ownLog = {
   code: 'PROXY_STATEMENT_REFUSED',
-  reason: 'the servers of a cluster follow its own log and nothing else',
-  instead: "another server's data comes in as a dump (docs/developing/sql.md)",
+  reason: 'binraft manages replication',
+  instead: 'bring the data of another server with binraft import',
 } as const;
 const numbering = {
   code: 'PROXY_STATEMENT_REFUSED',
@@ -24,11 +24,11 @@ const numbering = {
 const ownProcess = {
   code: 'PROXY_STATEMENT_REFUSED',
   reason: 'a node starts and stops its server by itself',
-  instead: 'stop or restart the node, or hand its leadership over with binraft transfer',
+  instead: 'stop or restart the node, or do a switchover with binraft transfer',
 } as const;
 const everywhere = {
   code: 'PROXY_NOT_REPLICATED',
-  reason: 'MySQL does it on one server alone, and the nodes would differ',
+  reason: 'MySQL does not replicate it, so the nodes would diverge',
 } as const;
 
 export const fixedRules: readonly FixedRule[] = [
@@ -41,7 +41,7 @@ export const fixedRules: readonly FixedRule[] = [
   {
     begins: 'clone',
     code: 'PROXY_STATEMENT_REFUSED',
-    reason: 'it copies or replaces a server as a whole, behind the back of its node',
+    reason: 'it copies or replaces a whole server, bypassing replication',
     instead: 'a new node gets its data by itself',
   },
   {
@@ -59,12 +59,12 @@ export const fixedRules: readonly FixedRule[] = [
   {
     begins: 'install|uninstall plugin|component',
     ...everywhere,
-    instead: 'docs/developing/sql.md tells what all servers load, and how',
+    instead: 'load plugins with mysql.options in node.yaml',
   },
   {
     begins: 'create|alter|drop server|resource',
     ...everywhere,
-    instead: 'there is no way to have it on all',
+    instead: 'binraft has no replacement for it',
   },
   {
     begins: 'create|alter|drop undo',

@@ -125,8 +125,8 @@ function refusedGlobally({ globalScope, name, value }: Assignment): Refusal | nu
   if (isHeld && globalScope === 'global') return null;
   const refusal = refuse('PROXY_SETTING_REFUSED', {
     what,
-    reason: 'it would hold on one server, until another one leads',
-    instead: 'set it under mysql.options in the node.yaml of every node, and restart them in turn',
+    reason: 'it would apply to only one server, and be lost in a failover',
+    instead: 'set it under mysql.options in the node.yaml of every node, and do a rolling restart',
   });
   return { ...refusal, isSkippedInDumps: name === setByDumps };
 }

@@ -150,7 +150,7 @@ export class SqlLexer {
     this.#place = 'code';
   }
 
-  /** For another text. */
+  /** Prepares the lexer for another text. */
   reset(): void {
     this.#place = 'code';
     this.#text = '';

@@ -108,7 +108,7 @@ function possibleTexts(statement: Statement, from: number, to: number): readonly
 }
 
 const differs = {
-  reason: 'MySQL does it on one server alone, and the nodes would differ',
+  reason: 'MySQL does not replicate it, so the nodes would diverge',
 } as const;
 
 function definitionRefusal(statement: Statement): Refusal | null {
@@ -125,7 +125,7 @@ function definitionRefusal(statement: Statement): Refusal | null {
   if (kind === 'table' && /^(?:discard|import)$/.test(next)) {
     return refuse('PROXY_NOT_REPLICATED', {
       what: `ALTER TABLE … ${next.toUpperCase()} TABLESPACE`,
-      reason: 'the file would be there on one server alone',
+      reason: 'the file would exist on only one server',
       instead: 'bring the data as SQL, with mysqldump or LOAD DATA LOCAL',
     });
   }

@@ -18,7 +18,7 @@ const openTables: ReadonlySet<string> = new Set([
   'engine_cost',
   'server_cost',
 ]);
-/** Of `performance_schema`: by these a node notices what was written past the log. */
+/** A node detects writes that bypass the log with these tables of `performance_schema`. */
 const watchTables: ReadonlySet<string> = new Set([
   'setup_actors',
   'setup_consumers',
@@ -156,7 +156,7 @@ function definedTable(statement: Statement): readonly number[] {
   return [statement.behind(kind + 1, 'if', 'not', 'exists')];
 }
 
-/** To switch more on does no harm. */
+/** Enabling more instruments or consumers does no harm. */
 function stopsWatching(statement: Statement, { schema, table }: TableReference): boolean {
   if (schema !== 'performance_schema' || !watchTables.has(table)) return false;
   if (table === 'setup_actors' || statement.word(0) !== 'update') return true;
@@ -167,7 +167,7 @@ function systemRefusal(what: string): Refusal {
   return {
     ...refuse('PROXY_SYSTEM_TABLE', {
       what: `writing to ${what}`,
-      reason: 'the nodes of the cluster live by the tables of mysql',
+      reason: 'the nodes keep their accounts and replication state in the schema mysql',
       instead:
         'for accounts use CREATE USER, ALTER USER, DROP USER and GRANT; for data another schema',
     }),
@@ -178,7 +178,8 @@ function systemRefusal(what: string): Refusal {
 function watchRefusal(table: string): Refusal {
   return refuse('PROXY_SYSTEM_TABLE', {
     what: `switching off in performance_schema.${table}`,
-    reason: 'its node watches the server by it, and would have to replace a server that is silent',
+    reason:
+      'the node detects writes that bypass replication with it, and would have to rebuild the server',
     instead: "only SET ENABLED = 'YES' is allowed",
   });
 }

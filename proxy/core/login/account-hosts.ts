@@ -24,7 +24,7 @@ type HostPattern =
 
 const wholeMask = 0xffff_ffff;
 const prefixBitsMax = 32;
-/** Behind every address and network. */
+/** Patterns rank after every address and network. */
 const forms = { address: 0, prefix: 1, mask: 2 } as const;
 
 /** Whether an account with this host part is for clients with this address. */
@@ -93,7 +93,7 @@ function prefixMask(text: string): number | null {
   return bits === 0 || bits > prefixBitsMax ? null : (wholeMask << (prefixBitsMax - bits)) >>> 0;
 }
 
-/** Ones, and behind them nothing but zeros. */
+/** A valid mask has ones followed only by zeros. */
 function isPrefix(mask: number): boolean {
   const rest = ~mask >>> 0;
   return (rest & (rest + 1)) === 0;

@@ -36,7 +36,8 @@ export function withoutClearPassword(payload: Uint8Array): Uint8Array {
 }
 
 /**
- * The same of a COM_CHANGE_USER. `capabilities`: those of the client. Throws MalformedPacketError.
+ * A COM_CHANGE_USER without a readable password. `capabilities` are the client's. Throws
+ * MalformedPacketError.
  */
 export function changeUserWithoutClearPassword(
   payload: Uint8Array,
@@ -46,7 +47,7 @@ export function changeUserWithoutClearPassword(
   return decoding('change of user', () => {
     const reader = new ByteReader(payload, 1);
     const user = fromUtf8(reader.nulTerminated());
-    // A packet may end behind any field; then there is neither a password nor a plug-in.
+    // A packet may end after any field; then there is neither a password nor a plug-in.
     if (reader.left === 0) return payload;
     reader.bytes(reader.u8());
     if (reader.left === 0) return payload;

@@ -2,8 +2,8 @@ import { ipv4Number } from '../../../base/ip-address.ts';
 import { type Account, accountsFor, matchesHost } from './account-hosts.ts';
 
 /**
- * Stands for clients on other machines that no own address stands for: no account is for this
- * address that is not for many.
+ * The address that the server sees for a remote client when no address of this machine matches the
+ * same accounts. Only accounts with a wildcard match it.
  */
 export const strangerAddress = '127.255.255.254';
 
@@ -26,9 +26,9 @@ export interface Caller {
 }
 
 /**
- * Where the server sees a client come from. One on this machine keeps its address. For all others
- * stands the address of this machine that fits the same accounts, the nearest if there are more: so
- * `10.0.0.1` stands for `10.0.0.5`, if no account is for one of them alone.
+ * The address that the server sees a client come from. A local client keeps its own. A remote one
+ * gets the nearest address of this machine that matches the same accounts: `10.0.0.5` appears as
+ * `10.0.0.1`, unless an account matches only one of the two.
  */
 export function addressAtServer(
   client: string,

@@ -2,9 +2,9 @@ import { ByteReader, BytesError, ByteWriter, concatBytes } from '../../../base/b
 import type { CertificateNames } from '../../../base/certificate-names.ts';
 import { encodePacket } from '../../../mysql-bridge/protocol/packet-writer.ts';
 
-/** What is known of a client by its TLS. */
+/** What a client's TLS connection says about it. */
 export interface ClientTls {
-  /** Of its certificate, which was verified; null when it has shown none. */
+  /** The names in the client's verified certificate; null when it has shown none. */
   readonly certificate: CertificateNames | null;
 }
 
@@ -30,7 +30,7 @@ export function withNote(tls: ClientTls | null, answer: Uint8Array, sequence: nu
   return concatBytes([encodePacket(note, sequence), packet]);
 }
 
-/** Null for what is no such note. */
+/** Returns null if the packet is no such note. */
 export function readCertificateNote(payload: Uint8Array): CertificateNames | null {
   try {
     const reader = new ByteReader(payload);

@@ -22,9 +22,9 @@ import { PacketGatherer } from './login.ts';
 import type { ServerLoginEffect } from './server-login.ts';
 
 export interface KnownPasswordOptions {
-  /** Of the user that logs in, as the settings of the node have it. */
+  /** The password of the user that logs in, from the node's password files. */
   readonly password: string;
-  /** Of the server's greeting. */
+  /** The nonce of the server's greeting. */
   readonly nonce: Uint8Array;
   /** Largest packet of a log-in (HAZARDS S6). */
   readonly packetBytesMax: number;

@@ -1,6 +1,6 @@
 import { Capability, wireHeaderBytes } from '../../../mysql-bridge/protocol/constants.ts';
 import type { ClientErrorCode } from '../client-error.ts';
-import type { Sight } from '../driver-sight.ts';
+import type { CloseDetection } from '../close-detection.ts';
 import type { SessionMachineOptions } from '../session-types.ts';
 import type { Run } from '../wire/wire-cutter.ts';
 import { type ClientTls, readCertificateNote, withNote } from './client-tls.ts';
@@ -43,7 +43,7 @@ export class LoginMachine {
   user = '';
   /** The server's own number of this connection, as KILL takes it. */
   connectionId: number | null = null;
-  sight: Sight = 'unknown';
+  closeDetection: CloseDetection = 'unknown';
   readonly #options: SessionMachineOptions;
   readonly #greeting: GreetingReader;
   readonly #gatherer: PacketGatherer;
@@ -90,7 +90,7 @@ export class LoginMachine {
     const answer = readAnswer(payload, told !== null, this.#offered & Capability.sessionTrack);
     if (answer.kind === 'refused') return { kind: 'refuse', code: answer.code };
     if (answer.saysTls) this.saysTls ??= { certificate: null };
-    this.sight = answer.sight;
+    this.closeDetection = answer.closeDetection;
     return this.#admit(answer.user, withNote(told, answer.payload, run.sequence), {
       capabilities: answer.capabilities & this.#offered,
       schema: answer.schema ?? '',

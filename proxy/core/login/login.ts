@@ -13,7 +13,7 @@ import {
 } from '../../../mysql-bridge/protocol/handshake.ts';
 import { encodePacket } from '../../../mysql-bridge/protocol/packet-writer.ts';
 import type { ClientErrorCode } from '../client-error.ts';
-import { type Sight, sightOf } from '../driver-sight.ts';
+import { type CloseDetection, closeDetectionOf } from '../close-detection.ts';
 import { type Run, WireCutter } from '../wire/wire-cutter.ts';
 
 /**
@@ -53,8 +53,8 @@ export type LoginAnswer =
       readonly user: string;
       readonly schema: string | null;
       readonly collation: number;
-      readonly sight: Sight;
-      /** The client says that it has TLS. Only of another node this is to be believed. */
+      readonly closeDetection: CloseDetection;
+      /** The client says that it has TLS. Only another node is believed. */
       readonly saysTls: boolean;
     }
   | { readonly kind: 'refused'; readonly code: ClientErrorCode };
@@ -79,7 +79,7 @@ export function readAnswer(payload: Uint8Array, tellsTls = false, added = 0): Lo
         user: answer.response.user,
         schema: answer.response.database,
         collation: answer.response.characterSet,
-        sight: sightOf(answer.response.attributes),
+        closeDetection: closeDetectionOf(answer.response.attributes),
         saysTls: (answer.response.capabilities & Capability.ssl) !== 0,
       };
     },

@@ -10,7 +10,7 @@ export interface ClientOrigin {
   readonly port: number;
 }
 
-/** `bytes`: length of the header, behind which the client speaks. */
+/** `bytes`: length of the header, after which the client's own bytes begin. */
 export type ProxyHeader =
   | { readonly kind: 'client'; readonly origin: ClientOrigin; readonly bytes: number }
   /** The sender speaks for itself, as a health check does. */
@@ -21,9 +21,9 @@ export type ProxyHeader =
 const signature = Uint8Array.of(13, 10, 13, 10, 0, 13, 10, 81, 85, 73, 84, 10);
 const headBytes = signature.length + 4;
 const textStart = 'PROXY ';
-/** Of the form in text; the end of the line included. */
+/** The longest header of version 1 (text), with its line ending. */
 const textBytesMax = 107;
-/** Of the form in bytes: what is longer has more to say than anybody reads. */
+/** The longest header of version 2 (binary) that is accepted. */
 export const proxyHeaderBytesMax = 1024;
 
 const Version2 = { local: 0x20, proxy: 0x21, tcp4: 0x11, tcp6: 0x21 } as const;
@@ -102,7 +102,7 @@ function bigEndian(number: number, length: number): Uint8Array {
   );
 }
 
-/** As mysqld writes it. */
+/** Formats an address as mysqld does. */
 function ipv6Text(bytes: Uint8Array): string {
   const groups = Array.from({ length: 8 }, (_, at) => numberAt(bytes, 2 * at, 2).toString(16));
   if (/^(?:0:){5}ffff:/.test(groups.join(':'))) return bytes.subarray(12).join('.');

@@ -43,7 +43,7 @@ export type SecureLoginEffect =
     };
 
 export interface SecureLoginOptions {
-  /** Of the server's greeting. */
+  /** The nonce of the server's greeting. */
   readonly nonce: Uint8Array;
   /** Largest packet of a log-in (HAZARDS S6). */
   readonly packetBytesMax: number;
@@ -54,7 +54,7 @@ export interface SecureLoginOptions {
 /**
  * Stands between a client with TLS and its session, which knows of none. The client sends its
  * password as it is, because nobody can read along; from here on somebody could, so the server gets
- * it under its own RSA key (HAZARDS S7). Behind a log-in all bytes pass as they are.
+ * it under its own RSA key (HAZARDS S7). After a login, all bytes pass as they are.
  *
  * ```text
  * client                         session and server
@@ -272,7 +272,7 @@ export class SecureLogin {
   }
 }
 
-/** Nothing to hide, and no key is asked for. */
+/** An empty password needs no key, because it hides nothing. */
 function isEmptyPassword(payload: Uint8Array): boolean {
   return payload.length === 0 || (payload.length === 1 && payload[0] === 0);
 }

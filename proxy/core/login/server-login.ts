@@ -12,7 +12,7 @@ import { WireCutter } from '../wire/wire-cutter.ts';
 import { PacketGatherer } from './login.ts';
 
 export interface ServerLoginOptions {
-  /** Of the client, as the server sees it, and as it is. */
+  /** The client's address as the server sees it, and its real address. */
   readonly seenAddress: string;
   readonly address: string;
   /** Largest packet of a log-in (HAZARDS S6). */
@@ -38,7 +38,7 @@ const keyRequests: readonly (number | undefined)[] = [0x01, 0x02];
 /**
  * Stands between a session and its server during log-ins. Errors name the client's own address. If
  * the link to the server has TLS, the session sees none: it gets a key to seal the password with,
- * and the server gets the password as it is. Behind a log-in all bytes pass as they are.
+ * and the server gets the password as it is. After a login, all bytes pass as they are.
  *
  * ```text
  * session                        server, over TLS
@@ -163,7 +163,7 @@ export class ServerLogin {
 /** The version of the protocol, with which a server begins. */
 const greetingHeader = 10;
 
-/** Null when there is none. Of what is malformed, the session takes care. */
+/** Returns null when there is none. The session deals with a malformed packet. */
 function nonceIn(payload: Uint8Array): Uint8Array | null {
   try {
     if (payload[0] === greetingHeader) return readGreeting(payload).nonce;

@@ -12,7 +12,7 @@ export interface Run {
   readonly isLast: boolean;
   /** The packet's first byte; -1 of an empty packet, or when it is not the first run. */
   readonly code: number;
-  /** Of the latest wire packet that begins in the run. */
+  /** The sequence number of the last wire packet that begins in the run. */
   readonly sequence: number;
   /** Payload length of that wire packet. */
   readonly length: number;
