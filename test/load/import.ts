@@ -61,6 +61,7 @@ function writeDump(rows: number): void {
   const digits = (groups: number): string =>
     Array.from({ length: groups }, () => random.below(1e8, 1e9)).join('-');
   const head = [
+    '-- MySQL dump 10.13',
     'SET UNIQUE_CHECKS=0, FOREIGN_KEY_CHECKS=0;',
     'CREATE TABLE `t` (',
     ...['  `id` int NOT NULL,', '  `k` int NOT NULL,', '  `c` char(120),', '  `pad` char(60),'],
@@ -74,4 +75,5 @@ function writeDump(rows: number): void {
     );
     appendFileSync(dump, `INSERT INTO \`t\` VALUES ${tuples.join(',')};\n`);
   }
+  appendFileSync(dump, '-- Dump completed\n');
 }

@@ -1,13 +1,13 @@
 import type { ClusterSession } from './cluster-session.ts';
 import { type ClusterAccounts, grantablePrivileges } from './core/accounts.ts';
 
-/** Besides, who may own what is imported. */
+/** The accounts of the cluster, and those among them that may be definers. */
 export interface OwnersAndAccounts extends ClusterAccounts {
-  /** Accounts without SYSTEM_USER: for others an administrator may define nothing. */
+  /** The accounts without SYSTEM_USER. The administrator cannot name any other as a definer. */
   readonly owners: ReadonlySet<string>;
 }
 
-/** `ours`: accounts that an interrupted import made, which count as not there. */
+/** `ours` are the accounts that an unfinished import created. They count as absent. */
 export async function readClusterAccounts(
   session: ClusterSession,
   ours: readonly string[],

@@ -1,59 +1,61 @@
-import {
-  type Connection,
-  createConnection,
-  type ResultSetHeader,
-  type RowDataPacket,
-} from 'mysql2/promise';
+import type { Connection, ResultSetHeader, RowDataPacket } from 'mysql2/promise';
 import type { Clock } from '../../base/clock.ts';
 import { messageOf } from '../../base/errors.ts';
 import { addressText } from '../../base/host.ts';
+import {
+  connectToCluster,
+  errorNumber,
+  hasLostConnection,
+  type ImportTarget,
+  readWarnings,
+  type ServerWarning,
+  useSchema,
+  wireText,
+} from './cluster-connection.ts';
 import { type DumpSettings, settingChange } from './core/dump-settings.ts';
-import type { ImportStep } from './core/judge.ts';
+import type { ImportStep } from './core/planner.ts';
 import { ImportError } from './errors.ts';
 
-/** The read-write port of a node, and who writes there. */
-export interface ImportTarget {
-  readonly host: string;
-  readonly port: number;
-  readonly user: string;
-  readonly password: string;
-  /** PEM: who must have signed the certificate of the node. Null: whoever answers is believed. */
-  readonly authority: string | null;
+/** A statement, and the session state that it needs. */
+export type SessionStep = Pick<ImportStep, 'sql' | 'schema' | 'settings'>;
+
+export interface LoadedRows {
+  readonly rows: number;
+  readonly warnings: readonly ServerWarning[];
 }
 
-/** What a transaction of rows writes into the notes of the import. */
+/** The statements with which a transaction of rows records itself in the import's progress. */
 export interface RowsNote {
   /**
-   * Comes first, and changes no row if the cluster has these rows. Its lock makes it wait for an
-   * earlier try whose commit is still under way.
+   * Runs first, and changes no row if the cluster has these rows. Its lock makes it wait for an
+   * earlier attempt whose commit is still in progress.
    */
   readonly claim: string;
-  /** Comes last. */
+  /** Runs last. */
   readonly count?: (rows: number) => string;
 }
 
-const connectTimeoutMs = 30_000;
-/** A cluster without a leader for so long needs somebody. */
+/** A cluster that has no leader for this long needs an operator. */
 const patienceMs = 300_000;
 const pauseMs = 500;
-/** The session of an import that has just ended is gone by then. */
+/** Long enough for the session of an import that was just killed to end. */
 const lockSeconds = 5;
-/** A deadlock, a lock that was held for too long, and a server that hands leadership over. */
-const passingErrors: ReadonlySet<number> = new Set([1205, 1213, 1290, 1836]);
-/** That something is there already: the answer to the first try was lost. */
-const repeatedErrors: ReadonlySet<number> = new Set([
+/** A deadlock, a lock wait timeout, and a server that is read-only during a switchover. */
+const transientErrors: ReadonlySet<number> = new Set([1205, 1213, 1290, 1836]);
+/** "Already exists": on a retry, this means that only the first attempt's answer was lost. */
+const duplicateErrors: ReadonlySet<number> = new Set([
   1007, 1050, 1061, 1304, 1359, 1396, 1537, 1826,
 ]);
 
 /**
- * One session of an import. It outlives failovers: what was under way is repeated unless the
- * cluster has it, which rows tell by a note in their own transaction.
+ * A session that survives failovers. An interrupted statement is repeated unless the cluster has
+ * its effect; for rows, a record written in the same transaction shows that.
  */
 export class ClusterSession {
   readonly #target: ImportTarget;
   readonly #clock: Clock;
-  /** What each new connection says first. */
-  #greeting: readonly string[] = [];
+  /** The statements that each new connection runs first. */
+  #setup: readonly string[] = [];
   #connection: Connection | null = null;
   #settings: DumpSettings = new Map();
   #schema = '';
@@ -64,15 +66,15 @@ export class ClusterSession {
     this.#clock = clock;
   }
 
-  /** For this connection, if it has not said the same, and all later ones. */
-  async greet(greeting: readonly string[]): Promise<void> {
-    if (greeting.join() === this.#greeting.join()) return;
-    this.#greeting = greeting;
+  /** Sets the statements that each connection runs first, and reconnects if they are new. */
+  async setUp(setup: readonly string[]): Promise<void> {
+    if (setup.join() === this.#setup.join()) return;
+    this.#setup = setup;
     this.close();
-    await this.#persist(() => Promise.resolve());
+    await this.#retrying(() => Promise.resolve());
   }
 
-  /** Tries once. From now on this session keeps other imports out: there is one set of notes. */
+  /** Connects without retrying, and locks other imports out, as they would share one record. */
   async open(): Promise<void> {
     this.#isLocking = true;
     try {
@@ -87,49 +89,65 @@ export class ClusterSession {
 
   /** Rejects with the server's own error when it refuses the statement. */
   async run(sql: string): Promise<readonly Record<string, unknown>[]> {
-    return await this.#persist(async (connection) => {
-      const [rows] = await connection.query(textOf(Buffer.from(sql)));
+    return await this.#retrying(async (connection) => {
+      const [rows] = await connection.query(wireText(Buffer.from(sql)));
       return Array.isArray(rows) ? (rows as Record<string, unknown>[]) : [];
     });
   }
 
-  /** `isRepeated`: an earlier import may have sent it. */
-  async define(step: ImportStep, isRepeated = false): Promise<void> {
-    let tries = Number(isRepeated);
-    await this.#persist(async (connection) => {
-      tries += 1;
-      await this.#prepare(connection, step);
+  /** `isRepeated` says that an interrupted import may have run the statement. */
+  async define(step: SessionStep, isRepeated = false): Promise<void> {
+    let attempts = Number(isRepeated);
+    await this.#retrying(async (connection) => {
+      attempts += 1;
+      await this.#enterState(connection, step);
       try {
-        await connection.query(textOf(step.sql));
+        await connection.query(wireText(step.sql));
       } catch (thrown) {
-        if (tries === 1 || !repeatedErrors.has(numberOf(thrown))) throw thrown;
+        if (attempts === 1 || !duplicateErrors.has(errorNumber(thrown))) throw thrown;
       }
     });
   }
 
-  /** All rows or none, once. Answers how many. */
-  async load(steps: readonly ImportStep[], note: RowsNote): Promise<number> {
-    let mayBeThere = false;
+  /** Has the server parse a statement without running it. Rejects with the server's error. */
+  async parse(step: SessionStep): Promise<void> {
+    await this.#retrying(async (connection) => {
+      await this.#enterState(connection, step);
+      const sql = wireText(step.sql);
+      await connection.prepare(sql);
+      connection.unprepare(sql);
+    });
+  }
+
+  /** Writes all rows or none, exactly once. */
+  async load(steps: readonly SessionStep[], note: RowsNote): Promise<LoadedRows> {
+    let mayBeCommitted = false;
     let rows = 0;
-    await this.#persist(async (connection) => {
+    let warnings: ServerWarning[] = [];
+    await this.#retrying(async (connection) => {
       await connection.query('BEGIN');
       const [claimed] = await connection.query<ResultSetHeader>(note.claim);
       if (claimed.affectedRows === 0) {
         await connection.query('ROLLBACK');
-        if (mayBeThere) return;
-        throw new ImportError('IMPORT_TARGET_TAKEN', 'another import runs: one at a time');
+        if (mayBeCommitted) return;
+        throw new ImportError(
+          'IMPORT_TARGET_TAKEN',
+          'another import is running; run one at a time',
+        );
       }
       rows = 0;
+      warnings = [];
       for (const step of steps) {
-        await this.#prepare(connection, step);
-        const [result] = await connection.query<ResultSetHeader>(textOf(step.sql));
+        await this.#enterState(connection, step);
+        const [result] = await connection.query<ResultSetHeader>(wireText(step.sql));
         rows += result.affectedRows;
+        if (result.warningStatus > 0) warnings.push(...(await readWarnings(connection)));
       }
       if (note.count !== undefined) await connection.query(note.count(rows));
-      mayBeThere = true;
+      mayBeCommitted = true;
       await connection.query('COMMIT');
     });
-    return rows;
+    return { rows, warnings };
   }
 
   close(): void {
@@ -137,16 +155,16 @@ export class ClusterSession {
     this.#connection = null;
   }
 
-  async #prepare(connection: Connection, { settings, schema }: ImportStep): Promise<void> {
+  async #enterState(connection: Connection, { settings, schema }: SessionStep): Promise<void> {
     const change = settingChange(this.#settings, settings);
     if (change !== null) await connection.query(change);
     this.#settings = settings;
-    if (schema !== '' && schema !== this.#schema) await connection.query(`USE ${schema}`);
-    if (schema !== '') this.#schema = schema;
+    if (schema !== '' && schema !== this.#schema)
+      this.#schema = await useSchema(connection, schema);
   }
 
-  /** Tries again while the cluster is without a leader, or another session is in the way. */
-  async #persist<Answer>(act: (connection: Connection) => Promise<Answer>): Promise<Answer> {
+  /** Retries while the cluster has no leader, or while another session holds a lock. */
+  async #retrying<Answer>(act: (connection: Connection) => Promise<Answer>): Promise<Answer> {
     const deadline = this.#clock.monotonicMs() + patienceMs;
     for (;;) {
       try {
@@ -155,9 +173,9 @@ export class ClusterSession {
         const isLost = hasLostConnection(thrown);
         if (isLost) this.close();
         else await this.#connection?.query('ROLLBACK').catch(() => this.close());
-        if (!isLost && !passingErrors.has(numberOf(thrown))) throw thrown;
+        if (!isLost && !transientErrors.has(errorNumber(thrown))) throw thrown;
         if (this.#clock.monotonicMs() > deadline) {
-          const message = `the cluster took nothing for ${patienceMs / 60_000} minutes: ${messageOf(thrown)}`;
+          const message = `the cluster accepted no statement for ${patienceMs / 60_000} minutes: ${messageOf(thrown)}`;
           throw new ImportError('IMPORT_INTERRUPTED', message, thrown);
         }
         await this.#clock.delay(pauseMs);
@@ -167,23 +185,9 @@ export class ClusterSession {
 
   async #connected(): Promise<Connection> {
     if (this.#connection !== null) return this.#connection;
-    const { authority, ...login } = this.#target;
-    const isNear = login.host.startsWith('127.') || login.host === '::1';
-    const ssl = authority === null ? { rejectUnauthorized: false } : { ca: authority };
-    const connection = await createConnection({
-      ...login,
-      connectTimeout: connectTimeoutMs,
-      // One character for each byte: what a dump holds arrives as it is.
-      charset: 'LATIN1_SWEDISH_CI',
-      // Else the driver searches each megabyte for placeholders.
-      queryFormat: (sql) => sql,
-      flags: ['-SESSION_TRACK'],
-      ...((!isNear || authority !== null) && { ssl }),
-    });
-    connection.on('error', () => undefined);
-    await connection.query('SET NAMES utf8mb4');
+    const connection = await connectToCluster(this.#target);
     if (this.#isLocking) await lockOthersOut(connection);
-    for (const sql of this.#greeting) await connection.query(sql);
+    for (const sql of this.#setup) await connection.query(sql);
     this.#connection = connection;
     this.#settings = new Map();
     this.#schema = '';
@@ -197,23 +201,6 @@ async function lockOthersOut(connection: Connection): Promise<void> {
   );
   if (Number(row?.['got']) === 1) return;
   connection.destroy();
-  const message = `another import runs: wait for it, or if its machine is gone, KILL ${row?.['holder']}`;
+  const message = `another import is running; wait for it, or, if its machine is gone, run KILL ${row?.['holder']}`;
   throw new ImportError('IMPORT_TARGET_TAKEN', message);
-}
-
-function textOf(sql: Uint8Array | string): string {
-  if (typeof sql === 'string') return sql;
-  return Buffer.from(sql.buffer, sql.byteOffset, sql.length).toString('latin1');
-}
-
-function numberOf(thrown: unknown): number {
-  const isNumbered = typeof thrown === 'object' && thrown !== null && 'errno' in thrown;
-  return isNumbered ? Number(thrown.errno) : 0;
-}
-
-/** SQLSTATE class 08, or no answer of a server at all. A refused log-in is an answer. */
-function hasLostConnection(thrown: unknown): boolean {
-  if (typeof thrown !== 'object' || thrown === null || thrown instanceof ImportError) return false;
-  const state = 'sqlState' in thrown ? String(thrown.sqlState) : '';
-  return state === '' || state.startsWith('08') || numberOf(thrown) === 1053;
 }

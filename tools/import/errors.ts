@@ -1,4 +1,5 @@
 import { OperationalError } from '../../base/errors.ts';
+import { printable } from './core/findings.ts';
 
 type ImportErrorCode =
   | 'IMPORT_INCOMPLETE'
@@ -6,11 +7,11 @@ type ImportErrorCode =
   | 'IMPORT_SOURCE_FAILED'
   | 'IMPORT_TARGET_TAKEN';
 
-/** Why an import did not begin, or did not bring everything. */
+/** Why an import did not begin or is not complete. The message may quote the input. */
 export class ImportError extends OperationalError {
   override readonly name = 'ImportError';
 
   constructor(code: ImportErrorCode, message: string, cause?: unknown) {
-    super(code, message, { cause, retryable: code === 'IMPORT_INTERRUPTED' });
+    super(code, printable(message), { cause, retryable: code === 'IMPORT_INTERRUPTED' });
   }
 }

@@ -3,19 +3,21 @@ import { messageOf } from '../../base/errors.ts';
 import type { MySqlInstallation } from '../../mysql-bridge/server/mysql-server.ts';
 import type { Terminal } from '../text/terminal.ts';
 import type { ClusterSession } from './cluster-session.ts';
+import type { ChangePlanner } from './core/change-planner.ts';
 import { ChangeReader, type OldPlace, type OldTransaction } from './core/change-reader.ts';
-import type { DumpJudge, ImportStep } from './core/judge.ts';
-import { clientOptions, clientProgram, readDump, runClient } from './dump-source.ts';
+import type { ImportStep } from './core/planner.ts';
+import { clientOptions, clientProgram, runClient } from './dump-source.ts';
 import { ImportError } from './errors.ts';
-import type { ImportNotes } from './import-notes.ts';
+import type { ImportRecord } from './import-record.ts';
+import { readOutput } from './input/read-statements.ts';
 import type { OldServer } from './old-server.ts';
 
 export interface FollowOptions {
   readonly server: OldServer;
   readonly installation: MySqlInstallation;
-  readonly judge: DumpJudge;
+  readonly planner: ChangePlanner;
   readonly session: ClusterSession;
-  readonly notes: ImportNotes;
+  readonly record: ImportRecord;
   readonly from: OldPlace;
   readonly clock: Clock;
   readonly terminal: Terminal;
@@ -23,33 +25,33 @@ export interface FollowOptions {
 
 const pauseMs = 200;
 const lagEveryMs = 10_000;
-/** Applications are away for about as long as the last changes take. */
+/** The downtime of applications is about as long as the last round of changes takes. */
 const nearMs = 5000;
-/** Transactions of the old server go together into one, as each waits for the quorum. */
+/** Source transactions are applied in batches, because each commit waits for the quorum. */
 const stepsMax = 200;
 const bytesMax = 4 * 1024 * 1024;
 
 /**
- * Brings what the old server does after the copy, until it takes no more writes and everything is
- * in the cluster.
+ * Applies the source's changes after the copy, until the source is read-only and the cluster has
+ * caught up.
  */
 export async function followServer(options: FollowOptions): Promise<void> {
-  const { server, clock, terminal, from, notes } = options;
-  const changes = new ChangeReader(options.judge, from);
+  const { server, clock, terminal, from, record } = options;
+  const changes = new ChangeReader(options.planner, from);
   const showLag = lagDisplay(options, changes);
   let isNear = false;
   for (;;) {
-    // In this order: what was committed before it became read-only is in its binlog then.
+    // The order matters: a server that is read-only has all its commits in its binlog.
     const isReadOnly = await server.isReadOnly();
     const end = await server.binlogPlace();
     const began = clock.monotonicMs();
     const isBehind = !isSame(changes.place, end);
-    if (isBehind) await bringChanges(options, changes, showLag);
+    if (isBehind) await applyChanges(options, changes, showLag);
     changes.reach(end);
-    if (isBehind) await notes.notePlace(changes.place);
+    if (isBehind) await record.notePlace(changes.place);
     if (isReadOnly) return;
     await showLag();
-    // Who writes all the time is never reached, but soon after the last write.
+    // A busy source is never caught up with, so a short round counts as near enough.
     if (!isNear && clock.monotonicMs() - began < nearMs) {
       isNear = true;
       terminal.line(howToSwitch(server));
@@ -58,7 +60,7 @@ export async function followServer(options: FollowOptions): Promise<void> {
   }
 }
 
-/** Says now and then how far the cluster is behind, if that has changed. */
+/** Prints the lag at intervals, if it has changed. */
 function lagDisplay(
   { server, clock, terminal }: FollowOptions,
   changes: ChangeReader,
@@ -76,21 +78,21 @@ function lagDisplay(
 }
 
 function howToSwitch({ name }: OldServer): string {
-  return `The cluster follows within seconds. To move, stop writing there: SET GLOBAL super_read_only = ON at ${name}`;
+  return `The cluster follows within seconds. To cut over, run SET GLOBAL super_read_only = ON at ${name}`;
 }
 
 function isSame(left: OldPlace, right: OldPlace): boolean {
   return left.file === right.file && left.position === right.position;
 }
 
-/** All that the binlog has behind the place that the reader came to. */
-async function bringChanges(
+/** Applies everything that the binlog has after the reader's position. */
+async function applyChanges(
   options: FollowOptions,
   changes: ChangeReader,
   showLag: () => Promise<void>,
 ): Promise<void> {
   const batch = new ChangeBatch(options, changes);
-  for await (const { parts } of readDump(readBinlog(options, changes.place))) {
+  for await (const { parts } of readOutput('binlog', readBinlog(options, changes.place))) {
     for (const part of parts) await batch.add(changes.read(part));
     await showLag();
   }
@@ -99,16 +101,16 @@ async function bringChanges(
 
 class ChangeBatch {
   readonly #session: ClusterSession;
-  readonly #notes: ImportNotes;
+  readonly #record: ImportRecord;
   readonly #changes: ChangeReader;
-  /** Behind the last of `#steps`. */
+  /** The binlog position after the last of `#steps`. */
   #place: OldPlace;
   #steps: ImportStep[] = [];
   #bytes = 0;
 
-  constructor({ session, notes }: FollowOptions, changes: ChangeReader) {
+  constructor({ session, record }: FollowOptions, changes: ChangeReader) {
     this.#session = session;
-    this.#notes = notes;
+    this.#record = record;
     this.#changes = changes;
     this.#place = changes.place;
   }
@@ -119,8 +121,8 @@ class ChangeBatch {
     const [first] = steps;
     if (first?.kind === 'definition') {
       await this.send();
-      await this.#notes.notePlace(null);
-      await this.#carryOut(first, () => this.#session.define(first));
+      await this.#record.notePlace(null);
+      await this.#apply(first, () => this.#session.define(first));
       return;
     }
     this.#place = place;
@@ -135,37 +137,42 @@ class ChangeBatch {
     this.#bytes = 0;
     const [first] = steps;
     if (first === undefined) return;
-    await this.#session.greet([
+    await this.#session.setUp([
       "SET ROLE 'binraft-import'",
       this.#changes.format,
-      // The head of a binlog leaves it to the next event, as on a replica.
+      // The format event leaves gtid_next to the next event, as it does on a replica.
       "SET SESSION gtid_next = 'AUTOMATIC'",
     ]);
-    await this.#carryOut(first, () =>
-      this.#session.load(steps, this.#notes.noteOfChanges(this.#place)),
+    await this.#apply(first, () =>
+      this.#session.load(steps, this.#record.noteOfChanges(this.#place)),
     );
   }
 
-  async #carryOut(step: ImportStep, act: () => Promise<unknown>): Promise<void> {
+  async #apply(step: ImportStep, act: () => Promise<unknown>): Promise<void> {
     try {
       await act();
     } catch (thrown) {
       if (thrown instanceof ImportError) throw thrown;
-      await this.#notes.spoil();
+      await this.#record.forbidResuming();
       const message = `the cluster cannot follow a change of ${step.what}: ${messageOf(thrown)}`;
       throw new ImportError('IMPORT_INCOMPLETE', message, thrown);
     }
   }
 }
 
-/** What `mysqlbinlog` prints, to the end that the binlog has now. */
+/** The output of `mysqlbinlog`, up to the current end of the binlog. */
 function readBinlog(
   { server, installation }: FollowOptions,
   { file, position }: OldPlace,
 ): AsyncGenerator<Uint8Array> {
   return runClient(server, (settings) => [
-    ...[...clientProgram(installation, 'mysqlbinlog'), `--defaults-file=${settings}`],
-    ...[...clientOptions(installation), '--read-from-remote-server', '--to-last-log'],
-    ...['--skip-gtids', `--start-position=${position}`, file],
+    ...clientProgram(installation, 'mysqlbinlog'),
+    `--defaults-file=${settings}`,
+    ...clientOptions(installation),
+    '--read-from-remote-server',
+    '--to-last-log',
+    '--skip-gtids',
+    `--start-position=${position}`,
+    file,
   ]);
 }

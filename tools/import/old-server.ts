@@ -9,22 +9,27 @@ import { addressText } from '../../base/host.ts';
 import { compareVersions, parseVersion } from '../../mysql-bridge/server/mysql-version.ts';
 import type { OldAccount } from './core/accounts.ts';
 import type { OldPlace } from './core/change-reader.ts';
+import type { InputTable } from './core/input-survey.ts';
 import { ImportError } from './errors.ts';
 
-/** Where the old server is, and who asks there. */
+/** The address of the source server, and the account that reads it. */
 export interface OldServerAddress {
   readonly user: string;
-  /** A path: its socket on this machine. */
+  /** A host, or the path of a socket on this machine. */
   readonly host: string;
   readonly port: number;
   readonly password: string;
 }
 
 export interface OldServerSizes {
-  /** An estimate of the server. */
+  /** The server's estimate. */
   readonly rows: number;
-  /** Of data without its keys, by table, as in `table shop.orders`. */
+  /** The bytes of each table without its indexes, by labels such as `table shop.orders`. */
   readonly tables: ReadonlyMap<string, number>;
+}
+
+export interface SourceTable extends InputTable {
+  readonly isWritten: boolean;
 }
 
 const connectTimeoutMs = 20_000;
@@ -40,7 +45,7 @@ export function parseSource(text: string): Omit<OldServerAddress, 'password'> | 
   return name === undefined || host === undefined ? null : { user: name, host, port: Number(port) };
 }
 
-/** A running MySQL or MariaDB that data comes from. Nothing is written there. */
+/** A running MySQL or MariaDB that data comes from. The import never writes to it. */
 export class OldServer implements Disposable {
   readonly address: OldServerAddress;
   readonly version: string;
@@ -63,7 +68,7 @@ export class OldServer implements Disposable {
       const [[row]] = (await connection.query('SELECT VERSION() AS version')) as [Row[], unknown];
       return new OldServer(address, String(row?.['version']), connection);
     } catch (cause) {
-      const message = `cannot ask ${nameOf(address)}: ${messageOf(cause)}`;
+      const message = `cannot connect to ${nameOf(address)}: ${messageOf(cause)}`;
       throw new ImportError('IMPORT_SOURCE_FAILED', message, cause);
     }
   }
@@ -93,7 +98,7 @@ export class OldServer implements Disposable {
       const [rows] = await this.#connection.query(sql);
       return Array.isArray(rows) ? (rows as Row[]) : [];
     } catch (cause) {
-      const message = `${this.name} refused a question: ${messageOf(cause)}`;
+      const message = `${this.name} refused a query: ${messageOf(cause)}`;
       throw new ImportError('IMPORT_SOURCE_FAILED', message, cause);
     }
   }
@@ -117,6 +122,30 @@ export class OldServer implements Disposable {
     };
   }
 
+  /** The server's clock, for `tables`. */
+  async now(): Promise<string> {
+    const [row] = await this.query('SELECT NOW() - INTERVAL 1 SECOND AS moment');
+    return String(row?.['moment']);
+  }
+
+  /** The tables of these schemas, and whether each was created or written to since this time. */
+  async tables(schemas: readonly string[], since: string): Promise<readonly SourceTable[]> {
+    // MySQL 8 would otherwise report cached times.
+    await this.query('SET information_schema_stats_expiry = 0').catch(() => undefined);
+    const list = schemas.map((name) => quote(name)).join(', ') || "''";
+    const rows = await this.query(
+      `SELECT table_schema AS owner, table_name AS name,
+         update_time >= ${quote(since)} OR create_time >= ${quote(since)} AS is_written
+       FROM information_schema.tables
+       WHERE table_type IN ('BASE TABLE', 'SYSTEM VERSIONED') AND table_schema IN (${list})`,
+    );
+    return rows.map((row) => ({
+      schema: String(row['owner']),
+      name: String(row['name']),
+      isWritten: Number(row['is_written']) === 1,
+    }));
+  }
+
   /** Refuses a server whose binlog does not hold rows, or is not that of MySQL. */
   async checkBinlog(): Promise<void> {
     const [row] = await this.query(
@@ -128,7 +157,7 @@ export class OldServer implements Disposable {
     throw new ImportError('IMPORT_SOURCE_FAILED', message);
   }
 
-  /** Where its binlog ends now. */
+  /** The current end of the binlog. */
   async binlogPlace(): Promise<OldPlace> {
     const sql = this.#isBefore82 ? 'SHOW MASTER STATUS' : 'SHOW BINARY LOG STATUS';
     const [row] = await this.query(sql);
@@ -138,26 +167,26 @@ export class OldServer implements Disposable {
     return { file: String(row['File']), position: Number(row['Position']) };
   }
 
-  /** Whether its binlog still has this place. */
+  /** True if the binlog has not been purged beyond this position. */
   async hasPlace({ file, position }: OldPlace): Promise<boolean> {
     const files = await this.query('SHOW BINARY LOGS');
     return files.some((row) => row['Log_name'] === file && Number(row['File_size']) >= position);
   }
 
-  /** How many bytes its binlog has behind this place. */
+  /** How many bytes the binlog has after this position. */
   async bytesBehind({ file, position }: OldPlace): Promise<number> {
     const files = await this.query('SHOW BINARY LOGS');
     const later = files.filter((row) => String(row['Log_name']) >= file);
     return later.reduce((sum, row) => sum + Number(row['File_size']), -position);
   }
 
-  /** Another server at the same address has another one. */
+  /** Tells this server from a later one at the same address. */
   async uuid(): Promise<string> {
     const [row] = await this.query('SELECT @@GLOBAL.server_uuid AS uuid');
     return String(row?.['uuid']);
   }
 
-  /** It takes no writes, not even of accounts with all privileges. */
+  /** True if the server accepts no writes, not even from accounts with all privileges. */
   async isReadOnly(): Promise<boolean> {
     const [row] = await this.query('SELECT @@GLOBAL.super_read_only AS is_read_only');
     return Number(row?.['is_read_only']) === 1;
@@ -170,7 +199,7 @@ export class OldServer implements Disposable {
 
   /** All accounts and roles, with passwords as the server keeps them. */
   async accounts(): Promise<readonly OldAccount[]> {
-    // Bytes of a hash are no text.
+    // A password hash is binary.
     if (!this.isMariaDb) {
       await this.#connection.query('SET print_identified_with_as_hex = ON').catch(() => undefined);
     }
@@ -197,7 +226,7 @@ export class OldServer implements Disposable {
 
 type Row = Readonly<Record<string, unknown>>;
 
-/** With TLS if the server has it, whoever signed its certificate. */
+/** Uses TLS if the server offers it, without verifying the certificate. */
 async function connect(options: ConnectionOptions): Promise<Connection> {
   if (options.socketPath !== undefined) return await createConnection(options);
   try {

@@ -8,17 +8,18 @@ export interface ImportSize {
 }
 
 type Counts = Readonly<Record<ImportSize['unit'], number>>;
+export type ProgressListener = (counts: Counts) => void;
 
 const redrawMs = 200;
-/** An estimate may be too small: a bar is full when the work is done. */
+/** The total may be an underestimate, so the bar is never shown full. */
 const shareMax = 0.99;
 
-/** Draws how far it is, how fast it goes and how long it takes, at most five times a second. */
+/** Draws the share done, the speed and the remaining time, at most five times a second. */
 export function importProgress(
   terminal: Terminal,
   clock: Clock,
   { label, unit, total }: ImportSize,
-): (counts: Counts) => void {
+): ProgressListener {
   const began = clock.monotonicMs();
   let drawn = began;
   return (counts) => {

@@ -1,47 +1,31 @@
-import { stat } from 'node:fs/promises';
 import { assert } from '../../base/assert.ts';
 import type { Clock } from '../../base/clock.ts';
-import { messageOf } from '../../base/errors.ts';
 import { addressText } from '../../base/host.ts';
 import type { MySqlInstallation } from '../../mysql-bridge/server/mysql-server.ts';
-import { isOutOfReach } from '../../proxy/core/login/client-place.ts';
 import type { Terminal } from '../text/terminal.ts';
-import { readClusterAccounts } from './cluster-accounts.ts';
-import { ClusterSession, type ImportTarget } from './cluster-session.ts';
-import { compareTables } from './compare-tables.ts';
-import { DumpCopy, lookThrough } from './copy.ts';
-import {
-  type AccountStep,
-  comingAccounts,
-  hostFindings,
-  judgeAccounts,
-  type OldAccount,
-} from './core/accounts.ts';
-import type { OldPlace } from './core/change-reader.ts';
-import { findingLines, type ImportFinding } from './core/findings.ts';
-import { DumpJudge, type JudgeOptions } from './core/judge.ts';
-import { quoteName } from './core/quote-name.ts';
-import { Resumption } from './core/resumption.ts';
-import { openDumpFolder } from './dump-folder.ts';
-import { dumpAtPlace, dumpBytes, dumpServer, readDumpFile } from './dump-source.ts';
+import type { ImportTarget } from './cluster-connection.ts';
+import { ClusterSchemas } from './cluster-schemas.ts';
+import { ClusterSession } from './cluster-session.ts';
+import { ChangePlanner } from './core/change-planner.ts';
+import type { FindingList } from './core/findings.ts';
 import { ImportError } from './errors.ts';
-import { type FollowOptions, followServer } from './follow.ts';
-import { type FinishedCopy, ImportNotes } from './import-notes.ts';
-import { OldServer, type OldServerAddress } from './old-server.ts';
-import { importProgress } from './progress.ts';
-import { addressesOf } from './target.ts';
+import { followServer } from './follow.ts';
+import {
+  type ImportChoices,
+  type ImportContext,
+  type ImportPlan,
+  planImport,
+} from './import-plan.ts';
+import { type FinishedCopy, ImportRecord } from './import-record.ts';
+import { openInputs } from './input/open-inputs.ts';
+import { loadDump, loadScript } from './load.ts';
+import { OldServer, type OldServerAddress, type SourceTable } from './old-server.ts';
+import { counted, ImportReport } from './report.ts';
+import { fileSource, type ImportSource, serverSource } from './source.ts';
+import { compareWithDump, compareWithServer } from './verify.ts';
 
-export interface ImportOptions {
-  /** A server, or the path of a dump. */
-  readonly from: OldServerAddress | string;
-  /** Those to bring; empty: all, and accounts. */
-  readonly schemas: readonly string[];
-  /** Only look, and write nothing. */
-  readonly isCheck: boolean;
-  /** Bring the rest when something cannot come. */
-  readonly isForced: boolean;
-  /** Go on with what the old server does after the copy, until it takes no more writes. */
-  readonly isFollowing: boolean;
+export interface ImportOptions extends ImportChoices {
+  readonly from: OldServerAddress | { readonly paths: readonly string[] };
 }
 
 export interface ImportShell {
@@ -51,314 +35,180 @@ export interface ImportShell {
   findMySql(): Promise<MySqlInstallation>;
 }
 
-/** They hide the waits of each other for the quorum. */
-const rowSessions = 4;
-/** No statement waits for a quorum round behind the rows of others. Keys are sorted in memory. */
-const rowGreeting = [
-  'SET @binraft_confirm_once = 1',
-  '/*!80027 SET innodb_ddl_buffer_size = 67108864 */',
-];
-/** From here on it takes less time to make the keys of a table at the end. */
-const largeBytes = 8 * 1024 * 1024;
-
-/** Where the data comes from, seen the same way whether it is a server or a file. */
-interface Source {
-  readonly name: string;
-  readonly accounts: readonly OldAccount[];
-  /** Of a file its bytes, of a server its estimate of rows. */
-  readonly size: { readonly unit: 'bytes' | 'rows'; readonly total: number };
-  /** Bytes of each table, if they are known before its rows are read. */
-  readonly tables: ReadonlyMap<string, number>;
-  /** `onPlace` is told from where to follow, if somebody does. */
-  read(
-    part: 'definitions' | 'everything',
-    onPlace?: (place: OldPlace) => void,
-  ): AsyncIterable<Uint8Array>;
-  /** Null: nobody follows. */
-  readonly followed:
-    | (Pick<FollowOptions, 'server' | 'installation'> & { readonly id: string })
-    | null;
+/** The state of the cluster after an import, and how that was verified. */
+interface ImportResult {
+  readonly findings: FindingList;
+  /** The objects in the imported schemas, with their numbers of rows. */
+  readonly found: ReadonlyMap<string, number>;
+  readonly evidence: readonly string[];
 }
 
-/** What the look at a source has found out for its copy. */
-interface CopyPlan {
-  readonly source: Source;
-  readonly look: DumpJudge;
-  readonly judgeOptions: JudgeOptions;
-  readonly accounts: { readonly names: readonly string[]; readonly steps: readonly AccountStep[] };
-  readonly notes: ImportNotes;
-  readonly session: ClusterSession;
-}
-
-/** `binraft import`: looks, says what comes how, copies, and says what is missing. */
+/** `binraft import`: checks the source, loads it, and compares the cluster with it. */
 export async function runImport(options: ImportOptions, shell: ImportShell): Promise<void> {
-  if (options.isFollowing && typeof options.from === 'string') {
-    const message =
-      'a dump cannot be followed: name its server as USER@HOST:PORT, or leave out --follow';
-    throw new ImportError('IMPORT_SOURCE_FAILED', message);
-  }
-  using server = typeof options.from === 'string' ? null : await OldServer.open(options.from);
-  const source =
-    server === null
-      ? await fileSource(String(options.from))
-      : await serverSource(server, options, await shell.findMySql());
-  const session = new ClusterSession(shell.target, shell.clock);
-  try {
-    await session.open();
-    await importFrom(source, session, { options, shell });
-  } finally {
-    session.close();
-  }
-}
-
-async function fileSource(path: string): Promise<Source> {
-  const found = await stat(path).catch(() => null);
-  if (found === null || !(found.isFile() || found.isDirectory())) {
-    const message = `there is no file ${path}; a server is written as USER@HOST:PORT`;
-    throw new ImportError('IMPORT_SOURCE_FAILED', message);
-  }
-  const { bytes, read } = found.isDirectory()
-    ? await openDumpFolder(path)
-    : { bytes: dumpBytes(path, found.size), read: () => readDumpFile(path) };
-  return {
-    name: path,
-    accounts: [],
-    tables: new Map(),
-    size: { unit: 'bytes', total: bytes },
-    read,
-    followed: null,
-  };
-}
-
-async function serverSource(
-  server: OldServer,
-  { schemas: wanted, isFollowing }: ImportOptions,
-  installation: MySqlInstallation,
-): Promise<Source> {
-  if (isFollowing) await server.checkBinlog();
-  const schemas = wanted.length > 0 ? wanted : await server.schemas();
-  const { rows, tables } = await server.sizes(schemas);
-  return {
-    name: `${server.name}, ${server.version}`,
-    accounts: wanted.length > 0 ? [] : await server.accounts(),
-    tables,
-    size: { unit: 'rows', total: rows },
-    read: (part, onPlace) => {
-      const dump = { server, installation, schemas, hasRows: part === 'everything' };
-      return isFollowing && onPlace ? dumpAtPlace(dump, onPlace) : dumpServer(dump);
-    },
-    followed: isFollowing
-      ? { server, installation, id: JSON.stringify([await server.uuid(), wanted]) }
-      : null,
-  };
-}
-
-async function importFrom(
-  source: Source,
-  session: ClusterSession,
-  { options, shell }: { readonly options: ImportOptions; readonly shell: ImportShell },
-): Promise<void> {
-  const { terminal, clock } = shell;
-  const notes = new ImportNotes(session);
-  await notes.read();
-  const cluster = await readClusterAccounts(session, notes.accounts);
-  const coming = comingAccounts(source.accounts, cluster.existing).map(({ name }) => name);
-  const judgeOptions = {
-    only: options.schemas,
-    definers: new Set([...cluster.owners, ...coming]),
-  };
-  const look = new DumpJudge(judgeOptions);
-  const looking = importProgress(terminal, clock, { ...source.size, label: 'looking' });
-  await lookThrough({ chunks: source.read('definitions'), judge: look, onProgress: looking });
-  const accounts = judgeAccounts(source.accounts, cluster);
-  const addresses = await addressesOf(shell.target);
-  const hosts = hostFindings(coming, (host) => isOutOfReach(host, addresses));
-  const findings = [...look.findings, ...accounts.findings, ...hosts];
-  const schemas = [...look.schemas];
-  if (schemas.length === 0 && findings.every(({ kind }) => kind !== 'missing'))
-    throw new ImportError('IMPORT_SOURCE_FAILED', `${source.name} has nothing to bring`);
-  tell(terminal, `${source.name} has ${schemas.join(', ') || 'nothing to bring'}`, findings);
-  const earlier = await followedEarlier(source, notes);
-  if (earlier === null) await notes.checkRoom(schemas);
-  refuseMissing(findings, options);
-  if (options.isCheck) return;
-
-  const plan = {
-    source,
-    look,
-    judgeOptions,
-    notes,
-    session,
-    accounts: { ...accounts, names: coming },
-  };
-  if (earlier !== null) terminal.line('The copy is there: following goes on where it was');
-  const copy = earlier ?? (await copyAll(plan, shell));
-  const judge = new DumpJudge(judgeOptions);
-  for (const finding of copy.missing) judge.refuse(finding, finding.why);
-  const { from, rows } = copy;
-  if (source.followed === null || from === null) await notes.end();
+  const { terminal, clock, target } = shell;
+  await using resources = new AsyncDisposableStack();
+  const source = await openSource(options, shell, resources);
+  const session = new ClusterSession(target, clock);
+  resources.defer(() => session.close());
+  await session.open();
+  const record = new ImportRecord(session);
+  await record.read();
+  const report = new ImportReport(terminal);
+  const context = { choices: options, source, target, session, record, report, terminal, clock };
+  const plan = await planImport(context);
+  if (options.isCheck) terminal.line('The check is complete. Nothing was written.');
+  else if (options.isFollowing) conclude(await copyAndFollow(plan, context), plan, context);
   else {
-    await notes.beginFollowing(source.followed.id, copy);
-    await follow(
-      { ...source.followed, judge, session, notes, from, clock, terminal },
-      { schemas, shell },
-    );
-  }
-  report(terminal, { rows, schemas, findings: judge.findings, accounts: coming.length });
-}
-
-/** Null unless an interrupted import has followed this source to a place that it still has. */
-async function followedEarlier(
-  { followed }: Source,
-  notes: ImportNotes,
-): Promise<FinishedCopy | null> {
-  if (followed === null) return null;
-  const copy = await notes.followedCopy(followed.id);
-  return copy?.from && (await followed.server.hasPlace(copy.from)) ? copy : null;
-}
-
-/** Goes on with an interrupted copy, if the source still says the same. */
-async function copyAll(plan: CopyPlan, shell: ImportShell): Promise<FinishedCopy> {
-  const schemas = [...plan.look.schemas];
-  const noted = await plan.notes.copiedPieces(schemas);
-  if (noted.length > 0) {
-    const rows = noted.reduce((sum, piece) => sum + piece.rows, 0);
-    shell.terminal.line(`An earlier import has brought ${counted(rows, 'row')}: the copy goes on`);
-    const resumed = await copyOnce(plan, new Resumption(noted), shell);
-    if (resumed !== null) return resumed;
-    shell.terminal.line('The source has changed meanwhile: the copy begins anew');
-  }
-  await plan.notes.clear(schemas);
-  const copy = await copyOnce(plan, new Resumption([]), shell);
-  assert(copy !== null, 'a copy from the start differs from no notes');
-  return copy;
-}
-
-/** Null: the source is not the one that `resumption` has notes of. */
-async function copyOnce(
-  { source, look, judgeOptions, accounts, notes, session }: CopyPlan,
-  resumption: Resumption,
-  { terminal, clock, target }: ImportShell,
-): Promise<FinishedCopy | null> {
-  await notes.beginCopy([...look.schemas], accounts.names);
-  const large = [...source.tables, ...look.rowBytes].filter(([, bytes]) => bytes > largeBytes);
-  const judge = new DumpJudge({ ...judgeOptions, large: new Set(large.map(([name]) => name)) });
-  const sessions = Array.from({ length: rowSessions }, () => new ClusterSession(target, clock));
-  try {
-    await Promise.all(sessions.map((one) => one.greet(rowGreeting)));
-    for (const name of look.unmadeSchemas)
-      await session.run(`CREATE DATABASE IF NOT EXISTS ${quoteName(name)}`);
-    const onProgress = importProgress(terminal, clock, { ...source.size, label: 'copying' });
-    let from: OldPlace | null = null;
-    const chunks = source.read('everything', (place) => {
-      from = place;
-    });
-    const parts = { chunks, judge, sessions, notes, resumption, onProgress };
-    const rows = await new DumpCopy(parts).run();
-    if (rows === null) return null;
-    const findings = [...judge.findings, ...(await makeAccounts(session, accounts.steps))];
-    return { rows, from, missing: findings.filter(({ kind }) => kind === 'missing') };
-  } finally {
-    for (const one of sessions) one.close();
+    const result = await (plan.isParallel ? importDump : importScript)(plan, context);
+    await closeRecord(result, plan, context);
+    conclude(result, plan, context);
   }
 }
 
-/** Until the old server takes no more writes; then both are compared. */
-async function follow(
-  options: FollowOptions,
-  { schemas, shell }: { readonly schemas: readonly string[]; readonly shell: ImportShell },
-): Promise<void> {
-  const { terminal, target } = shell;
-  await followServer(options);
-  await options.notes.end();
-  // What applications write from now on is no part of the comparison.
-  const snapshot = new ClusterSession(target, shell.clock);
+async function openSource(
+  { from, schemas, isFollowing, characterSet }: ImportOptions,
+  shell: ImportShell,
+  resources: AsyncDisposableStack,
+): Promise<ImportSource> {
+  if (!('paths' in from)) {
+    const server = resources.use(await OldServer.open(from));
+    if (isFollowing) await server.checkBinlog();
+    return await serverSource(server, schemas, await shell.findMySql());
+  }
+  if (!isFollowing) return fileSource(await openInputs(from.paths, resources), characterSet);
+  const message = 'a dump cannot be followed: name its server as USER@HOST:PORT, or omit --follow';
+  throw new ImportError('IMPORT_SOURCE_FAILED', message);
+}
+
+/** A script has no expected result but the one that running it gives. */
+async function importScript(plan: ImportPlan, context: ImportContext): Promise<ImportResult> {
+  const { findings, survey } = await loadScript(plan, context);
+  const found = await new ClusterSchemas(context.session).countRows(namesOf(plan));
+  const evidence = [`the server ran ${counted(survey.statements, 'statement')} without an error`];
+  return { findings, found, evidence };
+}
+
+async function importDump(plan: ImportPlan, context: ImportContext): Promise<ImportResult> {
+  const { session, source } = context;
+  const server = source.live?.server;
+  const began = await server?.now();
+  const { planner, rows } = await loadDump(plan, context);
+  const { findings, survey } = planner;
+  const found = await new ClusterSchemas(session).countRows(namesOf(plan));
+  compareWithDump({ objects: survey.objects, rows }, found, findings);
+  const evidence = [
+    `the cluster has the dump's ${counted(survey.objects.size, 'object')}, and each table has the dump's number of rows`,
+  ];
+  if (server !== undefined && began !== undefined) {
+    const tables = await server.tables(namesOf(plan), began);
+    evidence.push(await compareChecksums(tables, { server, session }, findings));
+  }
+  return { findings, found, evidence };
+}
+
+async function copyAndFollow(plan: ImportPlan, context: ImportContext): Promise<ImportResult> {
+  const { source, session, record, terminal, clock, target, choices } = context;
+  assert(source.live !== null, 'only a server is followed');
+  const { server } = source.live;
+  const id = JSON.stringify([await server.uuid(), choices.schemas]);
+  const copy = await copyToFollow(plan, context, { id, server });
+  const { from } = copy;
+  assert(from !== null, 'a copy that is followed has a binlog position');
+  const planner = new ChangePlanner(plan.plannerOptions, copy.missing);
+  await record.beginFollowing(id, copy);
+  await followServer({ ...source.live, planner, session, record, from, clock, terminal });
+  await record.end(namesOf(plan), plan.accounts);
+  // What applications write from now on must not be part of the comparison.
+  const snapshot = new ClusterSession(target, clock);
   try {
     await snapshot.run('START TRANSACTION WITH CONSISTENT SNAPSHOT');
     const address = addressText(target.host, target.port);
-    terminal.line(`Everything is in the cluster: applications can connect to ${address} now`);
-    const sides = {
-      old: (sql: string) => options.server.query(sql),
-      cluster: (sql: string) => snapshot.run(sql),
-    };
-    const different: string[] = [];
-    let count = 0;
-    for await (const { name, isEqual } of compareTables(schemas, sides)) {
-      count += 1;
-      if (!isEqual) different.push(name);
-    }
-    if (different.length > 0) {
-      const message = `these tables differ from those at the old server: ${different.join(', ')}`;
-      throw new ImportError('IMPORT_INCOMPLETE', message);
-    }
-    terminal.line(`${count} tables are equal at both`);
+    terminal.line(`The cluster has caught up: applications can connect to ${address} now`);
+    const { findings } = planner;
+    const listed = await server.tables(namesOf(plan), await server.now());
+    // The source is read-only, so no write explains a difference.
+    const tables = listed.map((table) => ({ ...table, isWritten: false }));
+    const evidence = [await compareChecksums(tables, { server, session: snapshot }, findings)];
+    const found = await new ClusterSchemas(snapshot).countRows(namesOf(plan));
+    return { findings, found, evidence };
   } finally {
     snapshot.close();
   }
 }
 
-function tell(terminal: Terminal, headline: string, findings: readonly ImportFinding[]): void {
-  terminal.line(headline);
-  const missing = findingLines(findings, 'missing');
-  const notes = findingLines(findings, 'note');
-  if (notes.length > 0) terminal.line(`To know:\n${indented(notes)}`);
-  if (missing.length > 0) terminal.line(`Cannot come:\n${indented(missing)}`);
+/**
+ * Copies the server, unless an interrupted import has followed it to a position that it still has.
+ */
+async function copyToFollow(
+  plan: ImportPlan,
+  context: ImportContext,
+  { id, server }: { readonly id: string; readonly server: OldServer },
+): Promise<FinishedCopy> {
+  const { record, terminal, session } = context;
+  const earlier = await record.followedCopy(id);
+  let isIntact = true;
+  for (const { name, fingerprint } of record.schemas)
+    if (fingerprint === null)
+      isIntact &&= (await new ClusterSchemas(session).objects(name)) !== null;
+  if (earlier?.from && isIntact && (await server.hasPlace(earlier.from))) {
+    terminal.line('The copy exists already, so following resumes where it stopped');
+    return earlier;
+  }
+  const { planner, from } = await loadDump(plan, context);
+  const { all, missingCount } = planner.findings;
+  if (missingCount > 0) context.report.findings(all, 'Not imported');
+  return { from, missing: all.filter(({ kind }) => kind === 'missing') };
 }
 
-function indented(lines: readonly string[]): string {
-  return lines.map((line) => `  ${line}`).join('\n');
+async function compareChecksums(
+  tables: readonly SourceTable[],
+  { server, session }: { readonly server: OldServer; readonly session: ClusterSession },
+  findings: FindingList,
+): Promise<string> {
+  const sides = { source: server.query.bind(server), cluster: session.run.bind(session) };
+  const equal = await compareWithServer(tables, sides, findings);
+  return `the checksums of ${equal} of ${counted(tables.length, 'table')} equal those at the source`;
 }
 
-function refuseMissing(findings: readonly ImportFinding[], { isForced }: ImportOptions): void {
-  const { length } = findings.filter(({ kind }) => kind === 'missing');
-  if (length === 0 || isForced) return;
-  const message = `${length} things cannot come, and nothing was written; --force brings the rest`;
+/** After errors, the fingerprints let the next import tell leftovers from data that is in use. */
+async function closeRecord(
+  { findings }: ImportResult,
+  plan: ImportPlan,
+  { record, session }: ImportContext,
+): Promise<void> {
+  if (findings.missingCount === 0) {
+    await record.end(namesOf(plan), plan.accounts);
+    return;
+  }
+  const cluster = new ClusterSchemas(session);
+  const schemas = [];
+  for (const { name, before } of plan.schemas)
+    schemas.push({ name, before, fingerprint: await cluster.fingerprint(name) });
+  await record.fail(schemas);
+}
+
+function conclude(
+  { findings, found, evidence }: ImportResult,
+  plan: ImportPlan,
+  { report, terminal, choices }: ImportContext,
+): void {
+  report.findings(findings.all, 'Not imported');
+  const rows = [...found.values()].reduce((sum, count) => sum + count, 0);
+  const accounts =
+    plan.accounts.length === 0 ? '' : `, ${counted(plan.accounts.length, 'account')}`;
+  const totals = `${counted(rows, 'row')} in ${counted(plan.schemas.length, 'schema')}`;
+  if (findings.missingCount === 0) {
+    report.field('Verified', ...evidence);
+    terminal.line(`All is there: ${totals}${accounts}`);
+    return;
+  }
+  const next = choices.isFollowing
+    ? 'Repair what is listed above before applications rely on it'
+    : 'Fix the cause and run the same command again: it removes this attempt and starts over';
+  const message = `the import is incomplete; the cluster has ${totals}. ${next}`;
   throw new ImportError('IMPORT_INCOMPLETE', message);
 }
 
-/** Answers those that the cluster refused. */
-async function makeAccounts(
-  session: ClusterSession,
-  steps: readonly AccountStep[],
-): Promise<readonly ImportFinding[]> {
-  const missing: ImportFinding[] = [];
-  for (const { what, sql } of steps) {
-    try {
-      await session.run(sql);
-    } catch (thrown) {
-      if (thrown instanceof ImportError) throw thrown;
-      missing.push({ kind: 'missing', what, why: messageOf(thrown) });
-    }
-  }
-  return missing;
-}
-
-function report(
-  terminal: Terminal,
-  done: {
-    readonly rows: number;
-    readonly schemas: readonly string[];
-    readonly accounts: number;
-    readonly findings: readonly ImportFinding[];
-  },
-): void {
-  const notes = findingLines(done.findings, 'note');
-  if (notes.length > 0) terminal.line(`To know:\n${indented(notes)}`);
-  const missing = findingLines(done.findings, 'missing');
-  const [rows, schemas, accounts] = [
-    counted(done.rows, 'row'),
-    counted(done.schemas.length, 'schema'),
-    counted(done.accounts, 'account'),
-  ];
-  const counts = `${rows} in ${schemas}, ${accounts}`;
-  if (missing.length === 0) {
-    terminal.line(`All is there: ${counts}`);
-    return;
-  }
-  terminal.line(`There: ${counts}\nMissing:\n${indented(missing)}`);
-  throw new ImportError('IMPORT_INCOMPLETE', 'what is listed above is not in the cluster');
-}
-
-function counted(count: number, noun: string): string {
-  return `${count.toLocaleString('en')} ${noun}${count === 1 ? '' : 's'}`;
+function namesOf({ schemas }: ImportPlan): readonly string[] {
+  return schemas.map(({ name }) => name);
 }

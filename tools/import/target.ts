@@ -6,21 +6,21 @@ import { readExactPassword } from '../../node/config/secret-files.ts';
 import type { AdminAddress } from '../client/admin-client.ts';
 import { fetchCluster } from '../client/admin-client.ts';
 import { isThisMachine, UnauthorizedError } from '../client/administrator.ts';
-import type { ImportTarget } from './cluster-session.ts';
+import type { ImportTarget } from './cluster-connection.ts';
 
 export interface TargetOptions {
   readonly admin: AdminAddress;
   readonly user: string;
-  /** Empty: what this machine has. */
+  /** If empty, the password is read from the configuration of the node on this machine. */
   readonly passwordFile: string;
 }
 
-/** The read-write port beside this admin port, with the administrator's password. */
+/** Finds the read-write port of the node with this admin port, and the administrator's login. */
 export async function findTarget(options: TargetOptions): Promise<ImportTarget> {
   const { admin, user, passwordFile } = options;
   const { askedNode, nodes } = await fetchCluster(admin);
   const asked = nodes.find(({ id }) => id === askedNode);
-  if (asked?.kind !== 'reached') throw new UnauthorizedError('the node does not tell its ports');
+  if (asked?.kind !== 'reached') throw new UnauthorizedError('the node does not report its ports');
   const { ports, files } = asked.status;
   const target = {
     host: admin.host,
@@ -33,7 +33,7 @@ export async function findTarget(options: TargetOptions): Promise<ImportTarget> 
   return { ...target, ...administratorOf(config ?? null) };
 }
 
-/** Of that node, as far as they are known here. */
+/** The addresses of the target node, as far as they are known on this machine. */
 export async function addressesOf({ host }: ImportTarget): Promise<readonly string[]> {
   if (await isThisMachine(host)) return ownAddresses();
   return (await lookup(host, { all: true })).map(({ address }) => address);

@@ -3,7 +3,7 @@ import { isOutOfReach } from '../../../proxy/core/login/client-place.ts';
 import {
   grantablePrivileges,
   hostFindings,
-  judgeAccounts,
+  planAccounts,
 } from '../../../tools/import/core/accounts.ts';
 import { findingLines } from '../../../tools/import/core/findings.ts';
 
@@ -31,7 +31,7 @@ test('accounts come with password, roles, and what an administrator may grant', 
     definition: "CREATE USER `r`@`%` IDENTIFIED WITH 'caching_sha2_password' ACCOUNT LOCK",
     grants: [],
   };
-  const { steps } = judgeAccounts([{ name: 'u@10.%', definition, grants }, role], cluster);
+  const { steps } = planAccounts([{ name: 'u@10.%', definition, grants }, role], cluster);
   expect(steps.map(({ sql }) => sql)).toEqual([
     "CREATE USER IF NOT EXISTS `u`@`10.%` IDENTIFIED WITH 'caching_sha2_password' AS 0x2441 REQUIRE SSL",
     "CREATE USER IF NOT EXISTS `r`@`%` IDENTIFIED WITH 'caching_sha2_password' ACCOUNT LOCK",
@@ -43,7 +43,7 @@ test('accounts come with password, roles, and what an administrator may grant', 
 });
 
 test('accounts of the servers themselves stay behind, and those of the cluster as they are', () => {
-  const account = (name: string): Parameters<typeof judgeAccounts>[0][number] => ({
+  const account = (name: string): Parameters<typeof planAccounts>[0][number] => ({
     name,
     definition: `CREATE USER \`${name}\``,
     grants: ['GRANT ALL PRIVILEGES ON *.* TO x'],
@@ -55,16 +55,16 @@ test('accounts of the servers themselves stay behind, and those of the cluster a
     'binraft@%',
     'app@%',
   ];
-  const { steps, findings } = judgeAccounts(names.map(account), cluster);
+  const { steps, findings } = planAccounts(names.map(account), cluster);
   expect(steps).toEqual([]);
   expect(findingLines(findings, 'note')).toEqual([
-    'the cluster has this account, and keeps it: app@%',
+    'app@%: the account already exists in the cluster and is not changed',
   ]);
 });
 
 test('a password that MySQL cannot read makes a locked account, and roles of MariaDB are roles', () => {
   const hash = "'*285E70925B3F91CB0FB62FFF30FD410B61DEF915'";
-  const { steps, findings } = judgeAccounts(
+  const { steps, findings } = planAccounts(
     [
       {
         name: 'ann@%',
@@ -84,9 +84,7 @@ test('a password that MySQL cannot read makes a locked account, and roles of Mar
     'GRANT `keeper` TO `ann`@`%`',
     'GRANT SELECT ON `shop`.* TO `keeper`',
   ]);
-  expect(findingLines(findings, 'note')).toEqual([
-    expect.stringMatching(/^comes locked, .*: ann@%$/),
-  ]);
+  expect(findingLines(findings, 'note')).toEqual([expect.stringMatching(/^ann@%: locked, /)]);
 });
 
 test('accounts whose host lets nobody in are named before they come', () => {

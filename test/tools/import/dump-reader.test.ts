@@ -1,13 +1,14 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { concatBytes, utf8 } from '../../../base/bytes.ts';
-import { DumpReader, textOfBytes } from '../../../tools/import/core/dump-reader.ts';
+import { concatBytes, latin1, utf8 } from '../../../base/bytes.ts';
+import { DumpReader } from '../../../tools/import/core/dump-reader.ts';
+import { textOfBytes } from '../../../tools/import/core/parsed-sql.ts';
 import '../../support/property-seed.ts';
 
 function read(chunks: readonly Uint8Array[]): readonly string[] {
-  const reader = new DumpReader();
+  const reader = new DumpReader('a.sql');
   const parts = [...chunks.flatMap((chunk) => [...reader.push(chunk)]), ...reader.end()];
-  return parts.flatMap((part) => (part.kind === 'statement' ? [textOfBytes(part.bytes)] : []));
+  return parts.flatMap((part) => (part.kind === 'statement' ? [textOfBytes(part.sql.bytes)] : []));
 }
 
 const statements = (text: string): readonly string[] => read([utf8(text)]);
@@ -38,13 +39,14 @@ test('the delimiter of mysqlbinlog is found behind comments that the server carr
 });
 
 test('comment lines are told, and what only MariaDB carries out is left out', () => {
-  const reader = new DumpReader();
+  const reader = new DumpReader('a.sql');
   const text =
     '/*M!999999\\- enable the sandbox mode */ \n-- CHANGE MASTER TO MASTER_LOG_POS=4;\nUSE a;\n';
   const parts = [...reader.push(utf8(text)), ...reader.end()];
-  expect(parts).toEqual([
+  expect(parts).toMatchObject([
     { kind: 'comment', text: '-- CHANGE MASTER TO MASTER_LOG_POS=4;' },
-    { kind: 'statement', bytes: utf8('USE a') },
+    { kind: 'statement', sql: { bytes: utf8('USE a') }, location: 'a.sql line 3' },
+    { kind: 'end', ending: 'complete' },
   ]);
 });
 
@@ -63,6 +65,7 @@ test('what is cut into chunks anywhere is read as the whole', () => {
       '-- x;\n',
     ],
     ...['#;\n', '*', '/', '-', 'word', '/*!*/;', '\nDELIMITER ;;\n', '\nDELIMITER ;\n', ';;'],
+    ...['\nuse a\n', '\nDELIMITER //\n', '//', '\nmysqldump: x;\n'],
   );
   fc.assert(
     fc.property(
@@ -83,4 +86,27 @@ test('what is cut into chunks anywhere is read as the whole', () => {
     ),
     { numRuns: 2000 },
   );
+});
+
+test.each([
+  ['/*!999999\\- enable the sandbox mode */ \nUSE a;', ['USE a']],
+  ['mysqldump: [Warning] Using a password can be insecure.\nUSE a;', ['USE a']],
+  ["Enter password: -- it's a dump\nUSE a;\n\uFEFFUSE b;", ['USE a', 'USE b']],
+  ['use a\nSELECT 1;\nexit\nSELECT 2;', ['use a', 'SELECT 1']],
+  ['DELIMITER "$$"\nDO 1; DO 2$$', ['DO 1', ' DO 2']],
+  [
+    'DELIMITER //\nDROP PROCEDURE p; CREATE PROCEDURE p() BEGIN DO 1; END//',
+    ['DROP PROCEDURE p', ' CREATE PROCEDURE p() BEGIN DO 1; END'],
+  ],
+  [
+    "SET sql_mode = 'NO_BACKSLASH_ESCAPES';DO 'a\\';SET sql_mode = '';DO 'a\\';';",
+    ["SET sql_mode = 'NO_BACKSLASH_ESCAPES'", "DO 'a\\'", "SET sql_mode = ''", "DO 'a\\';'"],
+  ],
+])('%j is split into %j', (text, expected) => {
+  expect(statements(text)).toEqual(expected);
+});
+
+test('the second byte of a Shift-JIS character is no backslash', () => {
+  const text = "SET NAMES sjis;DO '\x95\\';DO 1;";
+  expect(read([latin1(text)])).toEqual(['SET NAMES sjis', "DO '\x95\\'", 'DO 1']);
 });

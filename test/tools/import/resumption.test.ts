@@ -1,8 +1,12 @@
 import { expect, test } from 'vitest';
-import { isAsNoted, type NotedPiece, Resumption } from '../../../tools/import/core/resumption.ts';
+import {
+  isAsRecorded,
+  type RecordedPiece,
+  Resumption,
+} from '../../../tools/import/core/resumption.ts';
 
 /** A letter is a piece: a capital one defines, a small one has ten rows. A dot is none. */
-function piecesOf(letters: string): readonly NotedPiece[] {
+function piecesOf(letters: string): readonly RecordedPiece[] {
   return [...letters].flatMap((digest, number) => {
     const kind = /[A-Z]/.test(digest) ? 'definition' : 'rows';
     const what = `table s.${digest.toLowerCase()}`;
@@ -19,11 +23,16 @@ test.each([
   ['AaB', 'AaC', 'skip skip changed', true],
   ['A.a', 'AB', 'skip changed', false],
   ['Aaa', 'Aa', 'skip skip', false],
-])('behind the notes %j, the dump %j is taken as: %s', (noted, dump, fates, isThrough) => {
-  const resumption = new Resumption(piecesOf(noted));
-  expect(piecesOf(dump).map((piece) => resumption.fateOf(piece).kind)).toEqual(fates.split(' '));
-  expect(resumption.isThrough).toBe(isThrough);
-});
+])(
+  'after the recorded pieces %j, the dump %j is taken as: %s',
+  (recorded, dump, actions, isExhausted) => {
+    const resumption = new Resumption(piecesOf(recorded));
+    expect(piecesOf(dump).map((piece) => resumption.actionFor(piece).kind)).toEqual(
+      actions.split(' '),
+    );
+    expect(resumption.isExhausted).toBe(isExhausted);
+  },
+);
 
 test.each([
   [{ a: 20, b: 0 }, true],
@@ -31,7 +40,7 @@ test.each([
   [{ a: 20, b: 0, c: 1 }, false],
   [{ a: 19, b: 0 }, false],
   [{ a: 20 }, false],
-])('tables with the rows %j are as noted: %s', (tables, expected) => {
+])('tables with the rows %j are as recorded: %s', (tables, expected) => {
   const found = new Map(Object.entries(tables).map(([name, rows]) => [`table s.${name}`, rows]));
-  expect(isAsNoted(piecesOf('AaaBC'), found)).toBe(expected);
+  expect(isAsRecorded(piecesOf('AaaBC'), found)).toBe(expected);
 });

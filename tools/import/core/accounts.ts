@@ -1,7 +1,6 @@
 import type { ImportFinding } from './findings.ts';
-import { quoteName } from './quote-name.ts';
 
-/** An account of the old server, in the server's own words. */
+/** An account of the source server, as that server prints it. */
 export interface OldAccount {
   /** `user@host`; the host is empty for a role of MariaDB. */
   readonly name: string;
@@ -11,13 +10,13 @@ export interface OldAccount {
   readonly grants: readonly string[];
 }
 
-/** What the cluster has. */
+/** The accounts of the cluster, and what the importing account may do with them. */
 export interface ClusterAccounts {
-  /** `user@host` of those that are there. */
+  /** The existing accounts, as `user@host`. */
   readonly existing: ReadonlySet<string>;
-  /** Privileges on everything that may be granted, in upper case. */
+  /** The global privileges that may be granted, in upper case. */
   readonly grantable: ReadonlySet<string>;
-  /** Authentication plug-ins that its servers have. */
+  /** The authentication plugins that the cluster's servers have. */
   readonly plugins: ReadonlySet<string>;
 }
 
@@ -26,8 +25,8 @@ export interface AccountStep {
   readonly sql: string;
 }
 
-export interface JudgedAccounts {
-  /** Accounts first, then what they may do, so that no order among them matters. */
+export interface PlannedAccounts {
+  /** All accounts come before all grants, so the order of the accounts does not matter. */
   readonly steps: readonly AccountStep[];
   readonly findings: readonly ImportFinding[];
 }
@@ -37,32 +36,32 @@ const everyPrivilege = /^ALL(?: PRIVILEGES)?$/i;
 const accountName = "(?:`(?:[^`]|``)*`|'(?:[^']|'')*')(?:@(?:`(?:[^`]|``)*`|'(?:[^']|'')*'))?";
 const defaultRoles = new RegExp(` DEFAULT ROLE (${accountName}(?:,\\s*${accountName})*)`);
 
-/** Those that the cluster has by itself, and those that are there already, stay as they are. */
-export function comingAccounts(
+/** Leaves out system accounts, and accounts that the cluster already has. */
+export function importedAccounts(
   accounts: readonly OldAccount[],
   existing: ReadonlySet<string>,
 ): readonly OldAccount[] {
   return accounts.filter(({ name }) => !ownUsers.test(name) && !existing.has(withHost(name)));
 }
 
-/** Accounts with their passwords, their roles and whatever the cluster lets anybody have. */
-export function judgeAccounts(
+/** Plans the accounts with their passwords, their roles, and the privileges that can be granted. */
+export function planAccounts(
   accounts: readonly OldAccount[],
   cluster: ClusterAccounts,
-): JudgedAccounts {
-  const coming = comingAccounts(accounts, cluster.existing);
+): PlannedAccounts {
+  const imported = importedAccounts(accounts, cluster.existing);
   const findings: ImportFinding[] = accounts
-    .filter((account) => !ownUsers.test(account.name) && !coming.includes(account))
+    .filter((account) => !ownUsers.test(account.name) && !imported.includes(account))
     .map(({ name }) => ({
       kind: 'note',
       what: name,
-      why: 'the cluster has this account, and keeps it',
+      why: 'the account already exists in the cluster and is not changed',
     }));
-  const made = coming.map((account) => makeAccount(account, cluster, findings));
-  const granted = coming.flatMap((account) =>
+  const made = imported.map((account) => makeAccount(account, cluster, findings));
+  const granted = imported.flatMap((account) =>
     account.grants.flatMap((grant) => changeGrant(account.name, grant, { cluster, findings })),
   );
-  const roles = coming.flatMap(({ name, definition }) => {
+  const roles = imported.flatMap(({ name, definition }) => {
     const [, list] = defaultRoles.exec(definition) ?? [];
     const sql = `ALTER USER ${quotedAccount(name)} DEFAULT ROLE ${list}`;
     return list === undefined ? [] : [{ what: `default roles of ${name}`, sql }];
@@ -70,13 +69,13 @@ export function judgeAccounts(
   return { steps: [...made, ...granted, ...roles], findings };
 }
 
-/** Accounts that nobody could log in with, because of their hosts. */
+/** Finds the accounts that nobody could log in with because of their hosts. */
 export function hostFindings(
   names: readonly string[],
   isOutOfReach: (host: string) => boolean,
 ): readonly ImportFinding[] {
   const why =
-    "lets nobody in, as its host is no network of the nodes: RENAME USER it to one, such as '10.%'";
+    "nobody can log in, because the host is not in a network of the nodes; use RENAME USER with a host such as '10.%'";
   return names
     .filter((name) => isOutOfReach(name.slice(name.lastIndexOf('@') + 1)))
     .map((what) => ({ kind: 'note', what, why }));
@@ -99,7 +98,7 @@ function makeAccount(
   findings.push({
     kind: 'note',
     what: name,
-    why: `comes locked, as MySQL can no longer read its password (${plugin}): ALTER USER … IDENTIFIED BY '…' ACCOUNT UNLOCK`,
+    why: `locked, because MySQL can no longer read its password (${plugin}); run ALTER USER … IDENTIFIED BY '…' ACCOUNT UNLOCK`,
   });
   const [requirement = ''] = /REQUIRE (?:NONE|SSL|X509)/i.exec(rest.slice(identified.length)) ?? [];
   return {
@@ -129,13 +128,13 @@ function changeGrant(
     (privilege) => !/^USAGE$/i.test(privilege) && !given.includes(privilege),
   );
   if (lost.length > 0) {
-    const why = 'may do what an administrator of the cluster may, and nothing to its servers';
+    const why = "gets only the global privileges that the cluster's administrator has";
     findings.push({ kind: 'note', what: name, why });
   }
   return given.length === 0 ? [] : [{ what, sql: `GRANT ${given.join(', ')} ON *.* ${target}` }];
 }
 
-/** The privileges on everything among the answers to `SHOW GRANTS`. */
+/** The global privileges in the result of `SHOW GRANTS`. */
 export function grantablePrivileges(grants: readonly string[]): ReadonlySet<string> {
   const lists = grants.flatMap((grant) => /^GRANT (.*) ON \*\.\* TO /is.exec(grant)?.[1] ?? []);
   return new Set(lists.flatMap((list) => list.toUpperCase().split(/,\s*/)));
@@ -145,8 +144,8 @@ function withHost(name: string): string {
   return name.endsWith('@') ? `${name}%` : name;
 }
 
-function quotedAccount(name: string): string {
+export function quotedAccount(name: string): string {
   const at = name.lastIndexOf('@');
   const parts = [name.slice(0, at), name.slice(at + 1) || '%'];
-  return parts.map(quoteName).join('@');
+  return parts.map((part) => `\`${part.replaceAll('`', '``')}\``).join('@');
 }

@@ -1,36 +1,39 @@
-import { type DumpPart, textOfBytes } from './dump-reader.ts';
-import type { DumpJudge, ImportStep } from './judge.ts';
+import type { ChangePlanner } from './change-planner.ts';
+import type { DumpPart, InputStatement } from './dump-reader.ts';
+import type { InputTable } from './input-survey.ts';
+import { textOfBytes } from './parsed-sql.ts';
+import type { ImportStep } from './planner.ts';
 
-/** A place in the binlog of the old server. */
+/** A position in the binlog of the source server. */
 export interface OldPlace {
   readonly file: string;
   readonly position: number;
 }
 
-/** What one transaction of the old server did, as far as it concerns the cluster. */
+/** The changes of one source transaction that are applied to the cluster. */
 export interface OldTransaction {
-  /** Rows, which belong together, or one definition. */
+  /** Either row changes that belong together, or one definition. */
   readonly steps: readonly ImportStep[];
-  /** Behind it. */
+  /** The binlog position after the transaction. */
   readonly place: OldPlace;
 }
 
 const noSettings = new Map<string, string>();
 
-/** Puts what `mysqlbinlog` prints together to transactions. */
+/** Assembles transactions from the output of `mysqlbinlog`. */
 export class ChangeReader {
-  readonly #judge: DumpJudge;
+  readonly #planner: ChangePlanner;
   #place: OldPlace;
-  /** A session needs it once, to read rows of that server. */
+  /** The format description event, which a session needs once before it can apply rows. */
   #format = '';
   #steps: ImportStep[] | null = null;
   /** How many steps there were at each savepoint of this transaction. */
   readonly #savepoints = new Map<string, number>();
-  /** Of the rows to come; several if triggers wrote, too. */
-  #tables: { readonly schema: string; readonly table: string }[] = [];
+  /** The tables of the next row event. There are several if triggers wrote too. */
+  #tables: InputTable[] = [];
 
-  constructor(judge: DumpJudge, from: OldPlace) {
-    this.#judge = judge;
+  constructor(planner: ChangePlanner, from: OldPlace) {
+    this.#planner = planner;
     this.#place = from;
   }
 
@@ -38,7 +41,7 @@ export class ChangeReader {
     return this.#place;
   }
 
-  /** The old server said that its binlog ended there, and everything was read since. */
+  /** Advances to where the source's binlog ended before it was read to its end. */
   reach(end: OldPlace): void {
     const { file, position } = this.#place;
     const isBehind = file === end.file ? position < end.position : file < end.file;
@@ -50,65 +53,61 @@ export class ChangeReader {
     return this.#format;
   }
 
-  /** Null: there is more to come, or nothing to do. */
+  /** Returns a transaction when this part completes one that has changes. */
   read(part: DumpPart): OldTransaction | null {
     if (part.kind === 'comment') this.#readComment(part.text);
-    else return this.#readStatement(part.bytes);
-    return null;
+    return part.kind === 'statement' ? this.#readStatement(part) : null;
   }
 
   #readComment(text: string): void {
     const [, end = '0'] = /^#.* end_log_pos (\d+)/.exec(text) ?? [];
-    // The head of the file comes first, wherever one begins to read.
+    // The file's first event is always printed, whatever the start position is.
     if (end !== '0' && !text.includes('\tStart: binlog'))
       this.#place = { ...this.#place, position: Number(end) };
     const [, file, position] = /\tRotate to (\S+) +pos: (\d+)/.exec(text) ?? [];
     if (file !== undefined) this.#place = { file, position: Number(position) };
-    const [, schema, table] = /\tTable_map: `(.*)`\.`(.*)` mapped/.exec(text) ?? [];
-    if (schema !== undefined && table !== undefined) this.#tables.push({ schema, table });
+    const [, schema, name] = /\tTable_map: `(.*)`\.`(.*)` mapped/.exec(text) ?? [];
+    if (schema !== undefined && name !== undefined) this.#tables.push({ schema, name });
   }
 
-  #readStatement(bytes: Uint8Array): OldTransaction | null {
-    const word = /^(?:ROLLBACK TO|\w+)/.exec(textOfBytes(bytes.subarray(0, 20)))?.[0] ?? '';
+  #readStatement(statement: InputStatement): OldTransaction | null {
+    const { sql, location } = statement;
+    const word = sql.word(1) === 'to' ? `${sql.word(0)} to` : sql.word(0);
     switch (word) {
-      case 'BEGIN':
+      case 'begin':
         this.#steps = [];
         this.#savepoints.clear();
         return null;
-      case 'SAVEPOINT':
-        this.#savepoints.set(nameBehind(word, bytes), this.#steps?.length ?? 0);
+      case 'savepoint':
+        this.#savepoints.set(sql.name(sql.length - 1).toLowerCase(), this.#steps?.length ?? 0);
         return null;
-      case 'ROLLBACK TO':
+      case 'rollback to':
         // A binlog leaves out a savepoint that came before all changes.
-        this.#steps?.splice(this.#savepoints.get(nameBehind(word, bytes)) ?? 0);
+        this.#steps?.splice(this.#savepoints.get(sql.name(sql.length - 1).toLowerCase()) ?? 0);
         return null;
-      case 'BINLOG':
-        this.#addRows(textOfBytes(bytes));
+      case 'binlog':
+        this.#addRows(textOfBytes(sql.bytes), location);
         return null;
-      case 'COMMIT':
-      case 'ROLLBACK': {
-        const steps = word === 'COMMIT' ? (this.#steps ?? []) : [];
+      case 'commit':
+      case 'rollback': {
+        const steps = word === 'commit' ? (this.#steps ?? []) : [];
         this.#steps = null;
         return steps.length === 0 ? null : { steps, place: this.#place };
       }
       default: {
-        const step = this.#judge.judgeChange(bytes);
+        const step = this.#planner.plan(statement);
         return step === null ? null : { steps: [step], place: this.#place };
       }
     }
   }
 
-  #addRows(sql: string): void {
+  #addRows(sql: string, location: string): void {
     const tables = this.#tables;
     this.#tables = [];
     if (this.#steps === null) this.#format = sql;
-    else if (tables.some((one) => this.#judge.hasTable(one))) {
-      const what = tables.map(({ schema, table }) => `table ${schema}.${table}`).join(', ');
-      this.#steps.push({ kind: 'rows', sql, what, schema: '', settings: noSettings });
+    else if (tables.some((one) => this.#planner.hasTable(one))) {
+      const what = tables.map(({ schema, name }) => `table ${schema}.${name}`).join(', ');
+      this.#steps.push({ kind: 'rows', sql, what, location, schema: '', settings: noSettings });
     }
   }
-}
-
-function nameBehind(word: string, statement: Uint8Array): string {
-  return textOfBytes(statement).slice(word.length).trim().toLowerCase();
 }

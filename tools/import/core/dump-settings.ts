@@ -1,102 +1,171 @@
+import { doubleByteSetOf } from '../../../proxy/core/guard/character-sets.ts';
+import { usualDialect } from '../../../proxy/core/guard/sql-lexer.ts';
+import { removeMissingModes, replaceCollationAt, replaceCollations } from './other-dialects.ts';
+import type { InputDialect, ParsedSql, TokenRange } from './parsed-sql.ts';
+
 /**
- * Settings of a session that the text of a dump depends on. The value is that of SQL; `connection`
- * is a whole assignment, as a character set and a collation can both stand for it.
+ * The session settings that a dump depends on; a setting that is absent has its default. Values are
+ * SQL. The value of `collation_connection` is a whole assignment, because a character set and a
+ * collation can both set it.
  */
 export type DumpSettings = ReadonlyMap<string, string>;
 
+/** One item of a SET statement. */
+export interface SetAssignment {
+  /** `other`: SET PASSWORD, SET ROLE, SET TRANSACTION and the like. */
+  readonly scope: 'user' | 'session' | 'global' | 'other';
+  /** In lower case. `names` stands for SET NAMES and SET CHARACTER SET. */
+  readonly name: string;
+  readonly item: TokenRange;
+  readonly value: TokenRange;
+}
+
 const connection = 'collation_connection';
-/** All others make no difference to what a dump makes. */
-const known: ReadonlySet<string> = new Set([
+export const trackedSettings: ReadonlySet<string> = new Set([
   'character_set_client',
+  'character_set_connection',
   'character_set_results',
   connection,
   'foreign_key_checks',
+  'names',
   'sql_mode',
   'sql_quote_show_create',
   'time_zone',
   'unique_checks',
 ]);
-/** Of other servers; MySQL refuses a mode that it does not know (error 1231). */
-const goneModes =
-  /^(?:DB2|EMPTY_STRING_IS_NULL|IGNORE_BAD_TABLE_OPTIONS|MAXDB|MSSQL|MYSQL323|MYSQL40|NO_AUTO_CREATE_USER|NO_FIELD_OPTIONS|NO_KEY_OPTIONS|NO_TABLE_OPTIONS|ORACLE|POSTGRESQL|SIMULTANEOUS_ASSIGNMENT|TIME_ROUND_FRACTIONAL)$/i;
-const assignment =
-  /^\s*(@@(?:session\.|local\.)?|@|session\s+|local\s+)?(\w+)\s*:?=\s*('(?:[^']|'')*'|"[^"]*"|[^,]*?)\s*(?:,|$)/i;
+const scopes: ReadonlyMap<string, 'session' | 'global'> = new Map([
+  ['session', 'session'],
+  ['local', 'session'],
+  ['global', 'global'],
+  ['persist', 'global'],
+  ['persist_only', 'global'],
+]);
+/** A longer value of a user variable is data, not a saved setting. */
+const savedLengthMax = 1024;
+
+export function assignmentsOf(sql: ParsedSql): readonly SetAssignment[] {
+  // GLOBAL or SESSION also applies to the items after it that name no scope.
+  let lasting: SetAssignment['scope'] = 'session';
+  return sql.items(sql.rest(1)).map((item): SetAssignment => {
+    const { from, to } = item;
+    if (/^(?:names|charset|character)$/.test(sql.word(from))) {
+      const value = { from: sql.skip(from + 1, 'set'), to };
+      return { scope: 'session', name: 'names', item, value };
+    }
+    lasting = scopes.get(sql.word(from)) ?? lasting;
+    const { scope, at } = variableAt(sql, from, lasting);
+    const equals = sql.topLevel(item).find((index) => sql.mark(index) === '=') ?? to;
+    const isOther = equals === to || (sql.word(from) === 'password' && from === 1);
+    const name = sql.name(at).toLowerCase();
+    return { scope: isOther ? 'other' : scope, name, item, value: { from: equals + 1, to } };
+  });
+}
+
+/** Reads `@name`, `@@name`, `@@scope.name`, `SCOPE name` or `name`; `at` is the name's index. */
+function variableAt(
+  sql: ParsedSql,
+  from: number,
+  scope: SetAssignment['scope'],
+): { readonly scope: SetAssignment['scope']; readonly at: number } {
+  if (sql.mark(from) !== '@') return { scope, at: from + Number(scopes.has(sql.word(from))) };
+  if (sql.mark(from + 1) !== '@') return { scope: 'user', at: from + 1 };
+  const named = sql.mark(from + 3) === '.' ? scopes.get(sql.word(from + 2)) : undefined;
+  return { scope: named ?? 'session', at: from + (named === undefined ? 2 : 4) };
+}
 
 /**
- * Follows the `SET` statements of a dump, with the variables in which it keeps old values. So every
- * session can be given the settings of a statement, also one that is opened later.
+ * Follows the SET statements of the input, including the user variables in which a dump saves old
+ * values. With the result, any session can be given the settings that a statement needs.
  */
-export class DumpSettingsReader {
+export class SettingsTracker {
   #settings = new Map<string, string>();
-  readonly #kept = new Map<string, string>();
+  #dialect: InputDialect | null = null;
+  /** Null: the variable holds a setting's default. */
+  readonly #saved = new Map<string, string | null>();
 
-  /** Replaced, never changed, by `read`. */
+  /** `characterSet` is what the user gave as `--default-character-set`. */
+  constructor(characterSet: string | null = null) {
+    if (characterSet !== null) this.#setNames(characterSet, '');
+  }
+
+  /** `read` replaces this map and never changes it. */
   get settings(): DumpSettings {
     return this.#settings;
   }
 
-  /** `text` begins with SET. */
-  read(text: string): void {
+  get dialect(): InputDialect {
+    this.#dialect ??= dialectOf(this.#settings);
+    return this.#dialect;
+  }
+
+  /** Takes a SET statement. Modes and collations that MySQL lacks are first replaced in `sql`. */
+  read(sql: ParsedSql): void {
     this.#settings = new Map(this.#settings);
-    const names = /^set\s+names\s+['"]?(\w+)['"]?(?:\s+collate\s+['"]?(\w+))?/i.exec(text);
-    if (names !== null) this.#setNames(names[1] ?? '', names[2]);
-    else this.#readAssignments(text.replace(/^set\s+/i, ''));
-  }
-
-  #setNames(characterSet: string, collation: string | undefined): void {
-    this.#settings.set('character_set_client', characterSet);
-    this.#settings.set('character_set_results', characterSet);
-    this.#settings.set(
-      connection,
-      collation === undefined
-        ? `character_set_connection = ${characterSet}`
-        : `${connection} = ${collation}`,
-    );
-  }
-
-  #readAssignments(text: string): void {
-    let rest = text;
-    for (;;) {
-      const [whole, scope = '', written = '', value = ''] = assignment.exec(rest) ?? [];
-      if (whole === undefined || whole === '') return;
-      rest = rest.slice(whole.length);
-      const name = written.toLowerCase();
-      if (scope === '@') this.#kept.set(name, this.#valueOf(value) ?? '');
-      else if (known.has(name)) this.#assign(name, value);
+    this.#dialect = null;
+    replaceCollations(sql);
+    for (const { scope, name, value } of assignmentsOf(sql)) {
+      if (scope === 'user') this.#save(name, this.#valueOf(sql, value));
+      if (scope !== 'session') continue;
+      if (name === 'sql_mode') removeMissingModes(sql, value.from);
+      if (name.startsWith('collation_')) replaceCollationAt(sql, value.from);
+      if (name === 'names') this.#setNames(sql.written(value.from), sql.written(value.from + 2));
+      else if (trackedSettings.has(name)) this.#assign(name, this.#valueOf(sql, value));
     }
   }
 
-  #assign(name: string, text: string): void {
-    const value = this.#valueOf(text);
-    if (value === null) {
-      this.#settings.delete(name);
-      return;
-    }
-    const isWhole = name === connection && !text.startsWith('@');
-    const plain = name === 'sql_mode' ? withoutGoneModes(value) : value;
-    this.#settings.set(name, isWhole ? `${name} = ${plain}` : plain);
+  #setNames(characterSet: string, collation: string): void {
+    this.#assign('character_set_client', characterSet);
+    this.#assign('character_set_results', characterSet);
+    if (/^\W?\w+_/.test(collation)) this.#assign(connection, collation);
+    else this.#assign('character_set_connection', characterSet);
   }
 
-  /** Null: as every session has it at first. */
-  #valueOf(text: string): string | null {
-    const [, system] = /^@@(?:session\.|local\.)?(\w+)$/i.exec(text) ?? [];
-    if (system !== undefined) return this.#settings.get(system.toLowerCase()) ?? null;
-    const [, own] = /^@(\w+)$/.exec(text) ?? [];
-    if (own !== undefined) return this.#kept.get(own.toLowerCase()) || null;
-    return /^default$/i.test(text) ? null : text;
+  #save(name: string, value: string | null | undefined): void {
+    if (value === undefined || (value?.length ?? 0) > savedLengthMax) this.#saved.delete(name);
+    else this.#saved.set(name, value);
+  }
+
+  #assign(name: string, value: string | null | undefined): void {
+    if (value === undefined) return;
+    const key = name === 'character_set_connection' ? connection : name;
+    const needsName = key === connection && !value?.includes(' = ');
+    if (value === null) this.#settings.delete(key);
+    else this.#settings.set(key, needsName ? `${name} = ${value}` : value);
+  }
+
+  /** Null: the default. Undefined: only the server can know the value. */
+  #valueOf(sql: ParsedSql, value: TokenRange): string | null | undefined {
+    if (sql.word(value.from) === 'default') return null;
+    const variable = variableAt(sql, value.from, 'other');
+    const name = sql.name(variable.at).toLowerCase();
+    if (variable.at === value.to - 1 && variable.scope === 'user') return this.#saved.get(name);
+    if (variable.at === value.to - 1 && variable.scope === 'session')
+      return this.#settings.get(name) ?? null;
+    // An expression can be evaluated in another session if `sql_mode` is the only thing it reads.
+    const text = sql.text(value);
+    const ownMode = /@@(?:session\.)?sql_mode\b/gi;
+    if (/@|\bfrom\b/i.test(text.replaceAll(ownMode, ''))) return undefined;
+    return text.replaceAll(ownMode, () => this.#settings.get('sql_mode') ?? '@@GLOBAL.sql_mode');
   }
 }
 
-function withoutGoneModes(value: string): string {
-  const [, modes] = /^['"](.*)['"]$/.exec(value) ?? [];
-  if (modes === undefined) return value;
-  return `'${modes
-    .split(',')
-    .filter((mode) => !goneModes.test(mode.trim()))
-    .join(',')}'`;
+function dialectOf(settings: DumpSettings): InputDialect {
+  const mode = settings.get('sql_mode') ?? '';
+  // `REPLACE(@@sql_mode, 'NAME', '')` mentions a mode in order to remove it.
+  const has = (name: string): boolean =>
+    new RegExp(name, 'i').test(mode) && !new RegExp(`${name},?', ?''`, 'i').test(mode);
+  const client = settings.get('character_set_client') ?? 'utf8mb4';
+  const encoding = client.replaceAll(/\W/g, '').toLowerCase();
+  return {
+    ...usualDialect,
+    hasEscapes: !has('NO_BACKSLASH_ESCAPES'),
+    hasAnsiQuotes: has('ANSI(?:_QUOTES)?'),
+    characterSet: doubleByteSetOf(encoding),
+    encoding,
+  };
 }
 
-/** The statement that takes a session from one to the other; null when there is nothing to do. */
+/** The statement that takes a session from one state to the other; null if they are equal. */
 export function settingChange(from: DumpSettings, to: DumpSettings): string | null {
   const names = new Set([...from.keys(), ...to.keys()]);
   const changes = [...names]
@@ -104,7 +173,9 @@ export function settingChange(from: DumpSettings, to: DumpSettings): string | nu
     .map((name) => {
       const value = to.get(name);
       if (name === connection && value !== undefined) return value;
-      return `${name} = ${value ?? 'DEFAULT'}`;
+      // The default of the server may differ from the character set of an import's sessions.
+      if (value === undefined && name === connection) return 'character_set_connection = utf8mb4';
+      return `${name} = ${value ?? (name.startsWith('character_set') ? 'utf8mb4' : 'DEFAULT')}`;
     });
   return changes.length === 0 ? null : `SET ${changes.join(', ')}`;
 }

@@ -1,15 +1,47 @@
-/** What an import has to say about one thing, before it begins or in the end. */
+/** Something that the import tells the user about one object or statement. */
 export interface ImportFinding {
-  /** `missing`: it does not come. `note`: it comes in another form, or asks for something. */
+  /** `missing`: it cannot be imported. `note`: it is changed, skipped, or needs attention. */
   readonly kind: 'missing' | 'note';
-  /** Such as `table shop.orders`. */
+  /** Such as `table shop.orders` or `dump.sql line 12`. */
   readonly what: string;
   readonly why: string;
 }
 
+/** How many objects a line names. */
 const namesMax = 5;
+/** A file that is not SQL would otherwise yield a finding for each of its lines. */
+const findingsMax = 10_000;
 
-/** One line for each reason, with the first things that it is about. */
+/** Collects findings, each one once. */
+export class FindingList {
+  readonly #findings = new Map<string, ImportFinding>();
+  readonly #counts = { missing: 0, note: 0 };
+
+  get all(): readonly ImportFinding[] {
+    return [...this.#findings.values()];
+  }
+
+  get missingCount(): number {
+    return this.#counts.missing;
+  }
+
+  add(finding: ImportFinding): void {
+    const key = `${finding.why}\n${finding.what}`;
+    if (this.#findings.has(key) || this.#counts[finding.kind] >= findingsMax) return;
+    this.#counts[finding.kind] += 1;
+    this.#findings.set(key, finding);
+  }
+
+  note(what: string, why: string): void {
+    this.add({ kind: 'note', what, why });
+  }
+
+  refuse(what: string, why: string): void {
+    this.add({ kind: 'missing', what, why });
+  }
+}
+
+/** One line for each reason, which begins with the first objects that the reason applies to. */
 export function findingLines(
   findings: readonly ImportFinding[],
   kind: ImportFinding['kind'],
@@ -21,6 +53,13 @@ export function findingLines(
   }
   return [...byReason].map(([why, things]) => {
     const more = things.size > namesMax ? ` and ${things.size - namesMax} more` : '';
-    return `${why}: ${[...things].slice(0, namesMax).join(', ')}${more}`;
+    return printable(`${[...things].slice(0, namesMax).join(', ')}${more}: ${why}`);
   });
+}
+
+/** Makes text from the input safe for a terminal: control characters become escapes. */
+export function printable(text: string): string {
+  return text
+    .replaceAll(/\s*[\n\t]\s*/g, ' ')
+    .replaceAll(/\p{Cc}/gu, (one) => `\\x${one.charCodeAt(0).toString(16).padStart(2, '0')}`);
 }

@@ -4,58 +4,59 @@ export interface CopyPiece {
   readonly kind: 'rows' | 'definition';
   /** As in `table shop.orders`. */
   readonly what: string;
-  /** Of its statements, with their schema and settings. */
+  /** A hash of the piece's statements, with their schema and settings. */
   readonly digest: string;
 }
 
-export interface NotedPiece extends CopyPiece {
+export interface RecordedPiece extends CopyPiece {
   readonly rows: number;
 }
 
-/** `repeat`: it may be there. `changed`: the cluster has pieces of another dump. */
-export type PieceFate =
+/** `repeat`: the cluster may have the piece. `changed`: it has pieces of another dump. */
+export type PieceAction =
   | { readonly kind: 'send' | 'repeat' | 'changed' }
   | { readonly kind: 'skip'; readonly rows: number };
 
 /**
- * Compares a dump with the notes of an interrupted copy, piece by piece. Rows are noted in their
- * own transaction. A definition is noted before it is sent, so it is surely there only if a later
- * piece is noted.
+ * Compares a dump with the recorded progress of an interrupted copy, piece by piece. Rows are
+ * recorded in their own transaction. A definition is recorded before it is sent, so it is surely
+ * there only if a later piece is recorded.
  */
 export class Resumption {
-  readonly #left: Map<number, NotedPiece>;
+  readonly #left: Map<number, RecordedPiece>;
 
-  constructor(noted: readonly NotedPiece[]) {
-    this.#left = new Map(noted.map((piece) => [piece.number, piece]));
+  constructor(recorded: readonly RecordedPiece[]) {
+    this.#left = new Map(recorded.map((piece) => [piece.number, piece]));
   }
 
-  /** Every noted piece was found in the dump. */
-  get isThrough(): boolean {
+  /** True when every recorded piece has been found in the dump. */
+  get isExhausted(): boolean {
     return this.#left.size === 0;
   }
 
-  fateOf({ number, kind, digest }: CopyPiece): PieceFate {
-    const noted = this.#left.get(number);
+  actionFor({ number, kind, digest }: CopyPiece): PieceAction {
+    const recorded = this.#left.get(number);
     this.#left.delete(number);
-    // Rows go side by side, so later ones may have come first. Nothing overtakes a definition.
-    if (noted === undefined)
-      return { kind: kind === 'rows' || this.isThrough ? 'send' : 'changed' };
-    if (noted.digest !== digest) return { kind: 'changed' };
-    return kind === 'definition' && this.isThrough
+    // Rows are loaded in parallel, so later pieces may have been committed first. Nothing overtakes
+    // a definition.
+    if (recorded === undefined)
+      return { kind: kind === 'rows' || this.isExhausted ? 'send' : 'changed' };
+    if (recorded.digest !== digest) return { kind: 'changed' };
+    return kind === 'definition' && this.isExhausted
       ? { kind: 'repeat' }
-      : { kind: 'skip', rows: noted.rows };
+      : { kind: 'skip', rows: recorded.rows };
   }
 }
 
 /**
- * Whether the cluster has what the notes say: somebody may have tidied up after the interruption.
- * `noted` is in order; `found` has the number of rows of each schema (none) and table.
+ * True if the cluster has what was recorded. Somebody may have cleaned up after the interruption.
+ * `recorded` is in order; `found` has the number of rows of each schema (none) and table.
  */
-export function isAsNoted(
-  noted: readonly NotedPiece[],
+export function isAsRecorded(
+  recorded: readonly RecordedPiece[],
   found: ReadonlyMap<string, number>,
 ): boolean {
-  const sure = noted.at(-1)?.kind === 'definition' ? noted.slice(0, -1) : noted;
+  const sure = recorded.at(-1)?.kind === 'definition' ? recorded.slice(0, -1) : recorded;
   const expected = new Map([...found.keys()].map((what) => [what, 0]));
   for (const { what, rows } of sure) {
     if (/^(?:schema|table) /.test(what)) expected.set(what, (expected.get(what) ?? 0) + rows);

@@ -1,169 +1,239 @@
-import { goneFunctionsIn, knownCollations } from './foreign-words.ts';
-import { changeOutsideQuotes, withoutQuoted } from './outside-quotes.ts';
+import type { ParsedSql, TokenRange } from './parsed-sql.ts';
+import type { StatementTarget } from './statement-target.ts';
 
-/** A `CREATE TABLE` as the cluster takes it. */
-export interface JudgedTable {
-  /** Null: it cannot come. */
-  readonly sql: string | null;
-  /** What was changed, or why it cannot come. */
-  readonly reasons: readonly string[];
-  /** Keys for when the rows are there: to sort once is cheaper than to find each row's place. */
-  readonly laterKeys: readonly string[];
+/** The result of adapting a definition to the cluster. The edits are made in its `ParsedSql`. */
+export interface AdaptedDefinition {
+  /** Why the object cannot be imported; null if it can. */
+  readonly refusal: string | null;
+  /** What was changed. */
+  readonly notes: readonly string[];
 }
 
-/** Tables of these hold no rows of their own, or rows that only their server can read. */
-const enginesWithoutRows: ReadonlySet<string> = new Set([
-  ...['blackhole', 'connect', 'federated', 'federatedx', 'mrg_myisam', 'merge', 'ndbcluster'],
-  ...['oqgraph', 's3', 'sphinx', 'spider'],
-]);
+/** The temporary table on which a definition is tried. Every server has the schema `sys`. */
+export const trialTable = 'sys.binraft_import_trial';
 
-/** Types that MySQL lacks; their values are written as text in a dump. */
-const foreignTypes: ReadonlyMap<string, string> = new Map([
+/** Tables of these engines hold no rows of their own, or rows that only their server can read. */
+const engineWithoutRows =
+  /^(?:blackhole|connect|federatedx?|mrg_myisam|merge|ndbcluster|oqgraph|s3|sphinx|spider)$/i;
+/** In ALTER TABLE, `engine` may also be the name of a column. */
+const otherEngine = /^(?:myisam|aria|memory|heap|csv|archive|tokudb|rocksdb)$/i;
+
+/** Types of MariaDB that MySQL lacks. A dump has their values as text. */
+const textForTypes: ReadonlyMap<string, string> = new Map([
   ['inet4', 'varchar(15) CHARACTER SET ascii'],
   ['inet6', 'varchar(45) CHARACTER SET ascii'],
   ['uuid', 'char(36) CHARACTER SET ascii'],
 ]);
+/** MySQL accepts a default for these types only as an expression. */
+const largeType = /(?:text|blob)$|^(?:json|geometry|point|linestring|polygon)$/;
+const currentTime = /^(?:current_timestamp|now|localtime|localtimestamp)$/;
+const keyWords = /^(?:primary|unique|key|index|fulltext|spatial|foreign|check|constraint)$/;
+const ariaOption = /^(?:page_checksum|transactional|insert_method)$/;
+const myisamOption = /^(?:row_format|key_block_size|pack_keys|delay_key_write)$/;
 
-/** Options behind the columns that mean nothing to InnoDB, or that belong to one server alone. */
-const strippedOptions = [
-  { pattern: / (?:PAGE_CHECKSUM|TRANSACTIONAL|SEQUENCE|INSERT_METHOD)\s*=\s*\w+/gi, why: null },
-  { pattern: /\s+WITH SYSTEM VERSIONING/gi, why: 'comes without its history of rows' },
-  { pattern: / ENCRYPTION\s*=\s*/gi, why: 'comes without encryption at rest', hasText: true },
-  { pattern: / (?:DATA|INDEX) DIRECTORY\s*=\s*/gi, why: 'comes to the data folder', hasText: true },
-];
-const optionsBegin = /\n\) ?(?=[^\n]*ENGINE ?=)/;
+/** A CREATE TABLE or ALTER TABLE statement in any layout. */
+export class TableDefinition {
+  readonly #sql: ParsedSql;
+  readonly #target: StatementTarget;
+  /** The columns, keys and constraints of a CREATE TABLE. */
+  readonly #elements: readonly TokenRange[];
+  /** Table options and partitions; in ALTER TABLE, everything after the name. */
+  readonly #options: TokenRange;
+  readonly #notes = new Set<string>();
 
-/**
- * `sql` as `SHOW CREATE TABLE` writes it: a column or a key in each line. A large table gets its
- * keys later.
- */
-export function judgeTable(sql: string, isLarge: boolean): JudgedTable {
-  const found = optionsBegin.exec(sql);
-  const behind = found === null ? sql.length : found.index;
-  const lines = sql.slice(0, behind).split('\n');
-  const options = sql.slice(behind);
-  const refusal = refusalOf(sql, options);
-  if (refusal !== null) return { sql: null, reasons: [refusal], laterKeys: [] };
-  const reasons = new Set<string>();
-  const changed = changeKeys(
-    lines.map((line) => changeColumn(line, reasons)),
-    reasons,
-  );
-  const laterKeys = isLarge ? changed.filter(deferrable(changed)) : [];
-  const first = changed.filter((line) => !laterKeys.includes(line)).join('\n');
-  const text = first.replace(/,$/, '') + changeOptions(options, reasons);
-  const collated = changeOutsideQuotes(text, knownCollations);
-  if (collated !== text) reasons.add("comes with MySQL's nearest collation");
-  return {
-    sql: collated,
-    reasons: [...reasons],
-    laterKeys: laterKeys.map((line) => line.trim().replace(/,$/, '')),
-  };
-}
+  constructor(sql: ParsedSql, target: StatementTarget) {
+    this.#sql = sql;
+    this.#target = target;
+    const open = target.afterName;
+    const hasElements =
+      sql.word(0) === 'create' &&
+      sql.mark(open) === '(' &&
+      !/^(?:like|select|with)$/.test(sql.word(open + 1));
+    const close = hasElements ? sql.closing(open) : open - 1;
+    this.#elements = hasElements ? sql.items({ from: open + 1, to: close }) : [];
+    const select = sql.find(sql.rest(close + 1), 'select', 'as');
+    const isQuery = sql.word(0) === 'create' && select !== -1;
+    this.#options = { from: close + 1, to: isQuery ? select : sql.length };
+  }
 
-/** Not those that a foreign key or the column that counts needs. */
-function deferrable(lines: readonly string[]): (line: string) => boolean {
-  const hasForeignKey = lines.some((line) => /^\s+CONSTRAINT .* FOREIGN KEY/.test(line));
-  const column = countingColumn(lines);
-  return (line) =>
-    !hasForeignKey && /^\s+KEY `/.test(line) && (column === '' || !line.includes(`(${column}`));
-}
+  /** True if the statement itself lists all columns, and takes nothing from another table. */
+  get isSelfContained(): boolean {
+    return this.#elements.length > 0 && this.#options.to === this.#sql.length;
+  }
 
-/** Quoted; empty: none. */
-function countingColumn(lines: readonly string[]): string {
-  const counting = lines.find((line) => /^\s+`.* AUTO_INCREMENT/.test(line));
-  return /`(?:[^`]|``)+`/.exec(counting ?? '')?.[0] ?? '';
-}
-
-function refusalOf(sql: string, options: string): string | null {
-  const bare = withoutQuoted(options);
-  const engine = engineOf(bare);
-  if (/ SEQUENCE ?= ?1/i.test(bare)) return 'MySQL has no sequences';
-  if (enginesWithoutRows.has(engine.toLowerCase())) return `tables of ${engine} hold no rows here`;
-  const code = withoutQuoted(sql);
-  const [gone] = goneFunctionsIn(code);
-  if (gone !== undefined) return `its definition calls ${gone}(), which MySQL lacks`;
-  if (/PERIOD FOR /i.test(code)) return 'MySQL has no periods';
-  const hasKey = /\n\s+(?:PRIMARY|UNIQUE) KEY/.test(code);
-  return /PARTITION BY/i.test(bare) && !hasKey
-    ? 'a partitioned table needs a primary key in a cluster'
-    : null;
-}
-
-function engineOf(options: string): string {
-  return /ENGINE ?= ?(\w+)/i.exec(options)?.[1] ?? 'InnoDB';
-}
-
-function changeColumn(line: string, reasons: Set<string>): string {
-  const [, name = '', type = ''] = /^(\s+`(?:[^`]|``)+` )(\w+)/.exec(line) ?? [];
-  if (name === '') return line;
-  const replaced = foreignTypes.get(type.toLowerCase());
-  if (replaced !== undefined) reasons.add(`has text for the type ${type}`);
-  const rest = line.slice(name.length + type.length);
-  // A server prints no more than that, unless the column says how many.
-  if (type.toLowerCase() === 'float' && !rest.startsWith('('))
-    reasons.add(
-      'has FLOAT values rounded to six digits, as any dump: make them DOUBLE first to keep all',
+  /** Dump tools print only six digits of a FLOAT, unless the column says how many it has. */
+  get hasRoundedFloats(): boolean {
+    const sql = this.#sql;
+    return this.#columns.some(
+      ({ from }) => sql.word(from + 1) === 'float' && sql.mark(from + 2) !== '(',
     );
-  return `${name}${replaced ?? type}${withDefaultInBrackets(rest)}`;
-}
+  }
 
-/** MySQL wants brackets around a default that is computed, but for that of the present time. */
-function withDefaultInBrackets(column: string): string {
-  const call = / DEFAULT (?!current_timestamp|now\(|localtime)(\w+\()/i.exec(withoutQuoted(column));
-  if (call === null) return column;
-  const begin = call.index + ' DEFAULT '.length;
-  const code = withoutQuoted(column);
-  let depth = 0;
-  for (let at = begin; at < column.length; at += 1) {
-    if (code[at] === '(') depth += 1;
-    if (code[at] === ')') depth -= 1;
-    if (depth === 0 && code[at] === ')') {
-      return `${column.slice(0, begin)}(${column.slice(begin, at + 1)})${column.slice(at + 1)}`;
+  get hasEnum(): boolean {
+    return this.#columns.some(({ from }) => this.#sql.word(from + 1) === 'enum');
+  }
+
+  /** True if the table's character set does not depend on the default of its schema. */
+  get namesCharacterSet(): boolean {
+    return this.#sql.find(this.#options, 'charset', 'character', 'collate') !== -1;
+  }
+
+  /** Changes what the cluster would refuse, and nothing else. */
+  adapt(): AdaptedDefinition {
+    const engines = this.#engineTokens();
+    const engine = engines.length === 0 ? null : this.#sql.name(engines[0] ?? 0);
+    const refusal = this.#refusal(engine);
+    if (refusal !== null) return { refusal, notes: [] };
+    for (const column of this.#columns) this.#adaptColumn(column);
+    for (const at of engines) this.#sql.replace(at, 'InnoDB');
+    if (engine !== null) {
+      this.#notes.add(`converted from ${engine} to InnoDB`);
+      this.#addAutoIncrementKey();
+    }
+    if (this.#sql.word(0) === 'create')
+      for (const at of this.#sql.topLevel(this.#options)) this.#adaptOption(at, engine !== null);
+    return { refusal: null, notes: [...this.#notes] };
+  }
+
+  /**
+   * Removes the secondary keys, and returns the statement that adds them; null if none can wait.
+   * Sorting a key once is cheaper than finding a place in it for every row.
+   */
+  deferKeys(): string | null {
+    const sql = this.#sql;
+    if (this.#elements.some((element) => this.#isKey(element, 'foreign'))) return null;
+    const column = this.#autoIncrementColumn;
+    const keys = this.#elements.filter(
+      (key) => sql.word(key.from) === 'key' && !(column && this.#beginsWith(key, column)),
+    );
+    if (keys.length === 0) return null;
+    const additions = keys.map((key) => `ADD ${sql.text(key)}`).join(', ');
+    sql.removeItems(this.#elements, keys);
+    const { nameAt, afterName } = this.#target;
+    return `ALTER TABLE ${sql.text({ from: nameAt, to: afterName })} ${additions}`;
+  }
+
+  /** The same table as a temporary one, without the parts that a temporary table cannot have. */
+  trial(): string {
+    const sql = this.#sql;
+    const elements = this.#elements.filter((one) => !this.#isKey(one, 'foreign', 'fulltext'));
+    const partition = sql.find(this.#options, 'partition');
+    const options = { ...this.#options, to: partition === -1 ? this.#options.to : partition };
+    const list = elements.map((element) => sql.text(element)).join(', ');
+    return `CREATE TEMPORARY TABLE ${trialTable} (${list}) ${sql.text(options)}`;
+  }
+
+  get #columns(): readonly TokenRange[] {
+    return this.#elements.filter(({ from }) => !keyWords.test(this.#sql.word(from)));
+  }
+
+  get #autoIncrementColumn(): TokenRange | undefined {
+    return this.#columns.find((column) => this.#sql.find(column, 'auto_increment') > column.from);
+  }
+
+  #isKey(element: TokenRange, ...kinds: readonly string[]): boolean {
+    return keyWords.test(this.#sql.word(element.from)) && this.#sql.find(element, ...kinds) !== -1;
+  }
+
+  #beginsWith(key: TokenRange, column: TokenRange): boolean {
+    const sql = this.#sql;
+    let at = key.from;
+    while (at < key.to && sql.mark(at) !== '(') at += 1;
+    return sql.name(at + 1).toLowerCase() === sql.name(column.from).toLowerCase();
+  }
+
+  /** The indexes of the engine names other than InnoDB. Each partition may have one. */
+  #engineTokens(): readonly number[] {
+    const sql = this.#sql;
+    const { from, to } = this.#options;
+    const isCreate = sql.word(0) === 'create';
+    const places = isCreate
+      ? Array.from({ length: Math.max(0, to - from) }, (_, index) => from + index)
+      : sql.topLevel(this.#options);
+    return places
+      .filter((at) => sql.word(at) === 'engine' && !/^(?:drop|column|to)$/.test(sql.word(at - 1)))
+      .map((at) => this.#valueAt(at))
+      .filter((at) =>
+        isCreate ? !/^(?:innodb)?$/i.test(sql.name(at)) : otherEngine.test(sql.name(at)),
+      );
+  }
+
+  /** The index of an option's value; the equals sign is optional. */
+  #valueAt(option: number): number {
+    return option + (this.#sql.mark(option + 1) === '=' ? 2 : 1);
+  }
+
+  #refusal(engine: string | null): string | null {
+    const sql = this.#sql;
+    const sequence = sql.find(this.#options, 'sequence');
+    if (this.#elements.length > 0 && sequence !== -1 && sql.word(this.#valueAt(sequence)) === '1')
+      return 'MySQL has no sequences';
+    if (engine !== null && engineWithoutRows.test(engine))
+      return `the engine ${engine} stores no rows that could be imported`;
+    const isPeriod = ({ from }: TokenRange): boolean =>
+      sql.word(from) === 'period' && sql.word(from + 1) === 'for';
+    return this.#elements.some(isPeriod) ? 'MySQL has no periods' : null;
+  }
+
+  #adaptColumn({ from, to }: TokenRange): void {
+    const sql = this.#sql;
+    const type = sql.word(from + 1);
+    const text = textForTypes.get(type);
+    if (text !== undefined) {
+      sql.replace(from + 1, text);
+      this.#notes.add(`the type ${type} is stored as text`);
+    }
+    const first = sql.find({ from: from + 2, to }, 'default') + 1;
+    const last = first === 0 ? null : this.#endOfExpressionDefault(type, first);
+    if (last === null) return;
+    sql.replace(first, `(${sql.written(first)}`);
+    sql.replace(last, `${sql.written(last)})`);
+  }
+
+  /** The last token of a default that MySQL accepts only in parentheses; otherwise null. */
+  #endOfExpressionDefault(type: string, first: number): number | null {
+    const sql = this.#sql;
+    const word = sql.word(first);
+    const isTimestamp = /^(?:timestamp|datetime)$/.test(type) && currentTime.test(word);
+    if (isTimestamp || word === 'null' || sql.mark(first) === '(') return null;
+    if (word !== '' && sql.mark(first + 1) === '(') return sql.closing(first + 1);
+    if (!largeType.test(type)) return null;
+    // A sign, or a prefix as in `_utf8mb4'a'` and `x'00'`, belongs to the literal.
+    const hasPrefix = sql.mark(first) !== '' || (word !== '' && sql.isString(first + 1));
+    const last = first + Number(hasPrefix);
+    return sql.mark(last + 1) === '.' ? last + 2 : last;
+  }
+
+  /** InnoDB needs a key that begins with the AUTO_INCREMENT column, and MyISAM does not. */
+  #addAutoIncrementKey(): void {
+    const sql = this.#sql;
+    const column = this.#autoIncrementColumn;
+    if (column === undefined || sql.find(column, 'key', 'unique') !== -1) return;
+    const keys = this.#elements.filter((key) => this.#isKey(key, 'key', 'index', 'unique'));
+    if (keys.some((key) => this.#beginsWith(key, column))) return;
+    const close = this.#options.from - 1;
+    sql.replace(close, `, KEY (${sql.written(column.from)}))`);
+    this.#notes.add('AUTO_INCREMENT now counts for the whole table, not for each group of rows');
+  }
+
+  /** Removes an option that InnoDB refuses, or that refers to the machine of the old server. */
+  #adaptOption(at: number, wasOtherEngine: boolean): void {
+    const sql = this.#sql;
+    const word = sql.word(at);
+    const withValue = (name: number): TokenRange => ({ from: at, to: this.#valueAt(name) + 1 });
+    // MariaDB writes the options of its engines in backticks.
+    const isEngineDefined = sql.written(at).startsWith('`') && sql.mark(at + 1) === '=';
+    if (isEngineDefined || ariaOption.test(word) || (wasOtherEngine && myisamOption.test(word)))
+      sql.remove(withValue(at));
+    else if (word === 'encryption' && /^y$/i.test(sql.name(this.#valueAt(at)))) {
+      sql.remove(withValue(at));
+      this.#notes.add('imported without encryption at rest');
+    } else if (sql.word(at + 1) === 'directory' && /^(?:data|index)$/.test(word)) {
+      sql.remove(withValue(at + 1));
+      this.#notes.add("stored in the node's data directory");
+    } else if (word === 'with' && sql.word(at + 2) === 'versioning') {
+      sql.remove({ from: at, to: at + 3 });
+      this.#notes.add('imported without system versioning and its history');
     }
   }
-  return column;
-}
-
-/**
- * InnoDB wants a key that begins with the column that counts, and a cluster wants it unique in a
- * table without another one.
- */
-function changeKeys(lines: readonly string[], reasons: Set<string>): readonly string[] {
-  const column = countingColumn(lines);
-  if (column === '') return lines;
-  const isKey = (line: string): boolean => /^\s+(?:PRIMARY |UNIQUE )?KEY/.test(line);
-  const own = lines.findIndex((line) => isKey(line) && line.includes(`(${column}`));
-  const hasPrimary = lines.some((line) => /^\s+PRIMARY KEY/.test(line));
-  if (own === -1) {
-    reasons.add('has one count for all rows, not one for each group');
-    const last = lines.length - 1;
-    return [...lines.slice(0, last), `${lines[last]},`, `  KEY (${column})`];
-  }
-  if (hasPrimary || !/^\s+KEY/.test(lines[own] ?? '')) return lines;
-  reasons.add('has a unique key for the column that counts');
-  return lines.map((line, at) => (at === own ? line.replace('KEY', 'UNIQUE KEY') : line));
-}
-
-function changeOptions(options: string, reasons: Set<string>): string {
-  const engine = engineOf(withoutQuoted(options));
-  const isForeign = engine.toLowerCase() !== 'innodb';
-  let text = options;
-  for (const { pattern, why, hasText = false } of strippedOptions) {
-    const whole = hasText ? new RegExp(`${pattern.source}'[^']*'`, 'gi') : pattern;
-    const stripped = hasText
-      ? text.replace(whole, '')
-      : changeOutsideQuotes(text, (code) => code.replace(whole, ''));
-    if (stripped !== text && why !== null) reasons.add(why);
-    text = stripped;
-  }
-  // MariaDB's own options have their names in backticks.
-  text = text.replaceAll(/ `\w+`=(?:'[^']*'|\w+)/g, '');
-  if (!isForeign) return text;
-  reasons.add(`comes as InnoDB, not ${engine}`);
-  return changeOutsideQuotes(text, (code) =>
-    code
-      .replaceAll(/ENGINE( ?= ?)\w+/gi, 'ENGINE$1InnoDB')
-      .replaceAll(/ (?:ROW_FORMAT|KEY_BLOCK_SIZE|PACK_KEYS|DELAY_KEY_WRITE)\s*=\s*\w+/gi, ''),
-  );
 }

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { filesInOrder } from '../../../tools/import/core/folder-order.ts';
+import { filesInOrder } from '../../../tools/import/core/mydumper-order.ts';
 
 const namesOf = (names: readonly string[]): readonly string[] =>
   filesInOrder(names.toSorted()).map(({ name }) => name);

@@ -1,13 +1,13 @@
-/** A file of a folder that `mydumper` wrote. */
-export interface FolderFile {
+/** A file in a directory that `mydumper` wrote. */
+export interface MydumperFile {
   readonly name: string;
   readonly kind: 'schema' | 'table' | 'rows' | 'programs' | 'view' | 'triggers';
-  /** As file names have it; for odd names, `mydumper` makes up another one. */
+  /** The schema's name in file names. `mydumper` invents one for a name with unusual characters. */
   readonly schema: string;
 }
 
 const ending = /\.sql(?:\.gz|\.zst)?$/;
-/** The longest match counts: each is also the end of a file of rows. */
+/** The first match counts. A file with none of these endings has rows. */
 const endings = [
   ['schema', '-schema-create'],
   ['programs', '-schema-post'],
@@ -16,13 +16,13 @@ const endings = [
   ['table', '-schema'],
 ] as const;
 /**
- * Rows come behind the definition of their table. Routines come before the views that call them,
+ * Rows come after the definition of their table. Routines come before the views that call them,
  * and triggers when all rows are there.
  */
 const steps = { schema: 0, table: 1, rows: 1, programs: 2, view: 3, triggers: 4 } as const;
 
-/** In an order in which a server can take them. What is no SQL is left out. */
-export function filesInOrder(names: readonly string[]): readonly FolderFile[] {
+/** Returns the SQL files in an order in which a server can run them. */
+export function filesInOrder(names: readonly string[]): readonly MydumperFile[] {
   const files = names
     .filter((name) => ending.test(name))
     .map((name) => {
@@ -30,7 +30,7 @@ export function filesInOrder(names: readonly string[]): readonly FolderFile[] {
       const [kind, suffix] = endings.find(([, end]) => stem.endsWith(end)) ?? ['rows', ''];
       return { name, kind, owner: stem.slice(0, stem.length - suffix.length) } as const;
     });
-  const ownersOf = (kind: FolderFile['kind']): ReadonlySet<string> =>
+  const ownersOf = (kind: MydumperFile['kind']): ReadonlySet<string> =>
     new Set(files.filter((file) => file.kind === kind).map(({ owner }) => owner));
   const schemas = ownersOf('schema');
   const tables = ownersOf('table');
@@ -46,7 +46,7 @@ export function filesInOrder(names: readonly string[]): readonly FolderFile[] {
     .map(({ file }) => file);
 }
 
-/** Without the parts behind its last dots, until it is one of these. */
+/** Removes dot-separated parts from the end of a name until it is a known one. */
 function shortened(owner: string, known: ReadonlySet<string>): string {
   let name = owner;
   while (!known.has(name) && name.includes('.')) name = name.slice(0, name.lastIndexOf('.'));

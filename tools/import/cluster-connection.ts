@@ -1,0 +1,105 @@
+import { type Connection, createConnection, type RowDataPacket } from 'mysql2/promise';
+import { messageOf } from '../../base/errors.ts';
+import { quoteName } from '../../mysql-bridge/compare/core/table-sql.ts';
+import { neutralSchema } from './core/planner.ts';
+import { ImportError } from './errors.ts';
+
+/** The read-write port of a node, and the account that writes there. */
+export interface ImportTarget {
+  readonly host: string;
+  readonly port: number;
+  readonly user: string;
+  readonly password: string;
+  /** The CA certificate, as PEM, that verifies the node. Null: the node is not verified. */
+  readonly authority: string | null;
+}
+
+export interface ServerWarning {
+  readonly code: number;
+  readonly message: string;
+}
+
+const connectTimeoutMs = 30_000;
+const unknownSchema = 1049;
+const serverShutdown = 1053;
+/** The warning that a BLOB in a dump is not valid text says nothing about the stored value. */
+const invalidLiteral = 1300;
+
+/** Opens a session that behaves like one of the `mysql` client, and passes bytes on unchanged. */
+export async function connectToCluster(target: ImportTarget): Promise<Connection> {
+  const { authority, ...login } = target;
+  const isLoopback = login.host.startsWith('127.') || login.host === '::1';
+  const ssl = authority === null ? { rejectUnauthorized: false } : { ca: authority };
+  const connection = await createConnection({
+    ...login,
+    connectTimeout: connectTimeoutMs,
+    // The driver then sends one byte for each character, whatever SET NAMES says later.
+    charset: 'LATIN1_SWEDISH_CI',
+    // Otherwise the driver searches each megabyte for placeholders.
+    queryFormat: (sql) => sql,
+    multipleStatements: true,
+    flags: ['-SESSION_TRACK', '-IGNORE_SPACE', '-FOUND_ROWS'],
+    ...((!isLoopback || authority !== null) && { ssl }),
+  });
+  connection.on('error', () => undefined);
+  await connection.query('SET NAMES utf8mb4');
+  return connection;
+}
+
+/** Returns the schema that is now current. If `schema` does not exist yet, that is another one. */
+export async function useSchema(connection: Connection, schema: string): Promise<string> {
+  const use = wireText(Buffer.from(`USE ${quoteName(schema)}`));
+  // The input may have chosen a character set in which the name would be misread.
+  const needsUtf8 = /[\x80-\xff]/.test(use);
+  if (needsUtf8)
+    await connection.query(
+      'SET @binraft_client = @@character_set_client, character_set_client = utf8mb4',
+    );
+  let current = schema;
+  try {
+    await connection.query(use);
+  } catch (thrown) {
+    if (errorNumber(thrown) !== unknownSchema) throw thrown;
+    current = neutralSchema;
+    await connection.query(`USE ${neutralSchema}`);
+  }
+  if (needsUtf8) await connection.query('SET character_set_client = @binraft_client');
+  return current;
+}
+
+/** The first warning of each kind that the latest statement caused. */
+export async function readWarnings(connection: Connection): Promise<readonly ServerWarning[]> {
+  const [rows] = await connection.query<RowDataPacket[]>('SHOW WARNINGS');
+  const warnings = rows
+    .filter((row) => String(row['Level']) !== 'Note' && Number(row['Code']) !== invalidLiteral)
+    .map((row) => ({ code: Number(row['Code']), message: String(row['Message']) }));
+  return [...Map.groupBy(warnings, ({ code }) => code).values()].flatMap((same) =>
+    same.slice(0, 1),
+  );
+}
+
+/** The string that makes the driver send these bytes. */
+export function wireText(sql: Uint8Array | string): string {
+  if (typeof sql === 'string') return sql;
+  return Buffer.from(sql.buffer, sql.byteOffset, sql.length).toString('latin1');
+}
+
+/** MySQL's error number; 0 for any other failure. */
+export function errorNumber(thrown: unknown): number {
+  const isNumbered = typeof thrown === 'object' && thrown !== null && 'errno' in thrown;
+  return isNumbered ? Number(thrown.errno) : 0;
+}
+
+/** The number and the text of a server's error. The driver has read the text as Latin-1. */
+export function serverError(thrown: unknown): string {
+  const text = Buffer.from(messageOf(thrown), 'latin1').toString('utf8');
+  const short = text.replace(/; check the manual .*? to use near /, ' near ');
+  return `error ${errorNumber(thrown)}: ${short}`;
+}
+
+/** True for SQLSTATE class 08, or no answer from a server at all. A refused login is an answer. */
+export function hasLostConnection(thrown: unknown): boolean {
+  if (typeof thrown !== 'object' || thrown === null || thrown instanceof ImportError) return false;
+  const state = 'sqlState' in thrown ? String(thrown.sqlState) : '';
+  return state === '' || state.startsWith('08') || errorNumber(thrown) === serverShutdown;
+}

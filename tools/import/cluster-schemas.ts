@@ -1,0 +1,96 @@
+import { createHash } from 'node:crypto';
+import { quoteName } from '../../mysql-bridge/compare/core/table-sql.ts';
+import { checksumTable } from '../../mysql-bridge/compare/table-checksum.ts';
+import type { ClusterSession } from './cluster-session.ts';
+import { objectLabel } from './core/statement-target.ts';
+
+/** A table, view, trigger, procedure, function or event. */
+export interface SchemaObject {
+  readonly kind: string;
+  readonly name: string;
+}
+
+const withoutForeignKeys = new Map([['foreign_key_checks', '0']]);
+
+/** Reads what a schema of the cluster contains, and removes what an import has put there. */
+export class ClusterSchemas {
+  readonly #session: ClusterSession;
+
+  constructor(session: ClusterSession) {
+    this.#session = session;
+  }
+
+  /** Null: the schema does not exist. */
+  async objects(schema: string): Promise<readonly SchemaObject[] | null> {
+    const name = `_utf8mb4 X'${Buffer.from(schema).toString('hex')}'`;
+    const found = await this.#session.run(
+      `SELECT 1 FROM information_schema.schemata WHERE schema_name = ${name}`,
+    );
+    if (found.length === 0) return null;
+    const objects: SchemaObject[] = [];
+    for (const query of [
+      "IF(table_type = 'VIEW', 'view', 'table') AS kind, table_name AS name FROM information_schema.tables WHERE table_schema",
+      "'trigger' AS kind, trigger_name AS name FROM information_schema.triggers WHERE trigger_schema",
+      'routine_type AS kind, routine_name AS name FROM information_schema.routines WHERE routine_schema',
+      "'event' AS kind, event_name AS name FROM information_schema.events WHERE event_schema",
+    ]) {
+      for (const row of await this.#session.run(`SELECT ${query} = ${name} ORDER BY 2`))
+        objects.push({ kind: String(row['kind']).toLowerCase(), name: String(row['name']) });
+    }
+    return objects;
+  }
+
+  async hasRows(schema: string, table: string): Promise<boolean> {
+    const rows = await this.#session.run(`SELECT 1 FROM ${qualified(schema, table)} LIMIT 1`);
+    return rows.length > 0;
+  }
+
+  /**
+   * All objects of these schemas by their labels, with the number of rows; 0 for what is no table.
+   */
+  async countRows(schemas: readonly string[]): Promise<ReadonlyMap<string, number>> {
+    const counts = new Map<string, number>();
+    for (const schema of schemas) {
+      const objects = await this.objects(schema);
+      if (objects !== null) counts.set(objectLabel('schema', schema, ''), 0);
+      for (const { kind, name } of objects ?? []) {
+        const sql = `SELECT COUNT(*) AS n FROM ${qualified(schema, name)}`;
+        const [row] = kind === 'table' ? await this.#session.run(sql) : [];
+        counts.set(objectLabel(kind, schema, name), Number(row?.['n'] ?? 0));
+      }
+    }
+    return counts;
+  }
+
+  /** A hash of the names of the schema's objects and of all its rows. */
+  async fingerprint(schema: string): Promise<string> {
+    const hash = createHash('sha256');
+    for (const { kind, name } of (await this.objects(schema)) ?? []) {
+      const ask = (sql: string): ReturnType<ClusterSession['run']> => this.#session.run(sql);
+      const rows = kind === 'table' ? await checksumTable(ask, { schema, name }) : null;
+      hash.update(JSON.stringify([kind, name, rows?.text]));
+    }
+    return hash.digest('base64');
+  }
+
+  /** Takes a schema back to these objects, whose tables were empty. Null drops the schema. */
+  async reset(schema: string, before: readonly SchemaObject[] | null): Promise<void> {
+    if (before === null) {
+      await this.#change(`DROP DATABASE IF EXISTS ${quoteName(schema)}`);
+      return;
+    }
+    for (const { kind, name } of (await this.objects(schema)) ?? []) {
+      const existed = before.some((old) => old.kind === kind && old.name === name);
+      if (!existed) await this.#change(`DROP ${kind} IF EXISTS ${qualified(schema, name)}`);
+      else if (kind === 'table') await this.#change(`TRUNCATE ${qualified(schema, name)}`);
+    }
+  }
+
+  async #change(sql: string): Promise<void> {
+    await this.#session.define({ sql: Buffer.from(sql), schema: '', settings: withoutForeignKeys });
+  }
+}
+
+function qualified(schema: string, name: string): string {
+  return `${quoteName(schema)}.${quoteName(name)}`;
+}

@@ -1,0 +1,323 @@
+import { adaptDefinition } from './adapt-definition.ts';
+import { DumpOrigin } from './dump-origin.ts';
+import type { DumpPart, InputStatement } from './dump-reader.ts';
+import type { DumpSettings } from './dump-settings.ts';
+import { FindingList } from './findings.ts';
+import { InputSurvey, type InputTable } from './input-survey.ts';
+import type { ParsedSql } from './parsed-sql.ts';
+import { adaptSet, isDumpFraming, isForOldServer, knownRefusal } from './session-statements.ts';
+import {
+  accountAt,
+  isSystemSchema,
+  nameAtIndex,
+  objectLabel,
+  type StatementTarget,
+  targetOf,
+} from './statement-target.ts';
+import { TableDefinition } from './table-definition.ts';
+
+/** A statement for the cluster, and the session state that it needs. */
+export interface ImportStep {
+  /**
+   * In a parallel load, `rows` are sent beside other rows, a `definition` waits for everything
+   * before it, and `framing` (settings, locks, commits) is not needed. A script runs all of them.
+   */
+  readonly kind: 'rows' | 'definition' | 'framing';
+  /** A string has one character for each byte. */
+  readonly sql: Uint8Array | string;
+  /** As in `table shop.orders`; empty if the statement has no single target. */
+  readonly what: string;
+  readonly location: string;
+  /** The current schema; empty if the statement needs none. */
+  readonly schema: string;
+  readonly settings: DumpSettings;
+  /** Present for a CREATE TABLE that can be tried as a temporary table. */
+  readonly table?: TableDefinition;
+}
+
+export interface PlannerOptions {
+  /** The schemas to import; empty for all. A single one is also the initial current schema. */
+  readonly only: readonly string[];
+  /** The accounts, as `user@host`, that may be definers in the cluster. */
+  readonly definers: ReadonlySet<string>;
+  /** True if the input is known to be a dump, although it may have no header. */
+  readonly isDump?: boolean;
+  /** The tables, as in `table shop.orders`, that get their secondary keys after their rows. */
+  readonly large?: ReadonlySet<string>;
+}
+
+/** The current schema in place of one that is not imported. It exists, and takes no writes. */
+export const neutralSchema = 'information_schema';
+
+/** True if the import leaves this schema out. */
+export function isExcluded(schema: string, only: readonly string[]): boolean {
+  return isSystemSchema(schema) || (only.length > 0 && !only.includes(schema));
+}
+
+/**
+ * Decides for each statement of the input what is sent to the cluster. `findings` says what is
+ * changed or cannot be imported, and `survey` what the input needs and creates.
+ */
+export class ImportPlanner {
+  readonly findings = new FindingList();
+  readonly survey = new InputSurvey();
+  readonly origin = new DumpOrigin(this.findings);
+  readonly #options: PlannerOptions;
+  readonly #definers: Set<string>;
+  readonly #functions = new Set<string>();
+  /** The tables that cannot be created. Their rows are skipped. */
+  readonly #refused = new Set<string>();
+  #schema: string;
+  /** The table that the latest definition created. A dump has each table's rows right after it. */
+  #newTable = '';
+  /** The statement that adds the secondary keys of that table. */
+  #deferredKeys: ImportStep | null = null;
+
+  constructor(options: PlannerOptions) {
+    this.#options = options;
+    this.#definers = new Set(options.definers);
+    this.#schema = options.only.length === 1 ? (options.only[0] ?? '') : '';
+  }
+
+  /** Returns the steps in the order in which they are run. */
+  plan(part: DumpPart): readonly ImportStep[] {
+    this.origin.read(part);
+    if (part.kind !== 'statement') return [];
+    const keys = this.#deferredKeys;
+    const step = this.#stepOf(part);
+    if (step === null) return [];
+    this.survey.statements += 1;
+    this.survey.hasContent ||= step.kind !== 'framing';
+    if (step.kind === 'framing' || (step.kind === 'rows' && step.what === keys?.what))
+      return [step];
+    if (this.#deferredKeys === keys) this.#deferredKeys = null;
+    return [...this.#due(keys), step];
+  }
+
+  /** Returns the steps that were put off until the end of the input. */
+  end(): readonly ImportStep[] {
+    return this.#due(this.#deferredKeys);
+  }
+
+  /** Records that an object cannot be imported. If it is a table, its rows are skipped. */
+  refuse(what: string, why: string): null {
+    this.#refused.add(what.replace(/^sequence/, 'table'));
+    this.findings.refuse(what, why);
+    return null;
+  }
+
+  #due(keys: ImportStep | null): readonly ImportStep[] {
+    return keys === null || this.#refused.has(keys.what) ? [] : [keys];
+  }
+
+  #stepOf(statement: InputStatement): ImportStep | null {
+    const { sql, location } = statement;
+    const verb = sql.word(0);
+    if (!this.origin.isInDump) this.#ruleOutParallel(location);
+    if (verb === 'use') {
+      this.#schema = sql.name(1);
+      return null;
+    }
+    if (verb === 'set') return this.#set(statement);
+    if (isForOldServer(sql)) return null;
+    const refusal = knownRefusal(sql);
+    if (refusal !== null) return this.refuse(location, refusal);
+    const target = targetOf(sql);
+    if (target?.kind === 'user' || verb === 'grant' || verb === 'revoke')
+      return this.#accountStatement(statement, target);
+    if (target === null) return this.#withoutTarget(statement);
+    if (target.kind === 'schema') return this.#schemaStatement(statement, target);
+    return this.#objectStatement(statement, target);
+  }
+
+  #set(statement: InputStatement): ImportStep | null {
+    const { isEmpty, isFromDump, globals } = adaptSet(statement.sql);
+    for (const name of globals)
+      this.findings.note(`SET GLOBAL ${name}`, 'skipped; use mysql.options in node.yaml');
+    if (!isFromDump) this.#ruleOutParallel(statement.location);
+    return isEmpty ? null : this.#step('framing', statement, '');
+  }
+
+  #accountStatement(statement: InputStatement, target: StatementTarget | null): ImportStep {
+    const { sql, location } = statement;
+    this.#ruleOutParallel(location);
+    if (target !== null && sql.word(0) === 'create') {
+      const roles = sql.find(sql.rest(target.afterName), 'default');
+      const list = { from: target.nameAt, to: roles === -1 ? sql.length : roles };
+      for (const { from } of sql.items(list)) {
+        const { account } = accountAt(sql, from);
+        this.survey.accounts.add(account);
+        this.#definers.add(account);
+      }
+    }
+    return this.#step('definition', statement, '');
+  }
+
+  /** SELECT, CALL, PREPARE, LOCK TABLES, COMMIT and the like. */
+  #withoutTarget(statement: InputStatement): ImportStep | null {
+    const { sql, location } = statement;
+    const isExcludedHere = this.#schema !== '' && isExcluded(this.#schema, this.#options.only);
+    if (isDumpFraming(sql))
+      return isExcludedHere && sql.word(0) === 'lock' ? null : this.#step('framing', statement, '');
+    // In a system schema, scripts run such statements only because they need some schema.
+    if (isExcludedHere && !isSystemSchema(this.#schema)) return this.#skipSchema(this.#schema);
+    this.#ruleOutParallel(location);
+    if (/^(?:call|execute)$/.test(sql.word(0))) this.survey.hasHiddenTables = true;
+    if (this.#schema !== '' && !isExcludedHere) this.survey.use(this.#schema);
+    return this.#step('definition', statement, '');
+  }
+
+  #schemaStatement(statement: InputStatement, target: StatementTarget): ImportStep | null {
+    const { sql, location } = statement;
+    const verb = sql.word(0);
+    // ALTER DATABASE may leave out the name.
+    const isUnnamed = /^(?:default|character|charset|collate)$/.test(sql.word(target.nameAt));
+    const schema = isUnnamed ? this.#schema : target.name;
+    if (isExcluded(schema, this.#options.only)) return this.#skipSchema(schema);
+    const isKnown = this.survey.schemas.has(schema);
+    const use = verb === 'alter' ? this.survey.needSchema(schema) : this.survey.use(schema);
+    if (verb === 'create' && !use.isManaged && !use.isAssumed)
+      use.mustBeNew = sql.word(target.kindAt + 1) !== 'if';
+    use.isManaged ||= verb !== 'alter';
+    use.isDropped ||= verb === 'drop';
+    if (verb === 'drop' && isKnown) this.#ruleOutParallel(location);
+    const what = objectLabel('schema', schema, '');
+    if (verb !== 'drop') this.#adapt(sql, target, what);
+    const step = this.#step(verb === 'drop' ? 'framing' : 'definition', statement, what);
+    return isUnnamed ? step : { ...step, schema: '' };
+  }
+
+  #objectStatement(statement: InputStatement, target: StatementTarget): ImportStep | null {
+    const { sql, location } = statement;
+    const table = { schema: target.schema ?? this.#schema, name: target.name };
+    const what = objectLabel(target.kind, table.schema, table.name);
+    if (table.schema === '') {
+      const why = 'it selects no schema; give the name of one after the file name';
+      return this.refuse('the input', why);
+    }
+    if (/^table mysql\.(?:user|global_priv)$/i.test(what))
+      this.findings.note(
+        'accounts',
+        'not imported from a dump; import from the server to get them',
+      );
+    if (isExcluded(table.schema, this.#options.only)) return this.#skipSchema(table.schema);
+    if (this.#refused.has(what)) return null;
+    this.survey.needSchema(table.schema);
+    if (isDumpFraming(sql)) return this.#step('framing', statement, what);
+    const verb = sql.word(0);
+    if (verb === 'insert' || verb === 'replace') return this.#rows(statement, table, what);
+    const isIndex = sql.word(target.kindAt) === 'index';
+    if (verb === 'create' && !isIndex) return this.#create(statement, target, table);
+    if (verb === 'drop' && !isIndex) return this.#drop(statement, target, what);
+    this.#ruleOutParallel(location);
+    if (target.kind === 'table') this.#surveyChange(statement, table);
+    if (verb === 'alter' && !this.#adapt(sql, target, what)) return null;
+    return this.#step('definition', statement, what);
+  }
+
+  /** Records ALTER TABLE, RENAME TABLE, CREATE INDEX, UPDATE, DELETE or TRUNCATE. */
+  #surveyChange({ sql, location }: InputStatement, table: InputTable): void {
+    this.survey.needTable(table, location);
+    if (sql.find(sql.rest(0), 'rename') === -1) return;
+    this.survey.use(table.schema).defined.add(table.name);
+    this.survey.hasHiddenTables = true;
+  }
+
+  #rows(statement: InputStatement, table: InputTable, what: string): ImportStep {
+    const { sql, settings, location } = statement;
+    const { survey } = this;
+    survey.needTable(table, location);
+    survey.rowBytes.set(what, (survey.rowBytes.get(what) ?? 0) + sql.bytes.length);
+    // Order does not matter for literal rows in a table that has no trigger and checks no parent.
+    const isIndependent =
+      what === this.#newTable &&
+      sql.word(sql.length - 1) === 'values' &&
+      settings.get('foreign_key_checks') === '0';
+    if (!isIndependent) this.#ruleOutParallel(location);
+    return this.#step('rows', statement, what);
+  }
+
+  #create(
+    statement: InputStatement,
+    target: StatementTarget,
+    table: InputTable,
+  ): ImportStep | null {
+    const { sql, location } = statement;
+    const { kind, name } = target;
+    const what = objectLabel(kind, table.schema, name);
+    if (kind === 'function') this.#functions.add(name.toLowerCase());
+    if (!this.#adapt(sql, target, what)) return null;
+    if (kind === 'table' || kind === 'view') this.survey.use(table.schema).defined.add(name);
+    this.survey.objects.add(what);
+    this.#newTable = what;
+    if (kind !== 'table') return this.#step('definition', statement, what);
+
+    const definition = new TableDefinition(sql, target);
+    if (!definition.isSelfContained || sql.word(1) === 'temporary') this.#ruleOutParallel(location);
+    if (this.#isCopy(sql) && definition.hasRoundedFloats)
+      this.findings.note(what, 'a dump has only six digits of each FLOAT value');
+    const keys = this.#options.large?.has(what) ? definition.deferKeys() : null;
+    const step = this.#step('definition', statement, what);
+    if (keys !== null) this.#deferredKeys = { ...step, sql: keys };
+    return definition.isSelfContained ? { ...step, table: definition } : step;
+  }
+
+  #drop(statement: InputStatement, target: StatementTarget, what: string): ImportStep | null {
+    const { sql, location } = statement;
+    if (target.kind === 'sequence') return null;
+    const existed = this.survey.objects.delete(what);
+    if (target.kind !== 'table' && target.kind !== 'view')
+      return this.#step('definition', statement, what);
+    const items = sql.items(sql.rest(target.nameAt));
+    for (const { from } of items) {
+      const { schema, name } = nameAtIndex(sql, from);
+      this.survey.needSchema(schema ?? this.#schema).defined.add(name);
+    }
+    if (items.length > 1 || this.survey.rowBytes.has(what)) this.#ruleOutParallel(location);
+    // A dump needs to drop only what it has created itself: the placeholder of a view.
+    return this.#step(existed ? 'definition' : 'framing', statement, what);
+  }
+
+  /** Returns false if the object cannot be imported. */
+  #adapt(sql: ParsedSql, target: StatementTarget, what: string): boolean {
+    const { refusal, notes } = adaptDefinition(sql, target, {
+      definers: this.#definers,
+      functions: this.#functions,
+      isCopy: this.#isCopy(sql),
+    });
+    if (refusal !== null) this.refuse(what, refusal);
+    // An older dump has a table as the placeholder of each view.
+    else if (!(target.kind === 'table' && isVersioned(sql)))
+      for (const why of notes) this.findings.note(what, why);
+    return refusal === null;
+  }
+
+  /** Without its header, mysqldump's output is known by the comments around its statements. */
+  #isCopy(sql: ParsedSql): boolean {
+    return this.#options.isDump === true || this.origin.isInDump || isVersioned(sql);
+  }
+
+  #skipSchema(schema: string): null {
+    const why = isSystemSchema(schema)
+      ? 'skipped, because every server has its own'
+      : 'skipped, because the command names other schemas';
+    this.findings.note(objectLabel('schema', schema, ''), why);
+    return null;
+  }
+
+  #ruleOutParallel(location: string): void {
+    if (this.#options.isDump !== true) this.survey.firstScriptStatement ??= location;
+  }
+
+  #step(kind: ImportStep['kind'], statement: InputStatement, what: string): ImportStep {
+    const { sql, settings, location } = statement;
+    const isUsable = this.#schema === '' || !isExcluded(this.#schema, this.#options.only);
+    const schema = isUsable ? this.#schema : neutralSchema;
+    return { kind, sql: sql.edited, what, location, schema, settings };
+  }
+}
+
+/** True if the statement begins with `/*!`. */
+function isVersioned(sql: ParsedSql): boolean {
+  return sql.bytes[0] === 0x2f && sql.bytes[2] === 0x21;
+}

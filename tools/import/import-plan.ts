@@ -1,0 +1,129 @@
+import type { Clock } from '../../base/clock.ts';
+import { isOutOfReach } from '../../proxy/core/login/client-place.ts';
+import type { Terminal } from '../text/terminal.ts';
+import { checkTarget, type TargetSchema } from './check-target.ts';
+import { readClusterAccounts } from './cluster-accounts.ts';
+import type { ImportTarget } from './cluster-connection.ts';
+import { ClusterSchemas } from './cluster-schemas.ts';
+import { ClusterSession } from './cluster-session.ts';
+import { type AccountStep, hostFindings, importedAccounts, planAccounts } from './core/accounts.ts';
+import type { InputSurvey } from './core/input-survey.ts';
+import { ImportPlanner, type PlannerOptions } from './core/planner.ts';
+import { ImportError } from './errors.ts';
+import type { ImportRecord } from './import-record.ts';
+import { Preflight } from './preflight.ts';
+import { importProgress } from './progress.ts';
+import { counted, type ImportReport } from './report.ts';
+import type { ImportSource } from './source.ts';
+import { addressesOf } from './target.ts';
+
+/** The flags of `binraft import`. */
+export interface ImportChoices {
+  /** The schemas to import; empty for all. */
+  readonly schemas: readonly string[];
+  /** Only check, and write nothing. */
+  readonly isCheck: boolean;
+  /** Import the rest when something cannot be imported. */
+  readonly isForced: boolean;
+  /** After the copy, apply the source's changes until it is read-only. */
+  readonly isFollowing: boolean;
+  /** The character set of files that do not select one; null for UTF-8. */
+  readonly characterSet: string | null;
+}
+
+/** What all phases of one import use. */
+export interface ImportContext {
+  readonly choices: ImportChoices;
+  readonly source: ImportSource;
+  readonly target: ImportTarget;
+  /** The session that holds the import's lock. */
+  readonly session: ClusterSession;
+  readonly record: ImportRecord;
+  readonly report: ImportReport;
+  readonly terminal: Terminal;
+  readonly clock: Clock;
+}
+
+/** What the first pass over the source has found out for the second. */
+export interface ImportPlan {
+  readonly survey: InputSurvey;
+  readonly plannerOptions: PlannerOptions;
+  readonly schemas: readonly TargetSchema[];
+  /** The accounts that the import creates, as `user@host`. */
+  readonly accounts: readonly string[];
+  /** The statements that copy the accounts of a server. */
+  readonly accountSteps: readonly AccountStep[];
+  /** True for a dump, and false for a script. */
+  readonly isParallel: boolean;
+}
+
+/** Each session works while the others wait for the quorum. */
+export const parallelSessions = 4;
+
+/** Checks the source and the cluster, and prints the result. Writes nothing. */
+export async function planImport(context: ImportContext): Promise<ImportPlan> {
+  const { choices, source, session, record, report } = context;
+  const cluster = await readClusterAccounts(session, record.accounts);
+  const copied = importedAccounts(source.accounts, cluster.existing).map(({ name }) => name);
+  const plannerOptions = {
+    only: choices.schemas,
+    definers: new Set([...cluster.owners, ...copied]),
+    isDump: source.tool !== null,
+  };
+  const planner = new ImportPlanner(plannerOptions);
+  const { survey, findings } = planner;
+  await runPreflight(planner, context);
+  report.field('Source', ...source.describe());
+  if (!survey.hasContent && findings.missingCount === 0) {
+    report.findings(findings.all, 'Cannot be imported');
+    throw new ImportError('IMPORT_SOURCE_FAILED', 'the source has nothing to import');
+  }
+  const accounts = [...copied, ...survey.accounts.difference(cluster.existing)];
+  const planned = planAccounts(source.accounts, cluster);
+  const addresses = await addressesOf(context.target);
+  const hosts = hostFindings(accounts, (host) => isOutOfReach(host, addresses));
+  for (const finding of [...planned.findings, ...hosts]) findings.add(finding);
+  const [names] = await session.run('SELECT @@lower_case_table_names AS mode');
+  const ignoresCase = Number(names?.['mode']) !== 0;
+  const schemas = await checkTarget({
+    planner,
+    cluster: new ClusterSchemas(session),
+    record,
+    ignoresCase,
+  });
+  report.field('Schemas', schemas.map(({ name }) => name).join(', ') || 'none');
+  report.field('Method', methodOf(planner, source));
+  report.findings(findings.all, 'Cannot be imported');
+  if (findings.missingCount > 0 && !choices.isForced) {
+    const message = `found ${counted(findings.missingCount, 'problem')}, and wrote nothing. Fix the source, or use --force to import the rest`;
+    throw new ImportError('IMPORT_INCOMPLETE', message);
+  }
+  const isParallel = survey.firstScriptStatement === null;
+  return { survey, plannerOptions, schemas, accounts, accountSteps: planned.steps, isParallel };
+}
+
+async function runPreflight(planner: ImportPlanner, context: ImportContext): Promise<void> {
+  const { source, choices, terminal, clock } = context;
+  const session = new ClusterSession(context.target, clock);
+  const onProgress = importProgress(terminal, clock, { ...source.size, label: 'checking' });
+  const batches = source.read('definitions');
+  try {
+    await new Preflight({
+      batches,
+      planner,
+      session,
+      parsesRows: choices.isCheck,
+      onProgress,
+    }).run();
+  } finally {
+    session.close();
+  }
+}
+
+function methodOf({ survey, origin }: ImportPlanner, source: ImportSource): string {
+  const tool = source.tool ?? [...origin.tools].join(' and ');
+  if (survey.firstScriptStatement === null)
+    return `a dump of ${tool}, loaded in ${parallelSessions} sessions`;
+  const script = `a script of ${counted(survey.statements, 'statement')}, run in order in one session`;
+  return tool === '' ? script : `${script}, because of ${survey.firstScriptStatement}`;
+}

@@ -1,0 +1,183 @@
+import type { SchemaObject } from './cluster-schemas.ts';
+import type { ClusterSession, RowsNote } from './cluster-session.ts';
+import type { OldPlace } from './core/change-reader.ts';
+import type { ImportFinding } from './core/findings.ts';
+import type { CopyPiece, RecordedPiece } from './core/resumption.ts';
+
+/** This schema is dropped when no import is unfinished. */
+export const recordSchema = 'binraft_import';
+const tables = {
+  pieces: '(number BIGINT PRIMARY KEY, piece BLOB NOT NULL, row_count BIGINT NOT NULL)',
+  followed: '(id INT PRIMARY KEY, batches BIGINT NOT NULL, place BLOB)',
+  // This table is created last, so its existence shows that all exist.
+  made: '(id INT PRIMARY KEY, what LONGBLOB NOT NULL)',
+};
+
+/** The result of copying a server that is then followed. */
+export interface FinishedCopy {
+  readonly missing: readonly ImportFinding[];
+  /** The binlog position from which to follow; null while a definition is being applied. */
+  readonly from: OldPlace | null;
+}
+
+/** A schema that an import writes to, with what is needed to undo that. */
+export interface ClaimedSchema {
+  readonly name: string;
+  /** The objects that it had before the import; null if it did not exist. */
+  readonly before: readonly SchemaObject[] | null;
+  /** Its contents when the import ended with errors; null if the import was interrupted. */
+  readonly fingerprint: string | null;
+}
+
+interface StoredRecord {
+  /** Version 0.1.0 stored only the name of a schema. */
+  readonly schemas: readonly (ClaimedSchema | string)[];
+  readonly accounts: readonly string[];
+  /** `spoilt`: the next import cannot resume this one, and starts over. */
+  readonly stage:
+    | { readonly kind: 'spoilt' | 'copying' }
+    | { readonly kind: 'following'; readonly source: string; readonly copy: FinishedCopy };
+}
+
+/**
+ * The record that an import keeps in the cluster until it is complete. It tells what the import
+ * created from what existed before, and where an interrupted import resumes.
+ */
+export class ImportRecord {
+  readonly #session: ClusterSession;
+  #stored: StoredRecord = { schemas: [], accounts: [], stage: { kind: 'spoilt' } };
+  #batches = 0;
+
+  constructor(session: ClusterSession) {
+    this.#session = session;
+  }
+
+  /** The accounts that unfinished imports have created. */
+  get accounts(): readonly string[] {
+    return this.#stored.accounts;
+  }
+
+  /** The schemas that unfinished imports have written to. */
+  get schemas(): readonly ClaimedSchema[] {
+    return this.#stored.schemas.map((one) =>
+      typeof one === 'string' ? { name: one, before: null, fingerprint: null } : one,
+    );
+  }
+
+  async read(): Promise<void> {
+    const found = await this.#session.run(
+      `SELECT 1 FROM information_schema.tables WHERE table_schema = '${recordSchema}' AND table_name = 'made'`,
+    );
+    if (found.length === 0) return;
+    const [row] = await this.#rowsOf('made');
+    if (row !== undefined) this.#stored = JSON.parse(String(row['what']));
+  }
+
+  /** The pieces that an interrupted parallel load has committed. */
+  async pieces(): Promise<readonly RecordedPiece[]> {
+    if (this.#stored.stage.kind !== 'copying') return [];
+    return (await this.#rowsOf('pieces')).map((row) => ({
+      ...JSON.parse(String(row['piece'])),
+      rows: Number(row['row_count']),
+    }));
+  }
+
+  /** The copy after which this source was followed, with the position that was reached. */
+  async followedCopy(source: string): Promise<FinishedCopy | null> {
+    const { stage } = this.#stored;
+    if (stage.kind !== 'following' || stage.source !== source) return null;
+    const [row] = await this.#rowsOf('followed');
+    if (row === undefined) return null;
+    this.#batches = Number(row['batches']);
+    return { ...stage.copy, from: JSON.parse(String(row['place'])) };
+  }
+
+  /** Records what an import is about to write to, and forgets any earlier progress. */
+  async begin(schemas: readonly ClaimedSchema[], accounts: readonly string[]): Promise<void> {
+    await this.#session.run(`CREATE DATABASE IF NOT EXISTS ${recordSchema}`);
+    for (const [name, columns] of Object.entries(tables))
+      await this.#session.run(`CREATE TABLE IF NOT EXISTS ${recordSchema}.${name} ${columns}`);
+    await this.#claim(schemas, [...new Set([...this.accounts, ...accounts])]);
+    await this.#session.run(`DELETE FROM ${recordSchema}.pieces`);
+  }
+
+  async allowResuming(): Promise<void> {
+    await this.#write({ ...this.#stored, stage: { kind: 'copying' } });
+  }
+
+  async forbidResuming(): Promise<void> {
+    await this.#write({ ...this.#stored, stage: { kind: 'spoilt' } });
+  }
+
+  /** Records a definition before it is sent. */
+  async noteDefinition(piece: CopyPiece): Promise<void> {
+    await this.#session.run(this.noteOfRows(piece).claim);
+  }
+
+  noteOfRows(piece: CopyPiece): RowsNote {
+    const { number } = piece;
+    return {
+      claim: `INSERT IGNORE INTO ${recordSchema}.pieces VALUES (${number}, ${blobOf(piece)}, 0)`,
+      count: (rows) =>
+        `UPDATE ${recordSchema}.pieces SET row_count = ${rows} WHERE number = ${number}`,
+    };
+  }
+
+  async beginFollowing(source: string, copy: FinishedCopy): Promise<void> {
+    await this.notePlace(copy.from);
+    await this.#write({ ...this.#stored, stage: { kind: 'following', source, copy } });
+  }
+
+  /** The position is null while a definition runs, because no record can share its transaction. */
+  async notePlace(place: OldPlace | null): Promise<void> {
+    const values = `1, ${this.#batches}, ${blobOf(place)}`;
+    await this.#session.run(`REPLACE INTO ${recordSchema}.followed VALUES (${values})`);
+  }
+
+  /** The record of the next batch of changes, which ends at `place`. */
+  noteOfChanges(place: OldPlace): RowsNote {
+    const before = this.#batches;
+    this.#batches += 1;
+    const values = `batches = ${this.#batches}, place = ${blobOf(place)}`;
+    return { claim: `UPDATE ${recordSchema}.followed SET ${values} WHERE batches = ${before}` };
+  }
+
+  /** Records the fingerprints with which an import ended that had errors. */
+  async fail(schemas: readonly ClaimedSchema[]): Promise<void> {
+    await this.#claim(schemas, this.accounts);
+  }
+
+  /**
+   * Hands these schemas and accounts over to applications: no import removes them any more. Of
+   * other imports, only those are remembered whose fingerprint protects later writes.
+   */
+  async end(schemas: readonly string[], accounts: readonly string[]): Promise<void> {
+    const left = this.schemas.filter((one) => !schemas.includes(one.name) && one.fingerprint);
+    if (left.length === 0) {
+      await this.#session.run(`DROP DATABASE IF EXISTS ${recordSchema}`);
+      return;
+    }
+    const others = this.accounts.filter((account) => !accounts.includes(account));
+    await this.#write({ schemas: left, accounts: others, stage: { kind: 'spoilt' } });
+  }
+
+  async #claim(schemas: readonly ClaimedSchema[], accounts: readonly string[]): Promise<void> {
+    const others = this.schemas.filter(({ name }) => schemas.every((one) => one.name !== name));
+    await this.#write({ schemas: [...others, ...schemas], accounts, stage: { kind: 'spoilt' } });
+  }
+
+  async #write(stored: StoredRecord): Promise<void> {
+    this.#stored = stored;
+    await this.#session.run(`REPLACE INTO ${recordSchema}.made VALUES (1, ${blobOf(stored)})`);
+  }
+
+  /** The lock waits for a commit that an interrupted import has left in progress. */
+  #rowsOf(table: keyof typeof tables): ReturnType<ClusterSession['run']> {
+    return this.#session.run(`SELECT * FROM ${recordSchema}.${table} ORDER BY 1 FOR SHARE`);
+  }
+}
+
+/** A hexadecimal literal means the same in every character set that a dump may have chosen. */
+function blobOf(value: unknown): string {
+  return `x'${Buffer.from(JSON.stringify(value)).toString('hex')}'`;
+}

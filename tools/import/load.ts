@@ -1,0 +1,165 @@
+import { assert } from '../../base/assert.ts';
+import { quoteName } from '../../mysql-bridge/compare/core/table-sql.ts';
+import { serverError } from './cluster-connection.ts';
+import { ClusterSchemas } from './cluster-schemas.ts';
+import { ClusterSession } from './cluster-session.ts';
+import { quotedAccount } from './core/accounts.ts';
+import type { OldPlace } from './core/change-reader.ts';
+import type { FindingList } from './core/findings.ts';
+import { ImportPlanner } from './core/planner.ts';
+import { isAsRecorded, Resumption } from './core/resumption.ts';
+import { ImportError } from './errors.ts';
+import { type ImportContext, type ImportPlan, parallelSessions } from './import-plan.ts';
+import { ParallelLoad } from './parallel-load.ts';
+import { importProgress, type ProgressListener } from './progress.ts';
+import { counted } from './report.ts';
+import { ScriptRun } from './script-run.ts';
+
+// The second pass over the source, which writes to the cluster.
+
+export interface LoadedDump {
+  readonly planner: ImportPlanner;
+  /** The number of rows that the dump has for each table. */
+  readonly rows: ReadonlyMap<string, number>;
+  /** The binlog position of the dump; null unless the source is to be followed. */
+  readonly from: OldPlace | null;
+}
+
+/** Only each commit waits for a quorum round, and indexes are sorted in memory. */
+const loadSetup = [
+  'SET @binraft_confirm_once = 1',
+  '/*!80027 SET innodb_ddl_buffer_size = 67108864 */',
+];
+/** From this size on, it is faster to build a table's secondary indexes after its rows. */
+const largeTableBytes = 8 * 1024 * 1024;
+const scriptAttemptsMax = 3;
+
+/** Runs a script. If its session is lost, its work is removed and it starts over. */
+export async function loadScript(plan: ImportPlan, context: ImportContext): Promise<ImportPlanner> {
+  const { source, target, choices, terminal } = context;
+  for (let attempt = 1; attempt <= scriptAttemptsMax; attempt += 1) {
+    if (attempt > 1) terminal.line('The connection was lost, so the script starts over');
+    await startOver(plan, context, attempt > 1);
+    const planner = new ImportPlanner(plan.plannerOptions);
+    const outcome = await new ScriptRun({
+      batches: source.read('everything'),
+      planner,
+      target,
+      characterSet: choices.characterSet,
+      isForced: choices.isForced,
+      onProgress: progressOf(context),
+    }).run();
+    if (outcome === 'finished') checkUnchanged(plan, planner);
+    if (outcome !== 'disconnected') return planner;
+  }
+  const message = `the script lost its connection ${scriptAttemptsMax} times; see binraft status, then run the same command again`;
+  throw new ImportError('IMPORT_INTERRUPTED', message);
+}
+
+/** Loads a dump. An interrupted load is resumed if the dump and the cluster are unchanged. */
+export async function loadDump(plan: ImportPlan, context: ImportContext): Promise<LoadedDump> {
+  const { record, session, terminal } = context;
+  const pieces = await record.pieces();
+  const names = plan.schemas.map(({ name }) => name);
+  const hasLeftovers = plan.schemas.some((schema) => schema.hasLeftovers);
+  const mayResume = hasLeftovers && pieces.length > 0;
+  if (mayResume && isAsRecorded(pieces, await new ClusterSchemas(session).countRows(names))) {
+    const rows = pieces.reduce((sum, piece) => sum + piece.rows, 0);
+    terminal.line(`Resuming an interrupted import, which has loaded ${counted(rows, 'row')}`);
+    await createAssumedSchemas(plan, session);
+    const resumed = await loadPieces(plan, context, new Resumption(pieces));
+    if (resumed !== null) return resumed;
+    terminal.line('The source has changed since then, so the import starts over');
+    await startOver(plan, context, true);
+  } else await startOver(plan, context, false);
+  await record.allowResuming();
+  const loaded = await loadPieces(plan, context, new Resumption([]));
+  assert(loaded !== null, 'a load from the start has no record to differ from');
+  return loaded;
+}
+
+/**
+ * Removes what an earlier attempt has left. `hasWritten`: this process has made such an attempt.
+ */
+async function startOver(
+  plan: ImportPlan,
+  { record, session, terminal }: ImportContext,
+  hasWritten: boolean,
+): Promise<void> {
+  const used = plan.schemas.filter(({ hasLeftovers }) => hasLeftovers || hasWritten);
+  const isRepeat = used.length > 0 || plan.schemas.length === 0;
+  const accounts = plan.accounts.filter((name) => isRepeat && record.accounts.includes(name));
+  await record.begin(plan.schemas, plan.accounts);
+  if (used.length > 0 && !hasWritten)
+    terminal.line(
+      `Removing what an unfinished import has left in ${counted(used.length, 'schema')}`,
+    );
+  for (const { name, before } of used) await new ClusterSchemas(session).reset(name, before);
+  // The statements that copy a server's accounts can be repeated, but those of a script cannot.
+  for (const name of plan.isParallel ? [] : accounts)
+    await session.run(`DROP USER IF EXISTS ${quotedAccount(name)}`);
+  await createAssumedSchemas(plan, session);
+}
+
+async function createAssumedSchemas(plan: ImportPlan, session: ClusterSession): Promise<void> {
+  for (const [name, { isAssumed }] of plan.survey.schemas)
+    if (isAssumed) await session.run(`CREATE DATABASE IF NOT EXISTS ${quoteName(name)}`);
+}
+
+/** Null: the source is not the dump whose pieces `resumption` has. */
+async function loadPieces(
+  plan: ImportPlan,
+  context: ImportContext,
+  resumption: Resumption,
+): Promise<LoadedDump | null> {
+  const { source, record, target, clock, choices } = context;
+  const sizes = [...source.tables, ...plan.survey.rowBytes];
+  const large = new Set(sizes.flatMap(([what, bytes]) => (bytes > largeTableBytes ? what : [])));
+  const planner = new ImportPlanner({ ...plan.plannerOptions, large });
+  const sessions = Array.from(
+    { length: parallelSessions },
+    () => new ClusterSession(target, clock),
+  );
+  try {
+    await Promise.all(sessions.map((session) => session.setUp(loadSetup)));
+    let from: OldPlace | null = null;
+    const onPlace = (place: OldPlace): void => {
+      from = place;
+    };
+    const batches = source.read('everything', choices.isFollowing ? onPlace : undefined);
+    const onProgress = progressOf(context);
+    const load = new ParallelLoad({ batches, planner, sessions, record, resumption, onProgress });
+    const rows = await load.run();
+    if (rows === null) return null;
+    if (source.live === null) checkUnchanged(plan, planner);
+    await createAccounts(plan, context.session, planner.findings);
+    return { planner, rows, from };
+  } finally {
+    for (const session of sessions) session.close();
+  }
+}
+
+/** A file that is still being written or downloaded has other statements in the second pass. */
+function checkUnchanged({ survey }: ImportPlan, planner: ImportPlanner): void {
+  if (planner.findings.missingCount > 0 || planner.survey.statements === survey.statements) return;
+  planner.findings.refuse('the input', 'it has changed during the import');
+}
+
+async function createAccounts(
+  { accountSteps }: ImportPlan,
+  session: ClusterSession,
+  findings: FindingList,
+): Promise<void> {
+  for (const { what, sql } of accountSteps) {
+    try {
+      await session.run(sql);
+    } catch (thrown) {
+      if (thrown instanceof ImportError) throw thrown;
+      findings.refuse(what, serverError(thrown));
+    }
+  }
+}
+
+function progressOf({ terminal, clock, source }: ImportContext): ProgressListener {
+  return importProgress(terminal, clock, { ...source.size, label: 'loading' });
+}

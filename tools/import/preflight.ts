@@ -1,0 +1,140 @@
+import { isUtf8 } from 'node:buffer';
+import { messageOf } from '../../base/errors.ts';
+import { errorNumber, serverError, wireText } from './cluster-connection.ts';
+import type { ClusterSession } from './cluster-session.ts';
+import { type ImportPlanner, type ImportStep, neutralSchema } from './core/planner.ts';
+import { type TableDefinition, trialTable } from './core/table-definition.ts';
+import { ImportError } from './errors.ts';
+import type { PartBatch } from './input/read-statements.ts';
+import type { ProgressListener } from './progress.ts';
+
+export interface PreflightOptions {
+  readonly batches: AsyncIterable<PartBatch>;
+  readonly planner: ImportPlanner;
+  /** A session of its own, because it takes on the settings of the input. */
+  readonly session: ClusterSession;
+  /** Also have the server parse the INSERT statements of a script, which doubles the traffic. */
+  readonly parsesRows: boolean;
+  readonly onProgress: ProgressListener;
+}
+
+const syntaxError = 1064;
+/**
+ * The errors of PREPARE that do not depend on which tables exist: syntax; an unknown character set,
+ * collation, variable or time zone; a wrong value of a setting; a missing privilege.
+ */
+const parseErrors: ReadonlySet<number> = new Set([
+  1059,
+  1115,
+  1193,
+  1227,
+  1231,
+  1253,
+  1273,
+  1298,
+  syntaxError,
+]);
+/** The errors that a table gets only because it is temporary, or because of the trial's schema. */
+const trialErrors: ReadonlySet<number> = new Set([1031, 1044, 1049, 1142, 1478, 3500, 3619, 3812]);
+/** The errors that depend on the character set, which a table may take from its schema. */
+const lengthErrors: ReadonlySet<number> = new Set([1067, 1071, 1074, 1118, 1253, 1291]);
+/** After this many problems the server is not asked any more. */
+const problemsMax = 100;
+const settingsRememberedMax = 1000;
+
+/**
+ * Reads the whole input before anything is written. The planner finds what it knows cannot work,
+ * and the server is asked about the rest: it parses each statement, and creates each table as a
+ * temporary one. Problems become findings of the planner.
+ */
+export class Preflight {
+  readonly #options: PreflightOptions;
+  /** A dump repeats the same few statements around each table. */
+  readonly #parsed = new Set<string>();
+  #hasInvalidText = false;
+
+  constructor(options: PreflightOptions) {
+    this.#options = options;
+  }
+
+  async run(): Promise<void> {
+    const { batches, planner, onProgress } = this.#options;
+    let bytes = 0;
+    for await (const batch of batches) {
+      for (const part of batch.parts)
+        for (const step of planner.plan(part)) await this.#check(step);
+      bytes += batch.bytes;
+      onProgress({ rows: 0, bytes });
+    }
+  }
+
+  async #check(step: ImportStep): Promise<void> {
+    const { planner, parsesRows } = this.#options;
+    const isScript = planner.survey.firstScriptStatement !== null;
+    if (isScript) this.#checkEncoding(step);
+    if (planner.findings.missingCount >= problemsMax) return;
+    if (step.kind === 'rows' && !(parsesRows && isScript)) return;
+    if (step.kind === 'framing' && ((!isScript && step.what !== '') || this.#isKnown(step))) return;
+    if ((await this.#parse(step)) && step.table !== undefined) await this.#try(step, step.table);
+  }
+
+  #isKnown({ sql }: ImportStep): boolean {
+    if (sql.length > 256) return false;
+    const text = wireText(sql);
+    if (this.#parsed.has(text)) return true;
+    if (this.#parsed.size < settingsRememberedMax) this.#parsed.add(text);
+    return false;
+  }
+
+  /** A file from an old editor is often Latin-1, and does not say so. */
+  #checkEncoding({ sql, settings, location }: ImportStep): void {
+    if (this.#hasInvalidText || settings.has('character_set_client')) return;
+    const bytes = typeof sql === 'string' ? Buffer.from(sql, 'latin1') : sql;
+    if (isUtf8(bytes) || /_binary/i.test(wireText(sql))) return;
+    this.#hasInvalidText = true;
+    const why = 'the text is not UTF-8; name its encoding, as in --default-character-set latin1';
+    this.#options.planner.findings.refuse(location, why);
+  }
+
+  /** Returns false if the server refuses the statement. */
+  async #parse(step: ImportStep): Promise<boolean> {
+    try {
+      await this.#options.session.parse({ ...step, schema: neutralSchema });
+    } catch (thrown) {
+      if (thrown instanceof ImportError) throw thrown;
+      const isRefused = parseErrors.has(errorNumber(thrown)) || /^PROXY_/.test(messageOf(thrown));
+      if (!isRefused || isSecondStatement(step, thrown)) return true;
+      this.#refuse(step, thrown);
+      return false;
+    }
+    return true;
+  }
+
+  async #try(step: ImportStep, table: TableDefinition): Promise<void> {
+    const { session } = this.#options;
+    try {
+      await session.define({ ...step, sql: table.trial(), schema: neutralSchema });
+    } catch (thrown) {
+      if (thrown instanceof ImportError) throw thrown;
+      const number = errorNumber(thrown);
+      const isDoubtful = lengthErrors.has(number) && !table.namesCharacterSet;
+      if (!trialErrors.has(number) && !isDoubtful) this.#refuse(step, thrown);
+      return;
+    }
+    await session.run(`DROP TEMPORARY TABLE IF EXISTS ${trialTable}`);
+  }
+
+  #refuse({ what, location }: ImportStep, thrown: unknown): void {
+    const subject = what === '' ? location : `${what} (${location})`;
+    this.#options.planner.findings.refuse(subject, serverError(thrown));
+  }
+}
+
+/** In `… END; CALL p()$$` the server runs two statements, but PREPARE accepts only one. */
+function isSecondStatement({ sql }: ImportStep, thrown: unknown): boolean {
+  const [, near] = /near '((?:create|drop|call|grant)\b.{0,40})/is.exec(messageOf(thrown)) ?? [];
+  if (errorNumber(thrown) !== syntaxError || near === undefined) return false;
+  const text = wireText(sql);
+  const at = text.lastIndexOf(near.replace(/' at line.*|'[ a-z]*$/s, ''));
+  return at > 0 && text.slice(0, at).trimEnd().endsWith(';');
+}

@@ -1,0 +1,76 @@
+import type { MySqlInstallation } from '../../mysql-bridge/server/mysql-server.ts';
+import type { OldAccount } from './core/accounts.ts';
+import type { OldPlace } from './core/change-reader.ts';
+import { dumpAtPlace, dumpServer } from './dump-source.ts';
+import type { OpenedInputs } from './input/open-inputs.ts';
+import { type PartBatch, readFiles, readOutput } from './input/read-statements.ts';
+import type { OldServer } from './old-server.ts';
+
+/** Where the data comes from: a server or files. */
+export interface ImportSource {
+  /** What the source is, a line for each file. Formats are known once the source has been read. */
+  describe(): readonly string[];
+  /** The program that is known to have written the statements; null if only they can tell. */
+  readonly tool: string | null;
+  readonly accounts: readonly OldAccount[];
+  /** The bytes of the files, or the server's estimate of its rows. */
+  readonly size: { readonly unit: 'bytes' | 'rows'; readonly total: number };
+  /** The bytes of each table, if they are known before its rows are read. */
+  readonly tables: ReadonlyMap<string, number>;
+  /** Files are always read whole. `onPlace` gets the binlog position of a server's snapshot. */
+  read(
+    part: 'definitions' | 'everything',
+    onPlace?: (place: OldPlace) => void,
+  ): AsyncIterable<PartBatch>;
+  /** Null for files. */
+  readonly live: { readonly server: OldServer; readonly installation: MySqlInstallation } | null;
+}
+
+const filesListedMax = 20;
+
+export function fileSource(inputs: OpenedInputs, characterSet: string | null): ImportSource {
+  const { files, ignored, isMydumper } = inputs;
+  const describe = (): readonly string[] => {
+    if (isMydumper) return [`${files.length} files of mydumper`];
+    const lines = files.map(({ label, traits }) =>
+      traits.size === 0 ? label : `${label} (${[...traits].join(', ')})`,
+    );
+    return [...shortened(lines), ...shortened(ignored).map((label) => `ignored: ${label}`)];
+  };
+  return {
+    describe,
+    tool: isMydumper ? 'mydumper' : null,
+    accounts: [],
+    tables: new Map(),
+    size: { unit: 'bytes', total: files.reduce((sum, { size }) => sum + size, 0) },
+    read: () => readFiles(files, characterSet),
+    live: null,
+  };
+}
+
+function shortened(lines: readonly string[]): readonly string[] {
+  const more = lines.length - filesListedMax;
+  return more > 1 ? [...lines.slice(0, filesListedMax), `and ${more} more files`] : lines;
+}
+
+/** Without named schemas, all schemas and the accounts are imported. */
+export async function serverSource(
+  server: OldServer,
+  named: readonly string[],
+  installation: MySqlInstallation,
+): Promise<ImportSource> {
+  const schemas = named.length > 0 ? named : await server.schemas();
+  const { rows, tables } = await server.sizes(schemas);
+  return {
+    describe: () => [`${server.name}, version ${server.version}`],
+    tool: 'mysqldump',
+    accounts: named.length > 0 ? [] : await server.accounts(),
+    tables,
+    size: { unit: 'rows', total: rows },
+    read: (part, onPlace) => {
+      const dump = { server, installation, schemas, hasRows: part === 'everything' };
+      return readOutput('dump', onPlace ? dumpAtPlace(dump, onPlace) : dumpServer(dump));
+    },
+    live: { server, installation },
+  };
+}
