@@ -21,6 +21,7 @@ import {
   retiredError,
   retireFolder,
 } from '../../node/directory/data-folder.ts';
+import { checkSeries } from '../../node/directory/data-series.ts';
 import { readPredecessor } from '../../node/directory/predecessor-file.ts';
 import { boundHeapGrowth } from '../../node/heap-growth.ts';
 import { Lifetime, type StopOptions } from '../../node/lifetime.ts';
@@ -226,7 +227,11 @@ async function runClaimed(
     ...options,
     world: systemWorld(options.clock),
     logger,
-    locateServer: () => locateMySql(options.config.mysql.mysqld, { logger, terminal }),
+    locateServer: async () => {
+      const installation = await locateMySql(options.config.mysql.mysqld, { logger, terminal });
+      checkSeries(options.config.dataDirectory, installation);
+      return installation;
+    },
     onFatal: (error) => fatal.reject(error),
     onRetire: async ({ into }) => {
       const { dataDirectory } = options.config;

@@ -12,6 +12,7 @@ import { readNodeConfig } from '../../node/config/config.ts';
 import { readSecrets } from '../../node/config/secret-files.ts';
 import { sharedOptions } from '../../node/config/shared-options.ts';
 import { checkDataFolder } from '../../node/directory/data-folder.ts';
+import { checkSeries } from '../../node/directory/data-series.ts';
 import { dataPath } from '../../node/directory/layout.ts';
 import { checkPortsFree, portsOf } from '../../node/ports.ts';
 import { serverOptions } from '../../node/wiring/server-options.ts';
@@ -52,6 +53,7 @@ export async function runRescue(
   await checkServerPorts(port);
   const logger = terminalLogger(terminal);
   const installation = await locateMySql(config.mysql.mysqld, { logger, terminal });
+  checkSeries(dataDirectory, installation);
   const secrets = readSecrets(config.accounts.clusterSecretFile);
   const options = serverOptions(config, { installation, secrets, identity: null, clock, logger });
   const shared = optionsText({ options: sharedOptions(config.mysql.options) });

@@ -1,0 +1,37 @@
+import { existsSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { FatalError } from '../../base/fatal.ts';
+import type { MySqlInstallation } from '../../mysql-bridge/server/mysql-server.ts';
+import { dataPath } from './layout.ts';
+
+/** MySQL records in its data directory which versions have opened it: since 8.4, and before. */
+const historyFiles = [
+  { name: 'mysql_upgrade_history', series: /"version":"(\d+\.\d+)\./g },
+  { name: 'mysql_upgrade_info', series: /^(\d+\.\d+)\./g },
+];
+
+/** The series, such as `8.4`, of a node's MySQL data; null if there is no data or no record. */
+export function seriesOfData(dataDirectory: string): string | null {
+  for (const { name, series } of historyFiles) {
+    const path = join(dataPath(dataDirectory, 'mysqlData'), name);
+    const latest = existsSync(path) ? [...readFileSync(path, 'utf8').matchAll(series)].at(-1) : null;
+    if (latest?.[1] !== undefined) return latest[1];
+  }
+  return null;
+}
+
+/**
+ * A newer MySQL upgrades the data for good as it starts. So a server of another series may open the
+ * data only if the operator has named that server, and not if it was merely found or downloaded.
+ */
+export function checkSeries(
+  dataDirectory: string,
+  { version, origin }: Pick<MySqlInstallation, 'version' | 'origin'>,
+): void {
+  const series = origin === 'option' ? null : seriesOfData(dataDirectory);
+  if (series === null || version.startsWith(`${series}.`)) return;
+  throw new FatalError(
+    'CONFIG_INVALID',
+    `the data in ${dataDirectory} is of MySQL ${series}, but the server that was found is ${version}; nothing was changed. Install MySQL ${series} (https://dev.mysql.com/downloads/mysql/) and set mysql.mysqld, or --mysqld of binraft up, to its mysqld. To upgrade the data for good, set it to a newer mysqld instead (docs/operating/upgrade.md)`,
+  );
+}
