@@ -69,6 +69,10 @@ const examples: Readonly<Record<string, readonly Example[]>> = {
     ['recover data --plan', 'Show what this data directory holds, and what may be lost'],
     ['recover data --apply PLAN --into /srv/new', 'Create the new cluster from it'],
   ],
+  import: [
+    ['import schema.sql data.sql.gz shop', 'Run two files in the schema shop'],
+    ['import root@10.0.0.9:3306 --follow', 'Copy a running server, and follow it until the cutover'],
+  ],
   rescue: [['rescue', 'Start the MySQL of this stopped node, and print how to import from it']],
   'check-history': [
     ['check-history history.edn --html page.html', 'Check it, and draw a timeline'],

@@ -19,10 +19,10 @@ export interface ImportArguments {
   readonly mysqld?: string;
 }
 
-/** `schemas` are the arguments after the first: further files, and the names of schemas. */
+/** `more` are the arguments after the first: further files, and the names of schemas. */
 export async function importCommand(
   options: ImportArguments &
-    TargetOptions & { readonly from: string; readonly schemas: readonly string[] },
+    TargetOptions & { readonly from: string; readonly more: readonly string[] },
   shell: Omit<ImportShell, 'target'>,
 ): Promise<void> {
   collectBuffersYoung();
@@ -36,12 +36,12 @@ export async function importCommand(
     passwordFile: options.passwordFile && resolve(options.passwordFile),
   });
   const server = isPath(options.from) && isFile(options.from) ? null : parseSource(options.from);
-  const paths = server === null ? options.schemas.filter(isPath) : [];
+  const paths = server === null ? options.more.filter(isPath) : [];
   await runImport(
     {
       from:
         server === null ? { paths: [options.from, ...paths] } : await withPassword(server, options),
-      schemas: options.schemas.filter((word) => !paths.includes(word)),
+      schemas: options.more.filter((word) => !paths.includes(word)),
       isCheck: options.check,
       isForced: options.force,
       isFollowing: options.follow,
