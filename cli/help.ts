@@ -71,7 +71,10 @@ const examples: Readonly<Record<string, readonly Example[]>> = {
   ],
   import: [
     ['import schema.sql data.sql.gz shop', 'Run two files in the schema shop'],
-    ['import root@10.0.0.9:3306 --follow', 'Copy a running server, and follow it until the cutover'],
+    [
+      'import root@10.0.0.9:3306 --follow',
+      'Copy a running server, and follow it until the cutover',
+    ],
   ],
   rescue: [['rescue', 'Start the MySQL of this stopped node, and print how to import from it']],
   'check-history': [

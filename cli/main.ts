@@ -408,27 +408,31 @@ function addImport(program: Command): void {
     program
       .command('import')
       .description('import SQL files, or the schemas and accounts of a MySQL or MariaDB server')
-      .argument('<from>', 'a file, a directory, - for standard input, USER@HOST:PORT or USER@/SOCKET')
+      .argument(
+        '<from>',
+        'a file, a directory, - for standard input, USER@HOST:PORT or USER@/SOCKET',
+      )
       .argument('[more...]', 'more files, and the schemas to import (default: all)'),
   )
     .option('--from-password-file <file>', 'read the password of the source from this file')
-    .option('--default-character-set <name>', 'encoding of files without SET NAMES (default: UTF-8)')
+    .option(
+      '--default-character-set <name>',
+      'encoding of files without SET NAMES (default: UTF-8)',
+    )
     .option('--check', 'check the source and the cluster, and write nothing', false)
     .option('--force', 'import the rest when something cannot be imported', false)
     .option('--follow', 'apply later changes too, until the source is read-only', false)
     .option('--mysqld <path>', 'read the source with the client programs of this MySQL')
-    .action(
-      (from: string, more: readonly string[], options: AskingArguments & ImportArguments) => {
-        const mysqld = options.mysqld ?? environment.mysqld ?? '';
-        const findMySql = (): ReturnType<typeof locateMySql> =>
-          locateMySql(mysqld, { logger: terminalLogger(terminal), terminal });
-        const passwordFile = options.passwordFile ?? environment.passwordFile ?? '';
-        return importCommand(
-          { ...options, admin: askedAddress(options), passwordFile, from, more },
-          { terminal, clock, findMySql },
-        );
-      },
-    );
+    .action((from: string, more: readonly string[], options: AskingArguments & ImportArguments) => {
+      const mysqld = options.mysqld ?? environment.mysqld ?? '';
+      const findMySql = (): ReturnType<typeof locateMySql> =>
+        locateMySql(mysqld, { logger: terminalLogger(terminal), terminal });
+      const passwordFile = options.passwordFile ?? environment.passwordFile ?? '';
+      return importCommand(
+        { ...options, admin: askedAddress(options), passwordFile, from, more },
+        { terminal, clock, findMySql },
+      );
+    });
 }
 
 function report(thrown: unknown): number {

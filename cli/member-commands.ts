@@ -77,6 +77,7 @@ interface RecoverArguments extends MySqlOptionArguments, ServerArguments {
   readonly apply?: string;
   readonly into?: string;
   readonly config?: string;
+  readonly retireServing: boolean;
 }
 
 function addRecover(program: Command, shell: MemberShell): void {
@@ -96,6 +97,11 @@ function addRecover(program: Command, shell: MemberShell): void {
       '--config <file>',
       'a node.yaml of the old cluster (default: in or above a data directory)',
     )
+    .option(
+      '--retire-serving',
+      'shut down the old cluster permanently even if it has a leader',
+      false,
+    )
     .action((folders: readonly string[], options: RecoverArguments, command: Command) => {
       const { apply: plan, into, port } = options;
       const apply =
@@ -109,6 +115,7 @@ function addRecover(program: Command, shell: MemberShell): void {
             folders: folders.map((folder) => resolve(folder)),
             configFile,
             mysqlOptions: options.mysqlOption ?? {},
+            retiresServing: options.retireServing,
             apply,
           },
           restoreShell(shell, options),

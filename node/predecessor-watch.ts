@@ -1,4 +1,5 @@
 import { lookup } from 'node:dns/promises';
+import { z } from 'zod';
 import type { PeerAccess } from '../admin/client/peer-request.ts';
 import { requestPeer } from '../admin/client/peer-request.ts';
 import type { RetireOrder } from '../admin/retire-route.ts';
@@ -18,6 +19,13 @@ const pauseMs = 500;
 const strangerPauseMs = 5000;
 const dialTimeoutMs = 1000;
 const orderTimeoutMs = 5000;
+/** An old cluster that had a leader this recently may only be restarting a node or electing. */
+const servingMemoryMs = 60_000;
+
+const statusSchema = z.object({
+  clusterId: z.string(),
+  raft: z.object({ leaderId: z.string().nullable() }),
+});
 
 export interface PredecessorWatchOptions {
   readonly predecessor: Predecessor;
@@ -31,11 +39,16 @@ export interface PredecessorWatchOptions {
 /**
  * Retires each node of the old cluster as soon as it answers, so that its majority cannot serve
  * beside the new one. A retired node is still looked for: its disk may be put back from a copy.
+ *
+ * An old cluster that has a leader may be a live one whose directories were only copied. It is left
+ * alone, unless the operator has confirmed that it is to be retired.
  */
 export class PredecessorWatch implements Disposable {
   readonly #options: PredecessorWatchOptions;
   readonly #closing = new AbortController();
   #shown: { readonly madeMs: number; readonly access: Promise<PeerAccess> } | null = null;
+  /** When an old node last reported a leader. */
+  #servingMs = Number.NEGATIVE_INFINITY;
 
   constructor(options: PredecessorWatchOptions) {
     const { predecessor, logger } = options;
@@ -79,11 +92,25 @@ export class PredecessorWatch implements Disposable {
     try {
       const access = await this.#access();
       const signal = AbortSignal.any([this.#closing.signal, AbortSignal.timeout(orderTimeoutMs)]);
+      const objection = predecessor.retiresServing ? null : await this.#objection(member, signal);
+      if (objection !== null) return objection;
       const { isOk, status } = await requestPeer(member, { path: '/retire', body, signal }, access);
       return isOk ? null : `it answers with HTTP status ${status}: stop it by hand`;
     } catch (thrown) {
       return `no node of the old cluster is known to answer there: ${messageOf(thrown)}`;
     }
+  }
+
+  /** Null if the old cluster is known to have no leader; else why the node must be left alone. */
+  async #objection(member: AdminPeer, signal: AbortSignal): Promise<string | null> {
+    const { predecessor, clock } = this.#options;
+    const answer = await requestPeer(member, { path: '/status', signal }, await this.#access());
+    const { data } = statusSchema.safeParse(answer.body);
+    if (data?.clusterId !== predecessor.clusterId)
+      return `it reports no status of the old cluster (HTTP status ${answer.status}): stop it by hand`;
+    if (data.raft.leaderId !== null) this.#servingMs = clock.monotonicMs();
+    if (clock.monotonicMs() - this.#servingMs >= servingMemoryMs) return null;
+    return 'the old cluster has a leader and accepts writes. Unless this recovery is a rehearsal, that is split brain: stop the old nodes';
   }
 
   #access(): Promise<PeerAccess> {

@@ -14,7 +14,9 @@ const historyFiles = [
 export function seriesOfData(dataDirectory: string): string | null {
   for (const { name, series } of historyFiles) {
     const path = join(dataPath(dataDirectory, 'mysqlData'), name);
-    const latest = existsSync(path) ? [...readFileSync(path, 'utf8').matchAll(series)].at(-1) : null;
+    const latest = existsSync(path)
+      ? [...readFileSync(path, 'utf8').matchAll(series)].at(-1)
+      : null;
     if (latest?.[1] !== undefined) return latest[1];
   }
   return null;

@@ -15,6 +15,8 @@ const predecessorSchema = z.object({
   secret: z.string(),
   oldSecret: z.string().nullable(),
   members: z.array(z.object({ id: z.string(), host: z.string(), adminPort: z.int().positive() })),
+  /** The operator has confirmed that the old cluster is retired even while it has a leader. */
+  retiresServing: z.boolean().optional(),
 });
 
 /** The cluster from which this one was recovered, with what is needed to shut its nodes down. */

@@ -251,7 +251,9 @@ test('what is left of a cluster becomes a new one with every acknowledged write,
   expect(await runCommand([...recover, '--apply', 'another', '--into', directory])).toMatchObject({
     status: 1,
   });
-  const applied = await runCommand([...recover, '--apply', plan, '--into', directory]);
+  // The old majority of the next test may elect a leader before the new cluster finds it.
+  const apply = ['--apply', plan, '--into', directory, '--retire-serving'];
+  const applied = await runCommand([...recover, ...apply]);
 
   expect(applied.status, applied.output).toBe(0);
   nodes.start(last);

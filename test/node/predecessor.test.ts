@@ -32,7 +32,10 @@ function predecessorAt(adminPort: number): Predecessor {
   return { clusterId: 'old', node: 'n3', secret, oldSecret: null, members };
 }
 
-function watchAt(port: number): { watch: PredecessorWatch; warning: () => Promise<unknown> } {
+function watchAt(
+  port: number,
+  change: Partial<Predecessor> = {},
+): { watch: PredecessorWatch; warning: () => Promise<unknown> } {
   const warnings: unknown[] = [];
   const logger: Logger = {
     ...silentLogger,
@@ -40,7 +43,11 @@ function watchAt(port: number): { watch: PredecessorWatch; warning: () => Promis
   };
   const around = { dataDirectory, clock: new SystemClock(), logger };
   return {
-    watch: new PredecessorWatch({ predecessor: predecessorAt(port), into: 'new', ...around }),
+    watch: new PredecessorWatch({
+      predecessor: { ...predecessorAt(port), ...change },
+      into: 'new',
+      ...around,
+    }),
     warning: () => eventually(async () => warnings[0] ?? null, 'the watch has met somebody'),
   };
 }
@@ -48,7 +55,7 @@ function watchAt(port: number): { watch: PredecessorWatch; warning: () => Promis
 /** The admin port of an n1, and the orders that it has taken. */
 async function serve(
   port: number,
-  { clusterId = 'old', hasLeft = (_id: string): boolean => false } = {},
+  { clusterId = 'old', hasLeader = false, hasLeft = (_id: string): boolean => false } = {},
 ): Promise<AsyncDisposable & { orders: RetireOrder[] }> {
   const members = ['n1', 'n3'].map((id) => usualMember(id, { host, port: port - 1 }));
   const credentials = await makeNodeCredentials({ secret, clusterId, node: 'n1' });
@@ -64,7 +71,12 @@ async function serve(
       { secret, identity: null, credentials },
       { administrator: () => null, hasLeft },
     ),
-    local: { status: () => ({ ...nodeStatus({ node: 'n1' }), clusterId }) } as LocalMember,
+    local: {
+      status: () => ({
+        ...nodeStatus({ node: 'n1', raft: hasLeader ? {} : { leaderId: null } }),
+        clusterId,
+      }),
+    } as LocalMember,
     onRetire: async (order) => void orders.push(order),
   });
   await server.open();
@@ -80,6 +92,22 @@ test('an old node that comes up later is retired', async () => {
 
   expect(await warning()).toEqual({ event: 'old-node-retired', peer: 'n1' });
   expect(node.orders[0]).toEqual({ recovered: 'old', into: 'new' });
+});
+
+test('an old cluster that has a leader is retired only with a confirmation', async () => {
+  const port = await lowPort();
+  await using node = await serve(port, { hasLeader: true });
+
+  const unconfirmed = watchAt(port);
+  using _unconfirmed = unconfirmed.watch;
+  expect(await unconfirmed.warning()).toMatchObject({
+    reason: expect.stringContaining('has a leader'),
+  });
+  expect(node.orders).toEqual([]);
+
+  const confirmed = watchAt(port, { retiresServing: true });
+  using _confirmed = confirmed.watch;
+  expect(await confirmed.warning()).toEqual({ event: 'old-node-retired', peer: 'n1' });
 });
 
 test.each([

@@ -45,6 +45,8 @@ export interface RecoverOptions {
   readonly configFile: string | null;
   /** From `--mysql-option`. */
   readonly mysqlOptions: MySqlOptions;
+  /** From `--retire-serving`. */
+  readonly retiresServing: boolean;
   /** Null only says what would be done. */
   readonly apply: { readonly plan: string; readonly into: string; readonly port: number } | null;
 }
@@ -54,7 +56,7 @@ export interface RecoverOptions {
  * member runs, and when the folders are no longer those of the plan.
  */
 export async function runRecover(
-  { folders, configFile, mysqlOptions, apply }: RecoverOptions,
+  { folders, configFile, mysqlOptions, retiresServing, apply }: RecoverOptions,
   shell: RestoreShell,
   signal: AbortSignal,
 ): Promise<void> {
@@ -94,7 +96,8 @@ export async function runRecover(
   // Conflicting options are refused before anything is retired.
   withOptionsOf(configFiles[0], options);
   for (const { directory, identity } of nodes) await retireFolder(directory, identity);
-  if (predecessor !== null) await writePredecessor(founder.dataDirectory, predecessor);
+  if (predecessor !== null)
+    await writePredecessor(founder.dataDirectory, { ...predecessor, retiresServing });
   await foundCluster(source, apply, shell, signal);
 }
 
@@ -225,7 +228,7 @@ function retirementText(predecessor: Predecessor | null): string {
   const places = predecessor.members.map(
     ({ id, host, adminPort }) => `${id} (${addressText(host, adminPort)})`,
   );
-  return `The new cluster will permanently shut down every old node that it reaches: ${places.join(', ')}. Keep them powered off anyway: a majority of them that it cannot reach would accept writes (split brain).`;
+  return `The new cluster will permanently shut down every old node that it reaches: ${places.join(', ')}. It leaves them running while they have a leader, unless you add --retire-serving. Keep them powered off: a majority that keeps running accepts writes (split brain).`;
 }
 
 function refused(message: string): BackupError {
