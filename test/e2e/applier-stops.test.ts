@@ -88,6 +88,8 @@ test('a follower whose disk is full says so, is read from, and goes on with its 
 });
 
 test('followers whose data differs from the log are built anew once, one after the other', async () => {
+  // After a statement that is not verified, they would be reseeded from the primary.
+  await expectEqualNodes();
   const leader = await primary();
   const others = all.filter((id) => id !== leader.id);
   for (const id of others)
@@ -111,7 +113,7 @@ test('followers whose data differs from the log are built anew once, one after t
   );
 });
 
-test('a replica that was rebuilt from the log and stops again is reseeded from the primary, and so is the other', async () => {
+test('a replica that was rebuilt from the log and stops again is reseeded from the primary, and the other recovers too', async () => {
   const leader = await primary();
   const others = all.filter((id) => id !== leader.id);
   // There would be no room for one more beside them on the small disk.
@@ -232,7 +234,10 @@ async function expectEqualNodes(): Promise<void> {
   const statuses = await eventually(async () => {
     const settled = await cluster.settled();
     const executed = new Set(settled.map((status) => status.mysql.gtidExecuted));
-    return executed.size === 1 && !executed.has('') ? settled : null;
-  }, 'all nodes have executed the same');
+    const isVerified = settled.every(
+      ({ raft, verification }) => (verification?.verifiedIndex ?? 0) >= raft.commitIndex,
+    );
+    return executed.size === 1 && !executed.has('') && isVerified ? settled : null;
+  }, 'all nodes have executed and verified the same');
   expect(statuses.map(({ mysql }) => mysql.standstill)).toEqual(all.map(() => null));
 }
