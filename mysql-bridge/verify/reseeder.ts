@@ -48,15 +48,20 @@ export class Reseeder {
    * the log is cheaper for the primary, but would only repeat a statement that is to blame.
    */
   async takesOver(standstill: Standstill, firstUnverified: number | null): Promise<boolean> {
-    const { bridge, mysqlVersion, peers } = this.#parts;
+    const { bridge, mysqlVersion, peers, snapshots } = this.#parts;
     if (this.#note.reseed !== null) return true;
     const fromIndex = bridge.status.appliedIndex + 1;
     const followsStatement = firstUnverified !== null && firstUnverified <= fromIndex;
     if (!isCuredByCopy(standstill) || !(followsStatement || standstill.isReplayed)) return false;
-    const primary = (await peers()).find(({ told }) => told?.role === 'primary');
-    const canGiveCopy =
-      primary?.told?.verification !== undefined && primary.told.mysqlVersion === mysqlVersion;
-    if (!canGiveCopy) return false;
+    const others = await peers();
+    const primary = others.find(({ told }) => told?.role === 'primary');
+    const verification = primary?.told?.verification;
+    if (verification === undefined || primary?.told?.mysqlVersion !== mysqlVersion) return false;
+    // If another replica has got past the transaction, the fault is in this server alone.
+    if (!others.some((peer) => peer !== primary && (peer.told?.appliedIndex ?? 0) >= fromIndex)) {
+      const first = Math.min(verification.verifiedIndex + 1, fromIndex);
+      await snapshots.forbidReplay({ first, last: fromIndex });
+    }
     const { gtid, number, error } = standstill;
     const reason = `it cannot apply ${gtid}: error ${number}, ${error}`;
     const wish = { reason, fromIndex, isStuck: true, primary: primary.id };

@@ -91,7 +91,6 @@ export class Verifier {
     // Alone, there is nobody to compare with.
     if (peers.length === 0) this.#advance(this.#statements.index);
     this.#pausedBecause = pauseReason(peers, mysqlVersion);
-    await this.#forbidWhatStops(peers);
     if (this.#pausedBecause !== null || !peers.some(mayBeCompared)) return false;
     const round = await this.#plan(peers, signal);
     if (round === null) return this.#note.verifiedIndex < known;
@@ -251,18 +250,6 @@ export class Verifier {
       if (fault?.kind === 'never')
         for (const name of names) this.#incurable.add(`${replica.id} ${name}`);
       if (fault === null) this.#advance(round.upTo);
-    }
-  }
-
-  /** A transaction that stops a replica, and that no replica has got past, cannot be replayed. */
-  async #forbidWhatStops(peers: readonly VerifiedPeer[]): Promise<void> {
-    for (const { told } of peers) {
-      const wish = told?.verification?.reseed;
-      if (!wish?.isStuck) continue;
-      const last = wish.fromIndex;
-      const isPassed = peers.some((peer) => (peer.told?.appliedIndex ?? 0) >= last);
-      if (!isPassed)
-        await this.#parts.snapshots.forbidReplay({ first: this.#firstUnverified(last), last });
     }
   }
 
