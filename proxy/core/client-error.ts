@@ -30,3 +30,9 @@ export type ClientErrorCode =
   | 'PROXY_PACKET_TOO_LARGE'
   | 'PROXY_PACKET_MALFORMED'
   | 'PROXY_ACCESS_DENIED';
+
+/** What a client is told; `detail` replaces the text that the table of errors has for the code. */
+export interface ToldError {
+  readonly code: ClientErrorCode;
+  readonly detail?: string;
+}

@@ -1,4 +1,4 @@
-import type { ToldError } from './guard/command-guard.ts';
+import type { ToldError } from './client-error.ts';
 import type { SessionEffect } from './session-types.ts';
 import { ClientStream } from './wire/client-stream.ts';
 

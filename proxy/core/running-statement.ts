@@ -1,5 +1,5 @@
 import { CommandCode, wireHeaderBytes } from '../../mysql-bridge/protocol/constants.ts';
-import type { ToldError } from './guard/command-guard.ts';
+import type { ToldError } from './client-error.ts';
 import type { SessionEffect } from './session-types.ts';
 import { statementDigest } from './statement-digest.ts';
 import { refusalOf, type Suspects } from './suspects.ts';

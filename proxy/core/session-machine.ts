@@ -1,10 +1,11 @@
 import { assert, assertNever } from '../../base/assert.ts';
 import { CommandCode, wireHeaderBytes } from '../../mysql-bridge/protocol/constants.ts';
+import type { ToldError } from './client-error.ts';
 import { ClientHalf } from './client-half.ts';
 import { headOf, noHead } from './commit-forecast.ts';
 import { endingCode } from './ending.ts';
 import { isShutdown } from './farewell.ts';
-import { CommandGuard, type ToldError } from './guard/command-guard.ts';
+import { CommandGuard } from './guard/command-guard.ts';
 import { administratorScript } from './login/administrator-script.ts';
 import { type LoginFacts, LoginMachine, type LoginStep } from './login/login-machine.ts';
 import type { OwnAnswer, Script } from './own-statements.ts';

@@ -1,4 +1,4 @@
-import type { ToldError } from './guard/command-guard.ts';
+import type { ToldError } from './client-error.ts';
 
 /** A statement that ran when a server died, as the sessions must know it. */
 export interface Suspect {

@@ -1,5 +1,5 @@
 import { type CommitForecast, noHead } from '../core/commit-forecast.ts';
-import type { Session } from './session.ts';
+import type { RoundWaiter } from './round-queue.ts';
 import type { SessionHost } from './session-host.ts';
 
 /**
@@ -7,7 +7,7 @@ import type { SessionHost } from './session-host.ts';
  * command came.
  */
 export class Confirmation {
-  readonly #session: Session;
+  readonly #session: RoundWaiter;
   readonly #host: SessionHost;
   readonly #forecast: CommitForecast;
   #head: number = noHead;
@@ -20,7 +20,7 @@ export class Confirmation {
   #isAwaited = false;
   #isInTurn = false;
 
-  constructor(session: Session, host: SessionHost) {
+  constructor(session: RoundWaiter, host: SessionHost) {
     this.#session = session;
     this.#host = host;
     this.#forecast = host.world.createForecast();

@@ -1,5 +1,9 @@
 import type { SharedGate } from '../shared-gate.ts';
-import type { Session } from './session.ts';
+
+/** A session whose response is held until a quorum round is confirmed. */
+export interface RoundWaiter {
+  confirmed(): void;
+}
 
 /**
  * Sessions whose response waits for a round, by round: a handful of rounds at a time, whatever the
@@ -8,7 +12,7 @@ import type { Session } from './session.ts';
 export class RoundQueue {
   readonly #gate: SharedGate;
   readonly #worker: number;
-  readonly #waiting = new Map<bigint, Session[]>();
+  readonly #waiting = new Map<bigint, RoundWaiter[]>();
   #isReleasePlanned = false;
 
   constructor(gate: SharedGate, worker: number) {
@@ -16,7 +20,7 @@ export class RoundQueue {
     this.#worker = worker;
   }
 
-  add(session: Session, round: bigint): void {
+  add(session: RoundWaiter, round: bigint): void {
     const sessions = this.#waiting.get(round);
     if (sessions === undefined) this.#waiting.set(round, [session]);
     else sessions.push(session);

@@ -3,7 +3,7 @@ import type { Suspects } from '../core/suspects.ts';
 import type { PortName, ProxyLimits } from '../options.ts';
 import type { SharedGate } from '../shared-gate.ts';
 import type { Binding } from './binding.ts';
-import type { Session } from './session.ts';
+import type { RoundWaiter } from './round-queue.ts';
 import type { SessionClient } from './session-client.ts';
 import type { SessionSocket, SessionWorld } from './session-socket.ts';
 
@@ -43,7 +43,7 @@ export interface SessionHost {
   /** The round that a command which has arrived now needs. */
   requestRound(): bigint;
   /** Calls `confirmed` on the session once that round is confirmed. */
-  awaitRound(session: Session, round: bigint): void;
+  awaitRound(session: RoundWaiter, round: bigint): void;
   /**
    * A read-only session of the local server has ended; its connection is let go when the server
    * closes it.
@@ -56,6 +56,5 @@ export interface SessionHost {
   answered(connectionId: number): boolean;
   /** A command has ended, or the session. */
   settled(): void;
-  closed(session: Session): void;
   log(event: LogEvent<'warn'>, fields: Readonly<Record<string, unknown>>): void;
 }

@@ -16,7 +16,7 @@ import { ClientPlaces } from './client-places.ts';
 import { LocalServer } from './local-server.ts';
 import { NodeLinks } from './node-links.ts';
 import { ReadOnlyServers } from './read-only-servers.ts';
-import { RoundQueue } from './round-queue.ts';
+import { RoundQueue, type RoundWaiter } from './round-queue.ts';
 import { ServerTls } from './server-tls.ts';
 import { Session } from './session.ts';
 import type { SessionClient } from './session-client.ts';
@@ -125,10 +125,11 @@ export class SessionTable implements SessionHost {
     }
     const { worker, workers } = this.#settings;
     this.#sessionsEver += 1;
-    const session = new Session(
+    const session: Session = new Session(
       this.#sessionsEver * workers + worker,
       { socket: client, port, origin },
       this,
+      () => this.#closed(session),
     );
     this.#sessions.add(session);
     this.#sinceMs.set(session, this.#nowMs);
@@ -269,7 +270,7 @@ export class SessionTable implements SessionHost {
     return round;
   }
 
-  awaitRound(session: Session, round: bigint): void {
+  awaitRound(session: RoundWaiter, round: bigint): void {
     this.#rounds.add(session, round);
   }
 
@@ -288,7 +289,7 @@ export class SessionTable implements SessionHost {
     this.#post({ kind: 'quiet' });
   }
 
-  closed(session: Session): void {
+  #closed(session: Session): void {
     if (this.#sessions.delete(session)) this.gate.leaveSession(session.port);
   }
 

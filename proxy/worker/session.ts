@@ -45,6 +45,7 @@ export class Session {
   readonly #id: number;
   readonly #origin: ClientOrigin | null;
   readonly #host: SessionHost;
+  readonly #onClosed: () => void;
   readonly #client: SessionSocket;
   readonly #parted = new PartedClient();
   #state: State = 'opening';
@@ -62,7 +63,7 @@ export class Session {
   /** What this session has done since the draining before a transfer began. */
   #latest: 'nothing' | 'command' | 'pause' = 'nothing';
 
-  constructor(id: number, arrival: Arrival, host: SessionHost) {
+  constructor(id: number, arrival: Arrival, host: SessionHost, onClosed: () => void) {
     const { origin, port, socket: client } = arrival;
     this.#id = id;
     this.#client = client;
@@ -70,6 +71,7 @@ export class Session {
     this.#origin = origin;
     this.peer = peerOf(arrival);
     this.#host = host;
+    this.#onClosed = onClosed;
     this.#confirmation = new Confirmation(this, host);
     this.#machine = this.#newMachine();
     this.#deadlineMs = host.nowMs + host.limits.failoverWaitMs;
@@ -453,7 +455,7 @@ export class Session {
     this.#detach();
     this.#state = 'closed';
     this.#client.destroy();
-    this.#host.closed(this);
+    this.#onClosed();
     this.#host.settled();
   }
 

@@ -34,7 +34,9 @@ export function tlsForClients(
 /** A client may have no certificate. A wrong one is refused when the client can read why. */
 function askingFor(authorities: string): TlsOptions {
   return {
-    ...{ ca: authorities, requestCert: true, rejectUnauthorized: false },
+    ca: authorities,
+    requestCert: true,
+    rejectUnauthorized: false,
     // A resumed session would count by a certificate that nobody looks at again.
     secureOptions: constants.SSL_OP_NO_TICKET,
   };

@@ -1,7 +1,6 @@
 import { expect, test } from 'vitest';
 import { SharedGate } from '../../proxy/shared-gate.ts';
 import { RoundQueue } from '../../proxy/worker/round-queue.ts';
-import type { Session } from '../../proxy/worker/session.ts';
 
 /** The main thread confirms a round right before it can see that this worker waits. */
 class RacingGate extends SharedGate {
@@ -17,8 +16,7 @@ test('a round that is confirmed while the worker lets others go is not missed, t
   const gate = new RacingGate(SharedGate.allocate(1).buffer);
   const queue = new RoundQueue(gate, 0);
   const released: string[] = [];
-  const waiting = (name: string) =>
-    ({ confirmed: () => void released.push(name) }) as unknown as Session;
+  const waiting = (name: string) => ({ confirmed: () => void released.push(name) });
   queue.add(waiting('first'), 1n);
   queue.add(waiting('last'), 2n);
   gate.confirmRound(1n);

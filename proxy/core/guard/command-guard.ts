@@ -2,7 +2,7 @@ import { ByteReader, BytesError, concatBytes, fromLatin1, latin1 } from '../../.
 import { Capability, CommandCode } from '../../../mysql-bridge/protocol/constants.ts';
 import { encodePacket } from '../../../mysql-bridge/protocol/packet-writer.ts';
 import { skipQueryAttributes } from '../../../mysql-bridge/protocol/query-attributes.ts';
-import type { ClientErrorCode } from '../client-error.ts';
+import type { ToldError } from '../client-error.ts';
 import type { LoginFacts } from '../login/login-machine.ts';
 import type { Script } from '../own-statements.ts';
 import { RunningStatement } from '../running-statement.ts';
@@ -18,12 +18,6 @@ import { StatementGuard } from './statement-guard.ts';
 
 /** This much of a command with a statement is kept back until it is judged. */
 export const statementHeadBytesMax: number = 16 * 1024;
-
-/** What a client is told; `detail` replaces the text that the table of errors has for the code. */
-export interface ToldError {
-  readonly code: ClientErrorCode;
-  readonly detail?: string;
-}
 
 /** At most 128 characters, as SIGNAL takes no more. */
 const leftOutText =
