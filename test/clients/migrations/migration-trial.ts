@@ -57,6 +57,7 @@ export async function askFramework({ command }: Client, site: Site): Promise<Ans
     ];
     previous = definition;
   }
+  await session.finish();
   return answers;
 }
 
