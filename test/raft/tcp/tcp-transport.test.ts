@@ -1,5 +1,5 @@
 import { once } from 'node:events';
-import { connect, createServer } from 'node:net';
+import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import { expect, test } from 'vitest';
 import { SystemClock } from '../../../base/clock.ts';
 import type { Message } from '../../../raft/core/messages.ts';
@@ -287,6 +287,11 @@ test('a stranger is answered for so many dials, and only so many strangers are',
     peers: [],
     limits: { strangersMax: 1, strangerDialsMax: 2 },
   });
+  // Until it is closed, this port accepts and says nothing: no dial fails before the test says so.
+  const dialled: Socket[] = [];
+  const silent = createServer((socket) => dialled.push(socket.on('error', () => undefined)));
+  await once(silent.listen(0, '127.0.0.1'), 'listening');
+  const { port } = silent.address() as AddressInfo;
   const callFrom = async (from: NodeId): Promise<OutboundStream> => {
     const stream = new OutboundStream({
       ...at(one.transport.port),
@@ -298,7 +303,7 @@ test('a stranger is answered for so many dials, and only so many strangers are',
         initialMembers: '',
         from,
         to: n1,
-        address: at(1),
+        address: at(port),
         membershipIndex: logIndex(0),
         plainLinks: 'allowed',
       },
@@ -313,6 +318,8 @@ test('a stranger is answered for so many dials, and only so many strangers are',
   const second = await callFrom(n3);
   expect(one.transport.peers.map(({ id }) => id)).toEqual([n2]);
 
+  silent.close();
+  for (const socket of dialled) socket.destroy();
   await until(() => one.transport.peers.length === 0);
   first.close('done');
   second.close('done');
