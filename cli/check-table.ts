@@ -28,8 +28,8 @@ export function renderCheck(report: CheckReport, options: { readonly colours: bo
     }),
     ...report.rebuilds.map(({ node, refusal }) =>
       refusal === null
-        ? `  ${node} builds its server anew from the log; its old data is kept in mysql/data.previous`
-        : `  ${node} is not built anew: ${plainText(refusal)}; you decide, see docs/operating/check.md`,
+        ? `  ${node} rebuilds its server from the log; its old data is kept in mysql/data.previous`
+        : `  ${node} is not rebuilt: ${plainText(refusal)}; manual repair is needed, see docs/operating/check.md`,
     ),
   ];
   return [...table, ...lines.flatMap((line) => wrap(line, '    '))].join('\n');
@@ -52,8 +52,10 @@ function summary({ outcome, tables, nodes, logIndex }: CheckReport): string {
 
 const consequences: Readonly<Record<CheckDifference['verdict'], string>> = {
   'followers-odd': 'differs from the primary and from most nodes',
-  'primary-odd': 'the primary, differs from most nodes: you decide, see docs/operating/check.md',
-  undecided: 'no two agree for most nodes: you decide, see docs/operating/check.md',
+  'primary-odd':
+    'the primary, differs from most nodes; manual repair is needed, see docs/operating/check.md',
+  undecided:
+    'no majority of nodes has the same data; manual repair is needed, see docs/operating/check.md',
 };
 
 function differenceLines({ kind, name, what, keys, odd, verdict }: CheckDifference): string[] {

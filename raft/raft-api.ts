@@ -77,7 +77,7 @@ export interface Raft {
    * by silence.
    */
   abdicate(reason: string): void;
-  /** The newest entry in effect on the local MySQL; goes back when its server was built anew. */
+  /** The newest entry in effect on the local MySQL; goes back when its server was rebuilt. */
   setApplied(index: LogIndex): void;
   /** A node that is not electable leads only when no other was elected for long, and hands on. */
   setElectable(isElectable: boolean): void;

@@ -81,7 +81,7 @@ export function summaryOf({ tables, ...report }: CheckReport): CheckSummary {
 }
 
 /**
- * The follower to be built anew, with what it differs in: one at a time, and only what most nodes
+ * The follower to be rebuilt, with what it differs in: one at a time, and only what most nodes
  * agree on.
  */
 export function oddFollower(

@@ -231,7 +231,7 @@ export class Comparer {
     if (this.#role() !== 'replica') throw new CompareError('moment', `${node} is primary by now`);
     const earlier = await rebuilds.earlierOf(names, clock.wallMs());
     if (earlier !== null) {
-      const message = `${node} was built anew for ${earlier} before, and differs again`;
+      const message = `${node} was rebuilt for ${earlier} before, and differs again`;
       throw new CompareError('never', message);
     }
     await rebuilds.add(names, clock.wallMs());

@@ -14,7 +14,7 @@ const keptMs = 30 * 24 * 60 * 60 * 1000;
 const namesMax = 1000;
 
 /**
- * Remembers on disk what this node's server was built anew for, so that it is done once and not for
+ * Remembers on disk what this node's server was rebuilt for, so that it is done once and not for
  * ever.
  */
 export class RebuildNote {
@@ -25,7 +25,7 @@ export class RebuildNote {
   }
 
   /**
-   * The first of these names that the server was built anew for lately; null when there is none.
+   * The first of these names that the server was rebuilt for lately; null when there is none.
    */
   async earlierOf(names: readonly string[], nowMs: number): Promise<string | null> {
     const note = await this.#read();
@@ -47,7 +47,7 @@ export class RebuildNote {
     } catch (thrown) {
       if (codeOf(thrown) === 'ENOENT') return [];
       // Whatever it was about must not happen again.
-      const message = `${this.#path} cannot be read, which says what its server was built anew for`;
+      const message = `${this.#path} cannot be read, which says what its server was rebuilt for`;
       throw new CompareError('never', message, { cause: thrown });
     }
   }

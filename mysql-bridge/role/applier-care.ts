@@ -22,7 +22,7 @@ export interface ApplierCareOptions {
   readonly rebuilds: Rebuilds;
   /** The server that follows or catches up; null when none does. */
   readonly server: () => FollowingServer | null;
-  /** Its server cannot go on as it is. If it is to be built anew, its turn has come. */
+  /** Its server cannot go on as it is. If it is to be rebuilt, its turn has come. */
   readonly onJudged: (trust: Trust) => void;
   /**
    * A transaction keeps failing. Answers whether the server is reseeded from the primary for it.
@@ -60,7 +60,7 @@ export class ApplierCare {
     }
     if (reseedReason !== null) return [`${reseedReason}. ${reseedText(waitsFor)}`, ...faults];
     if (waitsFor === null) return faults;
-    return [`its server is to be built anew from the log, and waits: ${waitsFor}`, ...faults];
+    return [`its server is to be rebuilt from the log, and waits: ${waitsFor}`, ...faults];
   }
 
   /** What the server has executed by now. */

@@ -162,7 +162,7 @@ export class Bridge {
   }
 
   /**
-   * This server's data is not that of the others, as a comparison has shown: it is built anew once
+   * This server's data is not that of the others, as a comparison has shown: it is rebuilt once
    * its turn has come.
    */
   differs(reason: string): void {

@@ -69,7 +69,7 @@ export class ConnectedServer {
   }
 
   /**
-   * Goes back where Raft's never does: with a server built anew, or one that lost its newest
+   * Goes back where Raft's never does: with a server rebuilt, or one that lost its newest
    * transactions in a crash.
    */
   get appliedIndex(): LogIndex {
@@ -137,7 +137,7 @@ export class ConnectedServer {
     return this.#parts.ledger.purged.subtract(executed).toString();
   }
 
-  /** The server was built anew: what it had before says nothing about it. */
+  /** The server was rebuilt: what it had before says nothing about it. */
   dataIsNew(): void {
     this.#memory.forget();
   }

@@ -27,7 +27,7 @@ export class Rebuilds {
   reseedReason: string | null = null;
   /** Of the next rebuild. */
   #asking: RebuildStage = 'none';
-  /** The server was built anew, and may still come to all that the log held then. */
+  /** The server was rebuilt, and may still come to all that the log held then. */
   #isReplaying = false;
   #waitsFor: string | null = null;
   /** The turn has come, and what it was asked for has not begun yet. */
@@ -53,7 +53,7 @@ export class Rebuilds {
   }
 
   /**
-   * Why the server is not built anew yet; null when nothing stands against it, or it need not be.
+   * Why the server is not rebuilt yet; null when nothing stands against it, or it need not be.
    */
   get waitsFor(): string | null {
     return this.#waitsFor;
@@ -109,14 +109,14 @@ export class Rebuilds {
   }
 
   /**
-   * Whether a server that was built anew gets any further: nobody need wait for one that does not.
+   * Whether a server that was rebuilt gets any further: nobody need wait for one that does not.
    */
   getsOn(isGoingOn: boolean): void {
     this.#isReplaying = isGoingOn && !this.#isComplete && !this.#replayed.isEmpty;
   }
 
   /**
-   * Asks whether a running server may be built anew; true once, and it has to be condemned then.
+   * Asks whether a running server may be rebuilt; true once, and it has to be condemned then.
    * `stuckAt`: what it cannot apply.
    */
   async mayRebuild(stuckAt: string | null): Promise<boolean> {
@@ -131,7 +131,7 @@ export class Rebuilds {
     }
   }
 
-  /** Asks until a running server may be built anew; false when nobody wants that any more. */
+  /** Asks until a running server may be rebuilt; false when nobody wants that any more. */
   async untilMayRebuild(isWanted: () => boolean): Promise<boolean> {
     while (isWanted()) {
       if (await this.mayRebuild(null)) return true;

@@ -167,7 +167,7 @@ export class ServerWatch {
 
   /**
    * Where semisync was bypassed no more answers leave; what was answered already gets its chance to
-   * commit in the log; then the server is built anew from it.
+   * commit in the log; then the server is rebuilt from it.
    */
   async #onJudged(trust: Trust): Promise<void> {
     const { parts, state, feedJudged } = this.#around;

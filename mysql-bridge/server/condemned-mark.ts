@@ -92,7 +92,7 @@ export function condemnedError({ reason, gtids, atMs }: CondemnedMark): MySqlSer
   const about = gtids === '' ? '' : ` (${gtids})`;
   return new MySqlServerError(
     'MYSQL_SERVER_CONDEMNED',
-    `the server was condemned at ${timeText(atMs)}: ${reason}${about}; it must be built anew`,
+    `the server was condemned at ${timeText(atMs)}: ${reason}${about}; it must be rebuilt`,
   );
 }
 

@@ -114,7 +114,7 @@ export interface MySqlServer {
    */
   rebuild(from?: SnapshotCopy | null): Promise<void>;
   /**
-   * Remembers what the log holds while a server is built anew from it, as a GTID set. On disk when
+   * Remembers what the log holds while a server is rebuilt from it, as a GTID set. On disk when
    * it settles.
    */
   noteReplay(gtids: string): Promise<void>;

@@ -12,7 +12,7 @@ import { codeOf } from '../../base/errors.ts';
 const noteName = 'replayed.json';
 const noteSchema = z.object({ version: z.literal(1), gtids: z.string(), at: z.iso.datetime() });
 
-/** What a server that was built anew was to apply, and when that began. */
+/** What a server that was rebuilt was to apply, and when that began. */
 export interface ReplayNote {
   /** All that the log held then, as a GTID set. */
   readonly gtids: string;
@@ -20,7 +20,7 @@ export interface ReplayNote {
 }
 
 /**
- * Remembers, before anything is done to the data, that it is built anew from this log. Settles when
+ * Remembers, before anything is done to the data, that it is rebuilt from this log. Settles when
  * that is on disk.
  */
 export async function writeReplayNote(
@@ -36,7 +36,7 @@ export async function writeReplayNote(
   await syncFolder(directory);
 }
 
-/** Null where no server was built anew. Rejects when there is a note that cannot be read. */
+/** Null where no server was rebuilt. Rejects when there is a note that cannot be read. */
 export async function readReplayNote(directory: string): Promise<ReplayNote | null> {
   const path = join(directory, noteName);
   try {

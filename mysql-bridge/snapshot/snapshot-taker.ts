@@ -61,7 +61,7 @@ export async function takeSnapshot(
       const polls = bridge.trustedPolls + 2;
       await until(() => bridge.trustedPolls >= polls);
       signal.throwIfAborted();
-      if (bridge.status.rebuild !== 'none') throw new Error('its MySQL is to be built anew');
+      if (bridge.status.rebuild !== 'none') throw new Error('its MySQL is to be rebuilt');
       return commitIndex;
     },
   });

@@ -36,7 +36,7 @@ export class RaftLog {
   #commitIndex: LogIndex;
   /**
    * As told by the local MySQL, which after a restart knows more than Raft has yet learnt to be
-   * committed, and which begins anew when it was built anew. Null before it was heard from.
+   * committed, and which begins anew when it was rebuilt. Null before it was heard from.
    */
   #reportedAppliedIndex: LogIndex | null = null;
   /** The highest of them: what was in effect once was committed, whatever became of the server. */
@@ -93,7 +93,7 @@ export class RaftLog {
 
   /**
    * How far the local MySQL is now, without waiting to learn what is committed: what it has applied
-   * was. Goes back with a server that was built anew, and must: who has all to apply again is the
+   * was. Goes back with a server that was rebuilt, and must: who has all to apply again is the
    * last that should lead. Null while it was not heard from.
    */
   get reportedAppliedIndex(): LogIndex | null {

@@ -39,7 +39,7 @@ test('what differs is told with what follows from it, within 80 columns', () => 
     '    first at id: behind 443, up to 444',
     '    n2: differs from the primary and from most nodes',
     '  not compared: shop.log: Lock wait timeout exceeded',
-    '  n2 builds its server anew from the log; its old data is kept in',
+    '  n2 rebuilds its server from the log; its old data is kept in',
     '    mysql/data.previous',
   ]);
 });

@@ -50,7 +50,7 @@ afterAll(async () => {
   rmSync(directory, { recursive: true, force: true });
 });
 
-test('an account of a plug-in that the primary alone has is on all nodes, and no server was built anew', async () => {
+test('an account of a plug-in that the primary alone has is on all nodes, and no server was rebuilt', async () => {
   await using root = await rootOf(await primary());
   await root.query("INSTALL PLUGIN auth_socket SONAME 'auth_socket.so'");
 
@@ -87,7 +87,7 @@ test('a follower whose disk is full says so, is read from, and goes on with its 
   await app.query('DROP TABLE shop.large');
 });
 
-test('followers whose data differs from the log are built anew once, one after the other', async () => {
+test('followers whose data differs from the log are rebuilt once, one after the other', async () => {
   // After a statement that is not verified, they would be reseeded from the primary.
   await expectEqualNodes();
   const leader = await primary();

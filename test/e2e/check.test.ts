@@ -75,7 +75,7 @@ test('nodes are equal under load', async () => {
   expect({ status, output }).toMatchObject({ status: 0, output: expect.stringContaining('EQUAL') });
 });
 
-test('a follower that holds a row otherwise is named, with the key, and built anew', async () => {
+test('a follower that holds a row otherwise is named, with the key, and rebuilt', async () => {
   const statuses = await cluster.settled();
   const follower = statuses.find(({ mysql }) => mysql.role === 'replica');
   if (follower === undefined) throw new Error('a settled cluster has followers');
@@ -101,7 +101,7 @@ test('a follower that holds a row otherwise is named, with the key, and built an
   expect(await check()).toMatchObject({ status: 0 });
 });
 
-test('nothing is built anew when the primary is the odd one; a transfer makes it a follower, and then it is', async () => {
+test('nothing is rebuilt when the primary is the odd one; a transfer makes it a follower, and then it is', async () => {
   const primary = await cluster.leader();
   await writeHidden(cluster.node(primary.node), primary, [
     'DELETE FROM shop.orders WHERE id = 5',
@@ -236,7 +236,7 @@ test('rows that an ALTER TABLE left different are found by a later primary, on a
   );
 });
 
-test('the primary compares by itself, and a follower that differs is built anew', async () => {
+test('the primary compares by itself, and a follower that differs is rebuilt', async () => {
   const before = await cluster.settled();
   for (const { node, pid } of before) {
     const settings = join(cluster.node(node).directory, 'node.yaml');

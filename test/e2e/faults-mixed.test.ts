@@ -16,7 +16,7 @@ import { basePortOf } from '../support/cluster-ports.ts';
 
 const program = fileURLToPath(new URL('../faults/run.ts', import.meta.url));
 /**
- * They need a node to be built anew, or seconds of writing: more than three minutes have room for.
+ * They need a node to be rebuilt, or seconds of writing: more than three minutes have room for.
  * The command does them.
  */
 const leftOut: readonly string[] = ['keyless', 'operators', 'lag', 'replace'];

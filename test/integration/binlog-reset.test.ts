@@ -6,7 +6,7 @@ import { until } from './source-support.ts';
 // An administrator resets the GTIDs of a primary before its bridge has looked at what it executed.
 // HAZARDS G6, N8.
 
-test('a primary whose first transactions are forgotten between two looks, so that its dump stands still, is found out and built anew', async () => {
+test('a primary whose first transactions are forgotten between two looks, so that its dump stands still, is found out and rebuilt', async () => {
   await using node = await RealBridge.primary();
   node.clock.hold();
   await until(() => Promise.resolve(node.clock.waiting === 1));

@@ -7,7 +7,7 @@ import { until } from './source-support.ts';
 // Acks of a second replica, and what a bridge with a real mysqld and its real monitor makes of
 // them. HAZARDS G2, H11.
 
-test('a commit that another replica let through, gone before the next look, is found by that look; the server is built anew (G2, H11)', async () => {
+test('a commit that another replica let through, gone before the next look, is found by that look; the server is rebuilt (G2, H11)', async () => {
   await using node = await RealBridge.primary();
   const writer = await node.mysql.connect();
   await node.committing(() =>

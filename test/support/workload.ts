@@ -82,7 +82,7 @@ const retryPauseMs = 10;
 const hasteMs = 1_000;
 /**
  * Later a writer rests so long after each write, so that nodes that start again have the processor,
- * and those that are built anew not ever more to apply.
+ * and those that are rebuilt not ever more to apply.
  */
 const usualRestMs = 50;
 /** Writes that flow need a small part of it, on any machine. */

@@ -90,7 +90,7 @@ const unloadedPlugin = /^Plugin '([A-Za-z][A-Za-z0-9_]{0,63})' is not loaded/;
 
 /**
  * What an applier's error is about. Whatever is not known to pass or to be the server's own is
- * taken for a difference of data, which is the one that a server built anew from the log can cure,
+ * taken for a difference of data, which is the one that a server rebuilt from the log can cure,
  * and is tried once.
  */
 export function judgeApplierError({

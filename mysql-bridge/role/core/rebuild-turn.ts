@@ -1,5 +1,5 @@
 /**
- * How far a node is with a server built anew: not wanted, waiting for its turn, or under way, from
+ * How far a node is with a server rebuilt: not wanted, waiting for its turn, or under way, from
  * before the old data is touched until the new server has applied what the log held then, or cannot
  * go on.
  */
@@ -60,7 +60,7 @@ export function rebuildTurn(wish: RebuildWish): RebuildTurn {
   const [first] = busy;
   if (first !== undefined) {
     const stage = busy.some(({ id }) => id < self) ? 'wanted' : 'under-way';
-    return { kind: 'wait', stage, reason: `${first.id} is being built anew` };
+    return { kind: 'wait', stage, reason: `${first.id} is being rebuilt` };
   }
   if (!isRunning) {
     const silent = awaited.find(({ server }) => server === null);
@@ -71,7 +71,7 @@ export function rebuildTurn(wish: RebuildWish): RebuildTurn {
     ({ server }) => server?.standstill?.isReplayed === true && server.standstill.gtid === stuckAt,
   );
   if (alike !== undefined) {
-    return wait(`${alike.id} was built anew, and cannot apply the same transaction either`);
+    return wait(`${alike.id} was rebuilt, and cannot apply the same transaction either`);
   }
   const missing = others.filter(({ server }) => server === null || !server.isUp);
   if (others.length - missing.length >= Math.min(copiesMin, others.length)) return { kind: 'go' };

@@ -45,7 +45,7 @@ export type RoleState =
    * node is not durable yet.
    */
   | { readonly kind: 'condemning' }
-  /** Errant GTIDs were found: the data folder is moved aside and built anew from the log. */
+  /** Errant GTIDs were found: the data folder is moved aside and rebuilt from the log. */
   | { readonly kind: 'rebuilding' };
 
 /**

@@ -42,11 +42,11 @@ function remedyText(standstill: Standstill, waitsFor: string | null): string {
       return `${keeps}. The primary has a plug-in, component or setting that this server lacks: give it the same, and it goes on within a minute`;
     case 'data':
       if (standstill.isReplayed) {
-        return `${keeps}. It was built anew from the log and stopped here again: it is reseeded as soon as a primary with the same versions of binraft and MySQL is there, see docs/operating/replication-stopped.md`;
+        return `${keeps}. It was rebuilt from the log and stopped here again: it is reseeded as soon as a primary with the same versions of binraft and MySQL is there, see docs/operating/replication-stopped.md`;
       }
       return waitsFor === null
-        ? 'It tries again, and is built anew from the log if that does not help'
-        : `${keeps}. It is to be built anew from the log, and waits: ${waitsFor}`;
+        ? 'It tries again, and is rebuilt from the log if that does not help'
+        : `${keeps}. It is to be rebuilt from the log, and waits: ${waitsFor}`;
   }
 }
 

@@ -54,6 +54,6 @@ export class StandstillPolls {
     this.#polls = faults.length > 0 ? this.#polls + 1 : 0;
     if (!isCurable || this.#polls < pollsMax) return { kind: 'fine' };
     this.#polls = 0;
-    return { kind: 'restart', reason: `replication stands still: ${faults.join('; ')}` };
+    return { kind: 'restart', reason: `replication has stopped: ${faults.join('; ')}` };
   }
 }

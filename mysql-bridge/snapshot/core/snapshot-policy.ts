@@ -21,12 +21,12 @@ export function copyFault(facts: {
   if (role === 'primary' && !isAlone)
     return 'its MySQL is the primary, and only replicas are copied';
   if (role !== 'primary' && role !== 'replica') return `its MySQL does not serve now (${role})`;
-  return isRebuilding ? 'its MySQL is being built anew' : null;
+  return isRebuilding ? 'its MySQL is being rebuilt' : null;
 }
 
 /**
  * The new copy takes about as much as the tables. As much again stays free: a server that has to be
- * built anew needs it.
+ * rebuilt needs it.
  */
 export function roomFault(room: {
   readonly freeBytes: number;

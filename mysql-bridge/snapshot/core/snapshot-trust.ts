@@ -59,7 +59,7 @@ export function canRunOn(
 }
 
 /**
- * The snapshot from which a server is built anew; null: the whole log makes it. That is slower and
+ * The snapshot from which a server is rebuilt; null: the whole log makes it. That is slower and
  * surely right, so it is preferred after a fault that may be old, or on data from that snapshot.
  */
 export function startingSnapshot<Snapshot extends SnapshotLabel>(

@@ -44,12 +44,12 @@ test('a primary that differs is a matter for a person, until a later comparison 
   expect(checkProblems([odd, after(2, {}), nodeStatus()])).toEqual([]);
 });
 
-test('a follower that differs is none while it is built anew, and one when it refused', () => {
+test('a follower that differs is none while it is rebuilt, and one when it refused', () => {
   const differences = [{ ...orders, verdict: 'followers-odd', odd: ['n2'] }] as const;
   const told = (refusal: string | null): unknown =>
     checkProblems([after(1, { differences, rebuilds: [{ node: 'n2', refusal }] })]);
   expect(told(null)).toEqual([]);
-  expect(told('it was built anew for shop.orders before')).toMatchObject([{ nodes: ['n2'] }]);
+  expect(told('it was rebuilt for shop.orders before')).toMatchObject([{ nodes: ['n2'] }]);
 });
 
 test('a table that was not compared is named; a node that was away is told of otherwise', () => {

@@ -18,7 +18,7 @@ export interface ConvergenceInput {
 
 const everyMs = 250;
 /**
- * No fault but one after which a server is built anew leaves so many entries to apply: the load
+ * No fault but one after which a server is rebuilt leaves so many entries to apply: the load
  * makes a hundred in a second.
  */
 const replayedMin = 10_000;
@@ -27,7 +27,7 @@ const replayMsMax = 900_000;
 
 /**
  * All nodes are whole and equal within the time: roles, log and hash, `gtid_executed`, and what is
- * in their servers. A server that was built anew near the end has the whole log to apply first; how
+ * in their servers. A server that was rebuilt near the end has the whole log to apply first; how
  * long that took is told beside it.
  */
 export async function checkConvergence(input: ConvergenceInput): Promise<Check> {
@@ -79,7 +79,7 @@ export async function replaysEnded(
 
 function replayText({ ids, tookMs }: Replay): string {
   if (ids.length === 0) return '';
-  return `, behind ${seconds(tookMs)} in which ${ids.join(' and ')}, built anew, applied the log`;
+  return `, behind ${seconds(tookMs)} in which ${ids.join(' and ')}, rebuilt, applied the log`;
 }
 
 function seconds(ms: number): string {

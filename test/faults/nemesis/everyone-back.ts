@@ -5,7 +5,7 @@ import type { Observation } from './nemesis.ts';
 import { statuses } from './serving-leader.ts';
 
 /**
- * A server may have to recover from a crash, be built anew, and be fed what it missed, on a machine
+ * A server may have to recover from a crash, be rebuilt, and be fed what it missed, on a machine
  * that starts a process in ten seconds.
  */
 const returnMs = 180_000;

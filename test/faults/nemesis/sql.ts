@@ -99,7 +99,7 @@ async function shutDown({ site }: Strike, leader: ServingLeader): Promise<Struck
 
 /**
  * Commits would be answered that no majority has: the node must fence itself, and its server is
- * built anew.
+ * rebuilt.
  */
 async function semisyncOff({ site }: Strike, leader: ServingLeader): Promise<StruckFault> {
   return await harm(site, leader, 'SET GLOBAL rpl_semi_sync_source_enabled = 0');

@@ -14,7 +14,7 @@ const seenMs = 20_000;
 const codeOfVerdict = 'MYSQL_BINLOG_OFF';
 const downRoles: readonly string[] = ['condemning', 'rebuilding'];
 
-/** On the server that serves: it has to give leadership away, and to be built anew. */
+/** On the server that serves: it has to give leadership away, and to be rebuilt. */
 export async function unloggedOnPrimary(
   { site }: Strike,
   leader: ServingLeader,

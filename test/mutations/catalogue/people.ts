@@ -69,7 +69,7 @@ export const peopleMutations: readonly Mutation[] = [
   {
     id: 'unfit-data-kept',
     rule: 'C10, G8',
-    breaks: 'A server whose data does not fit the log is never built anew.',
+    breaks: 'A server whose data does not fit the log is never rebuilt.',
     edits: [
       {
         file: 'mysql-bridge/role/core/applier-policy.ts',

@@ -66,7 +66,7 @@ export const snapshotMutations: readonly Mutation[] = [
   {
     id: 'outdated-server-kept',
     rule: 'C10',
-    breaks: 'A server that lacks what the log has lost is not built anew.',
+    breaks: 'A server that lacks what the log has lost is not rebuilt.',
     edits: [
       {
         file: 'mysql-bridge/role/core/server-trust.ts',
@@ -92,7 +92,7 @@ export const snapshotMutations: readonly Mutation[] = [
   {
     id: 'wrong-copies-trusted',
     rule: 'G8',
-    breaks: 'A server whose data differs is built anew from a copy of that data.',
+    breaks: 'A server whose data differs is rebuilt from a copy of that data.',
     edits: [
       {
         file: 'mysql-bridge/role/rebuilds.ts',

@@ -47,7 +47,7 @@ test('only the primary compares by itself, an hour after the last time, whatever
   await ended;
 });
 
-test('what a server was built anew for is remembered for a month, by whoever runs next', async () => {
+test('what a server was rebuilt for is remembered for a month, by whoever runs next', async () => {
   using folder = temporaryFolder();
   const path = join(folder.path, 'note.json');
   const day = 24 * 60 * 60_000;

@@ -67,7 +67,7 @@ test.for([
   ['missing', (rows: Map<number, string>) => rows.delete(3333), 'id: behind 3332, up to 3333'],
   ['one too many', (rows: Map<number, string>) => rows.set(9999, 'more'), 'id: behind 5000'],
 ] as const)(
-  'a row that is %s on a follower is named, and that server built anew',
+  'a row that is %s on a follower is named, and that server rebuilt',
   async ([, harm, keys]) => {
     const nodes = three();
     harm(nodes[1].rows);
@@ -85,7 +85,7 @@ test.for([
   },
 );
 
-test('nothing is built anew when the primary is the odd one, or no two agree', async () => {
+test('nothing is rebuilt when the primary is the odd one, or no two agree', async () => {
   const nodes = three();
   nodes[0].rows.set(7, 'other');
   expect(await check(nodes)).toMatchObject({

@@ -5,7 +5,7 @@ import { fakeOptions, settle } from './bridge-fakes.ts';
 import { replica, type TestNode } from './test-bridge.ts';
 
 // What becomes of a server whose applier stopped with an error. Goal: it keeps its data, and is
-// built anew once at most, when others allow it.
+// rebuilt once at most, when others allow it.
 
 const uuid = '83e5dba5-e55d-11f1-b697-02fc00000001';
 const gtid = `${uuid}:5`;

@@ -54,7 +54,7 @@ async function rebuilt(executed: string, committed = '') {
   return { state, built, asked, distrusted };
 }
 
-test('a server with an errant transaction is built anew from a snapshot', async () => {
+test('a server with an errant transaction is rebuilt from a snapshot', async () => {
   const { state, built, asked, distrusted } = await rebuilt(`${uuid}:1-5`, `${uuid}:1-5`);
 
   expect(built).toEqual([7]);

@@ -135,7 +135,7 @@ test('a server that starts says what it has executed no later than how far it ap
   expect(executedWhenApplied).toEqual([`${uuid}:1-5`]);
 });
 
-test('a server built anew has applied nothing yet, whatever the one before it had (G5)', async () => {
+test('a server rebuilt has applied nothing yet, whatever the one before it had (G5)', async () => {
   await using node = await opened();
   const { world, bridge } = node;
   world.ledger.indexOfApplied = (executed) => Promise.resolve(logIndex(Number(executed.count)));

@@ -19,7 +19,7 @@ async function opened(world: FakeWorld): Promise<Rebuilds> {
   return rebuilds;
 }
 
-test('others wait for a server that was built anew until it has had everything, and so long it counts as a replay', async () => {
+test('others wait for a server that was rebuilt until it has had everything, and so long it counts as a replay', async () => {
   const world = new FakeWorld();
   world.server.note = `${uuid}:1-5`;
   const rebuilds = await opened(world);
@@ -83,7 +83,7 @@ test('a server that a comparison finds to differ runs until the others can spare
   await node.pass(3000);
 
   expect(before).not.toContain('condemn');
-  expect(complaints).toEqual([expect.stringContaining('waits: n3 is being built anew')]);
+  expect(complaints).toEqual([expect.stringContaining('waits: n3 is being rebuilt')]);
   expect(rebuild).toBe('under-way');
   expect(world.calls.list.filter((call) => ['condemn', 'kill', 'rebuild'].includes(call))).toEqual([
     'condemn',

@@ -101,6 +101,6 @@ test('a condemnation found after one that was only half written replaces it', as
 
 test('a refused start says since when, why, and what must happen', () => {
   expect(condemnedError(mark).message).toBe(
-    `the server was condemned at 2023-11-14T22:13:20.123Z: ${mark.reason} (${mark.gtids}); it must be built anew`,
+    `the server was condemned at 2023-11-14T22:13:20.123Z: ${mark.reason} (${mark.gtids}); it must be rebuilt`,
   );
 });

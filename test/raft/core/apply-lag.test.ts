@@ -275,7 +275,7 @@ test('a leader whose MySQL has applied its first entry may serve, and hands on n
   expect(leader.takeSentOf('timeout-now')).toEqual([]);
 });
 
-test('a node whose server was built anew has all to apply again: it is the last to campaign, and its leader knows (C10)', () => {
+test('a node whose server was rebuilt has all to apply again: it is the last to campaign, and its leader knows (C10)', () => {
   const anew = node(100);
   anew.step({ kind: 'applied', index: logIndex(1) });
   const leader = leaderThatHears(20, { n2: 100, n3: 20 });

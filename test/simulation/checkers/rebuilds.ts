@@ -18,7 +18,7 @@ export const rebuildCauses: readonly string[] = [
 ];
 
 /**
- * A server is thrown away and built anew only if somebody tampered with one: crashes, pauses, cuts
+ * A server is thrown away and rebuilt only if somebody tampered with one: crashes, pauses, cuts
  * and power failures alone never leave errant data (H26), and a bridge that cries wolf turns each
  * of them into hours of copying. Nor does a replica ever meet a transaction that its data does not
  * fit (G6): a restart would hide it.

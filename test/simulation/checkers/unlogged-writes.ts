@@ -69,7 +69,7 @@ export class UnloggedChecker {
     const isSameLife = mysqld.process === process && process !== null && !process.isDead;
     if (!isSameLife && !this.#isKnown(machine)) {
       this.#lost += 1;
-      this.#simulation.log('operator', `${machine.id} is built anew by hand`, 'news');
+      this.#simulation.log('operator', `${machine.id} is rebuilt by hand`, 'news');
       node?.process.kill('SIGKILL');
       mysqld.wipe();
       return;

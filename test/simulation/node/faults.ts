@@ -130,7 +130,7 @@ const stagedByKind: Readonly<Record<string, Fault>> = {
 
 export const stagedKinds: readonly string[] = Object.keys(stagedByKind);
 
-/** Faults after which a server may have to be built anew. */
+/** Faults after which a server may have to be rebuilt. */
 const ruinousKinds: readonly string[] = [
   'errant-write',
   'polite-shutdown',

@@ -128,7 +128,7 @@ export class MysqldHost {
   #lack: SimSqlError | null = null;
   /** The data of a server that takes writes is right by definition, and so are its copies. */
   #faultOfPrimary: SimSqlError | null = null;
-  /** Beside the data folder: from what log the server was built anew. */
+  /** Beside the data folder: from what log the server was rebuilt. */
   replayed: string | null = null;
   /** In the data folder: it has applied all of that. */
   isReplayComplete = false;
@@ -192,7 +192,7 @@ export class MysqldHost {
 
   /**
    * From now on the server can apply nothing. `machine`: until somebody mends that; `data`: until
-   * its data is built anew.
+   * its data is rebuilt.
    */
   breakApplier(error: SimSqlError, where: 'machine' | 'data'): void {
     if (where === 'machine') this.#lack = error;

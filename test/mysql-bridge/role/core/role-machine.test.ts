@@ -193,7 +193,7 @@ const errant = {
   gtids: 'u:7',
 } as const;
 
-test('errant transactions condemn the server: marked, killed, moved aside, built anew (G5)', () => {
+test('errant transactions condemn the server: marked, killed, moved aside, rebuilt (G5)', () => {
   const node = new RoleHarness();
   node.becomeReplica();
 
@@ -260,7 +260,7 @@ test('a mark that cannot be written is tried again, and until then the server st
   expect(words(node.condemned())).toEqual(['rebuild']);
 });
 
-test('a server that an earlier life of the node condemned is built anew before anything else, whatever the log says (G2, G5)', () => {
+test('a server that an earlier life of the node condemned is rebuilt before anything else, whatever the log says (G2, G5)', () => {
   const node = new RoleHarness();
 
   const found = node.give({ ...errant, kind: 'condemned' });

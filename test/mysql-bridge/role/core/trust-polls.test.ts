@@ -44,7 +44,7 @@ test('what no start cures is left alone, and counts for the time when one may', 
 
   expect(polls.judge(stopped, mayHelp)).toEqual({
     kind: 'restart',
-    reason: 'replication stands still: applier stopped',
+    reason: 'replication has stopped: applier stopped',
   });
 });
 

@@ -18,13 +18,11 @@ test('a replica is copied, and a primary only where there is no replica', () => 
     expect(copyFault({ ...quiet, role, isAlone: true })).toContain(role);
 });
 
-test('a server that is being built anew is not worth a copy', () => {
-  expect(copyFault({ role: 'replica', isAlone: false, isRebuilding: true })).toContain(
-    'built anew',
-  );
+test('a server that is being rebuilt is not worth a copy', () => {
+  expect(copyFault({ role: 'replica', isAlone: false, isRebuilding: true })).toContain('rebuilt');
 });
 
-test('a copy leaves as much room as a server takes that is built anew', () => {
+test('a copy leaves as much room as a server takes that is rebuilt', () => {
   const tableBytes = 1000 * mebibyte;
   expect(roomFault({ tableBytes, freeBytes: 2256 * mebibyte })).toBeNull();
   expect(roomFault({ tableBytes, freeBytes: 2255 * mebibyte })).toBe(
