@@ -111,6 +111,18 @@ const rows: readonly Row[] = [
       [7, 'c'],
     ],
   },
+  {
+    name: 'the counter goes on after the last row that was numbered',
+    sql: [
+      'CREATE TABLE t (a INT, id INT AUTO_INCREMENT PRIMARY KEY)',
+      'INSERT INTO t (a) VALUES (4), (3)',
+      'INSERT INTO t (a) VALUES (6)',
+      'ALTER TABLE t MODIFY id INT NOT NULL, DROP PRIMARY KEY, ADD nid SERIAL',
+      'INSERT INTO t (a, id) VALUES (1, 1)',
+      'SELECT LAST_INSERT_ID()',
+    ],
+    gives: [[7]],
+  },
   { name: 'rows numbered beside a key', sql: [...days, 'ALTER TABLE days ADD at SERIAL'] },
   {
     name: 'a key given later, as phpMyAdmin does',

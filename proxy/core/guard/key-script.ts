@@ -4,8 +4,9 @@ import { lowerAscii, type SqlDialect, tokensOf } from './sql-lexer.ts';
 
 // Each server runs an ALTER TABLE by itself. When the statement numbers rows, the numbers depend on
 // two things that are not replicated: the order of the rows in a table without a key, and the
-// table's AUTO_INCREMENT counter. So the session first makes both equal on all servers, with an
-// ALTER TABLE of its own. Whatever fails here is left to the comparison of the nodes after DDL.
+// table's AUTO_INCREMENT counter. So the session first sorts such a table, and names the
+// primary's counter in the statement. Whatever fails here is left to the comparison of the nodes
+// after DDL.
 //
 // All texts have one character for each byte, in the character set of the session.
 
@@ -29,7 +30,6 @@ interface TableColumn {
 
 /** What must be made equal on all servers. `order` is empty for a table with a key. */
 interface Equalizing {
-  readonly table: string;
   readonly order: readonly string[];
   readonly hasCounter: boolean;
 }
@@ -57,7 +57,7 @@ export function* keyScript(
   const counted = columns.find(({ extra }) => extra.includes('auto_increment'));
   const isCounted = counted !== undefined && lowerAscii(counted.name) === change.numberedColumn;
   const order = columns.some(({ isKey }) => isKey) ? [] : sortOrder(columns, session.dialect);
-  const work = { table: change.table, order, hasCounter: counted !== undefined };
+  const work = { order, hasCounter: counted !== undefined };
   if (!change.numbersRows || isCounted || (order.length === 0 && !work.hasCounter)) return null;
   if (session.inTransaction && (yield* hasSyntaxError(change))) return null;
   return yield* numberRows(change, work);
@@ -68,14 +68,14 @@ function* numberRows(change: SentKeyChange, work: Equalizing): Script {
   const rows = yield `SELECT 1 FROM ${change.table} AS binraft_any_row LIMIT 1`;
   if (rows.error === null && rows.rows.length === 0) return null;
   const mayLock = change.place === 'alone' && !change.hasReferences;
-  if (!mayLock || rows.error === tableNotLocked) return yield* equalize(work);
+  if (!mayLock || rows.error === tableNotLocked) return yield* equalize(change, work);
 
-  // The lock keeps writers from bringing the rows out of order again between the two statements.
+  // The lock keeps writers from changing the order or the counter before the rows are numbered.
   const locked = yield `LOCK TABLES ${change.table} WRITE`;
   if (isInterrupted(locked)) return locked;
-  const interrupted = yield* equalize(work);
-  if (locked.error !== null) return interrupted;
-  const answer = interrupted ?? (yield change.sql);
+  const next = yield* equalize(change, work);
+  if (locked.error !== null) return next;
+  const answer = next === null || typeof next === 'string' ? yield next ?? change.sql : next;
   yield 'UNLOCK TABLES';
   return answer;
 }
@@ -119,16 +119,18 @@ function* hasSyntaxError(change: SentKeyChange): Steps<boolean> {
   return (yield inFront(change, 'ALTER INDEX `PRIMARY` VISIBLE')).error === syntaxError;
 }
 
-/** Returns the error if the statement was interrupted, else null. */
-function* equalize({ table, order, hasCounter }: Equalizing): Steps<OwnAnswer | null> {
-  const definition = (yield `SHOW CREATE TABLE ${table}`).rows[0]?.[1] ?? '';
+function* equalize(change: SentKeyChange, { order, hasCounter }: Equalizing): Script {
+  const definition = (yield `SHOW CREATE TABLE ${change.table}`).rows[0]?.[1] ?? '';
   if (!definition.startsWith('CREATE TABLE')) return null;
   const [, counter = '1'] = /^\).* ENGINE=\w+ AUTO_INCREMENT=(\d+)/m.exec(definition) ?? [];
+  const setCounter = `AUTO_INCREMENT = ${counter}`;
+  // Statements in front of the client's ALTER TABLE may still advance the counter.
+  if (order.length === 0 && change.place !== 'later') return inFront(change, setCounter);
   const changes = [
-    ...(hasCounter ? [`AUTO_INCREMENT = ${counter}`] : []),
+    ...(hasCounter ? [setCounter] : []),
     ...(order.length > 0 ? [`ORDER BY ${order.join(', ')}`] : []),
   ];
-  const answer = yield `ALTER TABLE ${table} ${changes.join(', ')}`;
+  const answer = yield `ALTER TABLE ${change.table} ${changes.join(', ')}`;
   return isInterrupted(answer) ? answer : null;
 }
 
