@@ -90,7 +90,7 @@ function wantedOf(body: unknown): readonly WantedName[] | null {
 }
 
 /** Its sender has the password, and is a node: the rest is taken at its word. */
-function isCompareRequest(body: unknown): body is CompareRequest {
+export function isCompareRequest(body: unknown): body is CompareRequest {
   if (typeof body !== 'object' || body === null) return false;
   const { name, session, with: details } = body as Partial<Record<string, unknown>>;
   return (

@@ -1,4 +1,6 @@
 import { collectDefaultMetrics, Gauge, type Registry } from 'prom-client';
+import type { WatchedBackup } from '../cluster/status/backup-report.ts';
+import { isLate } from '../cluster/status/backup-status.ts';
 import type { NodeStatus } from '../cluster/status/node-status.ts';
 
 /** Each gauge reads the status at scrape time, so nothing is counted on the hot path for it. */
@@ -120,6 +122,39 @@ const gauges: readonly {
   },
 ];
 
+/** These have one series for each backup target. */
+const backupGauges: readonly {
+  readonly name: string;
+  readonly help: string;
+  readonly read: (backup: WatchedBackup) => number;
+}[] = [
+  {
+    name: 'binraft_backup_lag_seconds',
+    help: 'Seconds since the backup was last up to date.',
+    read: ({ lagMs, silentMs }) => (lagMs ?? silentMs) / 1000,
+  },
+  {
+    name: 'binraft_backup_is_late',
+    help: '1 while a continuous backup is more than a minute behind.',
+    read: (backup) => Number(isLate(backup)),
+  },
+  {
+    name: 'binraft_backup_has_gap',
+    help: '1 while the backup reports a gap in its log.',
+    read: ({ report }) => Number(Boolean(report?.gap)),
+  },
+  {
+    name: 'binraft_backup_proof_failed',
+    help: '1 if the last proof of the backup failed.',
+    read: ({ report }) => Number(Boolean(report?.proofFailure)),
+  },
+  {
+    name: 'binraft_backup_proven_seconds',
+    help: 'Unix time of the last proof that the backup passed; 0 if there was none.',
+    read: ({ report }) => secondsOf(report?.provenAt ?? undefined),
+  },
+];
+
 /** Unix time, as Prometheus counts it. */
 function secondsOf(time: string | undefined): number {
   return time === undefined ? 0 : Date.parse(time) / 1000;
@@ -143,6 +178,19 @@ export function registerMetrics(registry: Registry, status: () => NodeStatus): v
       help,
       registers: [registry],
       collect: () => gauge.set(read(status())),
+    });
+  }
+  for (const { name, help, read } of backupGauges) {
+    const gauge: Gauge = new Gauge({
+      name,
+      help,
+      labelNames: ['target'],
+      registers: [registry],
+      collect: () => {
+        gauge.reset();
+        for (const backup of status().backups ?? [])
+          gauge.set({ target: backup.target }, read(backup));
+      },
     });
   }
 }

@@ -1,6 +1,8 @@
 import type { FedLog } from '../backup/log-feed.ts';
 import type { Clock } from '../base/clock.ts';
 import type { Logger } from '../base/logger.ts';
+import type { BackupLeases } from '../cluster/backup-leases.ts';
+import { backupLeaseRoute, checksumsRoute } from './backup-routes.ts';
 import { type CheckHost, checkRoute, compareRoute } from './check-routes.ts';
 import { backupRoute, logRoute } from './log-route.ts';
 import {
@@ -25,6 +27,7 @@ export interface RouteParts extends OperationParts, RetireOptions {
   readonly members: readonly (OperationParts['members'][number] | DialledPeer)[];
   readonly comparison?: CheckHost | undefined;
   readonly snapshots?: SnapshotLender | undefined;
+  readonly backups?: BackupLeases | undefined;
   /** The Raft log, for backups. */
   readonly log?: FedLog | undefined;
   readonly clock: Clock;
@@ -46,7 +49,7 @@ const compareBytesMax = 1024 * 1024;
 
 /** Every route of the admin port. docs/reference/admin-port.md describes them for users. */
 export function adminRoutes(parts: RouteParts): readonly AdminRoute[] {
-  const { local, peers, comparison, snapshots, log, onRetire, clock, logger } = parts;
+  const { local, peers, comparison, snapshots, backups, log, onRetire, clock, logger } = parts;
   return [
     ['GET', '/health', 'public', () => ({ status: 'alive' })],
     ['GET', '/ready', 'public', readyRoute(local)],
@@ -68,6 +71,8 @@ export function adminRoutes(parts: RouteParts): readonly AdminRoute[] {
     ['POST', '/statements', 'administrator', statementsRoute(parts), statementsBytesMax],
     ['POST', '/check', 'administrator', comparison && checkRoute(comparison, logger)],
     ['POST', '/backup', 'administrator', snapshots && backupRoute(snapshots)],
+    ['POST', '/backup/lease', 'administrator', backups && backupLeaseRoute(backups)],
+    ['POST', '/backup/checksums', 'administrator', comparison && checksumsRoute(comparison)],
     ['POST', '/compare', 'node', comparison && compareRoute(comparison), compareBytesMax],
     ['POST', '/last-words', 'node', exitReasonRoute(parts)],
     ['POST', '/retire', 'node', onRetire && retireRoute(local, onRetire)],

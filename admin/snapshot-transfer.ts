@@ -1,5 +1,5 @@
 import { Readable } from 'node:stream';
-import { text } from 'node:stream/consumers';
+import { buffer, text } from 'node:stream/consumers';
 import { z } from 'zod';
 import type { Clock } from '../base/clock.ts';
 import { after } from '../base/clock.ts';
@@ -8,7 +8,11 @@ import type { SnapshotLabel } from '../mysql-bridge/snapshot/core/snapshot-statu
 import type { SnapshotCopy } from '../mysql-bridge/snapshot/snapshot-files.ts';
 import { isFolder } from '../mysql-bridge/snapshot/snapshot-files.ts';
 import type { SnapshotKeeper } from '../mysql-bridge/snapshot/snapshot-keeper.ts';
-import { decodeNote, encodeNote } from '../mysql-bridge/snapshot/snapshot-note.ts';
+import {
+  decodeNote,
+  encodeNote,
+  type SnapshotNote,
+} from '../mysql-bridge/snapshot/snapshot-note.ts';
 import { Throttle } from '../mysql-bridge/snapshot/throttle.ts';
 import { SnapshotFetchError, SnapshotGoneError } from '../raft/errors.ts';
 import { badRequest, type Handler, refused } from './route.ts';
@@ -22,6 +26,9 @@ const streamsMax = 4;
 const silenceMs = 15_000;
 /** A backup may pause while it uploads what it has. */
 const unreadMsMax = 300_000;
+/** Files up to this size are fetched together, so that speed depends on bytes and not on files. */
+const smallFileBytesMax = 1024 * 1024;
+const packBytesMax = 4 * 1024 * 1024;
 
 const count = z.coerce.number().int().nonnegative();
 const querySchema = z.object({
@@ -29,6 +36,7 @@ const querySchema = z.object({
   takenAt: z.string(),
   file: count.optional(),
   from: count.default(0),
+  lastFile: count.default(0),
 });
 
 export interface SnapshotLender extends Pick<SnapshotKeeper, 'lend' | 'holdFor'> {
@@ -37,7 +45,8 @@ export interface SnapshotLender extends Pick<SnapshotKeeper, 'lend' | 'holdFor'>
 
 /**
  * `GET /snapshot?index=N&takenAt=TIME`: the note of a snapshot; with `&file=K&from=BYTE`, one of
- * its files. It is all data of the cluster, so only administrators get it.
+ * its files; with `&lastFile=L`, followed by the files up to L. It is all data of the cluster, so
+ * only administrators get it.
  */
 export function snapshotFilesRoute(lender: SnapshotLender, clock: Clock): Handler {
   let streams = 0;
@@ -45,7 +54,7 @@ export function snapshotFilesRoute(lender: SnapshotLender, clock: Clock): Handle
     const query = querySchema.safeParse(request.query).data;
     if (query === undefined)
       return badRequest(reply, 'the query is index=N&takenAt=TIME, as GET /status shows them');
-    const { index, file, from } = query;
+    const { index, file, from, lastFile } = query;
     const copy = lender.lend(query);
     if (copy === null) return refused(reply, 410, new SnapshotGoneError(index).message);
     if (file === undefined) return reply.type('text/plain').send(encodeNote(copy.note));
@@ -61,13 +70,22 @@ export function snapshotFilesRoute(lender: SnapshotLender, clock: Clock): Handle
       stop.abort();
     });
     const pieces = throttled(
-      copy.read(file, from),
+      filesOf(copy, { file, from, lastFile }),
       new Throttle(clock, lender.mebibytesPerSecond, stop.signal),
     );
     return reply
       .type('application/octet-stream')
       .send(Readable.from(pieces, { objectMode: false }));
   };
+}
+
+async function* filesOf(
+  copy: SnapshotCopy,
+  { file, from, lastFile }: Readonly<Record<'file' | 'from' | 'lastFile', number>>,
+): AsyncGenerator<Uint8Array> {
+  yield* copy.read(file, from);
+  for (const [at, next] of copy.note.files.slice(file + 1, lastFile + 1).entries())
+    if (next.bytes > 0) yield* copy.read(file + 1 + at, 0);
 }
 
 async function* throttled(
@@ -106,5 +124,46 @@ export async function openRemoteCopy(
     }
   }
   const note = decodeNote(await text(read('')));
-  return { note, read: (file, from) => read(`&file=${file}&from=${from}`) };
+  let waiting = new Map<number, Uint8Array>();
+  return {
+    note,
+    async *read(file, from) {
+      const pack = from === 0 && !waiting.has(file) ? packFrom(note, file) : [];
+      if (pack.length > 1) {
+        const bytes = await buffer(read(`&file=${file}&from=0&lastFile=${file + pack.length - 1}`));
+        waiting = unpacked(bytes, file, pack);
+      }
+      // A file that is asked for again, after a wrong checksum, is fetched again.
+      const small = from === 0 ? waiting.get(file) : undefined;
+      waiting.delete(file);
+      yield* small === undefined ? read(`&file=${file}&from=${from}`) : [small];
+    },
+  };
+}
+
+/** The sizes of the small files from this one on that fit into one request. */
+function packFrom({ files }: SnapshotNote, first: number): readonly number[] {
+  const sizes: number[] = [];
+  let total = 0;
+  for (const { bytes } of files.slice(first)) {
+    total += bytes;
+    if (bytes > smallFileBytesMax || total > packBytesMax) break;
+    sizes.push(bytes);
+  }
+  return sizes;
+}
+
+/** The files that arrived whole, by their number. Version 0.1.0 sends only the first. */
+function unpacked(
+  bytes: Uint8Array,
+  first: number,
+  sizes: readonly number[],
+): Map<number, Uint8Array> {
+  const files = new Map<number, Uint8Array>();
+  let end = 0;
+  for (const [at, size] of sizes.entries()) {
+    end += size;
+    if (end <= bytes.length) files.set(first + at, bytes.subarray(end - size, end));
+  }
+  return files;
 }

@@ -40,6 +40,8 @@ const identitySchema = z.object({
   /** Oldest first. Empty in a backup that release 0.1.0 wrote. */
   serverSettings: z.array(settingsSchema).readonly().default([]),
   provenAt: time.default(null),
+  /** Why the last proof failed; null if it passed, or there was none. */
+  proofFailure: z.string().nullable().default(null),
   /** A random id of the backup process that opened the archive last. Any other must stop. */
   writer: z.string().default(''),
 });

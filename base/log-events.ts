@@ -9,6 +9,8 @@ export const logEvents = {
   error: {
     'admin-failed':
       'A request to the admin port failed with an internal error. Report it with its `stack`.',
+    'backup-failed':
+      'The backup process of this node exited with `code` and `message`, and is restarted.',
     'certificates-not-renewed':
       'The node could not renew its certificates. It keeps the old ones and retries; fix `reason` before they expire.',
     'check-failed': 'A consistency check failed with an error, so the nodes were not compared.',
@@ -146,6 +148,7 @@ export const logEvents = {
   },
   info: {
     'applier-goes-on': 'Replication resumed: the transaction at which it had stopped is applied.',
+    backup: 'A line of output from the backup process of this node, in `text`.',
     'certificates-renewed':
       'The node renewed its certificates, because they were due or their files or the cluster secret changed.',
     'gate-closed': 'This node stopped answering clients as the primary.',

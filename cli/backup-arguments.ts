@@ -1,9 +1,11 @@
+import { resolve } from 'node:path';
 import { type Command, InvalidArgumentError } from 'commander';
 import type { Clock } from '../base/clock.ts';
 import { messageOf } from '../base/errors.ts';
 import type { TableName } from '../mysql-bridge/compare/core/table-sql.ts';
 import { parseWantedName } from '../mysql-bridge/compare/core/wanted-names.ts';
 import { environment } from '../node/config/config.ts';
+import type { CareOptions } from '../tools/backup/archive-care.ts';
 import { locateMySql, terminalLogger } from '../tools/install/locate-mysql.ts';
 import type { RestoreShell } from '../tools/restore/restoration.ts';
 import type { MySqlOptions } from '../tools/restore/restore-options.ts';
@@ -58,6 +60,20 @@ export function restoreShell(
     terminal,
     clock,
     findMySql: () => locateMySql(program, { logger: terminalLogger(terminal), terminal }),
+  };
+}
+
+/** The proof of a backup in `directory`; undefined without one. */
+export function proverOf(
+  directory: string | undefined,
+  server: ServerArguments,
+  shell: Pick<RestoreShell, 'clock' | 'terminal'>,
+): CareOptions['prove'] {
+  if (directory === undefined) return undefined;
+  const place = { directory: resolve(directory), port: server.port };
+  return async (subject, signal) => {
+    const { proveArchive } = await import('../tools/backup/prove.ts');
+    await proveArchive(subject, place, restoreShell(shell, server), signal);
   };
 }
 

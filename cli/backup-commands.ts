@@ -1,7 +1,5 @@
-import { resolve } from 'node:path';
 import { type Command, Option } from 'commander';
 import type { Clock } from '../base/clock.ts';
-import type { CareOptions } from '../tools/backup/archive-care.ts';
 import type { StoreArguments } from '../tools/backup/open-store.ts';
 import { openStore } from '../tools/backup/open-store.ts';
 import { runBackup } from '../tools/backup/run-backup.ts';
@@ -11,13 +9,7 @@ import { runVerify } from '../tools/backup/run-verify.ts';
 import type { Terminal } from '../tools/text/terminal.ts';
 import { type AskingArguments, askedAddress, asking } from './asking.ts';
 import type { ServerArguments } from './backup-arguments.ts';
-import {
-  restoreShell,
-  schemaOrTable,
-  timeParser,
-  withServer,
-  withTarget,
-} from './backup-arguments.ts';
+import { proverOf, schemaOrTable, timeParser, withServer, withTarget } from './backup-arguments.ts';
 import { examplesText } from './help.ts';
 import { wholeNumber } from './numbers.ts';
 import { untilStopped } from './until-stopped.ts';
@@ -55,23 +47,12 @@ export function addBackup(program: Command, shell: BackupCommandShell): void {
       ]),
     )
     .action(async (target: string, options: BackupArguments) => {
-      const { follow: isFollowed, keepDays, proveIn, port } = options;
-      const prove: CareOptions['prove'] =
-        proveIn === undefined
-          ? undefined
-          : async (archive, signal) =>
-              (await import('../tools/backup/prove.ts')).proveArchive(
-                archive,
-                { directory: resolve(proveIn), port },
-                restoreShell(shell, options),
-                signal,
-              );
       const order = {
         store: await openStore(target, options),
         admin: askedAddress(options),
-        isFollowed,
-        keepDays,
-        prove,
+        isFollowed: options.follow,
+        keepDays: options.keepDays,
+        prove: proverOf(options.proveIn, options, shell),
       };
       await untilStopped(shell.clock, (signal) => runBackup(order, shell, signal));
     });

@@ -4,6 +4,7 @@ import type { RetireOptions } from '../admin/retire-route.ts';
 import type { Clock } from '../base/clock.ts';
 import { addressText } from '../base/host.ts';
 import type { Logger } from '../base/logger.ts';
+import { BackupLeases } from '../cluster/backup-leases.ts';
 import { ClusterWatch } from '../cluster/cluster-watch.ts';
 import type { LocalMember } from '../cluster/local-member.ts';
 import { Operations } from '../cluster/operations.ts';
@@ -23,7 +24,7 @@ import { MemberBook } from './member-book.ts';
 import { latencyReport } from './status/latency-report-view.ts';
 import { packageVersion } from './version.ts';
 import { proxyOptions } from './wiring/proxy-options.ts';
-import { ownMember } from './wiring/raft-wiring.ts';
+import { isWitness, ownMember } from './wiring/raft-wiring.ts';
 import type { ShellWorld } from './world.ts';
 
 export interface ShellOptions extends RetireOptions {
@@ -67,6 +68,7 @@ export class NodeShell {
   readonly logger: Logger;
   readonly #options: ShellOptions;
   readonly #startedMs: number;
+  readonly #backups: BackupLeases;
 
   /** Rejects with FatalError CONFIG_INVALID if the secret or a password file cannot be read. */
   static async create(options: ShellOptions, lifetime: Lifetime): Promise<NodeShell> {
@@ -89,6 +91,9 @@ export class NodeShell {
     this.clock = options.world.clock;
     this.logger = options.logger;
     this.#startedMs = this.clock.monotonicMs();
+    // Backups do not report to witnesses.
+    const backup = isWitness(this.config) ? null : this.config.backup;
+    this.#backups = new BackupLeases(this.clock, backup?.target ?? null);
   }
 
   createProxy(backend: ProxyBackend): NodeProxy {
@@ -149,6 +154,7 @@ export class NodeShell {
     const admin = world.createAdmin({
       ...control,
       ...services,
+      backups: this.#backups,
       listen: { host: config.listen.host, port: this.self.adminPort },
       self: config.node,
       members: config.members,
@@ -184,6 +190,7 @@ export class NodeShell {
       },
       secretCheck,
       ...(oldSecretCheck !== undefined && { oldSecretCheck }),
+      backups: this.#backups.status(),
       admin: addressText(self.host, self.adminPort),
       files: {
         config: this.#options.configFile,

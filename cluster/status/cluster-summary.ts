@@ -1,6 +1,7 @@
 import { isServerReady } from '../../mysql-bridge/role/core/role-servers.ts';
 import { type Membership, membershipOfVoters } from '../../raft/core/membership.ts';
 import { nodeId } from '../../raft/core/types.ts';
+import { backupProblems } from './backup-status.ts';
 import { checkProblems } from './check-problems.ts';
 import type { ClusterStatus, MemberStatus, NodeStatus, UnreachableMember } from './node-status.ts';
 import { optionProblems } from './option-problems.ts';
@@ -62,6 +63,7 @@ export function summarize(cluster: ClusterStatus, nowMs: number): ClusterSummary
       ...secretProblems(view.reached, view.unreachable),
       ...optionProblems(view.reached),
       ...checkProblems(view.reached),
+      ...backupProblems(view.reached),
       ...view.unreachable.map(unreachableProblem),
     ],
   };

@@ -2,6 +2,7 @@ import type { CheckSummary } from '../../mysql-bridge/compare/check-report.ts';
 import type { SnapshotStatus } from '../../mysql-bridge/snapshot/core/snapshot-status.ts';
 import type { VerificationStatus } from '../../mysql-bridge/verify/verification-status.ts';
 import type { RaftStatus } from '../../raft/raft-api.ts';
+import type { WatchedBackup } from './backup-report.ts';
 import type { NodeFiles } from './node-files.ts';
 import type { OwnProblem } from './problems.ts';
 import type { SuspectStatement } from './statement-news.ts';
@@ -61,6 +62,8 @@ export interface NodeStatus {
   /** How far DDL and account statements are verified on this node. */
   readonly verification?: VerificationStatus;
   readonly snapshots?: SnapshotStatus;
+  /** The backups that report to this node, or that its `node.yaml` asks for. */
+  readonly backups?: readonly WatchedBackup[];
 }
 
 /** Why a peer refuses Raft connections from this node. */

@@ -28,6 +28,9 @@ export const problemCodes = [
   'not-admitted',
   'seeding',
   'no-snapshot',
+  'backup-late',
+  'backup-gap',
+  'backup-proof',
   'tls-optional',
   'removed',
   'stands-still',
@@ -167,6 +170,21 @@ const remedies: Readonly<Record<ProblemCode, Remedy>> = {
   'no-snapshot': {
     advice: 'The node will retry, and the log grows until then. To retry now:',
     command: ask('snapshot'),
+  },
+  'backup-late': {
+    advice:
+      'Newer commits are not backed up. Look for backup-failed in the log of the node, or start the backup command again. Then check again:',
+    command: ask('status'),
+  },
+  'backup-gap': {
+    advice:
+      'Times in the gap cannot be restored; `binraft backup list` shows which can. A new snapshot makes later times restorable:',
+    command: ask('snapshot'),
+  },
+  'backup-proof': {
+    advice:
+      'Do not rely on this backup: see docs/operating/backup.md. The proof is repeated every hour. To compare the nodes:',
+    command: ask('check'),
   },
   'tls-optional': {
     advice: 'Upgrade the remaining nodes, then require TLS between all nodes:',

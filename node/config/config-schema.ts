@@ -220,6 +220,25 @@ export const nodeSchema = z
       })
       .readonly()
       .prefault({}),
+    /** A continuous backup. One of the nodes that have this setting runs it. */
+    backup: z
+      .strictObject({
+        target: z
+          .string()
+          .max(200)
+          .regex(/^(?:\/|s3:\/\/[^/])/, 'an absolute path, or s3://BUCKET/PREFIX'),
+        /** The first line of this file encrypts the backup. */
+        keyFile: z.string().min(1).nullable().default(null),
+        /** Null keeps everything. */
+        keepDays: z.int().min(1).max(100_000).nullable().default(null),
+        /** The directory in which the backup is restored once a day; null: it is not proven. */
+        proveIn: z.string().min(1).nullable().default(null),
+        /** The restored server uses this loopback port and the next one. */
+        provePort: port.max(65_534).default(7130),
+      })
+      .readonly()
+      .nullable()
+      .default(null),
     logLevel: z.enum(['debug', 'info', 'warn', 'error']).default('info'),
   })
   .readonly();

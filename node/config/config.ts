@@ -87,6 +87,15 @@ function withAbsolutePaths(config: NodeConfig, path: string): NodeConfig {
       certificateFile: absolute(folder, config.tls.certificateFile),
       keyFile: absolute(folder, config.tls.keyFile),
     },
+    backup: config.backup && {
+      ...config.backup,
+      // The backup process reports the target in this form.
+      target: config.backup.target.startsWith('/')
+        ? resolve(config.backup.target)
+        : config.backup.target,
+      keyFile: config.backup.keyFile && absolute(folder, config.backup.keyFile),
+      proveIn: config.backup.proveIn && absolute(folder, config.backup.proveIn),
+    },
     clientAuthorityFile: config.clientAuthorityFile && absolute(folder, config.clientAuthorityFile),
   });
 }

@@ -1,9 +1,12 @@
 import type { ChildProcess } from 'node:child_process';
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type Connection, createConnection } from 'mysql2/promise';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import type { BackupReport } from '../../cluster/status/backup-report.ts';
+import { newestBackups } from '../../cluster/status/backup-status.ts';
+import { reachedOf } from '../../cluster/status/node-status.ts';
 import { BinraftCluster } from '../support/binraft-cluster.ts';
 import { basePortOf } from '../support/cluster-ports.ts';
 import { eventually } from '../support/eventually.ts';
@@ -18,7 +21,11 @@ import { allNodesBack, strikeLeader } from '../support/strike-leader.ts';
 const basePort = basePortOf('backup');
 const folder = mkdtempSync(join(tmpdir(), 'binraft-backup-test-'));
 const archive = join(folder, 'archive');
-const settings = 'mysql: { options: { div_precision_increment: 8, default_week_format: 3 } }';
+/** The backup that the nodes run by themselves. `archive` is written by commands. */
+const unattended = join(folder, 'unattended');
+const settings = `
+  mysql: { options: { div_precision_increment: 8, default_week_format: 3 } }
+  backup: { target: '${unattended}' }`;
 let cluster: BinraftCluster;
 let following: ChildProcess | null = null;
 
@@ -87,6 +94,15 @@ async function caughtUp(): Promise<void> {
   );
 }
 
+/** The node that runs the backup of `node.yaml`, once that is another process than `before`. */
+async function backupRunner(before = ''): Promise<BackupReport> {
+  return await eventually(async () => {
+    const backups = newestBackups(reachedOf(await cluster.status()));
+    const report = backups.find(({ target }) => target === unattended)?.report;
+    return report?.state === 'running' && report.writer !== before ? report : null;
+  }, 'a node runs the backup');
+}
+
 test('a backup outlives leaders and itself, and brings back what was before a DROP TABLE', async () => {
   const before = await connect();
   await before.query('CREATE DATABASE shop');
@@ -107,7 +123,13 @@ test('a backup outlives leaders and itself, and brings back what was before a DR
   const second = follow();
   await striking;
   await allNodesBack(cluster);
-  const moving = addRows(500);
+  const runner = await backupRunner();
+  const takingOver = addRows(200);
+  await killAndAwait((await cluster.nodeStatus(runner.runsOn)).pid);
+  const successor = await backupRunner(runner.writer);
+  await takingOver;
+  await allNodesBack(cluster);
+  const moving = addRows(300);
   await strikeLeader(cluster, 'transfer');
   await moving;
   await caughtUp();
@@ -125,12 +147,21 @@ test('a backup outlives leaders and itself, and brings back what was before a DR
   expect(verified.output).toContain('The backup is whole');
   expect(verified.status).toBe(0);
 
-  const into = (name: string): readonly string[] => [
-    ...['restore', archive, '--into', join(folder, name), '--port', String(basePort + 400)],
+  const beside = await runCommand(['backup', unattended, ...admin()]);
+  expect(beside).toEqual({ status: 0, output: expect.stringContaining('and has everything') });
+  expect(await backupRunner()).toMatchObject({ writer: successor.writer });
+
+  const into = (name: string, target = archive): readonly string[] => [
+    ...['restore', target, '--into', join(folder, name), '--port', String(basePort + 400)],
     ...admin(),
   ];
   const drop = ['--before', 'DROP TABLE shop.orders'];
-  const restored = await runCommand([...into('drop'), ...drop, '--copy-back', 'shop.orders']);
+  const restored = await runCommand([
+    ...into('drop', unattended),
+    ...drop,
+    '--copy-back',
+    'shop.orders',
+  ]);
   expect(restored.status, restored.output).toBe(0);
   expect(restored.output).toContain('default_week_format=3, div_precision_increment=8 (from the');
   expect(await checksums(connection, 'shop.orders')).toEqual(orders);
@@ -158,13 +189,17 @@ test('all nodes are destroyed: the backup becomes a new cluster, which grows, an
   };
   await succeeds('snapshot', ...admin());
   const proof = await succeeds('backup', archive, '--prove-in', folder, ...port, ...admin());
-  expect(proof).toContain('tables equal in restores from two starts: 2');
+  expect(proof).toMatch(/proven restorable at log index \d+: 2 tables and \d+ definitions equal/);
   expect(await succeeds('status', ...admin())).toMatch(/last\s+proven\s+restorable/);
   const backup = follow();
   await addRows(20);
   const old = await connect();
   const orders = await checksums(old, 'shop.orders').finally(() => old.destroy());
   await caughtUp();
+  const [{ name: note = '' } = {}] = readdirSync(archive, { withFileTypes: true }).filter(
+    ({ name }) => /^snapshot.*json$/.test(name),
+  );
+  expect(readFileSync(join(archive, note), 'utf8')).toContain('"rootPassword":""');
   await cluster[Symbol.asyncDispose]();
   await killAndAwait(backup.pid ?? 0);
 
@@ -176,6 +211,8 @@ test('all nodes are destroyed: the backup becomes a new cluster, which grows, an
   const { raft, sharedOptions } = await cluster.leader();
   expect(sharedOptions).toEqual({ default_week_format: '3', div_precision_increment: '8' });
   expect(restored).toContain('The password of app becomes the one in');
+  // Root has a new password, which the node knows.
+  await (await connectRoot(cluster.node('n1'))).end();
   expect(raft.membership.incoming.map(({ kind }) => kind)).toEqual(Array(5).fill('voter'));
   const connection = await connect();
   expect(await checksums(connection, 'shop.orders').finally(() => connection.destroy())).toEqual(

@@ -3,11 +3,14 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type Connection, createConnection, type RowDataPacket } from 'mysql2/promise';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { openArchive } from '../../backup/archive.ts';
+import { ArchiveWriter } from '../../backup/archive-writer.ts';
+import { folderStore } from '../../backup/store/folder-store.ts';
 import { BinraftCluster } from '../support/binraft-cluster.ts';
 import { basePortOf } from '../support/cluster-ports.ts';
 import { mustSucceed, runCommand } from '../support/run-command.ts';
 
-// Finding a mistake in the archived log, and copying tables back exactly. One node is enough.
+// Finding a mistake in the archived log, copying tables back exactly, and the proof of a backup.
 
 /** Between the ports of the cluster in backup.test.ts. */
 const basePort = basePortOf('backup') + 20;
@@ -148,4 +151,34 @@ test('a wrong DELETE is found in the log, and tables are copied back exactly', a
   await session.query('DELETE FROM orders WHERE id = 3');
   expect(await rowsOf('SELECT * FROM items')).toEqual([]);
   await session.query('UPDATE orders SET customer = NULL; DELETE FROM customers');
+});
+
+test('a proof fails when a restore computes other rows than the cluster, and status says so', async () => {
+  await session.query(`CREATE TABLE shop.thirds (n INT PRIMARY KEY, v TEXT AS (n / 3) STORED);
+    INSERT INTO shop.thirds (n) VALUES (100)`);
+  await mustSucceed(['backup', archive, ...admin]);
+  const store = folderStore(archive);
+  const { clusterId, serverSettings } = (await openArchive(store)).identity;
+  const options = { div_precision_increment: '8' };
+  const writer = await ArchiveWriter.open({ store, clusterId });
+  await writer.note(() => ({ serverSettings: serverSettings.map((one) => ({ ...one, options })) }));
+
+  const proof = await runCommand([
+    'backup',
+    archive,
+    '--prove-in',
+    folder,
+    '--port',
+    String(basePort + 50),
+    ...admin,
+  ]);
+
+  expect(proof).toEqual({
+    status: 1,
+    output: expect.stringContaining("the content of shop.thirds differs from the cluster's"),
+  });
+  const { summary } = JSON.parse(await mustSucceed(['status', '--json', ...admin]));
+  expect(summary.problems).toContainEqual(expect.objectContaining({ code: 'backup-proof' }));
+  const metrics = await (await fetch(`http://127.0.0.1:${basePort + 105}/metrics`)).text();
+  expect(metrics).toMatch(/^binraft_backup_proof_failed\{target=".*archive"\} 1$/m);
 });

@@ -1,4 +1,3 @@
-import { hostname } from 'node:os';
 import { endOf } from '../../backup/archive-plan.ts';
 import type { Archive } from '../../backup/archive-state.ts';
 import type { ArchiveWriter } from '../../backup/archive-writer.ts';
@@ -12,6 +11,8 @@ import { BackupError } from '../../backup/errors.ts';
 import { isWorthCopying, retained } from '../../backup/retention.ts';
 import { optionsText, withSettings } from '../../backup/server-settings.ts';
 import type { Clock } from '../../base/clock.ts';
+import { messageOf } from '../../base/errors.ts';
+import { endOnAssertion } from '../../base/fatal.ts';
 import { sizeText } from '../../base/size-text.ts';
 import type {
   ReaderPlace,
@@ -24,9 +25,9 @@ import type { SnapshotCopy } from '../../mysql-bridge/snapshot/snapshot-files.ts
 import { bytesOf, recordOf } from '../../mysql-bridge/snapshot/snapshot-note.ts';
 import { SnapshotDamagedError } from '../../raft/errors.ts';
 import type { Terminal } from '../text/terminal.ts';
+import { targetName } from './backup-lease.ts';
 import type { LogNode } from './cluster-log.ts';
 import { openNodeCopy, tellPlace } from './cluster-log.ts';
-import { isUrl } from './open-store.ts';
 
 const dayMs = 24 * 3_600_000;
 /** A proof that failed is repeated so much later. */
@@ -37,11 +38,20 @@ interface CareShell {
   readonly clock: Clock;
 }
 
+/** What a proof needs from the running backup. */
+export interface ProofSubject {
+  findPrimary(): Promise<LogNode | undefined>;
+  /** Settles once the archive has this log index. */
+  archiveUpTo(index: number, signal: AbortSignal): Promise<Archive>;
+}
+
 export interface CareOptions {
   /** Every moment of so many days can be restored; absent: all. */
   readonly keepDays?: number | undefined;
-  /** Restores the archive, and rejects unless it is right; absent: nobody does. */
-  readonly prove?: ((archive: Archive, signal: AbortSignal) => Promise<void>) | undefined;
+  /** Restores the archive, and rejects unless it equals the cluster; absent: there is no proof. */
+  readonly prove?: ((subject: ProofSubject, signal: AbortSignal) => Promise<void>) | undefined;
+  /** The node whose `node.yaml` asks for this backup; absent for a command. */
+  readonly node?: string | undefined;
 }
 
 /** All that a backup does besides copying the log: snapshots, proofs, retention. */
@@ -49,7 +59,7 @@ export class ArchiveCare {
   readonly #writer: ArchiveWriter;
   readonly #options: CareOptions;
   readonly #shell: CareShell;
-  /** By node and name: not fetched again. */
+  /** Snapshots that arrived damaged, by node and name. They are not fetched again. */
   readonly #damaged = new Set<string>();
   #copying: number | undefined;
   #provedMs = Number.NEGATIVE_INFINITY;
@@ -60,10 +70,10 @@ export class ArchiveCare {
     this.#shell = shell;
   }
 
-  /** What the cluster is told. */
+  /** What the cluster must retain for this backup. */
   get place(): Omit<ReaderPlace, 'seenAt'> {
     const { store, identity, pieces } = this.#writer.archive;
-    const name = isUrl(store.place) ? store.place : `${hostname()}:${store.place}`;
+    const name = targetName({ store, node: this.#options.node });
     const index = pieces.at(-1)?.last ?? 0;
     return {
       name: name.replaceAll(/[^ -~]/g, '?').slice(-200),
@@ -110,7 +120,7 @@ export class ArchiveCare {
   }
 
   /** Does what is due. Nothing is removed while the newest proof has failed. */
-  async tend(node: LogNode, signal: AbortSignal): Promise<void> {
+  async tend(node: LogNode, subject: ProofSubject, signal: AbortSignal): Promise<void> {
     const writer = this.#writer;
     const { clock, terminal } = this.#shell;
     const { keepDays } = this.#options;
@@ -119,12 +129,12 @@ export class ArchiveCare {
     const snapshot = await this.#choose(node, (offered) => isWorthCopying(offered, writer.archive));
     if (snapshot !== undefined)
       await this.#copy(node, await openNodeCopy(node, snapshot, { clock, signal }));
-    if (!(await this.#isProven(signal)) || keepDays === undefined) return;
+    if (!(await this.#isProven(subject, signal)) || keepDays === undefined) return;
 
     const kept = retained(writer.archive, clock.wallMs() - keepDays * dayMs);
     const [base] = kept?.snapshots ?? [];
     if (kept === null || base === undefined) return;
-    // All that is promised is about to rest on it.
+    // Every restore is about to depend on this snapshot.
     await readWhole(await openArchivedSnapshot(writer.archive.store, base), () =>
       signal.throwIfAborted(),
     );
@@ -133,7 +143,7 @@ export class ArchiveCare {
     terminal.line(`removed what is older than the snapshot of ${base.takenAt}`);
   }
 
-  async #isProven(signal: AbortSignal): Promise<boolean> {
+  async #isProven(subject: ProofSubject, signal: AbortSignal): Promise<boolean> {
     const { prove } = this.#options;
     const { archive } = this.#writer;
     const nowMs = this.#shell.clock.wallMs();
@@ -141,12 +151,21 @@ export class ArchiveCare {
       return true;
     if (nowMs - this.#provedMs < retryMs || !archive.pieces.at(-1)?.completeUntil) return false;
     this.#provedMs = nowMs;
-    await prove(archive, signal);
-    await this.#writer.note(() => ({ provenAt: new Date(nowMs).toISOString() }));
+    try {
+      await prove(subject, signal);
+    } catch (thrown) {
+      endOnAssertion(thrown);
+      if (!signal.aborted) await this.#writer.note(() => ({ proofFailure: messageOf(thrown) }));
+      throw thrown;
+    }
+    await this.#writer.note(() => ({
+      provenAt: new Date(nowMs).toISOString(),
+      proofFailure: null,
+    }));
     return true;
   }
 
-  /** One that is in the store in part, else the newest. */
+  /** A fitting snapshot whose copy was begun earlier, or else the newest. */
   async #choose(node: LogNode, fits: (held: Held) => boolean): Promise<Held | undefined> {
     const { store, identity } = this.#writer.archive;
     const fitting = (node.snapshots?.held ?? []).filter(

@@ -23,12 +23,14 @@ export interface LogNode {
   readonly id: string;
   readonly clusterId: string;
   readonly address: AdminAddress;
+  readonly isPrimary: boolean;
+  readonly commitIndex: number;
   /** The GTID set of its server. */
   readonly executed: string;
   /** Where its log begins. */
   readonly firstIndex: number;
   readonly snapshots: SnapshotStatus | undefined;
-  /** The settings of the cluster's primary; null while no primary reports them. */
+  /** The settings of the cluster's leader; null while no leader reports them. */
   readonly settings: ServerSettings | null;
 }
 
@@ -50,7 +52,7 @@ export async function findLogNodes(known: Map<string, AdminAddress>): Promise<re
       raft.installingIndex === null &&
       !raft.isRemoved,
   );
-  const settings = settingsOf(statuses.find(({ mysql }) => mysql.role === 'primary'));
+  const settings = settingsOf(statuses.find(({ raft }) => raft.role === 'leader'));
   const nodes = statuses.toSorted(byEase).map((status) => {
     // Who was asked is reached as it was; its own name for itself may mean nothing here.
     const address = status.node === cluster.askedNode ? admin : addressOf(status, admin);
@@ -58,6 +60,8 @@ export async function findLogNodes(known: Map<string, AdminAddress>): Promise<re
       id: status.node,
       clusterId: status.clusterId,
       address,
+      isPrimary: status.mysql.role === 'primary',
+      commitIndex: status.raft.commitIndex,
       executed: status.mysql.gtidExecuted,
       firstIndex: status.raft.firstIndex,
       snapshots: status.snapshots,
@@ -68,9 +72,9 @@ export async function findLogNodes(known: Map<string, AdminAddress>): Promise<re
   return nodes;
 }
 
-function settingsOf(primary: NodeStatus | undefined): ServerSettings | null {
-  if (primary?.sharedOptions === undefined) return null;
-  return { mysqlSeries: seriesOf(primary.mysql.version), options: primary.sharedOptions };
+function settingsOf(leader: NodeStatus | undefined): ServerSettings | null {
+  if (leader?.sharedOptions === undefined) return null;
+  return { mysqlSeries: seriesOf(leader.mysql.version), options: leader.sharedOptions };
 }
 
 /** Followers before the leader, and those that have more of the log before others. */

@@ -1,3 +1,4 @@
+import type { Archive } from '../../backup/archive-state.ts';
 import { ArchiveWriter } from '../../backup/archive-writer.ts';
 import { BackupError } from '../../backup/errors.ts';
 import type { LogFrame } from '../../backup/log-frames.ts';
@@ -7,18 +8,23 @@ import type { Clock } from '../../base/clock.ts';
 import { crc32 } from '../../base/crc32.ts';
 import { codeOf, messageOf } from '../../base/errors.ts';
 import { endOnAssertion } from '../../base/fatal.ts';
+import type { BackupReport } from '../../cluster/status/backup-report.ts';
 import type { Entry } from '../../raft/core/entry.ts';
 import type { AdminAddress } from '../client/admin-client.ts';
 import type { Terminal } from '../text/terminal.ts';
-import type { CareOptions } from './archive-care.ts';
+import type { CareOptions, ProofSubject } from './archive-care.ts';
 import { ArchiveCare } from './archive-care.ts';
+import { BackupLease, type BackupProgress } from './backup-lease.ts';
 import { findLogNodes, type LogNode, readNodeLog, tellPlace } from './cluster-log.ts';
+import { isUrl } from './open-store.ts';
 
 /** Without `--follow`: so long without anything new, and the copy is given up. */
 const patienceMs = 60_000;
 const retryMs = 500;
-/** An idle cluster makes the archive say up to when it is complete so often. */
+/** The archive is written so often. */
 const saveMs = 1000;
+/** A lease is renewed so often, and asked for so often while another process holds it. */
+const leaseMs = 2000;
 const tellMs = 5000;
 const tendMs = 60_000;
 
@@ -39,37 +45,126 @@ export class LogCopy {
   readonly #shell: LogCopyShell;
   readonly #known: Map<string, AdminAddress>;
   #open: { readonly writer: ArchiveWriter; readonly care: ArchiveCare } | null = null;
-  /** The one that is read from. */
+  readonly #lease: BackupLease;
+  /** The nodes that answered last. */
+  #nodes: readonly LogNode[] = [];
+  /** The node that the log is read from. */
   #node: LogNode | null = null;
   /** What runs beside the copy of the log. */
   #tending: { readonly stop: AbortController; readonly over: Promise<void> } | null = null;
   #savedMs = 0;
+  /** How far the lease's holder was when this process last asked. */
+  #holderIndex = -1;
   #heardMs: number;
   #wasLetIn = false;
-  /** What was said last: the same is not said twice. */
+  #completeUntil: string | null = null;
+  /** Why nothing is being copied; null while the log arrives. */
+  #failure: string | null = null;
+  /** The last line that was printed. It is not printed twice. */
   #said = '';
 
   constructor(options: LogCopyOptions, shell: LogCopyShell) {
     this.#options = options;
     this.#shell = shell;
+    this.#lease = new BackupLease(options);
     this.#known = new Map([['', options.admin]]);
     this.#heardMs = shell.clock.monotonicMs();
   }
 
-  /** Settles with what the archive has in the end. Null: it was stopped before it had begun. */
+  /**
+   * Settles with the archive's writer. Null: it was stopped early, or another backup did the work.
+   */
   async run(signal: AbortSignal): Promise<ArchiveWriter | null> {
     const { clock } = this.#shell;
-    const stopTelling = clock.every(tellMs, () => void this.#tellPlace());
+    const stopTimers = [
+      clock.every(tellMs, () => void this.#tellPlace()),
+      clock.every(leaseMs, () => void this.#lease.renew(this.#nodes, this.#progress)),
+    ];
     try {
-      while (!(signal.aborted || (await this.#round(signal))))
-        await clock.delay(retryMs, { signal }).catch(() => undefined);
-      await this.#open?.writer.save(null);
+      if (!(await this.#awaitLease(signal))) return null;
+      await this.#copy(signal);
+      await this.#open?.writer.save(
+        this.#completeUntil === null ? null : Date.parse(this.#completeUntil),
+      );
       if (!signal.aborted) await this.#tend(signal);
+      this.#failure = null;
       return this.#open?.writer ?? null;
+    } catch (thrown) {
+      this.#failure = messageOf(thrown);
+      throw thrown;
     } finally {
-      stopTelling();
+      for (const stop of stopTimers) stop();
       await this.#stopTending();
       await this.#tellPlace();
+      await this.#lease.release(this.#nodes, this.#progress);
+    }
+  }
+
+  get #progress(): BackupProgress {
+    return {
+      archive: this.#open?.writer.archive ?? null,
+      completeUntil: this.#completeUntil,
+      failure: this.#failure,
+      nowMs: this.#shell.clock.wallMs(),
+    };
+  }
+
+  /** False if it was stopped, or the holder has copied all that this command would have copied. */
+  async #awaitLease(signal: AbortSignal): Promise<boolean> {
+    const { clock } = this.#shell;
+    let wanted: number | undefined;
+    while (!signal.aborted) {
+      const nodes = await this.#findNodes().catch((thrown: unknown) =>
+        this.#noteFailures([this.#judge(thrown)]),
+      );
+      // A node that is cut off would get the lease from itself, and stop a backup that works.
+      const isCutOff =
+        this.#options.node !== undefined && !nodes?.some(({ isPrimary }) => isPrimary);
+      if (nodes !== undefined && !isCutOff) {
+        const holder = await this.#lease.claim(nodes);
+        if (holder === null) return true;
+        wanted ??= Math.max(...nodes.map(({ commitIndex }) => commitIndex));
+        if (this.#isServedBy(holder, wanted)) return false;
+      }
+      await clock.delay(leaseMs, { signal }).catch(() => undefined);
+    }
+    return false;
+  }
+
+  /** Whether the lease's holder has done this command's work. Otherwise it says that it waits. */
+  #isServedBy({ target, runsOn, index }: BackupReport, wanted: number): boolean {
+    const { clock, terminal } = this.#shell;
+    const running = `a backup to ${target} is running on ${runsOn}`;
+    if (!this.#options.isFollowed && index >= wanted) {
+      terminal.line(`${running}, and has everything that had committed. Nothing else was done.`);
+      return true;
+    }
+    if (index !== this.#holderIndex) this.#heardMs = clock.monotonicMs();
+    this.#holderIndex = index;
+    this.#noteFailures([running]);
+    return false;
+  }
+
+  async #findNodes(): Promise<readonly LogNode[]> {
+    this.#nodes = await findLogNodes(this.#known);
+    return this.#nodes;
+  }
+
+  /** Until all is there that had committed; with `isFollowed`, until `signal` aborts. */
+  async #copy(signal: AbortSignal): Promise<void> {
+    const { clock } = this.#shell;
+    this.#heardMs = clock.monotonicMs();
+    while (!(signal.aborted || (await this.#round(signal))))
+      await clock.delay(retryMs, { signal }).catch(() => undefined);
+  }
+
+  async #archiveUpTo(index: number, signal: AbortSignal): Promise<Archive> {
+    for (;;) {
+      signal.throwIfAborted();
+      const archive = this.#open?.writer.archive;
+      if (archive !== undefined && (archive.pieces.at(-1)?.last ?? 0) >= index) return archive;
+      if (this.#options.isFollowed) await this.#shell.clock.delay(retryMs, { signal });
+      else await this.#copy(signal);
     }
   }
 
@@ -79,7 +174,7 @@ export class LogCopy {
   }
 
   async #tend(signal: AbortSignal): Promise<void> {
-    const nodes = await findLogNodes(this.#known);
+    const nodes = await this.#findNodes();
     const own = nodes.find(({ id }) => id === this.#node?.id);
     // Without a password, only the nodes of this host let it in.
     const open = nodes.filter(
@@ -87,7 +182,11 @@ export class LogCopy {
     );
     const newest = ({ snapshots }: LogNode): number => snapshots?.held.at(-1)?.index ?? 0;
     const [node] = open.toSorted((one, other) => newest(other) - newest(one));
-    if (node !== undefined) await this.#open?.care.tend(node, signal);
+    const subject: ProofSubject = {
+      findPrimary: async () => (await this.#findNodes()).find(({ isPrimary }) => isPrimary),
+      archiveUpTo: (index, stop) => this.#archiveUpTo(index, stop),
+    };
+    if (node !== undefined) await this.#open?.care.tend(node, subject, signal);
   }
 
   #keepTending(): void {
@@ -117,7 +216,7 @@ export class LogCopy {
   async #round(signal: AbortSignal): Promise<boolean> {
     const failures: unknown[] = [];
     try {
-      const nodes = await findLogNodes(this.#known);
+      const nodes = await this.#findNodes();
       for (const node of nodes) {
         try {
           if (await this.#copyFrom(node, nodes, signal)) return true;
@@ -129,16 +228,25 @@ export class LogCopy {
     } catch (thrown) {
       failures.push(this.#judge(thrown));
     }
+    this.#noteFailures(failures);
+    return false;
+  }
+
+  /** Says why nothing is copied. Throws when there is no point in waiting any longer. */
+  #noteFailures(failures: readonly unknown[]): undefined {
     // Without a password only the nodes of this host can be read, and one is enough.
     const isStranger = failures.every((each) => codeOf(each) === 'ADMIN_UNAUTHORIZED');
     const failure = failures.find((each) => codeOf(each) !== 'ADMIN_UNAUTHORIZED') ?? failures[0];
     if (!this.#wasLetIn && failures.length > 0 && isStranger) throw failure;
-    this.#tell(`waiting: ${messageOf(failure ?? 'none sends its log')}`);
+    this.#failure = messageOf(failure ?? 'no node sends its log');
+    this.#tell(`waiting: ${this.#failure}`);
     const { clock } = this.#shell;
     const isOver = clock.monotonicMs() - this.#heardMs > patienceMs;
     if (isOver && !this.#options.isFollowed)
-      throw new BackupError('BACKUP_INTERRUPTED', `no node sends its log: ${messageOf(failure)}`);
-    return false;
+      throw new BackupError(
+        'BACKUP_INTERRUPTED',
+        `nothing was copied for a minute: ${this.#failure}`,
+      );
   }
 
   /** Throws what no other node will cure; answers with the rest. */
@@ -157,7 +265,12 @@ export class LogCopy {
   }: LogNode): Promise<{ readonly writer: ArchiveWriter; readonly care: ArchiveCare }> {
     if (this.#open === null) {
       await this.#stopTending();
-      const writer = await ArchiveWriter.open({ store: this.#options.store, clusterId, executed });
+      const writer = await ArchiveWriter.open({
+        store: this.#options.store,
+        clusterId,
+        executed,
+        writer: this.#lease.writer,
+      });
       for (const what of writer.repairs) this.#shell.terminal.line(`repairing the backup: ${what}`);
       this.#open = { writer, care: new ArchiveCare(writer, this.#options, this.#shell) };
     }
@@ -190,6 +303,7 @@ export class LogCopy {
       this.#tell(`copying the log of ${node.id}`);
       this.#heardMs = clock.monotonicMs();
       this.#wasLetIn = true;
+      this.#failure = null;
       for (const frame of frames) if (await this.#take(frame, writer)) return true;
     }
     return false;
@@ -209,7 +323,10 @@ export class LogCopy {
     const { isFollowed } = this.#options;
     if (isFollowed && nowMs - this.#savedMs < saveMs) return false;
     this.#savedMs = nowMs;
-    await writer.save(frame.mark.atMs);
+    // Requests to an object store cost money, so an idle cluster causes none.
+    const isIdle = isFollowed && writer.isSaved && this.#completeUntil !== null;
+    if (!(isIdle && isUrl(this.#options.store.place))) await writer.save(frame.mark.atMs);
+    this.#completeUntil = new Date(frame.mark.atMs).toISOString();
     if (isFollowed) this.#keepTending();
     return !isFollowed;
   }

@@ -1,59 +1,84 @@
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { Archive } from '../../backup/archive-state.ts';
 import { BackupError } from '../../backup/errors.ts';
-import { definitionSettingsSql, readDefinitions } from '../../mysql-bridge/compare/definitions.ts';
-import { checksumTable } from '../../mysql-bridge/compare/table-checksum.ts';
-import type { SnapshotLabel } from '../../mysql-bridge/snapshot/core/snapshot-status.ts';
-import { canRunOn, isSuspect } from '../../mysql-bridge/snapshot/core/snapshot-trust.ts';
+import { GtidSet } from '../../mysql-bridge/binlog/gtid-set.ts';
+import { nameOf } from '../../mysql-bridge/compare/check-run.ts';
+import { CompareSession } from '../../mysql-bridge/compare/compare-session.ts';
+import { SqlConnection } from '../../mysql-bridge/server/sql-connection.ts';
 import { logIndex } from '../../raft/core/types.ts';
-import type { Restoration, RestoreShell } from '../restore/restoration.ts';
+import type { Restoration, RestoreShell, RestoreSource } from '../restore/restoration.ts';
 import { archiveSource, restore } from '../restore/restoration.ts';
+import { counted } from '../restore/transaction-text.ts';
+import type { ProofSubject } from './archive-care.ts';
+import { type ClusterChecksums, clusterChecksums, objectKey } from './cluster-checksums.ts';
 
 /**
- * Restores the end of an archive, and reads every row. Where an older start leads there too, both
- * must give the same: one is what a node held, the other what the log says. Rejects with a
- * `BackupError`; nothing stays in `directory`.
+ * Has the cluster compute checksums of its data, restores the archive to the same log index, and
+ * compares. Rejects unless they are equal. Nothing stays in `directory`.
  */
 export async function proveArchive(
-  archive: Archive,
+  subject: ProofSubject,
   { directory, port }: { readonly directory: string; readonly port: number },
   shell: RestoreShell,
   signal: AbortSignal,
 ): Promise<void> {
-  const last = logIndex(archive.pieces.at(-1)?.last ?? 0);
-  const source = await archiveSource(archive, last);
-  const { version } = await shell.findMySql();
-  const isSound = (start: SnapshotLabel | null): boolean =>
-    start === null || (canRunOn(start, version) && !isSuspect(start, archive.identity.suspicions));
-  const [newest = null, ...others] = source.starts;
-  const older = others.find(isSound);
-  await using closers = new AsyncDisposableStack();
-  const from = async (start: SnapshotLabel | null, at: number): Promise<Restoration> => {
-    const place = { directory: join(directory, `binraft-proof-${port + at}`), port: port + at };
-    const remove = (): Promise<void> => rm(place.directory, { recursive: true, force: true });
+  const { terminal, clock } = shell;
+  terminal.line('proving the backup: the primary computes checksums');
+  const { views, skipped } = await clusterChecksums({ ...subject, clock, signal });
+  const place = { directory: join(directory, `binraft-proof-${port}`), port };
+  const remove = (): Promise<void> => rm(place.directory, { recursive: true, force: true });
+  const quiet = { ...shell, terminal: { ...terminal, line: () => undefined } };
+  const last = views.at(-1)?.point.index ?? 0;
+  const archive = await subject.archiveUpTo(last, signal);
+  let starts: RestoreSource['starts'] | undefined;
+  await remove();
+  try {
+    for (const view of views) {
+      const source = await archiveSource(archive, logIndex(view.point.index));
+      if (!source.wanted.equals(GtidSet.parse(view.point.gtids)))
+        throw differs('the GTID set', view);
+      // A restore would start from this snapshot, so no older one may stand in for it.
+      starts ??= source.starts.slice(0, 1);
+      await using restored = await restore({ ...source, starts }, place, quiet, signal);
+      await compare(restored, view, { clock, signal });
+    }
+  } finally {
     await remove();
-    closers.defer(remove);
-    return closers.use(await restore({ ...source, starts: [start] }, place, shell, signal));
-  };
-  const one = await from(newest, 0);
-  const other = older === undefined ? one : await from(older, 2);
-
-  await one.ask(definitionSettingsSql);
-  const objects = await readDefinitions(one.ask, []);
-  let count = 0;
-  for (const table of objects.filter(({ kind }) => kind === 'table')) {
-    signal.throwIfAborted();
-    const name = `${table.schema}.${table.name}`;
-    const isEqual =
-      (await checksumTable(one.ask, table)).text === (await checksumTable(other.ask, table)).text;
-    if (!isEqual)
-      throw new BackupError(
-        'BACKUP_DAMAGED',
-        `${name} in the snapshot of ${newest?.takenAt} is not what the log says`,
-      );
-    count += 1;
   }
-  const how = other === one ? 'read' : 'equal in restores from two starts';
-  shell.terminal.line(`proven restorable at log index ${last}; tables ${how}: ${count}`);
+  const tables = new Set(views.flatMap(({ ranges }) => ranges.map(({ table }) => nameOf(table))));
+  const definitions = views.reduce((sum, view) => sum + view.definitions.length, 0);
+  terminal.line(
+    `proven restorable at log index ${last}: ${counted(tables.size, 'table')} and ${counted(definitions, 'definition')} equal the cluster's`,
+  );
+  for (const text of skipped) terminal.line(`not compared: ${text}`);
+}
+
+async function compare(
+  { login }: Restoration,
+  view: ClusterChecksums,
+  { clock, signal }: Pick<RestoreShell, 'clock'> & { readonly signal: AbortSignal },
+): Promise<void> {
+  const target = { ...login, endpoint: { kind: 'socket', path: login.socketPath } } as const;
+  const session = new CompareSession(() => new SqlConnection(target, clock), clock);
+  try {
+    await session.open();
+    await session.openView();
+    const objects = view.definitions.length === 0 ? [] : await session.definitions([]);
+    const digests = new Map(objects.map((one) => [objectKey(one), one.digest]));
+    for (const one of view.definitions)
+      if (digests.get(objectKey(one)) !== one.digest)
+        throw differs(`the definition of ${one.kind} ${nameOf(one)}`, view);
+    for (const { table, range, text } of view.ranges) {
+      signal.throwIfAborted();
+      if ((await session.hash(table, range)).text !== text)
+        throw differs(`the content of ${nameOf(table)}`, view);
+    }
+  } finally {
+    session.close();
+  }
+}
+
+function differs(what: string, { point }: ClusterChecksums): BackupError {
+  const message = `in a restore to log index ${point.index}, ${what} differs from the cluster's`;
+  return new BackupError('BACKUP_DAMAGED', message);
 }

@@ -32,6 +32,7 @@ import { PredecessorWatch } from '../../node/predecessor-watch.ts';
 import { systemWorld } from '../../node/system-world.ts';
 import { isWitness } from '../../node/wiring/raft-wiring.ts';
 import { startWitness } from '../../node/witness.ts';
+import { superviseBackup } from '../backup/backup-supervisor.ts';
 import { locateMySql } from '../install/locate-mysql.ts';
 import { tellWhenReady } from '../local/ready-notice.ts';
 import type { Terminal } from '../text/terminal.ts';
@@ -253,6 +254,7 @@ async function runClaimed(
     await Promise.race([start(nodeOptions, lifetime), fatal.promise]);
     using directory = new DataDirectoryWatch(options.config.dataDirectory);
     directory.run(options.clock).catch(fatal.reject);
+    await using _backup = superviseBackup({ ...options, logger });
     logger.info('node-open');
     parent.tell({ kind: 'open' });
     if (terminal !== null)

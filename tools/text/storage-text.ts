@@ -1,4 +1,6 @@
 import { sizeText } from '../../base/size-text.ts';
+import { backupLeaseMs } from '../../cluster/backup-leases.ts';
+import { newestBackups } from '../../cluster/status/backup-status.ts';
 import type { ClusterStatus, NodeStatus } from '../../cluster/status/node-status.ts';
 import { reachedOf } from '../../cluster/status/node-status.ts';
 import { joinReaders } from '../../mysql-bridge/snapshot/core/log-holds.ts';
@@ -23,6 +25,7 @@ export function renderStorage(
   );
   const lines = [
     ...holdLines(statuses),
+    ...runningBackupLines(statuses),
     ...readers.map((reader) => readerLine(reader, look.nowMs)),
   ];
   return [renderTable(headers, rows, look), ...lines.flatMap((line) => wrap(line, '  '))].join(
@@ -50,6 +53,14 @@ function holdLines(statuses: readonly NodeStatus[]): string[] {
       by === undefined
         ? []
         : [`The log of ${held.map(({ node }) => node).join(', ')} ${holdText(by)}.`],
+  );
+}
+
+function runningBackupLines(statuses: readonly NodeStatus[]): string[] {
+  return newestBackups(statuses).flatMap(({ target, report, silentMs }) =>
+    report?.state === 'running' && silentMs < backupLeaseMs
+      ? `The backup ${target} runs on ${report.runsOn}.`
+      : [],
   );
 }
 

@@ -1,0 +1,65 @@
+import { SystemClock } from '../base/clock.ts';
+import { codeOf, messageOf } from '../base/errors.ts';
+import { environment, readNodeConfig } from '../node/config/config.ts';
+import type { NodeConfig } from '../node/config/config-schema.ts';
+import { adminAddressOf } from '../node/config/own-node.ts';
+import { readSecrets } from '../node/config/secret-files.ts';
+import { authoritiesOf, trustedCertificates } from '../node/identity/authorities.ts';
+import { derivePassword } from '../node/identity/secrets.ts';
+import { clusterAuthority } from '../node/identity/tls-identity.ts';
+import { openStore } from '../tools/backup/open-store.ts';
+import { runBackup } from '../tools/backup/run-backup.ts';
+import type { AdminAddress } from '../tools/client/admin-client.ts';
+import { Parent } from '../tools/node-process/parent.ts';
+import { proverOf } from './backup-arguments.ts';
+import { untilStopped } from './until-stopped.ts';
+
+// The program that a node runs for the `backup` setting of its node.yaml: `binraft backup --follow`
+// with the node's credentials. It is a process of its own so that compressing, encrypting and
+// proving never delay the node. Its arguments are the path of node.yaml and the setting as JSON.
+
+const [, , configFile = '', setting = ''] = process.argv;
+const parent = new Parent();
+const line = (text: string): void => parent.tell({ kind: 'progress', text });
+const shell = {
+  clock: new SystemClock(),
+  terminal: { hasColours: false, line, progress: (): void => undefined },
+};
+
+try {
+  await untilStopped(shell.clock, async (signal) => {
+    const config = readNodeConfig(configFile);
+    const backup: NonNullable<NodeConfig['backup']> = JSON.parse(setting);
+    const { target, keyFile, keepDays, proveIn, provePort: port } = backup;
+    const mysqld = config.mysql.mysqld || (environment.mysqld ?? '');
+    const options = {
+      store: await openStore(target, keyFile === null ? {} : { keyFile }),
+      admin: await adminAsNode(config),
+      node: config.node,
+      isFollowed: true,
+      keepDays: keepDays ?? undefined,
+      prove: proverOf(proveIn ?? undefined, { port, mysqld }, shell),
+    };
+    const orphaned = new AbortController();
+    void parent.stopped.then(() => orphaned.abort());
+    await runBackup(options, shell, AbortSignal.any([signal, orphaned.signal]));
+  });
+} catch (thrown) {
+  parent.tell({ kind: 'fatal', code: codeOf(thrown) ?? 'INTERNAL', message: messageOf(thrown) });
+  process.exitCode = 1;
+} finally {
+  parent.close();
+}
+
+/** Other hosts get the password only over TLS, after they have shown the cluster's certificate. */
+async function adminAsNode(config: NodeConfig): Promise<AdminAddress> {
+  const secrets = readSecrets(config.accounts.clusterSecretFile);
+  const authorities = await authoritiesOf(secrets, (one) =>
+    clusterAuthority(one, config.clusterId),
+  );
+  return {
+    ...adminAddressOf(config),
+    authorization: `Bearer ${derivePassword(secrets.secret, 'admin')}`,
+    authority: trustedCertificates(authorities).join(''),
+  };
+}

@@ -1,0 +1,37 @@
+/** What a backup process tells every node, every few seconds. Times are ISO 8601. */
+export interface BackupReport {
+  /** The id under which the process writes to its archive. */
+  readonly writer: string;
+  /** The id of the process that wrote to the same archive before; null for a new archive. */
+  readonly replaces: string | null;
+  /** A URL, the directory that `node.yaml` names, or `HOST:DIRECTORY`. */
+  readonly target: string;
+  /** The node that runs the process, or the host on which somebody started it. */
+  readonly runsOn: string;
+  /** `claiming`: it asks for the lease, and has written nothing yet. */
+  readonly state: 'claiming' | 'running' | 'stopped';
+  /** Whether it copies new commits continuously. */
+  readonly isFollowed: boolean;
+  /** The newest log index in the archive. */
+  readonly index: number;
+  /** The archive has everything that was acknowledged before this time. */
+  readonly completeUntil: string | null;
+  readonly provenAt: string | null;
+  /** Why the last proof failed; null if it passed, or there was none. */
+  readonly proofFailure: string | null;
+  /** Which part of the log the archive lacks; null if it lacks none. */
+  readonly gap: string | null;
+  /** Why it is not copying; null while it is. */
+  readonly failure: string | null;
+}
+
+/** One backup target, as one node knows it. */
+export interface WatchedBackup {
+  readonly target: string;
+  /** The last report; null if `node.yaml` names the target, and no process has reported. */
+  readonly report: BackupReport | null;
+  /** The time since that report, or since the node started. */
+  readonly silentMs: number;
+  /** The time since the backup was last up to date; null unless it should run continuously. */
+  readonly lagMs: number | null;
+}

@@ -1,0 +1,163 @@
+import { randomUUID } from 'node:crypto';
+import type { Server } from 'node:net';
+import { hostname } from 'node:os';
+import { endOf, spanOf, stretchesOf } from '../../backup/archive-plan.ts';
+import type { Archive } from '../../backup/archive-state.ts';
+import { writerOf } from '../../backup/archive-writer.ts';
+import { atStore, type ObjectStore } from '../../backup/store/object-store.ts';
+import { codeOf } from '../../base/errors.ts';
+import { makeFolder } from '../../base/make-folder.ts';
+import type { LeaseAnswer } from '../../cluster/backup-leases.ts';
+import type { BackupReport } from '../../cluster/status/backup-report.ts';
+import { lockFolder } from '../../node/directory/folder-lock.ts';
+import { answerOf, askNode } from '../client/admin-client.ts';
+import type { LogNode } from './cluster-log.ts';
+import { isUrl } from './open-store.ts';
+
+const answerTimeoutMs = 3000;
+const textLengthMax = 400;
+/** Times that were lost to compaction cannot be brought back, so their alarm ends. */
+const gapAlarmMs = 24 * 3_600_000;
+
+export interface BackupLeaseOptions {
+  readonly store: ObjectStore;
+  readonly isFollowed: boolean;
+  /** The node whose `node.yaml` asks for this backup; absent for a command. */
+  readonly node?: string | undefined;
+}
+
+/** What a backup process knows of its own progress. */
+export interface BackupProgress {
+  /** Null until the archive is open. */
+  readonly archive: Archive | null;
+  readonly completeUntil: string | null;
+  readonly failure: string | null;
+  readonly nowMs: number;
+}
+
+/** The name of a target in `binraft status`. All nodes share the directory in `node.yaml`. */
+export function targetName({ store, node }: Omit<BackupLeaseOptions, 'isFollowed'>): string {
+  return isUrl(store.place) || node !== undefined ? store.place : `${hostname()}:${store.place}`;
+}
+
+/**
+ * The right to write to a target. Nodes grant it, so that holding it costs no requests to the
+ * store. A node that does not answer, or is too old to know leases, does not object.
+ */
+export class BackupLease {
+  readonly writer: string = randomUUID();
+  readonly #options: BackupLeaseOptions;
+  /** The writer that the archive named when it was last read. */
+  #replaces: string | null | undefined;
+  /** Every node that was ever seen, so that one that restarts hears from the holder at once. */
+  readonly #nodes = new Map<string, LogNode>();
+  /** Nodes that refused the password. More tries would lock this host out of them. */
+  readonly #refusing = new Set<string>();
+  #lock: Server | null = null;
+  #isHeld = false;
+
+  constructor(options: BackupLeaseOptions) {
+    this.#options = options;
+  }
+
+  get isHeld(): boolean {
+    return this.#isHeld;
+  }
+
+  /**
+   * Null when the lease is granted; otherwise the report of its holder. Rejects with DATA_IN_USE
+   * when a process without a lease has locked the directory.
+   */
+  async claim(nodes: readonly LogNode[]): Promise<BackupReport | null> {
+    const { store } = this.#options;
+    // Of two processes that claim at once, the first node refuses one before it asks the others.
+    const inOrder = nodes.toSorted((left, right) => left.id.localeCompare(right.id));
+    // The archive's writer identifies a holder that spells the target differently.
+    const readWriter = async (): Promise<string | null> => (await writerOf(store)) || null;
+    if (this.#replaces === undefined) this.#replaces = await readWriter();
+    for (;;) {
+      const progress = { archive: null, completeUntil: null, failure: null, nowMs: 0 };
+      for (const node of inOrder) {
+        const answer = await this.#send(node, this.#reportOf('claiming', progress));
+        if (answer?.outcome === 'held') return answer.holder;
+      }
+      const writer = await readWriter();
+      if (writer === this.#replaces) break;
+      this.#replaces = writer;
+    }
+    if (!isUrl(store.place)) this.#lock = await lockDirectory(store.place);
+    this.#isHeld = true;
+    return null;
+  }
+
+  /** Never rejects. */
+  async renew(nodes: readonly LogNode[], progress: BackupProgress): Promise<void> {
+    if (!this.#isHeld) return;
+    await this.#tellAll(nodes, this.#reportOf('running', progress));
+  }
+
+  /** Lets another process take over at once. Never rejects. */
+  async release(nodes: readonly LogNode[], progress: BackupProgress): Promise<void> {
+    if (!this.#isHeld) return;
+    this.#isHeld = false;
+    this.#lock?.close();
+    await this.#tellAll(nodes, this.#reportOf('stopped', progress));
+  }
+
+  async #tellAll(nodes: readonly LogNode[], report: BackupReport): Promise<void> {
+    for (const node of nodes) this.#nodes.set(node.id, node);
+    await Promise.all([...this.#nodes.values()].map((node) => this.#send(node, report)));
+  }
+
+  async #send({ id, address }: LogNode, body: BackupReport): Promise<LeaseAnswer | null> {
+    if (this.#refusing.has(id)) return null;
+    try {
+      const response = await askNode(address, '/backup/lease', {
+        body,
+        timeoutMs: answerTimeoutMs,
+      });
+      return (await answerOf(response)) as LeaseAnswer;
+    } catch (thrown) {
+      const isRefused = codeOf(thrown) === 'ADMIN_UNAUTHORIZED';
+      if (isRefused && address.authorization !== undefined) this.#refusing.add(id);
+      return null;
+    }
+  }
+
+  #reportOf(state: BackupReport['state'], progress: BackupProgress): BackupReport {
+    const { archive, completeUntil, failure, nowMs } = progress;
+    const { node, isFollowed } = this.#options;
+    return {
+      writer: this.writer,
+      replaces: this.#replaces ?? null,
+      target: printable(targetName(this.#options)) ?? '',
+      runsOn: node ?? hostname(),
+      state,
+      isFollowed,
+      index: archive?.pieces.at(-1)?.last ?? 0,
+      completeUntil,
+      provenAt: archive?.identity.provenAt ?? null,
+      proofFailure: printable(archive?.identity.proofFailure ?? null),
+      gap: printable(archive && gapOf(archive, nowMs)),
+      failure: printable(failure),
+    };
+  }
+}
+
+async function lockDirectory(directory: string): Promise<Server> {
+  await atStore(`make ${directory}`, async () => makeFolder(directory));
+  const inUse = `another \`binraft backup\` writes to ${directory}; stop it, or give another directory`;
+  return await lockFolder(directory, 'backup', inUse);
+}
+
+function gapOf({ faults, pieces, identity }: Archive, nowMs: number): string | null {
+  if (faults[0] !== undefined) return faults[0].what;
+  const [before, after] = stretchesOf(pieces).slice(-2);
+  const since = (after && spanOf(after, identity)?.since) ?? null;
+  if (since === null || nowMs - Date.parse(since) > gapAlarmMs) return null;
+  return `the log from ${endOf(before?.at(-1) ?? null)} to ${since} was compacted before it was copied`;
+}
+
+function printable(text: string | null): string | null {
+  return text?.replaceAll(/\p{Cc}+/gu, ' ').slice(0, textLengthMax) || null;
+}

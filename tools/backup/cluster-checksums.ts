@@ -1,0 +1,212 @@
+import { randomUUID } from 'node:crypto';
+import { answerOf as compareAnswerOf } from '../../admin/compare-peer.ts';
+import type { Clock } from '../../base/clock.ts';
+import { messageOf } from '../../base/errors.ts';
+import type {
+  CompareAnswers,
+  ComparedNode,
+  CompareName,
+  CompareReply,
+  CompareRequest,
+  LogPoint,
+  ObjectDigest,
+} from '../../mysql-bridge/compare/compare-protocol.ts';
+import { CompareError, compareMethod } from '../../mysql-bridge/compare/compare-protocol.ts';
+import type { Key, RowRange, TableName } from '../../mysql-bridge/compare/core/table-sql.ts';
+import { answerOf, askNode } from '../client/admin-client.ts';
+import type { LogNode } from './cluster-log.ts';
+
+// Has the primary compute the checksums of all its data, with the comparer of `binraft check`. No
+// read view stays open for long, so the checksums of a large database belong to several log
+// indexes.
+
+/** What the primary held at one log index. */
+export interface ClusterChecksums {
+  readonly point: LogPoint;
+  readonly definitions: ObjectDigest[];
+  readonly ranges: { readonly table: TableName; readonly range: RowRange; readonly text: string }[];
+}
+
+export interface ChecksumFindings {
+  /** In the order of the log. */
+  readonly views: readonly ClusterChecksums[];
+  /** The objects for which no checksum could be computed, each with the reason. */
+  readonly skipped: readonly string[];
+}
+
+export interface ChecksumShell {
+  readonly clock: Clock;
+  readonly signal: AbortSignal;
+  findPrimary(): Promise<LogNode | undefined>;
+}
+
+/** MySQL keeps old row versions while a view is open. */
+const viewMsMax = 60_000;
+const answerTimeoutMs = 120_000;
+/** A change of a table's definition may have to wait while a range is read. */
+const rangeMs = 500;
+const rowsMin = 100;
+const rowsMax = 1_000_000;
+const attemptsMax = 30;
+const pauseMs = 1000;
+
+/** Rejects with CompareError if the primary cannot be asked. */
+export async function clusterChecksums(shell: ChecksumShell): Promise<ChecksumFindings> {
+  const primary = new PrimaryViews(shell);
+  const skipped: string[] = [];
+  try {
+    const objects = await primary.persist(() => primary.definitions());
+    for (const { schema, name, digest, reason } of objects)
+      if (digest === null) skipped.push(`the definition of ${schema}.${name}: ${reason}`);
+    for (const { schema, name } of objects.filter(({ kind }) => kind === 'table')) {
+      const reason = await hashTable(primary, { schema, name }, shell.clock);
+      if (reason !== null) skipped.push(`${schema}.${name}: ${reason}`);
+    }
+  } finally {
+    await primary.close();
+  }
+  const views = primary.views.filter(
+    ({ definitions, ranges }) => definitions.length + ranges.length > 0,
+  );
+  return { views, skipped };
+}
+
+/** Null when all rows were hashed; otherwise why they were not. */
+async function hashTable(
+  primary: PrimaryViews,
+  table: TableName,
+  clock: Clock,
+): Promise<string | null> {
+  let after: Key | null = null;
+  let firstKeyTypes: string | null = null;
+  let rows = 10 * rowsMin;
+  const hashNext = async (): Promise<string | null> => {
+    const { node, view } = await primary.current();
+    const begunMs = clock.monotonicMs();
+    try {
+      const { key, keyTypes } = await node.ask('nextKey', { table, after, rows });
+      firstKeyTypes ??= keyTypes;
+      if (keyTypes !== firstKeyTypes) return 'its key was changed meanwhile';
+      const range = { after, upTo: key };
+      view.ranges.push({ table, range, text: (await node.ask('hash', { table, range })).text });
+      after = key;
+      const factor = Math.min(4, rangeMs / Math.max(1, clock.monotonicMs() - begunMs));
+      rows = Math.min(rowsMax, Math.max(rowsMin, Math.round(rows * factor)));
+      return null;
+    } catch (thrown) {
+      if (thrown instanceof CompareError && thrown.kind === 'never') return thrown.message;
+      rows = rowsMin;
+      const { objects } = await node.ask('objects', { wanted: [table] });
+      if (objects.some(({ kind }) => kind === 'table')) throw thrown;
+      return 'it was dropped meanwhile';
+    }
+  };
+  do {
+    const reason = await primary.persist(hashNext);
+    if (reason !== null) return reason;
+  } while (after !== null);
+  return null;
+}
+
+/** Read views on the primary, one after the other. */
+class PrimaryViews {
+  readonly views: ClusterChecksums[] = [];
+  readonly #shell: ChecksumShell;
+  #node: ComparedNode | null = null;
+  #openedMs = 0;
+
+  constructor(shell: ChecksumShell) {
+    this.#shell = shell;
+  }
+
+  /** Repeats `work` with a new view after faults that pass, such as a change of the primary. */
+  async persist<Result>(work: () => Promise<Result>): Promise<Result> {
+    const { clock, signal } = this.#shell;
+    for (let attempt = 1; ; attempt += 1) {
+      try {
+        return await work();
+      } catch (thrown) {
+        const passes = thrown instanceof CompareError && thrown.kind !== 'never';
+        if (!passes || attempt === attemptsMax) throw thrown;
+      }
+      await this.close();
+      await clock.delay(pauseMs, { signal });
+    }
+  }
+
+  /** Definitions are not part of a view, so one counts if it is the same before and after. */
+  async definitions(): Promise<readonly ObjectDigest[]> {
+    const node = await this.#begin();
+    const before = await node.ask('objects', { wanted: [] });
+    const view = await this.#openView(node);
+    const { objects } = await node.ask('objects', { wanted: [] });
+    const digests = new Map(before.objects.map((one) => [objectKey(one), one.digest]));
+    for (const one of objects)
+      if (one.digest !== null && one.digest === digests.get(objectKey(one)))
+        view.definitions.push(one);
+    return objects;
+  }
+
+  async current(): Promise<{ readonly node: ComparedNode; readonly view: ClusterChecksums }> {
+    const view = this.views.at(-1);
+    const isYoung = this.#shell.clock.monotonicMs() - this.#openedMs < viewMsMax;
+    if (this.#node !== null && view !== undefined && isYoung) return { node: this.#node, view };
+    const node = await this.#begin();
+    return { node, view: await this.#openView(node) };
+  }
+
+  async close(): Promise<void> {
+    const node = this.#node;
+    this.#node = null;
+    // A view that is not closed ends by itself a little later.
+    await node?.ask('end', {}).catch(() => undefined);
+  }
+
+  async #begin(): Promise<ComparedNode> {
+    await this.close();
+    const primary = await this.#shell.findPrimary().catch(() => undefined);
+    if (primary === undefined) throw new CompareError('moment', 'no node is the primary');
+    this.#node = checksumNode(primary, this.#shell.signal);
+    await this.#node.ask('begin', { isBackground: true, method: compareMethod });
+    return this.#node;
+  }
+
+  async #openView(node: ComparedNode): Promise<ClusterChecksums> {
+    const view = { point: await node.ask('lead', { behind: [] }), definitions: [], ranges: [] };
+    this.views.push(view);
+    this.#openedMs = this.#shell.clock.monotonicMs();
+    return view;
+  }
+}
+
+export function objectKey({ kind, schema, name }: ObjectDigest): string {
+  return JSON.stringify([kind, schema, name]);
+}
+
+function checksumNode({ id, address }: LogNode, stop: AbortSignal): ComparedNode {
+  const session = randomUUID();
+  return {
+    id,
+    async ask<Name extends CompareName>(
+      name: Name,
+      details: CompareRequest<Name>['with'],
+    ): Promise<CompareAnswers[Name]> {
+      const body = { name, session, with: details };
+      const signal = AbortSignal.any([stop, AbortSignal.timeout(answerTimeoutMs)]);
+      const unreachable = (cause: unknown): never => {
+        stop.throwIfAborted();
+        throw new CompareError('unreachable', `${id}: ${messageOf(cause)}`, { cause });
+      };
+      const response = await askNode(address, '/backup/checksums', { body, signal }).catch(
+        unreachable,
+      );
+      if (response.status === 404)
+        throw new CompareError(
+          'never',
+          `${id} runs a version that computes no checksums: upgrade it`,
+        );
+      const reply = await answerOf(response).catch(unreachable);
+      return compareAnswerOf(reply as CompareReply) as CompareAnswers[Name];
+    },
+  };
+}
