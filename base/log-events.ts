@@ -58,6 +58,10 @@ export const logEvents = {
       'Log entries for `peer` could not be read, and were not sent. The leader retries.',
     'errant-unsettled':
       "MySQL has GTIDs that this node's log does not have yet. The node asks the leader whether they are errant.",
+    'event-left-off':
+      'The scheduled event `name` does not run on this new primary; `reason` says why. Enable it with `ALTER EVENT` if it should run.',
+    'events-not-kept':
+      'The primary could not resume scheduled events or record their status. It retries every second.',
     'forward-refused':
       'The node refused a session that was forwarded to it, because the sender did not prove that it is a current member.',
     'hello-refused':
@@ -151,6 +155,8 @@ export const logEvents = {
     backup: 'A line of output from the backup process of this node, in `text`.',
     'certificates-renewed':
       'The node renewed its certificates, because they were due or their files or the cluster secret changed.',
+    'event-resumed':
+      'This new primary gave the scheduled event `name` the `status` that it had on the former primary.',
     'gate-closed': 'This node stopped answering clients as the primary.',
     'gate-opened': 'This node started to accept writes as the primary in `term`.',
     'ledger-reading': 'The node is reading a long part of the Raft log, and has reached `index`.',

@@ -6,6 +6,7 @@ import type { Clock } from '../base/clock.ts';
 import { SeededRandom } from '../base/random.ts';
 import { openLevelLogStore } from '../log-store/index.ts';
 import { DumpClient } from '../mysql-bridge/client/dump-client.ts';
+import { EventKeeper } from '../mysql-bridge/events/event-keeper.ts';
 import { keepPassword } from '../mysql-bridge/server/account-mark.ts';
 import { bytesBelow, freeBytesOf } from '../mysql-bridge/server/data-folder.ts';
 import { openMysql2Session } from '../mysql-bridge/server/mysql2-session.ts';
@@ -55,6 +56,7 @@ export function systemWorld(clock: Clock): World {
     keepMembers: writeMembersFile,
     createTransport: (options) => new TcpTransport(options),
     createRaft: createRaftNode,
+    createEventKeeper: (parts) => new EventKeeper(parts),
     createServer: (options) => new MysqldProcess(options),
     canVerify: true,
     openShelf: async (options) => {

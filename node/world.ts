@@ -5,10 +5,12 @@ import type { Random } from '../base/random.ts';
 import type { ClusterLink } from '../cluster/cluster-link.ts';
 import type { LevelLogStoreOptions } from '../log-store/index.ts';
 import type { BinlogFiles } from '../mysql-bridge/cut/binlog-cut.ts';
+import type { EventKeeperParts } from '../mysql-bridge/events/event-keeper.ts';
 import type { BinlogIntakeOptions } from '../mysql-bridge/intake/binlog-intake.ts';
 import type { CheckpointFiles } from '../mysql-bridge/ledger/ledger-checkpoint.ts';
 import type { LedgerLimits } from '../mysql-bridge/ledger/ledger-options.ts';
 import type { ReadableLog } from '../mysql-bridge/ledger/log-reader.ts';
+import type { ScheduledEvents } from '../mysql-bridge/role/bridge-parts.ts';
 import type { AppAccount } from '../mysql-bridge/server/app-account.ts';
 import type { MySqlServer } from '../mysql-bridge/server/mysql-server.ts';
 import type { MysqldOptions } from '../mysql-bridge/server/mysqld-process.ts';
@@ -80,6 +82,8 @@ export interface World {
   readonly canVerify?: boolean;
   /** Statements on the node's own server. */
   readonly openSession: OpenSqlSession;
+  /** Without it a new primary does not resume scheduled events. */
+  readonly createEventKeeper?: (parts: EventKeeperParts) => ScheduledEvents;
   /** The dump of its binlog. */
   readonly openDump: NonNullable<BinlogIntakeOptions['openDump']>;
   /** The binlog port. */

@@ -181,6 +181,13 @@ export type RebuildStart =
   | { readonly kind: 'ready'; readonly copy: SnapshotCopy | null }
   | { readonly kind: 'wait'; readonly reason: string };
 
+/** Keeps the status of scheduled events during one period as a writable primary. */
+export interface ScheduledEvents {
+  /** Settles when events have the status that they had on the former primary. Never rejects. */
+  start(): Promise<void>;
+  stop(): void;
+}
+
 export interface BridgeParts {
   readonly raft: Raft;
   readonly server: MySqlServer;
@@ -191,6 +198,8 @@ export interface BridgeParts {
   /** Opens the connections, reserved one included. */
   connectAdmin(): Promise<ServerAdmin>;
   createIntake(): Intake;
+  /** Absent: events keep the status that replication gave them. */
+  createEventKeeper?(): ScheduledEvents;
   /**
    * The servers of all other members, as each says now; of one that does not answer, that it does
    * not. Never rejects.

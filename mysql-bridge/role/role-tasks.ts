@@ -3,7 +3,7 @@ import { codeOf, messageOf } from '../../base/errors.ts';
 import type { LogIndex } from '../../raft/core/types.ts';
 import { formatGtid, type Gtid } from '../binlog/gtid.ts';
 import { GtidSet } from '../binlog/gtid-set.ts';
-import type { BridgeOptions, BridgeParts } from './bridge-parts.ts';
+import type { BridgeOptions, BridgeParts, ScheduledEvents } from './bridge-parts.ts';
 import { type ConnectedServer, RoleTaskError, unackedPollMs } from './connected-server.ts';
 import type { Condemnation, RoleInput, RoleTask } from './core/role-types.ts';
 import { condemnationOf } from './core/role-types.ts';
@@ -35,6 +35,7 @@ export class RoleTasks {
   readonly #options: BridgeOptions;
   readonly #events: RoleTaskEvents;
   readonly #server: ConnectedServer;
+  #eventKeeper: ScheduledEvents | undefined;
 
   constructor(
     server: ConnectedServer,
@@ -281,7 +282,14 @@ export class RoleTasks {
       throw new RoleTaskError('MYSQL_FENCED', 'its server wrote, or the dump was lost, first');
     }
     await admin.setWritable(true, { timeoutMs: writableTimeoutMs });
+    if (!signal.aborted) await this.#keepEvents();
     await admin.setEventScheduler(true);
+  }
+
+  async #keepEvents(): Promise<void> {
+    this.#eventKeeper?.stop();
+    this.#eventKeeper = this.#parts.createEventKeeper?.();
+    await this.#eventKeeper?.start();
   }
 
   async #quiesce(deadlineMs: number, signal: AbortSignal): Promise<void> {
@@ -301,6 +309,7 @@ export class RoleTasks {
       throw new RoleTaskError('MYSQL_TRANSFER_BLOCKED', reason);
     }
     signal.throwIfAborted();
+    this.#eventKeeper?.stop();
     await admin.setEventScheduler(false);
     await admin.setWritable(false, { timeoutMs: left() });
     while (this.#server.unackedCount > 0) {
@@ -328,10 +337,12 @@ export class RoleTasks {
     const admin = this.#server.running;
     await admin.setWritable(true, { timeoutMs: writableTimeoutMs });
     signal.throwIfAborted();
+    await this.#keepEvents();
     await admin.setEventScheduler(true);
   }
 
   async #killServer(): Promise<void> {
+    this.#eventKeeper?.stop();
     this.#server.disconnect();
     await this.#parts.server.kill();
   }

@@ -19,7 +19,7 @@ import {
   replicaFaultsOf,
 } from './replica-status.ts';
 import type { CheckedRole } from './required-settings.ts';
-import { roleStatement } from './role-settings.ts';
+import { roleStatement, schedulerStatement } from './role-settings.ts';
 import { readSemisyncCounters, readSemisyncStatus, readVariables, textOf } from './server-facts.ts';
 import { readSessionsInTheWay } from './sessions-in-the-way.ts';
 import {
@@ -220,7 +220,7 @@ export class MySqlAdmin implements ServerAdmin, AsyncDisposable {
   }
 
   async setEventScheduler(isOn: boolean): Promise<void> {
-    const sql = `SET GLOBAL event_scheduler = ${isOn ? 'ON' : 'OFF'}`;
+    const sql = schedulerStatement(isOn, chosenOptions(this.#options.extraOptions ?? {}));
     await this.#control.query(sql, { timeoutMs: statementTimeoutMs });
   }
 

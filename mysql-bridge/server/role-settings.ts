@@ -18,3 +18,16 @@ export function roleStatement(role: CheckedRole, chosen: ReadonlyMap<string, str
   const isStrict = isPrimary && isSwitchedOn(chosen.get(strictMode) ?? 'ON');
   return `SET GLOBAL innodb_flush_log_at_trx_commit = ${isPrimary ? 1 : 2}, GLOBAL ${strictMode} = ${isStrict ? 'ON' : 'OFF'}`;
 }
+
+/**
+ * A replica never runs events, so the user's option applies only while the server is the primary.
+ */
+export const eventScheduler = 'event_scheduler';
+
+/**
+ * The statement that starts or stops the event scheduler, unless the user's option keeps it off.
+ */
+export function schedulerStatement(isOn: boolean, chosen: ReadonlyMap<string, string>): string {
+  const isWanted = isOn && isSwitchedOn(chosen.get(eventScheduler) ?? 'ON');
+  return `SET GLOBAL ${eventScheduler} = ${isWanted ? 'ON' : 'OFF'}`;
+}

@@ -4,7 +4,7 @@ import { trackedVariables } from '../protocol/tracked-variables.ts';
 import { isAtLeast, type MySqlVersion } from './mysql-version.ts';
 import { chosenOptions, plainName, spelledName } from './option-names.ts';
 import { type RequiredSetting, requiredSettings } from './required-settings.ts';
-import { strictMode } from './role-settings.ts';
+import { eventScheduler, strictMode } from './role-settings.ts';
 import { type ServerExtras, serverExtras } from './server-extras.ts';
 import { traceOptions } from './statement-traces.ts';
 import { unworkableReason } from './unworkable-options.ts';
@@ -231,7 +231,7 @@ function userOptions(options: Pick<ServerConfigOptions, 'tuning' | 'version'>): 
   const required = requiredSettings(options.version);
   const inFile = Object.entries(options.tuning.extraOptions).filter(([name]) => {
     const plain = plainName(name);
-    return !loadOptions.includes(plain) && plain !== strictMode;
+    return !loadOptions.includes(plain) && plain !== strictMode && plain !== eventScheduler;
   });
   return inFile.map(([name, value]) => {
     const plain = plainName(name);

@@ -22,7 +22,6 @@ const shared = [
   'ngram_token_size',
   'plugin_load',
   'plugin_load_add',
-  'restrict_fk_on_non_standard_key',
 ];
 const sharedPrefixes = ['ft_', 'innodb_ft_'];
 /** Of those, memory, threads and diagnosis. */

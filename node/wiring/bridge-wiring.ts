@@ -15,6 +15,7 @@ import type {
   MySqlInstallation,
   MySqlServer,
 } from '../../mysql-bridge/server/mysql-server.ts';
+import { SqlConnection } from '../../mysql-bridge/server/sql-connection.ts';
 import type { Raft } from '../../raft/raft-api.ts';
 import { dataPath } from '../directory/layout.ts';
 import type { World } from '../world.ts';
@@ -34,7 +35,10 @@ export interface BridgeWiring {
   readonly installation: MySqlInstallation;
   readonly account: InternalAccount;
   readonly gate: ClientGate;
-  readonly world: Pick<World, 'clock' | 'openSession' | 'openDump' | 'files' | 'sizes'>;
+  readonly world: Pick<
+    World,
+    'clock' | 'openSession' | 'openDump' | 'files' | 'sizes' | 'createEventKeeper'
+  >;
   readonly logger: Logger;
   readonly intake: IntakeHolder;
   /** Who listens to what the intake does, if anybody. */
@@ -52,7 +56,13 @@ export interface BridgeWiring {
 /** Gives the bridge its real parts. */
 export function bridgeParts(wiring: BridgeWiring): BridgeParts {
   const { raft, ledger, server, account, world, logger, intake } = wiring;
-  const { clock, openSession, openDump, files, sizes } = world;
+  const { clock, openSession, openDump, files, sizes, createEventKeeper } = world;
+  const connect = (): SqlConnection =>
+    new SqlConnection(
+      { ...account, endpoint: { kind: 'port', port: server.adminPort } },
+      clock,
+      openSession,
+    );
   return {
     raft,
     server,
@@ -86,6 +96,9 @@ export function bridgeParts(wiring: BridgeWiring): BridgeParts {
       });
       return intake.current;
     },
+    ...(createEventKeeper !== undefined && {
+      createEventKeeper: () => createEventKeeper({ connect, log: raft, clock, logger }),
+    }),
     otherServers: wiring.otherServers,
     ...(wiring.snapshots !== undefined && { snapshots: wiring.snapshots }),
     cutBinlog: async (isCommitted) => {

@@ -242,9 +242,7 @@ test('a primary whose mysqld hangs hands over as soon as a probe went unanswered
   expect(await violationsOf(history)).toEqual([]);
 });
 
-// MySQL itself turns an event off where it is applied, and forgets whether it was on: the new
-// primary must be told.
-test('an event runs on one server alone, and never by itself on a new primary (H20)', async () => {
+test('an event runs on one server at a time, and moves with the primary (H20)', async () => {
   await using app = await connectApp(cluster, cluster.nodes[0]?.readWritePort ?? 0);
   await app.query(
     'CREATE TABLE harm.ticks (id INT AUTO_INCREMENT PRIMARY KEY, server BIGINT, at TIMESTAMP(3))',
@@ -260,7 +258,6 @@ test('an event runs on one server alone, and never by itself on a new primary (H
   const second = await cluster.leader();
   expect(second.node).not.toBe(first.node);
   await using moved = await connectApp(cluster, second.ports.readWrite);
-  await moved.query('ALTER EVENT harm.tick ENABLE');
   await ticksOnPrimary();
   await moved.query('DROP EVENT harm.tick');
 

@@ -41,6 +41,18 @@ test.each([false, true])(
       errno: 1227,
     });
     expect(await executed()).toEqual(before);
+
+    // MySQL decides at the login whether the limit binds a connection.
+    await root.query(`CREATE USER boss, nobody; GRANT INSERT, CONNECTION_ADMIN ON *.* TO boss`);
+    const asBoss = async (loginUser: string, id: number): Promise<unknown> => {
+      const boss = await createConnection({ socketPath: mysql.server.socketPath, user: loginUser });
+      boss.on('error', () => undefined);
+      await boss.changeUser({ user: 'boss' });
+      const sql = `INSERT INTO d.t VALUES (${id}, ${megabytes(6)}, ${megabytes(6)})`;
+      return await boss.query(sql).finally(() => boss.destroy());
+    };
+    await expect(asBoss('boss', 5)).resolves.toBeDefined();
+    await expect(asBoss('nobody', 6)).rejects.toMatchObject({ errno: 4082 });
   },
 );
 

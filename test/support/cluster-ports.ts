@@ -46,6 +46,7 @@ const users = [
   'transfer',
   'up',
   'upgrade',
+  'server-features',
 ] as const;
 
 export type ClusterUser = (typeof users)[number];

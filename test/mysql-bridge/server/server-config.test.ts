@@ -4,7 +4,7 @@ import { codeOf } from '../../../base/errors.ts';
 import type { MySqlVersion } from '../../../mysql-bridge/server/mysql-version.ts';
 import { chosenOptions } from '../../../mysql-bridge/server/option-names.ts';
 import { requiredSettings } from '../../../mysql-bridge/server/required-settings.ts';
-import { roleStatement } from '../../../mysql-bridge/server/role-settings.ts';
+import { roleStatement, schedulerStatement } from '../../../mysql-bridge/server/role-settings.ts';
 import {
   defaultTuning,
   extrasOf,
@@ -213,4 +213,16 @@ test('an option keeps the prefixes that change its meaning', () => {
     'maximum_sort_buffer_size = "1M"',
     'offline_mode = "OFF"',
   ]);
+});
+
+test.each([
+  [{}, 'ON'],
+  [{ event_scheduler: 'ON' }, 'ON'],
+  [{ 'event-scheduler': 'OFF' }, 'OFF'],
+])('with %j the scheduler of a primary is %s, and that of a replica is off', (options, state) => {
+  const chosen = chosenOptions(options);
+
+  expect(parsed(serverConfig(optionsWith(options))).get('event_scheduler')).toBe('OFF');
+  expect(schedulerStatement(false, chosen)).toBe('SET GLOBAL event_scheduler = OFF');
+  expect(schedulerStatement(true, chosen)).toBe(`SET GLOBAL event_scheduler = ${state}`);
 });
