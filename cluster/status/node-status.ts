@@ -135,7 +135,7 @@ export interface MySqlStatus {
   readonly gtidExecuted: string;
   /**
    * Newest log entry in effect on this server. Behind `raft.appliedIndex`, which never goes back,
-   * on a server that was built anew or lost its newest transactions in a crash.
+   * on a server that was rebuilt or lost its newest transactions in a crash.
    */
   readonly appliedIndex: number;
   /** Log entries committed and not yet applied here. */

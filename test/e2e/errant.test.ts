@@ -81,7 +81,7 @@ test('a write on a follower made writable by hand never commits (G2, H10)', asyn
   expect(await nodesHolding('errant')).toEqual([]);
 });
 
-test('an errant write let through while the sidecar was stopped is found, and the node built anew, from its snapshot of before (G5, H9)', async () => {
+test('an errant write let through while the sidecar was stopped is found, and the node rebuilt, from its snapshot of before (G5, H9)', async () => {
   const follower = await someFollower();
   const snapshot = await settledSnapshot(follower);
   const before = await mysqldOf(follower);
@@ -109,7 +109,7 @@ test('an errant write let through while the sidecar was stopped is found, and th
   );
 });
 
-test('what an import without binlog wrote on a follower is found, and the node built anew (G2, G5, H10)', async () => {
+test('what an import without binlog wrote on a follower is found, and the node rebuilt (G2, G5, H10)', async () => {
   const follower = await someFollower();
   const before = await mysqldOf(follower);
   {
@@ -128,7 +128,7 @@ test('what an import without binlog wrote on a follower is found, and the node b
   expect(reasonsOf(follower)).toContainEqual(expect.stringContaining('MYSQL_BINLOG_OFF'));
 });
 
-test('a write without binlog on a primary under load: it gives leadership away and is built anew, and nothing is lost (G2, G3, H10)', async () => {
+test('a write without binlog on a primary under load: it gives leadership away and is rebuilt, and nothing is lost (G2, G3, H10)', async () => {
   const leader = await cluster.leader();
   const primary = cluster.node(leader.node);
   await using workload = await load();
@@ -175,7 +175,7 @@ test.for([
   },
 );
 
-test('a follower whose GTIDs were reset is built anew instead of applying its data twice (G5, G6)', async () => {
+test('a follower whose GTIDs were reset is rebuilt instead of applying its data twice (G5, G6)', async () => {
   const follower = await someFollower();
   const before = await mysqldOf(follower);
   {
@@ -360,7 +360,7 @@ async function nodesHolding(id: string): Promise<readonly string[]> {
   return (await Promise.all(found)).flat();
 }
 
-/** A server that was built anew has everything to apply again, so this waits. */
+/** A server that was rebuilt has everything to apply again, so this waits. */
 async function expectEqualNodes(): Promise<void> {
   const statuses = await eventually(async () => {
     const settled = await cluster.settled();
