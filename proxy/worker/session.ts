@@ -1,25 +1,17 @@
 import { assertNever } from '../../base/assert.ts';
 import type { ClientErrorCode } from '../core/client-error.ts';
 import type { ClientTls } from '../core/login/client-tls.ts';
-import type { ClientOrigin } from '../core/login/proxy-header.ts';
-import { PartedClient } from '../core/parted-client.ts';
 import { SessionMachine } from '../core/session-machine.ts';
 import type { EndCause, GateView, SessionEffect, SessionInput } from '../core/session-types.ts';
-import {
-  accessDeniedText,
-  type ClientError,
-  encodeClientError,
-  noLeaderText,
-} from '../mysql-errors.ts';
 import type { PortName } from '../options.ts';
 import type { ListedSession } from '../proxy-api.ts';
 import { Backend } from './backend.ts';
 import { accessOf, type Binding, isForwarding, toldTls } from './binding.ts';
 import { Confirmation } from './confirmation.ts';
+import { Frontend } from './frontend.ts';
 import { gateView, strictView } from './gate-views.ts';
-import { type Arrival, peerOf } from './session-client.ts';
+import type { Arrival } from './session-client.ts';
 import type { SessionHost } from './session-host.ts';
-import type { SessionSocket } from './session-socket.ts';
 
 /** How long a client may take to read the last error and close. */
 const lingerMs = 2_000;
@@ -36,18 +28,15 @@ const lastWordMs = 300;
 type State = 'opening' | 'open' | 'parted' | 'closing' | 'closed';
 
 /**
- * A client's connection, its machine, and the `Backend` that serves it for the time being. Bytes
+ * A client's `Frontend`, its machine, and the `Backend` that serves it for the time being. Bytes
  * pass as the sockets deliver them; each side is read only as fast as the other takes it.
  */
 export class Session {
   readonly port: PortName;
-  readonly peer: string;
   readonly #id: number;
-  readonly #origin: ClientOrigin | null;
   readonly #host: SessionHost;
   readonly #onClosed: () => void;
-  readonly #client: SessionSocket;
-  readonly #parted = new PartedClient();
+  readonly #client: Frontend;
   #state: State = 'opening';
   readonly #machine: SessionMachine;
   #server: Backend | null = null;
@@ -64,22 +53,19 @@ export class Session {
   #latest: 'nothing' | 'command' | 'pause' = 'nothing';
 
   constructor(id: number, arrival: Arrival, host: SessionHost, onClosed: () => void) {
-    const { origin, port, socket: client } = arrival;
     this.#id = id;
-    this.#client = client;
-    this.port = port;
-    this.#origin = origin;
-    this.peer = peerOf(arrival);
+    this.port = arrival.port;
     this.#host = host;
     this.#onClosed = onClosed;
     this.#confirmation = new Confirmation(this, host);
     this.#machine = this.#newMachine();
     this.#deadlineMs = host.nowMs + host.limits.failoverWaitMs;
-    client.on('data', (bytes) => this.#onClientBytes(bytes));
-    client.on('drain', () => this.#balance());
-    client.on('end', () => this.#onClientEnd());
-    client.on('error', () => this.#drop());
-    client.on('close', () => this.#drop());
+    this.#client = new Frontend(arrival, {
+      onBytes: (bytes) => this.#onClientBytes(bytes),
+      onDrain: () => this.#balance(),
+      onEnd: () => this.#onClientEnd(),
+      onLost: () => this.#drop(),
+    });
   }
 
   get binding(): Binding | null {
@@ -102,7 +88,7 @@ export class Session {
     const { connectionId, user } = this.#machine.login;
     const isLocal = this.#state === 'open' && this.#server?.isLocal === true;
     if (!isLocal || !this.#machine.isLoggedIn || connectionId === null) return null;
-    const who = { connectionId, user, client: this.peer, isSecure: this.#tls !== null };
+    const who = { connectionId, user, client: this.#client.peer, isSecure: this.#tls !== null };
     return { ...who, port: accessOf(this.port) };
   }
 
@@ -111,7 +97,7 @@ export class Session {
     return {
       id: this.#id,
       user: this.#machine.login.user,
-      peer: this.peer,
+      peer: this.#client.peer,
       inTransactionMs: Math.round(this.#host.nowMs - since),
     };
   }
@@ -124,7 +110,7 @@ export class Session {
       if (this.#host.isRemoved(this.port)) this.#refuse('PROXY_NODE_REMOVED');
       return;
     }
-    const client = { origin: this.#origin, tls: () => this.#tls };
+    const client = { origin: this.#client.origin, tls: () => this.#tls };
     this.#server = new Backend({ binding, client }, this.#host, {
       onBytes: (bytes) => this.#onServerBytes(bytes),
       onDrain: () => this.#balance(),
@@ -202,7 +188,7 @@ export class Session {
         this.#close();
         break;
       case 'closing':
-        this.#client.destroy();
+        this.#client.socket.destroy();
         break;
       case 'closed':
         break;
@@ -213,7 +199,9 @@ export class Session {
 
   /** Another node tells by the answer to the greeting whether its client has TLS. */
   get #tls(): ClientTls | null {
-    return isForwarding(this.port) ? this.#machine.login.saysTls : (this.#client.tls ?? null);
+    return isForwarding(this.port)
+      ? this.#machine.login.saysTls
+      : (this.#client.socket.tls ?? null);
   }
 
   get #isOnPrimary(): boolean {
@@ -240,8 +228,8 @@ export class Session {
 
   #onClientBytes(bytes: Uint8Array): void {
     // Nobody speaks before the greeting: what does is no client (HAZARDS N12).
-    if (this.#state === 'opening') this.#client.destroy();
-    if (this.#state === 'parted') this.#answerParted(bytes);
+    if (this.#state === 'opening') this.#client.socket.destroy();
+    if (this.#state === 'parted' && this.#client.answerWithoutServer(bytes)) this.#close();
     if (this.#state !== 'open') return;
     if (this.#hasPermission()) this.#step({ kind: 'client-bytes', bytes }, this.#view());
     // A command among them is answered: it was not executed.
@@ -306,12 +294,12 @@ export class Session {
     const isCorked = effects.length > 2;
     const server = this.#server?.socket;
     if (isCorked) {
-      this.#client.cork();
+      this.#client.socket.cork();
       server?.cork();
     }
     for (const effect of effects) this.#carryOut(effect);
     if (isCorked) {
-      this.#client.uncork();
+      this.#client.socket.uncork();
       server?.uncork();
     }
     if (this.#lastWordDueMs !== null && this.#machine.phase === 'idle') this.end('moved');
@@ -320,14 +308,14 @@ export class Session {
   #carryOut(effect: SessionEffect): void {
     switch (effect.kind) {
       case 'to-server':
-        if (this.#server?.socket.write(effect.bytes) === false) this.#client.pause();
+        if (this.#server?.socket.write(effect.bytes) === false) this.#client.socket.pause();
         break;
       case 'to-client':
-        if (!this.#client.write(effect.bytes)) this.#server?.socket.pause();
+        if (!this.#client.socket.write(effect.bytes)) this.#server?.socket.pause();
         break;
       case 'turn-started':
         if (effect.isLogin) {
-          this.#client.logInStarted?.();
+          this.#client.socket.logInStarted?.();
           this.#server?.socket.logInStarted?.();
         }
         this.#startTurn(effect);
@@ -356,7 +344,7 @@ export class Session {
         this.#balance();
         break;
       case 'error':
-        this.#sayError(effect);
+        this.#client.sendError(effect, this.#machine.login.user);
         break;
       case 'part':
         this.#part(effect.isBlind);
@@ -365,8 +353,8 @@ export class Session {
         this.#close();
         break;
       case 'abort':
-        this.#host.log('session-aborted', { reason: effect.reason, peer: this.peer });
-        this.#client.destroy();
+        this.#host.log('session-aborted', { reason: effect.reason, peer: this.#client.peer });
+        this.#client.socket.destroy();
         this.#drop();
         break;
       default:
@@ -398,17 +386,10 @@ export class Session {
     if (this.#state === 'parted') return;
     const server = this.#server?.socket;
     if (this.#state === 'open' && this.#mayReadClient && server?.writableNeedDrain !== true) {
-      this.#client.resume();
-    } else if (this.#state === 'open') this.#client.pause();
-    if (this.#mayReadServer && !this.#client.writableNeedDrain) server?.resume();
+      this.#client.socket.resume();
+    } else if (this.#state === 'open') this.#client.socket.pause();
+    if (this.#mayReadServer && !this.#client.socket.writableNeedDrain) server?.resume();
     else server?.pause();
-  }
-
-  #sayError(error: ClientError): void {
-    const isDenied = error.code === 'PROXY_ACCESS_DENIED';
-    const text = accessDeniedText(this.#machine.login.user, this.#origin?.address ?? '127.0.0.1');
-    const detail = isDenied ? { detail: text } : {};
-    this.#client.write(encodeClientError({ ...error, ...detail }));
   }
 
   #part(isBlind: boolean): void {
@@ -419,33 +400,19 @@ export class Session {
     if (!isBlind) this.#host.world.whenRead(() => this.end('closing'));
   }
 
-  #answerParted(bytes: Uint8Array): void {
-    const answer = this.#parted.take(bytes);
-    if (answer === null) return;
-    if (answer.isTold) this.#sayError({ code: 'PROXY_NOT_EXECUTED', sequence: answer.sequence });
-    this.#close();
-  }
-
   /** Before there is a greeting: the ERR stands in its place. */
   #refuse(code: ClientErrorCode): void {
     this.#detach();
     this.#host.gate.countRefused();
-    const reason = code === 'PROXY_NO_LEADER' ? this.#host.noLeaderReason : null;
-    const detail = reason === null ? {} : { detail: noLeaderText(reason) };
-    this.#sayError({ code, sequence: 0, isFirst: true, ...detail });
+    this.#client.refuse(code, this.#host.noLeaderReason);
     this.#close();
   }
 
-  /**
-   * The client may still be sending; it is read and ignored for a while, or a reset would swallow
-   * the last error.
-   */
   #close(): void {
     this.#detach();
     this.#state = 'closing';
     this.#deadlineMs = this.#host.nowMs + lingerMs;
     this.#client.end();
-    this.#client.resume();
     this.#host.settled();
   }
 
@@ -454,7 +421,7 @@ export class Session {
     if (this.#state === 'closed') return;
     this.#detach();
     this.#state = 'closed';
-    this.#client.destroy();
+    this.#client.socket.destroy();
     this.#onClosed();
     this.#host.settled();
   }
