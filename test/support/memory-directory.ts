@@ -1,5 +1,5 @@
 import { chmodSync, mkdtempSync, readFileSync, rmSync, statfsSync } from 'node:fs';
-import { afterAll, expect } from 'vitest';
+import { beforeAll, expect } from 'vitest';
 
 // A setup file of vitest. It points TMPDIR at a directory in memory, so that the servers of a test
 // file do not wait for the disk, nor for the syncs of the files that run beside it.
@@ -16,7 +16,8 @@ if (!isChosenByUser && !needsDisk.test(expect.getState().testPath ?? '') && isMe
   // Some tests run programs as another user.
   chmodSync(directory, 0o1777);
   process.env['TMPDIR'] = directory;
-  afterAll(() => {
+  // What `beforeAll` returns runs last: after the clean-up of the test file, however that is given.
+  beforeAll(() => () => {
     if (process.env['BINRAFT_TEST_KEEP'] !== undefined) return;
     rmSync(directory, { recursive: true, force: true, maxRetries: 10 });
   });
