@@ -120,7 +120,7 @@ function defaults(options: ServerConfigOptions): readonly Option[] {
     ['local_infile', 'ON'],
     // A table without a key is read whole for each event of changed rows: a replica would need the
     // square of the time.
-    ['binlog_row_event_max_size', 4 * 1024 * 1024],
+    ['binlog_row_event_max_size', 16 * 1024 * 1024],
     [strictMode, 'OFF'],
     ['session_track_system_variables', trackedVariables.join(',')],
     // Keys that nobody has asked for are not shown, nor dumped.
