@@ -15,10 +15,11 @@ export interface OwnAnswer {
 
 /**
  * Statements that a session runs before a client's command, or in its place. A script yields each
- * statement and gets the answer, which the client does not see. It returns what happens next:
- * null sends the client's command, a text is sent in its place, and an answer goes to the client.
+ * statement, or null for the client's command, and gets the answer, which the client does not see.
+ * It returns what happens next: null sends the client's command, a text is sent in its place, and
+ * an answer goes to the client.
  */
-export type Script = Generator<string, string | OwnAnswer | null, OwnAnswer>;
+export type Script = Generator<string | null, string | OwnAnswer | null, OwnAnswer>;
 
 /** Reads a whole response that `ResponseStream` has found well-formed. Only one result is read. */
 export function readOwnAnswer(chunks: readonly Uint8Array[], capabilities: number): OwnAnswer {

@@ -192,9 +192,9 @@ export class SessionMachine {
     if (done) this.#script = null;
     this.#response.begin(done ? (this.#rule?.shape ?? 'login') : queryRule.shape);
     if (value !== null && typeof value !== 'string') this.#serverBytes(value.bytes, gate);
-    else if (!done) this.#server.send(this.#guard.query(value));
+    else if (!done && value !== null) this.#server.send(this.#guard.query(value));
     else {
-      assert(command !== null, 'only the script of a command ends by sending it');
+      assert(command !== null, 'only the script of a command sends that command');
       this.#server.send(value === null ? command.bytes : this.#guard.withText(command, value));
     }
   }

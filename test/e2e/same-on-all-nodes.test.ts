@@ -452,6 +452,15 @@ test('rows are numbered alike on all nodes while many sessions insert', () => {
   for (const other of others) expect(other).toBe(first);
 });
 
+test('a prepared statement that numbers rows is executed as prepared, without warnings', async () => {
+  await using app = await connectApp(cluster, (await cluster.leader()).ports.readWrite);
+  await app.query(`CREATE DATABASE warned; USE warned; ${keyless}`);
+
+  const [result] = await app.execute(`${addId}, COMMENT '👍'`);
+
+  expect(result).toMatchObject({ warningStatus: 0 });
+});
+
 test('no replica had to be repaired for any of this', () => {
   const events = cluster.nodes.flatMap(({ id }) => cluster.logOf(id));
   expect(events.filter((event) => /condemn|rebuild/.test(JSON.stringify(event)))).toEqual([]);

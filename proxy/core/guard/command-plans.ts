@@ -3,15 +3,15 @@ import { CommandCode } from '../../../mysql-bridge/protocol/constants.ts';
 import type { Script } from '../own-statements.ts';
 import type { Run } from '../wire/wire-cutter.ts';
 import { keyScript, type SentKeyChange } from './key-script.ts';
-import type { PlacedRewrite, StatementGuard } from './statement-guard.ts';
+import type { PlacedRewrite, SessionReading, StatementGuard } from './statement-guard.ts';
 
 /** Drivers execute DDL right after they prepare it, so only the newest statements are kept. */
 const preparedMax = 64;
 
-/** A prepared statement keeps the default schema that it was prepared under. */
+/** A prepared statement keeps the schema, character set and mode that it was prepared under. */
 interface PreparedChange {
   readonly change: SentKeyChange;
-  readonly schema: string;
+  readonly reading: SessionReading;
 }
 
 /** Turns what the statement guard found in a command into the script that the session runs. */
@@ -30,7 +30,7 @@ export class CommandPlans {
     this.#preparing = null;
     const change = text === null ? this.#executedChange(run) : this.#changeIn(text);
     if (change !== null && run.code === CommandCode.stmtPrepare)
-      this.#preparing = { change, schema: dialect.schema };
+      this.#preparing = { change, reading: dialect };
     const first =
       change === null || this.#preparing !== null
         ? null
@@ -57,7 +57,9 @@ export class CommandPlans {
     if (this.#prepared.size === 0 || code !== CommandCode.stmtExecute) return null;
     const reader = new ByteReader(bytes, headerBytes + 1);
     const found = reader.left < 4 ? undefined : this.#prepared.get(reader.u32());
-    return found?.schema === this.#statements.reading.schema ? found.change : null;
+    return found !== undefined && isSameReading(found.reading, this.#statements.reading)
+      ? found.change
+      : null;
   }
 
   #changeIn(text: Uint8Array): SentKeyChange | null {
@@ -76,6 +78,11 @@ export class CommandPlans {
       place: isFirst ? place : 'later',
     };
   }
+}
+
+function isSameReading(one: SessionReading, other: SessionReading): boolean {
+  const fields = ['schema', 'characterSet', 'hasEscapes', 'hasAnsiQuotes'] as const;
+  return fields.every((field) => one[field] === other[field]);
 }
 
 function* thenSend(first: Script | null, sql: string): Script {

@@ -75,7 +75,7 @@ function* numberRows(change: SentKeyChange, work: Equalizing): Script {
   if (isInterrupted(locked)) return locked;
   const next = yield* equalize(change, work);
   if (locked.error !== null) return next;
-  const answer = next === null || typeof next === 'string' ? yield next ?? change.sql : next;
+  const answer = next === null || typeof next === 'string' ? yield next : next;
   yield 'UNLOCK TABLES';
   return answer;
 }
