@@ -51,6 +51,18 @@ export function namesEngineInString({ sql }: Statement): boolean {
   return /'CREATE TEMPORARY TABLE \w+ ENGINE = MEMORY/.test(sql);
 }
 
+/**
+ * The proxy sends a prepared ALTER TABLE that replaces the AUTO_INCREMENT column as text, so MySQL
+ * parses it again and repeats the warnings of PREPARE. This returns what can still be compared.
+ */
+export function withoutRepeatedWarnings(statement: Statement, answer: Answer): Answer {
+  const { parameters, numbers, sql } = statement;
+  const replacesColumn = numbers !== undefined && /\b(?:MODIFY|DROP)\b.*\bADD\b/s.test(sql);
+  if (parameters === undefined || !replacesColumn) return answer;
+  const { warnings: _repeated, ...aspects } = answer.aspects;
+  return { ...answer, aspects };
+}
+
 /** The cluster looks up no host names. */
 export function withoutHostNames({ outcome, aspects }: Answer): Answer {
   const { message } = aspects;

@@ -1,7 +1,7 @@
 import type { TestClusterOptions } from '../support/binraft-cluster.ts';
 import { ClusterSide } from './cluster-side.ts';
 import { type Contents, firstMismatch } from './contents.ts';
-import { isDocumentedRefusal, namesEngineInString } from './documented.ts';
+import { isDocumentedRefusal, namesEngineInString, withoutRepeatedWarnings } from './documented.ts';
 import { answerFind, contentsFind, type Find } from './finds.ts';
 import type { Step } from './generator/choices.ts';
 import { type Expectation, PlainSide } from './plain-side.ts';
@@ -94,7 +94,7 @@ function compareAnswers(
     const sent = statements.slice(0, place + 1);
     const isRefused = isDocumentedRefusal(sent, cluster) || namesEngineInString(statement);
     if (isRefused || statement.isRacing === true) return { finds, isFullyCompared: false };
-    const find = answerFind(statement, plain, cluster);
+    const find = answerFind(statement, withoutRepeatedWarnings(statement, plain), cluster);
     if (find !== null) finds.push(find);
     if (plain.outcome !== cluster.outcome) return { finds, isFullyCompared: false };
   }
