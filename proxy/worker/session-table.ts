@@ -158,6 +158,8 @@ export class SessionTable implements SessionHost {
         this.settled();
         break;
       case 'report-blocking':
+        // The transfer is given up, so a transaction that ends now must not close idle sessions.
+        this.#mustTellQuiet = false;
         this.#post({ kind: 'blocking', sessions: this.#blocking() });
         break;
       case 'list-sessions':

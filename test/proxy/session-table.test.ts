@@ -113,6 +113,21 @@ test('a session of a driver that notices its end is ended between two commands, 
   expect(unknown.client.isEnded).toBe(false);
 });
 
+test('no session is ended when the last statement finishes after a transfer was given up', () => {
+  const worker = new TableUnderTest(here);
+  const [slow, idle] = [worker.login(), worker.login({ driver: 'Node-MySQL-2' })];
+  slow.client.say(insert);
+  worker.table.receive({ kind: 'hold' });
+  worker.table.receive({ kind: 'report-blocking' });
+
+  slow.server.say(new Response(modern).ok().bytes);
+  worker.confirm();
+
+  expect(slow.client.take()).not.toHaveLength(0);
+  expect(idle.client.isEnded).toBe(false);
+  expect(worker.posted).not.toContainEqual({ kind: 'quiet' });
+});
+
 test('a command that comes when leadership has just ended is answered: it was not executed', () => {
   const worker = new TableUnderTest(here);
   const [writing, pooled] = [worker.login(), worker.login()];
