@@ -59,7 +59,7 @@ export function withoutRepeatedWarnings(statement: Statement, answer: Answer): A
   const { parameters, numbers, sql } = statement;
   const replacesColumn = numbers !== undefined && /\b(?:MODIFY|DROP)\b.*\bADD\b/s.test(sql);
   if (parameters === undefined || !replacesColumn) return answer;
-  const { warnings: _repeated, ...aspects } = answer.aspects;
+  const { warnings: _count, summary: _withCount, ...aspects } = answer.aspects;
   return { ...answer, aspects };
 }
 
