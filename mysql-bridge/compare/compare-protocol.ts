@@ -139,3 +139,8 @@ export interface ComparedNode {
     details: CompareRequest<Name>['with'],
   ): Promise<CompareAnswers[Name]>;
 }
+
+/** Identifies an object in a map. */
+export function objectKey({ kind, schema, name }: ObjectDigest): string {
+  return JSON.stringify([kind, schema, name]);
+}

@@ -1,5 +1,5 @@
 import type { CheckDifference, NotCompared } from './check-report.ts';
-import type { ObjectDigest } from './compare-protocol.ts';
+import { type ObjectDigest, objectKey } from './compare-protocol.ts';
 import type { ComparedViews, NodeAnswer } from './compared-views.ts';
 import type { CheckVerdict } from './core/judge.ts';
 import type { Mentions } from './core/mentions.ts';
@@ -64,11 +64,7 @@ type Answers = readonly NodeAnswer<'objects'>[];
 
 function allObjects(answers: Answers): ReadonlyMap<string, ObjectDigest> {
   const all = answers.flatMap(({ answer }) => answer.objects);
-  return new Map(all.map((object) => [idOf(object), object]));
-}
-
-function idOf({ kind, schema, name }: ObjectDigest): string {
-  return JSON.stringify([kind, schema, name]);
+  return new Map(all.map((object) => [objectKey(object), object]));
 }
 
 function oddOnes(
@@ -78,7 +74,9 @@ function oddOnes(
 ): ReadonlyMap<string, OddDefinition> {
   const known = answers.map(({ node, answer }) => ({
     node,
-    digests: new Map(answer.objects.map((object) => [idOf(object), object.digest ?? 'unread'])),
+    digests: new Map(
+      answer.objects.map((object) => [objectKey(object), object.digest ?? 'unread']),
+    ),
   }));
   const odd = new Map<string, OddDefinition>();
   for (const [id, object] of objects) {
@@ -137,7 +135,7 @@ function findings(facts: {
 function reasonOf(answers: Answers, id: string): string | undefined {
   return answers
     .flatMap(({ answer }) => answer.objects)
-    .find((object) => object.digest === null && idOf(object) === id)?.reason;
+    .find((object) => object.digest === null && objectKey(object) === id)?.reason;
 }
 
 function fullName({ schema, name }: TableName): string {

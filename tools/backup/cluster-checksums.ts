@@ -11,7 +11,11 @@ import type {
   LogPoint,
   ObjectDigest,
 } from '../../mysql-bridge/compare/compare-protocol.ts';
-import { CompareError, compareMethod } from '../../mysql-bridge/compare/compare-protocol.ts';
+import {
+  CompareError,
+  compareMethod,
+  objectKey,
+} from '../../mysql-bridge/compare/compare-protocol.ts';
 import type { Key, RowRange, TableName } from '../../mysql-bridge/compare/core/table-sql.ts';
 import { answerOf, askNode } from '../client/admin-client.ts';
 import type { LogNode } from './cluster-log.ts';
@@ -177,10 +181,6 @@ class PrimaryViews {
     this.#openedMs = this.#shell.clock.monotonicMs();
     return view;
   }
-}
-
-export function objectKey({ kind, schema, name }: ObjectDigest): string {
-  return JSON.stringify([kind, schema, name]);
 }
 
 function checksumNode({ id, address }: LogNode, stop: AbortSignal): ComparedNode {

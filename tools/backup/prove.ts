@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { BackupError } from '../../backup/errors.ts';
 import { GtidSet } from '../../mysql-bridge/binlog/gtid-set.ts';
 import { nameOf } from '../../mysql-bridge/compare/check-run.ts';
+import { objectKey } from '../../mysql-bridge/compare/compare-protocol.ts';
 import { CompareSession } from '../../mysql-bridge/compare/compare-session.ts';
 import { SqlConnection } from '../../mysql-bridge/server/sql-connection.ts';
 import { logIndex } from '../../raft/core/types.ts';
@@ -10,7 +11,7 @@ import type { Restoration, RestoreShell, RestoreSource } from '../restore/restor
 import { archiveSource, restore } from '../restore/restoration.ts';
 import { counted } from '../restore/transaction-text.ts';
 import type { ProofSubject } from './archive-care.ts';
-import { type ClusterChecksums, clusterChecksums, objectKey } from './cluster-checksums.ts';
+import { type ClusterChecksums, clusterChecksums } from './cluster-checksums.ts';
 
 /**
  * Has the cluster compute checksums of its data, restores the archive to the same log index, and

@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import { quoteName } from '../../mysql-bridge/compare/core/table-sql.ts';
+import { quoteName, tableSql } from '../../mysql-bridge/compare/core/table-sql.ts';
 import { checksumTable } from '../../mysql-bridge/compare/table-checksum.ts';
 import type { ClusterSession } from './cluster-session.ts';
 import { objectLabel } from './core/statement-target.ts';
@@ -41,7 +41,9 @@ export class ClusterSchemas {
   }
 
   async hasRows(schema: string, table: string): Promise<boolean> {
-    const rows = await this.#session.run(`SELECT 1 FROM ${qualified(schema, table)} LIMIT 1`);
+    const rows = await this.#session.run(
+      `SELECT 1 FROM ${tableSql({ schema, name: table })} LIMIT 1`,
+    );
     return rows.length > 0;
   }
 
@@ -54,7 +56,7 @@ export class ClusterSchemas {
       const objects = await this.objects(schema);
       if (objects !== null) counts.set(objectLabel('schema', schema, ''), 0);
       for (const { kind, name } of objects ?? []) {
-        const sql = `SELECT COUNT(*) AS n FROM ${qualified(schema, name)}`;
+        const sql = `SELECT COUNT(*) AS n FROM ${tableSql({ schema, name })}`;
         const [row] = kind === 'table' ? await this.#session.run(sql) : [];
         counts.set(objectLabel(kind, schema, name), Number(row?.['n'] ?? 0));
       }
@@ -81,16 +83,12 @@ export class ClusterSchemas {
     }
     for (const { kind, name } of (await this.objects(schema)) ?? []) {
       const existed = before.some((old) => old.kind === kind && old.name === name);
-      if (!existed) await this.#change(`DROP ${kind} IF EXISTS ${qualified(schema, name)}`);
-      else if (kind === 'table') await this.#change(`TRUNCATE ${qualified(schema, name)}`);
+      if (!existed) await this.#change(`DROP ${kind} IF EXISTS ${tableSql({ schema, name })}`);
+      else if (kind === 'table') await this.#change(`TRUNCATE ${tableSql({ schema, name })}`);
     }
   }
 
   async #change(sql: string): Promise<void> {
     await this.#session.define({ sql: Buffer.from(sql), schema: '', settings: withoutForeignKeys });
   }
-}
-
-function qualified(schema: string, name: string): string {
-  return `${quoteName(schema)}.${quoteName(name)}`;
 }

@@ -1,6 +1,6 @@
 import { createConnection } from 'mysql2';
 import type { Column, TableName } from '../../mysql-bridge/compare/core/table-sql.ts';
-import { isTableSql, quoteName } from '../../mysql-bridge/compare/core/table-sql.ts';
+import { isTableSql, quoteName, tableSql } from '../../mysql-bridge/compare/core/table-sql.ts';
 import { checksumTable } from '../../mysql-bridge/compare/table-checksum.ts';
 import { readColumns, type SqlAsk } from '../../mysql-bridge/compare/table-shape.ts';
 import { textOf } from '../../mysql-bridge/server/server-facts.ts';
@@ -22,10 +22,6 @@ const timeTypes = ['date', 'time', 'datetime', 'timestamp'];
 export interface RowSource {
   readonly ask: SqlAsk;
   readonly login: { readonly socketPath: string; readonly user: string; readonly password: string };
-}
-
-export function tableSql({ schema, name }: TableName): string {
-  return `${quoteName(schema)}.${quoteName(name)}`;
 }
 
 /** INSERT statements that fill `into` with the rows of `table`, and how many rows each has. */

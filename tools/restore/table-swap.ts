@@ -1,8 +1,7 @@
 import { escape as quote } from 'mysql2';
-import { quoteName, type TableName } from '../../mysql-bridge/compare/core/table-sql.ts';
+import { quoteName, type TableName, tableSql } from '../../mysql-bridge/compare/core/table-sql.ts';
 import type { SqlAsk } from '../../mysql-bridge/compare/table-shape.ts';
 import { textOf } from '../../mysql-bridge/server/server-facts.ts';
-import { tableSql } from './copy-rows.ts';
 
 // The statements that put a copy in the place of a table. RENAME TABLE alone is not enough: the
 // foreign keys of other tables follow the table that is renamed, and a table with triggers cannot

@@ -234,6 +234,10 @@ export function quoteName(name: string): string {
   return `\`${name.replaceAll('`', '``')}\``;
 }
 
+export function tableSql({ schema, name }: TableName): string {
+  return `${quoteName(schema)}.${quoteName(name)}`;
+}
+
 /** The condition for one table in `information_schema`; valid under every `sql_mode`. */
 export function isTableSql({ schema, name }: TableName): string {
   return `TABLE_SCHEMA = ${textSql(schema)} AND TABLE_NAME = ${textSql(name)}`;
