@@ -24,19 +24,6 @@ export function svg(
   return { markup: body === '' ? `${open}/>` : `${open}>${body}</${name}>` };
 }
 
-/** A whole file. */
-export function svgDocument(width: number, height: number, content: readonly SvgNode[]): string {
-  const attributes = {
-    xmlns: 'http://www.w3.org/2000/svg',
-    width,
-    height,
-    viewBox: `0 0 ${width} ${height}`,
-    'font-family': 'system-ui, sans-serif',
-    'font-size': 12,
-  };
-  return `${svg('svg', attributes, content).markup}\n`;
-}
-
 /** `M x y L x y …` through points; empty for none. */
 export function pathThrough(points: readonly (readonly [x: number, y: number])[]): string {
   return points
