@@ -5,6 +5,7 @@ import { StatementWatch } from '../cluster/statement-watch.ts';
 import type { NodeStatus } from '../cluster/status/node-status.ts';
 import { FeedValve } from '../mysql-bridge/compare/feed-valve.ts';
 import { Bridge } from '../mysql-bridge/role/bridge.ts';
+import { Freshness } from '../mysql-bridge/role/freshness.ts';
 import type {
   InternalAccount,
   MySqlInstallation,
@@ -52,6 +53,7 @@ export class NodeParts {
   readonly server: MySqlServer;
   readonly proxy: NodeProxy;
   readonly bridge: Bridge;
+  readonly freshness: Freshness;
   readonly control: ControlPlane;
   readonly comparison: NodeComparison;
   /** Null in the simulation. */
@@ -92,6 +94,7 @@ export class NodeParts {
     });
     this.#gate = new NodeGate(this.proxy, (term) => observer?.gateChanged(term));
     this.bridge = this.#buildBridge();
+    this.freshness = lifetime.own(this.#buildFreshness());
     this.control = shell.createControlPlane(this.#localMember(), storage.hasLeft);
 
     const { source, server, proxy, bridge } = this;
@@ -127,6 +130,19 @@ export class NodeParts {
       account,
     });
     this.verification = this.#buildVerification();
+  }
+
+  #buildFreshness(): Freshness {
+    const { shell, storage } = this.#foundation;
+    const freshness = new Freshness({
+      raft: storage.raft,
+      ledger: storage.ledger,
+      replica: () => this.bridge.replica,
+      publish: (freshAsOfMs) => this.proxy.setFreshAsOf(freshAsOfMs),
+      clock: shell.clock,
+    });
+    this.bridge.onState((state) => freshness.roleChanged(state));
+    return freshness;
   }
 
   #buildVerification(): Verification | null {
@@ -207,6 +223,7 @@ export class NodeParts {
       raft: storage.raft,
       ledger: storage.ledger,
       bridge: this.bridge,
+      freshness: this.freshness,
       server: this.server,
       version: installation.version,
       check: this.comparison.status,

@@ -196,6 +196,11 @@ export class NodeProxy implements ProxyContract {
     await this.#readOnlyEnd.done.promise;
   }
 
+  /** See `SharedGate.setFreshAsOf`. */
+  setFreshAsOf(ms: number | null): void {
+    this.#gate.setFreshAsOf(ms);
+  }
+
   /** Which statements sessions must not pass on any more, or watch. */
   setSuspects(suspects: readonly Suspect[]): void {
     this.#pool?.postAll({ kind: 'suspects', suspects });

@@ -7,6 +7,7 @@ import { type PortName, portNames } from './options.ts';
  *
  * ```text
  * byte 0    lease: until when responses may leave without a round, in ns of CLOCK_MONOTONIC
+ * byte 8    as of when the local replica is fresh, in the same unit; -1 if that is not known
  * byte 64   64-bit numbers of rounds, in the order of `Round`
  * byte 128  32-bit cells, in the order of `Cell`
  * then      one cell per worker: responses wait in it for a round
@@ -43,6 +44,7 @@ export type EpochKind = 'gate' | 'read-only';
 export class SharedGate {
   readonly buffer: SharedArrayBuffer;
   readonly #lease: BigInt64Array;
+  readonly #freshAsOf: BigInt64Array;
   readonly #rounds: BigInt64Array;
   readonly #cells: Int32Array;
   /** Main thread only: epochs are never used twice. */
@@ -53,12 +55,16 @@ export class SharedGate {
   constructor(buffer: SharedArrayBuffer) {
     this.buffer = buffer;
     this.#lease = new BigInt64Array(buffer, 0, 1);
+    this.#freshAsOf = new BigInt64Array(buffer, 8, 1);
     this.#rounds = new BigInt64Array(buffer, roundsOffset, Object.keys(Round).length);
     this.#cells = new Int32Array(buffer, cellsOffset);
   }
 
   static allocate(workers: number): SharedGate {
-    return new SharedGate(new SharedArrayBuffer(cellsOffset + 4 * (Cell.firstWorker + workers)));
+    const bytes = cellsOffset + 4 * (Cell.firstWorker + workers);
+    const gate = new SharedGate(new SharedArrayBuffer(bytes));
+    gate.setFreshAsOf(null);
+    return gate;
   }
 
   // Permissions.
@@ -88,6 +94,19 @@ export class SharedGate {
 
   setHold(hold: Hold): void {
     Atomics.store(this.#cells, Cell.hold, holds.indexOf(hold));
+  }
+
+  // Freshness.
+
+  /** Main thread only. `ms` is on the monotonic clock; null means that no such moment is known. */
+  setFreshAsOf(ms: number | null): void {
+    Atomics.store(this.#freshAsOf, 0, ms === null ? -1n : BigInt(Math.floor(ms * 1e6)));
+  }
+
+  /** The local replica has everything that was acknowledged before this moment. */
+  get freshAsOfMs(): number {
+    const ns = Atomics.load(this.#freshAsOf, 0);
+    return ns < 0n ? Number.NEGATIVE_INFINITY : Number(ns) / 1e6;
   }
 
   // Leadership.

@@ -140,6 +140,12 @@ export interface MySqlStatus {
   readonly appliedIndex: number;
   /** Log entries committed and not yet applied here. */
   readonly entriesBehind: number;
+  /**
+   * How far this replica's data may be behind the primary's, exact to half a second. It also grows
+   * while the node cannot reach a leader. It is 0 on a primary, null on a server that is neither,
+   * and absent on a witness and in the answer of an earlier version.
+   */
+  readonly lagSeconds?: number | null;
   /** CRC chain over the committed log up to `logHashIndex`; equal on all nodes at equal indexes. */
   readonly logHash: string;
   readonly logHashIndex: number;

@@ -20,6 +20,7 @@ export const problemCodes = [
   'port-taken',
   'server-down',
   'applier-waits',
+  'behind',
   'nodes-differ',
   'not-compared',
   'no-app-account',
@@ -137,6 +138,11 @@ const remedies: Readonly<Record<ProblemCode, Remedy>> = {
   'applier-waits': {
     advice: 'Replication resumes when the cause is gone. To read the MySQL error log:',
     command: readServerLog,
+  },
+  behind: {
+    advice:
+      'Look for a large transaction, a long ALTER TABLE, or a reader that holds a lock. To list the sessions:',
+    command: ask('sessions'),
   },
   'nodes-differ': {
     advice: 'Read docs/operating/check.md before you decide which node is right. To compare again:',

@@ -37,6 +37,8 @@ export interface ServerAdmin {
   binlogEnd(): Promise<BinlogPosition>;
   /** False at the timeout. */
   waitForExecuted(gtidSet: string, timeoutMs: number): Promise<boolean>;
+  /** The same wait for readers, on a connection of its own, so that it delays no promotion. */
+  waitForApplied(gtidSet: string, timeoutMs: number): Promise<boolean>;
   follow(source: SourceAddress): Promise<void>;
   stopFollowing(): Promise<void>;
   /** Turning read-only waits for commits in progress. */

@@ -18,6 +18,7 @@ import type {
   RoleState,
   RoleTask,
 } from './core/role-types.ts';
+import type { RunningReplica } from './freshness.ts';
 import { MarkKeeper } from './mark-keeper.ts';
 import { Rebuilds } from './rebuilds.ts';
 import { RoleTasks } from './role-tasks.ts';
@@ -85,6 +86,12 @@ export class Bridge {
   /** As in `status`, for whoever needs no more: the rest costs a text of all transactions. */
   get state(): RoleState {
     return this.#machine.state;
+  }
+
+  /** Null unless the server is a replica. */
+  get replica(): RunningReplica | null {
+    const { admin, currentAppliedIndex: appliedIndex } = this.#server;
+    return this.state.kind === 'replica' && admin !== null ? { admin, appliedIndex } : null;
   }
 
   /** How many looks at the server have found nothing against it. */

@@ -76,6 +76,11 @@ export class ConnectedServer {
     return this.#seen.appliedIndex;
   }
 
+  /** `appliedIndex`, or 0 if that was seen before the server's latest start. */
+  get currentAppliedIndex(): LogIndex {
+    return this.#seen.admin === this.#admin ? this.#seen.appliedIndex : logIndex(0);
+  }
+
   get unackedCount(): number {
     return this.#intake?.unackedCount ?? 0;
   }

@@ -74,6 +74,8 @@ export class MySqlAdmin implements ServerAdmin, AsyncDisposable {
   readonly #waits: SqlConnection;
   /** For log-ins, and opened by the first that asks: leadership does not depend on it. */
   readonly #accounts: SqlConnection;
+  /** For fresh reads, and also opened on demand. */
+  readonly #readerWaits: SqlConnection;
   readonly #traces: StatementTraces;
   #role: CheckedRole | 'changing' = 'replica';
   /** Whom the server follows. */
@@ -91,6 +93,7 @@ export class MySqlAdmin implements ServerAdmin, AsyncDisposable {
     this.#control = connection();
     this.#waits = connection();
     this.#accounts = connection();
+    this.#readerWaits = connection();
   }
 
   /** Opens all connections to a server that was just started, and is therefore read-only. */
@@ -124,12 +127,12 @@ export class MySqlAdmin implements ServerAdmin, AsyncDisposable {
     return { file: textOf(newest, 'Log_name'), offset: BigInt(textOf(newest, 'File_size')) };
   }
 
-  async waitForExecuted(gtidSet: string, timeoutMs: number): Promise<boolean> {
-    const [row] = await this.#waits.query('SELECT WAIT_FOR_EXECUTED_GTID_SET(?, ?) AS is_late', {
-      values: [gtidSet, timeoutMs / 1000],
-      timeoutMs: timeoutMs + answerGraceMs,
-    });
-    return textOf(row, 'is_late') === '0';
+  waitForExecuted(gtidSet: string, timeoutMs: number): Promise<boolean> {
+    return waitForGtids(this.#waits, gtidSet, timeoutMs);
+  }
+
+  waitForApplied(gtidSet: string, timeoutMs: number): Promise<boolean> {
+    return waitForGtids(this.#readerWaits, gtidSet, timeoutMs);
   }
 
   /**
@@ -305,6 +308,7 @@ export class MySqlAdmin implements ServerAdmin, AsyncDisposable {
 
   close(): void {
     this.#accounts.close();
+    this.#readerWaits.close();
     for (const connection of this.#connections) connection.close();
   }
 
@@ -353,6 +357,18 @@ export class MySqlAdmin implements ServerAdmin, AsyncDisposable {
       await takenBack.catch((error: unknown) => messageOf(error));
     }
   }
+}
+
+async function waitForGtids(
+  connection: SqlConnection,
+  gtidSet: string,
+  timeoutMs: number,
+): Promise<boolean> {
+  const [row] = await connection.query('SELECT WAIT_FOR_EXECUTED_GTID_SET(?, ?) AS is_late', {
+    values: [gtidSet, timeoutMs / 1000],
+    timeoutMs: timeoutMs + answerGraceMs,
+  });
+  return textOf(row, 'is_late') === '0';
 }
 
 function formatEach(faults: readonly SettingFault[]): readonly string[] {

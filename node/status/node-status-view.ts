@@ -9,6 +9,7 @@ import type {
 import type { SuspectStatement } from '../../cluster/status/statement-news.ts';
 import type { TransactionLedger } from '../../mysql-bridge/ledger/transaction-ledger.ts';
 import type { Bridge, BridgeStatus } from '../../mysql-bridge/role/bridge.ts';
+import type { Freshness } from '../../mysql-bridge/role/freshness.ts';
 import type { MySqlServer } from '../../mysql-bridge/server/mysql-server.ts';
 import type { SnapshotStatus } from '../../mysql-bridge/snapshot/core/snapshot-status.ts';
 import type { VerificationStatus } from '../../mysql-bridge/verify/verification-status.ts';
@@ -25,6 +26,7 @@ export interface StatusFacts {
   readonly config: NodeConfig;
   readonly raft: Raft;
   readonly bridge: Bridge;
+  readonly freshness: Pick<Freshness, 'lagMs' | 'overdueMs'>;
   readonly ledger: TransactionLedger;
   readonly server: MySqlServer;
   /** The version of MySQL. */
@@ -56,6 +58,7 @@ export function nodeStatus(facts: StatusFacts): NodeStatus {
         ...facts.bridge.status,
         missingAccount: missingAccount(facts.bridge.status),
         lostAccounts: facts.lostAccounts,
+        overdueMs: facts.freshness.overdueMs,
         secretProblem: facts.secretProblem,
         passwordFaults: facts.passwordFaults,
         snapshots: facts.snapshots,
@@ -101,7 +104,9 @@ function missingAccount(status: BridgeStatus): string | null {
   return `the account for applications is not there yet${reason}`;
 }
 
-function mysqlStatus({ bridge, ledger, server, raft, version }: StatusFacts): MySqlStatus {
+function mysqlStatus(facts: StatusFacts): MySqlStatus {
+  const { bridge, ledger, server, raft, version } = facts;
+  const { lagMs } = facts.freshness;
   const status = bridge.status;
   const complaints = [...status.complaints];
   const missing = missingAccount(status);
@@ -122,6 +127,7 @@ function mysqlStatus({ bridge, ledger, server, raft, version }: StatusFacts): My
     gtidExecuted: status.gtidExecuted,
     appliedIndex: status.appliedIndex,
     entriesBehind: Math.max(0, raft.status.commitIndex - status.appliedIndex),
+    lagSeconds: lagMs === null ? null : Math.floor(lagMs / 100) / 10,
     logHash: ledger.logHash,
     logHashIndex: ledger.ledgerIndex,
     unackedTransactions: status.unackedTransactions,

@@ -14,6 +14,9 @@ const fullInHoursMax = 7 * 24;
 /** Statements are normally verified within seconds. */
 const unverifiedSecondsMax = 60;
 
+/** A replica that lacks a commit for longer than this is reported. */
+const overdueMsMax = 10_000;
+
 /** Failures that name a cause of their own. */
 const codes: Readonly<Record<string, ProblemCode>> = {
   DISK_FULL: 'disk-full',
@@ -26,6 +29,8 @@ type Facts = Pick<BridgeStatus, 'complaints' | 'diskFault' | 'failure' | 'stands
   readonly missingAccount: string | null;
   /** See `AccountWatch.problem`. */
   readonly lostAccounts: string | null;
+  /** See `Freshness.overdueMs`. */
+  readonly overdueMs?: number;
   /** Why a changed cluster secret is not taken. */
   readonly secretProblem: string | null;
   /** See `AccountFiles.faults`. */
@@ -59,6 +64,7 @@ export function ownProblems(facts: Facts, nowMs: number): readonly OwnProblem[] 
   for (const text of complaints) {
     if (text !== diskFault) problems.push({ code: complaintCode, text });
   }
+  problems.push(...lagProblem(facts));
   if (missingAccount !== null) problems.push({ code: 'no-app-account', text: missingAccount });
   if (facts.lostAccounts !== null)
     problems.push({ code: 'account-hosts', text: facts.lostAccounts });
@@ -66,6 +72,13 @@ export function ownProblems(facts: Facts, nowMs: number): readonly OwnProblem[] 
     problems.push({ code: 'secret-change', text: facts.secretProblem });
   problems.push(...facts.passwordFaults.map((text) => ({ code: 'password-file' as const, text })));
   return [...problems, ...upgradeProblem(facts)];
+}
+
+/** A complaint about replication already says more than the lag does. */
+function lagProblem({ overdueMs = 0, complaints, standstill }: Facts): readonly OwnProblem[] {
+  if (overdueMs < overdueMsMax || complaints.length > 0 || standstill !== null) return [];
+  const text = `its MySQL is ${Math.floor(overdueMs / 1000)} s behind the primary`;
+  return [{ code: 'behind', text }];
 }
 
 function upgradeProblem({ isTlsMissing, hasOldFormat = false }: Facts): readonly OwnProblem[] {

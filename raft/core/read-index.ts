@@ -1,5 +1,5 @@
 import { allVoters, quorumReached } from './quorum.ts';
-import { broadcastHeartbeats, progressOf, sendHeartbeat } from './replication.ts';
+import { bringUpTo, broadcastHeartbeats, progressOf, sendHeartbeat } from './replication.ts';
 import type { LeaderState, PendingRead } from './role-state.ts';
 import type { RaftState } from './state.ts';
 import type { LogIndex, NodeId } from './types.ts';
@@ -88,7 +88,10 @@ export function confirmRounds(state: RaftState, leader: LeaderState): void {
     allVoters(state.voters).filter((voter) => voter !== self && echoed(voter) >= asked),
   );
   for (const { reads, index } of leader.reads.confirm(round)) {
-    for (const read of reads) answer(state, read, index);
+    for (const read of reads) {
+      if (read.asker !== null && index !== null) bringUpTo(state, leader, read.asker.id, index);
+      answer(state, read, index);
+    }
   }
   openRoundForWaiting(state, leader);
 }

@@ -136,6 +136,23 @@ export function broadcastCommitNews(state: RaftState, leader: LeaderState): void
   }
 }
 
+/**
+ * A read on this follower waits for `index`, a committed entry. Sends what `isThrifty` has held
+ * back, and the commit index, now instead of at the next tick.
+ */
+export function bringUpTo(
+  state: RaftState,
+  leader: LeaderState,
+  peer: NodeId,
+  index: LogIndex,
+): void {
+  const progress = leader.followers.get(peer);
+  if (progress?.mode.kind !== 'replicate') return;
+  const canSend = progress.nextIndex >= state.log.firstIndex && !progress.mode.window.isFull;
+  if (canSend && progress.nextIndex <= index) sendEntries(state, leader, peer);
+  if (progress.sentCommitIndex < index) sendHeartbeat(state, leader, peer);
+}
+
 function previousOf({ log }: RaftState, progress: Progress): EntryId {
   return progress.previousIndex < log.base.index ? log.base : log.idAt(progress.previousIndex);
 }

@@ -87,6 +87,9 @@ export class FakeAdmin implements ServerAdmin {
   waitForExecuted(): Promise<boolean> {
     return Promise.resolve(this.inTheWay.length === 0);
   }
+  waitForApplied(): Promise<boolean> {
+    return this.waitForExecuted();
+  }
   sessionsInTheWay(): Promise<readonly SessionInTheWay[]> {
     return Promise.resolve(this.inTheWay);
   }

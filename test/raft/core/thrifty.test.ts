@@ -89,3 +89,17 @@ test.each([
 
   expect(node.status.role).toBe(role);
 });
+
+test('a follower that asks for a read index does not wait for the tick', () => {
+  const node = leading();
+  node.propose('a');
+  node.persist();
+  node.acknowledge('n2', 2);
+  node.takeSent();
+  const inTerm = node.status.term;
+
+  node.receive('n3', { kind: 'read-index-request', term: inTerm, readId: 1, incarnation: 1 });
+  node.acknowledge('n2', 2, node.status.readRound);
+
+  expect(appends(node)).toEqual(['n3 2']);
+});
