@@ -1,12 +1,12 @@
 import { createHash } from 'node:crypto';
 import { messageOf } from '../../base/errors.ts';
+import { quoteName } from '../../base/quote-name.ts';
 import { MySqlServerError } from '../server/errors.ts';
 import { textOf } from '../server/server-facts.ts';
 import type { SqlRow } from '../server/sql-session.ts';
 import type { ObjectDigest } from './compare-protocol.ts';
 import { comparableText, type ObjectKind } from './core/definition-text.ts';
 import { allMentions, type Mentions, mentionTest } from './core/mentions.ts';
-import { quoteName } from './core/table-sql.ts';
 import { isWanted, type WantedName } from './core/wanted-names.ts';
 import { readTableDetails } from './table-details.ts';
 import type { SqlAsk } from './table-shape.ts';

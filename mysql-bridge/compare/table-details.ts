@@ -1,5 +1,6 @@
+import { quoteName } from '../../base/quote-name.ts';
 import { textOf } from '../server/server-facts.ts';
-import { isTableSql, quoteName, type TableName } from './core/table-sql.ts';
+import { isTableSql, type TableName } from './core/table-sql.ts';
 import type { SqlAsk } from './table-shape.ts';
 
 /**
@@ -19,7 +20,10 @@ export async function readTableDetails(
   if (!shown.includes('?')) return details;
   for (const column of columns) {
     // The data dictionary keeps every byte of an expression.
-    details.push(textOf(column, 'expression'), textOf(column, 'default_value'));
+    details.push(textOf(column, 'expression'));
+    // After CREATE TABLE … SELECT, the primary alone lists no default for a TEXT or BLOB column,
+    // although the default works. So a default counts only where the text leaves a doubt.
+    if (!isShownWhole(shown, textOf(column, 'name'))) details.push(textOf(column, 'default_value'));
     const type = textOf(column, 'type');
     if (!type.includes('?')) continue;
     const members = await ask(membersSql(table, textOf(column, 'name'), type));
@@ -31,6 +35,12 @@ export async function readTableDetails(
       JOIN information_schema.CHECK_CONSTRAINTS USING (CONSTRAINT_SCHEMA, CONSTRAINT_NAME)
     WHERE ${isTableSql(table)} AND CONSTRAINT_TYPE = 'CHECK' ORDER BY CONSTRAINT_NAME`);
   return [...details, ...checks.map((check) => textOf(check, 'clause'))];
+}
+
+/** Whether the column has a line of its own in the definition, without any `?`. */
+function isShownWhole(shown: string, column: string): boolean {
+  const lines = shown.split('\n').filter((line) => line.startsWith(`  ${quoteName(column)} `));
+  return lines.length === 1 && !lines.some((line) => line.includes('?'));
 }
 
 /**

@@ -112,16 +112,27 @@ const rows: readonly Row[] = [
     ],
   },
   {
+    name: 'rows are numbered from the counter under the SQL mode ANSI too, which stays set',
+    sql: [
+      "SET sql_mode = 'ANSI'",
+      'CREATE TABLE t (id INT AUTO_INCREMENT PRIMARY KEY); INSERT INTO t VALUES (7)',
+      'ALTER TABLE "t" MODIFY id INT NOT NULL, DROP PRIMARY KEY, ADD nid SERIAL',
+      "SELECT nid, FIND_IN_SET('ANSI', @@sql_mode) > 0 FROM t",
+    ],
+    gives: [[8, 1]],
+  },
+  {
     name: 'the counter goes on after the last row that was numbered',
     sql: [
-      'CREATE TABLE t (a INT, id INT AUTO_INCREMENT PRIMARY KEY)',
+      // MySQL reserves numbers by its estimate of the rows, which a background thread may change.
+      'CREATE TABLE t (a INT, id INT AUTO_INCREMENT PRIMARY KEY) STATS_AUTO_RECALC = 0',
       'INSERT INTO t (a) VALUES (4), (3)',
-      'INSERT INTO t (a) VALUES (6)',
+      'INSERT INTO t (a) VALUES (6), (5)',
       'ALTER TABLE t MODIFY id INT NOT NULL, DROP PRIMARY KEY, ADD nid SERIAL',
       'INSERT INTO t (a, id) VALUES (1, 1)',
       'SELECT LAST_INSERT_ID()',
     ],
-    gives: [[7]],
+    gives: [[9]],
   },
   { name: 'rows numbered beside a key', sql: [...days, 'ALTER TABLE days ADD at SERIAL'] },
   {

@@ -120,6 +120,16 @@ test.for([
   expect(other).not.toBe(one);
 });
 
+test('a default that CREATE TABLE … SELECT has copied equals one that was written out', async () => {
+  const columns = "(v TEXT DEFAULT ('x'), w INT COMMENT 'why?')";
+  await root.query(`CREATE TABLE one.original ${columns}`);
+  const [copied, written] = await digestsOf('SELECT * FROM one.original', columns);
+  const [, other] = await digestsOf('(v INT)', columns.replace("'x'", "'y'"));
+  await root.query('DROP TABLE one.original');
+  expect(written).toBe(copied);
+  expect(other).not.toBe(copied);
+});
+
 test('the collation of a column counts, and its spelling does not', async () => {
   const table = (collation: string): string =>
     `(v VARCHAR(9) ${collation}, e ENUM('a)', 'b') ${collation}) COLLATE utf8mb4_unicode_ci`;

@@ -1,6 +1,6 @@
 import { type Connection, createConnection, type RowDataPacket } from 'mysql2/promise';
 import { messageOf } from '../../base/errors.ts';
-import { quoteName } from '../../mysql-bridge/compare/core/table-sql.ts';
+import { quoteName } from '../../base/quote-name.ts';
 import { neutralSchema } from './core/planner.ts';
 import { ImportError } from './errors.ts';
 

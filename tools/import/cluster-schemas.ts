@@ -1,5 +1,6 @@
 import { createHash } from 'node:crypto';
-import { quoteName, tableSql } from '../../mysql-bridge/compare/core/table-sql.ts';
+import { quoteName } from '../../base/quote-name.ts';
+import { tableSql } from '../../mysql-bridge/compare/core/table-sql.ts';
 import { checksumTable } from '../../mysql-bridge/compare/table-checksum.ts';
 import type { ClusterSession } from './cluster-session.ts';
 import { objectLabel } from './core/statement-target.ts';

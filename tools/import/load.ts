@@ -1,5 +1,5 @@
 import { assert } from '../../base/assert.ts';
-import { quoteName } from '../../mysql-bridge/compare/core/table-sql.ts';
+import { quoteName } from '../../base/quote-name.ts';
 import { serverError } from './cluster-connection.ts';
 import { ClusterSchemas } from './cluster-schemas.ts';
 import { ClusterSession } from './cluster-session.ts';

@@ -3,11 +3,8 @@ import { BackupError } from '../../backup/errors.ts';
 import type { Clock } from '../../base/clock.ts';
 import { messageOf } from '../../base/errors.ts';
 import { addressText } from '../../base/host.ts';
-import {
-  isTableSql,
-  quoteName,
-  type TableName,
-} from '../../mysql-bridge/compare/core/table-sql.ts';
+import { quoteName } from '../../base/quote-name.ts';
+import { isTableSql, type TableName } from '../../mysql-bridge/compare/core/table-sql.ts';
 import { readColumns, type SqlAsk } from '../../mysql-bridge/compare/table-shape.ts';
 import { textOf } from '../../mysql-bridge/server/server-facts.ts';
 import type { SqlRow } from '../../mysql-bridge/server/sql-session.ts';

@@ -1,6 +1,7 @@
 import { createConnection } from 'mysql2';
+import { quoteName } from '../../base/quote-name.ts';
 import type { Column, TableName } from '../../mysql-bridge/compare/core/table-sql.ts';
-import { isTableSql, quoteName, tableSql } from '../../mysql-bridge/compare/core/table-sql.ts';
+import { isTableSql, tableSql } from '../../mysql-bridge/compare/core/table-sql.ts';
 import { checksumTable } from '../../mysql-bridge/compare/table-checksum.ts';
 import { readColumns, type SqlAsk } from '../../mysql-bridge/compare/table-shape.ts';
 import { textOf } from '../../mysql-bridge/server/server-facts.ts';

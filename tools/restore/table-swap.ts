@@ -1,5 +1,6 @@
 import { escape as quote } from 'mysql2';
-import { quoteName, type TableName, tableSql } from '../../mysql-bridge/compare/core/table-sql.ts';
+import { quoteName } from '../../base/quote-name.ts';
+import { type TableName, tableSql } from '../../mysql-bridge/compare/core/table-sql.ts';
 import type { SqlAsk } from '../../mysql-bridge/compare/table-shape.ts';
 import { textOf } from '../../mysql-bridge/server/server-facts.ts';
 

@@ -1,4 +1,5 @@
 import { utf8 } from '../../../base/bytes.ts';
+import { quoteName } from '../../../base/quote-name.ts';
 
 // What a table is asked, so that equal rows give equal answers on every server: bytes are compared,
 // not what a collation or a session's settings take for equal. Ranges follow a unique key, in the
@@ -227,11 +228,6 @@ function literalSql({ column, kind }: KeyColumn, { raw }: KeyPart): string {
   if (kind === 'time') return `'${raw}'`;
   if (kind === 'bytes') return `X'${raw}'`;
   return `_${column.charset} X'${raw}' COLLATE ${column.collation}`;
-}
-
-/** Users' names stay what they are. */
-export function quoteName(name: string): string {
-  return `\`${name.replaceAll('`', '``')}\``;
 }
 
 export function tableSql({ schema, name }: TableName): string {

@@ -1,3 +1,4 @@
+import { quoteName } from '../../../base/quote-name.ts';
 import type { OwnAnswer, Script } from '../own-statements.ts';
 import { invisibleKey, type KeyChange } from './key-change.ts';
 import { lowerAscii, type SqlDialect, tokensOf } from './sql-lexer.ts';
@@ -102,7 +103,7 @@ function isInvisibleKey({ name, isKey, extra }: TableColumn): boolean {
 function sortOrder(columns: readonly TableColumn[], dialect: SqlDialect): readonly string[] {
   return columns
     .filter(({ type, extra }) => !unsortable.test(type) && !/(?:VIRTUAL|STORED) GEN/.test(extra))
-    .map(({ name }) => `\`${name.replaceAll('`', '``')}\``)
+    .map(({ name }) => quoteName(name))
     .filter(
       (quoted) =>
         tokensOf(`${quoted},`, dialect)
@@ -120,7 +121,7 @@ function* hasSyntaxError(change: SentKeyChange): Steps<boolean> {
 }
 
 function* equalize(change: SentKeyChange, { order, hasCounter }: Equalizing): Script {
-  const definition = (yield `SHOW CREATE TABLE ${change.table}`).rows[0]?.[1] ?? '';
+  const definition = yield* definitionOf(change.table);
   if (!definition.startsWith('CREATE TABLE')) return null;
   const [, counter = '1'] = /^\).* ENGINE=\w+ AUTO_INCREMENT=(\d+)/m.exec(definition) ?? [];
   const setCounter = `AUTO_INCREMENT = ${counter}`;
@@ -132,6 +133,16 @@ function* equalize(change: SentKeyChange, { order, hasCounter }: Equalizing): Sc
   ];
   const answer = yield `ALTER TABLE ${change.table} ${changes.join(', ')}`;
   return isInterrupted(answer) ? answer : null;
+}
+
+/** With the table's options, which the SQL mode ANSI omits. The modes that it implies stay set. */
+function* definitionOf(table: string): Steps<string> {
+  const modes = (yield 'SELECT @@sql_mode LIMIT 1').rows[0]?.[0]?.split(',') ?? [];
+  const isAnsi = modes.includes('ANSI');
+  if (isAnsi) yield `SET sql_mode = '${modes.filter((mode) => mode !== 'ANSI').join()}'`;
+  const { rows } = yield `SHOW CREATE TABLE ${table}`;
+  if (isAnsi) yield `SET sql_mode = '${modes.join()}'`;
+  return rows[0]?.[1] ?? '';
 }
 
 function isInterrupted({ error }: OwnAnswer): boolean {

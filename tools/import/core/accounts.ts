@@ -1,3 +1,4 @@
+import { quoteName } from '../../../base/quote-name.ts';
 import type { ImportFinding } from './findings.ts';
 
 /** An account of the source server, as that server prints it. */
@@ -147,5 +148,5 @@ function withHost(name: string): string {
 export function quotedAccount(name: string): string {
   const at = name.lastIndexOf('@');
   const parts = [name.slice(0, at), name.slice(at + 1) || '%'];
-  return parts.map((part) => `\`${part.replaceAll('`', '``')}\``).join('@');
+  return parts.map(quoteName).join('@');
 }
