@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs';
-import { expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, test } from 'vitest';
 import { refusals } from '../oracle/documented.ts';
 import { Oracle, type Verdict } from '../oracle/oracle.ts';
 import { renderCounterexample, runCase, shrink } from '../oracle/search.ts';
@@ -12,8 +12,37 @@ const seed = 1;
 const caseCount = 50;
 const shrinkMsMax = 60_000;
 
+let oracle: Oracle;
+beforeAll(async () => {
+  oracle = await Oracle.start({ basePort: basePortOf('oracle') });
+});
+afterAll(() => oracle?.[Symbol.asyncDispose]());
+
+async function findsOf(...texts: readonly string[]): Promise<readonly string[]> {
+  const { finds } = await oracle.judge([() => texts.map((sql) => ({ sql }))]);
+  return finds.map(({ kind }) => kind);
+}
+
+test('an answer counts as different only if the plain server never gives it', async () => {
+  for (let run = 0; run < 4; run += 1) expect(await findsOf('SELECT RAND() < 0.5')).toEqual([]);
+  expect(await findsOf('SELECT RAND() < 0.5, @@port')).toEqual(['an answer differs in its rows']);
+});
+
+test('a default that only information_schema lacks on the primary is no difference', async () => {
+  const copy = ["CREATE TABLE v (c TEXT DEFAULT ('x'))", 'CREATE TABLE u SELECT * FROM v'];
+  expect(await findsOf(...copy, 'INSERT INTO u VALUES ()')).toEqual([]);
+});
+
+test('a default of a TEXT column that differs is found', async () => {
+  const create = "SET @sql = CONCAT('CREATE TABLE t (c TEXT DEFAULT (', @@port, '))')";
+  const { finds } = await oracle.judgeOnce(
+    [() => [create, 'PREPARE s FROM @sql', 'EXECUTE s'].map((sql) => ({ sql }))],
+    new Map(),
+  );
+  expect(finds).toMatchObject([{ kind: 'the cluster differs from the plain server in defaults' }]);
+});
+
 test('generated SQL gets the answers of a plain server, and leaves all nodes with its data', async () => {
-  await using oracle = await Oracle.start({ basePort: basePortOf('oracle') });
   const verdicts: Verdict[] = [];
   for (let number = 1; number <= caseCount; number += 1) {
     const id = { seed, number };

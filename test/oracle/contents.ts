@@ -37,6 +37,12 @@ const granted = (columns: string, table: string, user = 'user'): string =>
 
 const context = 'definer, sql_mode, character_set_client, collation_connection, database_collation';
 
+/**
+ * After `CREATE TABLE … SELECT`, information_schema lists no default for such a column on the
+ * server that ran the statement, although the default works. `readBlobDefaults` reads it instead.
+ */
+const isBlob = "data_type LIKE '%text' OR data_type LIKE '%blob'";
+
 const definitionQueries: Readonly<Record<string, string>> = {
   database: described('default_collation_name', 'schemata', 'schema_name'),
   tables: described(
@@ -46,7 +52,7 @@ const definitionQueries: Readonly<Record<string, string>> = {
   ),
   columns: described(
     `table_name, RANK() OVER (PARTITION BY table_name ORDER BY ordinal_position), column_name,
-     column_type, collation_name, is_nullable, column_default,
+     column_type, collation_name, is_nullable, IF(${isBlob}, NULL, column_default),
      extra, generation_expression, column_comment, srs_id`,
     'columns',
     'table_schema',
@@ -119,8 +125,18 @@ export async function readContents(root: Connection): Promise<Contents> {
      ORDER BY table_name, ordinal_position`,
   );
   for (const [table, own] of Map.groupBy(columns, (row): string => row['tableName']))
-    sections.push(...(await readTable(root, table, own)));
+    sections.push(await readBlobDefaults(root, table), ...(await readTable(root, table, own)));
   return sections;
+}
+
+async function readBlobDefaults(root: Connection, table: string): Promise<Section> {
+  const [[, shown = ''] = []] = await readCells(
+    root,
+    `SHOW CREATE TABLE ${database}.${root.escapeId(table)}`,
+  );
+  // A cell is JSON text, in which a line ends with the two characters `\n`.
+  const found = shown.matchAll(/` \w*(?:text|blob) [^`]*?DEFAULT (\(.*?\)),?(?: COMMENT|\\n)/g);
+  return { topic: 'defaults', subject: table, lines: [...found].map(([, text = '']) => text) };
 }
 
 /** Each column by itself, which names the type at fault, and then whole rows. */

@@ -1,5 +1,6 @@
+import { isDeepStrictEqual } from 'node:util';
 import type { TestClusterOptions } from '../support/binraft-cluster.ts';
-import { ClusterSide } from './cluster-side.ts';
+import { ClusterSide, type Outcome } from './cluster-side.ts';
 import { type Contents, firstMismatch } from './contents.ts';
 import { isDocumentedRefusal, namesEngineInString, withoutRepeatedWarnings } from './documented.ts';
 import { answerFind, contentsFind, type Find } from './finds.ts';
@@ -19,6 +20,15 @@ export interface Verdict {
   /** One line for each replica that was reseeded. */
   readonly reseeds: readonly string[];
 }
+
+/** A case as the cluster has run it. */
+interface ClusterRun extends Outcome {
+  readonly answers: readonly Answer[];
+  readonly reseeds: readonly string[];
+}
+
+/** An answer that the plain server gives once in ten runs is missed in 0.2 % of the cases. */
+const repeatsMax = 60;
 
 /** A cluster and a plain server, side by side. */
 export class Oracle implements AsyncDisposable {
@@ -42,30 +52,42 @@ export class Oracle implements AsyncDisposable {
     return new Oracle(options, plain, cluster);
   }
 
-  /** `known` holds verdicts by their statements, so that shrinking tries none of them twice. */
-  async judge(steps: readonly Step[], known: Map<string, Verdict>): Promise<Verdict> {
+  /** Believes a difference from the plain server only if that server repeats its own answer. */
+  async judge(steps: readonly Step[]): Promise<Verdict> {
+    const expected = await this.#plain.run(steps);
+    const actual = await this.#runOnCluster(expected.statements);
+    const verdict = verdictOf(expected, actual);
+    const differsFromPlain = ({ finds }: Verdict): boolean =>
+      finds.some((find) => find !== actual.find);
+    if (!differsFromPlain(verdict)) return verdict;
+    for (let repeat = 0; repeat < repeatsMax; repeat += 1) {
+      const again = await this.#plain.run(steps);
+      if (!isDeepStrictEqual(again.statements, expected.statements)) continue;
+      const other = verdictOf(again, actual);
+      if (!differsFromPlain(other)) return other;
+    }
+    return verdict;
+  }
+
+  /**
+   * For shrinking, which could not afford the repeats. `known` holds verdicts by their statements,
+   * so that none of them is tried twice.
+   */
+  async judgeOnce(steps: readonly Step[], known: Map<string, Verdict>): Promise<Verdict> {
     const expected = await this.#plain.run(steps);
     const key = JSON.stringify(expected.statements);
-    const verdict = known.get(key) ?? (await this.#runOnCluster(expected));
+    const verdict =
+      known.get(key) ?? verdictOf(expected, await this.#runOnCluster(expected.statements));
     known.set(key, verdict);
     return verdict;
   }
 
-  async #runOnCluster(expected: Expectation): Promise<Verdict> {
+  async #runOnCluster(statements: readonly Statement[]): Promise<ClusterRun> {
     await this.#prepareCluster();
-    const answers = await this.#cluster.run(expected.statements);
-    const { contents, find } = await this.#cluster.settle();
-    const { finds, isFullyCompared } = compareAnswers(expected, answers);
-    if (isFullyCompared && contents !== null) finds.push(...compareContents(expected, contents));
-    if (find !== null) finds.push(find);
-    this.#isSuspect = find !== null;
-    return {
-      statements: expected.statements,
-      succeeded: expected.answers.filter(({ outcome }) => outcome === 'OK').length,
-      isFullyCompared,
-      finds,
-      reseeds: this.#cluster.takeReseeds(),
-    };
+    const answers = await this.#cluster.run(statements);
+    const outcome = await this.#cluster.settle();
+    this.#isSuspect = outcome.find !== null;
+    return { ...outcome, answers, reseeds: this.#cluster.takeReseeds() };
   }
 
   async #prepareCluster(): Promise<void> {
@@ -80,6 +102,20 @@ export class Oracle implements AsyncDisposable {
     await this.#cluster[Symbol.asyncDispose]();
     await this.#plain[Symbol.asyncDispose]();
   }
+}
+
+function verdictOf(expected: Expectation, actual: ClusterRun): Verdict {
+  const { contents, find, reseeds } = actual;
+  const { finds, isFullyCompared } = compareAnswers(expected, actual.answers);
+  if (isFullyCompared && contents !== null) finds.push(...compareContents(expected, contents));
+  if (find !== null) finds.push(find);
+  return {
+    statements: expected.statements,
+    succeeded: expected.answers.filter(({ outcome }) => outcome === 'OK').length,
+    isFullyCompared,
+    finds,
+    reseeds,
+  };
 }
 
 /** The comparison ends where the two sides stop executing the same statements in the same order. */

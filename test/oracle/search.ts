@@ -25,7 +25,7 @@ function parametersOf({ seed, number }: CaseId): { seed: number; numRuns: number
 
 export function runCase(oracle: Oracle, id: CaseId): Promise<Verdict> {
   const [steps = []] = fc.sample(cases, parametersOf(id));
-  return oracle.judge(steps, new Map());
+  return oracle.judge(steps);
 }
 
 /** Returns the best that it has when the time is up. */
@@ -44,7 +44,7 @@ export async function shrink(
       return false;
     }
     if (performance.now() > deadline) return true;
-    const { statements, finds } = await oracle.judge(steps, known);
+    const { statements, finds } = await oracle.judgeOnce(steps, known);
     const find = finds.find(({ kind }) => kind === found.find.kind);
     if (find !== undefined) best = { id: found.id, find, statements };
     return find === undefined;
