@@ -154,7 +154,10 @@ test.for([
   'SET GLOBAL rpl_semi_sync_source_enabled = 0',
   'SET GLOBAL rpl_semi_sync_source_timeout = 1000',
   'SET GLOBAL rpl_semi_sync_source_wait_for_replica_count = 2',
-  'RESET BINARY LOGS AND GTIDS',
+  // By itself, RESET lets commits go on before semisync has forgotten the last ack of the old
+  // binlog, and MySQL then releases them unasked. No node can prevent that:
+  // docs/developing/accounts.md.
+  'FLUSH TABLES WITH READ LOCK; RESET BINARY LOGS AND GTIDS; UNLOCK TABLES',
 ])(
   'a primary under load is fenced after %s, and nothing is lost (G2, G3, H9, H10)',
   async (sql) => {
@@ -164,7 +167,7 @@ test.for([
     await workload.progress(200);
     {
       await using root = await connectRoot(primary);
-      await root.query(sql).catch(() => undefined);
+      for (const statement of sql.split('; ')) await root.query(statement).catch(() => undefined);
     }
 
     await replaced(primary, leader.mysql.pid);
