@@ -18,6 +18,7 @@ export interface AdminPeer {
 /** Every request that one node sends to another. */
 export type NodeRequest =
   | { readonly kind: 'status' }
+  | { readonly kind: 'relay-status'; readonly node: string }
   | { readonly kind: 'latency' }
   | { readonly kind: 'sessions' }
   | { readonly kind: 'suspects' }
@@ -31,6 +32,8 @@ export type NodeRequest =
 /** The answer to each kind of request. */
 export interface NodeAnswers {
   readonly status: NodeStatus;
+  /** Null if that node does not answer the receiver either. */
+  readonly 'relay-status': { readonly status: NodeStatus | null };
   readonly latency: LatencyReport;
   readonly sessions: SessionList;
   readonly suspects: { readonly suspects: readonly SuspectStatement[] };

@@ -3,12 +3,15 @@ import { messageOf } from '../base/errors.ts';
 import type { Logger } from '../base/logger.ts';
 import type { Peers } from './peers.ts';
 import { type ClusterSummary, summarize } from './status/cluster-summary.ts';
-import type { ClusterStatus, WritesSeen } from './status/node-status.ts';
+import { type ClusterStatus, type WritesSeen, withoutRelays } from './status/node-status.ts';
+import type { ProblemCode } from './status/problems.ts';
 
 const pauseMs = 5000;
 const pauseWithoutWritesMs = 1000;
 /** MySQL's error messages end at 512 bytes. */
 const reasonLengthMax = 300;
+/** Problems that add nothing to the reason why writes are not possible. */
+const asideCodes: readonly ProblemCode[] = ['no-majority', 'even-voters', 'drained', 'wrong-clock'];
 
 export type ClusterListener = (cluster: ClusterStatus) => void;
 
@@ -60,7 +63,8 @@ export class ClusterWatch {
 
   /**
    * Calls `listener` after one poll in each period, and polls at least that often. This suits a
-   * listener that measures time by counting its calls. Subscribe before `run`.
+   * listener that measures time by counting its calls. Members that only a third node reaches are
+   * unreachable in what it gets. Subscribe before `run`.
    */
   subscribeEvery(everyMs: number, listener: ClusterListener): void {
     this.#periodic.push({ listener, everyMs, dueMs: this.#options.clock.monotonicMs() + everyMs });
@@ -87,7 +91,7 @@ export class ClusterWatch {
       const { signal } = this.#pause;
       let ms = pauseWithoutWritesMs;
       try {
-        const cluster = await peers.status();
+        const cluster = await peers.status({ mayRelay: true });
         if (!this.#stop.signal.aborted) this.#publish(cluster);
         ms = this.#untilNextPollMs();
       } catch (thrown) {
@@ -112,7 +116,7 @@ export class ClusterWatch {
     const nowMs = clock.monotonicMs();
     for (const subscription of this.#periodic.filter(({ dueMs }) => dueMs <= nowMs)) {
       subscription.dueMs = nowMs + subscription.everyMs;
-      subscription.listener(cluster);
+      subscription.listener(withoutRelays(cluster));
     }
   }
 
@@ -127,7 +131,9 @@ export class ClusterWatch {
 export function reasonText({ reason, problems }: ClusterSummary): string {
   const texts = new Set([
     ...(reason === null ? [] : [reason]),
-    ...problems.map(({ nodes, text }) => `${nodes.join(', ')}: ${text}`),
+    ...problems
+      .filter(({ code }) => !asideCodes.includes(code))
+      .map(({ nodes, text }) => `${nodes.join(', ')}: ${text}`),
   ]);
   const all = [...texts].join('; ').replaceAll(/\s+/g, ' ');
   return all.length <= reasonLengthMax ? all : `${all.slice(0, reasonLengthMax - 1)}…`;

@@ -8,12 +8,16 @@ import type { AdminPeer, ClusterLink, NodeAnswers } from './cluster-link.ts';
 import type { ExitReason } from './exit-reason.ts';
 import type { LocalMember } from './local-member.ts';
 import type { ClusterLatency } from './status/latency-report.ts';
-import type {
-  ClusterStatus,
-  LastSeen,
-  LastWords,
-  MemberStatus,
-  UnreachableMember,
+import { isLinkUp } from './status/link-problems.ts';
+import {
+  type ClusterStatus,
+  type LastSeen,
+  type LastWords,
+  type MemberStatus,
+  type NodeStatus,
+  type ReachedMember,
+  reachedOf,
+  type UnreachableMember,
 } from './status/node-status.ts';
 import type { ClusterSessions } from './status/session-report.ts';
 import type { StatementRequest, SuspectStatement } from './status/statement-news.ts';
@@ -38,6 +42,8 @@ type MemberAnswer<Kind extends QueryKind> =
   | UnreachableMember;
 
 const queryTimeoutMs = 1500;
+/** Shorter than a query, because the node that asked for the relay is waiting. */
+const relayTimeoutMs = 1000;
 const newsTimeoutMs = 60_000;
 
 /** The members as this node reaches them: queries to all, news for all, and their snapshots. */
@@ -52,19 +58,41 @@ export class Peers {
     this.#options = options;
   }
 
-  /** The current status of every member. */
-  async status(): Promise<ClusterStatus> {
-    const answers = await this.#queryAll('status');
-    const nodes = answers.map((answer) => this.#withHistory(memberStatusOf(answer)));
+  /**
+   * The current status of every member. With `mayRelay`, a member that does not answer is also
+   * queried through a third node that has a Raft connection to it.
+   */
+  async status({ mayRelay = false } = {}): Promise<ClusterStatus> {
+    const direct = (await this.#queryAll((peer) => this.#statusOf(peer))).map((member) =>
+      this.#withHistory(member),
+    );
+    const nodes = mayRelay
+      ? await Promise.all(direct.map((member) => this.#relayed(member, direct)))
+      : direct;
     return { askedNode: this.#options.self, nodes };
   }
 
+  /** Fetches the status of a member for a node that cannot reach that member itself. */
+  async relayStatus(id: string): Promise<NodeAnswers['relay-status']> {
+    const { link, members } = this.#options;
+    const peer = members.find((member) => member.id === id);
+    const reply =
+      peer && (await link.send(peer, { kind: 'status' }, { timeoutMs: relayTimeoutMs }));
+    return { status: reply?.kind === 'answered' ? reply.answer : null };
+  }
+
   async latency(): Promise<ClusterLatency> {
-    return { askedNode: this.#options.self, nodes: await this.#queryAll('latency') };
+    return {
+      askedNode: this.#options.self,
+      nodes: await this.#queryAll((peer) => this.#ask(peer, 'latency')),
+    };
   }
 
   async sessions(): Promise<ClusterSessions> {
-    return { askedNode: this.#options.self, nodes: await this.#queryAll('sessions') };
+    return {
+      askedNode: this.#options.self,
+      nodes: await this.#queryAll((peer) => this.#ask(peer, 'sessions')),
+    };
   }
 
   /** The status of one node, which need not be a member yet. */
@@ -104,12 +132,14 @@ export class Peers {
     return link.openCopy(peer, snapshot, signal);
   }
 
-  async #queryAll<Kind extends QueryKind>(kind: Kind): Promise<readonly MemberAnswer<Kind>[]> {
-    const { hasLeft, members, self } = this.#options;
+  async #queryAll<Answer extends { readonly kind: 'reached' | 'unreachable' }>(
+    query: (peer: AdminPeer) => Promise<Answer>,
+  ): Promise<readonly Answer[]> {
+    const { hasLeft, members } = this.#options;
     const awaited = members.filter(({ id }) => !(hasLeft(id) && this.#gone.has(id)));
     const answers = await Promise.all(
-      awaited.map(async (member) => {
-        const answer = await (member.id === self ? this.#own(kind) : this.#query(member, kind));
+      awaited.map(async (member): Promise<Answer[]> => {
+        const answer = await query(member);
         if (answer.kind === 'unreachable' && hasLeft(member.id)) {
           this.#gone.add(member.id);
           return [];
@@ -119,6 +149,43 @@ export class Peers {
       }),
     );
     return answers.flat();
+  }
+
+  #ask<Kind extends QueryKind>(peer: AdminPeer, kind: Kind): Promise<MemberAnswer<Kind>> {
+    return peer.id === this.#options.self ? this.#own(kind) : this.#query(peer, kind);
+  }
+
+  async #statusOf(peer: AdminPeer): Promise<MemberStatus> {
+    const sentMs = this.#options.clock.wallMs();
+    const answer = await this.#ask(peer, 'status');
+    return answer.kind === 'reached' ? this.#reached(peer.id, answer.report, sentMs) : answer;
+  }
+
+  async #relayed(member: MemberStatus, nodes: readonly MemberStatus[]): Promise<MemberStatus> {
+    if (member.kind === 'reached') return member;
+    const { clock, link, members, self } = this.#options;
+    const third = reachedOf({ nodes }).find(
+      (status) => status.node !== self && isLinkUp(status, member.id) === true,
+    );
+    const peer = members.find(({ id }) => id === third?.node);
+    if (peer === undefined) return member;
+    const sentMs = clock.wallMs();
+    const request = { kind: 'relay-status', node: member.id } as const;
+    const reply = await link.send(peer, request, { timeoutMs: queryTimeoutMs });
+    if (reply.kind !== 'answered' || reply.answer.status === null) return member;
+    const relay = { by: peer.id, direct: member };
+    return { ...this.#reached(member.id, reply.answer.status, sentMs), relay };
+  }
+
+  /**
+   * The member read its clock between `sentMs` and now. Only a reading outside that interval counts
+   * as a difference, so that a slow answer never looks like a wrong clock.
+   */
+  #reached(id: string, status: NodeStatus, sentMs: number): ReachedMember {
+    const { clockMs } = status;
+    if (clockMs === undefined) return { kind: 'reached', id, status };
+    const nearestMs = Math.min(Math.max(clockMs, sentMs), this.#options.clock.wallMs());
+    return { kind: 'reached', id, status, clockAheadMs: clockMs - nearestMs };
   }
 
   async #own<Kind extends QueryKind>(kind: Kind): Promise<MemberAnswer<Kind>> {

@@ -1,7 +1,11 @@
 import type { Clock } from '../base/clock.ts';
 import type { Logger } from '../base/logger.ts';
 import { waitingRole } from '../cluster/status/cluster-summary.ts';
-import type { ClusterStatus, NodeStatus } from '../cluster/status/node-status.ts';
+import {
+  type ClusterStatus,
+  type NodeStatus,
+  withoutRelays,
+} from '../cluster/status/node-status.ts';
 import type { OwnProblem } from '../cluster/status/problems.ts';
 import type { ProxyView } from '../proxy/index.ts';
 import { emptyMembership } from '../raft/core/membership.ts';
@@ -55,7 +59,7 @@ export async function startDegradedMode(
   const control: ControlPlane = shell.createControlPlane(local, () => false);
   control.watch.subscribe((cluster) =>
     proxy.setView({
-      ...forwardingView(cluster, config.members),
+      ...forwardingView(withoutRelays(cluster), config.members),
       reason: control.watch.reason ?? problem.text,
     }),
   );

@@ -58,6 +58,8 @@ function encode(request: NodeRequest): Pick<PeerRequest, 'path' | 'body' | 'isUr
   switch (request.kind) {
     case 'status':
       return { path: '/status' };
+    case 'relay-status':
+      return { path: `/status/relay?${new URLSearchParams({ node: request.node })}` };
     case 'latency':
       return { path: '/latency' };
     case 'sessions':

@@ -1,13 +1,18 @@
-import { isServerReady } from '../../mysql-bridge/role/core/role-servers.ts';
-import { type Membership, membershipOfVoters } from '../../raft/core/membership.ts';
-import { nodeId } from '../../raft/core/types.ts';
 import { backupProblems } from './backup-status.ts';
 import { checkProblems } from './check-problems.ts';
-import type { ClusterStatus, MemberStatus, NodeStatus, UnreachableMember } from './node-status.ts';
+import { clockProblems } from './clock-problems.ts';
+import { ClusterView, hasWorkingServer } from './cluster-view.ts';
+import { slowDiskProblems } from './disk-speed.ts';
+import { linkProblems } from './link-problems.ts';
+import type { ClusterStatus, NodeStatus } from './node-status.ts';
 import { optionProblems } from './option-problems.ts';
 import { type Problem, problemOf } from './problems.ts';
 import { secretProblems } from './secret-problems.ts';
 import { placeOf } from './status-place.ts';
+import { unreachableProblem } from './unreachable-problem.ts';
+import { criticalZones, evenVotersProblem, majorityProblem } from './voter-problems.ts';
+
+export { hasWorkingServer, leadersOf, waitingRole } from './cluster-view.ts';
 
 /** The state of the whole cluster, derived from the status of its nodes. */
 export interface ClusterSummary {
@@ -27,17 +32,18 @@ export interface ClusterSummary {
   readonly failuresSurvived: number;
   /** What the best replica has left to apply before it could take over; absent without one. */
   readonly takeOverSeconds?: number;
+  /**
+   * The zones whose loss would stop writes; empty if the cluster survives the loss of any one zone.
+   * Absent while no writes are possible, or if the nodes name no zones.
+   */
+  readonly criticalZones?: readonly string[];
   readonly problems: readonly Problem[];
 }
 
 /** A transient state counts as a problem once it has lasted this long. */
 const passingMsMax = 60_000;
-/** `mysql.role` of a node in degraded mode: its process answers, but it does not vote. */
-export const waitingRole = 'waiting';
 /** `mysql.role` of a member that has no server. */
 export const witnessRole = 'witness';
-/** A node that lacks more entries than this cannot contribute to a majority soon. */
-const entriesBehindMax = 10_000;
 
 /** Summarises what the nodes report about themselves and each other. Pure. */
 export function summarize(cluster: ClusterStatus, nowMs: number): ClusterSummary {
@@ -48,6 +54,7 @@ export function summarize(cluster: ClusterStatus, nowMs: number): ClusterSummary
   const takeOvers = view.reached
     .filter((one) => one !== leader && one.raft.memberKind === 'voter' && hasWorkingServer(one))
     .map(({ mysql }) => mysql.takeOverSeconds ?? 0);
+  const zones = areWritesPossible ? criticalZones(view) : null;
   return {
     areWritesPossible,
     since: areWritesPossible ? primary.mysql.since : lostSince(view.reached),
@@ -56,125 +63,24 @@ export function summarize(cluster: ClusterStatus, nowMs: number): ClusterSummary
     leaders: leaders.map(({ node }) => node),
     failuresSurvived: areWritesPossible ? view.failuresSurvived : 0,
     ...(takeOvers.length > 0 && { takeOverSeconds: Math.min(...takeOvers) }),
+    ...(zones !== null && { criticalZones: zones }),
     problems: [
       ...leaderProblems(leaders),
       ...view.reached.flatMap((status) => ownProblems(status, nowMs)),
       ...refusalProblems(view.reached),
+      ...linkProblems(cluster),
+      ...slowDiskProblems(view.reached),
+      ...clockProblems(cluster),
       ...secretProblems(view.reached, view.unreachable),
       ...optionProblems(view.reached),
       ...checkProblems(view.reached),
       ...backupProblems(view.reached),
-      ...view.unreachable.map(unreachableProblem),
+      ...view.unreachable.map((member) => unreachableProblem(member, view.reached)),
+      ...majorityProblem(view),
+      ...view.reached.flatMap(drainProblem),
+      ...evenVotersProblem(view),
     ],
   };
-}
-
-/** Highest term first. The leader of a lower term does not know yet that it was replaced. */
-export function leadersOf(statuses: readonly NodeStatus[]): readonly NodeStatus[] {
-  return statuses
-    .filter(({ raft }) => raft.role === 'leader')
-    .toSorted((left, right) => right.raft.term - left.raft.term);
-}
-
-/**
- * Whether the node's MySQL could be the primary. An earlier version does not report `standstill`.
- */
-export function hasWorkingServer({ mysql: { role, standstill = null } }: NodeStatus): boolean {
-  return isServerReady(role) && standstill === null;
-}
-
-/** Which members are reachable, and which roles they have. */
-class ClusterView {
-  readonly reached: readonly NodeStatus[];
-  readonly unreachable: readonly UnreachableMember[];
-  readonly leaders: readonly NodeStatus[];
-  readonly #membership: Membership;
-
-  constructor({ nodes }: ClusterStatus) {
-    this.reached = nodes.flatMap((member) => (member.kind === 'reached' ? [member.status] : []));
-    this.unreachable = nodes.filter(isUnreachable);
-    this.leaders = leadersOf(this.reached);
-    const newest = this.leaders[0] ?? newestOf(this.reached);
-    const membership = newest?.raft.membership;
-    // A node that waits to be added has no membership in its log, so its settings are used.
-    this.#membership =
-      membership === undefined || membership.incoming.length === 0
-        ? membershipOfVoters(nodes.map(({ id }) => nodeId(id)))
-        : membership;
-  }
-
-  get leader(): NodeStatus | null {
-    return this.leaders[0] ?? null;
-  }
-
-  get primary(): NodeStatus | null {
-    return this.leader?.proxy.isGateOpen === true ? this.leader : null;
-  }
-
-  /** Whether the leader is connected to this member, even if its admin port does not answer. */
-  isConnected(id: string): boolean {
-    const { leader } = this;
-    if (leader === null) {
-      return this.reached.some(({ node, mysql }) => node === id && mysql.role !== waitingRole);
-    }
-    return (
-      leader.node === id || leader.raft.peers.some((peer) => peer.id === id && peer.isConnected)
-    );
-  }
-
-  /**
-   * Counts the available voters beyond a majority. During a membership change, the smaller of the
-   * two counts applies.
-   */
-  quorum(isThere: (id: string) => boolean): Quorum {
-    const { incoming, outgoing } = this.#membership;
-    const parts = [incoming, outgoing].filter((members) => members.length > 0);
-    const quorums = parts.map((members) => {
-      const voters = members.filter(({ kind }) => kind !== 'learner');
-      const there = voters.filter(({ id }) => isThere(id)).length;
-      const needed = Math.floor(voters.length / 2) + 1;
-      return { voters: voters.length, there, needed, spare: there - needed };
-    });
-    return quorums.sort((left, right) => left.spare - right.spare)[0] ?? nobody;
-  }
-
-  /** Both a majority and a server that can be primary must be left. */
-  get failuresSurvived(): number {
-    const votes = this.quorum((id) => this.#isHealthy(id)).spare;
-    const servers = this.reached.filter(
-      (one) => this.#isHealthy(one.node) && hasWorkingServer(one),
-    );
-    return Math.max(0, Math.min(votes, servers.length - 1));
-  }
-
-  #isHealthy(id: string): boolean {
-    const peer = this.leader?.raft.peers.find((one) => one.id === id);
-    const lacks = (this.leader?.raft.commitIndex ?? 0) - (peer?.matchIndex ?? 0);
-    return (
-      this.isConnected(id) &&
-      this.reached.some(({ node }) => node === id) &&
-      (peer === undefined || lacks <= entriesBehindMax)
-    );
-  }
-}
-
-interface Quorum {
-  readonly voters: number;
-  readonly there: number;
-  readonly needed: number;
-  readonly spare: number;
-}
-
-const nobody: Quorum = { voters: 0, there: 0, needed: 1, spare: -1 };
-
-function isUnreachable(member: MemberStatus): member is UnreachableMember {
-  return member.kind === 'unreachable';
-}
-
-function newestOf(statuses: readonly NodeStatus[]): NodeStatus | undefined {
-  return statuses.toSorted(
-    (left, right) => right.raft.membershipIndex - left.raft.membershipIndex,
-  )[0];
 }
 
 /** The earliest report is used, because other nodes may have restarted since. */
@@ -186,6 +92,10 @@ function lostSince(statuses: readonly NodeStatus[]): string | null {
 }
 
 function whyNot(view: ClusterView, leader: NodeStatus | null): string {
+  const follower = view.followerOfSilentLeader;
+  if (follower !== null) {
+    return `${follower.node} follows the leader ${follower.raft.leaderId}, which does not answer here and may still accept writes`;
+  }
   const { there, needed, voters } = view.quorum((id) => view.isConnected(id));
   if (there < needed) {
     return `${there} of ${voters} voting nodes ${there === 1 ? 'is' : 'are'} reachable, ${needed} are needed`;
@@ -215,7 +125,7 @@ function ownProblems(status: NodeStatus, nowMs: number): Problem[] {
   const found =
     problems ?? mysql.complaints.map((said) => ({ code: 'other' as const, text: said }));
   if (found.length > 0) return found.map((own) => problemOf({ ...own, nodes }, place));
-  const lastedMs = nowMs - Date.parse(mysql.since);
+  const lastedMs = (status.clockMs ?? nowMs) - Date.parse(mysql.since);
   if (mysql.health === 'ok' || raft.leaderId === null || lastedMs < passingMsMax) return [];
   const text = `its MySQL has been ${mysql.role} for ${Math.round(lastedMs / 1000)} s: ${mysql.reason}`;
   return [problemOf({ code: 'stands-still', nodes, text }, place)];
@@ -251,25 +161,8 @@ function refusalProblems(statuses: readonly NodeStatus[]): Problem[] {
   });
 }
 
-/**
- * OpenSSL's errors for the certificate of a node with another cluster secret, sent with or without
- * the certificate of its authority.
- */
-const otherAuthority = /unable to verify the first certificate|self-signed certificate/;
-
-function unreachableProblem(member: UnreachableMember): Problem {
-  const { id, address, reason, lastSeen, lastWords } = member;
-  const files = lastSeen?.files ?? null;
-  if (otherAuthority.test(reason)) {
-    const text = 'it has another cluster secret than the other nodes';
-    const place = { pid: null, admin: address, files };
-    return problemOf({ code: 'other-secret', nodes: [id], text }, place);
-  }
-  const place = reason.includes(address) ? '' : ` at ${address}`;
-  const text =
-    lastWords === undefined
-      ? `it does not answer${place}: ${reason}`
-      : `it exited with ${lastWords.code}: ${lastWords.message}`;
-  const found = { code: 'unreachable', nodes: [id], text } as const;
-  return problemOf(found, { pid: null, admin: address, files });
+function drainProblem(status: NodeStatus): Problem[] {
+  if (status.drain !== 'drained' || status.raft.isRemoved) return [];
+  const text = 'it is drained: it takes no client sessions, and leads only if no other node can';
+  return [problemOf({ code: 'drained', nodes: [status.node], text }, placeOf(status))];
 }

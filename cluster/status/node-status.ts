@@ -64,6 +64,32 @@ export interface NodeStatus {
   readonly snapshots?: SnapshotStatus;
   /** The backups that report to this node, or that its `node.yaml` asks for. */
   readonly backups?: readonly WatchedBackup[];
+  /** This node's wall clock when it answered, in milliseconds since 1970. */
+  readonly clockMs?: number;
+  /** `priority` in `node.yaml`: of two equally healthy nodes, the higher one leads. */
+  readonly priority?: number;
+  /** `zone` in `node.yaml`; null if it names none. */
+  readonly zone?: string | null;
+  readonly drain?: DrainState;
+  /** How long this node's disk has taken for a sync lately; null until that has been measured. */
+  readonly diskSync?: DiskSyncTimes | null;
+  /**
+   * The disconnected members whose attempts to connect arrive here and are never completed. Their
+   * packets reach this node, and its answers do not reach them.
+   */
+  readonly halfOpenFrom?: readonly string[];
+}
+
+/**
+ * Whether a node is out of service. `drained`: by `binraft drain`, until `binraft undrain`.
+ * `stopping`: it is shutting down gracefully.
+ */
+export type DrainState = 'none' | 'drained' | 'stopping';
+
+/** The durations of the test syncs of the last ten seconds. */
+export interface DiskSyncTimes {
+  readonly minMs: number;
+  readonly medianMs: number;
 }
 
 /** Why a peer refuses Raft connections from this node. */
@@ -166,9 +192,18 @@ export interface ClusterStatus {
   readonly nodes: readonly MemberStatus[];
 }
 
-export type MemberStatus =
-  | { readonly kind: 'reached'; readonly id: string; readonly status: NodeStatus }
-  | UnreachableMember;
+export type MemberStatus = ReachedMember | UnreachableMember;
+
+/** A member whose status is known. */
+export interface ReachedMember {
+  readonly kind: 'reached';
+  readonly id: string;
+  readonly status: NodeStatus;
+  /** How far its wall clock is at least ahead of the asked node's clock; negative if behind. */
+  readonly clockAheadMs?: number;
+  /** Set if the member did not answer the asked node, and the node `by` fetched its status. */
+  readonly relay?: { readonly by: string; readonly direct: UnreachableMember };
+}
 
 /** A member that did not answer a query. */
 export interface UnreachableMember {
@@ -199,4 +234,12 @@ export interface LastSeen {
 /** The status of every member that answered. */
 export function reachedOf({ nodes }: Pick<ClusterStatus, 'nodes'>): readonly NodeStatus[] {
   return nodes.flatMap((member) => (member.kind === 'reached' ? [member.status] : []));
+}
+
+/** The cluster without what third nodes relayed, for choosing a node to connect to. */
+export function withoutRelays(cluster: ClusterStatus): ClusterStatus {
+  const nodes = cluster.nodes.map(
+    (member) => (member.kind === 'reached' ? member.relay?.direct : null) ?? member,
+  );
+  return { ...cluster, nodes };
 }

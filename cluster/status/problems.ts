@@ -10,6 +10,11 @@ export const problemCodes = [
   'refused',
   'other-version',
   'unreachable',
+  'link-cut',
+  'no-majority',
+  'even-voters',
+  'drained',
+  'wrong-clock',
   'other-secret',
   'other-options',
   'wrong-secret',
@@ -17,6 +22,7 @@ export const problemCodes = [
   'disk-full',
   'disk-fault',
   'disk-fills',
+  'slow-disk',
   'port-taken',
   'server-down',
   'applier-waits',
@@ -69,7 +75,7 @@ export interface Place {
 
 interface Remedy {
   readonly advice: string;
-  readonly command: (place: Place) => string;
+  readonly command: (place: Place, nodes: readonly string[]) => string;
 }
 
 const ask =
@@ -79,6 +85,8 @@ const ask =
 const restart = ({ pid }: Place): string => `kill ${pid ?? 'PID'}`;
 const readServerLog = ({ files }: Place): string =>
   `tail -n 20 ${quoteForShell(files?.mysqldLog ?? 'mysql/log/mysqld.log')}`;
+const runDoctor = ({ files }: Place): string =>
+  `binraft doctor --config ${quoteForShell(files?.config ?? 'node.yaml')}`;
 const startAgain = 'stop the node; systemd or `binraft up` restarts it';
 
 /** The advice and the next command for each problem. */
@@ -98,6 +106,32 @@ const remedies: Readonly<Record<ProblemCode, Remedy>> = {
   unreachable: {
     advice: 'Check its host and the network. If the node is not running, start it:',
     command: ({ files }) => `binraft node --config ${quoteForShell(files?.config ?? 'node.yaml')}`,
+  },
+  'link-cut': {
+    advice: 'Both nodes are running. Check firewalls and routes between them. To test each port:',
+    command: runDoctor,
+  },
+  'no-majority': {
+    advice:
+      'Start the other nodes, or repair the network. Only if they are lost for good, stop this node and follow docs/operating/disaster-recovery.md. This shows what may be lost, and changes nothing:',
+    command: ({ files }) => `binraft recover ${quoteForShell(files?.data ?? 'data')} --plan`,
+  },
+  'even-voters': {
+    advice: 'Remove a node, or add one. A witness needs no MySQL:',
+    command: () => 'binraft invite NAME --host HOST --witness',
+  },
+  drained: {
+    advice: 'When the maintenance is over, put it back into service:',
+    command: (place, [node]) => ask(`undrain ${node}`)(place),
+  },
+  'wrong-clock': {
+    advice: 'NOW() jumps by this much after a failover. Synchronize the clock with NTP:',
+    command: () => 'sudo timedatectl set-ntp true',
+  },
+  'slow-disk': {
+    advice:
+      'It leads only if no faster node can. Check the disk, and what else uses it. To measure it again:',
+    command: runDoctor,
   },
   'other-secret': {
     advice: `Copy the cluster secret from another node, then ${startAgain}:`,
@@ -213,5 +247,12 @@ export function problemOf(
 ): Problem {
   // A later version may know codes that this one does not.
   const { advice, command } = remedies[found.code] ?? remedies.other;
-  return { ...found, advice, command: command(place) };
+  return { ...found, advice, command: command(place, found.nodes) };
+}
+
+/** Replaces the advice to start an unreachable node, for one that may be running. */
+export function withRemedyForSilence(problem: Problem, place: Place): Problem {
+  const advice =
+    'Its host may be down, its process frozen, or the network broken. To check all three on its host:';
+  return { ...problem, advice, command: runDoctor(place) };
 }

@@ -178,8 +178,10 @@ test('the commands that are shown for anything else work as they are', async () 
       (code) => problemOf({ code, nodes: [node], text: '' }, { pid, admin, files }).command,
     ),
   );
-  // Ending and starting a node is done above.
-  const others = [...commands].filter((command) => !/^kill | node --config /.test(command));
+  // Ending and starting a node is done above. The rest would change this machine, or needs other
+  // hosts or a stopped cluster.
+  const notHere = /^kill | node --config |^sudo |^binraft (?:doctor|invite|recover|undrain) /;
+  const others = [...commands].filter((command) => !notHere.test(command));
   expect(others.length).toBeGreaterThan(4);
   for (const command of others) run('sh', ['-c', asTyped(command)]);
   await cluster.settled();

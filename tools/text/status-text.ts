@@ -33,7 +33,14 @@ function headline(summary: ClusterSummary, nowMs: number): string {
   }
   const since = sinceText(summary.since, nowMs);
   if (!areWritesPossible) return `No writes${since}: ${reason ?? 'the reason is unknown'}.`;
-  return `Writes are possible on ${primary}${since}. ${mayFail(failuresSurvived)}${slowFailover(summary)}`;
+  return `Writes are possible on ${primary}${since}. ${mayFail(failuresSurvived)}${zonesText(summary)}${slowFailover(summary)}`;
+}
+
+function zonesText({ criticalZones }: ClusterSummary): string {
+  if (criticalZones === undefined) return '';
+  return criticalZones.length === 0
+    ? ' Writes survive the loss of any one zone.'
+    : ` The loss of zone ${criticalZones.join(' or ')} would stop writes.`;
 }
 
 /** A shorter catch-up is not worth mentioning, because an election takes about as long. */

@@ -90,6 +90,8 @@ export class StatusPort implements NodeAdmin {
       case 'latency':
       case 'sessions':
         return local[request.kind]();
+      case 'relay-status':
+        return peers.relayStatus(request.node);
       case 'suspects':
         return local.suspects().then((suspects) => ({ suspects }));
       case 'transfer':

@@ -1,0 +1,70 @@
+import { type ClusterStatus, type NodeStatus, reachedOf } from './node-status.ts';
+import { type Problem, problemOf } from './problems.ts';
+import { placeOf } from './status-place.ts';
+
+// Each node opens its own Raft connection to each other node, so the two ends of a link together
+// show which direction is broken. Pure.
+
+/** A node that has just started may not have been dialled yet. */
+const startingMs = 10_000;
+
+/** Whether `from` has a Raft connection to `to`; null if it does not count `to` as a member. */
+export function isLinkUp(from: NodeStatus, to: string): boolean | null {
+  return from.raft.peers.find(({ id }) => id === to)?.isConnected ?? null;
+}
+
+/** Reports each pair of running nodes that cannot reach each other. */
+export function linkProblems(cluster: ClusterStatus): Problem[] {
+  const running = reachedOf(cluster).filter(
+    ({ uptimeMs, drain, raft }) =>
+      uptimeMs >= startingMs && drain !== 'stopping' && !raft.isRemoved,
+  );
+  const raftLinks = running.flatMap((one, at) =>
+    running.slice(at + 1).flatMap((other) => raftLinkProblem(one, other)),
+  );
+  const isReported = (pair: readonly string[]): boolean =>
+    raftLinks.some(({ nodes }) => pair.every((id) => nodes.includes(id)));
+  return [...raftLinks, ...adminLinkProblems(cluster).filter(({ nodes }) => !isReported(nodes))];
+}
+
+function raftLinkProblem(one: NodeStatus, other: NodeStatus): Problem[] {
+  const [there, back] = [isLinkUp(one, other.node), isLinkUp(other, one.node)];
+  if (there === null || back === null || (there && back)) return [];
+  // A refusal is a problem of its own, which names the reason.
+  if (isRefused(one, other) || isRefused(other, one)) return [];
+  if (there || back) {
+    const [from, to] = back ? [one, other] : [other, one];
+    const text = `${from.node} cannot connect to ${to.node}; the other direction works`;
+    return [linkCut(from, to, text)];
+  }
+  if (hears(one, other) === hears(other, one)) {
+    const text = `${one.node} and ${other.node} cannot connect to each other, in either direction`;
+    return [linkCut(one, other, text)];
+  }
+  const [from, to] = hears(one, other) ? [one, other] : [other, one];
+  const text = `packets from ${from.node} do not reach ${to.node}; packets in the other direction arrive`;
+  return [linkCut(from, to, text)];
+}
+
+/** The members whose status the asked node could get only through a third node. */
+function adminLinkProblems(cluster: ClusterStatus): Problem[] {
+  const asked = reachedOf(cluster).find(({ node }) => node === cluster.askedNode);
+  return cluster.nodes.flatMap((member) => {
+    if (asked === undefined || member.kind !== 'reached' || member.relay === undefined) return [];
+    const { by, direct } = member.relay;
+    const text = `${asked.node} cannot reach the admin port of ${member.id} (${direct.reason}), but ${by} can`;
+    return [linkCut(asked, member.status, text)];
+  });
+}
+
+function isRefused(caller: NodeStatus, callee: NodeStatus): boolean {
+  return caller.refusals?.some(({ by }) => by === callee.node) === true;
+}
+
+function hears(listener: NodeStatus, caller: NodeStatus): boolean {
+  return listener.halfOpenFrom?.includes(caller.node) === true;
+}
+
+function linkCut(from: NodeStatus, to: NodeStatus, text: string): Problem {
+  return problemOf({ code: 'link-cut', nodes: [from.node, to.node], text }, placeOf(from));
+}

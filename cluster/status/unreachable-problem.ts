@@ -1,0 +1,44 @@
+import { isLinkUp } from './link-problems.ts';
+import type { NodeStatus, UnreachableMember } from './node-status.ts';
+import { type Problem, problemOf, withRemedyForSilence } from './problems.ts';
+
+/**
+ * OpenSSL's errors for the certificate of a node with another cluster secret, sent with or without
+ * the certificate of its authority.
+ */
+const otherAuthority = /unable to verify the first certificate|self-signed certificate/;
+
+/**
+ * What is known about a member that does not answer. Starting it is advised only if it has said
+ * that it exits, or its host refuses the connection, and no other node hears it. Pure.
+ */
+export function unreachableProblem(
+  { id, address, reason, lastSeen, lastWords }: UnreachableMember,
+  reached: readonly NodeStatus[],
+): Problem {
+  const place = { pid: null, admin: address, files: lastSeen?.files ?? null };
+  const nodes = [id];
+  if (otherAuthority.test(reason)) {
+    const text = 'it has another cluster secret than the other nodes';
+    return problemOf({ code: 'other-secret', nodes, text }, place);
+  }
+  if (lastWords !== undefined) {
+    const text = `it exited with ${lastWords.code}: ${lastWords.message}`;
+    return problemOf({ code: 'unreachable', nodes, text }, place);
+  }
+  const where = reason.includes(address) ? '' : ` at ${address}`;
+  const sign = signOfLife(id, reached);
+  const text = `it does not answer${where}: ${reason}${sign === null ? '' : `. ${sign}`}`;
+  const problem = problemOf({ code: 'unreachable', nodes, text }, place);
+  const hasExited = sign === null && reason.includes('ECONNREFUSED');
+  return hasExited ? problem : withRemedyForSilence(problem, place);
+}
+
+function signOfLife(id: string, reached: readonly NodeStatus[]): string | null {
+  const connected = reached.find((status) => isLinkUp(status, id) === true);
+  if (connected !== undefined)
+    return `It is running, because ${connected.node} has a Raft connection to it`;
+  const called = reached.find(({ halfOpenFrom }) => halfOpenFrom?.includes(id));
+  if (called === undefined) return null;
+  return `Its packets reach ${called.node}, but packets in the other direction are lost`;
+}
