@@ -67,6 +67,7 @@ export function adminRoutes(parts: RouteParts): readonly AdminRoute[] {
     ['POST', '/transfer', 'transfer', transferRoute(parts)],
     ['POST', '/members', 'administrator', membersRoute(parts)],
     ['POST', '/require-tls', 'administrator', requireTlsRoute(parts)],
+    ['POST', '/finish-upgrade', 'administrator', () => parts.operations.finishUpgrade()],
     ['POST', '/snapshot', 'administrator', takeSnapshotRoute(parts)],
     ['POST', '/statements', 'administrator', statementsRoute(parts), statementsBytesMax],
     ['POST', '/check', 'administrator', comparison && checkRoute(comparison, logger)],

@@ -16,6 +16,8 @@ export const logEvents = {
     'check-failed': 'A consistency check failed with an error, so the nodes were not compared.',
     'condemn-failed':
       'The node could not record on disk that its MySQL must be rebuilt. Check the disk.',
+    'format-not-raised':
+      'The node could not record the new format in its data directory. It keeps the old format, and retries.',
     'frame-refused': 'A peer sent a malformed Raft message, and the connection was closed.',
     'links-not-kept':
       'The node could not record on disk whether links without TLS are allowed. The rule still applies until the node restarts.',
@@ -157,6 +159,8 @@ export const logEvents = {
       'The node renewed its certificates, because they were due or their files or the cluster secret changed.',
     'event-resumed':
       'This new primary gave the scheduled event `name` the `status` that it had on the former primary.',
+    'format-raised':
+      'The data directory now has the format of this version, and older versions refuse it.',
     'gate-closed': 'This node stopped answering clients as the primary.',
     'gate-opened': 'This node started to accept writes as the primary in `term`.',
     'ledger-reading': 'The node is reading a long part of the Raft log, and has reached `index`.',

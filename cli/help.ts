@@ -53,7 +53,10 @@ const examples: Readonly<Record<string, readonly Example[]>> = {
     ['transfer n2', 'Make n2 the primary'],
   ],
   snapshot: [['snapshot n2', 'Take a snapshot on n2, and wait until it is complete']],
-  upgrade: [['upgrade --plan', 'Show which node to upgrade next']],
+  upgrade: [
+    ['upgrade --finish', 'Run this once, when all nodes run the new version of binraft'],
+    ['upgrade --plan', 'Show on which node to upgrade MySQL next'],
+  ],
   'require-tls': [['require-tls', 'Run this once, when no node runs version 0.1.0a any more']],
   invite: [
     ['invite n4 --host 10.0.0.4', 'Add a new node on that host'],

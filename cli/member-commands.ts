@@ -10,6 +10,7 @@ import { fetchCluster } from '../tools/client/admin-client.ts';
 import { defaultBasePort, localPorts } from '../tools/local/local-cluster.ts';
 import type { MemberShell } from '../tools/members/change-members.ts';
 import { runAdd, runRemove, runReplace } from '../tools/members/change-members.ts';
+import { runFinishUpgrade } from '../tools/members/finish-upgrade.ts';
 import { upgradePlan } from '../tools/members/upgrade-plan.ts';
 import type { AskingArguments } from './asking.ts';
 import { askedAddress, asking } from './asking.ts';
@@ -61,15 +62,23 @@ export function addMemberCommands(program: Command, shell: MemberShell): void {
     runReplace(askedAddress(options), { old, node, ...placed(options) }, shell),
   );
   asking(
-    program.command('upgrade').description('show the order in which to upgrade MySQL on the nodes'),
+    program.command('upgrade').description('finish an upgrade of binraft, or plan one of MySQL'),
   )
-    .requiredOption('--plan', 'print the plan; nothing is changed')
-    .action(async (options: AskingArguments) => {
+    .option('--finish', 'switch all nodes to the formats of this version; there is no way back')
+    .option('--plan', 'show the order in which to upgrade MySQL; nothing is changed')
+    .action(async (options: UpgradeArguments, command: Command) => {
+      if (options.finish === options.plan) command.error('error: give either --finish or --plan');
+      if (options.finish) return await runFinishUpgrade(askedAddress(options), shell.terminal);
       const cluster = await fetchCluster(askedAddress(options));
       shell.terminal.line(upgradePlan(cluster, summarize(cluster, shell.clock.wallMs())));
     });
   addRecover(program, shell);
   addRescue(program, shell);
+}
+
+interface UpgradeArguments extends AskingArguments {
+  readonly finish?: true;
+  readonly plan?: true;
 }
 
 interface RecoverArguments extends MySqlOptionArguments, ServerArguments {

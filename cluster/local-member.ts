@@ -1,6 +1,7 @@
 import type { SnapshotOrderReport } from '../mysql-bridge/snapshot/snapshot-keeper.ts';
 import type { SessionList } from '../proxy/index.ts';
 import type { RequireTlsReport } from '../raft/index.ts';
+import type { FormatSwitch } from './format-switch.ts';
 import type { MemberReport, MemberRequest } from './member-change.ts';
 import type { LatencyReport } from './status/latency-report.ts';
 import type { NodeStatus } from './status/node-status.ts';
@@ -43,6 +44,8 @@ export interface LocalMember {
   changeMembers(request: MemberRequest): Promise<MemberReport>;
   /** Makes all members that this node knows refuse links without TLS. Never rejects. */
   requireTls(): Promise<RequireTlsReport>;
+  /** Whether this node uses the formats of its release. Absent in degraded mode. */
+  readonly formats?: FormatSwitch;
   /** Starts a snapshot of this node's MySQL. */
   takeSnapshot(): SnapshotOrderReport;
   /** The statements that ran when servers died, including a death that has only just happened. */

@@ -59,7 +59,7 @@ export function newcomerFault(
 ): string | null {
   const { id } = answer;
   if (leader.isTlsRequired === false)
-    return 'cannot add a new name while nodes may run version 0.1.0a: upgrade all nodes, then run binraft require-tls';
+    return 'cannot add a new name while nodes may run version 0.1.0a: upgrade all nodes, then run binraft upgrade --finish';
   if (answer.kind === 'unreachable')
     return `${id} of this cluster does not answer at ${answer.address} (${answer.reason}); nothing was changed`;
   const { ports, mysql } = answer.status;

@@ -1,5 +1,6 @@
 import type { RequireTlsReport } from '../raft/index.ts';
 import type { AdminPeer, NodeAnswers, NodeRequest } from './cluster-link.ts';
+import { type FinishReport, finishUpgrade } from './finish-upgrade.ts';
 import type { SnapshotReport, TransferReport } from './local-member.ts';
 import { type MemberReport, type MemberRequest, newcomerFault } from './member-change.ts';
 import type { ClusterOptions, Peers } from './peers.ts';
@@ -67,6 +68,14 @@ export class Operations {
     if (forwarded.outcome === 'answered') return forwarded.report;
     const { outcome, reason } = forwarded;
     return { outcome, reason: `${reason}; install this release on all nodes first` };
+  }
+
+  async finishUpgrade(): Promise<FinishReport> {
+    const { self, local, clock } = this.#options;
+    const { formats } = local;
+    if (formats === undefined) return { outcome: 'refused', reason: `${self} cannot run now` };
+    const requireTls = (): Promise<RequireTlsReport> => this.requireTls({ isForwarded: false });
+    return await finishUpgrade({ formats, peers: this.#peers, requireTls, clock });
   }
 
   /** Starts a snapshot on the node `wanted`; null chooses a replica. */

@@ -209,6 +209,7 @@ export class NodeParts {
       verifyNow: async (msMax) => await this.verification?.verifyNow(msMax),
       changeMembers: (request) => changeMembers(raft, shell.config, request),
       requireTls: () => requireTls(transport),
+      formats: storage.formats,
       takeSnapshot: () => snapshots?.keeper.order() ?? noSnapshots,
       suspects: () => this.#statements.suspects(),
       applyStatementNews: (news) => this.#statements.take(news),
@@ -220,6 +221,7 @@ export class NodeParts {
     return nodeStatus({
       common: shell.status(this.proxy, { isGateOpen: this.#gate.isOpen }),
       config: shell.config,
+      format: storage.formats.status,
       raft: storage.raft,
       ledger: storage.ledger,
       bridge: this.bridge,

@@ -120,7 +120,9 @@ export class NodeShell {
     const options = { self, members, hasLeft, local, link, clock, logger };
     const peers = new Peers(options);
     const operations = new Operations(options, peers);
-    return { local, access, peers, operations, watch: new ClusterWatch({ peers, clock, logger }) };
+    const watch = new ClusterWatch({ peers, clock, logger });
+    watch.subscribe((cluster) => void local.formats?.follow(cluster));
+    return { local, access, peers, operations, watch };
   }
 
   /**

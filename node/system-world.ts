@@ -19,6 +19,7 @@ import { readAppAccount } from './config/config.ts';
 import { checkMembers } from './config/known-members.ts';
 import { readMembersFile, writeMembersFile } from './config/members-file.ts';
 import { readSecrets } from './config/secret-files.ts';
+import { formatOf, raiseFormat } from './directory/data-folder.ts';
 import { dataPath } from './directory/layout.ts';
 import { authoritiesOf } from './identity/authorities.ts';
 import { makeNodeCredentials } from './identity/node-credentials.ts';
@@ -37,6 +38,7 @@ export function systemWorld(clock: Clock): World {
     ...shellWorld(clock, writeAuthority),
     random: () => new SeededRandom(randomInt(2 ** 31)),
     exists: existsSync,
+    directoryFormat: { read: formatOf, raise: raiseFormat },
     diskUse: async (directory) => ({
       freeBytes: await freeBytesOf(directory),
       logBytes: await bytesBelow(dataPath(directory, 'log')),

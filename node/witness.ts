@@ -57,7 +57,8 @@ class Witness {
       status: () => this.#status(),
       reason: `${config.node} is a witness, and no other node leads`,
     });
-    this.#control = shell.createControlPlane(local, consensus.hasLeft);
+    const { formats, hasLeft } = consensus;
+    this.#control = shell.createControlPlane({ ...local, formats }, hasLeft);
     const { lookMs } = { ...snapshotLimits(config), ...world.sizes?.snapshots };
     this.#control.watch.subscribeEvery(lookMs, (cluster) => this.#compact(cluster));
   }
@@ -95,6 +96,7 @@ class Witness {
     return {
       ...this.#shell.status(this.#proxy, { isGateOpen: false }),
       ...linkStatus(this.#consensus.transport),
+      format: this.#consensus.formats.status,
       raft: withAddresses(raft, this.#shell.config.members),
       disk: facts.disk,
       mysql: {

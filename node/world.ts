@@ -67,6 +67,11 @@ export interface World {
   /** See `deriveSecretCheck`: slow on purpose. */
   secretCheck(secret: string, clusterId: string): Promise<string>;
   exists(path: string): boolean;
+  /** The format of a data directory. Without this, the newest formats are always on. */
+  readonly directoryFormat?: {
+    read(dataDirectory: string): number;
+    raise(dataDirectory: string): Promise<void>;
+  };
   /** How much room a node takes, and how much there is. */
   diskUse?(dataDirectory: string): Promise<DiskUse>;
   /** Rejects with CONFIG_INVALID when the log has other members than the settings. */

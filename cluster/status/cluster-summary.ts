@@ -10,6 +10,7 @@ import { type Problem, problemOf } from './problems.ts';
 import { secretProblems } from './secret-problems.ts';
 import { placeOf } from './status-place.ts';
 import { unreachableProblem } from './unreachable-problem.ts';
+import { upgradeProblems } from './upgrade-problems.ts';
 import { criticalZones, evenVotersProblem, majorityProblem } from './voter-problems.ts';
 
 export { hasWorkingServer, leadersOf, waitingRole } from './cluster-view.ts';
@@ -79,6 +80,7 @@ export function summarize(cluster: ClusterStatus, nowMs: number): ClusterSummary
       ...majorityProblem(view),
       ...view.reached.flatMap(drainProblem),
       ...evenVotersProblem(view),
+      ...upgradeProblems(view.reached),
     ],
   };
 }

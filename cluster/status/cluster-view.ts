@@ -132,6 +132,7 @@ export class ClusterView {
       this.isConnected(id) &&
       status !== undefined &&
       status.drain !== 'stopping' &&
+      !status.raft.waitsFor &&
       (peer === undefined || lacks <= entriesBehindMax)
     );
   }

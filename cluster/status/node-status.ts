@@ -44,6 +44,8 @@ export interface NodeStatus {
   readonly refusals?: readonly PeerRefusal[];
   /** Whether this node requires TLS on links to other nodes. */
   readonly isTlsRequired?: boolean;
+  /** The format of this node's data directory. Absent in degraded mode. */
+  readonly format?: FormatStatus;
   /** Equal on nodes that were given the same cluster secret, and no help in guessing it. */
   readonly secretCheck?: string;
   /** The same check value for the previous secret, while both are accepted. */
@@ -90,6 +92,15 @@ export type DrainState = 'none' | 'drained' | 'stopping';
 export interface DiskSyncTimes {
   readonly minMs: number;
   readonly medianMs: number;
+}
+
+export interface FormatStatus {
+  /** While this is below `newest`, the node can go back to the release that it came from. */
+  readonly current: number;
+  /** The format of the release that the node runs. */
+  readonly newest: number;
+  /** The node started with an empty log, and has met only members of which the same is true. */
+  readonly mayBeNewCluster: boolean;
 }
 
 /** Why a peer refuses Raft connections from this node. */

@@ -39,6 +39,7 @@ export const problemCodes = [
   'backup-gap',
   'backup-proof',
   'tls-optional',
+  'upgrade-unfinished',
   'removed',
   'stands-still',
   'other',
@@ -227,8 +228,12 @@ const remedies: Readonly<Record<ProblemCode, Remedy>> = {
     command: ask('check'),
   },
   'tls-optional': {
-    advice: 'Upgrade the remaining nodes, then require TLS between all nodes:',
-    command: ask('require-tls'),
+    advice: 'Upgrade the remaining nodes, then finish the upgrade, which requires TLS:',
+    command: ask('upgrade --finish'),
+  },
+  'upgrade-unfinished': {
+    advice: 'When all nodes run the new version and you want to keep it, finish the upgrade:',
+    command: ask('upgrade --finish'),
   },
   removed: { advice: 'It serves no clients, and you can stop it:', command: restart },
   'stands-still': {

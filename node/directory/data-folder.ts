@@ -6,13 +6,19 @@ import { FatalError } from '../../base/fatal.ts';
 import { makeFolder } from '../../base/make-folder.ts';
 import { dataPath } from './layout.ts';
 
-/** The owner of a data directory. It is written once, and compared at every start. */
+/**
+ * The formats of a data directory. Versions 0.1.0a and 0.1.0b refuse any but the first. A directory
+ * is created in the first format, because its cluster may be in the middle of an upgrade.
+ */
+export const directoryFormats = { first: 1, newest: 2 } as const;
+
+/** The owner of a data directory, which is compared at every start, and its format. */
 export interface DataIdentity {
   /**
    * `retired`: disaster recovery has disabled the directory. No version starts on an unknown
    * format.
    */
-  readonly formatVersion: 1 | 'retired';
+  readonly formatVersion: 1 | 2 | 'retired';
   readonly clusterId: string;
   readonly node: string;
 }
@@ -96,10 +102,11 @@ function isIdentity(value: unknown): value is DataIdentity {
 
 function checkSame(directory: string, found: DataIdentity, wanted: DataIdentity): void {
   if (found.formatVersion === 'retired') throw retiredError(directory);
-  if (found.formatVersion !== wanted.formatVersion) {
+  const { first, newest } = directoryFormats;
+  if (found.formatVersion !== first && found.formatVersion !== newest) {
     throw new FatalError(
       'DATA_FOREIGN',
-      `${directory} has format ${found.formatVersion}, this version reads ${wanted.formatVersion}`,
+      `${directory} has format ${found.formatVersion}, this version reads ${first} and ${newest}`,
     );
   }
   if (found.clusterId === wanted.clusterId && found.node === wanted.node) return;
@@ -139,6 +146,21 @@ export function hasRoomToStart(directory: string): boolean {
 function freeBytesOf(directory: string): number {
   const { bavail, bsize } = statfsSync(directory);
   return bavail * bsize;
+}
+
+/** The format of a directory that was claimed. */
+export function formatOf(directory: string): number {
+  const { first, newest } = directoryFormats;
+  return readIdentity(directory)?.formatVersion === newest ? newest : first;
+}
+
+/** Makes older versions refuse the directory. The mark is durable when the promise resolves. */
+export async function raiseFormat(directory: string): Promise<void> {
+  const found = readIdentity(directory);
+  if (found === null) throw new Error(`${dataPath(directory, 'identity')} is missing`);
+  if (found.formatVersion === 'retired') throw retiredError(directory);
+  writeIdentity(directory, { ...found, formatVersion: directoryFormats.newest });
+  await syncFolder(directory);
 }
 
 /** Disables the directory permanently. The mark is durable when the promise resolves. */

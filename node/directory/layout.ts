@@ -5,7 +5,7 @@ import { join } from 'node:path';
  * versions use the same names, so they must not change.
  */
 export const dataLayout = {
-  /** The cluster and the node that own the directory. */
+  /** The cluster and the node that own the directory, and its format. */
   identity: 'node.json',
   /** The Raft log. */
   log: 'log',

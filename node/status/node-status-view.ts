@@ -1,6 +1,7 @@
 import type {
   CheckStatus,
   DiskStatus,
+  FormatStatus,
   MySqlStatus,
   NodeStatus,
   PeerRefusal,
@@ -14,7 +15,6 @@ import type { MySqlServer } from '../../mysql-bridge/server/mysql-server.ts';
 import type { SnapshotStatus } from '../../mysql-bridge/snapshot/core/snapshot-status.ts';
 import type { VerificationStatus } from '../../mysql-bridge/verify/verification-status.ts';
 import type { Member } from '../../raft/core/membership.ts';
-import { namesDisks } from '../../raft/core/membership.ts';
 import type { Raft, RaftStatus } from '../../raft/raft-api.ts';
 import type { MemberConfig, NodeConfig } from '../config/config-schema.ts';
 import { sharedOptions } from '../config/shared-options.ts';
@@ -40,6 +40,7 @@ export interface StatusFacts {
   readonly refusals: readonly PeerRefusal[];
   /** Whether links between nodes must use TLS. */
   readonly isTlsRequired: boolean;
+  readonly format: FormatStatus;
   readonly writes: WritesSeen;
   readonly secretProblem: string | null;
   readonly passwordFaults: readonly string[];
@@ -67,13 +68,13 @@ export function nodeStatus(facts: StatusFacts): NodeStatus {
         waitsFor: raft.status.waitsFor,
         disk: facts.disk,
         // One voice is enough, and the leader carries out the command.
-        hasOldFormat: !namesDisks(raft.status.membership),
         isTlsMissing: !facts.isTlsRequired && raft.status.role === 'leader',
       },
       facts.nowMs,
     ),
     refusals: facts.refusals,
     isTlsRequired: facts.isTlsRequired,
+    format: facts.format,
     sharedOptions: sharedOptions(config.mysql.options),
     refusedStatements: facts.refusedStatements,
     writes: facts.writes,

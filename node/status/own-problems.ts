@@ -45,8 +45,6 @@ type Facts = Pick<BridgeStatus, 'complaints' | 'diskFault' | 'failure' | 'stands
   readonly isSeeding?: boolean;
   /** Nodes may still speak without TLS. */
   readonly isTlsMissing: boolean;
-  /** The log still has the format of version 0.1.0a. */
-  readonly hasOldFormat?: boolean;
 };
 
 /** What a node has to say against itself, each thing once. Pure. */
@@ -81,10 +79,9 @@ function lagProblem({ overdueMs = 0, complaints, standstill }: Facts): readonly 
   return [{ code: 'behind', text }];
 }
 
-function upgradeProblem({ isTlsMissing, hasOldFormat = false }: Facts): readonly OwnProblem[] {
+function upgradeProblem({ isTlsMissing }: Facts): readonly OwnProblem[] {
   if (!isTlsMissing) return [];
-  const wayBack = hasOldFormat ? '; every node can still go back to that version' : '';
-  const text = `connections without TLS are still accepted, for nodes of version 0.1.0a${wayBack}`;
+  const text = 'connections without TLS are still accepted, for nodes of version 0.1.0a';
   return [{ code: 'tls-optional', text }];
 }
 

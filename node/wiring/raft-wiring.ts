@@ -1,5 +1,6 @@
 import { assert } from '../../base/assert.ts';
 import type { Logger } from '../../base/logger.ts';
+import type { FormatSwitch } from '../../cluster/format-switch.ts';
 import type { NodeStatus } from '../../cluster/status/node-status.ts';
 import type { ProxyView } from '../../proxy/proxy-api.ts';
 import type { Member } from '../../raft/core/membership.ts';
@@ -30,6 +31,7 @@ import { PlainLinks } from '../identity/plain-links.ts';
 import type { Lifetime } from '../lifetime.ts';
 import type { MemberBook } from '../member-book.ts';
 import type { NodeLogStore, NodeRaft, NodeTransport, World } from '../world.ts';
+import { buildFormats } from './format-wiring.ts';
 
 /**
  * How long a new node listens before it bootstraps a cluster. Peers dial at least once a second.
@@ -51,6 +53,8 @@ export interface RaftWiring {
 export interface Consensus {
   readonly raft: NodeRaft;
   readonly transport: NodeTransport;
+  /** Whether the formats of this release are on. */
+  readonly formats: FormatSwitch;
   /** Whether a member was removed from the cluster, as far as this node knows. */
   readonly hasLeft: (id: string) => boolean;
 }
@@ -159,7 +163,8 @@ export function buildRaft(
   });
   wiring.lifetime.own(raft);
   wiring.book.follow(raft, transport);
-  return { raft, transport, hasLeft: (id) => hasLeft(raft.status, nodeId(id)) };
+  const formats = buildFormats(store.opened, wiring);
+  return { raft, transport, formats, hasLeft: (id) => hasLeft(raft.status, nodeId(id)) };
 }
 
 export async function requireTls(transport: NodeTransport): Promise<RequireTlsReport> {

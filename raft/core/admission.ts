@@ -33,13 +33,10 @@ export function admitDisks(state: RaftState, leader: LeaderState): void {
 /**
  * A log from before disks had names gets them all at once, which raises its format. Every member
  * must have told its disk, because only then do all nodes run a release that knows of them. And the
- * operator must have ended the upgrade, unless a member has lost its disk: it could never vote
- * again without being named.
+ * operator must have ended the upgrade. Until then, a member that has lost its disk cannot vote.
  */
 function mayNameDisks(state: RaftState, members: readonly Member[]): boolean {
-  const disks = members.map(({ id }) => diskOf(state, id));
-  if (disks.includes(null)) return false;
-  return !state.isUpgrading || disks.some((disk) => disk?.isNew || disk?.hasForgotten);
+  return !state.isUpgrading && members.every(({ id }) => diskOf(state, id) !== null);
 }
 
 function withDisk(state: RaftState, member: Member): Member {

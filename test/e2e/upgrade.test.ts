@@ -44,6 +44,10 @@ test('an upgrade node by node loses nothing, and each node can still go back', a
     expect(early.status).toBe(1);
     expect(early.output).toContain('ADMIN_TLS_NOT_REQUIRED: nothing was changed');
     expect(early.output).toMatch(new RegExp(old.join('|')));
+    const unfinished = await finishUpgrade();
+    expect(unfinished.status).toBe(1);
+    expect(unfinished.output).toContain('ADMIN_UPGRADE_NOT_FINISHED: nothing was changed');
+    expect(unfinished.output).toContain('n3 runs version 0.1.0a');
   }
 
   const { output } = await runCommand(['status', '--admin', nodes.adminAddress('n1')]);
@@ -66,32 +70,52 @@ test('an upgrade node by node loses nothing, and each node can still go back', a
   expect(writer.acknowledged.length).toBeGreaterThan(20);
 });
 
-test('one command raises the format and ends links without TLS, also for a node that is rebuilt', async () => {
+test('a node that is rebuilt during the upgrade raises no format, and status says that it cannot vote', async () => {
+  const follower = await rebuildFollower();
+
+  const { output } = await runCommand(['status', '--admin', nodes.adminAddress('n1')]);
+
+  expect(output.replaceAll(/\s+/g, ' ')).toContain(`${follower} was rebuilt, and cannot vote`);
+  for (const { raft, format } of await settled())
+    expect([raft.membershipIndex, format?.current]).toEqual([0, 1]);
+});
+
+test('one command raises the formats and ends links without TLS, also for a node that is rebuilt', async () => {
   expect(await isTlsRequired()).toEqual([false, false, false]);
 
-  const ended = await requireTls();
+  const ended = await finishUpgrade();
 
   expect(ended).toMatchObject({
     status: 0,
-    output: expect.stringContaining('TLS is now required'),
+    output: expect.stringContaining('The upgrade is finished on n1, n2, n3'),
   });
   expect(await isTlsRequired()).toEqual([true, true, true]);
+  expect((await requireTls()).output).toContain('TLS is now required');
   const statuses = await eventually(async () => {
     const found = await Promise.all(ids.map((id) => nodes.status(id)));
-    return found.every(({ raft }) => raft.membershipIndex > 0) ? found : null;
+    const areVoters = found.every(
+      ({ raft: { membershipIndex, membership } }) =>
+        membershipIndex > 0 &&
+        membership.outgoing.length === 0 &&
+        membership.incoming.every(({ kind }) => kind === 'voter'),
+    );
+    return areVoters ? found : null;
   }, 'the members are written into the log');
   for (const { raft } of statuses) {
     expect(raft.membership.incoming).toMatchObject(
       ids.map((id) => ({ id, kind: 'voter', disk: expect.stringMatching(/^[0-9a-f]{32}$/) })),
     );
   }
-  const leader = (await settled()).find(({ proxy }) => proxy.isGateOpen)?.node;
-  const [follower = ''] = ids.filter((id) => id !== leader);
-  await nodes.stop(follower);
-  nodes.empty(follower);
-  nodes.start(follower);
-  await settled();
+  const follower = await rebuildFollower();
   expect(await isTlsRequired()).toEqual([true, true, true]);
+  await eventually(
+    async () => ((await nodes.status(follower)).format?.current === 2 ? true : null),
+    'the rebuilt node has the new format',
+  );
+  await nodes.stop(follower);
+  nodes.start(follower, released.main);
+  expect((await nodes.ended(follower)).output).toContain('has format 2, this version reads 1');
+  nodes.start(follower);
 });
 
 test('data of the first release is snapshotted, and its log compacted', async () => {
@@ -119,6 +143,25 @@ test('data of the first release is snapshotted, and its log compacted', async ()
   }, 'its log is compacted');
   expect(snapshots?.held[0]?.index).toBeGreaterThanOrEqual(raft.firstIndex - 1);
 });
+
+/** Empties the data directory of a follower, and returns its name when it has the data again. */
+async function rebuildFollower(): Promise<string> {
+  const leader = (await settled()).find(({ proxy }) => proxy.isGateOpen)?.node;
+  const [follower = ''] = ids.filter((id) => id !== leader);
+  await nodes.stop(follower);
+  nodes.empty(follower);
+  nodes.start(follower);
+  await eventually(
+    async () => ((await nodes.status(follower)).mysql.role === 'replica' ? true : null),
+    'the rebuilt node is a replica',
+  );
+  await settled();
+  return follower;
+}
+
+function finishUpgrade(): Promise<Ended> {
+  return runCommand(['upgrade', '--finish', '--admin', nodes.adminAddress('n1')]);
+}
 
 function requireTls(): Promise<Ended> {
   return runCommand(['require-tls', '--admin', `127.0.0.1:${nodes.ports('n1').admin}`]);

@@ -1,4 +1,4 @@
-import { deepStrictEqual } from 'node:assert';
+import { deepStrictEqual, match } from 'node:assert';
 import { execFileSync } from 'node:child_process';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -15,7 +15,8 @@ import { verify } from '../support/verify.ts';
 import { Workload } from '../support/workload.ts';
 
 // Opens the data directories and backups that earlier releases wrote, then upgrades a cluster of
-// the latest release node by node under load, and takes it back again.
+// the latest release node by node under load, takes it back, upgrades it again and finishes the
+// upgrade, after which the old program must refuse the data directories.
 // `node test/load/releases.ts DIRECTORY [--only data|upgrade]`. The directory has one subdirectory
 // for each release, named by its commit, with `expected.json` and an archive for each key of it.
 
@@ -90,8 +91,9 @@ async function upgradeFrom(release: string): Promise<void> {
   };
   await run(`CREATE TABLE ${writes} (id VARCHAR(40) PRIMARY KEY, writer_note VARCHAR(80))`);
 
-  for (const program of [undefined, released.main]) {
-    const direction = program === undefined ? 'up' : 'back';
+  const admin = ['--admin', nodes.adminAddress('n1')];
+  for (const direction of ['up', 'back', 'again']) {
+    const program = direction === 'back' ? released.main : undefined;
     const ports = ids.map((id) => nodes.ports(id).readWrite);
     const login = { user: 'app', password: 'secret' };
     await using load = new Workload({
@@ -114,6 +116,11 @@ async function upgradeFrom(release: string): Promise<void> {
       await run(`INSERT INTO ${table} VALUES (2), (1)`);
       await run(`ALTER TABLE ${table} ADD PRIMARY KEY (v)`);
     }
+    if (direction === 'up') match(await mustSucceed(['status', ...admin]), /not\s+finished/);
+    if (direction === 'again') {
+      await settled();
+      print((await mustSucceed(['upgrade', '--finish', ...admin])).trimEnd());
+    }
     await load.progress(50);
     const history = await load.stop();
     const verdict = await verify({ appPassword: 'secret', settled }, writes, [history]);
@@ -121,9 +128,16 @@ async function upgradeFrom(release: string): Promise<void> {
     await run(`DELETE FROM ${writes}`);
     const versions = (await settled()).map(({ version }) => version);
     print(`${direction} to ${versions}: all ${verdict.acked} acknowledged writes on every node`);
-    if (program !== undefined) continue;
+    if (direction !== 'up') continue;
     await run('ALTER TABLE shop.visits ADD id INT AUTO_INCREMENT PRIMARY KEY');
-    print((await mustSucceed(['check', '--admin', nodes.adminAddress('n1')])).trimEnd());
+    print((await mustSucceed(['check', ...admin])).trimEnd());
+  }
+
+  for (const id of ids) {
+    await nodes.stop(id);
+    nodes.start(id, released.main);
+    match((await nodes.ended(id)).output, /DATA_FOREIGN/);
+    print(`${release} refuses the data directory of ${id}`);
   }
 }
 

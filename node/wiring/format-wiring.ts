@@ -1,0 +1,24 @@
+import type { Logger } from '../../base/logger.ts';
+import { FormatSwitch } from '../../cluster/format-switch.ts';
+import type { LogStoreState } from '../../raft/log-store.ts';
+import type { NodeConfig } from '../config/config-schema.ts';
+import { directoryFormats } from '../directory/data-folder.ts';
+import type { World } from '../world.ts';
+
+/** The switch for the formats of this release, in the state that the data directory records. */
+export function buildFormats(
+  log: LogStoreState,
+  wiring: { readonly config: NodeConfig; readonly world: World; readonly logger: Logger },
+): FormatSwitch {
+  const { config, world, logger } = wiring;
+  const { newest } = directoryFormats;
+  const current = world.directoryFormat?.read(config.dataDirectory) ?? newest;
+  // A restore leaves the first node of a new cluster with a snapshot of term 1, and no entry.
+  const isUnused = log.lastIndex < log.firstIndex && log.hardState.term <= 1;
+  const mayBeNewCluster = current < newest && isUnused && !config.newcomer;
+  return new FormatSwitch({
+    status: { current, newest, mayBeNewCluster },
+    markDirectory: async () => await world.directoryFormat?.raise(config.dataDirectory),
+    logger,
+  });
+}
