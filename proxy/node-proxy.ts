@@ -98,14 +98,7 @@ export class NodeProxy implements ProxyContract {
   async open(): Promise<void> {
     assert(this.#pool === null, 'a proxy is opened once');
     const { clock, limits, logger, readMode, reservedUsers, workers } = this.#options;
-    const {
-      balancers = [],
-      confirmedOnce = [],
-      nodeCredentials,
-      passwords,
-      serverTrust,
-      tls,
-    } = this.#options;
+    const { balancers = [], nodeCredentials, passwords, serverTrust, tls } = this.#options;
     this.#addresses = await this.#platform.claimPorts(this.#options.addresses);
     const settings = {
       workers,
@@ -117,7 +110,8 @@ export class NodeProxy implements ProxyContract {
       nodeCredentials: nodeCredentials ?? null,
       passwords: passwords ?? new Map<string, string>(),
       balancers,
-      confirmedOnce,
+      confirmedOnce: this.#options.confirmedOnce,
+      confirmedEach: this.#options.confirmedEach,
       limits,
       readMode,
       reservedUsers,

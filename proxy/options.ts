@@ -3,6 +3,7 @@ import type { Logger } from '../base/logger.ts';
 import type { NodeCredentials } from '../base/node-tls.ts';
 import type { Signer } from '../base/x509.ts';
 import type { Account } from './core/login/account-hosts.ts';
+import type { Confirming } from './core/transaction-steps.ts';
 import type { ProxyHost } from './proxy-api.ts';
 
 export interface ListenAddress {
@@ -55,8 +56,22 @@ export const defaultProxyLimits: ProxyLimits = {
  */
 export type ReadMode = 'read-index' | 'lease';
 
-/** Accounts whose transactions are confirmed once, at their end, and not with each answer. */
-export type ConfirmedOnce = readonly string[] | 'all';
+/** Accounts by user name. */
+export type AccountList = readonly string[] | 'all';
+
+/** The accounts whose transactions are not confirmed in the usual way. */
+export interface ConfirmationLists {
+  /** Only at their end. An account in both lists counts as in this one. */
+  readonly confirmedOnce?: AccountList | undefined;
+  /** With every statement. */
+  readonly confirmedEach?: AccountList | undefined;
+}
+
+export function confirmingOf(user: string, lists: ConfirmationLists): Confirming {
+  const { confirmedOnce = [], confirmedEach = [] } = lists;
+  if (confirmedOnce === 'all' || confirmedOnce.includes(user)) return 'once';
+  return confirmedEach === 'all' || confirmedEach.includes(user) ? 'each' : 'snapshot';
+}
 
 /** A certificate, with those that lead to its authority behind it, and its key; PEM. */
 export interface TlsIdentity {
@@ -92,7 +107,7 @@ export interface StatementNews {
   readonly digest: string;
 }
 
-export interface ProxyOptions {
+export interface ProxyOptions extends ConfirmationLists {
   readonly addresses: Readonly<Record<PortName, ListenAddress>>;
   readonly host: ProxyHost;
   /**
@@ -122,8 +137,6 @@ export interface ProxyOptions {
    */
   readonly balancers?: readonly string[];
   readonly readMode: ReadMode;
-  /** None when this is left out. */
-  readonly confirmedOnce?: ConfirmedOnce;
   /** Threads that carry sessions. */
   readonly workers: number;
   readonly limits: ProxyLimits;

@@ -62,6 +62,8 @@ const timingsSchema = z
   })
   .readonly();
 
+const accountList = z.union([z.literal('all'), z.array(userName).max(1000).readonly()]).default([]);
+
 const accountSchema = z
   .strictObject({ user: userName, passwordFile: z.string().min(1) })
   .readonly();
@@ -188,9 +190,9 @@ export const nodeSchema = z
         /** 0: idle sessions are left to mysqld's `wait_timeout`. */
         idleTimeoutMs: z.int().min(0).default(0),
         /** Accounts whose transactions are confirmed once, at their end. */
-        confirmOnce: z
-          .union([z.literal('all'), z.array(userName).max(1000).readonly()])
-          .default([]),
+        confirmOnce: accountList,
+        /** Accounts whose transactions are confirmed with every statement. */
+        confirmEveryStatement: accountList,
       })
       .readonly()
       .prefault({}),

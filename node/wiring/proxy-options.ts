@@ -16,6 +16,7 @@ export function proxyOptions(
   | 'addresses'
   | 'administrator'
   | 'balancers'
+  | 'confirmedEach'
   | 'confirmedOnce'
   | 'limits'
   | 'readMode'
@@ -34,6 +35,7 @@ export function proxyOptions(
     balancers: proxyProtocol.networks,
     readMode: reads,
     confirmedOnce: proxy.confirmOnce,
+    confirmedEach: changesIsolation(mysql.options) ? 'all' : proxy.confirmEveryStatement,
     workers: proxy.workers,
     limits: {
       ...defaultProxyLimits,
@@ -46,6 +48,13 @@ export function proxyOptions(
     administrator: accounts.administrator?.user,
     serverSettings: sharedOptions(mysql.options),
   };
+}
+
+/** Whether sessions may begin at another level than REPEATABLE READ, also by `init_connect`. */
+function changesIsolation(options: NodeConfig['mysql']['options']): boolean {
+  return Object.entries(options)
+    .map(([name, value]) => `${name}=${value}`)
+    .some((option) => /isolation/i.test(option) && !/=repeatable-read$/i.test(option));
 }
 
 /** By user, of the accounts for applications and people. */

@@ -9,6 +9,7 @@ import { CommandGuard } from './guard/command-guard.ts';
 import { administratorScript } from './login/administrator-script.ts';
 import { type LoginFacts, LoginMachine, type LoginStep } from './login/login-machine.ts';
 import type { OwnAnswer, Script } from './own-statements.ts';
+import { PreparedStatements } from './prepared-statements.ts';
 import { ServerHalf } from './server-half.ts';
 import type {
   EndCause,
@@ -35,8 +36,9 @@ export class SessionMachine {
   readonly #client: ClientHalf;
   #server: ServerHalf;
   readonly #guard: CommandGuard;
+  readonly #prepared = new PreparedStatements();
   readonly #steps = new TransactionSteps(
-    () => this.#options.confirmsOnce?.(this.login.user) === true,
+    () => this.#options.confirming?.(this.login.user) ?? 'each',
   );
   #effects: SessionEffect[] = [];
   #phase: SessionPhase = 'greeting';
@@ -124,7 +126,10 @@ export class SessionMachine {
     return new ServerHalf(login, {
       heldBytesMax: this.#options.heldBytesMax,
       emit: (effect) => this.#effects.push(effect),
-      onChange: (change) => this.#guard.report(change),
+      onChange: (change) => {
+        this.#guard.report(change);
+        this.#steps.report(change);
+      },
     });
   }
 
@@ -217,6 +222,7 @@ export class SessionMachine {
     this.#phase = 'idle';
     this.#effects.push({ kind: 'turn-ended' }, ...this.#guard.answered(this.#response));
     this.#server.cursors.answered(this.#response);
+    this.#prepared.answered(this.#response);
     this.#steps.answered(this.#response);
     const isLoginEnd = this.#rule === null || this.#rule.shape === 'login';
     // After a refused log-in the server has nothing more to say; it closes, and so do we.
@@ -316,6 +322,7 @@ export class SessionMachine {
     this.#isAdministratorLogin = this.login.user === administrator && isLocal?.() === true;
     this.#guard.logIn(step.facts);
     this.#server.cursors.clear();
+    this.#prepared.clear();
     this.#steps.clear();
     this.#beginTurn(this.#rule);
     this.#server.send(step.packet);
@@ -335,13 +342,16 @@ export class SessionMachine {
       this.#refusal = verdict;
       this.#phase = 'refused';
     } else if (verdict.shape === 'none') {
+      this.#prepared.begin(run, null);
       this.#phase = run.code === CommandCode.quit ? 'quit' : 'silent';
     } else if (run.code === CommandCode.changeUser) {
       this.#rule = verdict;
       this.#phase = 'gather';
     } else {
       const head = headOf(run.bytes.subarray(wireHeaderBytes), this.inTransaction);
-      const isStep = this.#steps.begin(run, this.#guard.textOf(run), this.#response);
+      const text = this.#guard.textOf(run);
+      const kind = this.#prepared.begin(run, text);
+      const isStep = this.#steps.begin({ code: run.code, kind, text }, this.#response);
       this.#beginTurn(verdict, { head, isStep });
       const steps = this.#guard.scriptFor(run, this.inTransaction);
       if (steps !== null) {

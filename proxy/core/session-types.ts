@@ -1,6 +1,7 @@
 import type { ClientErrorCode } from './client-error.ts';
 import type { ClientTls } from './login/client-tls.ts';
 import type { Suspects } from './suspects.ts';
+import type { Confirming } from './transaction-steps.ts';
 
 /**
  * Where a session stands.
@@ -130,11 +131,8 @@ export interface SessionMachineOptions {
   readonly administrator?: string | undefined;
   /** Whether the server is this node's own. It is not when this is left out. */
   readonly isLocal?: () => boolean;
-  /**
-   * Whether the transactions of this account are confirmed once, at their end, and not with each
-   * answer. None are when this is left out.
-   */
-  readonly confirmsOnce?: (user: string) => boolean;
+  /** When the transactions of this account are confirmed; `each` when this is left out. */
+  readonly confirming?: (user: string) => Confirming;
   /**
    * What the server is to hear of the client's TLS: another node is, which then answers for it to
    * its own server. None does when this is left out.

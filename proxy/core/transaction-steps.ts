@@ -1,35 +1,36 @@
 import { fromUtf8 } from '../../base/bytes.ts';
 import { CommandCode } from '../../mysql-bridge/protocol/constants.ts';
-import { beginsWithSet } from './guard/sql-lexer.ts';
-import type { Run } from './wire/wire-cutter.ts';
+import type { StatementKind } from './statement-kind.ts';
+import type { StateChange } from './wire/state-report.ts';
 
 /**
- * As many statements as a server allows by default (`max_prepared_stmt_count`). The oldest one past
- * it is forgotten, and its answers wait.
+ * When leadership is confirmed inside a transaction. `snapshot`: up to the statement that takes the
+ * snapshot, and at the end. `once`: only at the end. `each`: for every statement.
  */
-const preparedMax = 16_382;
-/** Behind blanks, brackets and comments that the server does not carry out. */
-const firstWord = /^(?:[\s(]|\/\*[^!+*][^*]*\*\/)*([a-z]+)/i;
-const wordBytesMax = 256;
+export type Confirming = 'snapshot' | 'once' | 'each';
+
 /** None of them can end a transaction and leave the next one open. */
-const inner: ReadonlySet<string> = new Set([
-  'select',
-  'insert',
-  'update',
-  'delete',
-  'replace',
-  'with',
-  'table',
-  'values',
+const inner: ReadonlySet<StatementKind> = new Set<StatementKind>([
+  'table-read',
+  'read',
+  'locking-read',
+  'write',
+  'savepoint',
 ]);
-const opening: ReadonlySet<string> = new Set(['begin', 'start']);
 
 /** A plain MySQL takes it too. Any other statement that names the variable switches it off. */
 const choiceName = /@binraft_confirm_once\b/i;
 const choiceOn = /^\s*set\s+@binraft_confirm_once\s*:?=\s*(?:1|true)[\s;]*$/i;
 const atSign = 0x40;
+const isolation = /isolation/i;
+const nextTransactionOnly = /^\s*set\s+transaction\s/i;
 
-type Step = 'inner' | 'opening' | null;
+export interface StepCommand {
+  readonly code: number;
+  readonly kind: StatementKind;
+  /** Its SQL, as much as is here; null when it carries none. */
+  readonly text: Uint8Array | null;
+}
 
 /** The answer to a command, once it is whole. */
 export interface StepAnswer {
@@ -38,45 +39,39 @@ export interface StepAnswer {
   readonly inTransaction: boolean;
   /** More than one result came. */
   readonly isSeries: boolean;
-  /** The id of the statement that was prepared. */
-  readonly preparedId: number;
 }
 
 /**
- * Which commands are steps inside a transaction. What a step answers need not be confirmed by
- * itself: leadership that is confirmed behind the end of the transaction covers all of it.
+ * Decides which commands are steps: commands inside a transaction whose answers may leave without
+ * a quorum round of their own. See "Inside a transaction" in proxy/DESIGN.md.
  */
 export class TransactionSteps {
-  /** Prepared statements that are steps. */
-  readonly #prepared = new Map<number, Step>();
-  #preparing: Step = null;
-  #isStep = false;
-  /** What the session has chosen; null: as its account. */
+  readonly #ofAccount: () => Confirming;
+  /** Whether the session has chosen `once`; null if it has not chosen. */
   #choice: boolean | null = null;
-  readonly #isOfAccount: () => boolean;
+  #isRepeatableRead = true;
+  /** The open transaction, or else the next one, may have another level than the session. */
+  #isLevelInDoubt = false;
+  /** What has been confirmed of the open transaction. */
+  #confirmed: 'nothing' | 'statement' | 'snapshot' = 'nothing';
+  #kind: StatementKind = 'none';
+  #wasInTransaction = false;
+  #isStep = false;
 
-  constructor(isOfAccount: () => boolean) {
-    this.#isOfAccount = isOfAccount;
+  constructor(ofAccount: () => Confirming) {
+    this.#ofAccount = ofAccount;
   }
 
-  /**
-   * True: the answer to this command may leave at once, if a transaction is open behind it. `text`:
-   * its SQL, as much as is here; null when it carries none.
-   */
+  /** True: the answer to this command may leave at once, if a transaction is open behind it. */
   begin(
-    run: Run,
-    text: Uint8Array | null,
+    command: StepCommand,
     before: { readonly inTransaction: boolean; readonly isAutocommit: boolean },
   ): boolean {
-    if (run.code === CommandCode.resetConnection) this.clear();
-    if (text !== null) this.#choose(run, text);
-    if (!this.#isOn) return false;
-    const isPrepare = run.code === CommandCode.stmtPrepare;
-    const step = text === null ? this.#preparedStep(run) : stepOf(text);
-    this.#preparing = isPrepare ? step : null;
-    if (isPrepare) this.#isStep = step !== null && before.inTransaction;
-    else if (step === 'opening') this.#isStep = !before.inTransaction;
-    else this.#isStep = step === 'inner' && (before.inTransaction || !before.isAutocommit);
+    if (command.code === CommandCode.resetConnection) this.clear();
+    this.#readSettings(command);
+    this.#kind = command.kind;
+    this.#wasInTransaction = before.inTransaction;
+    this.#isStep = this.#judge(command, before.isAutocommit);
     return this.#isStep;
   }
 
@@ -85,44 +80,70 @@ export class TransactionSteps {
     return this.#isStep && isAnswered && !hasFailed && inTransaction && !isSeries;
   }
 
+  /** The server has reported a change of the session. */
+  report(change: StateChange): void {
+    if (change.kind !== 'variable' || change.name !== 'transaction_isolation') return;
+    this.#isRepeatableRead = change.value === 'REPEATABLE-READ';
+    this.#isLevelInDoubt = true;
+  }
+
   /** The latest command has been answered. */
-  answered({ hasFailed, preparedId }: StepAnswer): void {
-    const step = this.#preparing;
-    this.#preparing = null;
+  answered({ hasFailed, inTransaction, isSeries }: StepAnswer): void {
+    const kind = this.#kind;
+    this.#kind = 'none';
     this.#isStep = false;
-    if (step === null || hasFailed) return;
-    this.#prepared.set(preparedId, step);
-    const [oldest] = this.#prepared.keys();
-    if (this.#prepared.size > preparedMax && oldest !== undefined) this.#prepared.delete(oldest);
+    const hasEnded = this.#wasInTransaction && !inTransaction;
+    // A procedure, or several statements, can choose a level and begin a transaction.
+    const isOpaque = isSeries || (kind === 'other' && !hasEnded);
+    const isChained = (kind === 'commit' || kind === 'rollback') && inTransaction;
+    if (isOpaque || isChained) this.#isLevelInDoubt = true;
+    else if (hasEnded) this.#isLevelInDoubt = false;
+    // An error may have ended the transaction, and does not say so.
+    if (!inTransaction || hasFailed || kind === 'begin') this.#confirmed = 'nothing';
+    else if (kind === 'table-read') this.#confirmed = 'snapshot';
+    else if (this.#confirmed === 'nothing' && inner.has(kind)) this.#confirmed = 'statement';
   }
 
-  /** The server has dropped all statements and variables of the session. */
+  /** The server has given the session its defaults again. */
   clear(): void {
-    this.#prepared.clear();
     this.#choice = null;
+    this.#isRepeatableRead = true;
+    this.#isLevelInDoubt = false;
+    this.#confirmed = 'nothing';
   }
 
-  get #isOn(): boolean {
-    return this.#choice ?? this.#isOfAccount();
+  get #confirming(): Confirming {
+    if (this.#choice === true) return 'once';
+    const ofAccount = this.#ofAccount();
+    return this.#choice === false && ofAccount === 'once' ? 'each' : ofAccount;
   }
 
-  #choose({ code }: Run, text: Uint8Array): void {
-    if (!(this.#isOn ? text.includes(atSign) : beginsWithSet(text))) return;
+  #judge({ code, kind }: StepCommand, isAutocommit: boolean): boolean {
+    const confirming = this.#confirming;
+    const inTransaction = this.#wasInTransaction;
+    if (confirming === 'each') return false;
+    if (kind === 'begin') return !inTransaction;
+    const isPrepare = code === CommandCode.stmtPrepare;
+    if (confirming === 'once')
+      return isPrepare ? inTransaction : inner.has(kind) && (inTransaction || !isAutocommit);
+    if (!this.#isRepeatableRead || this.#isLevelInDoubt) return false;
+    if (kind === 'table-read' || kind === 'read') return this.#confirmed === 'snapshot';
+    const isTentative = isPrepare || kind === 'write' || kind === 'savepoint';
+    return isTentative && this.#confirmed !== 'nothing';
+  }
+
+  /**
+   * The server does not report a level that is set for the next transaction only, and reports
+   * nothing to a session that has turned tracking off. So the text counts until a report comes.
+   */
+  #readSettings({ code, kind, text }: StepCommand): void {
+    if (text === null) return;
+    const isSet = kind === 'set';
+    if (!isSet && !(this.#confirming === 'once' && text.includes(atSign))) return;
     const sql = fromUtf8(text);
     if (choiceName.test(sql)) this.#choice = code === CommandCode.query && choiceOn.test(sql);
+    if (!isSet || !isolation.test(sql)) return;
+    this.#isLevelInDoubt = true;
+    if (!nextTransactionOnly.test(sql)) this.#isRepeatableRead = false;
   }
-
-  #preparedStep({ bytes, code, headerBytes }: Run): Step {
-    const idAt = headerBytes + 1;
-    if (code !== CommandCode.stmtExecute || bytes.length < idAt + 4) return null;
-    const id = new DataView(bytes.buffer, bytes.byteOffset).getUint32(idAt, true);
-    return this.#prepared.get(id) ?? null;
-  }
-}
-
-function stepOf(text: Uint8Array): Step {
-  const head = fromUtf8(text.subarray(0, wordBytesMax));
-  const word = firstWord.exec(head)?.[1]?.toLowerCase() ?? '';
-  if (inner.has(word)) return 'inner';
-  return opening.has(word) ? 'opening' : null;
 }

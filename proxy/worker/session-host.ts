@@ -1,5 +1,6 @@
 import type { LogEvent } from '../../base/log-events.ts';
 import type { Suspects } from '../core/suspects.ts';
+import type { Confirming } from '../core/transaction-steps.ts';
 import type { PortName, ProxyLimits } from '../options.ts';
 import type { SharedGate } from '../shared-gate.ts';
 import type { Binding } from './binding.ts';
@@ -17,7 +18,7 @@ export interface SessionHost {
   /** See `SessionMachineOptions`. */
   readonly administrator: string | undefined;
   readonly serverSettings: Readonly<Record<string, string>> | undefined;
-  readonly confirmsOnce: (user: string) => boolean;
+  readonly confirming: (user: string) => Confirming;
   readonly suspects: Suspects;
   /** The server has lived through a statement that was suspected of killing servers. */
   suspectEnded(digest: string): void;

@@ -6,7 +6,7 @@ import type { ClientOrigin } from '../core/login/proxy-header.ts';
 import { Lull } from '../core/lull.ts';
 import { Suspects } from '../core/suspects.ts';
 import { encodeClientError } from '../mysql-errors.ts';
-import type { PortName, ProxyLimits } from '../options.ts';
+import { confirmingOf, type PortName, type ProxyLimits } from '../options.ts';
 import type { BlockingSession, ProxyView, SessionList } from '../proxy-api.ts';
 import { listedMax } from '../session-lists.ts';
 import { SharedGate } from '../shared-gate.ts';
@@ -40,7 +40,7 @@ export class SessionTable implements SessionHost {
   readonly world: SessionWorld;
   readonly limits: ProxyLimits;
   readonly usesLease: boolean;
-  readonly confirmsOnce: (user: string) => boolean;
+  readonly confirming: SessionHost['confirming'];
   readonly reservedUsers: readonly string[];
   readonly administrator: string | undefined;
   readonly serverSettings: SessionHost['serverSettings'];
@@ -82,8 +82,7 @@ export class SessionTable implements SessionHost {
     this.#readNowMs = () => this.#monotonicMs();
     this.limits = settings.limits;
     this.usesLease = settings.readMode === 'lease';
-    const once = settings.confirmedOnce;
-    this.confirmsOnce = (user) => once === 'all' || once.includes(user);
+    this.confirming = (user) => confirmingOf(user, settings);
     this.reservedUsers = settings.reservedUsers;
     this.administrator = settings.administrator;
     this.serverSettings = settings.serverSettings;

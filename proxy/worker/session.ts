@@ -209,7 +209,7 @@ export class Session {
   }
 
   #newMachine(): SessionMachine {
-    const { confirmsOnce, limits, reservedUsers, serverSettings, suspects } = this.#host;
+    const { confirming, limits, reservedUsers, serverSettings, suspects } = this.#host;
     return new SessionMachine({
       access: accessOf(this.port),
       isForwarded: isForwarding(this.port),
@@ -221,7 +221,7 @@ export class Session {
       administrator: this.#host.administrator,
       isLocal: () => this.#server?.isLocal === true,
       suspects,
-      confirmsOnce,
+      confirming,
       tellsTls: () => toldTls(this.binding, this.#tls),
     });
   }

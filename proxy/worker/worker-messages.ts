@@ -3,7 +3,7 @@ import type { LogFields } from '../../base/logger.ts';
 import type { Account } from '../core/login/account-hosts.ts';
 import type { Suspect } from '../core/suspects.ts';
 import type {
-  ConfirmedOnce,
+  ConfirmationLists,
   ListenAddress,
   PortName,
   ProxyCertificates,
@@ -14,7 +14,7 @@ import type {
 import type { BlockingSession, ProxyView, SessionList } from '../proxy-api.ts';
 
 /** What a worker is started with. */
-export interface WorkerSettings extends ProxyCertificates {
+export interface WorkerSettings extends ProxyCertificates, ConfirmationLists {
   readonly worker: number;
   readonly workers: number;
   readonly gateBuffer: SharedArrayBuffer;
@@ -25,7 +25,6 @@ export interface WorkerSettings extends ProxyCertificates {
   readonly balancers: readonly string[];
   readonly limits: ProxyLimits;
   readonly readMode: ReadMode;
-  readonly confirmedOnce: ConfirmedOnce;
   readonly reservedUsers: readonly string[];
   readonly administrator?: string | undefined;
   readonly serverSettings?: Readonly<Record<string, string>> | undefined;

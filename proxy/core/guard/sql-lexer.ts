@@ -65,7 +65,6 @@ const versionDigitsMax = 6;
 const tokenBytesMax = 64 * 1024;
 
 const byte = (character: string): number => character.charCodeAt(0);
-const setWord: readonly number[] = [...'set'].map(byte);
 const quoteKinds: ReadonlyMap<number, SqlToken['kind']> = new Map([
   [byte("'"), 'text'],
   [byte('"'), 'either'],
@@ -359,12 +358,6 @@ export class SqlLexer {
     this.#start += 1;
     if (!this.isSkipping || text === ';') this.#onToken({ kind: 'mark', text }, start, start + 1);
   }
-}
-
-/** Tells SET from SELECT without making a string: each statement is asked. */
-export function beginsWithSet(text: Uint8Array): boolean {
-  const at = text.findIndex((code) => code > 0x20);
-  return setWord.every((code, place) => ((text[at + place] ?? 0) | 0x20) === code);
 }
 
 /** Bytes above ASCII are parts of characters, and stay as they are. */

@@ -100,6 +100,22 @@ export class SqlSession implements Disposable {
     return answer;
   }
 
+  /**
+   * Runs `body` in a transaction that never commits, unless the transaction cannot begin. The
+   * session turns `confirmOnce` off, which promises nothing for such a transaction.
+   */
+  async rolledBack(body: () => Promise<unknown>): Promise<void> {
+    try {
+      await this.change('SET @binraft_confirm_once = 0');
+      await this.change('BEGIN');
+    } catch {
+      this.drop();
+      return;
+    }
+    await body();
+    await this.#rollBack();
+  }
+
   /** Gives the connection up, whatever it is doing. */
   drop(): void {
     this.#connection?.destroy();

@@ -34,8 +34,8 @@ export const proxyMutations: readonly Mutation[] = [
       },
       {
         file: 'proxy/core/transaction-steps.ts',
-        find: "  'values',\n",
-        replace: "  'values',\n  'commit',\n",
+        find: "  'locking-read',\n",
+        replace: "  'locking-read',\n  'commit',\n",
       },
     ],
     scenario: 'cluster',
@@ -52,6 +52,23 @@ export const proxyMutations: readonly Mutation[] = [
         slowPermille: 0,
         diskSlowPermille: 0,
       },
+      faults: { kinds: ['isolate-and-pause', 'partition', 'pause-sidecar'], everyMs: 4000 },
+    },
+  },
+  {
+    id: 'start-of-transaction-not-confirmed',
+    rule: 'C1, C8',
+    breaks: 'The statement that takes the snapshot of a transaction does not wait for a round.',
+    edits: [
+      {
+        file: 'proxy/core/transaction-steps.ts',
+        find: "return this.#confirmed === 'snapshot';",
+        replace: 'return inTransaction;',
+      },
+    ],
+    scenario: 'cluster',
+    emphasis: {
+      knobs: { isLeaseOn: 0, isConfirmedOnce: 0, thinkMs: 60, transactionReaders: 4 },
       faults: { kinds: ['isolate-and-pause', 'partition', 'pause-sidecar'], everyMs: 4000 },
     },
   },

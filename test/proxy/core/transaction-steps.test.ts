@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest';
-import { concatBytes } from '../../../base/bytes.ts';
-import { CommandCode, ServerStatus } from '../../../mysql-bridge/protocol/constants.ts';
+import { ByteWriter, concatBytes } from '../../../base/bytes.ts';
+import { Capability, CommandCode, ServerStatus } from '../../../mysql-bridge/protocol/constants.ts';
+import { plainOk, writeOk } from '../../../mysql-bridge/protocol/ok-packet.ts';
 import { SessionUnderTest } from './session-under-test.ts';
 import { command, modern, query, Response } from './wire.ts';
 
-// Goal: with transactions that are confirmed once, an answer leaves unconfirmed only from inside a
-// transaction that is still open.
+// Goal: an answer leaves unconfirmed only from inside a transaction that is still open.
 
 const { autocommit, inTransaction, moreResultsExist } = ServerStatus;
 const open = autocommit | inTransaction;
@@ -14,7 +14,9 @@ const row = (status: number): Response => new Response(modern).columns(1).rows([
 
 /** A session of an account whose transactions are confirmed once; nothing is confirmed yet. */
 function sessionIn(status: number): SessionUnderTest {
-  const session = SessionUnderTest.loggedIn(modern, { confirmsOnce: (user) => user === 'app' });
+  const session = SessionUnderTest.loggedIn(modern, {
+    confirming: (user) => (user === 'app' ? 'once' : 'each'),
+  });
   session.client(query('SET x = 1'));
   session.server(ok(status));
   session.gate.mayLeave = false;
@@ -84,7 +86,7 @@ test('a prepared statement is judged by its text, and forgotten with the session
 });
 
 test('other accounts wait for each answer', () => {
-  const session = SessionUnderTest.loggedIn(modern, { confirmsOnce: () => false });
+  const session = SessionUnderTest.loggedIn(modern, { confirming: () => 'each' });
   session.client(query('BEGIN'));
   session.server(ok(open));
   session.gate.mayLeave = false;
@@ -102,11 +104,92 @@ test.each([
   ['only quotes it', false, [query(`SET @a = 'SET @binraft_confirm_once = 1'`)], true],
   ['is reset by its pool', false, [on, command(CommandCode.resetConnection)], true],
 ])('a session that %s', (_, isOfAccount, commands, waits) => {
-  const session = SessionUnderTest.loggedIn(modern, { confirmsOnce: () => isOfAccount });
+  const session = SessionUnderTest.loggedIn(modern, {
+    confirming: () => (isOfAccount ? 'once' : 'each'),
+  });
   for (const asked of commands) {
     session.client(asked);
     session.server(ok(open));
   }
   session.gate.mayLeave = false;
   expect(isHeld(session, query('SELECT 1'), row(open).bytes)).toBe(waits);
+});
+
+/** What the server reports when the session's isolation level is set. */
+function levelSet(name: string): Uint8Array {
+  const variable = new ByteWriter().lengthEncodedText('transaction_isolation');
+  const change = variable.lengthEncodedText(name).finish();
+  const sessionChanges = new ByteWriter().u8(0).lengthEncodedBytes(change).finish();
+  return new Response(modern).raw(writeOk({ ...plainOk, sessionChanges }, tracked)).bytes;
+}
+
+const tracked = modern | Capability.sessionTrack;
+const read = 'SELECT a FROM t';
+const write = 'UPDATE t SET a = 1';
+const level = (name: string): string => `SET SESSION TRANSACTION ISOLATION LEVEL ${name}`;
+type Said = string | readonly [sql: string, answer: Uint8Array];
+const outside = (sql: string): Said => [sql, ok(autocommit)];
+const commit = outside('COMMIT');
+
+test.each<[string, readonly Said[], string]>([
+  ['reads and writes', ['BEGIN', read, read, write, read, commit], '-W---W'],
+  ['only writes', ['BEGIN', write, write, 'SAVEPOINT a', 'ROLLBACK TO a', commit], '-W---W'],
+  ['takes its snapshot late', ['BEGIN', write, 'SELECT 1', read, read, 'SELECT 1'], '-WWW--'],
+  ['rolls back', ['BEGIN', read, outside('ROLLBACK'), 'BEGIN', read, read], '-WW-W-'],
+  ['follows the ROLLBACK of a pool', [outside('ROLLBACK'), 'BEGIN', read, read], 'W-W-'],
+  ['takes locks', ['BEGIN', read, `${read} FOR UPDATE`, "SELECT GET_LOCK('a', 0)", read], '-WWW-'],
+  ['is ended by the next BEGIN', ['BEGIN', read, 'BEGIN', read, read], '-WWW-'],
+  ['is chained', ['BEGIN', read, 'COMMIT AND CHAIN', read, read], '-WWWW'],
+  ['calls a procedure', ['BEGIN', read, 'CALL p()', read, commit, 'BEGIN', read, read], '-WWWW-W-'],
+  [
+    'meets an error',
+    ['BEGIN', read, [write, new Response(modern).err(1205).bytes], read, read],
+    '-WWW-',
+  ],
+  [
+    'has a level of its own',
+    [outside('SET TRANSACTION ISOLATION LEVEL SERIALIZABLE'), 'BEGIN', read, read, write, commit],
+    'W-WWWW',
+  ],
+  [
+    'follows one with a level of its own',
+    [outside('SET TRANSACTION ISOLATION LEVEL SERIALIZABLE'), 'BEGIN', commit, 'BEGIN', read, read],
+    'W-W-W-',
+  ],
+  [
+    'runs under READ COMMITTED, however that was set',
+    [['EXECUTE s', levelSet('READ-COMMITTED')], 'BEGIN', commit, 'BEGIN', read, read],
+    'W-W-WW',
+  ],
+  [
+    'runs under a level that the server did not report',
+    [outside(level('READ COMMITTED')), 'BEGIN', commit, 'BEGIN', read, read],
+    'W-W-WW',
+  ],
+  [
+    'runs under REPEATABLE READ again',
+    [[level('REPEATABLE READ'), levelSet('REPEATABLE-READ')], 'BEGIN', commit, 'BEGIN', read, read],
+    'W-W-W-',
+  ],
+])('by default, these answers wait (W) in a transaction that %s', (_, statements, expected) => {
+  const session = SessionUnderTest.loggedIn(tracked, { confirming: () => 'snapshot' });
+  const waits = statements.map((said) => {
+    const [sql, answer] = typeof said === 'string' ? [said, ok(open)] : said;
+    session.gate.mayLeave = false;
+    const hasWaited = isHeld(session, query(sql), answer);
+    session.confirm();
+    return hasWaited ? 'W' : '-';
+  });
+  expect(waits.join('')).toBe(expected);
+});
+
+test('without autocommit, the statement that opens a transaction waits', () => {
+  const session = SessionUnderTest.loggedIn(modern, { confirming: () => 'snapshot' });
+  session.client(query('SET autocommit = 0'));
+  session.server(ok(0));
+  session.gate.mayLeave = false;
+  expect(isHeld(session, query(read), row(inTransaction).bytes)).toBe(true);
+  session.confirm();
+  session.gate.mayLeave = false;
+  expect(isHeld(session, query(read), row(inTransaction).bytes)).toBe(false);
 });

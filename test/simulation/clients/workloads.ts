@@ -19,6 +19,7 @@ export const tables = {
 
 export const accounts: readonly string[] = ['a0', 'a1', 'a2', 'a3', 'a4'];
 export const accountBalance = 100;
+const beginToReadMsMax = 1500;
 const registerKeys: readonly string[] = ['r0', 'r1'];
 const listKeys: readonly string[] = ['l0', 'l1', 'l2', 'l3', 'l4', 'l5'];
 
@@ -98,6 +99,16 @@ export async function registerReadInTransaction(app: App, history: Recorder): Pr
     const ended = await app.query({ kind: 'commit' });
     return ended.kind === 'ok' ? read : ended;
   });
+}
+
+/** The same in a transaction that is rolled back: the read counts as soon as it is answered. */
+export async function registerReadBeforeRollback(app: App, history: Recorder): Promise<Fate> {
+  if ((await app.query({ kind: 'begin' })).kind !== 'ok') return 'fail';
+  // Another node may take over between BEGIN and the statement that takes the snapshot.
+  await app.pause(app.random.below(0, beginToReadMsMax));
+  const fate = await registerRead(app, history);
+  await rollBack(app);
+  return fate;
 }
 
 function numberIn(answer: ClientAnswer, key: string): number | null {

@@ -11,6 +11,7 @@ import {
   listOperation,
   registerOperation,
   registerRead,
+  registerReadBeforeRollback,
   registerReadInTransaction,
   schemaChange,
   setAdd,
@@ -67,6 +68,7 @@ export class ClusterApps {
   readonly #thinkMs: number;
   readonly #largeBytes: number;
   readonly #transactionReaders: number;
+  readonly #isConfirmedOnce: boolean;
   readonly #numbers = new StatementNumbers();
   readonly #names = new ProcessNames();
   readonly #values = new Values();
@@ -79,12 +81,14 @@ export class ClusterApps {
     readonly thinkMs: number;
     readonly largeBytes: number;
     readonly transactionReaders: number;
+    readonly isConfirmedOnce: boolean;
   }) {
     this.#cluster = options.cluster;
     this.#observer = options.observer;
     this.#thinkMs = options.thinkMs;
     this.#largeBytes = options.largeBytes;
     this.#transactionReaders = options.transactionReaders;
+    this.#isConfirmedOnce = options.isConfirmedOnce;
     this.#process = options.cluster.startClients();
     const recorder = (): Recorder => new Recorder(() => options.cluster.simulation.nowUs);
     this.histories = {
@@ -166,7 +170,10 @@ export class ClusterApps {
         count: this.#transactionReaders,
         isReadOnly: false,
         pace: 0.5,
-        operate: (app) => registerReadInTransaction(app, histories.registers),
+        operate: (app) =>
+          this.#isConfirmedOnce
+            ? registerReadInTransaction(app, histories.registers)
+            : registerReadBeforeRollback(app, histories.registers),
       },
       {
         name: 'list',

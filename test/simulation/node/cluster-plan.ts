@@ -89,7 +89,7 @@ export function drawClusterPlan(scenario: string, seed: number, wishes: Wishes):
       ...operated.knobs,
       ...noSnapshots,
       isConfirmedOnce,
-      transactionReaders: 0,
+      transactionReaders: seed % 3 === 0 ? 1 : 0,
       isCopyUnguarded: 0,
     },
   };

@@ -133,6 +133,7 @@ class ClusterRun {
       thinkMs: knobOf(plan, 'thinkMs') || 400,
       largeBytes: knobOf(plan, 'largeBytes') || 100,
       transactionReaders: knobOf(plan, 'transactionReaders'),
+      isConfirmedOnce: knobOf(plan, 'isConfirmedOnce') === 1,
       observer: {
         acknowledged: (client, gtid) =>
           this.#log.claim(gtid, 'G3', { who: `${client} was told OK for` }),

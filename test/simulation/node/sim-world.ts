@@ -3,7 +3,7 @@ import type { SnapshotLimits } from '../../../mysql-bridge/snapshot/snapshot-par
 import type { NodeConfig } from '../../../node/config/config-schema.ts';
 import { checkMembers } from '../../../node/config/known-members.ts';
 import type { NodeLogStore, World } from '../../../node/world.ts';
-import type { ConfirmedOnce, ReadMode } from '../../../proxy/options.ts';
+import type { AccountList, ReadMode } from '../../../proxy/options.ts';
 import type { RaftConfig } from '../../../raft/core/config.ts';
 import { RaftMachine } from '../../../raft/core/machine.ts';
 import type { Member } from '../../../raft/core/membership.ts';
@@ -49,7 +49,7 @@ export interface NodeSettings {
   readonly readMode: ReadMode;
   readonly isThrifty: boolean;
   readonly workers: number;
-  readonly confirmOnce: ConfirmedOnce;
+  readonly confirmOnce: AccountList;
   readonly fragmentBytesMax: number;
   /** Entries between two checkpoints of the ledger; 0 writes none. */
   readonly checkpointEntries: number;

@@ -64,11 +64,12 @@ export const handshakeResponse: Uint8Array = encodePacket(
 
 /** By which the proxy knows the steps of a transaction. */
 const words: Readonly<Partial<Record<SimStatement['kind'], string>>> = {
-  read: 'select',
-  scan: 'select',
+  read: 'select from',
+  scan: 'select from',
   write: 'update',
   begin: 'begin',
   commit: 'commit',
+  'set-isolation': 'set isolation',
 };
 
 export function readQuery(payload: Uint8Array): ClientStatement {

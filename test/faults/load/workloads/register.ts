@@ -39,7 +39,7 @@ function begin(context: SessionContext): Step {
   return async () => {
     const key = currentKey(context, { count: keyCount(context), seconds: keySeconds });
     const kind = random.below(0, 3);
-    if (kind === 0) await read(context, key);
+    if (kind === 0) await readSomehow(context, key);
     else if (kind === 1) await write(context, key, random.below(0, smallValues));
     else
       await compareAndSet(context, key, [
@@ -47,6 +47,13 @@ function begin(context: SessionContext): Step {
         random.below(0, smallValues),
       ]);
   };
+}
+
+/** Half of the reads are in a transaction that is rolled back. */
+async function readSomehow(context: SessionContext, key: number): Promise<void> {
+  const { random, session } = context;
+  if (random.below(0, 2) === 0) await read(context, key);
+  else await session.rolledBack(() => read(context, key));
 }
 
 function read(context: SessionContext, key: number): ReturnType<SessionContext['record']> {
