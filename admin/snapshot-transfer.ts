@@ -1,6 +1,7 @@
 import { Readable } from 'node:stream';
-import { buffer, text } from 'node:stream/consumers';
+import { text } from 'node:stream/consumers';
 import { z } from 'zod';
+import { concatBytes } from '../base/bytes.ts';
 import type { Clock } from '../base/clock.ts';
 import { after } from '../base/clock.ts';
 import { messageOf, OperationalError } from '../base/errors.ts';
@@ -28,7 +29,7 @@ const silenceMs = 15_000;
 const unreadMsMax = 300_000;
 /** Files up to this size are fetched together, so that speed depends on bytes and not on files. */
 const smallFileBytesMax = 1024 * 1024;
-const packBytesMax = 4 * 1024 * 1024;
+const packBytesMax = 8 * 1024 * 1024;
 
 const count = z.coerce.number().int().nonnegative();
 const querySchema = z.object({
@@ -124,21 +125,73 @@ export async function openRemoteCopy(
     }
   }
   const note = decodeNote(await text(read('')));
-  let waiting = new Map<number, Uint8Array>();
+  const packs = new PackReader(note, read);
   return {
     note,
     async *read(file, from) {
-      const pack = from === 0 && !waiting.has(file) ? packFrom(note, file) : [];
-      if (pack.length > 1) {
-        const bytes = await buffer(read(`&file=${file}&from=0&lastFile=${file + pack.length - 1}`));
-        waiting = unpacked(bytes, file, pack);
-      }
-      // A file that is asked for again, after a wrong checksum, is fetched again.
-      const small = from === 0 ? waiting.get(file) : undefined;
-      waiting.delete(file);
+      const small = from === 0 ? await packs.take(file) : undefined;
       yield* small === undefined ? read(`&file=${file}&from=${from}`) : [small];
     },
   };
+}
+
+/** The files of one request that arrived whole, by their number. */
+type Pack = Map<number, Uint8Array>;
+
+interface PackRequest {
+  readonly first: number;
+  readonly last: number;
+  readonly pack: Promise<Pack>;
+}
+
+/** Fetches small files in packs. The next pack is on its way while the current one is used. */
+class PackReader {
+  readonly #note: SnapshotNote;
+  readonly #read: (query: string) => AsyncIterable<Uint8Array>;
+  #current: Pack = new Map();
+  #next: PackRequest | null = null;
+
+  constructor(note: SnapshotNote, read: (query: string) => AsyncIterable<Uint8Array>) {
+    this.#note = note;
+    this.#read = read;
+  }
+
+  /**
+   * Undefined if the file is in no pack. A file is handed out once: if it is asked for again, after
+   * a wrong checksum, it is fetched again.
+   */
+  async take(file: number): Promise<Uint8Array | undefined> {
+    if (!this.#current.has(file)) await this.#advanceTo(file);
+    const bytes = this.#current.get(file);
+    this.#current.delete(file);
+    return bytes;
+  }
+
+  async #advanceTo(file: number): Promise<void> {
+    const ahead = this.#next;
+    this.#next = null;
+    const isAhead = ahead !== null && ahead.first <= file && file <= ahead.last;
+    // One request at a time: the donor limits the rate of each.
+    if (!isAhead) await ahead?.pack.catch(() => undefined);
+    const request = isAhead ? ahead : this.#request(file);
+    if (request === null) return;
+    this.#current = await request.pack;
+    if (this.#current.has(request.last)) this.#next = this.#request(request.last + 1);
+  }
+
+  /** Null unless several small files begin at this one. */
+  #request(from: number): PackRequest | null {
+    // A request must begin with a file, not with a folder.
+    const first = this.#note.files.findIndex((one, at) => at >= from && !isFolder(one));
+    const sizes = first === -1 ? [] : packFrom(this.#note, first);
+    if (sizes.length < 2) return null;
+    const last = first + sizes.length - 1;
+    const pack = Array.fromAsync(this.#read(`&file=${first}&from=0&lastFile=${last}`)).then(
+      (pieces) => unpacked(concatBytes(pieces), first, sizes),
+    );
+    pack.catch(() => undefined);
+    return { first, last, pack };
+  }
 }
 
 /** The sizes of the small files from this one on that fit into one request. */
@@ -154,12 +207,8 @@ function packFrom({ files }: SnapshotNote, first: number): readonly number[] {
 }
 
 /** The files that arrived whole, by their number. Version 0.1.0 sends only the first. */
-function unpacked(
-  bytes: Uint8Array,
-  first: number,
-  sizes: readonly number[],
-): Map<number, Uint8Array> {
-  const files = new Map<number, Uint8Array>();
+function unpacked(bytes: Uint8Array, first: number, sizes: readonly number[]): Pack {
+  const files: Pack = new Map();
   let end = 0;
   for (const [at, size] of sizes.entries()) {
     end += size;

@@ -14,7 +14,7 @@ import { planArchive } from './archive-plan.ts';
 import type { Archive } from './archive-state.ts';
 import { snapshotName } from './archived-snapshot.ts';
 import { BackupError } from './errors.ts';
-import { encodeFrames } from './log-frames.ts';
+import { PartBuilder } from './part-builder.ts';
 import { compress, readPieceContent } from './piece-content.ts';
 import type { ArchiveIdentity, PieceRecord } from './piece-record.ts';
 import {
@@ -49,8 +49,8 @@ export interface ArchiveWriterOptions {
 
 /** What is known of the open piece, besides what its ledger tells. */
 interface OpenPiece extends Pick<PieceRecord, 'before' | 'first' | 'previousLast'> {
-  /** The parts in the store, before compression. */
-  readonly parts: { readonly offset: number; readonly bytes: Uint8Array }[];
+  /** The parts in the store, with their frames before compression. */
+  readonly parts: { readonly offset: number; readonly frames: readonly Uint8Array[] }[];
   bytes: number;
   crc32: number;
   earliestCommit: string | null;
@@ -71,8 +71,8 @@ export class ArchiveWriter {
   #pieces: readonly PieceRecord[] = [];
   #ledger = new LedgerState(emptyRecord(noMarks.marksMax), noMarks);
   #piece: OpenPiece | null = null;
-  #waiting: Entry[] = [];
-  #waitingBytes = 0;
+  /** The entries that are not saved yet; null if there are none. */
+  #waiting: PartBuilder | null = null;
   #completeUntil: string | null = null;
   #noted: Promise<unknown> = Promise.resolve();
 
@@ -124,7 +124,8 @@ export class ArchiveWriter {
   async add(entry: Entry): Promise<void> {
     // A piece that is long enough ends only now: until then it tells up to when all is there.
     const { bytes = 0, parts = [] } = this.#piece ?? {};
-    if (bytes + this.#waitingBytes >= this.#pieceBytes || parts.length >= partsMax)
+    const waitingBytes = this.#waiting?.payloadBytes ?? 0;
+    if (bytes + waitingBytes >= this.#pieceBytes || parts.length >= partsMax)
       await this.#endPiece();
     const piece = this.#piece ?? this.#beginPiece();
     this.#ledger.take(entry);
@@ -134,8 +135,8 @@ export class ArchiveWriter {
       if (time <= (piece.earliestCommit ?? time)) piece.earliestCommit = time;
       if (time >= (piece.latestCommit ?? time)) piece.latestCommit = time;
     }
-    this.#waiting.push(entry);
-    this.#waitingBytes += entry.payload.length;
+    this.#waiting ??= new PartBuilder({ isCompressed: this.#isCompressed });
+    this.#waiting.add(entry);
   }
 
   /** `completeAtMs`: whatever was acknowledged before it has been added; null: nobody knows. */
@@ -144,13 +145,15 @@ export class ArchiveWriter {
     const piece = this.#piece;
     if (piece === null) return;
     await this.#checkOwner();
-    const bytes = encodeFrames(this.#waiting);
-    if (bytes.length > 0) {
-      await this.#putPart(partName(piece.first, piece.bytes), bytes);
-      piece.parts.push({ offset: piece.bytes, bytes });
-      piece.bytes += bytes.length;
-      piece.crc32 = crc32(bytes, piece.crc32);
-      [this.#waiting, this.#waitingBytes] = [[], 0];
+    if (this.#waiting !== null) {
+      const { frames, stored } = await this.#waiting.finish();
+      await this.#store.put(partName(piece.first, piece.bytes), stored);
+      piece.parts.push({ offset: piece.bytes, frames });
+      for (const batch of frames) {
+        piece.bytes += batch.length;
+        piece.crc32 = crc32(batch, piece.crc32);
+      }
+      this.#waiting = null;
     }
     const { parts: _parts, ...sums } = piece;
     const { index: last, logHash, committed } = this.#ledger;
@@ -222,7 +225,7 @@ export class ArchiveWriter {
     this.#ledger = await ledgerAt(this.archive, logIndex(newest.last));
     this.#completeUntil = newest.completeUntil;
     const { bytes } = content;
-    this.#piece = { ...newest, parts: bytes.length === 0 ? [] : [{ offset: 0, bytes }] };
+    this.#piece = { ...newest, parts: bytes.length === 0 ? [] : [{ offset: 0, frames: [bytes] }] };
     const { first } = newest;
     const isPart = (name: string): boolean =>
       new RegExp(`^${pieceName(first)}\\.\\d+\\.log$`).test(name);
@@ -245,18 +248,19 @@ export class ArchiveWriter {
     const { first = 0, parts = [] } = this.#piece ?? {};
     const later = parts.slice(1).map(({ offset }) => partName(first, offset));
     if (later.length > 0)
-      await this.#join(first, concatBytes(parts.map(({ bytes }) => bytes)), later);
+      await this.#join(first, concatBytes(parts.flatMap(({ frames }) => frames)), later);
     this.#piece = null;
   }
 
   /** The first part becomes the whole piece. A reader then asks for no other. */
   async #join(first: number, bytes: Uint8Array, later: readonly string[]): Promise<void> {
-    if (bytes.length > 0) await this.#putPart(partName(first, 0), bytes);
+    if (bytes.length > 0)
+      await this.#store.put(partName(first, 0), this.#isCompressed ? await compress(bytes) : bytes);
     await severalAtOnce(later, (name) => this.#store.remove(name));
   }
 
-  async #putPart(name: string, bytes: Uint8Array): Promise<void> {
-    await this.#store.put(name, this.#identity.version === 1 ? bytes : await compress(bytes));
+  get #isCompressed(): boolean {
+    return this.#identity.version > 1;
   }
 
   async #putManifest(record: PieceRecord): Promise<void> {

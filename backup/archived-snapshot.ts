@@ -1,7 +1,8 @@
 import { promisify } from 'node:util';
 import { zstdDecompress } from 'node:zlib';
-import { BytesError, concatBytes, fromUtf8, utf8 } from '../base/bytes.ts';
+import { BytesError, fromUtf8, utf8 } from '../base/bytes.ts';
 import { crc32 } from '../base/crc32.ts';
+import { TaskWindow } from '../base/task-window.ts';
 import type { SnapshotLabel } from '../mysql-bridge/snapshot/core/snapshot-status.ts';
 import { labelOf } from '../mysql-bridge/snapshot/core/snapshot-status.ts';
 import type { SnapshotCopy } from '../mysql-bridge/snapshot/snapshot-files.ts';
@@ -34,20 +35,14 @@ export async function archiveSnapshot(
   const names = new Set(await store.list());
   let block = 0;
   while (names.has(`${name}.${block}.zst`)) block += 1;
-  const writes: Promise<void>[] = [];
-  try {
-    for await (const bytes of blocksOf(checkedBytes(copy, block * blockBytes))) {
-      const object = `${name}.${block}.zst`;
-      const written = compress(bytes).then((packed) => store.put(object, packed));
-      written.catch(() => undefined);
-      onProgress(block * blockBytes + bytes.length);
-      block += 1;
-      if (writes.push(written) === blocksAtOnce) await writes.shift();
-    }
-    await Promise.all(writes);
-  } finally {
-    await Promise.allSettled(writes);
+  await using writes = new TaskWindow(blocksAtOnce);
+  for await (const bytes of blocksOf(checkedBytes(copy, block * blockBytes))) {
+    const object = `${name}.${block}.zst`;
+    onProgress(block * blockBytes + bytes.length);
+    block += 1;
+    await writes.add(compress(bytes).then((packed) => store.put(object, packed)));
   }
+  await writes.finish();
   // A backup holds no password. A restore gives root a new one.
   await store.put(`${name}.json`, utf8(encodeNote({ ...note, rootPassword: '' })));
   const archived = archivedOf(note);
@@ -77,19 +72,25 @@ function archivedOf(note: SnapshotNote): ArchivedSnapshot {
   return { ...labelOf(note), reachesAtMost: note.reachesAtMost, bytes: bytesOf(note) };
 }
 
+/** The memory of a block is used again for the block that comes `blocksAtOnce` later. */
 async function* blocksOf(pieces: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
-  let waiting: Uint8Array[] = [];
-  let bytes = 0;
+  const used: Uint8Array[] = [];
+  let block: Uint8Array = new Uint8Array(blockBytes);
+  let filled = 0;
   for await (const piece of pieces) {
-    waiting.push(piece);
-    bytes += piece.length;
-    if (bytes < blockBytes) continue;
-    let all = concatBytes(waiting);
-    for (; all.length >= blockBytes; all = all.subarray(blockBytes))
-      yield all.subarray(0, blockBytes);
-    [waiting, bytes] = [[all], all.length];
+    for (let at = 0; at < piece.length; ) {
+      const fitting = piece.subarray(at, at + blockBytes - filled);
+      block.set(fitting, filled);
+      at += fitting.length;
+      filled += fitting.length;
+      if (filled < blockBytes) continue;
+      yield block;
+      const free = used.push(block) === blocksAtOnce ? used.shift() : undefined;
+      block = free ?? new Uint8Array(blockBytes);
+      filled = 0;
+    }
   }
-  if (bytes > 0) yield concatBytes(waiting);
+  if (filled > 0) yield block.subarray(0, filled);
 }
 
 /** Rejects, and so does each read, with RAFT_SNAPSHOT_DAMAGED. */

@@ -1,5 +1,11 @@
 import { promisify } from 'node:util';
-import { constants, zstdCompress, zstdDecompress } from 'node:zlib';
+import {
+  constants,
+  createZstdCompress,
+  type ZstdCompress,
+  zstdCompress,
+  zstdDecompress,
+} from 'node:zlib';
 import { BytesError, concatBytes } from '../base/bytes.ts';
 import { crc32 } from '../base/crc32.ts';
 import { messageOf } from '../base/errors.ts';
@@ -25,9 +31,15 @@ const zstdMagic = [0x28, 0xb5, 0x2f, 0xfd];
 const partBytesMax = 512 * 1024 * 1024;
 
 /** Fast, and with a checksum, so that damage is found in the object that has it. */
+const params = { [constants.ZSTD_c_compressionLevel]: 1, [constants.ZSTD_c_checksumFlag]: 1 };
+
 export function compress(bytes: Uint8Array): Promise<Uint8Array> {
-  const params = { [constants.ZSTD_c_compressionLevel]: 1, [constants.ZSTD_c_checksumFlag]: 1 };
   return promisify(zstdCompress)(bytes, { chunkSize: chunkSizeFor(bytes), params });
+}
+
+/** A stream that compresses in the same way. */
+export function createCompressor(): ZstdCompress {
+  return createZstdCompress({ chunkSize: 1024 * 1024, params });
 }
 
 /** Each chunk is allocated in full, and is one trip to the thread pool. */

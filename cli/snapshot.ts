@@ -8,7 +8,7 @@ import { answerOf, askNode, fetchCluster } from '../tools/client/admin-client.ts
 import type { Terminal } from '../tools/text/terminal.ts';
 
 const orderTimeoutMs = 15_000;
-const pollMs = 500;
+const pollMs = 200;
 
 /**
  * `binraft snapshot [NODE]`: has a node copy its MySQL, and waits for the end.

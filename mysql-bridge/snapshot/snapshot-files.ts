@@ -3,6 +3,7 @@ import { type FileHandle, mkdir, open, readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { crc32 } from '../../base/crc32.ts';
 import { syncFolder } from '../../base/durable-files.ts';
+import { TaskWindow } from '../../base/task-window.ts';
 import { SnapshotDamagedError } from '../../raft/errors.ts';
 import type { SnapshotFile, SnapshotNote } from './snapshot-note.ts';
 
@@ -10,6 +11,11 @@ import type { SnapshotFile, SnapshotNote } from './snapshot-note.ts';
 const readBytes = 256 * 1024;
 /** A sync of more would keep commits on the same disk waiting. */
 const unsyncedBytesMax = 8 * 1024 * 1024;
+/**
+ * So many files are written or synced at once. Node.js has four threads for file operations, and
+ * the Raft log must always find a free one.
+ */
+const filesAtOnce = 3;
 
 /** A snapshot wherever it lies: on this disk, at another node, in a backup. */
 export interface SnapshotCopy {
@@ -33,12 +39,16 @@ export async function settleFiles(directory: string, onPiece: OnPiece): Promise<
     return entry.isDirectory() ? `${path}/` : path;
   });
   const files: SnapshotFile[] = [];
+  const buffer = new Uint8Array(readBytes);
+  await using syncs = new TaskWindow(filesAtOnce);
   for (const path of paths.toSorted()) {
-    await using file = await open(join(directory, path), 'r');
-    const sum = isFolder({ path }) ? { bytes: 0, crc32: 0 } : await sumOf(file, onPiece);
-    await file.sync();
+    await using opened = new AsyncDisposableStack();
+    const file = opened.use(await open(join(directory, path), 'r'));
+    const sum = isFolder({ path }) ? { bytes: 0, crc32: 0 } : await sumOf(file, buffer, onPiece);
     files.push({ path, ...sum });
+    await syncs.add(syncAndClose(file, opened.move()));
   }
+  await syncs.finish();
   await syncFolder(directory);
   return files;
 }
@@ -55,14 +65,26 @@ export async function receiveFiles(
   const { files, index } = copy.note;
   const folders = ['', ...files.filter(isFolder).map(({ path }) => path)];
   for (const path of folders) await mkdir(join(directory, path), { recursive: true, mode: 0o750 });
+  const buffer = new Uint8Array(readBytes);
+  await using syncs = new TaskWindow(filesAtOnce);
+  const receive = async (at: number, wanted: SnapshotFile): Promise<boolean> => {
+    const path = join(directory, wanted.path);
+    await using opened = new AsyncDisposableStack();
+    const file = opened.use(await open(path, 'a+', 0o640));
+    const sum = await sumOf(file, buffer, onPiece);
+    if (sum.bytes < wanted.bytes)
+      await append(file, copy.read(at, sum.bytes), { sum, bytesMax: wanted.bytes, onPiece });
+    const isRight = sum.bytes === wanted.bytes && sum.crc32 === wanted.crc32;
+    await (isRight ? syncs.add(syncAndClose(file, opened.move())) : rm(path));
+    return isRight;
+  };
   for (const [at, wanted] of files.entries()) {
     if (isFolder(wanted)) continue;
-    const receive = (): Promise<boolean> =>
-      receiveFile(join(directory, wanted.path), wanted, (from) => copy.read(at, from), onPiece);
     // The first time, a loss of power may have spoilt what was there.
-    if (!((await receive()) || (await receive())))
+    if (!((await receive(at, wanted)) || (await receive(at, wanted))))
       throw new SnapshotDamagedError(index, wanted.path);
   }
+  await syncs.finish();
   for (const path of folders) await syncFolder(join(directory, path));
 }
 
@@ -70,39 +92,44 @@ export function isFolder({ path }: Pick<SnapshotFile, 'path'>): boolean {
   return path.endsWith('/');
 }
 
-/** False when it is not what was wanted: it is removed then. */
-async function receiveFile(
-  path: string,
-  wanted: SnapshotFile,
-  read: (from: number) => AsyncIterable<Uint8Array>,
-  onPiece: OnPiece,
-): Promise<boolean> {
-  await using file = await open(path, 'a+', 0o640);
-  const sum = await sumOf(file, onPiece);
+/** The length and checksum of a file so far. */
+interface FileSum {
+  bytes: number;
+  crc32: number;
+}
+
+/** Updates `sum` as the file grows. Stops early if the file grows past `bytesMax`. */
+async function append(
+  file: FileHandle,
+  pieces: AsyncIterable<Uint8Array>,
+  {
+    sum,
+    bytesMax,
+    onPiece,
+  }: { readonly sum: FileSum; readonly bytesMax: number; readonly onPiece: OnPiece },
+): Promise<void> {
   let syncedBytes = sum.bytes;
-  for await (const piece of sum.bytes < wanted.bytes ? read(sum.bytes) : []) {
+  for await (const piece of pieces) {
     await file.appendFile(piece);
     sum.crc32 = crc32(piece, sum.crc32);
     sum.bytes += piece.length;
-    if (sum.bytes > wanted.bytes) break;
+    if (sum.bytes > bytesMax) break;
     await onPiece(piece.length, true);
     if (sum.bytes - syncedBytes < unsyncedBytesMax) continue;
     await file.datasync();
     syncedBytes = sum.bytes;
   }
-  const isRight = sum.bytes === wanted.bytes && sum.crc32 === wanted.crc32;
-  await (isRight ? file.sync() : rm(path));
-  return isRight;
 }
 
-async function sumOf(
-  file: FileHandle,
-  onPiece: OnPiece,
-): Promise<{ bytes: number; crc32: number }> {
-  const buffer = new Uint8Array(readBytes);
+async function syncAndClose(file: FileHandle, opened: AsyncDisposable): Promise<void> {
+  await using _closing = opened;
+  await file.sync();
+}
+
+async function sumOf(file: FileHandle, buffer: Uint8Array, onPiece: OnPiece): Promise<FileSum> {
   const sum = { bytes: 0, crc32: 0 };
   for (;;) {
-    const { bytesRead } = await file.read(buffer, 0, readBytes, sum.bytes);
+    const { bytesRead } = await file.read(buffer, 0, buffer.length, sum.bytes);
     if (bytesRead === 0) return sum;
     sum.crc32 = crc32(buffer.subarray(0, bytesRead), sum.crc32);
     sum.bytes += bytesRead;

@@ -96,25 +96,26 @@ export class SnapshotFolder implements SnapshotShelf {
     const { clock, mebibytesPerSecond, serverDirectory } = this.#options;
     const deadlineMs = copyDeadlineMs(await this.tableBytes(), mebibytesPerSecond * 1024 * 1024);
     await this.#make(copyingName);
-    const late = new AbortController();
-    const signal = AbortSignal.any([stop, late.signal]);
+    const failed = new AbortController();
+    const signal = AbortSignal.any([stop, failed.signal]);
     try {
       const endDeadline = after(clock, deadlineMs, () =>
-        late.abort(new Error(`the copy was not done within ${Math.round(deadlineMs / 1000)} s`)),
+        failed.abort(new Error(`the copy was not done within ${Math.round(deadlineMs / 1000)} s`)),
       );
       const place = this.#path(copyingName, 'data');
       await cloneServer(connect, { place, mebibytesPerSecond, deadlineMs, signal }).finally(
         endDeadline,
       );
-      const reachesAtMost = await vouch();
-      const rootPassword = await readFile(join(serverDirectory, rootPasswordName), 'utf8');
       const throttle = new Throttle(clock, mebibytesPerSecond, signal);
-      const note = {
-        ...head,
-        reachesAtMost,
-        rootPassword,
-        files: await settleFiles(place, (bytes) => throttle.took(bytes)),
-      };
+      // The files are checksummed while the node waits for its next look at the server.
+      const tasks = [vouch(), settleFiles(place, (bytes) => throttle.took(bytes))] as const;
+      const [reachesAtMost, files] = await Promise.all(tasks).catch(async (thrown: unknown) => {
+        failed.abort(thrown);
+        await Promise.allSettled(tasks);
+        throw thrown;
+      });
+      const rootPassword = await readFile(join(serverDirectory, rootPasswordName), 'utf8');
+      const note = { ...head, reachesAtMost, rootPassword, files };
       await this.#writeNote(copyingName, note);
       await this.#finish(copyingName, note);
     } catch (thrown) {

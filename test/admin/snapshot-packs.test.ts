@@ -10,7 +10,7 @@ import type { SnapshotCopy } from '../../mysql-bridge/snapshot/snapshot-files.ts
 import { madeSnapshot } from '../mysql-bridge/snapshot/made-snapshot.ts';
 
 const clock = new SystemClock();
-const tables = Array.from({ length: 200 }, (_, at) => [`shop/t${at}.ibd`, `rows of ${at}`]);
+const tables = Array.from({ length: 200 }, (_, at) => [`shop/t${at}.ibd`, `rows of ${at}`.padEnd(100_000)]);
 const contents: Readonly<Record<string, string>> = {
   ibdata1: 'x'.repeat(2_000_000),
   'shop/': '',
@@ -25,7 +25,7 @@ const snapshot: SnapshotCopy = {
 };
 
 test.each([
-  ['this version', (path: string) => path, 3],
+  ['this version', (path: string) => path, 5],
   ['version 0.1.0', (path: string) => path.replace(/&lastFile=\d+/, ''), 203],
 ])('small files arrive intact from a node of %s', async (_, understood, requestCount) => {
   const lender = { lend: () => snapshot, holdFor: () => undefined, mebibytesPerSecond: 100_000 };

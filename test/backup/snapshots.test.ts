@@ -1,14 +1,16 @@
 import { readdirSync } from 'node:fs';
+import { Readable } from 'node:stream';
 import { expect, test, vi } from 'vitest';
 import { openArchive } from '../../backup/archive.ts';
 import { startsFor } from '../../backup/archive-plan.ts';
 import { ArchiveWriter } from '../../backup/archive-writer.ts';
-import { archiveSnapshot, snapshotName } from '../../backup/archived-snapshot.ts';
+import { archiveSnapshot, openArchivedSnapshot, readWhole, snapshotName } from '../../backup/archived-snapshot.ts';
 import { firstOfPiece } from '../../backup/piece-record.ts';
 import { isWorthCopying, retained } from '../../backup/retention.ts';
 import { folderStore } from '../../backup/store/folder-store.ts';
 import { verifyArchive } from '../../backup/verify.ts';
 import { utf8 } from '../../base/bytes.ts';
+import { crc32 } from '../../base/crc32.ts';
 import { barrierName } from '../../mysql-bridge/snapshot/core/snapshot-trust.ts';
 import { findMoment } from '../../tools/restore/find-moment.ts';
 import { temporaryFolder } from '../support/temporary-folder.ts';
@@ -137,6 +139,23 @@ test('a snapshot that is damaged at its node does not count in the archive', asy
   await expect(archiveSnapshot(folderStore(folder.path), copy, () => undefined)).rejects.toThrow(
     'shop/a.ibd of snapshot 2 is damaged',
   );
+});
+
+test('a snapshot with more blocks than are written at once is archived intact', async () => {
+  using folder = temporaryFolder();
+  const store = folderStore(folder.path);
+  const contents = Array.from({ length: 15 }, (_, at) => Buffer.alloc(7_000_001, `file ${at}`));
+  const files = contents.map((bytes, at) => ({
+    path: `t${at}.ibd`,
+    bytes: bytes.length,
+    crc32: crc32(bytes),
+  }));
+  const note = { ...snapshotAt(2).note, files };
+
+  await archiveSnapshot(store, { note, read: (file) => Readable.from([contents[file]]) }, () => undefined);
+
+  expect(readdirSync(folder.path).filter((name) => name.endsWith('.zst'))).toHaveLength(7);
+  await expect(readWhole(await openArchivedSnapshot(store, note))).resolves.toBeUndefined();
 });
 
 test('of two backups into one place, the older one stops', async () => {

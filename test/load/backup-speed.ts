@@ -12,14 +12,17 @@ import { StockMySql } from '../support/stock-mysql.ts';
 import { temporaryFolder } from '../support/temporary-folder.ts';
 
 // Backs up and restores the same rows with binraft, cp and mysqldump, each up to the disk, and then
-// with binraft again from many tables. binraft's time includes taking the snapshot, and it copies
-// the rows twice: in the snapshot and in the log. One node, because this needs eight times their
-// size. `node test/load/backup-speed.ts [--mebibytes 1024] [--tables 2000]`
+// with binraft again from many tables. This is binraft's worst case: its time includes taking the
+// snapshot, and it copies the rows twice, in the snapshot and in the log. One node, because this
+// needs eight times their size.
+// `node test/load/backup-speed.ts [--mebibytes 1024] [--tables 2000] [--no-restore]`
 
 const { values } = parseArgs({
+  allowNegative: true,
   options: {
     mebibytes: { type: 'string', default: '1024' },
     tables: { type: 'string', default: '2000' },
+    restore: { type: 'boolean', default: true },
     'base-port': { type: 'string', default: '16000' },
   },
 });
@@ -28,7 +31,13 @@ const mebibytes = Number(values.mebibytes);
 const basePort = Number(values['base-port']);
 const readWritePort = basePort + 101;
 const admin = ['--admin', String(basePort + 105)];
-const statementRowsMax = 16 * 1024;
+const statementRowsMax = 4096;
+/**
+ * InnoDB extends the file of a table from 0.5 to 9 MiB when it needs its 33rd page. With more rows
+ * in each, 2,000 tables would be 18 GiB of files, and no longer the same bytes as one table.
+ */
+const smallTableRowsMax = 400;
+const fillingSessions = 4;
 /** Makes a Node.js process print its peak memory when it exits. */
 const reportMemory = `--import=data:text/javascript,${encodeURIComponent(
   'process.on("exit", () => console.log("peak KiB", process.resourceUsage().maxRSS))',
@@ -45,10 +54,10 @@ const rows: string[][] = [];
     out: () => copy(join(cluster.node('n1').directory, 'mysql', 'data', 'speed'), at('out')),
     back: () => copy(at('out'), at('back')),
   });
-  await using plain = await StockMySql.start();
+  await using plain = values.restore ? await StockMySql.start() : null;
   const source = [`--port=${readWritePort}`, '--user=app', `--password=${cluster.appPassword}`];
   const dump = ['--no-tablespaces', '--set-gtid-purged=OFF', '--databases', 'speed'];
-  const target = ['--host=127.0.0.1', `--port=${plain.port}`, '--user=root'];
+  const target = ['--host=127.0.0.1', `--port=${plain?.port}`, '--user=root'];
   await measure('mysqldump', {
     out: () =>
       runMySqlClient('mysqldump', ['--host=127.0.0.1', ...source, ...dump], { output: at('out') }),
@@ -61,34 +70,55 @@ const rows: string[][] = [];
 }
 const headers = [
   `${mebibytes} MiB of rows`,
-  'backup s',
-  'MB/s',
-  'peak MiB',
-  'restore s',
-  'MB/s',
-  'peak MiB',
+  ...(values.restore ? ['backup s', 'restore s'] : ['backup s']).flatMap((time) => [
+    time,
+    'MB/s',
+    'peak MiB',
+  ]),
 ];
 process.stdout.write(`${renderTable(headers, rows, { colours: false })}\n`);
 
-/** Rows of 1 KiB, spread evenly over the tables. */
 async function filledCluster(tables: number): Promise<BinraftCluster> {
+  const begunMs = performance.now();
   const cluster = await BinraftCluster.start({
     basePort,
     nodeCount: 1,
     settings: 'snapshots: { everyLogMiB: 100000, kept: 1, mebibytesPerSecond: 2000 }',
   });
-  await using app = await connectApp(cluster, readWritePort);
-  await app.query(`CREATE DATABASE speed; SET cte_max_recursion_depth = ${statementRowsMax}`);
-  for (let table = 0; table < tables; table += 1) {
-    await app.query(
-      `CREATE TABLE speed.t${table} (id INT AUTO_INCREMENT PRIMARY KEY, body VARCHAR(1020))`,
-    );
-    for (let left = Math.round((mebibytes * 1024) / tables); left > 0; left -= statementRowsMax)
-      await app.query(`INSERT INTO speed.t${table} (body)
-        WITH RECURSIVE numbers (n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM numbers WHERE n < ${Math.min(left, statementRowsMax)})
-        SELECT HEX(RANDOM_BYTES(510)) FROM numbers`);
-  }
+  const names = Array.from({ length: tables }, (_, table) => `speed.t${table}`);
+  await runAll(cluster, ['CREATE DATABASE speed']);
+  await runAll(
+    cluster,
+    names.map((name) => `CREATE TABLE ${name} (id INT PRIMARY KEY, body VARCHAR(1020))`),
+  );
+  await runAll(cluster, inserts(names));
+  const seconds = (performance.now() - begunMs) / 1000;
+  process.stderr.write(`filled ${tables} table(s) in ${seconds.toFixed(0)} s\n`);
   return cluster;
+}
+
+/** Rows of 1 KiB. The first table gets those for which the others have no room. */
+function inserts([first = '', ...others]: readonly string[]): readonly string[] {
+  const total = mebibytes * 1024;
+  const each = Math.min(smallTableRowsMax, Math.floor(total / (others.length + 1)));
+  const insert = (table: string, from: number, count: number): string =>
+    `INSERT INTO ${table}
+     WITH RECURSIVE numbers (n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM numbers WHERE n < ${count})
+     SELECT ${from} + n, HEX(RANDOM_BYTES(510)) FROM numbers`;
+  const statements = others.map((table) => insert(table, 0, each));
+  for (let done = each * others.length; done < total; done += statementRowsMax)
+    statements.push(insert(first, done, Math.min(statementRowsMax, total - done)));
+  return statements;
+}
+
+async function runAll(cluster: BinraftCluster, statements: readonly string[]): Promise<void> {
+  const left = statements.values();
+  const run = async (): Promise<void> => {
+    await using app = await connectApp(cluster, readWritePort);
+    await app.query(`SET cte_max_recursion_depth = ${statementRowsMax}`);
+    for (const statement of left) await app.query(statement);
+  };
+  await Promise.all(Array.from({ length: fillingSessions }, run));
 }
 
 async function measureBinraft(name: string): Promise<void> {
@@ -96,7 +126,7 @@ async function measureBinraft(name: string): Promise<void> {
   process.env['NODE_OPTIONS'] = `${before} ${reportMemory}`;
   await measure(name, {
     out: async () => {
-      await mustSucceed(['snapshot', ...admin]);
+      process.stderr.write(await mustSucceed(['snapshot', ...admin]));
       return await runCommand(['backup', at('out'), ...admin]);
     },
     back: () =>
@@ -118,7 +148,7 @@ async function measure(
   { out, back }: Readonly<Record<'out' | 'back', () => Ended | Promise<Ended>>>,
 ): Promise<void> {
   const row = [name];
-  for (const step of [out, back]) {
+  for (const step of values.restore ? [out, back] : [out]) {
     execFileSync('sync');
     const begunMs = performance.now();
     const { status, output } = await step();

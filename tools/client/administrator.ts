@@ -6,10 +6,18 @@ import { messageOf, OperationalError } from '../../base/errors.ts';
 import { allOwnAddresses } from '../../base/own-addresses.ts';
 import type { NodeStatus } from '../../cluster/status/node-status.ts';
 import { readSecrets } from '../../node/config/secret-files.ts';
-import { dialOptions, makeNodeCredentials } from '../../node/identity/node-credentials.ts';
+import {
+  dialOptions,
+  makeNodeCredentials,
+  type NodeCredentials,
+} from '../../node/identity/node-credentials.ts';
 import { derivePassword } from '../../node/identity/secrets.ts';
 
 const proofTimeoutMs = 5000;
+/** More than a cluster has nodes. */
+const rememberedMax = 32;
+const rememberedMs = 3_600_000;
+const remembered = new Map<string, NodeCredentials>();
 
 /** HTTP Basic (RFC 7617 §2). */
 export function basicAuthorization(user: string, password: string): string {
@@ -26,7 +34,7 @@ export async function secretAuthorization(
 ): Promise<string> {
   try {
     const { secret, oldSecret } = readSecrets(files?.clusterSecret ?? '');
-    const credentials = await makeNodeCredentials({ secret, oldSecret, clusterId, node });
+    const credentials = await credentialsFor({ secret, oldSecret, clusterId, node });
     const options = { host, port, ...dialOptions(credentials, node), servername: nodesServerName };
     const socket = connect(options);
     try {
@@ -38,6 +46,18 @@ export async function secretAuthorization(
   } catch (thrown) {
     throw new UnauthorizedError(messageOf(thrown));
   }
+}
+
+/** Deriving credentials is slow on purpose, and a backup makes thousands of requests. */
+async function credentialsFor(
+  identity: Parameters<typeof makeNodeCredentials>[0],
+): Promise<NodeCredentials> {
+  // A backup can run for longer than a certificate is valid.
+  const key = JSON.stringify([identity, Math.floor(Date.now() / rememberedMs)]);
+  const credentials = remembered.get(key) ?? (await makeNodeCredentials(identity));
+  if (remembered.size >= rememberedMax) remembered.clear();
+  remembered.set(key, credentials);
+  return credentials;
 }
 
 /** The file paths that a node reports are trusted only on that node's own machine. */
