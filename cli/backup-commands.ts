@@ -1,6 +1,6 @@
 import { type Command, Option } from 'commander';
 import type { Clock } from '../base/clock.ts';
-import { collectBuffersYoung } from '../node/heap-growth.ts';
+import { tuneHeapForCopying } from '../node/heap-growth.ts';
 import type { StoreArguments } from '../tools/backup/open-store.ts';
 import { openStore } from '../tools/backup/open-store.ts';
 import { runBackup } from '../tools/backup/run-backup.ts';
@@ -33,7 +33,7 @@ export function addBackup(program: Command, shell: BackupCommandShell): void {
   const backup = program
     .command('backup')
     .description('copy a snapshot and the log to a backup, or add what is new')
-    .hook('preAction', collectBuffersYoung);
+    .hook('preAction', tuneHeapForCopying);
   withServer(asking(withTarget(backup)), 7130)
     .option('--follow', 'keep copying new commits, a second or two behind', false)
     .option('--keep-days <number>', 'keep only enough to restore the last N days', wholeNumber)

@@ -4,7 +4,7 @@ import { environment, readNodeConfig } from '../node/config/config.ts';
 import type { NodeConfig } from '../node/config/config-schema.ts';
 import { adminAddressOf } from '../node/config/own-node.ts';
 import { readSecrets } from '../node/config/secret-files.ts';
-import { collectBuffersYoung } from '../node/heap-growth.ts';
+import { tuneHeapForCopying } from '../node/heap-growth.ts';
 import { authoritiesOf, trustedCertificates } from '../node/identity/authorities.ts';
 import { derivePassword } from '../node/identity/secrets.ts';
 import { clusterAuthority } from '../node/identity/tls-identity.ts';
@@ -19,7 +19,7 @@ import { untilStopped } from './until-stopped.ts';
 // with the node's credentials. It is a process of its own so that compressing, encrypting and
 // proving never delay the node. Its arguments are the path of node.yaml and the setting as JSON.
 
-collectBuffersYoung();
+tuneHeapForCopying();
 const [, , configFile = '', setting = ''] = process.argv;
 const parent = new Parent();
 const line = (text: string): void => parent.tell({ kind: 'progress', text });

@@ -2,7 +2,7 @@ import { resolve } from 'node:path';
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import type { TableName } from '../mysql-bridge/compare/core/table-sql.ts';
 import { environment } from '../node/config/config.ts';
-import { collectBuffersYoung } from '../node/heap-growth.ts';
+import { tuneHeapForCopying } from '../node/heap-growth.ts';
 import { openStore, type StoreArguments } from '../tools/backup/open-store.ts';
 import type { WantedMoment } from '../tools/restore/find-moment.ts';
 import type { RestoreShell } from '../tools/restore/restoration.ts';
@@ -99,7 +99,7 @@ export function addRestore(
         mysqlOptions: options.mysqlOption ?? {},
         port: options.port,
       };
-      collectBuffersYoung();
+      tuneHeapForCopying();
       const { runRestore } = await import('../tools/restore/run-restore.ts');
       await untilStopped(shell.clock, (signal) =>
         runRestore(order, restoreShell(shell, options), signal),

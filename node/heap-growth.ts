@@ -25,6 +25,15 @@ export function collectBuffersYoung(): void {
 }
 
 /**
+ * For a process that passes gigabytes through a small heap, such as a backup. By default, a third
+ * of its CPU time would go to full collections; this lets the heap double between two of them.
+ */
+export function tuneHeapForCopying(): void {
+  setFlagsFromString('--heap-growing-percent=100');
+  collectBuffersYoung();
+}
+
+/**
  * Flags for a node's command line, because V8 reads them before it creates a heap. They limit each
  * thread's semi-spaces, which are otherwise 16 MiB or more. Under load a node then uses 153 to 185
  * MiB of private memory instead of 193 to 290, at no measurable cost in CPU time.

@@ -1,6 +1,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { FatalError } from '../../base/fatal.ts';
+import { versionOrder } from '../../cluster/status/version-order.ts';
 import type { MySqlInstallation } from '../../mysql-bridge/server/mysql-server.ts';
 import { dataPath } from './layout.ts';
 
@@ -23,17 +24,25 @@ export function seriesOfData(dataDirectory: string): string | null {
 }
 
 /**
- * A newer MySQL upgrades the data for good as it starts. So a server of another series may open the
- * data only if the operator has named that server, and not if it was merely found or downloaded.
+ * A newer MySQL upgrades the data permanently as it starts. So it may open the data only if the
+ * operator has named that server, and not if it was merely found or downloaded. An older series
+ * cannot open the data at all. Returns a warning if the data is about to be upgraded.
  */
 export function checkSeries(
   dataDirectory: string,
   { version, origin }: Pick<MySqlInstallation, 'version' | 'origin'>,
-): void {
-  const series = origin === 'option' ? null : seriesOfData(dataDirectory);
-  if (series === null || version.startsWith(`${series}.`)) return;
+): string | null {
+  const series = seriesOfData(dataDirectory);
+  const order = series === null ? 0 : versionOrder(version, series, 2);
+  if (order === 0) return null;
+  if (order > 0 && origin === 'option')
+    return `MySQL ${version} now upgrades the data in ${dataDirectory} PERMANENTLY: MySQL ${series} will not be able to open it again`;
+  const other =
+    order > 0
+      ? 'To upgrade the data permanently, set it to a newer mysqld instead'
+      : 'MySQL cannot downgrade data: to go back, rebuild this node with an empty data directory, or restore a backup';
   throw new FatalError(
     'CONFIG_INVALID',
-    `the data in ${dataDirectory} is of MySQL ${series}, but the server that was found is ${version}; nothing was changed. Install MySQL ${series} (https://dev.mysql.com/downloads/mysql/) and set mysql.mysqld, or --mysqld of binraft up, to its mysqld. To upgrade the data for good, set it to a newer mysqld instead (docs/operating/upgrade.md)`,
+    `the data in ${dataDirectory} is of MySQL ${series}, but the server is ${version}; nothing was changed. Install MySQL ${series} (https://dev.mysql.com/downloads/mysql/) and set mysql.mysqld, or --mysqld of binraft up, to its mysqld. ${other} (docs/operating/upgrade.md)`,
   );
 }

@@ -10,7 +10,10 @@ import type { SnapshotCopy } from '../../mysql-bridge/snapshot/snapshot-files.ts
 import { madeSnapshot } from '../mysql-bridge/snapshot/made-snapshot.ts';
 
 const clock = new SystemClock();
-const tables = Array.from({ length: 200 }, (_, at) => [`shop/t${at}.ibd`, `rows of ${at}`.padEnd(100_000)]);
+const tables = Array.from({ length: 200 }, (_, at) => [
+  `shop/t${at}.ibd`,
+  `rows of ${at}`.padEnd(100_000),
+]);
 const contents: Readonly<Record<string, string>> = {
   ibdata1: 'x'.repeat(2_000_000),
   'shop/': '',

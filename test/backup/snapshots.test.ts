@@ -4,7 +4,12 @@ import { expect, test, vi } from 'vitest';
 import { openArchive } from '../../backup/archive.ts';
 import { startsFor } from '../../backup/archive-plan.ts';
 import { ArchiveWriter } from '../../backup/archive-writer.ts';
-import { archiveSnapshot, openArchivedSnapshot, readWhole, snapshotName } from '../../backup/archived-snapshot.ts';
+import {
+  archiveSnapshot,
+  openArchivedSnapshot,
+  readWhole,
+  snapshotName,
+} from '../../backup/archived-snapshot.ts';
 import { firstOfPiece } from '../../backup/piece-record.ts';
 import { isWorthCopying, retained } from '../../backup/retention.ts';
 import { folderStore } from '../../backup/store/folder-store.ts';
@@ -152,7 +157,11 @@ test('a snapshot with more blocks than are written at once is archived intact', 
   }));
   const note = { ...snapshotAt(2).note, files };
 
-  await archiveSnapshot(store, { note, read: (file) => Readable.from([contents[file]]) }, () => undefined);
+  await archiveSnapshot(
+    store,
+    { note, read: (file) => Readable.from([contents[file]]) },
+    () => undefined,
+  );
 
   expect(readdirSync(folder.path).filter((name) => name.endsWith('.zst'))).toHaveLength(7);
   await expect(readWhole(await openArchivedSnapshot(store, note))).resolves.toBeUndefined();

@@ -2,12 +2,17 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type Connection, createConnection, type RowDataPacket } from 'mysql2/promise';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { openArchive } from '../../backup/archive.ts';
 import { ArchiveWriter } from '../../backup/archive-writer.ts';
 import { folderStore } from '../../backup/store/folder-store.ts';
+import { SystemClock } from '../../base/clock.ts';
+import type { ProofSubject } from '../../tools/backup/archive-care.ts';
+import { findLogNodes } from '../../tools/backup/cluster-log.ts';
+import { proveArchive } from '../../tools/backup/prove.ts';
 import { BinraftCluster } from '../support/binraft-cluster.ts';
 import { basePortOf } from '../support/cluster-ports.ts';
+import { testInstallation } from '../support/mysql-server.ts';
 import { mustSucceed, runCommand } from '../support/run-command.ts';
 
 // Finding a mistake in the archived log, copying tables back exactly, and the proof of a backup.
@@ -151,6 +156,41 @@ test('a wrong DELETE is found in the log, and tables are copied back exactly', a
   await session.query('DELETE FROM orders WHERE id = 3');
   expect(await rowsOf('SELECT * FROM items')).toEqual([]);
   await session.query('UPDATE orders SET customer = NULL; DELETE FROM customers');
+});
+
+test('a proof that needs several read views stops the restore at the log index of each', async () => {
+  let views = 0;
+  let skippedMs = 0;
+  const clock = new SystemClock();
+  // Until the third view is open, each one is too old as soon as it has been used.
+  vi.spyOn(clock, 'monotonicMs').mockImplementation(() => {
+    if (views < 3) skippedMs += 61_000;
+    return performance.now() + skippedMs;
+  });
+  const subject: ProofSubject = {
+    findPrimary: async () => {
+      views += 1;
+      await session.query(`INSERT INTO cart VALUES (${views}); INSERT INTO \`Köln ?\` VALUES (1)`);
+      return (await findLogNodes(new Map([['', { host: '127.0.0.1', port: basePort + 105 }]])))[0];
+    },
+    archiveUpTo: async () => {
+      await session.query('DELETE FROM cart');
+      await mustSucceed(['backup', archive, ...admin]);
+      return await openArchive(folderStore(archive));
+    },
+  };
+  const terminal = { hasColours: false, line: vi.fn(), progress: vi.fn() };
+  const shell = { clock, terminal, findMySql: testInstallation };
+
+  await proveArchive(
+    subject,
+    { directory: folder, port: basePort + 50 },
+    shell,
+    new AbortController().signal,
+  );
+
+  expect(views).toBe(3);
+  expect(terminal.line).toHaveBeenLastCalledWith(expect.stringMatching(/^proven .*: 6 tables/));
 });
 
 test('a proof fails when a restore computes other rows than the cluster, and status says so', async () => {

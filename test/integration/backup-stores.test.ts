@@ -2,7 +2,8 @@ import { spawn, spawnSync } from 'node:child_process';
 import { createHash, randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { createServer, type IncomingHttpHeaders, request } from 'node:http';
+import { type IncomingHttpHeaders, request } from 'node:http';
+import { createServer } from 'node:https';
 import { join } from 'node:path';
 import { expect, test, vi } from 'vitest';
 import { withEncryption } from '../../backup/store/encrypted-store.ts';
@@ -10,6 +11,14 @@ import { folderStore } from '../../backup/store/folder-store.ts';
 import { severalAtOnce } from '../../backup/store/object-store.ts';
 import { s3Store } from '../../backup/store/s3-store.ts';
 import { utf8 } from '../../base/bytes.ts';
+import {
+  authorityCertificate,
+  newAuthority,
+  newKeys,
+  pemOf,
+  serverCertificate,
+  withoutEnd,
+} from '../../base/x509.ts';
 import { checkStore } from '../backup/store-contract.ts';
 import { eventually } from '../support/eventually.ts';
 import { lowPort } from '../support/low-port.ts';
@@ -76,7 +85,7 @@ async function startMinio(): Promise<AsyncDisposable & { port: number; configFil
 }
 
 test.skipIf(!hasMinio)(
-  'a bucket is a store, configured as for the AWS CLI, over a link that breaks',
+  'a bucket is a store, configured as for the AWS CLI, over a TLS link that breaks',
   async () => {
     await using minio = await startMinio();
     const endpoint = `http://localhost:${minio.port}`;
@@ -94,7 +103,18 @@ test.skipIf(!hasMinio)(
 
     const seen: IncomingHttpHeaders[] = [];
     let breaks = 2;
-    await using relay = createServer((incoming, outgoing) => {
+    const authority = newAuthority('object store');
+    const { publicKey, privateKey } = newKeys();
+    const owner = {
+      subject: { organization: 'test', common: 'relay' },
+      publicKey,
+      validity: withoutEnd,
+    };
+    const tls = {
+      cert: serverCertificate(owner, ['127.0.0.1'], authority),
+      key: pemOf(privateKey),
+    };
+    await using relay = createServer(tls, (incoming, outgoing) => {
       const { method, url: path, headers } = incoming;
       seen.push(headers);
       const passed = request(
@@ -112,8 +132,12 @@ test.skipIf(!hasMinio)(
     });
     const relayPort = await lowPort();
     await once(relay.listen(relayPort, '127.0.0.1'), 'listening');
-    vi.stubEnv('AWS_ENDPOINT_URL_S3', `http://127.0.0.1:${relayPort}`);
+    vi.stubEnv('AWS_ENDPOINT_URL_S3', `https://127.0.0.1:${relayPort}`);
     vi.stubEnv('AWS_DEFAULT_REGION', 'eu-west-3');
+    await expect((await s3Store('s3://backups/relayed')).list()).rejects.toThrow('certificate');
+    const bundle = `${minio.configFile}.pem`;
+    writeFileSync(bundle, authorityCertificate(authority));
+    vi.stubEnv('AWS_CA_BUNDLE', bundle);
     const relayed = await s3Store('s3://backups/relayed');
     const bytes = randomBytes(200_000);
     await relayed.put('a', bytes);

@@ -26,6 +26,7 @@ test.each([
 
   expect(check('9.7.4', 'fetched')).toThrow(`Install MySQL ${series} `);
   expect(check('9.7.4', 'path')).toThrow(`is of MySQL ${series},`);
-  expect(check(`${series}.99`, 'fetched')).not.toThrow();
-  expect(check('9.7.4', 'option')).not.toThrow();
+  expect(check(`${series}.99`, 'fetched')()).toBeNull();
+  expect(check('9.7.4', 'option')()).toContain(`PERMANENTLY: MySQL ${series} will not`);
+  expect(check('5.7.44', 'option')).toThrow('cannot downgrade');
 });

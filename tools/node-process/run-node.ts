@@ -230,7 +230,8 @@ async function runClaimed(
     logger,
     locateServer: async () => {
       const installation = await locateMySql(options.config.mysql.mysqld, { logger, terminal });
-      checkSeries(options.config.dataDirectory, installation);
+      const upgrade = checkSeries(options.config.dataDirectory, installation);
+      if (upgrade !== null) nodeOptions.onProgress?.(upgrade);
       return installation;
     },
     onFatal: (error) => fatal.reject(error),

@@ -2,7 +2,7 @@ import { existsSync, readdirSync } from 'node:fs';
 import { mkdir, readdir, readFile, rename, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { BackupError } from '../../backup/errors.ts';
-import { optionsText } from '../../backup/server-settings.ts';
+import { optionsText, seriesOf } from '../../backup/server-settings.ts';
 import { replaceFile, syncFolder } from '../../base/durable-files.ts';
 import { silentLogger } from '../../base/logger.ts';
 import { quoteForShell } from '../../base/shell-quote.ts';
@@ -108,7 +108,9 @@ export async function foundCluster(
   await syncFolder(dataDirectory);
   const notes = settingsNotes(config, { configFiles, mysqlOptions });
   const done = `${node} of the new cluster ${clusterId} has the data, and seeds the others. ${command}`;
-  shell.terminal.line([...notes, done].join('\n'));
+  const { origin, version } = restored.installation;
+  const series = `The nodes need MySQL ${seriesOf(version)} too: set mysql.mysqld in each node.yaml, or give --mysqld to binraft up.`;
+  shell.terminal.line([...notes, ...(origin === 'option' ? [series] : []), done].join('\n'));
 }
 
 /** What the user must know about the settings of the new cluster. */

@@ -21,6 +21,7 @@ import { decodeMemory } from '../../mysql-bridge/snapshot/snapshot-memory.ts';
 import { recordOf } from '../../mysql-bridge/snapshot/snapshot-note.ts';
 import { readMembersFile } from '../../node/config/members-file.ts';
 import { retireFolder } from '../../node/directory/data-folder.ts';
+import { seriesOfData } from '../../node/directory/data-series.ts';
 import type { Predecessor } from '../../node/directory/predecessor-file.ts';
 import { writePredecessor } from '../../node/directory/predecessor-file.ts';
 import { type LogIndex, logIndex } from '../../raft/core/types.ts';
@@ -32,7 +33,7 @@ import { findPredecessor, findServerOptions } from './find-predecessor.ts';
 import { foundCluster, founderIn } from './found-cluster.ts';
 import type { SurvivingNode } from './read-folder.ts';
 import { readFolder } from './read-folder.ts';
-import type { RestoreShell, RestoreSource } from './restoration.ts';
+import { type RestoreShell, type RestoreSource, seriesText } from './restoration.ts';
 import type { MySqlOptions, OptionSources } from './restore-options.ts';
 import { optionSourcesText, withOptionsOf } from './restore-options.ts';
 
@@ -93,8 +94,9 @@ export async function runRecover(
       `these directories do not match plan ${apply.plan}, or have changed: run --plan again`,
     );
   const { config: founder, configFiles } = founderIn(apply.into, source.clusterId);
-  // Conflicting options are refused before anything is retired.
+  // Conflicting options and another MySQL series are refused before anything is retired.
   withOptionsOf(configFiles[0], options);
+  seriesText(source, await shell.findMySql());
   for (const { directory, identity } of nodes) await retireFolder(directory, identity);
   if (predecessor !== null)
     await writePredecessor(founder.dataDirectory, { ...predecessor, retiresServing });
@@ -159,12 +161,17 @@ async function sourceOf(
     clusterId: identity.clusterId,
     wanted: ledger.committed,
     options,
-    mysqlSeries: start && seriesOf(start.mysqlVersion),
+    mysqlSeries: start === null ? seriesOfNodes(nodes) : seriesOf(start.mysqlVersion),
     starts,
     open,
     logFrom,
   };
   return { source, lastCommit: new Date(commitMs).toISOString() };
+}
+
+/** Null if none of them has MySQL data, as with witnesses. */
+function seriesOfNodes(nodes: readonly SurvivingNode[]): string | null {
+  return nodes.flatMap(({ directory }) => seriesOfData(directory) ?? []).at(0) ?? null;
 }
 
 function committedLog(store: SurvivingNode['store'], first: number, last: LogIndex): ReadableLog {
@@ -215,7 +222,7 @@ function planText(
     renderTable(['node', 'term', 'index', 'directory'], rows, { colours: false }),
     `${nodes[0]?.identity.node} is newest. It has these transactions:\n${source.wanted}`,
     wrap(loss).join('\n'),
-    optionSourcesText(source.options),
+    `MySQL series: ${source.mysqlSeries ?? 'not recorded'}\n${optionSourcesText(source.options)}`,
     wrap(retirementText(predecessor)).join('\n'),
     'Nothing was changed. To create the new cluster, and disable these directories permanently:',
     `  ${asTyped('binraft recover')} ${folders}${config}${given.join('')} --apply ${plan} --into NEW`,

@@ -53,7 +53,8 @@ export async function runRescue(
   await checkServerPorts(port);
   const logger = terminalLogger(terminal);
   const installation = await locateMySql(config.mysql.mysqld, { logger, terminal });
-  checkSeries(dataDirectory, installation);
+  const upgrade = checkSeries(dataDirectory, installation);
+  if (upgrade !== null) terminal.line(`warning: ${upgrade}`);
   const secrets = readSecrets(config.accounts.clusterSecretFile);
   const options = serverOptions(config, { installation, secrets, identity: null, clock, logger });
   const shared = optionsText({ options: sharedOptions(config.mysql.options) });

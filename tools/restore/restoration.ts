@@ -168,7 +168,10 @@ export async function restore(
 }
 
 /** Throws RESTORE_REFUSED for a server of another series, unless the user has named it. */
-function seriesText({ mysqlSeries }: RestoreSource, installation: MySqlInstallation): string {
+export function seriesText(
+  { mysqlSeries }: RestoreSource,
+  installation: MySqlInstallation,
+): string {
   const { version, origin } = installation;
   if (mysqlSeries === null) return `MySQL: ${version}`;
   if (seriesOf(version) === mysqlSeries || origin === 'option')
