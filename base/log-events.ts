@@ -68,6 +68,8 @@ export const logEvents = {
       'The node refused a session that was forwarded to it, because the sender did not prove that it is a current member.',
     'hello-refused':
       'This node refused a Raft connection from `peer`. `reason` and `detail` say why.',
+    'journal-not-created':
+      'The node could not create the journal of its Raft log. Commits are as safe and slower, until a restart creates it.',
     'kill-failed':
       'The proxy could not kill MySQL connections whose sessions have ended. It retries.',
     'ledger-checkpoint-not-written':

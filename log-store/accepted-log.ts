@@ -33,6 +33,12 @@ export interface AcceptedBatch {
 }
 
 /**
+ * For a store in which a durable entry is not readable at once. Null if the entries up to `last`
+ * are; otherwise a promise that resolves when they are, or when the store has failed.
+ */
+export type MakeReadable = (last: LogIndex) => Promise<void> | null;
+
+/**
  * The part that every store has in common: which calls are taken, in which order they are written,
  * and when a read may start. It knows the log as it will be when all that was accepted is durable.
  *
@@ -43,6 +49,7 @@ export interface AcceptedBatch {
 export class AcceptedLog {
   readonly #outline: LogOutline;
   readonly #carryOut: (accepted: AcceptedBatch) => Promise<void>;
+  readonly #makeReadable: MakeReadable;
   #latestWrite: Promise<void> = Promise.resolve();
   #bytesAccepted = 0;
   #truncationsWaiting = 0;
@@ -51,7 +58,12 @@ export class AcceptedLog {
   #isClosed = false;
 
   /** `carryOut` makes a batch durable, whole. One call at a time; a rejection ends the store. */
-  constructor(opened: LogStoreState, carryOut: (accepted: AcceptedBatch) => Promise<void>) {
+  constructor(
+    opened: LogStoreState,
+    carryOut: (accepted: AcceptedBatch) => Promise<void>,
+    makeReadable: MakeReadable = () => null,
+  ) {
+    this.#makeReadable = makeReadable;
     this.#outline = new LogOutline(opened);
     this.#durableLastIndex = opened.lastIndex;
     this.#carryOut = carryOut;
@@ -59,6 +71,10 @@ export class AcceptedLog {
 
   get outline(): LogOutline {
     return this.#outline;
+  }
+
+  get hasFailed(): boolean {
+    return this.#failure !== null;
   }
 
   /** What every call must be refused with, or null while calls are taken. */
@@ -110,10 +126,8 @@ export class AcceptedLog {
       `entry ${range.last} was never written, the last is ${lastIndex}`,
     );
     this.#checkHeld(range.first);
-    // While a truncation is under way the outline is ahead of the disk, and the disk may be ahead
-    // of its promise.
-    while (this.#truncationsWaiting > 0 || this.#durableLastIndex < this.#outlineLast(range)) {
-      await this.#latestWrite;
+    for (let wait = this.#waitFor(range); wait !== null; wait = this.#waitFor(range)) {
+      await wait;
       if (this.refusal !== null) throw this.refusal;
       this.#checkHeld(range.first);
     }
@@ -129,6 +143,15 @@ export class AcceptedLog {
   async close(): Promise<void> {
     this.#isClosed = true;
     await this.#latestWrite;
+  }
+
+  /** Null if the range can be read now. */
+  #waitFor(range: ReadRange): Promise<void> | null {
+    const last = this.#outlineLast(range);
+    // While a truncation is under way the outline is ahead of the disk, and the disk may be ahead
+    // of its promise.
+    const isWriting = this.#truncationsWaiting > 0 || this.#durableLastIndex < last;
+    return isWriting ? this.#latestWrite : this.#makeReadable(last);
   }
 
   async #makeDurable(accepted: AcceptedBatch): Promise<void> {

@@ -12,6 +12,7 @@ import { type LogIndex, logIndex } from '../raft/core/types.ts';
  * 0x38             what takes the place of the entries that were compacted away
  * 0x40             whose log this is
  * 0x48             the name of the disk that it is on
+ * 0x50             the label of its journal
  * ```
  */
 const entryKind = 0x10;
@@ -22,6 +23,7 @@ export const stateKey: Uint8Array = Uint8Array.of(0x30);
 export const snapshotKey: Uint8Array = Uint8Array.of(0x38);
 export const identityKey: Uint8Array = Uint8Array.of(0x40);
 export const diskKey: Uint8Array = Uint8Array.of(0x48);
+export const journalKey: Uint8Array = Uint8Array.of(0x50);
 
 /** All keys of a kind: `gte` inclusive, `lt` exclusive. */
 export interface KeyRange {

@@ -1,5 +1,5 @@
 import { type Clock, SystemClock } from '../base/clock.ts';
-import type { OperationalError } from '../base/errors.ts';
+import { messageOf, type OperationalError } from '../base/errors.ts';
 import { FatalError } from '../base/fatal.ts';
 import type { Logger } from '../base/logger.ts';
 import type { Disk } from '../raft/core/disk.ts';
@@ -8,13 +8,16 @@ import { isWithDisks } from '../raft/core/membership-codec.ts';
 import type { LogIndex, NodeId } from '../raft/core/types.ts';
 import { logIndex } from '../raft/core/types.ts';
 import type { LogBatch, LogStore, LogStoreState } from '../raft/log-store.ts';
-import { type AcceptedBatch, AcceptedLog, type ReadRange } from './accepted-log.ts';
+import { type AcceptedBatch, AcceptedLog, type ReadRange, truncates } from './accepted-log.ts';
+import { BatchWriter } from './batch-writer.ts';
 import type { DurableMarker } from './durable-marker.ts';
 import { bytesBetween, defaultEngineOptions, type Engine, type EngineOptions } from './engine.ts';
 import { writeFailure } from './errors.ts';
-import { entryKey, identityKey } from './keys.ts';
+import { defaultJournalBytes, Journal } from './journal.ts';
+import { entryKey, identityKey, journalKey } from './keys.ts';
 import {
   encodeIdentity,
+  encodeJournalLabel,
   formatVersions,
   type Identity,
   type StoredSnapshot,
@@ -38,7 +41,7 @@ export interface LevelLogStoreOptions extends Partial<EngineOptions> {
   readonly clock?: Clock;
   /**
    * Called once if the store ends other than by a failed write: a read or the background check met
-   * damage, or the sync of the mark failed. Every later call is refused for the same reason.
+   * damage, or a write in the background failed. Every later call is refused for the same reason.
    */
   readonly onFailure?: (cause: OperationalError) => void;
 }
@@ -74,7 +77,7 @@ export async function openLevelLogStore(options: LevelLogStoreOptions): Promise<
     store.startBackgroundWork(checkedFrom);
     return store;
   } catch (thrown) {
-    await Promise.allSettled([files.marker.close(), files.engine.close()]);
+    await Promise.allSettled([files.marker.close(), files.journal?.close(), files.engine.close()]);
     throw thrown;
   }
 }
@@ -82,6 +85,8 @@ export async function openLevelLogStore(options: LevelLogStoreOptions): Promise<
 interface LevelLogStoreParts {
   readonly engine: Engine;
   readonly marker: DurableMarker;
+  readonly journal: Journal | null;
+  readonly directory: string;
   readonly state: StoredState;
   readonly snapshot: StoredSnapshot | null;
   readonly identity: Identity;
@@ -101,12 +106,16 @@ export class LevelLogStore implements LogStore {
   readonly disk: Disk;
   readonly #parts: LevelLogStoreParts;
   readonly #log: AcceptedLog;
+  readonly #writer: BatchWriter;
   readonly #reader: RecordReader;
   readonly #window: RecheckWindow;
   readonly #sweeper: Sweeper;
   readonly #closing = new AbortController();
   readonly #reads = new Set<Promise<unknown>>();
   #scrubbing: Promise<void> = Promise.resolve();
+  #journalCreation: Promise<void> | null = null;
+  /** Created, and not yet named by the engine. */
+  #newJournal: Journal | null = null;
   #state: StoredState;
   #identity: Identity;
   #baseChecksum: number;
@@ -121,7 +130,16 @@ export class LevelLogStore implements LogStore {
     this.#identity = parts.identity;
     this.#state = parts.state;
     this.#baseChecksum = parts.snapshot?.checksum ?? chainStart;
-    this.#log = new AcceptedLog(parts.opened, (accepted) => this.#carryOut(accepted));
+    this.#log = new AcceptedLog(
+      parts.opened,
+      (accepted) => this.#carryOut(accepted),
+      (last) => (last <= this.#writer.engineLastIndex ? null : this.#flush()),
+    );
+    this.#writer = new BatchWriter({
+      ...parts,
+      lastIndex: parts.state.lastIndex,
+      onFailure: (cause) => this.#end(writeFailure(cause)),
+    });
     this.#reader = new RecordReader(parts.engine, this.#log.outline);
     this.#window = new RecheckWindow({
       from: parts.state.recheckFrom,
@@ -145,6 +163,22 @@ export class LevelLogStore implements LogStore {
     // The node before this one may have ended between a compaction and its sweeping.
     if (this.#state.firstIndex > 1) this.#sweeper.sweepTo(this.#state.firstIndex);
     this.#scrubbing = this.#scrub(checkedFrom);
+  }
+
+  /**
+   * Gives the log a journal, unless it has one. The next write raises the format, and older
+   * releases then refuse the log. Never rejects: without a journal the store is only slower.
+   */
+  startJournal(bytes: number = defaultJournalBytes): Promise<void> {
+    const { directory, journal, logger } = this.#parts;
+    if (journal !== null || this.#log.refusal !== null) return Promise.resolve();
+    this.#journalCreation ??= Journal.create(directory, bytes).then(
+      (created) => {
+        this.#newJournal = created;
+      },
+      (thrown: unknown) => logger.warn('journal-not-created', { reason: messageOf(thrown) }),
+    );
+    return this.#journalCreation;
   }
 
   write(batch: LogBatch): Promise<void> {
@@ -183,33 +217,58 @@ export class LevelLogStore implements LogStore {
   }
 
   async #carryOut(accepted: AcceptedBatch): Promise<void> {
-    const { engine, marker } = this.#parts;
+    // These read records from the engine, and the sweeper acts on the engine's first index.
+    const removesEntries = truncates(accepted) || accepted.batch.snapshot !== null;
+    if (removesEntries) await this.#writer.flush();
     const plan = await planWrite(accepted, {
       state: this.#state,
       baseChecksum: this.#baseChecksum,
       window: this.#window,
+      isJoined: this.#writer.hasWaiting,
       checksumAt: (index) => this.#reader.checksumAt(index),
     });
-    await engine.batch([...plan.operations, ...this.#raiseFormat(accepted)], { sync: true });
+    const journal = this.#newJournal;
+    const raising = this.#raiseFormat(accepted, journal);
+    if (removesEntries || raising.length > 0) {
+      await this.#writer.writeToEngine({ ...plan, operations: [...raising, ...plan.operations] });
+    } else await this.#writer.write(plan);
+    if (journal !== null) {
+      this.#writer.useJournal(journal);
+      this.#newJournal = null;
+    }
     this.#wasWritten = true;
     const { firstIndex: firstIndexBefore } = this.#state;
     this.#state = plan.state;
     this.#baseChecksum = plan.baseChecksum;
     const { sequence, hardState, firstIndex, lastIndex } = plan.state;
-    marker.write({ sequence, term: hardState.term, lastIndex });
+    this.#parts.marker.write({ sequence, term: hardState.term, lastIndex });
     if (firstIndex > firstIndexBefore) this.#sweeper.sweepTo(firstIndex);
   }
 
-  /** Together with the first configuration or compaction that an older program could not use. */
-  #raiseFormat({ batch }: AcceptedBatch): readonly BatchOperation[] {
-    const { withDisks } = formatVersions;
-    if (this.#identity.formatVersion === withDisks) return [];
+  /**
+   * Together with the first journal, configuration or compaction that an older program misreads.
+   */
+  #raiseFormat({ batch }: AcceptedBatch, journal: Journal | null): readonly BatchOperation[] {
+    const { withDisks, withJournal } = formatVersions;
+    if (journal !== null) {
+      const value = encodeJournalLabel(journal.label);
+      return [this.#setFormat(withJournal), { type: 'put', key: journalKey, value }];
+    }
+    if (this.#identity.formatVersion >= withDisks) return [];
     const isDue = batch.entries.some(
       ({ kind, payload }) => kind === EntryKind.membership && isWithDisks(payload),
     );
-    if (!isDue && batch.snapshot === null) return [];
-    this.#identity = { ...this.#identity, formatVersion: withDisks };
-    return [{ type: 'put', key: identityKey, value: encodeIdentity(this.#identity) }];
+    return isDue || batch.snapshot !== null ? [this.#setFormat(withDisks)] : [];
+  }
+
+  #setFormat(formatVersion: number): BatchOperation {
+    this.#identity = { ...this.#identity, formatVersion };
+    return { type: 'put', key: identityKey, value: encodeIdentity(this.#identity) };
+  }
+
+  /** Brings the engine up to date. A failure ends the store. */
+  #flush(): Promise<void> {
+    return this.#writer.flush().catch((cause: unknown) => this.#end(writeFailure(cause)));
   }
 
   #readRecords(range: ReadRange & { readonly countMin: number }): Promise<DecodedRecord[]> {
@@ -265,9 +324,12 @@ export class LevelLogStore implements LogStore {
   async #close(): Promise<void> {
     this.#closing.abort();
     await this.#log.close();
+    await this.#journalCreation;
+    if (!this.#log.hasFailed) await this.#flush();
     await this.#scrubbing;
     await this.#sweeper.idle();
     await Promise.allSettled(this.#reads);
+    await Promise.allSettled([this.#writer.close(), this.#newJournal?.close()]);
     try {
       await this.#parts.marker.close();
     } finally {

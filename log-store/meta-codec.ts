@@ -17,11 +17,11 @@ import {
 /**
  * Raised when a record or key changes its meaning, or there is a new one that an older program
  * would overlook; a store of a version that is not known is refused. 1: before membership indexes
- * in the state, and before what a log begins behind. 3: has configurations that name disks. A store
- * is made as version 2 and raised with the first of those, so that a program is free to go back
- * until then.
+ * in the state, and before what a log begins behind. 3: has configurations that name disks. 4: has
+ * a journal. A store is made as version 2 and raised with the first use of either, so that a
+ * program is free to go back until then.
  */
-export const formatVersions = { plain: 2, withDisks: 3 } as const;
+export const formatVersions = { plain: 2, withDisks: 3, withJournal: 4 } as const;
 
 export function isKnownFormat(version: number): boolean {
   return Object.values(formatVersions).some((known) => known === version);
@@ -68,6 +68,14 @@ export interface StoredSnapshot {
   readonly checksum: number;
 }
 
+/** Which journal belongs to the log. */
+export interface JournalLabel {
+  /** The size of the file. */
+  readonly bytes: number;
+  /** The value from which the checksums of its frames start. */
+  readonly salt: number;
+}
+
 /** Newest batch that was reported durable, kept outside the engine. */
 export interface DurableMark {
   readonly sequence: number;
@@ -86,6 +94,7 @@ const frameKind = {
   durableMark: 4,
   snapshot: 5,
   disk: 6,
+  journal: 7,
 } as const;
 type FrameKind = (typeof frameKind)[keyof typeof frameKind];
 
@@ -113,6 +122,14 @@ export function decodeDisk(bytes: Uint8Array): Disk | null {
     if (!isDiskId(id)) throw new BytesError(`${id} is no disk id`);
     return { id, isNew: body.u8() === 1 };
   });
+}
+
+export function encodeJournalLabel({ bytes, salt }: JournalLabel): Uint8Array {
+  return frame(frameKind.journal, (body) => body.u32(bytes).u32(salt));
+}
+
+export function decodeJournalLabel(bytes: Uint8Array): JournalLabel | null {
+  return unframe(bytes, frameKind.journal, (body) => ({ bytes: body.u32(), salt: body.u32() }));
 }
 
 export function encodeState(state: StoredState): Uint8Array {

@@ -9,10 +9,12 @@ import { logIndex, type NodeId, term } from '../raft/core/types.ts';
 import { DurableMarker } from './durable-marker.ts';
 import { type Engine, type EngineOptions, holdsTables, openEngine } from './engine.ts';
 import { logStoreCorrupt, readFailure, writeFailure } from './errors.ts';
-import { allKeys, diskKey, identityKey, snapshotKey, stateKey } from './keys.ts';
+import { Journal, readJournal } from './journal.ts';
+import { allKeys, diskKey, identityKey, journalKey, snapshotKey, stateKey } from './keys.ts';
 import {
   decodeDisk,
   decodeIdentity,
+  decodeJournalLabel,
   decodeSnapshot,
   decodeState,
   encodeDisk,
@@ -21,6 +23,7 @@ import {
   formatVersions,
   type Identity,
   isKnownFormat,
+  type JournalLabel,
   type StoredSnapshot,
   type StoredState,
 } from './meta-codec.ts';
@@ -28,7 +31,6 @@ import { checkMark } from './open-check.ts';
 import { chainStart } from './record-codec.ts';
 import { checkTablesBeforeOpen } from './table-check.ts';
 
-/** The two parts of a store's folder. */
 const engineFolder = 'level';
 const markerFile = 'durable-mark';
 
@@ -48,6 +50,8 @@ export interface OpenFilesOptions {
 export interface OpenedFiles {
   readonly engine: Engine;
   readonly marker: DurableMarker;
+  /** Null until the formats of this release are on. */
+  readonly journal: Journal | null;
   readonly state: StoredState;
   /** Null when nothing was compacted away. */
   readonly snapshot: StoredSnapshot | null;
@@ -68,9 +72,9 @@ const emptyState: StoredState = {
 };
 
 /**
- * Opens or makes the engine and the mark, and checks that they are this node's and agree. The mark
- * is made last and before the first write: a folder without it never had anything reported durable,
- * or has lost it.
+ * Opens or makes the engine and the mark, replays the journal, and checks that they are this node's
+ * and agree. The mark is made last and before the first write: a folder without it never had
+ * anything reported durable, or has lost it.
  */
 export async function openFiles(options: OpenFilesOptions): Promise<OpenedFiles> {
   try {
@@ -94,22 +98,49 @@ async function openBoth(options: OpenFilesOptions): Promise<OpenedFiles> {
     // tables.
     const mayCreate = existing === null && !hadTables;
     engine = await openEngine(engineDirectory, { ...options.engineOptions, mayCreate });
-    const { state, identity } = await readOrMakeState(engine, {
+    const { state: stored, identity } = await readOrMakeState(engine, {
       ...options,
       isNew: existing === null,
     });
+    const label = await readJournalLabel(engine, identity);
+    const state = label === null ? stored : await replay(engine, { ...options, label, stored });
     if (existing !== null) checkMark(state, existing.mark);
     const snapshot = await readSnapshot(engine, state);
     const disk = await readOrNameDisk(engine, state);
     marker ??= await makeMarker(markerPath, state);
     const { sequence, hardState, lastIndex } = state;
     marker.write({ sequence, term: hardState.term, lastIndex });
-    return { engine, marker, state, snapshot, identity, disk, uncheckedTables };
+    const journal = label === null ? null : await Journal.open(options.directory, label);
+    return { engine, marker, journal, state, snapshot, identity, disk, uncheckedTables };
   } catch (thrown) {
     // Whatever else goes wrong, the reason of the refusal is what must be told.
     await Promise.allSettled([marker?.close(), engine?.close()]);
     throw thrown;
   }
+}
+
+async function readJournalLabel(engine: Engine, identity: Identity): Promise<JournalLabel | null> {
+  if (identity.formatVersion < formatVersions.withJournal) return null;
+  const bytes = await engine.get(journalKey).catch((thrown: unknown) => {
+    throw readFailure(null, thrown);
+  });
+  const label = bytes === undefined ? null : decodeJournalLabel(bytes);
+  if (label !== null) return label;
+  throw logStoreCorrupt({ index: null, reason: 'the label of its journal is missing or damaged' });
+}
+
+/** Gives the engine the batches that are only in the journal, and returns the state after them. */
+async function replay(
+  engine: Engine,
+  found: { readonly directory: string; readonly label: JournalLabel; readonly stored: StoredState },
+): Promise<StoredState> {
+  const operations = await readJournal(found.directory, found.label, found.stored.sequence);
+  const last = operations.at(-1);
+  if (last === undefined) return found.stored;
+  const state = last.type === 'put' ? decodeState(last.value) : null;
+  assert(state !== null, 'a batch ends with the state');
+  await engine.batch(operations, { sync: true });
+  return state;
 }
 
 async function makeMarker(path: string, state: StoredState): Promise<DurableMarker> {
@@ -202,7 +233,7 @@ function checkIdentity(bytes: Uint8Array | undefined, options: OpenFilesOptions)
   if (!isKnownFormat(identity.formatVersion)) {
     throw new FatalError(
       'DATA_FOREIGN',
-      `${directory} has log format ${identity.formatVersion}, this program has ${formatVersions.withDisks}; use the program that wrote it`,
+      `${directory} has log format ${identity.formatVersion}, this program has ${formatVersions.withJournal}; use the program that wrote it`,
     );
   }
   if (identity.clusterId !== clusterId || identity.nodeId !== nodeId) {

@@ -32,10 +32,13 @@ export class RecheckWindow {
     return this.#segments[0]?.firstIndex ?? logIndex(1);
   }
 
-  /** A write of so many bytes, whose entries start at this index. */
-  add(firstIndex: LogIndex, bytes: number): void {
+  /**
+   * A write of so many bytes, whose entries start at this index. `isJoined`: the engine gets it in
+   * one batch with the write before it, so both belong to one segment.
+   */
+  add(firstIndex: LogIndex, bytes: number, isJoined = false): void {
     const current = this.#segments.at(-1);
-    if (current !== undefined && current.bytes <= this.#segmentBytes) {
+    if (current !== undefined && (isJoined || current.bytes <= this.#segmentBytes)) {
       current.bytes += bytes;
       return;
     }

@@ -31,6 +31,8 @@ export interface WritePlanContext {
   readonly baseChecksum: number;
   /** Told of the write as if it were done: a failed write is the last one. */
   readonly window: RecheckWindow;
+  /** Whether the engine will get this batch together with the one before it. */
+  readonly isJoined: boolean;
   /** The checksum of a durable record. */
   readonly checksumAt: (index: LogIndex) => Promise<number>;
 }
@@ -114,7 +116,8 @@ class Planner {
       lastChecksum = record.checksum;
     }
     const [first] = batch.entries;
-    if (first !== undefined) this.#context.window.add(first.index, bytes);
+    const { window, isJoined } = this.#context;
+    if (first !== undefined) window.add(first.index, bytes, isJoined);
     for (const run of begunRuns) {
       const key = termRunKey(run.firstIndex);
       this.#operations.push({ type: 'put', key, value: encodeTermRun(run) });

@@ -39,6 +39,8 @@ import type { DiskUse } from './status/disk-space-watch.ts';
 export type NodeLogStore = LogStore & {
   readonly disk: Disk;
   bytesBehind(index: number): Promise<number>;
+  /** Absent in the simulation, whose log has no files. */
+  startJournal?(): Promise<void>;
   close(): Promise<void>;
 };
 export type NodeTransport = Transport &

@@ -164,6 +164,7 @@ export function buildRaft(
   wiring.lifetime.own(raft);
   wiring.book.follow(raft, transport);
   const formats = buildFormats(store.opened, wiring);
+  formats.whenOn(() => void store.startJournal?.());
   return { raft, transport, formats, hasLeft: (id) => hasLeft(raft.status, nodeId(id)) };
 }
 

@@ -26,6 +26,8 @@ async function writeForEver(directory: string, seed: number): Promise<void> {
     // Small, so that kills also meet the engine while it writes and merges tables.
     writeBufferBytes: 64 * 1024,
   });
+  // The first writers of a test run without a journal. It is small, so that it wraps often.
+  if (store.opened.lastIndex > 500) await store.startJournal(64 * 1024);
   let last = store.opened.lastIndex;
   let current = store.opened.hardState.term;
   let first: number = store.opened.firstIndex;
