@@ -1,14 +1,26 @@
+import { loopback, measureUnder, type Profile } from './core/profiles.ts';
 import type { SysbenchReport } from './core/sysbench-report.ts';
 import type { Turn } from './environment.ts';
 import { MemberWork } from './member-work.ts';
+import { Slowdown } from './slowdown/slowdown.ts';
 import { readSettings, withSql } from './sql.ts';
-import { database, type Link, prepareTables, runLoad, type SysbenchTest } from './sysbench.ts';
+import { type Link, prepareTables, runLoad, type SysbenchTest } from './sysbench.ts';
 import type { RunningSystem, StartSystem } from './systems/system.ts';
+
+/** One run of sysbench that is measured. */
+export interface Load {
+  readonly test: SysbenchTest;
+  readonly threads: number;
+  /** Default: without TLS. */
+  readonly link?: Link;
+  /** Default: loopback. */
+  readonly profile?: Profile;
+}
 
 /** What one turn of a system under sysbench consists of. */
 export interface LoadPlan {
-  readonly tests: readonly SysbenchTest[];
-  readonly threads: readonly number[];
+  readonly loads: readonly Load[];
+  /** Length of each load. */
   readonly seconds: number;
   /** Length of the load before anything is measured; all tests have equal shares of it. */
   readonly warmUpSeconds: number;
@@ -16,15 +28,28 @@ export interface LoadPlan {
    * Measure how long followers take to catch up behind each load, and begin the next one only then.
    */
   readonly awaitsFollowers: boolean;
-  /** Each load once for each; without TLS if it is not given. */
-  readonly links?: readonly Link[];
+}
+
+/** Each test with each number of sessions. One session comes last, because it warms up least. */
+export function loadsOf(
+  tests: readonly SysbenchTest[],
+  threadCounts: readonly number[],
+  profile: Profile = loopback,
+): readonly Load[] {
+  const descending = threadCounts.toSorted((one, other) => other - one);
+  return tests.flatMap((test) => descending.map((threads) => ({ test, threads, profile })));
 }
 
 /** What a load is called in samples. */
-export function measureOf(test: SysbenchTest, link: Link): string {
-  return link === 'tls' ? `${test} with TLS` : test;
+export function measureOf({ test, link, profile = loopback }: Omit<Load, 'threads'>): string {
+  return measureUnder(link === 'tls' ? `${test} with TLS` : test, profile);
 }
 
+export function isSlowed({ profile = loopback }: Load): boolean {
+  return profile !== loopback;
+}
+
+const database = 'sbtest';
 const warmUpThreads = 16;
 /** Followers further behind than this are said to be so, and the next load begins all the same. */
 const catchUpMsMax = 10_000;
@@ -32,67 +57,78 @@ const catchUpMsMax = 10_000;
 /**
  * Starts a system, proves that it is what it is called, warms it up, loads it, proves it again, and
  * ends it. Servers that people use have been at work for weeks, ours begins with code that has not
- * been compiled yet: so every system works for some seconds first, and one session alone is
- * measured last.
+ * been compiled yet: so every system works for some seconds first.
  */
 export async function loadTurn(turn: Turn, start: StartSystem, plan: LoadPlan): Promise<void> {
   turn.doing('start');
-  await using system = await start(turn);
+  await using slowdown = plan.loads.some(isSlowed) ? await slowdownOf(turn) : null;
+  const launcher = [...turn.launcher, ...(slowdown?.launcher ?? [])];
+  await using system = await start({ ...turn, launcher });
   await system.check();
   turn.doing('prepare');
   await withSql(system.primary, turn.clock, async (query) => {
     turn.settings(await readSettings(query));
     await query(`CREATE DATABASE ${database}`);
   });
-  await prepareTables(turn, system.primary);
+  await prepareTables(turn, { endpoints: [system.primary], database });
   await catchUpMs(turn, system);
   turn.doing('warm up');
+  const tests = new Set(plan.loads.map(({ test }) => test));
   // sysbench takes whole seconds.
-  const seconds = Math.ceil(plan.warmUpSeconds / plan.tests.length);
-  for (const test of plan.tests) {
-    await runLoad(turn, system.endpoints, { test, threads: warmUpThreads, seconds });
-  }
+  const seconds = Math.ceil(plan.warmUpSeconds / tests.size);
+  const target = { endpoints: system.endpoints, database };
+  for (const test of tests) await runLoad(turn, target, { test, threads: warmUpThreads, seconds });
   await catchUpMs(turn, system);
-  const { links = ['plain'] } = plan;
-  if (links.includes('tls')) await system.writeClientFiles?.(turn.folder);
-  for (const test of plan.tests) {
-    for (const threads of plan.threads.toSorted((one, other) => other - one)) {
-      for (const link of links) await measure(turn, system, { ...plan, test, threads, link });
-    }
+  if (plan.loads.some(({ link }) => link === 'tls')) await system.writeClientFiles?.(turn.folder);
+  for (const load of plan.loads) {
+    const { threads, profile = loopback } = load;
+    await slowdown?.imitate(profile);
+    const { transactions } = await measure(turn, system, plan, load);
+    await slowdown?.requireEffect(profile, Math.floor(transactions / threads));
   }
   // A source that fell back to asynchronous replication in between measured something else.
   await system.check();
 }
 
+function slowdownOf({ tools, folder, ports }: Turn): Promise<Slowdown> {
+  return Slowdown.prepare({
+    compiler: tools.find('cc').command,
+    folder,
+    ports: ports.betweenNodes,
+  });
+}
+
 async function measure(
   turn: Turn,
   system: RunningSystem,
-  load: Pick<LoadPlan, 'seconds' | 'awaitsFollowers'> & {
-    readonly test: SysbenchTest;
-    readonly threads: number;
-    readonly link: Link;
-  },
-): Promise<void> {
-  const { test, threads, link } = load;
-  turn.doing(`${test.replace('oltp_', '')} ${threads}`);
+  plan: LoadPlan,
+  load: Load,
+): Promise<SysbenchReport> {
+  const name = measureOf(load);
+  turn.doing(`${name.replace('oltp_', '')} (${load.threads})`);
   const work = await MemberWork.ofContender();
-  const report = await runLoad(turn, system.endpoints, load);
-  const behindMs = load.awaitsFollowers ? await catchUpMs(turn, system) : null;
+  const leaderWork = await MemberWork.begin(system.leaderPids);
+  const target = { endpoints: system.endpoints, database };
+  const report = await runLoad(turn, target, { ...load, seconds: plan.seconds });
+  const leader = await leaderWork.per(report.transactions);
+  const behindMs = plan.awaitsFollowers ? await catchUpMs(turn, system) : null;
   const { cpuMicroseconds } = await work.per(report.transactions);
   if (report.reconnects > 0) {
-    turn.note(`${report.reconnects} sessions were lost and opened again during ${test}`);
+    turn.note(`${report.reconnects} sessions were lost and opened again during ${name}`);
   }
   turn.record({
-    measure: measureOf(test, link),
-    x: threads,
+    measure: name,
+    x: load.threads,
     metrics: {
       throughput: report.transactionsPerSecond,
       cpuMicroseconds,
+      leaderCpuMicroseconds: leader.cpuMicroseconds,
       ignoredErrors: report.ignoredErrors,
       ...(behindMs === null ? {} : catchUpMetrics(report, behindMs)),
     },
     distribution: report.latenciesMs,
   });
+  return report;
 }
 
 /**

@@ -2,19 +2,17 @@ import { resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import { codeOf, messageOf } from '../base/errors.ts';
+import type { ComparisonOptions } from './comparisons/comparison.ts';
 import { comparisons } from './comparisons/registry.ts';
 import { BenchError } from './errors.ts';
+import type { OwnCluster } from './own-cluster.ts';
 import { defaultBasePort, portsUsed } from './ports.ts';
 
-export interface BenchOptions {
+export interface BenchOptions extends ComparisonOptions {
   /** Names of comparisons, in their order. */
   readonly chosen: readonly string[];
-  readonly threads: readonly number[];
-  /** Of loads on Raft alone. */
-  readonly clients: readonly number[];
-  readonly seconds: number;
-  readonly rounds: number;
-  readonly faults: number;
+  /** Null: the benchmark starts what it measures. */
+  readonly cluster: OwnCluster | null;
   /** Null: all. */
   readonly peers: readonly string[] | null;
   /** What only shows where the ground is takes turns too. */
@@ -30,6 +28,8 @@ export interface BenchOptions {
 
 const here = fileURLToPath(new URL('.', import.meta.url));
 export const defaultOut: string = resolve(here, 'results');
+/** Results that answer one person's question do not replace those of the manual. */
+const ownOut = resolve(here, 'work', 'results');
 const threadsMax = 1024;
 const secondsMax = 600;
 const roundsMax = 100;
@@ -37,19 +37,40 @@ const faultsMax = 10_000;
 /** Where outgoing connections get their ports, on Linux. */
 const outgoingPorts = 32_768;
 
+const defaults = {
+  whole: { threads: '1,16,64', seconds: '2', rounds: '3', peers: null },
+  quick: { threads: '1,16', seconds: '5', rounds: '1', peers: ['group-replication', 'single'] },
+} as const;
+
 export const usage: string = `npm run bench -- [${[...comparisons.keys()].join('|')} ...] [options]
 
-  --threads 1,16,64   sessions of each load
+What to measure:
+  --quick                 only the commit latency of inserts, in two minutes
+  --cluster HOST:PORT     a running cluster, through this read-write port; nothing is started
+  --user app              the account for --cluster; it must be allowed to create a database
+  --password-file FILE    the file with that account's password
+  --loopback              imitate neither distance nor slow syncs; needs no C compiler
+  --peers a,b             only these beside our own contenders
+  --limits                also what Node alone can reach, to see what is ours to improve
+
+How much:
+  --threads 1,16,64       sessions of each load
   --clients 1,16,64,256   clients of each load on Raft alone
-  --seconds 2         length of each load
-  --rounds 3          turns of each contender
-  --faults 50         how often each kind of failover is measured, over all rounds
-  --peers a,b         only these beside our own contenders
-  --limits            also what Node alone can reach, to see what is ours to improve
-  --out FOLDER        where results go (default: bench/results; only then is docs/performance.md brought up to date)
-  --data-dir FOLDER   where servers keep their data meanwhile (default: bench/work); its disk is what is measured
-  --base-port ${defaultBasePort}   the first of ${portsUsed} ports on loopback
-  --mysqld PATH       the server that everybody runs (default: as binraft up finds it)`;
+  --seconds 2             length of each load
+  --warm-up 20            seconds for which binraft works in commit before it is measured
+  --rounds 3              turns of each contender
+  --faults 50             how often each kind of failover is measured, over all rounds
+
+Where:
+  --out FOLDER            results (default: bench/results, which also updates the manual;
+                          with --quick or --cluster: bench/work/results)
+  --data-dir FOLDER       the servers' data; its disk is what is measured (default: bench/work)
+  --base-port ${defaultBasePort}       the first of ${portsUsed} ports on loopback
+  --mysqld PATH           the server that everybody runs (default: as binraft up finds it)
+
+Examples:
+  npm run bench -- commit --quick
+  npm run bench -- commit --quick --cluster 10.0.0.1:7101 --password-file app.password`;
 
 /** BENCH_OPTION names what is wrong, and what is allowed. */
 export function readOptions(
@@ -62,21 +83,28 @@ export function readOptions(
     const names = [...comparisons.keys()].join(', ');
     throw new BenchError('BENCH_OPTION', `there is no comparison ${unknown}; there are: ${names}`);
   }
-  const out = values.out === undefined ? defaultOut : resolve(values.out);
+  const cluster = clusterOf(values);
+  const isCommitOnly = values.quick || cluster !== null;
+  const out = resolve(values.out ?? (isCommitOnly ? ownOut : defaultOut));
+  if (isCommitOnly) checkCommitOnly(positionals, out);
+  const named = isCommitOnly ? ['commit'] : positionals;
+  const usual = values.quick ? defaults.quick : defaults.whole;
   return {
-    chosen: [...comparisons.keys()].filter(
-      (name) => positionals.length === 0 || positionals.includes(name),
-    ),
-    threads: values.threads
+    chosen: [...comparisons.keys()].filter((name) => named.length === 0 || named.includes(name)),
+    cluster,
+    isQuick: values.quick,
+    isLoopbackOnly: values.loopback || values.quick,
+    threads: (values.threads ?? usual.threads)
       .split(',')
       .map((text) => wholeNumber('--threads', text, { min: 1, max: threadsMax })),
     clients: values.clients
       .split(',')
       .map((text) => wholeNumber('--clients', text, { min: 1, max: threadsMax })),
-    seconds: wholeNumber('--seconds', values.seconds, { min: 1, max: secondsMax }),
-    rounds: wholeNumber('--rounds', values.rounds, { min: 1, max: roundsMax }),
+    seconds: wholeNumber('--seconds', values.seconds ?? usual.seconds, { min: 1, max: secondsMax }),
+    warmUpSeconds: wholeNumber('--warm-up', values['warm-up'], { min: 1, max: secondsMax }),
+    rounds: wholeNumber('--rounds', values.rounds ?? usual.rounds, { min: 1, max: roundsMax }),
     faults: wholeNumber('--faults', values.faults, { min: 1, max: faultsMax }),
-    peers: values.peers?.split(',').filter((name) => name !== '') ?? null,
+    peers: values.peers?.split(',').filter((name) => name !== '') ?? usual.peers,
     withLimits: values.limits,
     out,
     updatesPage: out === defaultOut,
@@ -86,6 +114,41 @@ export function readOptions(
       max: outgoingPorts - portsUsed,
     }),
     mysqld: values.mysqld ?? mysqldOfUser ?? null,
+  };
+}
+
+function checkCommitOnly(named: readonly string[], out: string): void {
+  const other = named.find((name) => name !== 'commit');
+  if (other !== undefined) {
+    throw new BenchError('BENCH_OPTION', `--quick and --cluster measure commit, not ${other}`);
+  }
+  if (out === defaultOut) {
+    const message = `--out: ${defaultOut} is for whole runs, because the manual shows what is in it`;
+    throw new BenchError('BENCH_OPTION', message);
+  }
+}
+
+function clusterOf(values: RawOptions['values']): OwnCluster | null {
+  const { cluster, user, 'password-file': passwordFile } = values;
+  if (cluster === undefined) {
+    if (user === undefined && passwordFile === undefined) return null;
+    throw new BenchError('BENCH_OPTION', '--user and --password-file need --cluster');
+  }
+  const [, ipv6, name, port] = /^(?:\[([\da-f:.]+)\]|([\w.-]+)):(\d+)$/i.exec(cluster) ?? [];
+  const host = ipv6 ?? name;
+  if (host === undefined || port === undefined) {
+    const message = `--cluster is ${cluster}; allowed: HOST:PORT of a read-write port`;
+    throw new BenchError('BENCH_OPTION', message);
+  }
+  if (passwordFile === undefined) {
+    throw new BenchError('BENCH_OPTION', '--cluster needs --password-file');
+  }
+  return {
+    // MySQL's client library would take `localhost` for the socket of another server.
+    host: host === 'localhost' ? '127.0.0.1' : host,
+    port: wholeNumber('the port of --cluster', port, { min: 1, max: 65_535 }),
+    user: user ?? 'app',
+    passwordFile,
   };
 }
 
@@ -100,10 +163,16 @@ function parsed(args: readonly string[]): ReturnType<typeof parse> {
 
 interface RawOptions {
   readonly values: {
-    readonly threads: string;
+    readonly quick: boolean;
+    readonly loopback: boolean;
+    readonly cluster?: string | undefined;
+    readonly user?: string | undefined;
+    readonly 'password-file'?: string | undefined;
+    readonly threads?: string | undefined;
     readonly clients: string;
-    readonly seconds: string;
-    readonly rounds: string;
+    readonly seconds?: string | undefined;
+    readonly 'warm-up': string;
+    readonly rounds?: string | undefined;
     readonly faults: string;
     readonly peers?: string | undefined;
     readonly limits: boolean;
@@ -120,10 +189,16 @@ function parse(args: readonly string[]): RawOptions {
     args: [...args],
     allowPositionals: true,
     options: {
-      threads: { type: 'string', default: '1,16,64' },
+      quick: { type: 'boolean', default: false },
+      loopback: { type: 'boolean', default: false },
+      cluster: { type: 'string' },
+      user: { type: 'string' },
+      'password-file': { type: 'string' },
+      threads: { type: 'string' },
       clients: { type: 'string', default: '1,16,64,256' },
-      seconds: { type: 'string', default: '2' },
-      rounds: { type: 'string', default: '3' },
+      seconds: { type: 'string' },
+      'warm-up': { type: 'string', default: '20' },
+      rounds: { type: 'string' },
       faults: { type: 'string', default: '50' },
       peers: { type: 'string' },
       limits: { type: 'boolean', default: false },

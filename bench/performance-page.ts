@@ -1,4 +1,4 @@
-import { readFile } from 'node:fs/promises';
+import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { z } from 'zod';
@@ -9,9 +9,10 @@ import { pageTables } from './core/page-tables.ts';
 import { markdownTable, type Table } from './core/report.ts';
 import { metricNames } from './core/sample.ts';
 
-export const performancePage: string = fileURLToPath(
-  new URL('../docs/performance.md', import.meta.url),
-);
+const pageAt = (path: string): string => fileURLToPath(new URL(path, import.meta.url));
+export const performancePage: string = pageAt('../docs/performance.md');
+/** The pages that show results. */
+export const resultPages: readonly string[] = [performancePage, pageAt('../README.md')];
 
 /** What the page needs of a result file. */
 const storedSchema = z.object({
@@ -37,17 +38,21 @@ const storedSchema = z.object({
 });
 type Stored = z.infer<typeof storedSchema>;
 
+export async function updatePages(directory: string): Promise<void> {
+  for (const path of resultPages) await writeFile(path, await pageWithResults(path, directory));
+}
+
 /** The page with the results of this directory between its markers, those of earlier runs too. */
-export async function pageWithResults(directory: string): Promise<string> {
+export async function pageWithResults(path: string, directory: string): Promise<string> {
   const results = new Map<string, Stored>();
   for (const name of comparisons.keys()) {
     const stored = await readStored(join(directory, `${name}.json`));
     if (stored !== null) results.set(name, stored);
   }
-  let page = await readFile(performancePage, 'utf8');
+  let page = await readFile(path, 'utf8');
   for (const { name, comparison, make } of pageTables) {
-    const samples = results.get(comparison)?.samples;
-    const text = samples === undefined ? 'Not measured.' : markdownTable(make(samples));
+    const table = make(results.get(comparison)?.samples ?? []);
+    const text = table.rows.length === 0 ? 'Not measured.' : markdownTable(table);
     page = replaceSection(page, name, text);
   }
   return replaceSection(page, 'runs', markdownTable(runTable(results)));

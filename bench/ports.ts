@@ -1,3 +1,5 @@
+import { localPorts } from '../tools/local/local-cluster.ts';
+
 /**
  * Where everything listens during a benchmark, all on loopback and none in the range of outgoing
  * connections.
@@ -14,6 +16,8 @@ export interface BenchPorts {
   server(number: number): ServerPorts;
   /** Of a proxy in front of a server. */
   readonly frontEnd: number;
+  /** Where the three nodes or servers of a contender reach each other. No load goes there. */
+  readonly betweenNodes: readonly number[];
 }
 
 export interface ServerPorts {
@@ -30,12 +34,18 @@ const frontEndOffset = 850;
 export const portsUsed = 900;
 
 export function benchPorts(basePort: number): BenchPorts {
+  const server = (number: number): ServerPorts => {
+    const first = basePort + serversOffset + number * 10;
+    return { mysql: first, admin: first + 1, group: first + 2 };
+  };
   return {
     binraftBase: basePort,
-    server(number: number): ServerPorts {
-      const first = basePort + serversOffset + number * 10;
-      return { mysql: first, admin: first + 1, group: first + 2 };
-    },
+    server,
     frontEnd: basePort + frontEndOffset,
+    betweenNodes: [1, 2, 3].flatMap((number) => [
+      localPorts(basePort, number).raft,
+      server(number).group,
+      server(number).admin,
+    ]),
   };
 }

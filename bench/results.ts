@@ -1,18 +1,20 @@
 import { mkdir, readdir, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { renderCharts } from './charts.ts';
-import type { Comparison, ComparisonOptions } from './comparisons/comparison.ts';
+import type { ComparisonOptions } from './comparisons/comparison.ts';
 import { judge, type Verdict } from './core/bars.ts';
+import type { ComparisonPlan } from './core/comparison.ts';
 import { barTable } from './core/report.ts';
 import { settingDifferences } from './core/settings.ts';
 import type { MachineReport } from './machine.ts';
+import type { ClusterReport } from './own-cluster.ts';
 import type { ComparisonResult } from './runner.ts';
 
 export interface ResultFile {
-  readonly comparison: Comparison;
+  readonly comparison: ComparisonPlan;
   readonly result: ComparisonResult;
-  readonly machine: MachineReport;
-  readonly options: ComparisonOptions;
+  readonly machine: MachineReport | ClusterReport;
+  readonly options: Omit<ComparisonOptions, 'isLoopbackOnly' | 'isQuick'>;
   /** ISO 8601. */
   readonly measuredAt: string;
 }

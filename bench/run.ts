@@ -1,4 +1,3 @@
-import { writeFile } from 'node:fs/promises';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { SystemClock } from '../base/clock.ts';
@@ -8,19 +7,22 @@ import { deathLauncher } from '../mysql-bridge/server/launcher.ts';
 import { readHostSystem } from '../mysql-bridge/server/machine.ts';
 import { checkPortsFree } from '../node/ports.ts';
 import { defaultCacheDirectory, findMySql } from '../tools/install/find-mysql.ts';
-import type { FetchProgress } from '../tools/install/package-fetch.ts';
+import type { FetchProgress, PackageFetchOptions } from '../tools/install/package-fetch.ts';
 import { renderTable } from '../tools/text/table.ts';
 import { createTerminal, type Terminal } from '../tools/text/terminal.ts';
 import type { Comparison } from './comparisons/comparison.ts';
 import { comparisons } from './comparisons/registry.ts';
 import type { Verdict } from './core/bars.ts';
+import type { ComparisonPlan } from './core/comparison.ts';
+import { latencyChart } from './core/latency-chart.ts';
 import { barTable, resultTable } from './core/report.ts';
 import { BenchError } from './errors.ts';
 import { describeMachine } from './machine.ts';
 import { type BenchOptions, readOptions, usage } from './options.ts';
-import { pageWithResults, performancePage } from './performance-page.ts';
+import { measureOwnCluster, type OwnCluster, ownClusterPlan } from './own-cluster.ts';
+import { updatePages } from './performance-page.ts';
 import { benchPorts, portsUsed } from './ports.ts';
-import { writeResults } from './results.ts';
+import { type ResultFile, writeResults } from './results.ts';
 import { type ComparisonResult, type Progress, runComparison } from './runner.ts';
 import { makeTemplate } from './systems/plain-server.ts';
 import { findTools } from './tools.ts';
@@ -56,13 +58,14 @@ async function main(): Promise<number> {
   }
   try {
     const options = readOptions(args, environment['BINRAFT_MYSQLD']);
+    if (options.cluster !== null) return await runOnCluster(options, options.cluster);
     return await run(
       options,
       options.chosen.map((name) => chosenComparison(name, options)),
     );
   } catch (thrown) {
     if (stop.signal.aborted) {
-      terminal.line('interrupted; nothing was left behind');
+      terminal.line('interrupted; nothing is left running');
       return exitInterrupted;
     }
     return report(thrown);
@@ -83,27 +86,48 @@ function chosenComparison(name: string, options: BenchOptions): Comparison {
   return { ...whole, contenders: [first ?? whole.contenders[0], ...others] };
 }
 
+async function fetchOptions(): Promise<PackageFetchOptions & { readonly searchPath: string }> {
+  return {
+    searchPath: environment['PATH'] ?? '',
+    cacheDirectory: defaultCacheDirectory({
+      xdgCacheHome: environment['XDG_CACHE_HOME'],
+      home: homedir(),
+    }),
+    machine: await readHostSystem(),
+    clock,
+    logger: silentLogger,
+    signal: stop.signal,
+    onProgress: ({ phase, done, total }: FetchProgress) =>
+      terminal.progress(`fetching: ${phase}`, total === null ? 0 : done / total),
+  };
+}
+
+async function runOnCluster(options: BenchOptions, cluster: OwnCluster): Promise<number> {
+  const { result, report: machine } = await measureOwnCluster(cluster, options, {
+    tools: await findTools(['sysbench'], await fetchOptions()),
+    launcher: await deathLauncher(),
+    signal: stop.signal,
+    line: terminal.line,
+    progress: (doing, share) => terminal.progress(doing.padEnd(30), share),
+  });
+  await publish(options, { comparison: ownClusterPlan(options, cluster), result, machine });
+  terminal.line(`Samples and charts are in ${options.out}`);
+  return 0;
+}
+
 async function run(options: BenchOptions, chosen: readonly Comparison[]): Promise<number> {
   const { signal } = stop;
-  const { threads, clients, seconds, rounds, faults } = options;
   checkPeers(options);
-  const toolNames = [...new Set(chosen.flatMap((comparison) => comparison.tools))];
-  const searchPath = environment['PATH'] ?? '';
-  const cacheDirectory = defaultCacheDirectory({
-    xdgCacheHome: environment['XDG_CACHE_HOME'],
-    home: homedir(),
-  });
-  const fetching = { searchPath, cacheDirectory, clock, logger: silentLogger, signal };
-  const onProgress = ({ phase, done, total }: FetchProgress): void =>
-    terminal.progress(`fetching: ${phase}`, total === null ? 0 : done / total);
-  const machineHere = await readHostSystem();
-  const tools = await findTools(toolNames, { ...fetching, onProgress, machine: machineHere });
+  const users = chosen.flatMap((comparison) => [comparison, ...comparison.contenders]);
+  const toolNames = [...new Set(users.flatMap((user) => user.tools ?? []))];
+  const fetching = await fetchOptions();
+  const tools = await findTools(toolNames, fetching);
   const ports = Array.from({ length: portsUsed }, (_, index) => options.basePort + index);
   await checkPortsFree(
     '127.0.0.1',
     ports.map((port) => ({ port, purpose: 'benchmark' })),
   );
-  const installation = await findMySql({ ...fetching, onProgress, mysqld: options.mysqld });
+  const installation = await findMySql({ ...fetching, mysqld: options.mysqld });
   await using work = await makeWorkFolder(options.dataDirectory);
   const machine = await describeMachine({ folder: work.path, installation, tools, toolNames });
   const launcher = await deathLauncher();
@@ -125,21 +149,26 @@ async function run(options: BenchOptions, chosen: readonly Comparison[]): Promis
       signal,
       onProgress: (progress) => showProgress(comparison, options, progress),
     });
-    const verdicts = await writeResults(options.out, {
-      comparison,
-      result,
-      machine,
-      options: { threads, clients, seconds, rounds, faults },
-      measuredAt: new Date(clock.wallMs()).toISOString(),
-    });
-    if (options.updatesPage) {
-      await writeFile(performancePage, await pageWithResults(options.out));
-    }
-    print(comparison, result, verdicts);
+    await publish(options, { comparison, result, machine });
     isComplete &&= result.failures.length === 0;
   }
-  terminal.line(`written to ${options.out}`);
+  terminal.line(`Samples and charts are in ${options.out}`);
   return isComplete ? 0 : exitFailed;
+}
+
+async function publish(
+  options: BenchOptions,
+  measured: Pick<ResultFile, 'comparison' | 'machine' | 'result'>,
+): Promise<void> {
+  const { threads, clients, seconds, warmUpSeconds, rounds, faults } = options;
+  const verdicts = await writeResults(options.out, {
+    ...measured,
+    options: { threads, clients, seconds, warmUpSeconds, rounds, faults },
+    measuredAt: new Date(clock.wallMs()).toISOString(),
+  });
+  if (options.updatesPage) await updatePages(options.out);
+  // One round of a few seconds is too little to judge a target by.
+  print(measured.comparison, measured.result, options.isQuick ? [] : verdicts);
 }
 
 /** A name that no comparison knows is a slip of the pen, not a wish for nobody. */
@@ -162,7 +191,7 @@ function showProgress(comparison: Comparison, options: BenchOptions, progress: P
 }
 
 function print(
-  comparison: Comparison,
+  comparison: ComparisonPlan,
   result: ComparisonResult,
   verdicts: readonly Verdict[],
 ): void {
@@ -172,8 +201,11 @@ function print(
   terminal.line('');
   terminal.line(`${comparison.name}: ${comparison.title}`);
   terminal.line(renderTable(table.headers, table.rows, colours));
-  terminal.line('');
-  if (bars.rows.length > 0) terminal.line(renderTable(bars.headers, bars.rows, colours));
+  if (bars.rows.length > 0) terminal.line(`\n${renderTable(bars.headers, bars.rows, colours)}`);
+  if (comparison.headline !== undefined) {
+    const { title, measure } = comparison.headline;
+    terminal.line(['', title, '', ...latencyChart(result.samples, measure), ''].join('\n'));
+  }
   for (const note of result.notes) terminal.line(`note: ${note}`);
   for (const failure of result.failures) terminal.line(`failed: ${failure}`);
 }

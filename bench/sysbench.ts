@@ -1,3 +1,5 @@
+import { writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
 import { failureOf, runProgram } from '../mysql-bridge/server/run-program.ts';
 import { parseSysbench, type SysbenchReport } from './core/sysbench-report.ts';
 import type { Turn } from './environment.ts';
@@ -5,21 +7,29 @@ import { BenchError } from './errors.ts';
 import type { SqlEndpoint } from './sql.ts';
 
 /** Load programs of Debian's sysbench package. */
-export const sysbenchTests = [
-  'oltp_insert',
-  'oltp_update_non_index',
-  'oltp_read_write',
-  'oltp_point_select',
-] as const;
+export const sysbenchTests = ['oltp_insert', 'oltp_read_write', 'oltp_point_select'] as const;
 export type SysbenchTest = (typeof sysbenchTests)[number];
 /** How the sessions of a load reach their server. */
 export type Link = 'plain' | 'tls';
+
+/** Where sysbench runs. */
+export type SysbenchHost = Pick<Turn, 'folder' | 'launcher' | 'signal' | 'tools'>;
+
+/** On this machine, unless it names a host. */
+export interface LoadEndpoint extends SqlEndpoint {
+  readonly host?: string;
+}
+
+/** Sessions go to the endpoints in turn. All have the host and the account of the first. */
+export interface LoadTarget {
+  readonly endpoints: readonly [LoadEndpoint, ...LoadEndpoint[]];
+  readonly database: string;
+}
 
 /**
  * The same tables for everybody: they fit into the buffer pool, so that commits and reads are
  * measured, not disks.
  */
-export const database = 'sbtest';
 const tables = 4;
 const rowsPerTable = 10_000;
 const prepareTimeoutMs = 120_000;
@@ -28,8 +38,8 @@ const graceMs = 60_000;
 /** Of what a load that failed has said. */
 const reasonLines = 3;
 
-export async function prepareTables(turn: Turn, endpoint: SqlEndpoint): Promise<void> {
-  await sysbench(turn, [endpoint], {
+export async function prepareTables(turn: SysbenchHost, target: LoadTarget): Promise<void> {
+  await sysbench(turn, target, {
     args: ['oltp_insert', 'prepare'],
     timeoutMs: prepareTimeoutMs,
   });
@@ -39,8 +49,8 @@ export async function prepareTables(turn: Turn, endpoint: SqlEndpoint): Promise<
  * Rejects with BENCH_LOAD_FAILED when a session fails for anything but a deadlock or a lock wait.
  */
 export async function runLoad(
-  turn: Turn,
-  endpoints: readonly SqlEndpoint[],
+  turn: SysbenchHost,
+  target: LoadTarget,
   load: {
     readonly test: SysbenchTest;
     readonly threads: number;
@@ -57,7 +67,7 @@ export async function runLoad(
     'run',
   ];
   const timeoutMs = load.seconds * 1000 + graceMs;
-  const output = await sysbench(turn, endpoints, { args, timeoutMs });
+  const output = await sysbench(turn, target, { args, timeoutMs });
   const parsed = parseSysbench(output);
   if (parsed.kind === 'report') return parsed.report;
   const message = `sysbench ${load.test} printed no ${parsed.missing}: ${output.slice(-500)}`;
@@ -65,22 +75,24 @@ export async function runLoad(
 }
 
 async function sysbench(
-  turn: Turn,
-  endpoints: readonly SqlEndpoint[],
+  turn: SysbenchHost,
+  { endpoints, database }: LoadTarget,
   run: { readonly args: readonly string[]; readonly timeoutMs: number },
 ): Promise<string> {
-  const [first] = endpoints;
+  const [{ host = '127.0.0.1', user, password }] = endpoints;
+  // Every user of the machine can read a command line.
+  const secrets = join(turn.folder, 'sysbench.conf');
+  await writeFile(secrets, `mysql-password=${quoted(password)}\n`, { mode: 0o600 });
   const command = [
     // Where the files for TLS are.
     ...['env', `--chdir=${turn.folder}`],
     ...turn.launcher,
     ...turn.tools.find('sysbench').command,
     '--db-driver=mysql',
-    '--mysql-host=127.0.0.1',
-    // Connections go to these in turn.
+    `--config-file=${secrets}`,
+    `--mysql-host=${host}`,
     `--mysql-port=${endpoints.map(({ port }) => port).join(',')}`,
-    `--mysql-user=${first?.user ?? ''}`,
-    `--mysql-password=${first?.password ?? ''}`,
+    `--mysql-user=${user}`,
     `--mysql-db=${database}`,
     `--tables=${tables}`,
     `--table-size=${rowsPerTable}`,
@@ -93,4 +105,12 @@ async function sysbench(
   const words = new Set(result.stdout.split('\n').filter((line) => /FATAL|error/i.test(line)));
   const reason = [failureOf(result), ...[...words].slice(0, reasonLines)].join(' / ');
   throw new BenchError('BENCH_LOAD_FAILED', `sysbench ${run.args.join(' ')}: ${reason}`);
+}
+
+/** A value in sysbench's configuration file, which knows no escapes. */
+function quoted(password: string): string {
+  const quote = ["'", '"'].find((mark) => !password.includes(mark));
+  if (quote !== undefined) return `${quote}${password}${quote}`;
+  const message = 'sysbench cannot take a password with both kinds of quotes; use another account';
+  throw new BenchError('BENCH_OPTION', message);
 }

@@ -24,7 +24,7 @@ interface ToolKind {
   readonly versionOption: string;
 }
 
-export type ToolName = 'sysbench' | 'haproxy' | 'mysqlrouter' | 'etcd';
+export type ToolName = 'sysbench' | 'haproxy' | 'mysqlrouter' | 'etcd' | 'cc';
 
 const kinds: Readonly<Record<ToolName, ToolKind>> = {
   sysbench: {
@@ -56,6 +56,13 @@ const kinds: Readonly<Record<ToolName, ToolKind>> = {
     program: 'etcd',
     // In every Debian release, so that there is no need to fetch it: the message says how to
     // install it.
+    treePath: null,
+    privateFolders: [],
+    versionOption: '--version',
+  },
+  cc: {
+    package: 'gcc',
+    program: 'cc',
     treePath: null,
     privateFolders: [],
     versionOption: '--version',

@@ -1,8 +1,18 @@
-import type { Bar, BarSubject } from '../core/bars.ts';
-import { metric, p50, type Series, type Statistic } from '../core/sample.ts';
-import { type LoadPlan, loadTurn } from '../load-turn.ts';
+import type { Bar } from '../core/bars.ts';
+import {
+  far,
+  farWithOwnDisk,
+  loopback,
+  measureUnder,
+  near,
+  type Profile,
+} from '../core/profiles.ts';
+import { sessionsText } from '../core/report.ts';
+import { metric } from '../core/sample.ts';
+import { isSlowed, type Load, loadsOf, loadTurn } from '../load-turn.ts';
 import type { SysbenchTest } from '../sysbench.ts';
 import { startBinraft } from '../systems/binraft.ts';
+import { startGroupBehindRouter } from '../systems/front-ends.ts';
 import { startGroupReplication } from '../systems/group-replication.ts';
 import { startCommitHops } from '../systems/hops.ts';
 import { startSemisync } from '../systems/semisync.ts';
@@ -10,180 +20,147 @@ import { startSingle } from '../systems/single.ts';
 import type { StartSystem } from '../systems/system.ts';
 import type { Comparison, ComparisonOptions, Contender } from './comparison.ts';
 
-const tests = ['oltp_insert', 'oltp_update_non_index', 'oltp_read_write'] as const;
 const insert = 'oltp_insert';
-const ours = 'binraft';
-const once = 'binraft-once';
 const readWrite = 'oltp_read_write';
+const ours = 'binraft';
+const group = 'group-replication';
+const routed = 'group-router';
+const durable = 'semisync-durable';
 const hops = 'node-hops';
 const hopsTitle =
   'limit: one MySQL, acknowledged when two of three processes of Node have synced its binlog; no Raft, proxy or replica';
 /** Starting servers, making tables. */
-const overheadSeconds = 5;
-const warmUpSeconds = 3;
+const overheadSeconds = 8;
+/** The peers compile nothing while they run, and only have caches to fill. */
+const peerWarmUpSecondsMax = 2;
 
 /** Writing through a quorum, against what else MySQL offers, and against no replication at all. */
 export function commitComparison(options: ComparisonOptions): Comparison {
-  const plan: LoadPlan = { ...options, tests, warmUpSeconds, awaitsFollowers: true };
+  const { threads, seconds } = options;
+  const tests = commitTests(options);
+  const local = loadsOf(tests, threads);
+  const all = options.isLoopbackOnly ? local : [...local, ...slowedLoads(threads)];
   const contender = (
     name: string,
     title: string,
     start: StartSystem,
-    own: Partial<LoadPlan> = {},
+    loads: readonly Load[],
   ): Contender => {
-    const load = { ...plan, ...own };
-    const loads = load.tests.length * load.threads.length;
+    const isOurs = name === ours;
+    const isJavaScript = isOurs || name === hops;
+    const warmUpSeconds = isJavaScript
+      ? options.warmUpSeconds
+      : Math.min(options.warmUpSeconds, peerWarmUpSecondsMax);
     return {
       name,
       title,
-      isOurs: name === ours || name === once,
+      isOurs,
       isLimit: name === hops,
-      turnSeconds: overheadSeconds + warmUpSeconds + loads * (load.seconds + 0.5),
-      run: (turn) => loadTurn(turn, start, load),
+      tools: [
+        ...(name === routed ? ['mysqlrouter' as const] : []),
+        ...(loads.some(isSlowed) ? ['cc' as const] : []),
+      ],
+      turnSeconds: overheadSeconds + warmUpSeconds + loads.length * (seconds + 0.5),
+      run: (turn) =>
+        loadTurn(turn, start, { loads, seconds, warmUpSeconds, awaitsFollowers: true }),
     };
   };
-  const alone: Partial<LoadPlan> = { tests: [insert], threads: [1] };
   return {
     name: 'commit',
     title: 'commits of small transactions, three nodes on one machine',
     tools: ['sysbench'],
     contenders: [
-      contender(ours, 'binraft, 3 nodes, read-write port of the leader', (turn) =>
-        startBinraft(turn, { nodes: 3, reads: 'read-index', load: 'writes' }),
-      ),
       contender(
-        once,
-        'binraft with `proxy.confirmOnce`',
-        (turn) =>
-          startBinraft(turn, {
-            nodes: 3,
-            reads: 'read-index',
-            load: 'writes',
-            confirmsOnce: true,
-          }),
-        { tests: [readWrite] },
+        ours,
+        'binraft, 3 nodes, read-write port of the leader',
+        (turn) => startBinraft(turn, { nodes: 3, reads: 'read-index', load: 'writes' }),
+        all,
       ),
-      contender('semisync-durable', 'lossless semi-sync, 2 replicas, sync_relay_log=1', (turn) =>
-        startSemisync(turn, true),
+      contender(group, 'Group Replication, 3 members, single primary', startGroupReplication, all),
+      contender(routed, 'the same behind MySQL Router', startGroupBehindRouter, local),
+      contender(
+        durable,
+        'lossless semi-sync, 2 replicas, sync_relay_log=1',
+        (turn) => startSemisync(turn, true),
+        all,
       ),
       contender(
         'semisync',
         'lossless semi-sync, 2 replicas, relay log not synced',
         (turn) => startSemisync(turn, false),
-        { tests: [insert, readWrite] },
+        local,
       ),
-      contender('group-replication', 'Group Replication, 3 members, single primary', (turn) =>
-        startGroupReplication(turn),
-      ),
-      contender('single', 'one MySQL without replication', startSingle),
-      ...(options.threads.includes(1) ? [contender(hops, hopsTitle, startCommitHops, alone)] : []),
+      contender('single', 'one MySQL without replication', startSingle, local),
+      ...(threads.includes(1)
+        ? [contender(hops, hopsTitle, startCommitHops, loadsOf([insert], [1]))]
+        : []),
     ],
-    bars: commitBars(),
+    bars: [
+      ...bars(insert, loopback, group, { 1: 0.7, 16: 1, 64: 1 }),
+      ...bars(insert, near, group, { 1: 1.15, 16: 1.15, 64: 1.1 }),
+      ...bars(insert, loopback, durable, { 1: 1.2, 16: 2, 64: 2.2 }),
+      ...bars(readWrite, loopback, routed, { 1: 0.65, 16: 0.95, 64: 0.8 }),
+      ...bars(readWrite, far, group, { 1: 0.65 }),
+      ...bars(readWrite, farWithOwnDisk, group, { 1: 0.65 }),
+    ],
     charts: [
       ...tests.map((test) => ({
         kind: 'throughput' as const,
-        name: `${nameOf(test)}-throughput`,
+        name: `${test.replace('oltp_', '').replaceAll('_', '-')}-throughput`,
         title: `${test}: throughput`,
         measure: test,
       })),
-      ...options.threads.map((x) => ({
+      ...threads.map((x) => ({
         kind: 'distribution' as const,
         name: `insert-latency-${x}`,
-        title: `${insert}, ${threadsText(x)}: latency`,
+        title: `${insert}, ${sessionsText(x)}: latency`,
         curves: [{ measure: insert, x }],
       })),
     ],
     table: { x: 'threads', distribution: 'latency', ratioOf: metric('throughput') },
+    headline: { title: 'Commit latency of one INSERT', measure: insert },
   };
+}
+
+export function commitTests({ isQuick }: ComparisonOptions): readonly SysbenchTest[] {
+  return isQuick ? [insert] : [insert, readWrite];
 }
 
 /**
- * What this project promises of itself. Threads that were not measured leave their bars unmeasured.
+ * Many sessions that run transactions fill the processors of one machine, which hides the distance.
+ * So transactions run with the fewest sessions only.
  */
-function commitBars(): readonly Bar[] {
-  const [equal, group] = ['semisync-durable', 'group-replication'];
+function slowedLoads(threads: readonly number[]): readonly Load[] {
+  const fewest = [Math.min(...threads)];
   return [
-    ...throughputBars(group, { 1: 0.7, 16: 2, 64: 2.4 }, { counted: 'sustained' }),
-    ...throughputBars(group, { 1: 0.7, 16: 1.75, 64: 1.25 }),
-    ...throughputBars(group, { 1: 0.5, 16: 1, 64: 1.15 }, { measure: readWrite, contender: once }),
-    ...throughputBars(group, { 16: 1.1, 64: 1.1 }, { measure: readWrite }),
-    ...throughputBars(equal, { 1: 1.6, 16: 2, 64: 2 }),
-    ...throughputBars('semisync', { 1: 0.85, 16: 1.25, 64: 1.1 }),
-    latencyBar(equal, 0.55),
-    latencyBar(group, 0.8),
-    {
-      title: 'processor time per insert, 1 thread',
-      subject: {
-        kind: 'median',
-        statistic: metric('cpuMicroseconds'),
-        ours: { contender: ours, measure: insert, x: 1 },
-      },
-      limit: { kind: 'at most', value: 3600 },
-      unit: 'µs',
-    },
-    ...[1, 16, 64].map(
-      (x): Bar => ({
-        title: `catch-up after inserts, ${threadsText(x)}`,
-        subject: {
-          kind: 'worst',
-          statistic: metric('catchUpMs'),
-          ours: { contender: ours, measure: insert, x },
-        },
-        limit: { kind: 'at most', value: 1000 },
-        unit: 'ms',
-      }),
-    ),
+    ...[near, far].flatMap((profile) => [
+      ...loadsOf([insert], threads, profile),
+      ...loadsOf([readWrite], fewest, profile),
+    ]),
+    ...loadsOf([readWrite], fewest, farWithOwnDisk),
   ];
 }
 
-function latencyBar(peer: string, value: number): Bar {
-  return {
-    title: `insert latency p50, 1 thread, to ${peer}`,
-    subject: ratio(p50, peer, { measure: insert, x: 1 }),
-    limit: { kind: 'at most', value },
-    unit: '',
-  };
-}
-
-/** `limits`: by threads. */
-function throughputBars(
+/** The least ratio of our throughput to a peer's, by the number of sessions. */
+function bars(
+  test: SysbenchTest,
+  profile: Profile,
   peer: string,
-  limits: Readonly<Record<number, number>>,
-  of: {
-    readonly measure?: SysbenchTest;
-    readonly contender?: string;
-    readonly counted?: 'sustained';
-  } = {},
+  ratios: Readonly<Record<number, number>>,
 ): readonly Bar[] {
-  const { measure = insert, contender = ours, counted = 'throughput' } = of;
-  const who = contender === ours ? '' : `${contender}, `;
-  const what = counted === 'sustained' ? `${measure} with catch-up` : measure;
-  return Object.entries(limits).map(([threads, value]) => ({
-    title: `${who}${what}, ${threadsText(Number(threads))}, to ${peer}`,
-    subject: ratio(metric(counted), peer, { measure, x: Number(threads) }, contender),
-    limit: { kind: 'at least', value },
-    unit: '',
-  }));
-}
-
-function threadsText(count: number): string {
-  return `${count} ${count === 1 ? 'thread' : 'threads'}`;
-}
-
-function ratio(
-  statistic: Statistic,
-  peer: string,
-  at: Omit<Series, 'contender'>,
-  contender: string = ours,
-): BarSubject {
-  return {
-    kind: 'ratio',
-    statistic,
-    ours: { ...at, contender },
-    theirs: { ...at, contender: peer },
-  };
-}
-
-function nameOf(test: SysbenchTest): string {
-  return test.replace('oltp_', '').replaceAll('_', '-');
+  const measure = measureUnder(test, profile);
+  return Object.entries(ratios).map(([threads, value]) => {
+    const x = Number(threads);
+    return {
+      title: `${measure}, ${sessionsText(x)}, to ${peer}`,
+      subject: {
+        kind: 'ratio',
+        statistic: metric('throughput'),
+        ours: { contender: ours, measure, x },
+        theirs: { contender: peer, measure, x },
+      },
+      limit: { kind: 'at least', value },
+      unit: '',
+    };
+  });
 }

@@ -14,6 +14,8 @@ export interface Comparison extends ComparisonPlan {
 }
 
 export interface Contender extends ContenderPlan {
+  /** Programs that only this contender needs. */
+  readonly tools?: readonly ToolName[];
   /** About how long a turn takes, for the first guess of the time left. */
   readonly turnSeconds: number;
   /**
@@ -38,6 +40,12 @@ export interface ComparisonOptions {
   readonly rounds: number;
   /** Of each kind, over all rounds. */
   readonly faults: number;
+  /** How long binraft works in `commit` before it is measured. */
+  readonly warmUpSeconds: number;
+  /** `commit` imitates neither distance nor slow syncs. */
+  readonly isLoopbackOnly: boolean;
+  /** `commit` measures inserts only. */
+  readonly isQuick: boolean;
 }
 
 export type MakeComparison = (options: ComparisonOptions) => Comparison;

@@ -1,5 +1,5 @@
 import type { Bar } from '../core/bars.ts';
-import { metric, p50 } from '../core/sample.ts';
+import { p50 } from '../core/sample.ts';
 import { type FailoverMeasure, failoverMeasures, failoverTurn } from '../failover-turn.ts';
 import type { Comparison, ComparisonOptions } from './comparison.ts';
 
@@ -28,20 +28,11 @@ export function failoverComparison(options: ComparisonOptions): Comparison {
         run: (turn) => failoverTurn(turn, times),
       },
     ],
+    // The medians of version 0.1.0 on two cores: failover must not become slower.
     bars: [
-      ...gapBars('leader killed', { p50: 1000, p99: 2000 }),
-      ...gapBars('mysqld killed', { p50: 600 }),
-      ...gapBars('planned transfer', { p50: 100, p99: 300 }),
-      {
-        title: 'follower killed: dip of throughput over the second around it',
-        subject: {
-          kind: 'median',
-          statistic: metric('dipPercent'),
-          ours: { contender: ours, measure: 'follower killed', x: 0 },
-        },
-        limit: { kind: 'at most', value: 10 },
-        unit: '%',
-      },
+      gapBar('leader killed', 683),
+      gapBar('mysqld killed', 111),
+      gapBar('planned transfer', 69),
     ],
     charts: [
       {
@@ -55,25 +46,11 @@ export function failoverComparison(options: ComparisonOptions): Comparison {
   };
 }
 
-function gapBars(
-  measure: FailoverMeasure,
-  limits: { readonly p50: number; readonly p99?: number },
-): readonly Bar[] {
-  const shares = { p50: 0.5, p99: 0.99 };
-  return (['p50', 'p99'] as const).flatMap((name): Bar[] => {
-    const value = limits[name];
-    if (value === undefined) return [];
-    return [
-      {
-        title: `${measure}: write gap ${name}`,
-        subject: {
-          kind: 'pooled',
-          share: shares[name],
-          ours: { contender: ours, measure, x: 0 },
-        },
-        limit: { kind: 'at most', value },
-        unit: 'ms',
-      },
-    ];
-  });
+function gapBar(measure: FailoverMeasure, medianMs: number): Bar {
+  return {
+    title: `${measure}: write gap p50`,
+    subject: { kind: 'pooled', share: 0.5, ours: { contender: ours, measure, x: 0 } },
+    limit: { kind: 'at most', value: medianMs },
+    unit: 'ms',
+  };
 }

@@ -23,6 +23,18 @@ const warmUpSeconds = 2;
 const [grown, empty, payloads] = ['raft-million', 'raft-empty', 'raft-payloads'] as const;
 const [three, five] = ['three-nodes', 'five-nodes'] as const;
 
+/** What a member of version 0.1.0 needs, and 64 MiB more. */
+const memoryBar: Bar = {
+  title: 'log of 1,000,000 entries: memory of a member under load',
+  subject: {
+    kind: 'worst',
+    statistic: metric('memoryMiB'),
+    ours: { contender: grown, measure: grownMeasure, x: 16 },
+  },
+  limit: { kind: 'at most', value: 97 + 64 },
+  unit: 'MiB',
+};
+
 /** What becomes of speed, memory and start when the log, its entries or the cluster grow. */
 export function growthComparison(options: ComparisonOptions): Comparison {
   return {
@@ -30,7 +42,7 @@ export function growthComparison(options: ComparisonOptions): Comparison {
     title: 'longer logs, larger entries, more nodes; all on one machine',
     tools: ['sysbench'],
     contenders: contenders(options.seconds),
-    bars: growthBars(),
+    bars: [memoryBar],
     charts: [],
     table: { x: 'clients', distribution: 'latency', ratioOf: metric('throughput') },
   };
@@ -43,8 +55,7 @@ function contenders(seconds: number): Comparison['contenders'] {
     how: Pick<Contender, 'turnSeconds' | 'run'>,
   ): Contender => ({ name, title, isOurs: true, ...how });
   const plan: LoadPlan = {
-    tests: [insert],
-    threads: [insertThreads],
+    loads: [{ test: insert, threads: insertThreads }],
     seconds,
     warmUpSeconds,
     awaitsFollowers: true,
@@ -79,59 +90,5 @@ function contenders(seconds: number): Comparison['contenders'] {
     }),
     cluster(three, 3),
     cluster(five, 5),
-  ];
-}
-
-function growthBars(): readonly Bar[] {
-  const at = { measure: grownMeasure, x: 16 };
-  const inserts = { measure: insert, x: insertThreads };
-  const grownLog = { ...at, contender: grown };
-  return [
-    {
-      title: 'log of 1,000,000 entries: put throughput, 16 clients, to an empty one',
-      subject: {
-        kind: 'ratio',
-        statistic: metric('throughput'),
-        ours: grownLog,
-        theirs: { ...at, contender: empty },
-      },
-      limit: { kind: 'at least', value: 0.95 },
-      unit: '',
-    },
-    {
-      title: 'log of 1,000,000 entries: start of a member',
-      subject: { kind: 'median', statistic: metric('startMs'), ours: grownLog },
-      limit: { kind: 'at most', value: 2000 },
-      unit: 'ms',
-    },
-    {
-      title: 'log of 1,000,000 entries: memory of a member under load',
-      subject: { kind: 'worst', statistic: metric('memoryMiB'), ours: grownLog },
-      limit: { kind: 'at most', value: 250 },
-      unit: 'MiB',
-    },
-    {
-      title: `five nodes: ${insert} throughput, ${insertThreads} threads, to three`,
-      subject: {
-        kind: 'ratio',
-        statistic: metric('throughput'),
-        ours: { ...inserts, contender: five },
-        theirs: { ...inserts, contender: three },
-      },
-      limit: { kind: 'at least', value: 0.55 },
-      unit: '',
-    },
-    ...payloadSizes.map(
-      ({ measure, clients }): Bar => ({
-        title: `${measure}: memory of a member above idle`,
-        subject: {
-          kind: 'worst',
-          statistic: metric('memoryRiseMiB'),
-          ours: { contender: payloads, measure, x: clients },
-        },
-        limit: { kind: 'at most', value: 256 },
-        unit: 'MiB',
-      }),
-    ),
   ];
 }

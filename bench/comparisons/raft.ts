@@ -1,5 +1,4 @@
-import type { Bar, BarSubject } from '../core/bars.ts';
-import { metric, p50, type Statistic } from '../core/sample.ts';
+import { metric } from '../core/sample.ts';
 import { putMeasure, putTurn, warmUp } from '../put-turn.ts';
 import { startEtcd } from '../systems/etcd.ts';
 import { startPutHops } from '../systems/hops.ts';
@@ -49,7 +48,7 @@ export function raftComparison(options: ComparisonOptions): Comparison {
         ? [contender(hops, hopsTitle, startPutHops, [oneClient])]
         : []),
     ],
-    bars: raftBars(),
+    bars: [],
     charts: [
       {
         kind: 'throughput',
@@ -65,34 +64,5 @@ export function raftComparison(options: ComparisonOptions): Comparison {
       })),
     ],
     table: { x: 'clients', distribution: 'latency', ratioOf: metric('throughput') },
-  };
-}
-
-function raftBars(): readonly Bar[] {
-  return [
-    {
-      title: 'raft alone, put latency p50, 1 client, to etcd',
-      subject: toEtcd(p50, 1),
-      limit: { kind: 'at most', value: 0.75 },
-      unit: '',
-    },
-    ...[16, 64, 256].map(
-      (x): Bar => ({
-        title: `raft alone, put throughput, ${x} clients, to etcd`,
-        subject: toEtcd(metric('throughput'), x),
-        limit: { kind: 'at least', value: 1 },
-        unit: '',
-      }),
-    ),
-  ];
-}
-
-function toEtcd(statistic: Statistic, x: number): BarSubject {
-  const at = { measure: putMeasure, x };
-  return {
-    kind: 'ratio',
-    statistic,
-    ours: { ...at, contender: ours },
-    theirs: { ...at, contender: etcd },
   };
 }

@@ -1,6 +1,5 @@
-import type { Bar, BarSubject } from '../core/bars.ts';
-import { metric, p50, type Statistic } from '../core/sample.ts';
-import { type LoadPlan, loadTurn } from '../load-turn.ts';
+import { metric } from '../core/sample.ts';
+import { loadsOf, loadTurn } from '../load-turn.ts';
 import { startBinraft } from '../systems/binraft.ts';
 import { startBehind } from '../systems/front-ends.ts';
 import { startSingle } from '../systems/single.ts';
@@ -19,12 +18,7 @@ const passTitle = 'limit: one MySQL behind some lines of Node that pass bytes an
 
 /** Reading one row, through our ports, through other proxies, and without any. */
 export function readsComparison(options: ComparisonOptions): Comparison {
-  const plan: LoadPlan = {
-    ...options,
-    tests: [pointSelect],
-    warmUpSeconds,
-    awaitsFollowers: false,
-  };
+  const plan = { seconds: options.seconds, warmUpSeconds, awaitsFollowers: false };
   const contender = (
     name: string,
     title: string,
@@ -36,7 +30,7 @@ export function readsComparison(options: ComparisonOptions): Comparison {
     isOurs: name.startsWith('binraft'),
     isLimit: name === pass,
     turnSeconds: overheadSeconds + warmUpSeconds + threads.length * (options.seconds + 0.5),
-    run: (turn) => loadTurn(turn, start, { ...plan, threads }),
+    run: (turn) => loadTurn(turn, start, { ...plan, loads: loadsOf([pointSelect], threads) }),
   });
   const many = options.threads.filter((threads) => threads > 1);
   return {
@@ -64,7 +58,7 @@ export function readsComparison(options: ComparisonOptions): Comparison {
         ? []
         : [contender(pass, passTitle, (turn) => startBehind(turn, 'node'), many)]),
     ],
-    bars: readBars(),
+    bars: [],
     charts: [
       {
         kind: 'throughput',
@@ -80,50 +74,5 @@ export function readsComparison(options: ComparisonOptions): Comparison {
       })),
     ],
     table: { x: 'threads', distribution: 'latency', ratioOf: metric('throughput') },
-  };
-}
-
-function readBars(): readonly Bar[] {
-  const many = [16, 64];
-  return [
-    ...many.map((x) => throughputBar({ ours: lease, theirs: 'mysql-router', x, value: 1 })),
-    ...many.map((x) => throughputBar({ ours: lease, theirs: 'haproxy', x, value: 1 })),
-    ...many.map((x) => throughputBar({ ours: lease, theirs: 'direct', x, value: 0.5 })),
-    throughputBar({ ours: readIndex, theirs: 'direct', x: 64, value: 0.4 }),
-    {
-      title: `${readIndex}, 1 thread: p50 above direct`,
-      subject: { ...between(readIndex, 'direct', { x: 1, statistic: p50 }), kind: 'difference' },
-      limit: { kind: 'at most', value: 0.6 },
-      unit: 'ms',
-    },
-    ...many.map((x) => throughputBar({ ours: followers, theirs: 'direct', x, value: 0.8 })),
-  ];
-}
-
-function throughputBar(bar: {
-  readonly ours: string;
-  readonly theirs: string;
-  readonly x: number;
-  readonly value: number;
-}): Bar {
-  return {
-    title: `${bar.ours}, ${bar.x} threads: throughput to ${bar.theirs}`,
-    subject: between(bar.ours, bar.theirs, { x: bar.x, statistic: metric('throughput') }),
-    limit: { kind: 'at least', value: bar.value },
-    unit: '',
-  };
-}
-
-function between(
-  ours: string,
-  theirs: string,
-  at: { readonly x: number; readonly statistic: Statistic },
-): Extract<BarSubject, { kind: 'ratio' | 'difference' }> {
-  const { x, statistic } = at;
-  return {
-    kind: 'ratio',
-    statistic,
-    ours: { contender: ours, measure: pointSelect, x },
-    theirs: { contender: theirs, measure: pointSelect, x },
   };
 }

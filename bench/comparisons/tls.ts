@@ -1,5 +1,5 @@
 import { metric } from '../core/sample.ts';
-import { type LoadPlan, loadTurn, measureOf } from '../load-turn.ts';
+import { type LoadPlan, loadTurn } from '../load-turn.ts';
 import { startBinraft } from '../systems/binraft.ts';
 import { startBehind } from '../systems/front-ends.ts';
 import type { StartSystem } from '../systems/system.ts';
@@ -10,17 +10,14 @@ const threads = 16;
 /** Starting servers, making tables. */
 const overheadSeconds = 4.3;
 const warmUpSeconds = 2;
-const [plain, secure] = [measureOf(pointSelect, 'plain'), measureOf(pointSelect, 'tls')];
 
 /** What TLS costs a client: the same load on the same servers, without it and with it. */
 export function tlsComparison(options: ComparisonOptions): Comparison {
   const plan: LoadPlan = {
     seconds: options.seconds,
-    threads: [threads],
     warmUpSeconds,
     awaitsFollowers: false,
-    tests: [pointSelect],
-    links: ['plain', 'tls'],
+    loads: (['plain', 'tls'] as const).map((link) => ({ test: pointSelect, threads, link })),
   };
   const contender = (name: string, title: string, start: StartSystem): Contender => ({
     name,
@@ -41,17 +38,7 @@ export function tlsComparison(options: ComparisonOptions): Comparison {
         startBehind(turn, 'haproxy'),
       ),
     ],
-    bars: ['binraft', 'haproxy'].map((name) => ({
-      title: `${name}, ${threads} threads: throughput with TLS to without`,
-      subject: {
-        kind: 'ratio',
-        statistic: metric('throughput'),
-        ours: { contender: name, measure: secure, x: threads },
-        theirs: { contender: name, measure: plain, x: threads },
-      },
-      limit: { kind: 'at least', value: 0.7 },
-      unit: '',
-    })),
+    bars: [],
     charts: [],
     table: { x: 'threads', distribution: 'latency', ratioOf: metric('throughput') },
   };

@@ -17,23 +17,23 @@ export interface Bar {
   readonly subject: BarSubject;
   readonly limit: { readonly kind: 'at least' | 'at most'; readonly value: number };
   /** Behind numbers; empty for ratios. */
-  readonly unit: '' | 'µs' | 'ms' | '%' | 'MiB';
+  readonly unit: '' | 'ms' | 'MiB';
 }
 
 /**
- * What a bar is about. `ratio` and `difference` compare two contenders round by round, and the
- * median of the rounds counts. `pooled` takes a quantile over the values of all rounds, for what is
- * rare in each. `worst` and `median` are over rounds.
+ * What a bar is about. `ratio` compares two contenders round by round, and the median of the rounds
+ * counts. `pooled` takes a quantile over the values of all rounds, for what is rare in each.
+ * `worst` takes the worst round.
  */
 export type BarSubject =
   | {
-      readonly kind: 'ratio' | 'difference';
+      readonly kind: 'ratio';
       readonly statistic: Statistic;
       readonly ours: Series;
       readonly theirs: Series;
     }
   | { readonly kind: 'pooled'; readonly share: number; readonly ours: Series }
-  | { readonly kind: 'worst' | 'median'; readonly statistic: Statistic; readonly ours: Series };
+  | { readonly kind: 'worst'; readonly statistic: Statistic; readonly ours: Series };
 
 export interface Verdict {
   readonly bar: Bar;
@@ -63,19 +63,16 @@ export function judge(bars: readonly Bar[], samples: readonly TurnSample[]): rea
 
 function valuesOf(subject: BarSubject, samples: readonly TurnSample[]): readonly number[] {
   switch (subject.kind) {
-    case 'ratio':
-    case 'difference': {
+    case 'ratio': {
       const ours = roundValues(samples, subject.ours, subject.statistic);
       const theirs = roundValues(samples, subject.theirs, subject.statistic);
-      const isRatio = subject.kind === 'ratio';
-      return pairByRound(ours, theirs, (our, their) => (isRatio ? our / their : our - their));
+      return pairByRound(ours, theirs, (our, their) => our / their);
     }
     case 'pooled': {
       const value = nearestRank(pooledDistribution(samples, subject.ours), subject.share);
       return value === null ? [] : [value];
     }
     case 'worst':
-    case 'median':
       return roundValues(samples, subject.ours, subject.statistic).map(({ value }) => value);
   }
 }

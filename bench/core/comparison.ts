@@ -14,6 +14,8 @@ export interface ComparisonPlan {
   readonly bars: readonly Bar[];
   readonly charts: readonly ChartPlan[];
   readonly table: TablePlan;
+  /** The measure whose latencies are drawn in the terminal. */
+  readonly headline?: { readonly title: string; readonly measure: string };
 }
 
 export interface ContenderPlan {

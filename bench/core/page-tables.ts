@@ -1,5 +1,14 @@
 import { nearestRank } from '../../base/nearest-rank.ts';
-import { numberText, type Table } from './report.ts';
+import {
+  far,
+  loopback,
+  measureUnder,
+  near,
+  type Profile,
+  profileText,
+  slowProfiles,
+} from './profiles.ts';
+import { numberText, sessionsText, type Table } from './report.ts';
 import {
   type Metric,
   metric,
@@ -10,7 +19,8 @@ import {
 } from './sample.ts';
 import { pairByRound, spreadOf } from './statistics.ts';
 
-// The tables of docs/performance.md. They use the manual's words, and show no targets.
+// The tables of docs/performance.md and the README. They use the manual's words, and show no
+// targets.
 
 type Samples = readonly TurnSample[];
 /** The rows of a table: what the page calls each contender, or each measure. */
@@ -24,17 +34,26 @@ export interface PageTable {
   readonly make: (samples: Samples) => Table;
 }
 
-const replication: Labels = {
-  'semisync-durable': 'semi-sync, relay log synced',
-  semisync: 'semi-sync, default relay log',
-  'group-replication': 'Group Replication',
-};
+const [insert, readWrite] = ['oltp_insert', 'oltp_read_write'];
+const loads: Labels = { [insert]: 'inserts', [readWrite]: 'transactions' };
+const [group, routed, durable] = ['group-replication', 'group-router', 'semisync-durable'];
 const writers: Labels = {
   binraft: '**binraft**',
-  'binraft-once': '**binraft** with `proxy.confirmOnce`',
-  ...replication,
+  [group]: 'Group Replication',
+  [routed]: 'Group Replication behind MySQL Router',
+  [durable]: 'semi-sync, relay log synced',
+  semisync: 'semi-sync, default relay log',
   single: 'one MySQL, no replication',
 };
+/** The ratios that the README shows too. */
+const mainRatios: readonly (readonly [test: string, profile: Profile, peer: string])[] = [
+  [insert, loopback, group],
+  [insert, near, group],
+  [insert, loopback, durable],
+  [readWrite, loopback, group],
+  [readWrite, loopback, routed],
+  [readWrite, far, group],
+];
 const readers: Labels = {
   'binraft-read-index': '**binraft**, read-write port',
   'binraft-lease': '**binraft**, read-write port, `reads: lease`',
@@ -53,10 +72,12 @@ const faults: Labels = {
 
 export const pageTables: readonly PageTable[] = [
   { name: 'failover', comparison: 'failover', make: writeGaps },
-  { name: 'inserts', comparison: 'commit', make: speeds('oltp_insert', writers) },
-  { name: 'insert-ratios', comparison: 'commit', make: insertRatios },
-  { name: 'updates', comparison: 'commit', make: speeds('oltp_update_non_index', writers) },
-  { name: 'transactions', comparison: 'commit', make: speeds('oltp_read_write', writers) },
+  { name: 'ratios', comparison: 'commit', make: ratios },
+  { name: 'inserts', comparison: 'commit', make: speeds(insert, writers) },
+  { name: 'transactions', comparison: 'commit', make: speeds(readWrite, writers) },
+  { name: 'distant-inserts', comparison: 'commit', make: slowedSpeeds(insert) },
+  { name: 'distant-transactions', comparison: 'commit', make: slowedSpeeds(readWrite) },
+  { name: 'leader-cpu', comparison: 'commit', make: leaderCpu },
   { name: 'reads', comparison: 'reads', make: speeds('oltp_point_select', readers) },
   { name: 'tls', comparison: 'tls', make: tlsCost },
   { name: 'raft', comparison: 'raft', make: speeds('put', rafts) },
@@ -80,10 +101,23 @@ function speeds(measure: string, labels: Labels): (samples: Samples) => Table {
   };
 }
 
-function insertRatios(samples: Samples): Table {
-  const measure = 'oltp_insert';
-  const xs = sessionCounts(samples, measure);
-  const cell = (peer: string, x: number): string => {
+/** The tables of all profiles, one below the other. */
+function slowedSpeeds(test: string): (samples: Samples) => Table {
+  return (samples) => {
+    const xs = sessionCounts(samples, measureUnder(test, near));
+    const rows = slowProfiles.flatMap((profile) =>
+      speeds(
+        measureUnder(test, profile),
+        writers,
+      )(samples).rows.map((cells) => [profileText(profile), ...cells]),
+    );
+    return { headers: ['nodes', '', ...xs.map(sessionsText)], rows };
+  };
+}
+
+function ratios(samples: Samples): Table {
+  const xs = sessionCounts(samples, insert);
+  const cell = (measure: string, peer: string, x: number): string => {
     const [ours = [], theirs = []] = ['binraft', peer].map((contender) =>
       roundValues(samples, { contender, measure, x }, metric('throughput')),
     );
@@ -91,13 +125,26 @@ function insertRatios(samples: Samples): Table {
     if (spread === null) return '-';
     return `${numberText(spread.median)} (${numberText(spread.min)} to ${numberText(spread.max)})`;
   };
-  return {
-    headers: ['binraft divided by', ...xs.map(sessionsText)],
-    rows: Object.entries(replication).map(([peer, label]) => [
-      label,
-      ...xs.map((x) => cell(peer, x)),
-    ]),
-  };
+  const rows = mainRatios.flatMap(([test, profile, peer]) => {
+    const cells = xs.map((x) => cell(measureUnder(test, profile), peer, x));
+    if (cells.every((text) => text === '-')) return [];
+    return [[measureUnder(loads[test] ?? test, profile), writers[peer] ?? peer, ...cells]];
+  });
+  return { headers: ['load', 'binraft divided by', ...xs.map(sessionsText)], rows };
+}
+
+function leaderCpu(samples: Samples): Table {
+  const xs = sessionCounts(samples, insert);
+  const rows = Object.entries(loads).flatMap(([measure, load]) =>
+    ['binraft', group, routed].flatMap((contender) => {
+      const times = xs.map((x) =>
+        medianText(samples, { contender, measure, x }, 'leaderCpuMicroseconds'),
+      );
+      if (times.every((text) => text === '-')) return [];
+      return [[load, writers[contender] ?? contender, ...times.map((text) => `${text} µs`)]];
+    }),
+  );
+  return { headers: ['load', '', ...xs.map(sessionsText)], rows };
 }
 
 function writeGaps(samples: Samples): Table {
@@ -163,10 +210,6 @@ function entrySizes(samples: Samples): Table {
 function sessionCounts(samples: Samples, measure: string): readonly number[] {
   const xs = samples.filter((sample) => sample.measure === measure).map(({ x }) => x);
   return [...new Set(xs)].sort((left, right) => left - right);
-}
-
-function sessionsText(count: number): string {
-  return count === 1 ? '1 session' : `${count} sessions`;
 }
 
 function medianText(samples: Samples, series: Series, name: Metric): string {

@@ -89,6 +89,10 @@ export function numberText(value: number): string {
   return value.toFixed(Math.abs(value) >= 10 ? 1 : 2);
 }
 
+export function sessionsText(count: number): string {
+  return count === 1 ? '1 session' : `${count} sessions`;
+}
+
 function barValue(value: Spread, unit: Verdict['bar']['unit']): string {
   const middle = withUnit(numberText(value.median), unit);
   return value.min === value.max

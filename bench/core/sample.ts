@@ -34,6 +34,7 @@ export const metricNames = [
   'memoryMiB',
   'memoryRiseMiB',
   'cpuMicroseconds',
+  'leaderCpuMicroseconds',
   'diskKiB',
   'writtenKiB',
 ] as const;
@@ -72,6 +73,8 @@ export const metricFormats: Readonly<Record<Metric, MetricFormat>> = {
    * it.
    */
   cpuMicroseconds: { title: 'CPU of members', unit: 'µs each', digits: 0 },
+  /** The part of that time which the primary's host would bear. */
+  leaderCpuMicroseconds: { title: 'CPU of leader', unit: 'µs each', digits: 0 },
   /** Sent to the disk by all members, in whole pages. */
   diskKiB: { title: 'disk', unit: 'KiB each', digits: 1 },
   /** Written to files and sockets by all members. */

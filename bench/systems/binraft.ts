@@ -7,7 +7,7 @@ import type { Turn } from '../environment.ts';
 import { BenchError } from '../errors.ts';
 import { type SqlEndpoint, withSql } from '../sql.ts';
 import { writeClientFiles } from '../tls-files.ts';
-import { durableSettings, type RunningSystem, requireGlobals } from './system.ts';
+import { type RunningSystem, requireGlobals } from './system.ts';
 
 export interface BinraftOptions {
   readonly nodes: number;
@@ -17,16 +17,10 @@ export interface BinraftOptions {
    * followers.
    */
   readonly load: 'writes' | 'follower reads';
-  /** Transactions are confirmed once, at their end. */
-  readonly confirmsOnce?: boolean;
 }
 
-/**
- * What is asked of followers, and of the sidecar's own gate, by `binraft up` itself; seen here from
- * outside.
- */
+/** With these, each commit waits for the Raft log, which is what makes it durable. */
 const primarySettings: Readonly<Record<string, string>> = {
-  ...durableSettings,
   rpl_semi_sync_source_enabled: 'ON',
   rpl_semi_sync_source_wait_point: 'AFTER_SYNC',
 };
@@ -54,6 +48,7 @@ export async function startBinraft(turn: Turn, options: BinraftOptions): Promise
           client: newAuthority('benchmark'),
         }),
       followers: others.map(({ ports }): SqlEndpoint => ({ ...app, port: ports.mysql })),
+      leaderPids: [leader.pid, leader.mysql.pid],
       check: async () => {
         await check({ turn, cluster, options, leader: leader.node, primary });
         if (options.load === 'follower reads') await requireReplicas(turn, readers);
@@ -69,7 +64,7 @@ export async function startBinraft(turn: Turn, options: BinraftOptions): Promise
 /** The processes alone; their folder goes with the turn. */
 export async function startCluster(
   turn: Turn,
-  options: Pick<BinraftOptions, 'confirmsOnce' | 'nodes' | 'reads'>,
+  options: Pick<BinraftOptions, 'nodes' | 'reads'>,
 ): Promise<BinraftCluster> {
   try {
     return await BinraftCluster.start({
@@ -79,7 +74,6 @@ export async function startCluster(
       launcher: turn.launcher,
       signal: turn.signal,
       args: ['--reads', options.reads],
-      ...(options.confirmsOnce === true && { settings: 'proxy: { confirmOnce: all }\n' }),
     });
   } catch (cause) {
     turn.signal.throwIfAborted();

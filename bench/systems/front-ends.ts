@@ -5,11 +5,12 @@ import { BackgroundProcess } from '../background-process.ts';
 import type { Turn } from '../environment.ts';
 import { BenchError } from '../errors.ts';
 import { type SqlEndpoint, withSql } from '../sql.ts';
+import { startGroupReplication } from './group-replication.ts';
 import { startSingle } from './single.ts';
-import type { RunningSystem } from './system.ts';
+import type { RunningSystem, StartSystem } from './system.ts';
 
 /**
- * A proxy that a session passes on its way to the one MySQL behind it; `node` is a limit
+ * A proxy that a session passes on its way to the MySQL behind it; `node` is a limit
  * (`limits/pass-through.ts`).
  */
 export type FrontEnd = 'haproxy' | 'mysqlrouter' | 'node';
@@ -18,24 +19,37 @@ const sessionsMax = 4096;
 const passThrough = fileURLToPath(new URL('../limits/pass-through.ts', import.meta.url));
 const commands = { haproxy: haproxyCommand, mysqlrouter: routerCommand, node: nodeCommand };
 
-/** One MySQL with a proxy in front; tables are made past the proxy, the load goes through it. */
-export async function startBehind(turn: Turn, frontEnd: FrontEnd): Promise<RunningSystem> {
+/** One MySQL with a proxy in front. */
+export function startBehind(turn: Turn, frontEnd: FrontEnd): Promise<RunningSystem> {
+  return withFrontEnd(turn, startSingle, frontEnd);
+}
+
+/** Group Replication as it is deployed: applications reach its primary through MySQL Router. */
+export function startGroupBehindRouter(turn: Turn): Promise<RunningSystem> {
+  return withFrontEnd(turn, startGroupReplication, 'mysqlrouter');
+}
+
+/** Tables are made past the proxy, and the load goes through it. */
+async function withFrontEnd(
+  turn: Turn,
+  start: StartSystem,
+  frontEnd: FrontEnd,
+): Promise<RunningSystem> {
   await using started = new AsyncDisposableStack();
-  const single = started.use(await startSingle(turn));
+  const system = started.use(await start(turn));
   const port = turn.ports.frontEnd;
-  const command = await commands[frontEnd](turn, single.primary);
+  const command = await commands[frontEnd](turn, system.primary);
   const logPath = join(turn.folder, `${frontEnd}.log`);
-  started.use(await BackgroundProcess.start(turn, { command, logPath, port }));
-  const endpoint: SqlEndpoint = { ...single.primary, port };
+  const proxy = started.use(await BackgroundProcess.start(turn, { command, logPath, port }));
+  const endpoint: SqlEndpoint = { ...system.primary, port };
   const parts = started.move();
   return {
+    ...system,
     endpoints: [endpoint],
-    primary: single.primary,
-    writeClientFiles: async (folder) => await single.writeClientFiles?.(folder),
-    followers: [],
+    leaderPids: [...system.leaderPids, proxy.pid],
     async check() {
-      await single.check();
-      await requireBehind(turn, frontEnd, { front: endpoint, behind: single.primary });
+      await system.check();
+      await requireBehind(turn, frontEnd, { front: endpoint, behind: system.primary });
     },
     [Symbol.asyncDispose]: () => parts.disposeAsync(),
   };

@@ -18,7 +18,7 @@ const readyPollMs = 100;
  */
 export async function startGroupReplication(turn: Turn): Promise<RunningSystem> {
   await using started = new AsyncDisposableStack();
-  const endpoints: SqlEndpoint[] = [];
+  const members: PlainServer[] = [];
   for (const number of memberNumbers) {
     const settings = memberSettings(turn, number);
     const options = { number, settings, plugins: ['group_replication.so'] };
@@ -29,16 +29,19 @@ export async function startGroupReplication(turn: Turn): Promise<RunningSystem> 
       const message = `member ${number} did not join: ${messageOf(cause)}: ${await server.lastLog()}`;
       throw new BenchError('BENCH_START_FAILED', message, { cause });
     }
-    endpoints.push(server.endpoint);
+    members.push(server);
   }
-  const [primary, ...followers] = endpoints;
-  if (primary === undefined) throw new BenchError('BENCH_START_FAILED', 'a group has members');
+  const [first, ...others] = members;
+  if (first === undefined) throw new BenchError('BENCH_START_FAILED', 'a group has members');
+  const primary = first.endpoint;
+  const followers = others.map(({ endpoint }) => endpoint);
   await untilOnline(turn, primary);
   const servers = started.move();
   return {
     endpoints: [primary],
     primary,
     followers,
+    leaderPids: [first.pid],
     check: () => check(turn, primary, followers),
     [Symbol.asyncDispose]: () => servers.disposeAsync(),
   };

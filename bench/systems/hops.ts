@@ -50,7 +50,7 @@ export async function startCommitHops(turn: Turn): Promise<RunningSystem> {
     server: { ...peerAccount, port: endpoint.port },
     readyPort,
   };
-  started.use(
+  const leader = started.use(
     await BackgroundProcess.start(turn, {
       command: [process.execPath, commitLeader, JSON.stringify(settings)],
       logPath: join(turn.folder, 'leader.log'),
@@ -63,6 +63,7 @@ export async function startCommitHops(turn: Turn): Promise<RunningSystem> {
     endpoints: [endpoint],
     primary: endpoint,
     followers: [],
+    leaderPids: [server.pid, leader.pid],
     check: () => requireLossless(turn, endpoint, 1),
     [Symbol.asyncDispose]: () => all.disposeAsync(),
   };

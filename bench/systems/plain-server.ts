@@ -14,6 +14,7 @@ import { makeServerIdentity } from '../../node/identity/server-identity.ts';
 import type { Environment, Turn } from '../environment.ts';
 import { BenchError } from '../errors.ts';
 import { type SqlEndpoint, withSql } from '../sql.ts';
+import { durableSettings } from './system.ts';
 
 /** Has all privileges on every server of a peer; made with the template. */
 export const peerAccount = { user: 'bench', password: 'only-for-benchmarks' } as const;
@@ -30,6 +31,7 @@ const lastLines = 5;
  * the same file as in our nodes.
  */
 const peerSettings: Readonly<Record<string, string>> = {
+  ...durableSettings,
   rpl_semi_sync_source_enabled: 'OFF',
   super_read_only: 'OFF',
   read_only: 'OFF',
@@ -115,6 +117,10 @@ export class PlainServer implements AsyncDisposable {
       throw thrown;
     }
     return server;
+  }
+
+  get pid(): number {
+    return this.#child.pid ?? 0;
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

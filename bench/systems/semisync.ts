@@ -30,7 +30,8 @@ export async function startSemisync(turn: Turn, isRelayLogSynced: boolean): Prom
     const settings = replicaSettings(isRelayLogSynced);
     const plugins = ['semisync_replica.so'];
     const replica = started.use(await PlainServer.start(turn, { number, settings, plugins }));
-    await follow(turn, replica.endpoint, source.endpoint);
+    // A port that the load does not use, so that only replication gets a profile's distance.
+    await follow(turn, replica.endpoint, turn.ports.server(1).admin);
     replicas.push(replica);
   }
   const followers = replicas.map(({ endpoint }) => endpoint);
@@ -39,6 +40,7 @@ export async function startSemisync(turn: Turn, isRelayLogSynced: boolean): Prom
     endpoints: [source.endpoint],
     primary: source.endpoint,
     followers,
+    leaderPids: [source.pid],
     check: () => check({ turn, source: source.endpoint, followers, isRelayLogSynced }),
     [Symbol.asyncDispose]: () => servers.disposeAsync(),
   };
@@ -69,10 +71,10 @@ function replicaSettings(isRelayLogSynced: boolean): Readonly<Record<string, str
   };
 }
 
-async function follow(turn: Turn, replica: SqlEndpoint, source: SqlEndpoint): Promise<void> {
+async function follow(turn: Turn, replica: SqlEndpoint, sourcePort: number): Promise<void> {
   const clauses = [
     "SOURCE_HOST = '127.0.0.1'",
-    `SOURCE_PORT = ${source.port}`,
+    `SOURCE_PORT = ${sourcePort}`,
     `SOURCE_USER = '${peerAccount.user}'`,
     `SOURCE_PASSWORD = '${peerAccount.password}'`,
     'SOURCE_AUTO_POSITION = 1',

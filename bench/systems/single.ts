@@ -18,6 +18,7 @@ export async function startSingle(turn: Turn): Promise<RunningSystem> {
         client: server.authority,
       }),
     followers: [],
+    leaderPids: [server.pid],
     async check() {
       await withSql(endpoint, turn.clock, async (query) => {
         await requireGlobals('single', query, 'VARIABLES', {

@@ -9,6 +9,8 @@ export interface RunningSystem extends AsyncDisposable {
   /** Where tables are made, and whose GTIDs the followers must reach. */
   readonly primary: SqlEndpoint;
   readonly followers: readonly SqlEndpoint[];
+  /** The processes that would run on the primary's host: its server, and what stands in front. */
+  readonly leaderPids: readonly number[];
   /** What sysbench needs in its folder for TLS; only where a load uses that. */
   writeClientFiles?(folder: string): Promise<void>;
   /** Rejects with BENCH_MISCONFIGURED when it is not, or no longer, what its name says. */
@@ -18,8 +20,8 @@ export interface RunningSystem extends AsyncDisposable {
 export type StartSystem = (turn: Turn) => Promise<RunningSystem>;
 
 /**
- * What every primary must be set to: an acknowledged commit is on its disk, in the binlog and in
- * the engine.
+ * What the primary of every peer must be set to: an acknowledged commit is on its disk, in the
+ * binlog and in the engine.
  */
 export const durableSettings: Readonly<Record<string, string>> = {
   sync_binlog: '1',

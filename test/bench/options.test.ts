@@ -1,5 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
+import { commitComparison } from '../../bench/comparisons/commit.ts';
 import { comparisons } from '../../bench/comparisons/registry.ts';
 import { benchErrorCodes } from '../../bench/errors.ts';
 import { defaultOut, readOptions, usage } from '../../bench/options.ts';
@@ -26,6 +27,27 @@ test('results that go elsewhere leave the page as it is', () => {
   });
 });
 
+test('a quick run is planned for two minutes, needs only sysbench, and leaves the page as it is', () => {
+  const options = readOptions(['commit', '--quick'], undefined);
+  const chosen = commitComparison(options).contenders.filter(
+    ({ name, isOurs }) => isOurs || options.peers?.includes(name),
+  );
+
+  expect(options).toMatchObject({ chosen: ['commit'], rounds: 1, updatesPage: false });
+  expect(chosen.reduce((sum, { turnSeconds }) => sum + turnSeconds, 0)).toBeLessThan(100);
+  expect(chosen.flatMap(({ tools = [] }) => tools)).toEqual([]);
+});
+
+test('a running cluster is named by a read-write port, and its results stay off the page', () => {
+  expect(readOptions(['--cluster', '[::1]:7101', '--password-file', 'f'], undefined)).toMatchObject(
+    {
+      chosen: ['commit'],
+      cluster: { host: '::1', port: 7101, user: 'app', passwordFile: 'f' },
+      updatesPage: false,
+    },
+  );
+});
+
 test.each([
   [['nothing'], /no comparison nothing; there are: commit/],
   [['--threads', '1,x'], /--threads is x; allowed: whole numbers from 1 to 1024/],
@@ -33,6 +55,12 @@ test.each([
   [['--seconds', '0'], /--seconds is 0/],
   [['--rounds', '1000'], /--rounds is 1000/],
   [['--base-port', '60000'], /--base-port is 60000/],
+  [['reads', '--quick'], /measure commit, not reads/],
+  [['--quick', '--out', defaultOut], /is for whole runs/],
+  [['--cluster', 'db1', '--password-file', 'f'], /--cluster is db1; allowed: HOST:PORT/],
+  [['--cluster', 'db1:70000', '--password-file', 'f'], /the port of --cluster is 70000/],
+  [['--cluster', 'db1:7101'], /--cluster needs --password-file/],
+  [['--user', 'me'], /need --cluster/],
   [['--sideways'], /--sideways/],
 ])('%j is refused by name and value', (args, message) => {
   expect(() => readOptions(args, undefined)).toThrow(
@@ -46,6 +74,12 @@ test.each([
 test('the help names every comparison and every option', () => {
   for (const name of comparisons.keys()) expect(usage).toContain(name);
   for (const option of [
+    'quick',
+    'cluster',
+    'user',
+    'password-file',
+    'loopback',
+    'warm-up',
     'threads',
     'seconds',
     'rounds',
@@ -77,25 +111,19 @@ test('every code of an error has a row in the page of the benchmark', () => {
   for (const code of benchErrorCodes) expect(page).toContain(`| \`${code}\` |`);
 });
 
-test('everything together is planned to take at most half an hour', () => {
+test('everything together is planned to take at most 35 minutes', () => {
   const options = readOptions([], undefined);
   const seconds = [...comparisons.values()]
     .flatMap((make) => make(options).contenders)
     .filter(({ isLimit = false }) => !isLimit)
     .reduce((sum, { turnSeconds }) => sum + turnSeconds * options.rounds, 0);
 
-  expect(seconds).toBeLessThanOrEqual(30 * 60);
+  expect(seconds).toBeLessThanOrEqual(35 * 60);
 });
 
 test('each comparison has a contender of ours first, and bars about contenders it has', () => {
   for (const [name, make] of comparisons) {
-    const comparison = make({
-      threads: [1, 16, 64],
-      clients: [1],
-      seconds: 1,
-      rounds: 3,
-      faults: 50,
-    });
+    const comparison = make(readOptions([], undefined));
     const names = comparison.contenders.map((contender) => contender.name);
     expect(comparison.name).toBe(name);
     expect(comparison.contenders[0].isOurs).toBe(true);

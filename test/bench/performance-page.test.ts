@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { comparisons } from '../../bench/comparisons/registry.ts';
 import { pageTables } from '../../bench/core/page-tables.ts';
 import { defaultOut } from '../../bench/options.ts';
-import { pageWithResults, performancePage } from '../../bench/performance-page.ts';
+import { pageWithResults, performancePage, resultPages } from '../../bench/performance-page.ts';
 
 const page = readFileSync(performancePage, 'utf8');
 
@@ -14,6 +14,7 @@ test('the page about performance has a place for each table, and a table for eac
   );
 });
 
-test('the page about performance shows the results that are stored', async () => {
-  expect(await pageWithResults(defaultOut)).toBe(page);
+test('the page about performance and the README show the results that are stored', async () => {
+  for (const path of resultPages)
+    expect(await pageWithResults(path, defaultOut)).toBe(readFileSync(path, 'utf8'));
 });

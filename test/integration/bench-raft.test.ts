@@ -79,6 +79,7 @@ async function turnIn(folder: string, samples: Sample[]): Promise<PutTurn> {
     launcher: await deathLauncher(),
     tools: await toolsHere(),
     ports: {
+      betweenNodes: [],
       binraftBase: 0,
       frontEnd: 0,
       server: (number) => ({

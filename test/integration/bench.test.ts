@@ -1,5 +1,5 @@
-import { spawn } from 'node:child_process';
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { spawn, spawnSync } from 'node:child_process';
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, expect, test } from 'vitest';
@@ -8,6 +8,7 @@ import { checkPortsFree } from '../../node/ports.ts';
 import { basePortOf } from '../support/cluster-ports.ts';
 import { eventually } from '../support/eventually.ts';
 import { processesNaming } from '../support/processes.ts';
+import { StockMySql } from '../support/stock-mysql.ts';
 import { findSysbench } from '../support/sysbench.ts';
 
 const program = fileURLToPath(new URL('../../bench/run.ts', import.meta.url));
@@ -16,6 +17,7 @@ const work = fileURLToPath(new URL('../../bench/work', import.meta.url));
 const basePort = String(basePortOf('bench'));
 /** Half a minute on an idle machine; a busy one may take several times as long. */
 const timeoutMs = 300_000;
+const lacksTools = findSysbench() === null || spawnSync('cc', ['--version']).status !== 0;
 let folder = '';
 
 beforeAll(() => {
@@ -25,37 +27,38 @@ beforeAll(() => {
 
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
-test.skipIf(findSysbench() === null)(
+test.skipIf(lacksTools)(
   'commits of this project and of a single server are compared, and nothing is left behind',
   async () => {
-    const ended = await bench(['--peers', 'single', '--rounds', '1', '--seconds', '3']);
+    const ended = await bench(['--peers', 'single', '--rounds', '1', '--seconds', '1']);
 
     expect(ended).toMatchObject({ status: 0 });
     const results = join(folder, 'results');
     const text = readFileSync(join(results, 'commit.json'), 'utf8');
-    const { samples, summary, failures } = JSON.parse(text);
+    const { samples, failures } = JSON.parse(text);
     expect(failures).toEqual([]);
     const measured = samples.map((sample: { contender: string; measure: string }) =>
       [sample.contender, sample.measure].join(' '),
     );
-    const all = ['oltp_insert', 'oltp_update_non_index', 'oltp_read_write'];
+    const local = ['oltp_insert', 'oltp_read_write'];
+    const slowed = [
+      ...local.map((name) => `${name}, 0.5 ms apart, 1 ms syncs`),
+      ...local.map((name) => `${name}, 2 ms apart, 1 ms syncs`),
+      'oltp_read_write, 2 ms apart',
+    ];
     expect(measured).toEqual([
-      ...all.map((measure) => `binraft ${measure}`),
-      'binraft-once oltp_read_write',
-      ...all.map((measure) => `single ${measure}`),
+      ...[...local, ...slowed].map((measure) => `binraft ${measure}`),
+      ...local.map((measure) => `single ${measure}`),
     ]);
     for (const sample of samples) expect(sample.metrics.throughput).toBeGreaterThan(0);
     expect(readdirSync(results)).toContain('commit-insert-latency-1.svg');
-    const [{ headers, rows }] = summary;
-    expect(headers).toEqual(['measure', 'threads', 'binraft', 'binraft-once', 'single']);
-    const figure = expect.stringMatching(/^\d/);
-    expect(rows).toContainEqual(['oltp_insert', '1', figure, '-', figure]);
+    expect(ended.output).toMatch(/Commit latency of one INSERT\n\n1 session\n {2}binraft +median/);
     expect(leftBehind()).toEqual({ folders: [], processes: [] });
   },
   timeoutMs,
 );
 
-test.skipIf(findSysbench() === null)(
+test.skipIf(lacksTools)(
   'a killed benchmark takes its servers along; the next one removes what it left, and leaves nothing when interrupted',
   async () => {
     const killed = await bench(['--peers', 'single'], { at: 'binraft: start', signal: 'SIGKILL' });
@@ -75,9 +78,43 @@ test.skipIf(findSysbench() === null)(
       return true;
     }, 'all ports are free');
 
-    const interrupted = await bench([], { at: 'binraft: start', signal: 'SIGINT' });
+    const interrupted = await bench(['--peers', 'single'], {
+      at: 'binraft: start',
+      signal: 'SIGINT',
+    });
     expect(interrupted).toMatchObject({ status: 130, output: expect.stringContaining('nothing') });
     expect(leftBehind()).toEqual({ folders: [], processes: [] });
+  },
+  timeoutMs,
+);
+
+test.skipIf(findSysbench() === null)(
+  'a running server is measured in a database of its own, which is gone also after Ctrl-C',
+  async () => {
+    await using server = await StockMySql.start();
+    await using root = await server.connect();
+    const password = "it's #1, =x ";
+    await root.query('CREATE USER app IDENTIFIED BY ?', [password]);
+    await root.query('GRANT ALL ON *.* TO app');
+    const databases = async (): Promise<unknown> => (await root.query('SHOW DATABASES'))[0];
+    const before = await databases();
+    const file = join(folder, 'password');
+    const args = ['--quick', '--cluster', `127.0.0.1:${server.port}`, '--password-file', file];
+
+    writeFileSync(file, 'wrong\n');
+    const refused = await bench(args);
+    expect(refused).toMatchObject({ status: 1, output: expect.stringContaining('Access denied') });
+
+    writeFileSync(file, `${password}\n`);
+    const measured = await bench([...args, '--seconds', '1']);
+    expect(measured.output).toMatch(/your cluster +median +[\d.]+ ms +█/);
+    expect(measured.status).toBe(0);
+    expect(await databases()).toEqual(before);
+
+    const endless = [...args, '--seconds', '600'];
+    const interrupted = await bench(endless, { at: 'oltp_insert (1)', signal: 'SIGINT' });
+    expect(interrupted.status).toBe(130);
+    expect(await databases()).toEqual(before);
   },
   timeoutMs,
 );
@@ -97,7 +134,18 @@ async function bench(
   const places = ['--data-dir', join(folder, 'data'), '--out', join(folder, 'results')];
   const child = spawn(
     process.execPath,
-    [program, 'commit', '--threads', '1', '--base-port', basePort, ...places, ...args],
+    [
+      program,
+      'commit',
+      '--threads',
+      '1',
+      '--warm-up',
+      '1',
+      '--base-port',
+      basePort,
+      ...places,
+      ...args,
+    ],
     { stdio: ['ignore', 'pipe', 'pipe'] },
   );
   let output = '';

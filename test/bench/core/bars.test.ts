@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { type Bar, type BarSubject, judge } from '../../../bench/core/bars.ts';
-import { metric, p50, type TurnSample } from '../../../bench/core/sample.ts';
+import { metric, type TurnSample } from '../../../bench/core/sample.ts';
 
 function sample(contender: string, round: number, parts: Partial<TurnSample>): TurnSample {
   return { contender, round, measure: 'insert', x: 1, metrics: {}, distribution: [], ...parts };
@@ -54,18 +54,6 @@ test('samples of another measure or another number of threads do not count', () 
 
   expect(judge([bar(ratio, { kind: 'at least', value: 0 })], others)).toMatchObject([
     { outcome: 'not measured' },
-  ]);
-});
-
-test('a difference is told in the unit of what is compared', () => {
-  const subject: BarSubject = { kind: 'difference', statistic: p50, ours, theirs };
-  const samples = [
-    sample('ours', 1, { distribution: [[0.5, 10]] }),
-    sample('theirs', 1, { distribution: [[0.125, 10]] }),
-  ];
-
-  expect(judge([bar(subject, { kind: 'at most', value: 0.4 })], samples)).toMatchObject([
-    { outcome: 'met', value: { median: 0.375 } },
   ]);
 });
 

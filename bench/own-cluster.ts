@@ -1,0 +1,137 @@
+import { randomBytes } from 'node:crypto';
+import { mkdtempDisposable, readFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { createConnection, type RowDataPacket } from 'mysql2/promise';
+import { messageOf } from '../base/errors.ts';
+import { commitComparison, commitTests } from './comparisons/commit.ts';
+import type { ComparisonOptions } from './comparisons/comparison.ts';
+import type { ComparisonPlan } from './core/comparison.ts';
+import type { TurnSample } from './core/sample.ts';
+import { BenchError } from './errors.ts';
+import { loadsOf } from './load-turn.ts';
+import type { ComparisonResult } from './runner.ts';
+import { statementTimeoutMs } from './sql.ts';
+import { type LoadEndpoint, prepareTables, runLoad, type SysbenchHost } from './sysbench.ts';
+
+// `--cluster`: the loads of `commit` on a cluster that somebody already runs. Nothing is started or
+// configured, and only a database of the benchmark's own is written to.
+
+/** The read-write port of a running cluster, and an account that may create a database. */
+export interface OwnCluster {
+  readonly host: string;
+  readonly port: number;
+  readonly user: string;
+  readonly passwordFile: string;
+}
+
+/** What the result file says in place of a machine. */
+export interface ClusterReport {
+  readonly address: string;
+  readonly mysql: string;
+}
+
+interface Surroundings extends Omit<SysbenchHost, 'folder'> {
+  line(text: string): void;
+  progress(doing: string, share: number): void;
+}
+
+const contender = 'your cluster';
+const warmUpThreads = 16;
+
+export function ownClusterPlan(options: ComparisonOptions, cluster: OwnCluster): ComparisonPlan {
+  return {
+    ...commitComparison(options),
+    title: `commits of small transactions on ${addressOf(cluster)}`,
+    contenders: [{ name: contender, title: addressOf(cluster), isOurs: true }],
+    bars: [],
+  };
+}
+
+/** The database is dropped again, also after a failure and when `signal` aborts. */
+export async function measureOwnCluster(
+  cluster: OwnCluster,
+  options: ComparisonOptions,
+  surroundings: Surroundings,
+): Promise<{ readonly result: ComparisonResult; readonly report: ClusterReport }> {
+  const endpoint = { ...cluster, password: await readPassword(cluster.passwordFile) };
+  const [server] = await ask(endpoint, 'SELECT VERSION() AS version');
+  const database = `binraft_bench_${randomBytes(4).toString('hex')}`;
+  surroundings.line(`Writing to the new database ${database}, which is dropped at the end.`);
+  await ask(endpoint, `CREATE DATABASE ${database}`);
+  try {
+    const result = await runLoads({ endpoint, database }, options, surroundings);
+    return { result, report: { address: addressOf(cluster), mysql: String(server?.['version']) } };
+  } finally {
+    await ask(endpoint, `DROP DATABASE ${database}`).catch((thrown: unknown) => {
+      surroundings.line(`Drop the database ${database} yourself: ${messageOf(thrown)}`);
+    });
+  }
+}
+
+async function runLoads(
+  { endpoint, database }: { readonly endpoint: LoadEndpoint; readonly database: string },
+  options: ComparisonOptions,
+  surroundings: Surroundings,
+): Promise<ComparisonResult> {
+  const { rounds, seconds } = options;
+  await using folder = await mkdtempDisposable(join(tmpdir(), 'binraft-bench-'));
+  const host = { ...surroundings, folder: folder.path };
+  const target = { endpoints: [endpoint], database } as const;
+  surroundings.progress('prepare', 0);
+  await prepareTables(host, target);
+  surroundings.progress('warm up', 0);
+  const tests = commitTests(options);
+  const warmUp = { threads: Math.min(warmUpThreads, Math.max(...options.threads)) };
+  for (const test of tests) {
+    const share = Math.ceil(options.warmUpSeconds / tests.length);
+    await runLoad(host, target, { ...warmUp, test, seconds: share });
+  }
+  const loads = loadsOf(tests, options.threads);
+  const samples: TurnSample[] = [];
+  const notes: string[] = [];
+  for (let round = 1; round <= rounds; round += 1) {
+    for (const { test, threads } of loads) {
+      surroundings.progress(`${test} (${threads})`, samples.length / (rounds * loads.length));
+      const report = await runLoad(host, target, { test, threads, seconds });
+      if (report.reconnects > 0) notes.push(`${report.reconnects} sessions were lost in ${test}`);
+      samples.push({
+        contender,
+        round,
+        measure: test,
+        x: threads,
+        metrics: { throughput: report.transactionsPerSecond, ignoredErrors: report.ignoredErrors },
+        distribution: report.latenciesMs,
+      });
+    }
+  }
+  return { samples, settings: new Map(), notes, failures: [] };
+}
+
+async function readPassword(path: string): Promise<string> {
+  try {
+    return (await readFile(path, 'utf8')).split(/\r?\n/)[0] ?? '';
+  } catch (cause) {
+    throw new BenchError('BENCH_OPTION', `--password-file: ${messageOf(cause)}`, { cause });
+  }
+}
+
+/** Each statement has a connection of its own, because a failover may come in between. */
+async function ask(endpoint: Required<LoadEndpoint>, sql: string): Promise<RowDataPacket[]> {
+  const { host, port, user, password } = endpoint;
+  try {
+    const connection = await createConnection({ host, port, user, password });
+    connection.on('error', () => undefined);
+    const [rows] = await connection
+      .query<RowDataPacket[]>({ sql, timeout: statementTimeoutMs })
+      .finally(() => connection.destroy());
+    return rows;
+  } catch (cause) {
+    const message = `${sql} as ${user} at ${addressOf(endpoint)}: ${messageOf(cause)}`;
+    throw new BenchError('BENCH_CLUSTER_REFUSED', message, { cause });
+  }
+}
+
+function addressOf({ host, port }: Pick<OwnCluster, 'host' | 'port'>): string {
+  return `${host.includes(':') ? `[${host}]` : host}:${port}`;
+}
