@@ -4,6 +4,7 @@ import { otherServers } from '../cluster/other-servers.ts';
 import { StatementWatch } from '../cluster/statement-watch.ts';
 import type { NodeStatus } from '../cluster/status/node-status.ts';
 import { FeedValve } from '../mysql-bridge/compare/feed-valve.ts';
+import { CommitFinder } from '../mysql-bridge/ledger/commit-finder.ts';
 import { Bridge } from '../mysql-bridge/role/bridge.ts';
 import { Freshness } from '../mysql-bridge/role/freshness.ts';
 import type {
@@ -84,7 +85,10 @@ export class NodeParts {
     this.server = world.createServer(
       serverOptions(config, { installation, secrets: certificates, identity, clock, logger }),
     );
+    const waitMs = config.proxy.failoverWaitMs;
+    const commits = lifetime.own(new CommitFinder({ raft, clock, waitMs }));
     this.proxy = shell.createProxy({
+      findCommit: (question) => commits.find(question),
       serverTrust: serverIdentity?.trust ?? null,
       passwords: knownPasswords(shell.accounts.current),
       host: { readIndex: () => raft.readIndex(), leaseUntilMs: () => raft.leaseUntilMs() },
@@ -92,6 +96,7 @@ export class NodeParts {
       readAccounts: (users) => this.bridge.readAccounts(users),
       onStatement: (news) => this.#statements.hear(news),
     });
+    raft.onChange(({ commitIndex }) => this.proxy.setCommitIndex(commitIndex));
     this.#gate = new NodeGate(this.proxy, (term) => observer?.gateChanged(term));
     this.bridge = this.#buildBridge();
     this.freshness = lifetime.own(this.#buildFreshness());

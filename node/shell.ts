@@ -37,7 +37,13 @@ export interface ShellOptions extends RetireOptions {
 /** What the proxy needs from the MySQL behind it. */
 export type ProxyBackend = Pick<
   ProxyOptions,
-  'host' | 'killConnections' | 'readAccounts' | 'onStatement' | 'passwords' | 'serverTrust'
+  | 'host'
+  | 'findCommit'
+  | 'killConnections'
+  | 'readAccounts'
+  | 'onStatement'
+  | 'passwords'
+  | 'serverTrust'
 >;
 
 /** This node's access to the rest of the cluster. */

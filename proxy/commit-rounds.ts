@@ -46,6 +46,7 @@ export class CommitRounds {
    * This node leads in `term` and has committed so far. Before the acks that let the answers come.
    */
   committed(commitIndex: LogIndex, term: Term): void {
+    this.#gate.setCommitIndex(commitIndex);
     let round: bigint | null = null;
     let done = 0;
     for (const pending of this.#pending) {

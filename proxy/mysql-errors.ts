@@ -22,6 +22,14 @@ const mysqlErrors: Readonly<Record<ClientErrorCode, MySqlError>> = {
       'the server was lost before it answered: the statement may have been executed and committed, or not; ' +
       'connect again and check whether it took effect before you repeat it',
   },
+  // Not 08S01, which says that a statement is safe to repeat.
+  PROXY_COMMITTED: {
+    number: 1105,
+    sqlState: '08007',
+    message:
+      'the statement was committed, but the server was lost before it answered; ' +
+      'connect again and do not repeat it',
+  },
   PROXY_TRANSACTION_ROLLED_BACK: {
     number: 1053,
     sqlState: '08S01',
@@ -33,7 +41,7 @@ const mysqlErrors: Readonly<Record<ClientErrorCode, MySqlError>> = {
     number: 1053,
     sqlState: '08S01',
     message:
-      'the statement was not executed, as the session moves to another server; ' +
+      'the statement was not executed, because the session has lost its server; ' +
       'connect again and repeat it',
   },
   PROXY_SESSION_MOVED: {

@@ -18,6 +18,7 @@ import { SessionLists } from './session-lists.ts';
 import { SharedGate } from './shared-gate.ts';
 import { SharedTimings } from './shared-timings.ts';
 import { StatementHold } from './statement-hold.ts';
+import { type MainServices, serve } from './worker/main-requests.ts';
 import type { FromWorker } from './worker/worker-messages.ts';
 import { WorkerPool, type WorkerPoolOptions, type Workers } from './worker-pool.ts';
 
@@ -52,7 +53,7 @@ export class NodeProxy implements ProxyContract {
   readonly #rounds: LeadershipRounds;
   readonly #hold: StatementHold;
   readonly #lists: SessionLists;
-  readonly #accounts: AccountLookups;
+  readonly #services: MainServices;
   #pool: Workers | null = null;
   #addresses: ProxyOptions['addresses'];
   #view: ProxyView = { readWrite: null, readOnly: null };
@@ -77,7 +78,11 @@ export class NodeProxy implements ProxyContract {
       logger: options.logger,
       onConfirmed: () => this.#tellWaitingWorkers(),
     });
-    this.#accounts = new AccountLookups({ read: options.readAccounts, logger: options.logger });
+    const accounts = new AccountLookups({ read: options.readAccounts, logger: options.logger });
+    this.#services = {
+      accountsOf: (user) => new Promise((resolve) => accounts.ask(user, resolve)),
+      findCommit: async (question) => (await options.findCommit?.(question)) ?? 'unknown',
+    };
     this.#lists = new SessionLists(options.workers, () =>
       this.#pool?.postAll({ kind: 'list-sessions' }),
     );
@@ -162,8 +167,14 @@ export class NodeProxy implements ProxyContract {
     if (isNews || opens) this.#pool?.postAll({ kind: 'view', view });
   }
 
+  /** It shortens the search for the outcome of a command. */
+  setCommitIndex(index: number): void {
+    this.#gate.setCommitIndex(index);
+  }
+
   openGate(term: number): void {
     this.timings.forgetAcks();
+    this.#gate.setTerm(term);
     this.#gate.open('gate');
     this.#options.logger.info('gate-opened', { term });
     if (this.#stopLeaseCopies !== null) this.#copyLease();
@@ -251,10 +262,8 @@ export class NodeProxy implements ProxyContract {
       case 'round-wanted':
         this.#rounds.wake();
         break;
-      case 'accounts-wanted':
-        this.#accounts.ask(message.user, (accounts) =>
-          this.#pool?.post(worker, { kind: 'accounts', lookup: message.lookup, accounts }),
-        );
+      case 'request':
+        void serve(this.#services, message).then((answer) => this.#pool?.post(worker, answer));
         break;
       case 'lull':
         this.#hold.lull(worker);

@@ -2,6 +2,7 @@ import type { Clock } from '../base/clock.ts';
 import type { Logger } from '../base/logger.ts';
 import type { NodeCredentials } from '../base/node-tls.ts';
 import type { Signer } from '../base/x509.ts';
+import type { CommitQuestion, CommitVerdict } from '../mysql-bridge/ledger/commit-search.ts';
 import type { Account } from './core/login/account-hosts.ts';
 import type { Confirming } from './core/transaction-steps.ts';
 import type { ProxyHost } from './proxy-api.ts';
@@ -118,6 +119,8 @@ export interface ProxyOptions extends ConfirmationLists {
   readonly killConnections: (connectionIds: readonly number[]) => Promise<void>;
   /** The accounts that the local server has of these users, and those without a name. */
   readonly readAccounts: (users: readonly string[]) => Promise<readonly Account[]>;
+  /** Searches this node's log, and never rejects. Without it such outcomes stay unknown. */
+  readonly findCommit?: (question: CommitQuestion) => Promise<CommitVerdict>;
   /** What sessions tell of statements that may kill servers. Nobody listens when it is left out. */
   readonly onStatement?: (news: StatementNews) => void;
   /** Applications may use TLS. It is not offered when this is left out. */

@@ -8,6 +8,7 @@ import { type PortName, portNames } from './options.ts';
  * ```text
  * byte 0    lease: until when responses may leave without a round, in ns of CLOCK_MONOTONIC
  * byte 8    as of when the local replica is fresh, in the same unit; -1 if that is not known
+ * byte 16   the term in which the gate was last opened; then this node's commit index
  * byte 64   64-bit numbers of rounds, in the order of `Round`
  * byte 128  32-bit cells, in the order of `Cell`
  * then      one cell per worker: responses wait in it for a round
@@ -18,6 +19,8 @@ import { type PortName, portNames } from './options.ts';
  * statement runs.
  */
 const Round = { requested: 0, started: 1, confirmed: 2 } as const;
+
+const Log = { term: 0, commitIndex: 1 } as const;
 
 const Cell = {
   /** 0: closed. Else a number that no earlier opening had. */
@@ -45,6 +48,7 @@ export class SharedGate {
   readonly buffer: SharedArrayBuffer;
   readonly #lease: BigInt64Array;
   readonly #freshAsOf: BigInt64Array;
+  readonly #log: BigInt64Array;
   readonly #rounds: BigInt64Array;
   readonly #cells: Int32Array;
   /** Main thread only: epochs are never used twice. */
@@ -56,6 +60,7 @@ export class SharedGate {
     this.buffer = buffer;
     this.#lease = new BigInt64Array(buffer, 0, 1);
     this.#freshAsOf = new BigInt64Array(buffer, 8, 1);
+    this.#log = new BigInt64Array(buffer, 16, Object.keys(Log).length);
     this.#rounds = new BigInt64Array(buffer, roundsOffset, Object.keys(Round).length);
     this.#cells = new Int32Array(buffer, cellsOffset);
   }
@@ -107,6 +112,26 @@ export class SharedGate {
   get freshAsOfMs(): number {
     const ns = Atomics.load(this.#freshAsOf, 0);
     return ns < 0n ? Number.NEGATIVE_INFINITY : Number(ns) / 1e6;
+  }
+
+  // The log.
+
+  get term(): number {
+    return Number(Atomics.load(this.#log, Log.term));
+  }
+
+  /** Main thread only, before the gate opens. */
+  setTerm(term: number): void {
+    Atomics.store(this.#log, Log.term, BigInt(term));
+  }
+
+  get commitIndex(): number {
+    return Number(Atomics.load(this.#log, Log.commitIndex));
+  }
+
+  /** Main thread only. On the primary, before the acknowledgements up to this index are sent. */
+  setCommitIndex(index: number): void {
+    Atomics.store(this.#log, Log.commitIndex, BigInt(index));
   }
 
   // Leadership.

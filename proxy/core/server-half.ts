@@ -1,3 +1,6 @@
+import { ServerStatus } from '../../mysql-bridge/protocol/constants.ts';
+import { plainOk, writeOk } from '../../mysql-bridge/protocol/ok-packet.ts';
+import { encodePacket } from '../../mysql-bridge/protocol/packet-writer.ts';
 import type { LoginFacts } from './login/login-machine.ts';
 import { type OwnAnswer, readOwnAnswer } from './own-statements.ts';
 import type { SessionEffect } from './session-types.ts';
@@ -37,6 +40,15 @@ export class ServerHalf {
 
   send(bytes: Uint8Array): void {
     this.#options.emit({ kind: 'to-server', bytes });
+  }
+
+  /** The OK with which the server would have answered a COMMIT. */
+  okPacket(sequence: number): Uint8Array {
+    const { hasEscapes, isAutocommit } = this.response;
+    const status =
+      (isAutocommit ? ServerStatus.autocommit : 0) |
+      (hasEscapes ? 0 : ServerStatus.noBackslashEscapes);
+    return encodePacket(writeOk({ ...plainOk, status }, this.#capabilities), sequence);
   }
 
   /** Keeps a part of the response until leadership is confirmed. */

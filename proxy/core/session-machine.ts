@@ -8,6 +8,7 @@ import { isShutdown } from './farewell.ts';
 import { CommandGuard } from './guard/command-guard.ts';
 import { administratorScript } from './login/administrator-script.ts';
 import { type LoginFacts, LoginMachine, type LoginStep } from './login/login-machine.ts';
+import { type LogVerdict, type LostCommand, outcomeOf } from './outcome.ts';
 import type { OwnAnswer, Script } from './own-statements.ts';
 import { PreparedStatements } from './prepared-statements.ts';
 import { ServerHalf } from './server-half.ts';
@@ -43,6 +44,8 @@ export class SessionMachine {
   #effects: SessionEffect[] = [];
   #phase: SessionPhase = 'greeting';
   #rule: CommandRule | null = null;
+  /** The latest command, as it was when it began. */
+  #command: LostCommand = { kind: 'none', inTransaction: false };
   #refusal: ToldError = { code: 'PROXY_COMMAND_UNKNOWN' };
   /** The proxy's own statements that run for the client's command, which waits meanwhile. */
   #script: { readonly steps: Script; readonly command: Run | null } | null = null;
@@ -107,6 +110,9 @@ export class SessionMachine {
         break;
       case 'server-lost':
         this.#serverLost();
+        break;
+      case 'verdict':
+        this.#conclude(input.verdict);
         break;
       case 'end':
         if (input.unread !== undefined) this.#client.stream.push(input.unread);
@@ -351,6 +357,7 @@ export class SessionMachine {
       const head = headOf(run.bytes.subarray(wireHeaderBytes), this.inTransaction);
       const text = this.#guard.textOf(run);
       const kind = this.#prepared.begin(run, text);
+      this.#command = { kind, inTransaction: this.inTransaction };
       const isStep = this.#steps.begin({ code: run.code, kind, text }, this.#response);
       this.#beginTurn(verdict, { head, isStep });
       const steps = this.#guard.scriptFor(run, this.inTransaction);
@@ -370,6 +377,7 @@ export class SessionMachine {
     this.#phase = 'idle';
     if (replacement === null) this.#client.sendError(this.#refusal);
     else {
+      this.#command = { kind: 'other', inTransaction: this.inTransaction };
       this.#beginTurn(queryRule);
       this.#server.send(replacement);
     }
@@ -408,6 +416,10 @@ export class SessionMachine {
       this.#close();
       return;
     }
+    if (this.#phase === 'inquiry') {
+      this.#conclude('unknown');
+      return;
+    }
     // Half a packet is with the client: whatever came next would be read as its other half.
     const cutsPacket =
       this.#phase === 'turn' && this.#response.isReleased && !this.#response.isAtBoundary;
@@ -424,8 +436,35 @@ export class SessionMachine {
     const mayWrite = isReadWrite && this.#rule?.mayWrite === true;
     const inTransaction = isReadWrite && this.inTransaction;
     const code = endingCode(cause, { command, mayWrite, inTransaction, isQuiet: this.#isQuiet });
+    if (code === 'PROXY_OUTCOME_UNKNOWN' && this.#inquires(cause)) return;
     if (code !== null) this.#client.sendError({ code });
     if (code === null && this.#phase === 'idle' && this.#client.isSilent) this.#part();
+    else this.#close();
+  }
+
+  /** Leaves the outcome of the command to a search of the log, if a node can make one. */
+  #inquires(cause: EndCause | 'server-lost'): boolean {
+    const inquirer = this.#options.inquirer?.() ?? 'nobody';
+    if (inquirer === 'nobody' || (inquirer === 'this-node' && cause === 'closing')) return false;
+    if (inquirer === 'other-node') this.#close();
+    else {
+      this.#phase = 'inquiry';
+      this.#effects.push({ kind: 'inquire' });
+    }
+    return true;
+  }
+
+  #conclude(verdict: LogVerdict): void {
+    const kind = this.#guard.isOneStatement ? this.#command.kind : 'other';
+    const inTransaction = this.#command.inTransaction || this.inTransaction;
+    const outcome = outcomeOf({ kind, inTransaction }, verdict);
+    if (outcome !== 'ok') {
+      this.#fail({ code: outcome });
+      return;
+    }
+    const { nextSequence } = this.#client;
+    this.#client.send(this.#server.okPacket(nextSequence), nextSequence);
+    if (this.#client.isSilent) this.#part();
     else this.#close();
   }
 

@@ -1,5 +1,6 @@
 import type { ClientErrorCode } from './client-error.ts';
 import type { ClientTls } from './login/client-tls.ts';
+import type { LogVerdict } from './outcome.ts';
 import type { Suspects } from './suspects.ts';
 import type { Confirming } from './transaction-steps.ts';
 
@@ -26,6 +27,8 @@ export type SessionPhase =
   /** COM_CHANGE_USER, read whole, as its account decides whether it passes. */
   | 'gather'
   | 'quit'
+  /** The server was lost during a command, and the log is searched for what became of it. */
+  | 'inquiry'
   | 'ended';
 
 /** What happens to a session, told to its machine. */
@@ -38,6 +41,8 @@ export type SessionInput =
   | { readonly kind: 'hold-ended' }
   /** The server closed the connection, or it broke. */
   | { readonly kind: 'server-lost' }
+  /** The answer to `inquire`. */
+  | { readonly kind: 'verdict'; readonly verdict: LogVerdict }
   /** `unread`: what the client has sent and this machine was not given. */
   | { readonly kind: 'end'; readonly cause: EndCause; readonly unread?: Uint8Array };
 
@@ -86,6 +91,8 @@ export type SessionEffect =
   | { readonly kind: 'suspect-ended'; readonly digest: string }
   /** The server went away while it carried this out. */
   | { readonly kind: 'statement-cut'; readonly digest: string }
+  /** Drop the server's connection, and find out whether the command has committed anything. */
+  | { readonly kind: 'inquire' }
   /** The first bytes of a response wait for `confirmed`. */
   | { readonly kind: 'held' }
   | { readonly kind: 'read-client'; readonly on: boolean }
@@ -138,6 +145,11 @@ export interface SessionMachineOptions {
    * its own server. None does when this is left out.
    */
   readonly tellsTls?: () => ClientTls | null;
+  /**
+   * Which node can find out what became of a command whose server was lost: this one, or the one
+   * that has forwarded the session. Nobody can when this is left out.
+   */
+  readonly inquirer?: () => 'this-node' | 'other-node' | 'nobody';
   /** Statements that may have killed a server; they change while the session lives. */
   readonly suspects: Suspects;
 }

@@ -31,6 +31,7 @@ export function mayTake(turn: Turn, gate: GateView): boolean {
       return mayTakeInTurn(turn);
     case 'greeting':
     case 'quit':
+    case 'inquiry':
     case 'ended':
       return false;
     default:

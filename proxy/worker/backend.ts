@@ -1,3 +1,5 @@
+import type { CommitQuestion } from '../../mysql-bridge/ledger/commit-search.ts';
+import { LinkReader, type LogMark } from '../core/wire/link-frames.ts';
 import type { Binding } from './binding.ts';
 import type { SessionClient } from './session-client.ts';
 import type { SessionHost } from './session-host.ts';
@@ -17,6 +19,12 @@ export class Backend {
   readonly binding: Binding;
   readonly socket: SessionSocket;
   readonly #host: SessionHost;
+  /** Null for the local server. */
+  readonly #frames: LinkReader | null;
+  /** Of the local primary, the term; of another node, the latest mark that it has sent. */
+  #mark: LogMark | null = null;
+  /** Whatever the latest command commits stands after this index in the log. */
+  #commandAfter = 0;
   #isReleased = false;
 
   constructor(
@@ -26,13 +34,13 @@ export class Backend {
   ) {
     this.binding = to.binding;
     this.#host = host;
+    this.#frames = this.isLocal ? null : new LinkReader();
+    if (this.isLocalPrimary && host.gate.term > 0) this.#mark = { term: host.gate.term, index: 0 };
     this.socket = host.connect(to.binding, to.client);
     const onLost = (): void => {
       if (!this.#isReleased) events.onLost();
     };
-    this.socket.on('data', (bytes) => {
-      if (!this.#isReleased) events.onBytes(bytes);
-    });
+    this.socket.on('data', (bytes) => this.#receive(bytes, events));
     this.socket.on('drain', () => events.onDrain());
     this.socket.on('end', onLost);
     this.socket.on('error', onLost);
@@ -57,6 +65,39 @@ export class Backend {
     const { permission } = this.binding;
     if (permission === null) return true;
     return this.#host.gate.epoch(permission.kind) === permission.epoch;
+  }
+
+  /** Null unless the server is a primary whose node tells where its log stands. */
+  get mark(): LogMark | null {
+    if (this.#mark === null || !this.isLocal) return this.#mark;
+    return { term: this.#mark.term, index: this.#host.gate.commitIndex };
+  }
+
+  /**
+   * A command begins. The commit index of this node alone would not do for a forwarded session: it
+   * lags, so the session's previous commit could stand behind it.
+   */
+  beginCommand(): void {
+    if (this.#mark !== null)
+      this.#commandAfter = Math.max(this.#mark.index, this.#host.gate.commitIndex);
+  }
+
+  /** What to ask the log about the latest command; null if it cannot be asked. */
+  question(connectionId: number | null): CommitQuestion | null {
+    if (this.#mark === null || connectionId === null) return null;
+    return { term: this.#mark.term, after: this.#commandAfter, connectionId };
+  }
+
+  #receive(received: Uint8Array, events: BackendEvents): void {
+    if (this.#frames === null) {
+      if (!this.#isReleased) events.onBytes(received);
+      return;
+    }
+    for (const item of this.#frames.take(received)) {
+      if (this.#isReleased) return;
+      if (item.kind === 'mark') this.#mark = item.mark;
+      else events.onBytes(item.bytes);
+    }
   }
 
   /** `hasQuit`: a COM_QUIT is on its way, and should still arrive. */

@@ -1,6 +1,7 @@
 import type { ClientErrorCode } from '../core/client-error.ts';
 import type { ClientOrigin } from '../core/login/proxy-header.ts';
 import { PartedClient } from '../core/parted-client.ts';
+import { LinkWriter, type LogMark } from '../core/wire/link-frames.ts';
 import {
   accessDeniedText,
   type ClientError,
@@ -24,11 +25,14 @@ export class Frontend {
   readonly origin: ClientOrigin | null;
   readonly peer: string;
   readonly #parted = new PartedClient();
+  /** Null unless the client is another node that reads frames. */
+  readonly #frames: LinkWriter | null;
 
   constructor(arrival: Arrival, events: FrontendEvents) {
     this.socket = arrival.socket;
     this.origin = arrival.origin;
     this.peer = peerOf(arrival);
+    this.#frames = arrival.readsFrames === true ? new LinkWriter() : null;
     this.socket.on('data', (bytes) => events.onBytes(bytes));
     this.socket.on('drain', () => events.onDrain());
     this.socket.on('end', () => events.onEnd());
@@ -36,19 +40,28 @@ export class Frontend {
     this.socket.on('close', () => events.onLost());
   }
 
+  get isFramed(): boolean {
+    return this.#frames !== null;
+  }
+
+  /** Returns false if the socket is full. Another node is told of the mark of `server` as well. */
+  send(bytes: Uint8Array, server: { readonly mark: LogMark | null } | null = null): boolean {
+    return this.socket.write(this.#frames?.bytes(bytes, server?.mark ?? null) ?? bytes);
+  }
+
   /** `user` is the account that the client has named. */
   sendError(error: ClientError, user: string): void {
     const isDenied = error.code === 'PROXY_ACCESS_DENIED';
     const address = this.origin?.address ?? '127.0.0.1';
     const detail = isDenied ? { detail: accessDeniedText(user, address) } : {};
-    this.socket.write(encodeClientError({ ...error, ...detail }));
+    this.send(encodeClientError({ ...error, ...detail }));
   }
 
   /** Sends an error in place of the greeting. `noLeaderReason` is null when it is not known. */
   refuse(code: ClientErrorCode, noLeaderReason: string | null): void {
     const isExplained = code === 'PROXY_NO_LEADER' && noLeaderReason !== null;
     const detail = isExplained ? { detail: noLeaderText(noLeaderReason) } : {};
-    this.socket.write(encodeClientError({ code, sequence: 0, isFirst: true, ...detail }));
+    this.send(encodeClientError({ code, sequence: 0, isFirst: true, ...detail }));
   }
 
   /**
@@ -58,9 +71,7 @@ export class Frontend {
   answerWithoutServer(bytes: Uint8Array): boolean {
     const answer = this.#parted.take(bytes);
     if (answer?.isTold === true)
-      this.socket.write(
-        encodeClientError({ code: 'PROXY_NOT_EXECUTED', sequence: answer.sequence }),
-      );
+      this.send(encodeClientError({ code: 'PROXY_NOT_EXECUTED', sequence: answer.sequence }));
     return answer !== null;
   }
 

@@ -5,6 +5,7 @@ import type { LogEvent } from '../../base/log-events.ts';
 import { acceptOptions, dialOptions, type NodeCredentials } from '../../base/node-tls.ts';
 import { beginsTls, TlsAcceptor } from '../../base/tls-acceptor.ts';
 import { type ClientOrigin, writeProxyHeader } from '../core/login/proxy-header.ts';
+import { framedLinkProtocol } from '../core/wire/link-frames.ts';
 import { readHeader } from './header-reader.ts';
 import type { SessionSocket } from './session-socket.ts';
 
@@ -13,11 +14,14 @@ import type { SessionSocket } from './session-socket.ts';
  * slower than this, it dials again.
  */
 const silenceMs = 100;
+const protocols = { ALPNProtocols: [framedLinkProtocol] };
 
 export interface Forwarded {
   readonly socket: SessionSocket;
   /** Null: the node does not say for whom it speaks. */
   readonly origin: ClientOrigin | null;
+  /** See `link-frames.ts`. A node of an earlier release does not. */
+  readonly readsFrames?: boolean;
 }
 
 export interface NodeLinksOptions {
@@ -41,7 +45,7 @@ export class NodeLinks {
   constructor(options: NodeLinksOptions) {
     this.#options = options;
     this.#credentials = options.credentials;
-    const tls = acceptOptions(() => this.#credentials);
+    const tls = { ...acceptOptions(() => this.#credentials), ...protocols };
     this.#acceptor = new TlsAcceptor(tls, (error, socket) => {
       socket.destroy();
       if (codeOf(error) !== 'ECONNRESET')
@@ -69,7 +73,7 @@ export class NodeLinks {
     }: { readonly host: string; readonly port: number; readonly nodeId: string },
     origin: ClientOrigin,
   ): SessionSocket {
-    const socket = connect({ host, port, ...dialOptions(this.#credentials, nodeId) });
+    const socket = connect({ host, port, ...dialOptions(this.#credentials, nodeId), ...protocols });
     socket.setNoDelay(true);
     socket.write(writeProxyHeader(origin));
     return socket;
@@ -109,7 +113,8 @@ export class NodeLinks {
       this.#acceptor.accept(socket, (secured) => {
         secured.on('error', () => secured.destroy());
         if (!this.#admit(secured)) return;
-        readHeader(secured, (origin) => settle({ socket: secured, origin }));
+        const readsFrames = secured.alpnProtocol === framedLinkProtocol;
+        readHeader(secured, (origin) => settle({ socket: secured, origin, readsFrames }));
       });
     };
     socket.on('data', onFirst).on('error', destroy).on('end', destroy).once('close', forget);

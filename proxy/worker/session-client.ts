@@ -16,6 +16,8 @@ export interface SessionClient {
 export interface Arrival extends Pick<SessionClient, 'origin'> {
   readonly socket: SessionSocket;
   readonly port: PortName;
+  /** It is another node, which expects the frames of `link-frames.ts`. */
+  readonly readsFrames?: boolean;
 }
 
 /** Address and port of the client, or of the node that does not say for whom it speaks. */

@@ -4,6 +4,7 @@ import type { Confirming } from '../core/transaction-steps.ts';
 import type { PortName, ProxyLimits } from '../options.ts';
 import type { SharedGate } from '../shared-gate.ts';
 import type { Binding } from './binding.ts';
+import type { MainRequests } from './main-requests.ts';
 import type { RoundWaiter } from './round-queue.ts';
 import type { SessionClient } from './session-client.ts';
 import type { SessionSocket, SessionWorld } from './session-socket.ts';
@@ -12,6 +13,7 @@ import type { SessionSocket, SessionWorld } from './session-socket.ts';
 export interface SessionHost {
   readonly gate: SharedGate;
   readonly world: SessionWorld;
+  readonly main: MainRequests;
   readonly limits: ProxyLimits;
   readonly usesLease: boolean;
   readonly reservedUsers: readonly string[];

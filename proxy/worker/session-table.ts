@@ -1,7 +1,6 @@
 import { assertNever } from '../../base/assert.ts';
 import type { LogEvent } from '../../base/log-events.ts';
 import type { LogFields } from '../../base/logger.ts';
-import type { Account } from '../core/login/account-hosts.ts';
 import type { ClientOrigin } from '../core/login/proxy-header.ts';
 import { Lull } from '../core/lull.ts';
 import { Suspects } from '../core/suspects.ts';
@@ -14,6 +13,7 @@ import { SharedTimings } from '../shared-timings.ts';
 import { type Binding, bind, isRemoved, isStillWanted } from './binding.ts';
 import { ClientPlaces } from './client-places.ts';
 import { LocalServer } from './local-server.ts';
+import { MainRequests } from './main-requests.ts';
 import { NodeLinks } from './node-links.ts';
 import { ReadOnlyServers } from './read-only-servers.ts';
 import { RoundQueue, type RoundWaiter } from './round-queue.ts';
@@ -45,6 +45,7 @@ export class SessionTable implements SessionHost {
   readonly administrator: string | undefined;
   readonly serverSettings: SessionHost['serverSettings'];
   readonly suspects: Suspects = new Suspects();
+  readonly main: MainRequests;
   readonly #settings: WorkerSettings;
   readonly #post: (message: FromWorker) => void;
   readonly #sessions = new Set<Session>();
@@ -61,8 +62,6 @@ export class SessionTable implements SessionHost {
   #passwords: ReadonlyMap<string, string>;
   #nowMs: number;
   #sessionsEver = 0;
-  #lookupsEver = 0;
-  readonly #lookups = new Map<number, (accounts: readonly Account[] | null) => void>();
   #turns = 0;
   #turnsEver = 0;
   #lull = new Lull();
@@ -77,6 +76,7 @@ export class SessionTable implements SessionHost {
     this.world = world;
     this.#nowMs = this.#monotonicMs();
     this.#post = post;
+    this.main = new MainRequests(post);
     this.gate = new SharedGate(settings.gateBuffer);
     this.#timings = new SharedTimings(settings.timingsBuffer);
     this.#readNowMs = () => this.#monotonicMs();
@@ -116,7 +116,12 @@ export class SessionTable implements SessionHost {
   }
 
   /** `origin`: where the client is; null: the node that has forwarded it does not say. */
-  accept(client: SessionSocket, port: PortName, origin: ClientOrigin | null): void {
+  accept(
+    client: SessionSocket,
+    port: PortName,
+    origin: ClientOrigin | null,
+    readsFrames = false,
+  ): void {
     if (this.#isClosing || !this.gate.admitSession(port, this.limits.sessionsMax)) {
       this.gate.countRefused();
       refuse(client);
@@ -126,7 +131,7 @@ export class SessionTable implements SessionHost {
     this.#sessionsEver += 1;
     const session: Session = new Session(
       this.#sessionsEver * workers + worker,
-      { socket: client, port, origin },
+      { socket: client, port, origin, readsFrames: readsFrames && port === 'forwardReadWrite' },
       this,
       () => this.#closed(session),
     );
@@ -167,9 +172,8 @@ export class SessionTable implements SessionHost {
       case 'hold-ended':
         this.#endHold(message.isHandedOver);
         break;
-      case 'accounts':
-        this.#lookups.get(message.lookup)?.(message.accounts);
-        this.#lookups.delete(message.lookup);
+      case 'answer':
+        this.main.take(message);
         break;
       case 'account-hosts':
         this.#places.accountHosts = message.hosts;
@@ -235,7 +239,7 @@ export class SessionTable implements SessionHost {
       serverTls: this.#serverTls,
       address,
       packetBytesMax: this.limits.preAuthPacketBytesMax,
-      accountsOf: (user) => this.#accountsOf(user),
+      accountsOf: (user) => this.main.ask('accountsOf', user),
       passwordOf: (user) => this.#passwords.get(user) ?? null,
     });
   }
@@ -308,14 +312,6 @@ export class SessionTable implements SessionHost {
     if (look === null) return;
     this.#forEach((session) => session.part(look));
     if (this.#lull.look(this.#turnsEver, this.#isBusyOnPrimary)) this.#post({ kind: 'lull' });
-  }
-
-  #accountsOf(user: string): Promise<readonly Account[] | null> {
-    const { promise, resolve } = Promise.withResolvers<readonly Account[] | null>();
-    this.#lookupsEver += 1;
-    this.#lookups.set(this.#lookupsEver, resolve);
-    this.#post({ kind: 'accounts-wanted', lookup: this.#lookupsEver, user });
-    return promise;
   }
 
   #monotonicMs(): number {

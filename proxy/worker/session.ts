@@ -1,4 +1,4 @@
-import { assertNever } from '../../base/assert.ts';
+import { assert, assertNever } from '../../base/assert.ts';
 import type { ClientErrorCode } from '../core/client-error.ts';
 import type { ClientTls } from '../core/login/client-tls.ts';
 import { SessionMachine } from '../core/session-machine.ts';
@@ -204,6 +204,11 @@ export class Session {
       : (this.#client.socket.tls ?? null);
   }
 
+  get #inquirer(): 'this-node' | 'other-node' | 'nobody' {
+    if (isForwarding(this.port)) return this.#client.isFramed ? 'other-node' : 'nobody';
+    return (this.#server?.mark ?? null) === null ? 'nobody' : 'this-node';
+  }
+
   get #isOnPrimary(): boolean {
     return this.#server?.isLocalPrimary === true;
   }
@@ -222,6 +227,7 @@ export class Session {
       isLocal: () => this.#server?.isLocal === true,
       suspects,
       confirming,
+      inquirer: () => this.#inquirer,
       tellsTls: () => toldTls(this.binding, this.#tls),
     });
   }
@@ -311,7 +317,7 @@ export class Session {
         if (this.#server?.socket.write(effect.bytes) === false) this.#client.socket.pause();
         break;
       case 'to-client':
-        if (!this.#client.socket.write(effect.bytes)) this.#server?.socket.pause();
+        if (!this.#client.send(effect.bytes, this.#server)) this.#server?.socket.pause();
         break;
       case 'turn-started':
         if (effect.isLogin) {
@@ -331,6 +337,9 @@ export class Session {
       case 'statement-cut':
         // Of another node's server, that node hears by itself.
         if (this.#server?.isLocal !== false) this.#host.statementCut(effect.digest);
+        break;
+      case 'inquire':
+        this.#inquire();
         break;
       case 'held':
         this.#confirmation.await();
@@ -364,6 +373,7 @@ export class Session {
 
   #startTurn({ head, isStep }: { readonly head: number; readonly isStep: boolean }): void {
     this.#latest = 'command';
+    this.#server?.beginCommand();
     if (this.#isOnPrimary) this.#confirmation.begin(head, { isStep });
     if (!this.#machine.isLoggedIn) return;
     this.#busySinceMs ??= this.#host.nowMs;
@@ -390,6 +400,17 @@ export class Session {
     } else if (this.#state === 'open') this.#client.socket.pause();
     if (this.#mayReadServer && !this.#client.socket.writableNeedDrain) server?.resume();
     else server?.pause();
+  }
+
+  #inquire(): void {
+    const question = this.#server?.question(this.#machine.login.connectionId) ?? null;
+    assert(question !== null, 'only a session with a mark inquires');
+    this.#detach();
+    this.#lastWordDueMs = null;
+    this.#host.settled();
+    void this.#host.main.ask('findCommit', question).then((verdict) => {
+      if (this.#state === 'open') this.#step({ kind: 'verdict', verdict }, strictView);
+    });
   }
 
   #part(isBlind: boolean): void {

@@ -91,9 +91,9 @@ class ProxyWorker {
 
   #acceptForwarded(socket: Socket, name: PortName): void {
     const { links } = this.#table;
-    const accept = ({ socket: client, origin }: Forwarded): void => {
+    const accept = ({ socket: client, origin, readsFrames }: Forwarded): void => {
       this.#keepSweeping();
-      this.#table.accept(client, name, origin);
+      this.#table.accept(client, name, origin, readsFrames);
     };
     if (links === null) accept({ socket, origin: null });
     else links.accept(socket, () => this.#table.hasPlainNodes, accept);

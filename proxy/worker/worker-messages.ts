@@ -1,6 +1,5 @@
 import type { LogEvent } from '../../base/log-events.ts';
 import type { LogFields } from '../../base/logger.ts';
-import type { Account } from '../core/login/account-hosts.ts';
 import type { Suspect } from '../core/suspects.ts';
 import type {
   ConfirmationLists,
@@ -12,6 +11,7 @@ import type {
   ServerTrust,
 } from '../options.ts';
 import type { BlockingSession, ProxyView, SessionList } from '../proxy-api.ts';
+import type { MainAnswer, MainRequest } from './main-requests.ts';
 
 /** What a worker is started with. */
 export interface WorkerSettings extends ProxyCertificates, ConfirmationLists {
@@ -49,12 +49,7 @@ export type ToWorker =
   | { readonly kind: 'list-sessions' }
   | { readonly kind: 'hold-ended'; readonly isHandedOver: boolean }
   | { readonly kind: 'suspects'; readonly suspects: readonly Suspect[] }
-  /** Null: the server does not say. */
-  | {
-      readonly kind: 'accounts';
-      readonly lookup: number;
-      readonly accounts: readonly Account[] | null;
-    }
+  | MainAnswer
   /** For connections from now on. */
   | { readonly kind: 'certificates'; readonly certificates: ProxyCertificates }
   | { readonly kind: 'passwords'; readonly passwords: ReadonlyMap<string, string> }
@@ -69,8 +64,7 @@ export type FromWorker =
   | { readonly kind: 'listening' }
   | { readonly kind: 'listen-failed'; readonly port: number; readonly reason: string }
   | { readonly kind: 'round-wanted' }
-  /** What the local server has of a user; `lookup` comes back with the answer. */
-  | { readonly kind: 'accounts-wanted'; readonly lookup: number; readonly user: string }
+  | MainRequest
   /** While newcomers are held: no command has begun for a while, and none runs. */
   | { readonly kind: 'lull' }
   /** While statements are held: none runs here, and no transaction is open. */

@@ -1,6 +1,7 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { BinraftCluster } from '../support/binraft-cluster.ts';
 import { basePortOf } from '../support/cluster-ports.ts';
+import { OutcomeLoad } from '../support/outcome-load.ts';
 import { allNodesBack, strikeLeader } from '../support/strike-leader.ts';
 import { verify } from '../support/verify.ts';
 import { createWritesTable, Workload } from '../support/workload.ts';
@@ -50,3 +51,17 @@ test.for([
     expect(verdict.acked).toBeGreaterThanOrEqual(400 * rounds);
   },
 );
+
+test('sessions are told truly what became of their last command when the primary dies', async () => {
+  await using load = await OutcomeLoad.start(cluster, 'outcomes');
+  for (const fault of ['mysqld', 'both'] as const) {
+    await load.progress(100);
+    await strikeLeader(cluster, fault);
+    await load.progress(20);
+    await allNodesBack(cluster);
+  }
+  const report = await load.finish();
+
+  expect(report.wrong).toEqual([]);
+  expect(report.count('not kept') + report.count('committed')).toBeGreaterThan(0);
+});

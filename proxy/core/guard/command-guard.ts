@@ -52,6 +52,11 @@ export class CommandGuard {
     this.#plans = new CommandPlans(this.#statements);
   }
 
+  /** The latest command, which has passed to its end, holds no more than one statement. */
+  get isOneStatement(): boolean {
+    return this.#code !== CommandCode.query || this.#statements.statementCount <= 1;
+  }
+
   /** A login or a change of user has begun. */
   logIn(login: LoginFacts): void {
     this.#capabilities = login.capabilities;

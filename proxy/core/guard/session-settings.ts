@@ -28,6 +28,13 @@ export const sessionSettings: readonly SessionSetting[] = [
     instead: 'leave that line out; mysqlbinlog does with --skip-gtids',
   },
   {
+    name: 'pseudo_thread_id',
+    standard: 'default',
+    reason:
+      "after a failover, the commits of a session are found in the log by the connection's id",
+    instead: 'leave that line out',
+  },
+  {
     name: 'default_week_format',
     standard: '0',
     reason:

@@ -3,6 +3,13 @@ import type { Mutation } from '../mutation.ts';
 const sessionFile = 'proxy/worker/session.ts';
 const confirmationFile = 'proxy/worker/confirmation.ts';
 
+/** Busy clients, so that each lost primary leaves several commands without an answer. */
+const lostCommands: NonNullable<Mutation['emphasis']> = {
+  nodeCount: 3,
+  knobs: { thinkMs: 60, isOrphaning: 0 },
+  faults: { kinds: ['crash-mysqld', 'crash-both'], everyMs: 2500 },
+};
+
 /** Between clients and mysqld: HAZARDS C7 to C9, G4, H16, H32. */
 export const proxyMutations: readonly Mutation[] = [
   {
@@ -194,6 +201,34 @@ export const proxyMutations: readonly Mutation[] = [
       },
     ],
     scenario: 'cluster',
+  },
+  {
+    id: 'outcome-told-too-early',
+    rule: 'G4, C9',
+    breaks: 'The log is searched for a lost command before a later term has committed anything.',
+    edits: [
+      {
+        file: 'mysql-bridge/ledger/commit-finder.ts',
+        find: '(question) => isTailDecided && term > question.term',
+        replace: '(question) => isTailDecided || term >= question.term',
+      },
+    ],
+    scenario: 'cluster',
+    emphasis: lostCommands,
+  },
+  {
+    id: 'outcome-searched-from-own-index',
+    rule: 'G4, C9',
+    breaks: "The search begins at the forwarding node's commit index, and finds an earlier commit.",
+    edits: [
+      {
+        file: 'proxy/worker/backend.ts',
+        find: 'Math.max(this.#mark.index, this.#host.gate.commitIndex)',
+        replace: 'this.#host.gate.commitIndex',
+      },
+    ],
+    scenario: 'cluster',
+    emphasis: lostCommands,
   },
   {
     id: 'read-only-port-on-the-primary',

@@ -152,6 +152,7 @@ export function fateOfWrite(answer: ClientAnswer): Fate {
       return 'info';
     case 'error': {
       if (answer.message.startsWith('PROXY_OUTCOME_UNKNOWN')) return 'info';
+      if (answer.message.startsWith('PROXY_COMMITTED')) return 'ok';
       // The server itself, while it shuts down, says nothing about the commit.
       const isShutdown = answer.number === 1053 && !answer.message.startsWith('PROXY_');
       return isShutdown ? 'info' : 'fail';

@@ -19,6 +19,8 @@ export interface RowEdit {
 export interface TransactionContent {
   readonly edits: readonly RowEdit[];
   readonly schemaChange: SchemaChange | null;
+  /** The connection that commits it, which the first Query event names. */
+  readonly connectionId?: number;
 }
 
 /** What the binlog adds to it. */
@@ -175,15 +177,15 @@ export function buildTransaction(content: TransactionContent, stamp: Transaction
   // The GTID event holds the length of the whole: the rest is written first, behind room for it.
   const gtidRoomBytes = gtidFixedBytes + 9;
   buffer.length = gtidRoomBytes;
-  const { schemaChange } = content;
+  const { schemaChange, connectionId = 0 } = content;
   // Places in the file depend on the size of the GTID event: written for the usual size, and again
   // where it is another.
   let gtidBytes = gtidFixedBytes + 3;
   for (;;) {
     buffer.length = gtidRoomBytes;
     const base = stamp.offset + gtidBytes - gtidRoomBytes;
-    if (schemaChange === null) writeRows(content.edits, stamp, base);
-    else writeSchemaChange(schemaChange, stamp, base);
+    if (schemaChange === null) writeRows(content.edits, stamp, { base, connectionId });
+    else writeSchemaChange(schemaChange, stamp, { base, connectionId });
     const needed = gtidFixedBytes + lengthBytes(buffer.length - gtidRoomBytes + gtidFixedBytes);
     if (needed === gtidBytes) break;
     gtidBytes = needed;
@@ -241,14 +243,19 @@ function writeLength(value: number): void {
   }
 }
 
+interface QueryPlace {
+  readonly base: number;
+  readonly connectionId: number;
+}
+
 function writeQuery(
   statement: Uint8Array,
   stamp: TransactionStamp,
-  options: { readonly base: number; readonly hasXid: boolean },
+  options: QueryPlace & { readonly hasXid: boolean },
 ): void {
   buffer.open(EventType.query, stamp, suppressUse);
   buffer.need(statement.length + 128);
-  buffer.u32(8);
+  buffer.u32(options.connectionId);
   buffer.u32(0);
   buffer.u8(schemaBytes.length);
   buffer.u16(0);
@@ -264,12 +271,13 @@ function writeQuery(
   buffer.close(options.base);
 }
 
-function writeSchemaChange(change: SchemaChange, stamp: TransactionStamp, base: number): void {
-  writeQuery(utf8(schemaChangeText(change)), stamp, { base, hasXid: true });
+function writeSchemaChange(change: SchemaChange, stamp: TransactionStamp, place: QueryPlace): void {
+  writeQuery(utf8(schemaChangeText(change)), stamp, { ...place, hasXid: true });
 }
 
-function writeRows(edits: readonly RowEdit[], stamp: TransactionStamp, base: number): void {
-  writeQuery(begin, stamp, { base, hasXid: false });
+function writeRows(edits: readonly RowEdit[], stamp: TransactionStamp, place: QueryPlace): void {
+  const { base } = place;
+  writeQuery(begin, stamp, { ...place, hasXid: false });
   let open: { readonly table: string; readonly type: number } | null = null;
   let flagsAt = 0;
   const closeRows = (isStatementEnd: boolean): void => {

@@ -205,7 +205,8 @@ export class SessionStatements {
   ): Steps<string | null> {
     session.isCommitting = true;
     if (session.isLogged) {
-      const gtid = yield* this.#pipeline.commit(content, onEngineCommit, session.gtidNext);
+      const named = { ...content, connectionId: session.id };
+      const gtid = yield* this.#pipeline.commit(named, onEngineCommit, session.gtidNext);
       session.isCommitting = false;
       return formatGtid(gtid);
     }

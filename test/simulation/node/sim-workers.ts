@@ -93,7 +93,7 @@ class SimWorkers implements Workers {
       const stop = this.#wires.ports[name].listen(this.#process, (transport) => {
         const client = ByteSocket.accepted(this.#process, transport, { allowHalfOpen: true });
         this.#accepted += 1;
-        this.#tables[this.#accepted % workers]?.accept(client, name, simulatedOrigin);
+        this.#tables[this.#accepted % workers]?.accept(client, name, simulatedOrigin, true);
       });
       this.#stops.push(stop);
     }

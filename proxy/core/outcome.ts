@@ -1,0 +1,27 @@
+import type { ClientErrorCode } from './client-error.ts';
+import type { StatementKind } from './statement-kind.ts';
+
+/** Whether the log has a transaction of the session's connection since its command began. */
+export type LogVerdict = 'committed' | 'absent' | 'unknown';
+
+/** A command that was with the primary when the session lost that server. */
+export interface LostCommand {
+  /** `other` for several statements in one command. */
+  readonly kind: StatementKind;
+  /** A transaction was open when the command was sent, or the command opened one. */
+  readonly inTransaction: boolean;
+}
+
+/**
+ * What the client is told about such a command, once the log has been searched for a transaction of
+ * its connection. Only one COMMIT or one autocommit write is certain to be complete if there is
+ * one.
+ */
+export function outcomeOf(command: LostCommand, verdict: LogVerdict): ClientErrorCode | 'ok' {
+  if (verdict === 'absent')
+    return command.inTransaction ? 'PROXY_TRANSACTION_ROLLED_BACK' : 'PROXY_NOT_EXECUTED';
+  if (verdict === 'unknown') return 'PROXY_OUTCOME_UNKNOWN';
+  if (command.kind === 'commit') return 'ok';
+  const isOneWrite = command.kind === 'write' && !command.inTransaction;
+  return isOneWrite ? 'PROXY_COMMITTED' : 'PROXY_OUTCOME_UNKNOWN';
+}

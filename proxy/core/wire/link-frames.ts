@@ -1,0 +1,102 @@
+import { ByteReader, ByteWriter, concatBytes } from '../../../base/bytes.ts';
+
+// What the primary's node sends to a node that has forwarded a read-write session. Each frame is
+// three bytes of length, one byte of kind, and a body. A node of an earlier release sends MySQL's
+// bytes without frames. Those begin with a greeting, whose fourth byte is 0, and no kind is 0.
+
+/** The ALPN name by which the forwarding node says that it reads frames. */
+export const framedLinkProtocol = 'binraft-session/2';
+
+const Kind = { bytes: 1, mark: 2 } as const;
+const headerBytes = 4;
+const bodyBytesMax = 0xff_ffff;
+
+/** Everything that a session has committed so far is in the log at or before `index`. */
+export interface LogMark {
+  /** The term in which the session's server is the primary. */
+  readonly term: number;
+  readonly index: number;
+}
+
+export type LinkItem =
+  /** MySQL's bytes, for the client. */
+  | { readonly kind: 'bytes'; readonly bytes: Uint8Array }
+  /** It holds for the bytes that follow it. */
+  | { readonly kind: 'mark'; readonly mark: LogMark };
+
+/** Turns what a session sends into frames. */
+export class LinkWriter {
+  #index = -1;
+
+  /** The frames for `bytes`, behind one for the mark if that has moved. */
+  bytes(bytes: Uint8Array, mark: LogMark | null): Uint8Array {
+    const writer = new ByteWriter(bytes.length + 32);
+    if (mark !== null && mark.index !== this.#index) {
+      this.#index = mark.index;
+      writeHeader(writer, Kind.mark, 16).u64(BigInt(mark.term)).u64(BigInt(mark.index));
+    }
+    for (let at = 0; at < bytes.length; at += bodyBytesMax) {
+      const part = bytes.subarray(at, at + bodyBytesMax);
+      writeHeader(writer, Kind.bytes, part.length).bytes(part);
+    }
+    return writer.finish();
+  }
+}
+
+function writeHeader(writer: ByteWriter, kind: number, length: number): ByteWriter {
+  return writer.u32(length + kind * 2 ** 24);
+}
+
+/** Reads what another node sends, with or without frames. MySQL's bytes pass as they arrive. */
+export class LinkReader {
+  #isFramed: boolean | null = null;
+  /** The beginning of a header, or of a frame that is needed whole. */
+  #waiting: Uint8Array = new Uint8Array();
+  #bytesLeft = 0;
+
+  /** False until the first four bytes have arrived. */
+  get isFramed(): boolean {
+    return this.#isFramed === true;
+  }
+
+  /** Frames of unknown kinds are skipped. */
+  take(received: Uint8Array): readonly LinkItem[] {
+    let rest = this.#waiting.length === 0 ? received : concatBytes([this.#waiting, received]);
+    if (rest.length >= headerBytes) this.#isFramed ??= rest[3] !== 0;
+    const items: LinkItem[] = [];
+    for (let used = this.#read(rest, items); used > 0; used = this.#read(rest, items))
+      rest = rest.subarray(used);
+    this.#waiting = rest;
+    return items;
+  }
+
+  /** Returns how many bytes it has used. */
+  #read(bytes: Uint8Array, items: LinkItem[]): number {
+    const passed = Math.min(
+      this.#isFramed === false ? bytes.length : this.#bytesLeft,
+      bytes.length,
+    );
+    if (passed > 0) {
+      if (this.#isFramed === true) this.#bytesLeft -= passed;
+      items.push({ kind: 'bytes', bytes: bytes.subarray(0, passed) });
+      return passed;
+    }
+    if (bytes.length < headerBytes) return 0;
+    const kind = bytes[3];
+    const length = new ByteReader(bytes).u32() & bodyBytesMax;
+    if (kind === Kind.bytes) {
+      this.#bytesLeft = length;
+      return headerBytes;
+    }
+    if (bytes.length < headerBytes + length) return 0;
+    const item = itemOf(kind, bytes.subarray(headerBytes, headerBytes + length));
+    if (item !== null) items.push(item);
+    return headerBytes + length;
+  }
+}
+
+function itemOf(kind: number | undefined, body: Uint8Array): LinkItem | null {
+  if (kind !== Kind.mark || body.length < 16) return null;
+  const reader = new ByteReader(body);
+  return { kind: 'mark', mark: { term: Number(reader.u64()), index: Number(reader.u64()) } };
+}

@@ -1,0 +1,56 @@
+import type { CommitQuestion, CommitVerdict } from '../../mysql-bridge/ledger/commit-search.ts';
+import type { Account } from '../core/login/account-hosts.ts';
+
+/** What a worker can ask the main thread: each request with its answer. */
+export interface MainServices {
+  /** The accounts of this user on the local server; null if the server does not say. */
+  accountsOf(user: string): Promise<readonly Account[] | null>;
+  findCommit(question: CommitQuestion): Promise<CommitVerdict>;
+}
+
+type Service = keyof MainServices;
+type ArgumentOf<Name extends Service> = Parameters<MainServices[Name]>[0];
+type AnswerOf<Name extends Service> = Awaited<ReturnType<MainServices[Name]>>;
+
+export interface MainRequest {
+  readonly kind: 'request';
+  readonly id: number;
+  readonly service: Service;
+  readonly argument: unknown;
+}
+
+export interface MainAnswer {
+  readonly kind: 'answer';
+  readonly id: number;
+  readonly value: unknown;
+}
+
+/** The worker's side: sends requests, and matches the answers to them. */
+export class MainRequests {
+  readonly #post: (request: MainRequest) => void;
+  readonly #waiting = new Map<number, (value: unknown) => void>();
+  #requests = 0;
+
+  constructor(post: (request: MainRequest) => void) {
+    this.#post = post;
+  }
+
+  ask<Name extends Service>(service: Name, argument: ArgumentOf<Name>): Promise<AnswerOf<Name>> {
+    const { promise, resolve } = Promise.withResolvers<unknown>();
+    this.#requests += 1;
+    this.#waiting.set(this.#requests, resolve);
+    this.#post({ kind: 'request', id: this.#requests, service, argument });
+    return promise as Promise<AnswerOf<Name>>;
+  }
+
+  take({ id, value }: MainAnswer): void {
+    this.#waiting.get(id)?.(value);
+    this.#waiting.delete(id);
+  }
+}
+
+/** The main thread's side. No service rejects. */
+export async function serve(services: MainServices, request: MainRequest): Promise<MainAnswer> {
+  const service = services[request.service] as (argument: unknown) => Promise<unknown>;
+  return { kind: 'answer', id: request.id, value: await service(request.argument) };
+}

@@ -1,0 +1,142 @@
+import { setTimeout as delay } from 'node:timers/promises';
+import { type Connection, createConnection, type RowDataPacket } from 'mysql2/promise';
+import { messageOf } from '../../base/errors.ts';
+import { connectApp, runAsApp } from './app-connection.ts';
+import type { BinraftCluster } from './binraft-cluster.ts';
+import { eventually } from './eventually.ts';
+
+// Sessions that write down what they were told about each command, to be held against the table.
+
+const commandKinds = ['COMMIT', 'write', 'prepared write', 'read', 'CALL'] as const;
+export type CommandKind = (typeof commandKinds)[number];
+
+/** `lost`: the connection ended without a word, because the client's own node died. */
+export type Told = 'OK' | 'committed' | 'not kept' | 'unknown' | 'lost';
+
+interface Operation {
+  readonly id: number;
+  readonly kind: CommandKind;
+  readonly told: Told;
+}
+
+export interface OutcomeReport {
+  /** Operations whose client was told something that the table contradicts. */
+  readonly wrong: readonly string[];
+  count(told: Told, kind?: CommandKind): number;
+}
+
+const toldByCode: Readonly<Record<string, Told>> = {
+  PROXY_COMMITTED: 'committed',
+  PROXY_NOT_EXECUTED: 'not kept',
+  PROXY_TRANSACTION_ROLLED_BACK: 'not kept',
+  PROXY_SESSION_MOVED: 'not kept',
+  PROXY_SESSION_LOST: 'not kept',
+  PROXY_OUTCOME_UNKNOWN: 'unknown',
+};
+/** How long the sessions run at full speed after a call of `progress`. */
+const hasteMs = 1000;
+const restMs = 100;
+
+export class OutcomeLoad implements AsyncDisposable {
+  static readonly kinds: readonly CommandKind[] = commandKinds;
+  readonly #cluster: BinraftCluster;
+  readonly #schema: string;
+  readonly #operations: Operation[] = [];
+  readonly #sessions: Promise<void>[];
+  #lastId = 0;
+  #hastyUntilMs = 0;
+  #isStopped = false;
+
+  static async start(cluster: BinraftCluster, schema: string): Promise<OutcomeLoad> {
+    await runAsApp(cluster, [
+      `CREATE DATABASE ${schema}`,
+      `CREATE TABLE ${schema}.t (id INT PRIMARY KEY)`,
+      `CREATE PROCEDURE ${schema}.p (n INT) BEGIN INSERT INTO t VALUES (n); INSERT INTO t VALUES (-n); END`,
+    ]);
+    return new OutcomeLoad(cluster, schema);
+  }
+
+  private constructor(cluster: BinraftCluster, schema: string) {
+    this.#cluster = cluster;
+    this.#schema = schema;
+    this.#sessions = cluster.nodes.flatMap(({ readWritePort }) =>
+      commandKinds.map((kind) => this.#run(readWritePort, kind)),
+    );
+  }
+
+  /** Waits for this many more successful operations. */
+  async progress(count: number): Promise<void> {
+    const from = this.#operations.length;
+    await eventually(() => {
+      this.#hastyUntilMs = performance.now() + hasteMs;
+      const done = this.#operations.slice(from).filter(({ told }) => told === 'OK');
+      return Promise.resolve(done.length >= count ? true : null);
+    }, `${count} more operations succeed`);
+  }
+
+  async finish(): Promise<OutcomeReport> {
+    await this[Symbol.asyncDispose]();
+    await using app = await connectApp(
+      this.#cluster,
+      (await this.#cluster.leader()).ports.readWrite,
+    );
+    const [rows] = await app.query<RowDataPacket[]>(`SELECT id FROM ${this.#schema}.t`);
+    const kept = new Set(rows.map((row) => Number(row['id'])));
+    const operations = this.#operations;
+    return {
+      wrong: operations.filter((each) => isWrong(each, kept)).map((each) => JSON.stringify(each)),
+      count: (told, kind) =>
+        operations.filter((each) => each.told === told && each.kind === (kind ?? each.kind)).length,
+    };
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.#isStopped = true;
+    await Promise.all(this.#sessions);
+  }
+
+  async #run(port: number, kind: CommandKind): Promise<void> {
+    let connection: Connection | null = null;
+    while (!this.#isStopped) {
+      if (connection === null || performance.now() > this.#hastyUntilMs) await delay(restMs);
+      connection ??= await this.#connect(port);
+      if (connection === null) continue;
+      this.#lastId += 1;
+      const id = this.#lastId;
+      const told = await attempt(connection, kind, id).then((): Told => 'OK', toldBy);
+      this.#operations.push({ id, kind, told });
+      if (told === 'OK') continue;
+      connection.destroy();
+      connection = null;
+    }
+    connection?.destroy();
+  }
+
+  async #connect(port: number): Promise<Connection | null> {
+    const account = { user: 'app', password: this.#cluster.appPassword, database: this.#schema };
+    const options = { ...account, host: '127.0.0.1', port, connectTimeout: 2000 };
+    const connection = await createConnection(options).catch(() => null);
+    connection?.on('error', () => undefined);
+    return connection;
+  }
+}
+
+async function attempt(connection: Connection, kind: CommandKind, id: number): Promise<void> {
+  if (kind === 'COMMIT') await connection.query('BEGIN');
+  if (kind === 'prepared write') await connection.execute('INSERT INTO t VALUES (?)', [id]);
+  else if (kind === 'read') await connection.query('SELECT MAX(id) FROM t');
+  else if (kind === 'CALL') await connection.query(`CALL p(${id})`);
+  else await connection.query(`INSERT INTO t VALUES (${id})`);
+  if (kind === 'COMMIT') await connection.query('COMMIT');
+}
+
+function toldBy(thrown: unknown): Told {
+  return toldByCode[/^PROXY_\w+/.exec(messageOf(thrown))?.[0] ?? ''] ?? 'lost';
+}
+
+function isWrong({ id, kind, told }: Operation, kept: ReadonlySet<number>): boolean {
+  if (told === 'not kept') return kept.has(id);
+  if (told === 'unknown' || told === 'lost') return false;
+  if (kind === 'read') return told !== 'OK';
+  return !kept.has(id) || (kind === 'CALL' && !kept.has(-id));
+}
