@@ -56,6 +56,8 @@ export const logEvents = {
       'A part of the node failed to close during shutdown. The other parts are still closed.',
     'cluster-watch-failed':
       'A poll of the status of all nodes failed. The node polls again within seconds.',
+    'compaction-waits':
+      'MySQL did not sync its files in time, so the node keeps its Raft log for now. It retries.',
     'entries-not-sent':
       'Log entries for `peer` could not be read, and were not sent. The leader retries.',
     'errant-unsettled':
@@ -143,6 +145,8 @@ export const logEvents = {
       'After DDL or account statements, the primary found that a replica differs, or could not compare everything. `binraft status` has the details.',
     'stop-impolite':
       'The primary could not make MySQL read-only before a shutdown, so mysqld is killed. No acknowledged write is lost.',
+    'syncs-left-on':
+      'The primary could not stop syncing each commit at the end of an upgrade. Commits are slower until the next switchover.',
     'tail-shut':
       'The primary is no longer the leader, and stopped adding transactions to the Raft log. The outcome of the `unacked` transactions is not known yet.',
     'time-zones-missing':
@@ -165,6 +169,8 @@ export const logEvents = {
       'The data directory now has the format of this version, and older versions refuse it.',
     'gate-closed': 'This node stopped answering clients as the primary.',
     'gate-opened': 'This node started to accept writes as the primary in `term`.',
+    'gtids-restored':
+      'After a crash, the node added `gtids` to `gtid_executed` again. MySQL had run these statements, but stores no GTID for a statement that changes nothing.',
     'ledger-reading': 'The node is reading a long part of the Raft log, and has reached `index`.',
     'links-without-tls': 'The node recorded whether it accepts links without TLS from other nodes.',
     'log-compacted':

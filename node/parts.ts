@@ -179,6 +179,7 @@ export class NodeParts {
       installation,
       account: this.#account,
       gate: this.#gate,
+      formats: storage.formats,
       world,
       logger,
       intake: this.#intake,

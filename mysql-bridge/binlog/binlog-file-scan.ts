@@ -37,13 +37,6 @@ export interface BinlogFileEnd {
 }
 
 /**
- * `events`: every event is checked. `gtids`: of each transaction its GTID event is, and the rest is
- * skipped by the length that stands there; several times faster, for a file that was closed long
- * ago.
- */
-export type ScanDepth = 'events' | 'gtids';
-
-/**
  * Reads a binlog file from its first byte, in chunks, and tells its transactions; holds no event
  * whole. A file that was being written when its server was killed may end in the middle of
  * anything: the scan stops there and says so.
@@ -51,8 +44,7 @@ export type ScanDepth = 'events' | 'gtids';
 export class BinlogFileScan {
   readonly #onTransaction: (transaction: ScannedTransaction) => void;
   readonly #scanner: EventScanner;
-  readonly #depth: ScanDepth;
-  #boundaries = new TransactionBoundaries();
+  readonly #boundaries = new TransactionBoundaries();
   readonly #magic = new Uint8Array(binlogMagic.length);
   #magicHeld = 0;
   /** Behind the bytes of all complete events. */
@@ -63,8 +55,7 @@ export class BinlogFileScan {
   #hasFormat = false;
   #damage: string | null = null;
 
-  constructor(depth: ScanDepth, onTransaction: (transaction: ScannedTransaction) => void) {
-    this.#depth = depth;
+  constructor(onTransaction: (transaction: ScannedTransaction) => void) {
     this.#onTransaction = onTransaction;
     this.#scanner = new EventScanner({
       onEventStart: headBytesOf,
@@ -86,8 +77,7 @@ export class BinlogFileScan {
     let rest = chunk.subarray(this.#takeMagic(chunk));
     try {
       while (rest.length > 0 && this.#damage === null) {
-        const skipped = this.#skip(rest);
-        rest = rest.subarray(skipped > 0 ? skipped : this.#scanner.push(rest));
+        rest = rest.subarray(this.#scanner.push(rest));
       }
     } catch (thrown) {
       if (!isDamage(thrown)) throw thrown;
@@ -119,22 +109,6 @@ export class BinlogFileScan {
     this.#offset = BigInt(binlogMagic.length);
     this.#safeEnd = this.#offset;
     return taken.length;
-  }
-
-  /**
-   * Passes over the rest of a transaction whose events are not looked at; answers how many of these
-   * bytes were.
-   */
-  #skip(bytes: Uint8Array): number {
-    if (this.#depth === 'events' || this.#open === null) return 0;
-    const left = this.#open.end - this.#offset;
-    const skipped = left < BigInt(bytes.length) ? Number(left) : bytes.length;
-    this.#offset += BigInt(skipped);
-    if (this.#offset === this.#open.end) {
-      this.#boundaries = new TransactionBoundaries();
-      this.#endTransaction(this.#offset);
-    }
-    return skipped;
   }
 
   #onEventEnd(header: EventHeader, head: Uint8Array): void {

@@ -1,5 +1,6 @@
-import { readFile } from 'node:fs/promises';
+import { readdir, readFile, rm } from 'node:fs/promises';
 import { basename, dirname, join, resolve } from 'node:path';
+import { replaceFile, syncFolder } from '../../base/durable-files.ts';
 import { codeOf } from '../../base/errors.ts';
 import { FatalError } from '../../base/fatal.ts';
 
@@ -19,7 +20,10 @@ export async function readBinlogIndex(options: {
   readonly baseName: string;
 }): Promise<readonly string[]> {
   const folder = resolve(options.dataDirectory);
-  const text = await readIfThere(join(folder, `${options.baseName}.index`));
+  const index = join(folder, `${options.baseName}.index`);
+  // MySQL replaces its index by deleting it and renaming a complete copy. After a crash between
+  // the two steps it starts from that copy.
+  const text = (await readIfThere(index)) ?? (await readIfThere(`${index}_crash_safe`)) ?? '';
   if (text.length > indexBytesMax) throw undecidable(`an index of ${text.length} bytes`);
   return text
     .split('\n')
@@ -33,11 +37,40 @@ export async function readBinlogIndex(options: {
     });
 }
 
-async function readIfThere(path: string): Promise<string> {
+/**
+ * Removes every binlog file of a stopped server. The index is emptied first, durably and in one
+ * step: MySQL ignores files that it does not list, so a crash leaves all files or none.
+ */
+export async function removeBinlog(options: {
+  readonly dataDirectory: string;
+  readonly baseName: string;
+}): Promise<void> {
+  const { dataDirectory, baseName } = options;
+  const index = `${baseName}.index`;
+  // MySQL encodes a dot in the name of a database, so none of these is one.
+  const names = (await namesIn(dataDirectory)).filter((name) => name.startsWith(`${baseName}.`));
+  if (names.length === 0) return;
+  await replaceFile(join(dataDirectory, index), '');
+  await syncFolder(dataDirectory);
+  for (const name of names) {
+    if (name !== index) await rm(join(dataDirectory, name), { force: true });
+  }
+}
+
+async function namesIn(folder: string): Promise<readonly string[]> {
+  try {
+    return await readdir(folder);
+  } catch (thrown) {
+    if (codeOf(thrown) === 'ENOENT') return [];
+    throw thrown;
+  }
+}
+
+async function readIfThere(path: string): Promise<string | null> {
   try {
     return await readFile(path, 'utf8');
   } catch (thrown) {
-    if (codeOf(thrown) === 'ENOENT') return '';
+    if (codeOf(thrown) === 'ENOENT') return null;
     throw thrown;
   }
 }

@@ -7,13 +7,14 @@ import type { Entry } from '../../raft/core/entry.ts';
 import { type LogIndex, logIndex } from '../../raft/core/types.ts';
 import type { Gtid } from '../binlog/gtid.ts';
 import { GtidSet } from '../binlog/gtid-set.ts';
-import type { MissingTransaction } from '../role/bridge-parts.ts';
+import type { Gaps, MissingTransaction } from '../role/bridge-parts.ts';
 import type { CommittedMark } from './committed-marks.ts';
 import { LedgerError } from './errors.ts';
 import { writeCheckpoint } from './ledger-checkpoint.ts';
 import type { LedgerLimits, LedgerPace, TransactionLedgerOptions } from './ledger-options.ts';
 import { installedRecord, markOf, markUpTo, purgedMark, startingRecord } from './ledger-start.ts';
 import { type LedgerRecord, LedgerState } from './ledger-state.ts';
+import { findGaps } from './log-gaps.ts';
 import { type ReadableLog, readLog } from './log-reader.ts';
 import { type LoggedTransaction, TransactionScan } from './transaction-scan.ts';
 
@@ -197,6 +198,20 @@ export class TransactionLedger {
     if (missing?.mark !== mark) return null;
     const later = executed.subtract(mark.committed);
     return { gtid: missing.gtid, isGap: !later.subtract(this.errantOf(later)).isEmpty };
+  }
+
+  /**
+   * What a server lacks before its newest transaction in the order of the log; see `GapSearch`.
+   * `executed` must include everything that is purged.
+   */
+  async gapsIn(executed: GtidSet, writer: string | null): Promise<Gaps> {
+    const mark = await this.#departureOf(executed);
+    return await findGaps(this.#raft, {
+      after: mark.index,
+      last: this.#state.index,
+      executed: executed.intersect(this.#state.committed).subtract(mark.committed),
+      writer,
+    });
   }
 
   /**

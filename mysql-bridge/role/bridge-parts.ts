@@ -1,5 +1,6 @@
 import type { Clock } from '../../base/clock.ts';
 import type { Logger } from '../../base/logger.ts';
+import type { NewFormats } from '../../base/new-formats.ts';
 import type { LogIndex } from '../../raft/core/types.ts';
 import type { Raft } from '../../raft/raft-api.ts';
 import type { Gtid } from '../binlog/gtid.ts';
@@ -33,6 +34,11 @@ export interface SourceAddress {
  */
 export interface ServerAdmin {
   executedGtids(): Promise<string>;
+  serverUuid(): Promise<string>;
+  /** Adds a GTID set to `gtid_executed` without running anything. */
+  markExecuted(gtidSet: string): Promise<void>;
+  /** No crash takes back what was executed before this call. Waits for commits in progress. */
+  syncToDisk(): Promise<void>;
   /** Where the next event goes. */
   binlogEnd(): Promise<BinlogPosition>;
   /** False at the timeout. */
@@ -126,6 +132,18 @@ export interface MissingTransaction {
   readonly isGap: boolean;
 }
 
+/** The transactions that a server lacks although it has later ones of the log. */
+export interface Gaps {
+  /**
+   * Statements without rows that the server ran as a primary. It commits in the order of the log,
+   * so it did run them. InnoDB records no GTID for a statement that commits nothing in it, such as
+   * `DROP TABLE IF EXISTS` of a missing table, so only the binlog knew of them.
+   */
+  readonly unrecorded: GtidSet;
+  /** The first of any other kind. No crash leaves such a gap. */
+  readonly unexplained: Gtid | null;
+}
+
 /** What the log says about transactions. */
 export interface Ledger {
   readonly committed: GtidSet;
@@ -138,6 +156,7 @@ export interface Ledger {
   indexOfApplied(executed: GtidSet): Promise<LogIndex>;
   longBytesBehind(appliedIndex: LogIndex): number;
   missingIn(executed: GtidSet): Promise<MissingTransaction | null>;
+  gapsIn(executed: GtidSet, writer: string | null): Promise<Gaps>;
   errantOf(executed: GtidSet): GtidSet;
 }
 
@@ -195,6 +214,7 @@ export interface BridgeParts {
   readonly server: MySqlServer;
   readonly ledger: Ledger;
   readonly gate: ClientGate;
+  readonly formats: Pick<NewFormats, 'whenOn'>;
   readonly clock: Clock;
   readonly logger: Logger;
   /** Opens the connections, reserved one included. */
@@ -211,7 +231,7 @@ export interface BridgeParts {
   readonly beforeServing?: () => Promise<void>;
   /** Absent: servers are built from the whole log alone. */
   readonly snapshots?: SnapshotSupply;
-  /** Cuts everything behind the last committed transaction; answers the GTIDs that were cut. */
+  /** Removes the binlog; answers the GTIDs in it that were not committed. */
   cutBinlog(isCommitted: (gtid: Gtid) => boolean): Promise<readonly string[]>;
 }
 

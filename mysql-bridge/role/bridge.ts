@@ -1,6 +1,7 @@
 import { assertNever } from '../../base/assert.ts';
 import { codeOf, messageOf } from '../../base/errors.ts';
 import { endOnAssertion } from '../../base/fatal.ts';
+import type { LogIndex } from '../../raft/core/types.ts';
 import type { RaftStatus } from '../../raft/raft-api.ts';
 import type { AccountRow } from '../server/account-rows.ts';
 import { AppAccountKeeper, type KeptAccounts } from './app-account-keeper.ts';
@@ -9,7 +10,7 @@ import type { BridgeStatus, ServerFailure, TransferOutcome } from './bridge-stat
 import { ConnectedServer } from './connected-server.ts';
 import type { Standstill } from './core/applier-policy.ts';
 import { leadershipView } from './core/leadership-view.ts';
-import { RoleMachine } from './core/role-machine.ts';
+import { RoleMachine, writableTerm } from './core/role-machine.ts';
 import { isServerUp } from './core/role-servers.ts';
 import type {
   Condemnation,
@@ -139,6 +140,7 @@ export class Bridge {
     this.#onRaft(raft.status);
     this.#stopTicks = clock.every(tickMs, () => this.#feed({ kind: 'tick' }));
     this.#watching = this.#watch.run();
+    this.#parts.formats.whenOn(() => this.#stopSyncing());
   }
 
   /** Calls back after each change of the role, in order. */
@@ -151,6 +153,11 @@ export class Bridge {
   setAccounts(accounts: KeptAccounts): void {
     this.#appAccount.replace(accounts);
     this.#ensureAccounts();
+  }
+
+  /** See `ConnectedServer.makeDurable`. */
+  makeDurable(index: LogIndex): Promise<boolean> {
+    return this.#server.makeDurable(index);
   }
 
   /** Ends sessions of the server, as `KILL` does. Nothing happens while no server runs. */
@@ -272,6 +279,14 @@ export class Bridge {
       logger.warn('stop-impolite', { reason: messageOf(thrown) });
       return false;
     }
+  }
+
+  /** An upgrade was finished under this primary. Any later one gets its settings when promoted. */
+  #stopSyncing(): void {
+    if (writableTerm(this.state) === null) return;
+    this.#server.admin
+      ?.setFlush('primary')
+      .catch((thrown) => this.#parts.logger.warn('syncs-left-on', { reason: messageOf(thrown) }));
   }
 
   #onRaft(status: RaftStatus): void {

@@ -1,4 +1,4 @@
-import { OperationalError } from '../../base/errors.ts';
+import { messageOf, OperationalError } from '../../base/errors.ts';
 import { type LogIndex, logIndex } from '../../raft/core/types.ts';
 import type { Gtid } from '../binlog/gtid.ts';
 import { GtidSet } from '../binlog/gtid-set.ts';
@@ -38,6 +38,8 @@ export class ConnectedServer {
   #intake: Intake | null = null;
   readonly #memory = new ExecutedMemory<GtidSet>();
   #seen: SeenServer = { executed: new GtidSet(), appliedIndex: logIndex(0), admin: null };
+  /** No crash takes this life of the server back before this index. */
+  #durable: { readonly index: LogIndex; readonly admin: ServerAdmin } | null = null;
 
   constructor(parts: BridgeParts, { readerHoldMs }: Pick<BridgeOptions, 'readerHoldMs'>) {
     this.#parts = parts;
@@ -151,6 +153,24 @@ export class ConnectedServer {
   async wasBinlogReset(): Promise<boolean> {
     const sent = this.#intake?.receivedEnd ?? null;
     return sent !== null && comparePositions(await this.running.binlogEnd(), sent) < 0;
+  }
+
+  /**
+   * Makes sure that the server needs no entry up to this index again, even after a power loss.
+   * False when it has not applied them, or cannot sync now.
+   */
+  async makeDurable(index: LogIndex): Promise<boolean> {
+    const { admin, appliedIndex } = this.#seen;
+    if (admin === null || admin !== this.#admin || appliedIndex < index) return false;
+    if (this.#durable?.admin === admin && this.#durable.index >= index) return true;
+    try {
+      await admin.syncToDisk();
+    } catch (thrown) {
+      this.#parts.logger.warn('compaction-waits', { reason: messageOf(thrown) });
+      return false;
+    }
+    this.#durable = { index: appliedIndex, admin };
+    return true;
   }
 
   /** Tells Raft how far a server with these transactions has come. */

@@ -105,8 +105,30 @@ export class RoleTasks {
     if (!errant.isEmpty) await this.#settleErrant(executed, errant, signal);
     if (this.#parts.snapshots !== undefined) await this.#judgeOrigin(executed);
     this.#mustBeFine({ errant: '', vanished: '', purged: this.#server.purgedOf(executed) });
-    await this.#attachIntake(executed);
-    await this.#server.reportApplied(executed);
+    const recovered = await this.#fillGaps(executed);
+    await this.#attachIntake(recovered);
+    await this.#server.reportApplied(recovered);
+  }
+
+  /**
+   * Gives the server back the GTIDs that only its binlog knew before the cut. Otherwise it would
+   * apply those statements behind later ones: `DROP TABLE IF EXISTS t` behind `CREATE TABLE t`.
+   * Answers what the server has executed afterwards.
+   */
+  async #fillGaps(executed: GtidSet): Promise<GtidSet> {
+    const { ledger, logger } = this.#parts;
+    const admin = this.#server.running;
+    // A snapshot of a primary has no binlog either, so it can have the gaps of that server.
+    const writer = (await this.#isFreshCopy()) ? null : await admin.serverUuid();
+    const { unrecorded, unexplained } = await ledger.gapsIn(executed, writer);
+    if (unexplained !== null) {
+      const gtid = formatGtid(unexplained);
+      await this.#refuseData(`it lacks ${gtid}, and has later transactions of the log`);
+    }
+    if (unrecorded.isEmpty) return executed;
+    await admin.markExecuted(unrecorded.toString());
+    logger.info('gtids-restored', { gtids: unrecorded.toString() });
+    return (await this.#server.findErrant()).executed;
   }
 
   /**
@@ -150,11 +172,21 @@ export class RoleTasks {
     if (!origin) return;
     const missing = GtidSet.parse(origin.gtids).subtract(executed);
     if (missing.isEmpty) return;
-    const reason = `its data is from the snapshot of log index ${origin.index}, and lacks ${missing}`;
-    // Data that has had it all once was reset since.
-    const isInCopies = (await this.#parts.server.replay())?.isComplete !== true;
-    this.feedErrant(reason, { isInCopies });
+    await this.#refuseData(
+      `its data is from the snapshot of log index ${origin.index}, and lacks ${missing}`,
+    );
+  }
+
+  /** Ends a start on data that lacks GTIDs. The snapshot that it came from may be to blame. */
+  async #refuseData(reason: string): Promise<never> {
+    this.feedErrant(reason, { isInCopies: await this.#isFreshCopy() });
     throw new RoleTaskError('MYSQL_GTID_GAP', reason);
+  }
+
+  /** The data is from a snapshot, and has never caught up with the log. */
+  async #isFreshCopy(): Promise<boolean> {
+    const { server, snapshots } = this.#parts;
+    return Boolean(await snapshots?.origin()) && (await server.replay())?.isComplete !== true;
   }
 
   /** Asks until a leader answers: nothing but the end of the task ends the wait for one. */

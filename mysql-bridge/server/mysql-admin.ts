@@ -1,6 +1,7 @@
 import { assert } from '../../base/assert.ts';
 import type { Clock } from '../../base/clock.ts';
 import { messageOf } from '../../base/errors.ts';
+import type { NewFormats } from '../../base/new-formats.ts';
 import type { BinlogPosition } from '../binlog/position.ts';
 import type { Bypasses, ServerAdmin, SourceAddress } from '../role/bridge-parts.ts';
 import { type ApplierFailure, statementRefused } from '../role/core/applier-errors.ts';
@@ -42,6 +43,8 @@ export interface MySqlAdminOptions {
   readonly version: string;
   /** The user's own options of the server. */
   readonly extraOptions?: Readonly<Record<string, string>>;
+  /** Until they are on, and when left out, a primary syncs every commit. */
+  readonly formats?: Pick<NewFormats, 'areOn'>;
   readonly clock: Clock;
   /** Of a real server when left out. */
   readonly openSession?: OpenSqlSession;
@@ -76,6 +79,8 @@ export class MySqlAdmin implements ServerAdmin, AsyncDisposable {
   readonly #accounts: SqlConnection;
   /** For fresh reads, and also opened on demand. */
   readonly #readerWaits: SqlConnection;
+  /** For `syncToDisk`, which waits for commits. Opened by its first call. */
+  readonly #flushes: SqlConnection;
   readonly #traces: StatementTraces;
   #role: CheckedRole | 'changing' = 'replica';
   /** Whom the server follows. */
@@ -93,6 +98,7 @@ export class MySqlAdmin implements ServerAdmin, AsyncDisposable {
     this.#control = connection();
     this.#waits = connection();
     this.#accounts = connection();
+    this.#flushes = connection();
     this.#readerWaits = connection();
   }
 
@@ -119,6 +125,25 @@ export class MySqlAdmin implements ServerAdmin, AsyncDisposable {
     const sql = 'SELECT @@GLOBAL.gtid_executed AS executed';
     const [row] = await this.#facts.query(sql, { timeoutMs: statementTimeoutMs });
     return textOf(row, 'executed').replaceAll(/\s/g, '');
+  }
+
+  async serverUuid(): Promise<string> {
+    const sql = 'SELECT @@GLOBAL.server_uuid AS uuid';
+    const [row] = await this.#facts.query(sql, { timeoutMs: statementTimeoutMs });
+    return textOf(row, 'uuid');
+  }
+
+  async markExecuted(gtidSet: string): Promise<void> {
+    await this.#control.query('SET GLOBAL gtid_purged = ?', {
+      values: [`+${gtidSet}`],
+      timeoutMs: statementTimeoutMs,
+    });
+  }
+
+  /** A rotation stores the GTIDs that only the binlog has, but does not promise to sync them. */
+  async syncToDisk(): Promise<void> {
+    for (const logs of ['BINARY', 'ENGINE'])
+      await this.#flushes.query(`FLUSH LOCAL ${logs} LOGS`, { timeoutMs: statementTimeoutMs });
   }
 
   async binlogEnd(): Promise<BinlogPosition> {
@@ -212,13 +237,13 @@ export class MySqlAdmin implements ServerAdmin, AsyncDisposable {
   }
 
   /**
-   * A primary's redo log is synced at every commit. A replica's need not be: what a crash takes
-   * from it, it applies again from the Raft log, and its GTIDs are stored in the same transactions
-   * as the data, so they say exactly what is missing. What else goes with a role changes in the
-   * same statement, see `role-settings.ts`.
+   * Sets what is synced at a commit. No server needs to sync: what a crash takes from it, it
+   * applies again from the Raft log. A primary still does while an older release could start on its
+   * data. What else goes with a role changes in the same statement, see `role-settings.ts`.
    */
   async setFlush(role: 'primary' | 'replica'): Promise<void> {
-    const sql = roleStatement(role, chosenOptions(this.#options.extraOptions ?? {}));
+    const chosen = chosenOptions(this.#options.extraOptions ?? {});
+    const sql = roleStatement(role, chosen, { maySkipSyncs: this.#maySkipSyncs });
     await this.#control.query(sql, { timeoutMs: statementTimeoutMs });
   }
 
@@ -232,7 +257,9 @@ export class MySqlAdmin implements ServerAdmin, AsyncDisposable {
     const variables = await this.globalVariables();
     const roles: readonly CheckedRole[] =
       before === this.#role && before !== 'changing' ? [before] : ['primary', 'replica'];
-    const faults = roles.map((role) => checkSettings({ variables, role, version: this.#version }));
+    const faults = roles.map((role) =>
+      checkSettings({ variables, role, version: this.#version, maySkipSyncs: this.#maySkipSyncs }),
+    );
     const tracing = await traceFaults(this.#facts, { timeoutMs: statementTimeoutMs });
     return formatEach([...inAll(faults), ...tracing]);
   }
@@ -308,6 +335,7 @@ export class MySqlAdmin implements ServerAdmin, AsyncDisposable {
 
   close(): void {
     this.#accounts.close();
+    this.#flushes.close();
     this.#readerWaits.close();
     for (const connection of this.#connections) connection.close();
   }
@@ -315,6 +343,10 @@ export class MySqlAdmin implements ServerAdmin, AsyncDisposable {
   [Symbol.asyncDispose](): Promise<void> {
     this.close();
     return Promise.resolve();
+  }
+
+  get #maySkipSyncs(): boolean {
+    return this.#options.formats?.areOn === true;
   }
 
   get #isFollowing(): boolean {

@@ -16,6 +16,8 @@ export interface RequiredSetting {
   readonly isSafe: (value: string, role: CheckedRole) => boolean;
   /** The same in words, for an error message. */
   readonly allowed: string;
+  /** Safe as well once the new formats are on: an older release would not recover from it. */
+  readonly unsynced?: string;
   /** First version that has it. */
   readonly since?: string;
   /** First version that no longer has it. */
@@ -49,8 +51,7 @@ const all: readonly RequiredSetting[] = [
   // Every transaction has a name of its own, on all servers the same.
   exactly('gtid_mode', 'ON'),
   exactly('enforce_gtid_consistency', 'ON'),
-  // The binlog holds whole rows, in the open, on disk before anyone is asked for an acknowledgement
-  // (H13).
+  // The binlog holds whole rows, unencrypted and in the order of commits (H13).
   exactly('log_bin', 'ON', { configured: 'binlog' }),
   exactly('binlog_format', 'ROW'),
   exactly('binlog_row_image', 'FULL'),
@@ -60,14 +61,15 @@ const all: readonly RequiredSetting[] = [
   exactly('binlog_transaction_compression', 'OFF'),
   exactly('binlog_order_commits', 'ON'),
   exactly('binlog_error_action', 'ABORT_SERVER'),
-  exactly('sync_binlog', '1'),
+  // What a crash takes from the binlog or the redo log is in the Raft log, and the recovery finds
+  // out exactly what that is (H36).
+  { ...exactly('sync_binlog', '1'), unsynced: '0' },
   {
     name: 'innodb_flush_log_at_trx_commit',
     configured: '1',
-    // A replica may relax: what it lacks after a crash is in the Raft log, and its GTIDs say so
-    // exactly.
     isSafe: (value, role) => value === '1' || (role === 'replica' && value === '2'),
     allowed: '1, or 2 while a replica',
+    unsynced: '2',
   },
   {
     name: 'innodb_doublewrite',

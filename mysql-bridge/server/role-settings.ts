@@ -9,14 +9,28 @@ import type { CheckedRole } from './required-settings.ts';
  */
 export const strictMode = 'innodb_strict_mode';
 
+const redoSync = 'innodb_flush_log_at_trx_commit';
+const binlogSync = 'sync_binlog';
+
 /**
  * One statement that gives a server the settings of a role. `chosen` are the user's own options, by
  * their plain names.
  */
-export function roleStatement(role: CheckedRole, chosen: ReadonlyMap<string, string>): string {
+export function roleStatement(
+  role: CheckedRole,
+  chosen: ReadonlyMap<string, string>,
+  { maySkipSyncs }: { readonly maySkipSyncs: boolean },
+): string {
   const isPrimary = role === 'primary';
   const isStrict = isPrimary && isSwitchedOn(chosen.get(strictMode) ?? 'ON');
-  return `SET GLOBAL innodb_flush_log_at_trx_commit = ${isPrimary ? 1 : 2}, GLOBAL ${strictMode} = ${isStrict ? 'ON' : 'OFF'}`;
+  // A user who sets one of the two options to 1 keeps that sync on the primary.
+  const isSynced = (name: string): boolean => !maySkipSyncs || chosen.get(name) === '1';
+  const settings = [
+    `${redoSync} = ${isPrimary && isSynced(redoSync) ? 1 : 2}`,
+    `${binlogSync} = ${isSynced(binlogSync) ? 1 : 0}`,
+    `${strictMode} = ${isStrict ? 'ON' : 'OFF'}`,
+  ];
+  return `SET GLOBAL ${settings.join(', GLOBAL ')}`;
 }
 
 /**

@@ -129,7 +129,7 @@ function defaults(options: ServerConfigOptions): readonly Option[] {
       : []),
     // Rows, not statements, are replicated: a function cannot give other results elsewhere.
     ['log_bin_trust_function_creators', 'ON'],
-    // Smaller files than by default: each start reads the newest two whole, at some 15 MB/s.
+    // Smaller files than by default: each start reads the newest one whole, at some 15 MB/s.
     ['max_binlog_size', 16 * 1024 * 1024],
     // The Raft log is the record; the binlog must only outlive what the bridge has not read yet.
     ['binlog_expire_logs_seconds', 10 * 60],

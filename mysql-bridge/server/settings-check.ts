@@ -18,9 +18,11 @@ export function checkSettings(facts: {
   readonly variables: ReadonlyMap<string, string>;
   readonly role: CheckedRole;
   readonly version: MySqlVersion;
+  readonly maySkipSyncs?: boolean;
 }): readonly SettingFault[] {
-  return requiredSettings(facts.version).flatMap(({ name, isSafe, allowed }) => {
+  return requiredSettings(facts.version).flatMap(({ name, isSafe, allowed, unsynced }) => {
     const value = facts.variables.get(name) ?? null;
+    if (facts.maySkipSyncs === true && value === unsynced) return [];
     return value !== null && isSafe(value, facts.role) ? [] : [{ name, value, allowed }];
   });
 }

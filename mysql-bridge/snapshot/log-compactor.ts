@@ -50,6 +50,8 @@ export class LogCompactor {
     this.#hold = hold;
     if (isServing && kept.length < held.length) await shelf.keep(kept);
     if (hold.index < firstIndex || raft.describeSnapshot(logIndex(hold.index)) === null) return;
+    // What MySQL has applied may not be on its disk yet, and after a crash only the log has it.
+    if (!(await bridge.makeDurable(logIndex(hold.index)))) return;
     const upTo = await ledger.purge(logIndex(hold.index));
     if (upTo < firstIndex) return;
     raft.compact(upTo);

@@ -26,7 +26,7 @@ export interface SnapshotParts {
   readonly limits: SnapshotLimits;
   readonly raft: Pick<Raft, 'status' | 'describeSnapshot' | 'compact'>;
   readonly ledger: Pick<TransactionLedger, 'record' | 'ledgerIndex' | 'purge'>;
-  readonly bridge: Pick<Bridge, 'status' | 'state' | 'onState' | 'trustedPolls'>;
+  readonly bridge: Pick<Bridge, 'status' | 'state' | 'onState' | 'trustedPolls' | 'makeDurable'>;
   readonly mysqlVersion: string;
   readonly connect: CopyOrder['connect'];
   /** About what the entries behind this index take on disk. */

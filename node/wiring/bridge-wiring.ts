@@ -1,4 +1,5 @@
 import type { Logger } from '../../base/logger.ts';
+import type { NewFormats } from '../../base/new-formats.ts';
 import { cutBinlog } from '../../mysql-bridge/cut/binlog-cut.ts';
 import { BinlogIntake, type BinlogIntakeOptions } from '../../mysql-bridge/intake/binlog-intake.ts';
 import type { ReadableLog } from '../../mysql-bridge/ledger/log-reader.ts';
@@ -35,6 +36,7 @@ export interface BridgeWiring {
   readonly installation: MySqlInstallation;
   readonly account: InternalAccount;
   readonly gate: ClientGate;
+  readonly formats: NewFormats;
   readonly world: Pick<
     World,
     'clock' | 'openSession' | 'openDump' | 'files' | 'sizes' | 'createEventKeeper'
@@ -68,6 +70,7 @@ export function bridgeParts(wiring: BridgeWiring): BridgeParts {
     server,
     ledger,
     gate: wiring.gate,
+    formats: wiring.formats,
     clock,
     logger,
     connectAdmin: () =>
@@ -77,6 +80,7 @@ export function bridgeParts(wiring: BridgeWiring): BridgeParts {
         account,
         version: wiring.installation.version,
         extraOptions: wiring.extraOptions ?? {},
+        formats: wiring.formats,
         clock,
         openSession,
       }),

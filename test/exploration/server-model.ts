@@ -134,6 +134,7 @@ export function cutBinlog(step: NodeStep): boolean {
   });
   if (planner.contradiction !== null) return false;
   const { from } = planner.plan;
+  // The product removes committed transactions too. This engine loses none, so they can stay.
   if (from !== null) node.binlog = node.binlog.slice(0, Number(from));
   return true;
 }

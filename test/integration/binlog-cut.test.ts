@@ -223,23 +223,39 @@ describe('a mysqld killed while a statement waits for its ack', () => {
     expect(await executedGtids(connection)).toBe(acked.toString());
   });
 
-  test('has nothing to cut when everything was acked', async () => {
+  test('says exactly what its engine kept when the redo log is shorter than the binlog, but for statements that change nothing (H36, H37)', async () => {
     const log = new Received();
+    const gtids: GtidSet[] = [];
     {
       await using replica = await Replica.attach(mysql, log);
       await using connection = await root(mysql);
       await makeWritable(connection);
-      await connection.query(
-        'INSERT INTO shop.t VALUES (20); FLUSH BINARY LOGS; INSERT INTO shop.t VALUES (21)',
-      );
-      acked.addAll(replica.acked);
+      const statements = [
+        'DROP TABLE IF EXISTS shop.never; FLUSH LOCAL BINARY LOGS',
+        'DROP TABLE IF EXISTS shop.later',
+        'CREATE TABLE shop.later (id INT PRIMARY KEY)',
+        // From here on the redo log stays in the memory of the process, which the kill takes.
+        'SET GLOBAL innodb_flush_log_at_trx_commit = 0, GLOBAL innodb_log_writer_threads = OFF',
+        ...Array.from({ length: 20 }, (_, id) => `INSERT INTO shop.later VALUES (${id})`),
+      ];
+      for (const sql of statements) {
+        await connection.query(sql);
+        gtids.push(replica.acked.subtract(acked));
+        acked.addAll(replica.acked);
+      }
+      await mysql.server.kill();
     }
-    await mysql.server.kill();
 
-    expect(await cut(mysql, acked, log)).toEqual({ kind: 'nothing-to-cut' });
+    expect(await cut(mysql, acked, log)).toMatchObject({ kind: 'cut', transactions: 0 });
     await mysql.server.start();
+
     await using connection = await root(mysql);
-    expect(await executedGtids(connection)).toBe(acked.toString());
+    const kept = await rows(connection, 'SELECT id FROM shop.later');
+    const [, idle = new GtidSet()] = gtids;
+    const lost = gtids.slice(4 + kept.length).reduce((all, one) => all.union(one), new GtidSet());
+    const missing = acked.subtract(GtidSet.parse(await executedGtids(connection)));
+    // Now and then a background thread of MySQL stores the GTID of the idle statement, too.
+    expect(missing.subtract(idle).toString()).toBe(lost.toString());
   });
 });
 

@@ -148,6 +148,7 @@ export class RealBridge implements AsyncDisposable {
     const { raft, mysql, clock } = this;
     const { server, account, installation } = mysql;
     return bridgeParts({
+      formats: { areOn: true, whenOn: (listener) => listener() },
       raft,
       server,
       account,

@@ -6,6 +6,7 @@ import { raftMembershipMutations } from './catalogue/raft-membership.ts';
 import { raftReadMutations } from './catalogue/raft-reads.ts';
 import { raftReplicationMutations } from './catalogue/raft-replication.ts';
 import { raftVoteMutations } from './catalogue/raft-votes.ts';
+import { recoveryMutations } from './catalogue/recovery.ts';
 import { snapshotMutations } from './catalogue/snapshots.ts';
 import { wiringMutations } from './catalogue/wiring.ts';
 import type { Mutation } from './mutation.ts';
@@ -17,6 +18,7 @@ export const mutations: readonly Mutation[] = [
   ...raftReadMutations,
   ...raftMembershipMutations,
   ...bridgeMutations,
+  ...recoveryMutations,
   ...proxyMutations,
   ...wiringMutations,
   ...clusterMutations,

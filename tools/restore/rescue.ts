@@ -6,12 +6,13 @@ import type { Clock } from '../../base/clock.ts';
 import { FatalError } from '../../base/fatal.ts';
 import { quoteForShell } from '../../base/shell-quote.ts';
 import { GtidSet } from '../../mysql-bridge/binlog/gtid-set.ts';
+import { cutBinlogWithoutLog } from '../../mysql-bridge/cut/binlog-cut.ts';
 import { type MysqldOptions, MysqldProcess } from '../../mysql-bridge/server/mysqld-process.ts';
 import { SqlConnection } from '../../mysql-bridge/server/sql-connection.ts';
 import { readNodeConfig } from '../../node/config/config.ts';
 import { readSecrets } from '../../node/config/secret-files.ts';
 import { sharedOptions } from '../../node/config/shared-options.ts';
-import { checkDataFolder } from '../../node/directory/data-folder.ts';
+import { checkDataFolder, directoryFormats, formatOf } from '../../node/directory/data-folder.ts';
 import { checkSeries } from '../../node/directory/data-series.ts';
 import { dataPath } from '../../node/directory/layout.ts';
 import { checkPortsFree, portsOf } from '../../node/ports.ts';
@@ -63,6 +64,7 @@ export async function runRescue(
   );
   const server = new MysqldProcess(options);
   await server.prepare();
+  if (formatOf(dataDirectory) > directoryFormats.first) await cutBinlog(dataDirectory, terminal);
   const ended = Promise.withResolvers<void>();
   server.onExit(() => ended.resolve());
   await server.start();
@@ -73,6 +75,23 @@ export async function runRescue(
   } finally {
     await server.stop({ deadlineMs: stopDeadlineMs });
   }
+}
+
+/**
+ * A primary that does not sync may have more in its binlog than in its tables. MySQL would count
+ * all of that as executed, permanently.
+ */
+async function cutBinlog(dataDirectory: string, terminal: Terminal): Promise<void> {
+  const saved = await cutBinlogWithoutLog({
+    dataDirectory: dataPath(dataDirectory, 'mysqlData'),
+    baseName: 'binlog',
+    saveDirectory: dataPath(dataDirectory, 'cutBinlogs'),
+  });
+  if (saved === null) return;
+  const copy = saved.kind === 'saved' ? `is ${shortPath(saved.path)}` : `failed: ${saved.reason}`;
+  terminal.line(
+    `The binlog was removed, because after a crash it can name transactions that the tables lack. The copy of its newest file ${copy}.`,
+  );
 }
 
 async function countTransactions(

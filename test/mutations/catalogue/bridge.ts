@@ -111,23 +111,6 @@ export const bridgeMutations: readonly Mutation[] = [
     emphasis: { faults: { kinds: ['isolate', 'crash-both', 'crash-mysqld'], everyMs: 2500 } },
   },
   {
-    id: 'cut-behind-the-first-uncommitted',
-    rule: 'G2',
-    breaks: 'The binlog is cut in front of its last uncommitted transaction, not of its first.',
-    edits: [
-      {
-        file: 'mysql-bridge/binlog/cut-planner.ts',
-        find: 'this.#from ??= start;',
-        replace: 'this.#from = start;',
-      },
-    ],
-    scenario: 'cluster',
-    emphasis: {
-      knobs: { syncUsMax: 20_000, thinkMs: 20 },
-      faults: { kinds: ['crash-both', 'crash-mysqld', 'partition', 'hang-log'], everyMs: 1500 },
-    },
-  },
-  {
     id: 'cut-before-the-log-decided',
     rule: 'G2, G3',
     breaks: 'The binlog is cut by what was committed before anybody led.',
@@ -154,8 +137,8 @@ export const bridgeMutations: readonly Mutation[] = [
       },
       {
         file: 'mysql-bridge/cut/binlog-cut.ts',
-        find: "{ ...options, depth: 'events', compared: options.logged },",
-        replace: "{ ...options, depth: 'events', compared: null },",
+        find: 'scanFile(handle, { ...options, file });',
+        replace: 'scanFile(handle, { ...options, file, logged: null });',
       },
     ],
     scenario: 'cluster',
@@ -264,7 +247,7 @@ export const bridgeMutations: readonly Mutation[] = [
       {
         file: 'mysql-bridge/cut/binlog-cut.ts',
         find: 'if (from !== null && wasClosed) {',
-        replace: 'if (from !== null && wasClosed && planner.contradiction !== null) {',
+        replace: 'if (false) {',
       },
     ],
     scenario: 'cluster',

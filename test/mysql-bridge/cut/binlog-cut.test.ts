@@ -1,16 +1,24 @@
-import { chmod, mkdir, mkdtemp, readdir, readFile, rm, stat, writeFile } from 'node:fs/promises';
+import {
+  chmod,
+  mkdir,
+  mkdtemp,
+  readdir,
+  readFile,
+  rename,
+  rm,
+  stat,
+  writeFile,
+} from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { crc32 } from '../../../base/crc32.ts';
 import type { Gtid } from '../../../mysql-bridge/binlog/gtid.ts';
-import { GtidSearch } from '../../../mysql-bridge/binlog/gtid-search.ts';
 import type { LoggedContents } from '../../../mysql-bridge/cut/binlog-comparison.ts';
 import {
   type CutOutcome,
   cutBinlog,
-  inspectBinlogEnd,
+  cutBinlogWithoutLog,
 } from '../../../mysql-bridge/cut/binlog-cut.ts';
 import { fileBuilder, fileHeadEnd, fileOf } from '../binlog/binlog-file.ts';
 import { type FileBuilder, serverUuid } from '../binlog/stream-builder.ts';
@@ -57,6 +65,13 @@ class DataFolder {
     return new Uint8Array(await readFile(join(this.path, name)));
   }
 
+  /** The binlog files that MySQL would find, listed or not. */
+  async remaining(): Promise<string[]> {
+    const listed = await readFile(join(this.path, 'binlog.index'), 'utf8');
+    const others = (await readdir(this.path)).filter((name) => /^binlog\.(?!index$)/.test(name));
+    return [...listed.split('\n').filter(Boolean), ...others];
+  }
+
   async savedNames(): Promise<string[]> {
     return await readdir(join(this.path, 'saved'));
   }
@@ -66,8 +81,8 @@ class DataFolder {
   }
 }
 
-describe('the newest file', () => {
-  test('is cut behind its last committed transaction, and nothing else changes', async () => {
+describe('the binlog', () => {
+  test('is removed, and its uncommitted transactions are named and saved', async () => {
     const { content, ends } = numbered(4);
     await using folder = await DataFolder.create(content);
 
@@ -77,8 +92,6 @@ describe('the newest file', () => {
     expect(outcome).toEqual({
       kind: 'cut',
       file: 'binlog.000001',
-      offset,
-      bytes: BigInt(content.length) - offset,
       transactions: 2,
       gtids: [`${serverUuid}:3`, `${serverUuid}:4`],
       damage: null,
@@ -87,47 +100,59 @@ describe('the newest file', () => {
         path: join(folder.path, `saved/binlog-cut-binlog.000001-${offset}.bin`),
       },
     });
-    expect(await folder.read('binlog.000001')).toEqual(content.subarray(0, Number(offset)));
+    expect(await folder.remaining()).toEqual([]);
   });
 
-  test('keeps nothing but its head when nothing is committed', async () => {
-    const { content } = numbered(2);
-    await using folder = await DataFolder.create(content);
+  test('is removed with its older files, and with files that the index does not list (H36)', async () => {
+    await using folder = await DataFolder.create(numbered(2).content, fileOf(fileBuilder()));
+    await writeFile(join(folder.path, 'binlog.000003'), numbered(1).content);
 
-    await folder.cut(0n);
+    await folder.cut(2n);
 
-    expect(await folder.read('binlog.000001')).toEqual(content.subarray(0, Number(fileHeadEnd)));
+    expect(await folder.remaining()).toEqual([]);
   });
 
-  test('is left alone when all of it is committed, and the second cut does nothing', async () => {
+  test('is removed completely after a cut that was interrupted', async () => {
+    await using folder = await DataFolder.create(numbered(2).content);
+    await writeFile(join(folder.path, 'binlog.index'), '');
+
+    expect(await folder.cut(2n)).toEqual({ kind: 'nothing-to-cut' });
+    expect(await folder.remaining()).toEqual([]);
+  });
+
+  test.each([false, true])(
+    'is removed when all of it is committed (closed: %s), and a second cut does nothing (H36)',
+    async (isClosed) => {
+      const content = fileOf(fileBuilder().transaction(1n, [5]), { isClosed });
+      await using folder = await DataFolder.create(content);
+
+      expect(await folder.cut(1n)).toMatchObject({ kind: 'cut', transactions: 0 });
+      expect(await folder.remaining()).toEqual([]);
+      expect(await folder.savedNames()).toEqual([]);
+      expect(await folder.cut(1n)).toEqual({ kind: 'nothing-to-cut' });
+    },
+  );
+
+  test('is removed when it is torn or has zeros anywhere, as after a power loss', async () => {
     const { content } = numbered(3);
-    await using folder = await DataFolder.create(content);
+    for (let at = Number(fileHeadEnd) + 1; at < content.length; at += 23) {
+      const zeros = content.slice().fill(0, at, at + 60);
+      for (const damaged of [content.subarray(0, at), zeros, content.slice().fill(0, at)]) {
+        await using folder = await DataFolder.create(damaged);
 
-    expect(await folder.cut(3n)).toEqual({ kind: 'nothing-to-cut' });
-    await folder.cut(1n);
-    expect(await folder.cut(1n)).toEqual({ kind: 'nothing-to-cut' });
-  });
-
-  test('is cut in front of half a transaction and torn bytes, at every length', async () => {
-    const { content, ends } = numbered(2);
-    const last = Number(ends[0] ?? 0n);
-    for (let length = last + 1; length < content.length; length += 13) {
-      await using folder = await DataFolder.create(content.subarray(0, length));
-
-      const outcome = await folder.cut(1n);
-
-      expect(outcome).toMatchObject({ kind: 'cut', offset: BigInt(last), transactions: 0 });
-      expect(await folder.read('binlog.000001')).toEqual(content.subarray(0, last));
+        expect(await folder.cut(3n)).toMatchObject({ kind: 'cut', transactions: 0 });
+        expect(await folder.remaining()).toEqual([]);
+      }
     }
   });
 
-  test('is cut in front of zeros, as a power failure leaves them', async () => {
-    const { content } = numbered(1);
-    await using folder = await DataFolder.create(
-      Uint8Array.of(...content, ...new Uint8Array(5_000)),
-    );
+  test('is found by the copy of the index that MySQL was about to rename', async () => {
+    const { content } = numbered(2);
+    await using folder = await DataFolder.create(content);
+    const index = join(folder.path, 'binlog.index');
+    await rename(index, `${index}_crash_safe`);
 
-    expect(await folder.cut(1n)).toMatchObject({ offset: BigInt(content.length) });
+    expect(await folder.cut(1n)).toMatchObject({ kind: 'cut', transactions: 1 });
   });
 
   test('is read in bounded chunks when an event is larger than one', async () => {
@@ -150,16 +175,6 @@ describe('what cannot be decided is refused, and nothing is changed', () => {
     expect(await folder.read('binlog.000001')).toEqual(content);
   });
 
-  test('an uncommitted transaction in an earlier file', async () => {
-    const newest = fileBuilder().transaction(3n, [5]);
-    await using folder = await DataFolder.create(numbered(2).content, fileOf(newest));
-
-    await expect(folder.cut(1n)).rejects.toMatchObject({
-      code: 'BINLOG_UNDECIDABLE',
-      message: expect.stringContaining('only the newest binlog file may hold such'),
-    });
-  });
-
   test('an uncommitted transaction of a server that shut down politely (H2)', async () => {
     const closed = fileOf(fileBuilder().transaction(1n, [5]), { isClosed: true });
     await using folder = await DataFolder.create(closed);
@@ -167,18 +182,7 @@ describe('what cannot be decided is refused, and nothing is changed', () => {
     await expect(folder.cut(0n)).rejects.toMatchObject({
       message: expect.stringContaining('a shutdown commits what waits for its ack'),
     });
-    expect(await folder.cut(1n)).toEqual({ kind: 'nothing-to-cut' });
-  });
-
-  test('damage in front of a committed transaction (H25, R16)', async () => {
-    const { content, ends } = numbered(3);
-    const at = Number(ends[0] ?? 0n) + 30;
-    await using folder = await DataFolder.create(content.with(at, (content[at] ?? 0) ^ 1));
-
-    await expect(folder.cut(3n)).rejects.toMatchObject({
-      message: expect.stringMatching(/is damaged at .* is committed in the log/),
-    });
-    expect(await folder.cut(1n)).toMatchObject({ kind: 'cut', offset: ends[0] });
+    expect(await folder.read('binlog.000001')).toEqual(closed);
   });
 
   test.each([
@@ -208,12 +212,12 @@ describe('what cannot be decided is refused, and nothing is changed', () => {
 
 describe('what is committed is held against the log, byte by byte', () => {
   test('a file that holds what the log holds is cut as any other', async () => {
-    const { content, transactions, ends } = transactionsOf([10, 300_000, 20, 600_000, 30]);
+    const { content, transactions } = transactionsOf([10, 300_000, 20, 600_000, 30]);
     await using folder = await DataFolder.create(content);
     // In pieces, as fragments are, and the last one not committed.
     folder.logged = loggedOf(transactions.slice(0, 4), 70_000);
 
-    expect(await folder.cut(4n)).toMatchObject({ kind: 'cut', offset: ends[3], transactions: 1 });
+    expect(await folder.cut(4n)).toMatchObject({ kind: 'cut', transactions: 1 });
   });
 
   test('a GTID that was handed out a second time is found, whatever its transaction is (G2, G6, H10)', async () => {
@@ -269,25 +273,19 @@ test('a server that never had a binlog has nothing to cut', async () => {
   expect(await folder.cut(0n)).toEqual({ kind: 'nothing-to-cut' });
 });
 
-test('a look changes nothing', async () => {
-  const { content, ends } = numbered(2);
+test('without a log the binlog is removed too, and its newest file is saved whole', async () => {
+  const { content } = numbered(2);
   await using folder = await DataFolder.create(content);
 
-  const tail = await inspectBinlogEnd({
+  const outcome = await cutBinlogWithoutLog({
     dataDirectory: folder.path,
     baseName: 'binlog',
-    isCommitted: ({ number }) => number <= 1n,
-    logged: compacted,
+    saveDirectory: join(folder.path, 'saved'),
   });
 
-  expect(tail).toMatchObject({
-    kind: 'found',
-    file: 'binlog.000001',
-    cutAt: ends[0],
-    fileBytes: BigInt(content.length),
-    lastCommitted: `${serverUuid}:1`,
-  });
-  expect(await folder.read('binlog.000001')).toEqual(content);
+  expect(outcome).toMatchObject({ kind: 'saved' });
+  expect(await folder.remaining()).toEqual([]);
+  expect(await folder.read('saved/binlog-cut-binlog.000001-0.bin')).toEqual(content);
 });
 
 describe('the cut bytes', () => {
@@ -308,7 +306,11 @@ describe('the cut bytes', () => {
     const { content } = numbered(7);
     await using folder = await DataFolder.create(content);
 
-    for (let committedTo = 6n; committedTo >= 0n; committedTo -= 1n) await folder.cut(committedTo);
+    for (let committedTo = 6n; committedTo >= 0n; committedTo -= 1n) {
+      await writeFile(join(folder.path, 'binlog.000001'), content);
+      await writeFile(join(folder.path, 'binlog.index'), './binlog.000001\n');
+      await folder.cut(committedTo);
+    }
 
     expect(await folder.savedNames()).toHaveLength(5);
   });
@@ -336,29 +338,6 @@ describe('the cut bytes', () => {
 
     expect(outcome).toMatchObject({ kind: 'cut', saved: { kind: 'not-saved' } });
   });
-});
-
-test('a search finds every gtid event in noise, wherever the bytes are cut', () => {
-  const { content } = numbered(3);
-  fc.assert(
-    fc.property(
-      fc.uint8Array({ maxLength: 40 }),
-      fc.integer({ min: 1, max: 1_500 }),
-      (noise, chunkBytes) => {
-        const bytes = Uint8Array.of(...noise, ...content.subarray(Number(fileHeadEnd)), ...noise);
-        const search = new GtidSearch();
-
-        const found: Gtid[] = [];
-        for (let offset = 0; offset < bytes.length; offset += chunkBytes) {
-          found.push(...search.push(bytes.slice(offset, offset + chunkBytes)));
-        }
-        found.push(...search.finish());
-
-        expect(found.map(({ number }) => number)).toEqual([1n, 2n, 3n]);
-      },
-    ),
-    { numRuns: 50 },
-  );
 });
 
 /** A file of transactions 1 to `count`, and where each ends. */
@@ -423,7 +402,11 @@ test('a file that cannot be opened for now is no reason to rebuild a server; one
       isCommitted: () => true,
       logged: compacted,
       saveDirectory: null,
-      files: { readIndex, open: () => Promise.reject(Object.assign(new Error(code), { code })) },
+      files: {
+        readIndex,
+        removeAll: () => Promise.reject(new Error('nothing may be removed')),
+        open: () => Promise.reject(Object.assign(new Error(code), { code })),
+      },
     });
 
   await expect(cutFailing('EMFILE')).rejects.toMatchObject({ code: 'EMFILE' });

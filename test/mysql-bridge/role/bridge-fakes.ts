@@ -7,6 +7,7 @@ import type {
   BridgeParts,
   Bypasses,
   ClientGate,
+  Gaps,
   Intake,
   Ledger,
   MissingTransaction,
@@ -80,6 +81,16 @@ export class FakeAdmin implements ServerAdmin {
 
   executedGtids(): Promise<string> {
     return this.isClosed ? Promise.reject(new Error('closed')) : Promise.resolve(this.executed);
+  }
+  serverUuid(): Promise<string> {
+    return Promise.resolve('');
+  }
+  async markExecuted(gtidSet: string): Promise<void> {
+    await this.#calls.make('mark-executed');
+    this.executed = GtidSet.parse(this.executed).union(GtidSet.parse(gtidSet)).toString();
+  }
+  syncToDisk(): Promise<void> {
+    return this.#calls.make('sync');
   }
   binlogEnd(): Promise<BinlogPosition> {
     return Promise.resolve(this.end);
@@ -276,6 +287,7 @@ class FakeLedger implements Ledger {
   logHash = '';
   indexOfApplied: Ledger['indexOfApplied'] = () => Promise.resolve(logIndex(0));
   missing: MissingTransaction | null = null;
+  gaps: Gaps = { unrecorded: new GtidSet(), unexplained: null };
 
   hasTransaction(gtid: Gtid): boolean {
     return this.committed.has(gtid);
@@ -288,6 +300,9 @@ class FakeLedger implements Ledger {
   }
   missingIn(): Promise<MissingTransaction | null> {
     return Promise.resolve(this.missing);
+  }
+  gapsIn(): Promise<Gaps> {
+    return Promise.resolve(this.gaps);
   }
   errantOf(executed: GtidSet): GtidSet {
     return executed.subtract(this.committed);
@@ -358,6 +373,7 @@ export class FakeWorld {
   admin: FakeAdmin = new FakeAdmin(this.calls);
   intake: FakeIntake = new FakeIntake(this.calls);
   others: readonly OtherServer[] = [];
+  switchFormatsOn: () => void = () => undefined;
 
   get parts(): BridgeParts {
     const { raft, server, ledger, gate, clock } = this;
@@ -368,6 +384,11 @@ export class FakeWorld {
       gate,
       clock,
       logger: silentLogger,
+      formats: {
+        whenOn: (listener) => {
+          this.switchFormatsOn = listener;
+        },
+      },
       connectAdmin: async () => {
         const { executed } = this.admin;
         this.admin = new FakeAdmin(this.calls);

@@ -59,6 +59,19 @@ test('a promotion proposes before it is writable, and opens the gate last', asyn
   ]);
 });
 
+test('the end of an upgrade gives a primary its settings again, and leaves a replica alone', async () => {
+  await using leading = await primary();
+  await using following = await replica();
+  const worlds = [leading.world, following.world];
+  for (const world of worlds) world.calls.taken();
+
+  for (const world of worlds) world.switchFormatsOn();
+  await settle();
+
+  const calls = worlds.map((world) => world.calls.taken());
+  expect(calls).toEqual([['flush-primary'], []]);
+});
+
 test('a promotion ends the sessions that its applier waits for, wherever they came from', async () => {
   await using node = await replica();
   node.world.admin.inTheWay = [{ connectionId: 7, user: 'root', object: 'TABLE.shop.orders' }];
@@ -133,6 +146,54 @@ test('a server that starts says what it has executed no later than how far it ap
   await settle();
 
   expect(executedWhenApplied).toEqual([`${uuid}:1-5`]);
+});
+
+test('statements that only the binlog knew of count as executed before the server follows the log (H37)', async () => {
+  await using node = await opened();
+  const { ledger, admin, calls } = node.world;
+  ledger.committed = GtidSet.parse(`${uuid}:1-5`);
+  ledger.gaps = { unrecorded: GtidSet.parse(`${uuid}:2`), unexplained: null };
+  admin.executed = `${uuid}:1:3-4`;
+
+  node.world.follow(2);
+  await settle();
+
+  const order = calls.taken().filter((call) => ['mark-executed', 'follow'].includes(call));
+  expect(order).toEqual(['mark-executed', 'follow']);
+  expect(node.bridge.status.gtidExecuted).toBe(`${uuid}:1-4`);
+});
+
+test('a server with any other gap is condemned before it applies anything (G6)', async () => {
+  await using node = await opened();
+  const { ledger, admin, calls, server } = node.world;
+  ledger.committed = GtidSet.parse(`${uuid}:1-5`);
+  const unexplained = { serverUuid: uuid, tag: '', number: 3n };
+  ledger.gaps = { unrecorded: GtidSet.parse(`${uuid}:2`), unexplained };
+  admin.executed = `${uuid}:1:4`;
+  server.roomFault = 'no room';
+
+  node.world.follow(2);
+  await settle();
+
+  expect(server.mark?.reason).toBe(`it lacks ${uuid}:3, and has later transactions of the log`);
+  expect(calls.taken().filter((call) => ['mark-executed', 'follow'].includes(call))).toEqual([]);
+});
+
+test('a server is synced once for all that it has applied, and for nothing beyond that (H38)', async () => {
+  await using node = await opened();
+  const { world, bridge } = node;
+  world.ledger.indexOfApplied = (executed) => Promise.resolve(logIndex(Number(executed.count)));
+  world.ledger.committed = GtidSet.parse(`${uuid}:1-9`);
+  world.admin.executed = `${uuid}:1-5`;
+  world.follow(2);
+  await settle();
+  world.calls.taken();
+
+  const answers: boolean[] = [];
+  for (const index of [3, 5, 6]) answers.push(await bridge.makeDurable(logIndex(index)));
+
+  expect(answers).toEqual([true, true, false]);
+  expect(world.calls.taken()).toEqual(['sync']);
 });
 
 test('a server rebuilt has applied nothing yet, whatever the one before it had (G5)', async () => {

@@ -45,6 +45,17 @@ test.each([
   expect(faultNames({ ...primary, [name]: value }, 'primary')).toEqual([name]);
 });
 
+test('once the new formats are on, a primary need not sync, but must write its redo log', () => {
+  const faultsWith = (flush: string): readonly string[] => {
+    const changes = { ...primary, sync_binlog: '0', innodb_flush_log_at_trx_commit: flush };
+    const facts = { variables: variablesWith(changes), version, maySkipSyncs: true };
+    return checkSettings({ ...facts, role: 'primary' }).map(({ name }) => name);
+  };
+
+  expect(faultsWith('2')).toEqual([]);
+  expect(faultsWith('0')).toEqual(['innodb_flush_log_at_trx_commit']);
+});
+
 test('a primary may run events, a replica may not (HAZARDS H20)', () => {
   expect(faultNames({ ...primary, event_scheduler: 'ON' }, 'primary')).toEqual([]);
   expect(faultNames({ event_scheduler: 'ON' }, 'replica')).toEqual(['event_scheduler']);

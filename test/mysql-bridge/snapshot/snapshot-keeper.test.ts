@@ -88,6 +88,7 @@ async function keeperOf(directory: string, how: { copies: 'at once' | 'never' })
       get trustedPolls() {
         return clock.monotonicMs();
       },
+      makeDurable: () => Promise.resolve(true),
       onState: (listener: (state: RoleState) => void) => {
         listeners.push(listener);
         return () => undefined;

@@ -72,9 +72,26 @@ export class SnapshotChecker implements ShelfObserver {
       if (firstIndex > before.firstIndex) {
         count(before.installingIndex === null ? 'compactions' : 'seedings');
         this.#checkFolder(id);
+        if (before.installingIndex === null) this.#checkDurable(id, firstIndex);
       }
       before = status;
     });
+  }
+
+  /** What a server has applied and a crash could take back is still in the log of its node. */
+  #checkDurable(id: string, firstIndex: number): void {
+    const { simulation, log, machineOf } = this.#run;
+    const engine = machineOf(id)?.mysqld.program?.disk.engine;
+    if (engine === undefined) return;
+    const { volatileGtids } = engine;
+    const lost = log.transactions.find(
+      ({ finalIndex, content }) => finalIndex < firstIndex && volatileGtids.has(content.gtid),
+    );
+    simulation.check(
+      lost === undefined,
+      'G10',
+      () => `${id} compacted ${lost?.gtid}, which its server does not have on disk`,
+    );
   }
 
   /** By what is on its disks, and by what is about to be. */

@@ -280,6 +280,8 @@ export async function schemaChange(app: App, values: Values): Promise<Fate> {
     { kind: 'drop-user', user },
     { kind: 'create-table', table: `t${number % 3}` },
     { kind: 'drop-table', table: `t${number % 3}` },
+    // Where it finds no table, only the binlog knows that it ran.
+    { kind: 'drop-table', table: `t${number % 3}`, ifExists: true },
   ]);
   return fateOfWrite(await app.query(statement));
 }

@@ -32,6 +32,7 @@ export class BinlogFile {
   #length = 0;
   /** Survives a power cut; the rest may not. */
   syncedLength = 0;
+  #publishedLength = 0;
 
   constructor(number: number) {
     this.number = number;
@@ -40,6 +41,22 @@ export class BinlogFile {
 
   get length(): number {
     return this.#length;
+  }
+
+  /** A dump may send this much: what is synced, or with `sync_binlog = 0` what is written. */
+  get publishedLength(): number {
+    return Math.max(this.syncedLength, this.#publishedLength);
+  }
+
+  set publishedLength(length: number) {
+    this.#publishedLength = length;
+  }
+
+  /** The file keeps its length, but these bytes never reached the disk. */
+  blank(from: number, to: number): void {
+    const tail = this.bytes().slice(from);
+    this.truncate(from);
+    this.append(tail.fill(0, 0, to - from));
   }
 
   append(bytes: Uint8Array): void {
@@ -60,6 +77,7 @@ export class BinlogFile {
       if (this.#length < length) this.append(last.slice(0, length - this.#length));
     }
     this.syncedLength = Math.min(this.syncedLength, length);
+    this.#publishedLength = Math.min(this.#publishedLength, length);
   }
 
   /** The flag in the head of the file that is cleared when the server closes it. */
@@ -142,7 +160,7 @@ export class BinlogFiles {
     file.syncedLength = file.length;
   }
 
-  /** RESET: the next file is the first again. */
+  /** RESET, or the cut of a node: the next file is the first again. */
   clear(): void {
     this.#files.length = 0;
   }

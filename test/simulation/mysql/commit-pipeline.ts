@@ -59,7 +59,7 @@ export class CommitPipeline {
     readonly life: ServerLife;
     readonly semisync: Semisync;
     readonly gtids: GtidState;
-    /** The binlog may be sent up to where it is synced. */
+    /** The binlog may be sent up to its `publishedLength`. */
     readonly publish: () => void;
   }) {
     this.#life = options.life;
@@ -140,7 +140,9 @@ export class CommitPipeline {
     const owner = new LockOwner();
     yield* locks.acquire(owner, logLock, 'X', mutex);
     while (this.#preparedCount > 0) yield* this.#preparedGone.wait({ isInterruptible: false });
-    disk.engine.syncRedo();
+    disk.engine.recordGtids(this.#gtids.logged);
+    // As at a commit: with relaxed flushing the old file may be on disk, and its rows not.
+    flushRedo(this.#life);
     disk.binlog.close('rotate', identity);
     this.#file = disk.binlog.open(this.#gtids.logged, identity, false);
     this.#sequence = 0;
@@ -224,8 +226,11 @@ export class CommitPipeline {
       this.#syncQueue = [];
       const file = this.#file;
       const end = file.length;
-      yield* this.#life.work('binlog-sync');
-      file.syncedLength = Math.max(file.syncedLength, end);
+      if (this.#life.settings.syncBinlog === 1) {
+        yield* this.#life.work('binlog-sync');
+        file.syncedLength = Math.max(file.syncedLength, end);
+      }
+      file.publishedLength = Math.max(file.publishedLength, end);
       this.#publish();
       this.#commitQueue.push(...groups);
       this.#beginCommitting();

@@ -63,7 +63,7 @@ test('every binlog file of a server that ran and crashed is one that the product
     const { binlog, engine } = server.mysqld.disk;
     const found: string[] = [];
     for (const file of binlog.all) {
-      const scan = new BinlogFileScan('events', ({ gtid }) => found.push(formatGtid(gtid)));
+      const scan = new BinlogFileScan(({ gtid }) => found.push(formatGtid(gtid)));
       for (const chunk of file.chunks) scan.push(chunk);
       const { damage, wasClosed } = scan.finish();
       expect(damage).toBeNull();

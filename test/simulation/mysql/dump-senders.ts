@@ -143,7 +143,7 @@ export class DumpSenders {
     if (isTakenForIt && second !== undefined) {
       turnTo(sender, second);
       this.#send(sender);
-    } else if (!isTakenForIt || first.syncedLength > sender.offset) {
+    } else if (!isTakenForIt || first.publishedLength > sender.offset) {
       this.#onLost(sender.session, fatal('could not find next log'));
     }
   }
@@ -161,7 +161,7 @@ export class DumpSenders {
     for (;;) {
       const chunk = sender.file.chunks[sender.nextChunk];
       const isPublished =
-        chunk !== undefined && sender.offset + chunk.length <= sender.file.syncedLength;
+        chunk !== undefined && sender.offset + chunk.length <= sender.file.publishedLength;
       if (isPublished) {
         this.#sendChunk(sender, chunk, pieces);
         continue;

@@ -44,6 +44,10 @@ export class Engine {
   readonly #tables = new Map<string, Table>();
   readonly #users = new Set<string>();
   #gtids = new GtidSet();
+  /** Those of `gtids` that only the binlog has: their statements changed nothing here. */
+  #unrecorded = new GtidSet();
+  /** Those that are on their way to `mysql.gtid_executed`: they count from the next sync. */
+  #recording = new GtidSet();
   readonly #prepared = new Map<number, EngineTransaction>();
   #redo: RedoRecord[] = [];
   /** How many of these are written to the file; the others are in the memory of the process. */
@@ -54,6 +58,14 @@ export class Engine {
 
   get gtids(): GtidSet {
     return this.#gtids;
+  }
+
+  /** Those of `gtids` that a power cut and a cut of the binlog may take back. */
+  get volatileGtids(): GtidSet {
+    const unsynced = this.#redo.flatMap(({ kind, transaction: { gtid } }) =>
+      kind === 'commit' && gtid !== null ? [gtid] : [],
+    );
+    return this.#unrecorded.union(GtidSet.of(...unsynced));
   }
 
   get preparedXids(): readonly number[] {
@@ -152,6 +164,10 @@ export class Engine {
   /** Makes it visible: prepared or not, with its GTID in the same redo record. */
   commit(transaction: EngineTransaction): void {
     const wasPrepared = this.#prepared.delete(transaction.xid);
+    const { gtid, schemaChange: change } = transaction;
+    const isIdle = change?.kind === 'drop-table' && !this.hasTable(change.table);
+    // An applier has no binlog, and stores every GTID itself.
+    if (isIdle && wasPrepared && gtid !== null) this.#unrecorded.add(gtid);
     const undo = this.#apply(transaction);
     this.#redo.push({ kind: 'commit', transaction, wasPrepared, undo });
   }
@@ -176,6 +192,9 @@ export class Engine {
   syncRedo(): void {
     if (this.#redo.length > 0) this.#redo = [];
     this.#writtenRecords = 0;
+    if (this.#recording.isEmpty) return;
+    this.#unrecorded = this.#unrecorded.subtract(this.#recording);
+    this.#recording = new GtidSet();
   }
 
   /**
@@ -186,9 +205,18 @@ export class Engine {
     this.#takeBackTo(this.#writtenRecords + recordsKept);
   }
 
+  /**
+   * Stores GTIDs in `mysql.gtid_executed`, as a rotation, a shutdown and a start do for a binlog.
+   */
+  recordGtids(gtids: GtidSet): void {
+    this.#gtids.addAll(gtids);
+    this.#recording = this.#recording.union(gtids);
+  }
+
   /** RESET BINARY LOGS AND GTIDS empties `mysql.gtid_executed`. */
   resetGtids(): void {
     this.#gtids = new GtidSet();
+    this.#unrecorded = new GtidSet();
     this.syncRedo();
   }
 
@@ -205,6 +233,9 @@ export class Engine {
   }
 
   #takeBackTo(length: number): void {
+    this.#gtids = this.#gtids.subtract(this.#unrecorded);
+    this.#unrecorded = new GtidSet();
+    this.#recording = new GtidSet();
     while (this.#redo.length > length) {
       const record = this.#redo.pop();
       if (record !== undefined) this.#takeBack(record);

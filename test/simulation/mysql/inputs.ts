@@ -40,6 +40,8 @@ export type SimMysqlInput =
       readonly kind: 'power-cut';
       readonly binlogBytesKept: number;
       readonly redoRecordsKept: number;
+      /** A part of the kept bytes that reads as zeros. */
+      readonly binlogZeros?: ByteRange;
     }
   /** SIGTERM. */
   | { readonly kind: 'shutdown' }
@@ -80,3 +82,8 @@ export type SimMysqlInput =
   | { readonly kind: 'flush-redo' }
   /** A scheduled event of the server is due: it runs if `event_scheduler` is ON. */
   | { readonly kind: 'event-due'; readonly statement: SimStatement };
+
+export interface ByteRange {
+  readonly from: number;
+  readonly bytes: number;
+}

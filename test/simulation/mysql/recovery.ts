@@ -42,10 +42,12 @@ export function recover(disk: SimMysqlDisk): RecoveredGtids | null {
   const committed = newest?.isInUse === true ? commitPrepared(disk, contents) : [];
   if (newest?.isInUse === true) closeCrashed(newest, contents);
   for (const xid of engine.preparedXids) engine.rollbackPrepared(xid);
-  engine.syncRedo();
   const logged = newest === null ? new GtidSet() : previousGtids(newest);
   for (const gtid of contents.gtids) logged.add(gtid);
-  return { executed: engine.gtids.union(logged), logged, committed };
+  // Whether or not the engine has their data.
+  engine.recordGtids(logged);
+  engine.syncRedo();
+  return { executed: engine.gtids.clone(), logged, committed };
 }
 
 function commitPrepared(

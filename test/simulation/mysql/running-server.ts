@@ -119,6 +119,7 @@ export class RunningServer {
     yield* this.#pipeline.drained();
     yield* this.#life.work('shut-down');
     disk.binlog.close('stop', identity);
+    disk.engine.recordGtids(disk.engine.gtids);
     disk.engine.syncRedo();
     this.#events.onExit('shut-down');
   }

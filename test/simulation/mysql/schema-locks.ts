@@ -22,7 +22,7 @@ export function checkSchemaChange(engine: Engine, change: SchemaChange): void {
       if (!engine.hasTable(change.table)) return;
       throw new SimSqlError(SimError.tableExists, `Table '${change.table}' already exists`);
     case 'drop-table':
-      if (engine.hasTable(change.table)) return;
+      if (change.ifExists || engine.hasTable(change.table)) return;
       throw new SimSqlError(SimError.unknownTable, `Unknown table 'sim.${change.table}'`);
     case 'alter-table':
       if (engine.hasTable(change.table)) return;

@@ -25,6 +25,7 @@ export const startSettings: GlobalSettings = {
   semisyncWaitsWithoutReplica: true,
   semisyncWaitPoint: 'AFTER_SYNC',
   flushLogAtCommit: 1,
+  syncBinlog: 1,
 };
 
 /** Numbers for work and timers, never used twice, whatever lives and dies. */

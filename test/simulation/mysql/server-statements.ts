@@ -1,5 +1,5 @@
 import type { GtidSet } from '../../../mysql-bridge/binlog/gtid-set.ts';
-import type { CommitPipeline } from './commit-pipeline.ts';
+import { type CommitPipeline, flushRedo } from './commit-pipeline.ts';
 import { SimSqlError, type Steps } from './fibers.ts';
 import type { GtidState } from './gtid-state.ts';
 import { globalReadLock, LockOwner } from './lock-table.ts';
@@ -126,6 +126,22 @@ export class ServerStatements {
   *stopReplica(): Steps<SimAnswer> {
     this.#receiver.stop();
     yield* this.#applier.stop();
+    return nothingDone;
+  }
+
+  get serverUuid(): string {
+    return this.#life.disk.serverUuid;
+  }
+
+  markExecuted(gtids: GtidSet): SimAnswer {
+    this.#gtids.executed.addAll(gtids);
+    this.#life.disk.engine.recordGtids(gtids);
+    flushRedo(this.#life);
+    return nothingDone;
+  }
+
+  flushEngineLogs(): SimAnswer {
+    this.#life.disk.engine.syncRedo();
     return nothingDone;
   }
 

@@ -295,8 +295,14 @@ function* executeOnServer(server: ServerStatements, statement: ServerStatement):
       return yield* server.setGlobal(statement.settings);
     case 'flush-binary-logs':
       return yield* server.flushBinaryLogs();
+    case 'flush-engine-logs':
+      return server.flushEngineLogs();
     case 'reset-binary-logs':
       return yield* server.resetBinaryLogs();
+    case 'server-uuid':
+      return { kind: 'value', value: server.serverUuid };
+    case 'mark-executed':
+      return server.markExecuted(statement.gtids);
     case 'gtid-executed':
       return { kind: 'value', value: server.executedText() };
     case 'wait-for-executed':

@@ -1,6 +1,7 @@
 import { BinlogFiles } from './binlog-files.ts';
 import { Engine } from './engine.ts';
 import type { SimSqlError } from './fibers.ts';
+import type { ByteRange } from './inputs.ts';
 
 /**
  * The data folder of a simulated server: what is left of it between two lives. `binlog` is read,
@@ -55,11 +56,17 @@ export class SimMysqlDisk {
   }
 
   /** The machine dies: see the input `power-cut`. */
-  losePower(kept: { readonly binlogBytes: number; readonly redoRecords: number }): void {
+  losePower(kept: {
+    readonly binlogBytes: number;
+    readonly redoRecords: number;
+    readonly binlogZeros?: ByteRange | undefined;
+  }): void {
     const { newest } = this.binlog;
     if (newest !== null) {
       const unsynced = newest.length - newest.syncedLength;
       newest.truncate(newest.syncedLength + Math.min(unsynced, Math.max(0, kept.binlogBytes)));
+      const from = newest.syncedLength + (kept.binlogZeros?.from ?? unsynced);
+      if (from < newest.length) newest.blank(from, from + (kept.binlogZeros?.bytes ?? 0));
       newest.syncedLength = newest.length;
     }
     this.engine.losePower(Math.max(0, kept.redoRecords));

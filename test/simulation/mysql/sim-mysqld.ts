@@ -118,6 +118,7 @@ export class SimMysqld {
         this.#disk.losePower({
           binlogBytes: input.binlogBytesKept,
           redoRecords: input.redoRecordsKept,
+          binlogZeros: input.binlogZeros,
         });
         return;
       case 'pause':

@@ -6,7 +6,7 @@ export const simSchema = 'sim';
 /** A schema object that DDL changes, atomically with its GTID. */
 export type SchemaChange =
   | { readonly kind: 'create-table'; readonly table: string }
-  | { readonly kind: 'drop-table'; readonly table: string }
+  | { readonly kind: 'drop-table'; readonly table: string; readonly ifExists?: true }
   | { readonly kind: 'alter-table'; readonly table: string; readonly comment: string }
   | { readonly kind: 'create-user'; readonly user: string }
   | { readonly kind: 'drop-user'; readonly user: string };
@@ -22,7 +22,7 @@ export function schemaChangeText(change: SchemaChange): string {
     case 'create-table':
       return `CREATE TABLE ${change.table} (k VARBINARY(64) PRIMARY KEY, v MEDIUMBLOB NOT NULL)`;
     case 'drop-table':
-      return `DROP TABLE ${change.table}`;
+      return `DROP TABLE ${change.ifExists ? 'IF EXISTS ' : ''}${change.table}`;
     case 'alter-table':
       return `ALTER TABLE ${change.table} COMMENT = '${change.comment}'`;
     case 'create-user':
@@ -33,7 +33,7 @@ export function schemaChangeText(change: SchemaChange): string {
 }
 
 const createTable = /^CREATE TABLE `?(\w+)`? \(/;
-const dropTable = /^DROP TABLE `?(\w+)`?/;
+const dropTable = /^DROP TABLE (IF EXISTS )?`?(\w+)`?/;
 const alterTable = /^ALTER TABLE `?(\w+)`? COMMENT = '(\w*)'$/;
 const createUser = /^CREATE USER '(\w+)'@'%'/;
 const dropUser = /^DROP USER '(\w+)'@'%'/;
@@ -42,8 +42,14 @@ const dropUser = /^DROP USER '(\w+)'@'%'/;
 export function parseSchemaChange(text: string): SchemaChange | null {
   const [, created] = createTable.exec(text) ?? [];
   if (created !== undefined) return { kind: 'create-table', table: created };
-  const [, dropped] = dropTable.exec(text) ?? [];
-  if (dropped !== undefined) return { kind: 'drop-table', table: dropped };
+  const [, ifExists, dropped] = dropTable.exec(text) ?? [];
+  if (dropped !== undefined) {
+    return {
+      kind: 'drop-table',
+      table: dropped,
+      ...(ifExists !== undefined && { ifExists: true }),
+    };
+  }
   const [, altered, comment = ''] = alterTable.exec(text) ?? [];
   if (altered !== undefined) return { kind: 'alter-table', table: altered, comment };
   const [, user] = createUser.exec(text) ?? [];

@@ -53,6 +53,8 @@ export interface GlobalSettings {
   readonly semisyncWaitPoint: 'AFTER_SYNC' | 'AFTER_COMMIT';
   /** `innodb_flush_log_at_trx_commit`. */
   readonly flushLogAtCommit: 1 | 2;
+  /** `sync_binlog`. */
+  readonly syncBinlog: 0 | 1;
 }
 
 /** As SET GLOBAL and SHOW GLOBAL VARIABLES name them. */
@@ -64,6 +66,7 @@ export const settingNames: Readonly<Record<keyof GlobalSettings, string>> = {
   semisyncWaitsWithoutReplica: 'rpl_semi_sync_source_wait_no_replica',
   semisyncWaitPoint: 'rpl_semi_sync_source_wait_point',
   flushLogAtCommit: 'innodb_flush_log_at_trx_commit',
+  syncBinlog: 'sync_binlog',
 };
 
 /** What concerns a session, its transaction, or another session. */
@@ -104,7 +107,7 @@ export type SessionStatement =
     }
   /** Atomic DDL: commits the open transaction first. */
   | { readonly kind: 'create-table'; readonly table: string }
-  | { readonly kind: 'drop-table'; readonly table: string }
+  | { readonly kind: 'drop-table'; readonly table: string; readonly ifExists?: true }
   /** ALTER TABLE t COMMENT = …: changes the schema, not the rows. */
   | { readonly kind: 'alter-table'; readonly table: string; readonly comment: string }
   | { readonly kind: 'create-user'; readonly user: string }
@@ -123,10 +126,15 @@ export type ServerStatement =
   | { readonly kind: 'show-schema' }
   | { readonly kind: 'set-global'; readonly settings: Partial<GlobalSettings> }
   | { readonly kind: 'flush-binary-logs' }
+  | { readonly kind: 'flush-engine-logs' }
   /** RESET BINARY LOGS AND GTIDS. */
   | { readonly kind: 'reset-binary-logs' }
   /** @@GLOBAL.gtid_executed, without spaces. */
   | { readonly kind: 'gtid-executed' }
+  /** @@GLOBAL.server_uuid. */
+  | { readonly kind: 'server-uuid' }
+  /** SET GLOBAL gtid_purged = '+…'. */
+  | { readonly kind: 'mark-executed'; readonly gtids: GtidSet }
   /** WAIT_FOR_EXECUTED_GTID_SET: `0` when executed, `1` at the timeout. */
   | { readonly kind: 'wait-for-executed'; readonly gtids: GtidSet; readonly timeoutMs: number }
   /**

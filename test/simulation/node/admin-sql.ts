@@ -47,6 +47,13 @@ const forms: readonly Form[] = [
         { Log_name: status.get('file'), File_size: status.get('position') },
       ]),
   ],
+  [/^SELECT @@GLOBAL\.server_uuid AS uuid$/, () => value({ kind: 'server-uuid' }, 'uuid')],
+  [
+    /^SET GLOBAL gtid_purged = \?$/,
+    (_, [added]) => done({ kind: 'mark-executed', gtids: GtidSet.parse(String(added).slice(1)) }),
+  ],
+  [/^FLUSH LOCAL BINARY LOGS$/, () => done({ kind: 'flush-binary-logs' })],
+  [/^FLUSH LOCAL ENGINE LOGS$/, () => done({ kind: 'flush-engine-logs' })],
   [/^STOP REPLICA$/, () => done({ kind: 'stop-replica' })],
   [/^RESET REPLICA ALL$/, () => done({ kind: 'reset-replica' })],
   [
@@ -170,7 +177,7 @@ function settingsOf(list: string): Partial<GlobalSettings> {
     if (unmodelled.includes(name)) return [];
     const [key] = Object.entries(settingNames).find(([, each]) => each === name) ?? [];
     if (key === undefined) throw new RangeError(`the simulated server has no setting ${name}`);
-    return [[key, key === 'flushLogAtCommit' ? Number(text) : text === 'ON']];
+    return [[key, /^\d$/.test(text) ? Number(text) : text === 'ON']];
   });
   return Object.fromEntries(settings) as Partial<GlobalSettings>;
 }

@@ -45,16 +45,16 @@ export function binlogFilesOf(mysqld: MysqldHost, process: SimProcess): BinlogFi
           buffer.set(part, offset);
           return Promise.resolve({ bytesRead: part.length });
         },
-        truncate: async (length) => {
-          await taking();
-          if (!process.act()) return;
-          checkStopped('cuts');
-          disk().truncateBinlog(name, length);
-        },
-        sync: taking,
         [Symbol.asyncDispose]: () => Promise.resolve(),
       };
       return opened;
+    },
+    removeAll: async () => {
+      await taking();
+      if (!process.act()) return;
+      checkStopped('cuts');
+      disk().binlog.clear();
+      await taking();
     },
   };
 }

@@ -294,10 +294,15 @@ export class MysqldHost {
     const { newest } = program.disk.binlog;
     const binlogBytes = newest === null ? 0 : newest.length - newest.syncedLength;
     const redoRecords = program.disk.engine.unsyncedRecords;
+    const upTo = (most: number): number => this.#random.below(0, most + 1);
     const input: SimMysqlInput = {
       kind: 'power-cut',
-      binlogBytesKept: this.#random.below(0, binlogBytes + 1),
-      redoRecordsKept: this.#random.below(0, redoRecords + 1),
+      // The binlog is often whole, or it would hardly ever be longer than the engine.
+      binlogBytesKept: happens(this.#random, 400) ? binlogBytes : upTo(binlogBytes),
+      redoRecordsKept: upTo(redoRecords),
+      ...(happens(this.#random, 300) && {
+        binlogZeros: { from: upTo(binlogBytes), bytes: upTo(binlogBytes) },
+      }),
     };
     // Before the process dies, or its death would count as a SIGKILL that loses nothing.
     program.step(input);
