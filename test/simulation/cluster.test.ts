@@ -59,7 +59,7 @@ test('any node accepts a switchover, forwards it to the leader, and reports the 
   const report = await clusterScenario.run(
     {
       scenario: 'cluster',
-      seed: 1,
+      seed: 4,
       nodeCount: 3,
       faultyMs,
       knobs: { delayUsMax: 2_000 },
@@ -100,7 +100,7 @@ test('people edit, empty and put back, read without an end, and break appliers: 
     {
       scenario: 'cluster',
       // An old copy goes back only when the others hold what it forgets: here they do.
-      seed: 3,
+      seed: 5,
       nodeCount: 3,
       faultyMs: 50_000,
       knobs: { delayUsMax: 2_000, readerHoldMs: 600_000 },
