@@ -9,6 +9,7 @@ const groups: Readonly<Record<string, readonly string[]>> = {
   'Maintain:': ['transfer', 'snapshot', 'upgrade', 'require-tls'],
   'Add and remove nodes:': ['invite', 'add', 'remove', 'replace'],
   'Back up, restore and import:': ['backup', 'restore', 'import'],
+  'Stream changes:': ['changes'],
   'Recover from a disaster:': ['recover', 'rescue'],
   'Test:': ['check-history'],
 };

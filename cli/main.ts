@@ -24,6 +24,7 @@ import { createTerminal, type Terminal } from '../tools/text/terminal.ts';
 import { runStatus, runTransfer } from './admin-commands.ts';
 import { type AskingArguments, askedAddress, asking } from './asking.ts';
 import { addBackup } from './backup-commands.ts';
+import { addChanges } from './changes-command.ts';
 import { type CheckArguments, runCheckNodes } from './check.ts';
 import { checkConfig } from './check-config.ts';
 import { type CheckHistoryArguments, runCheckHistory } from './check-history.ts';
@@ -72,6 +73,7 @@ async function main(argv: readonly string[]): Promise<number> {
   addRequireTls(program);
   addCheck(program, end);
   addCheckHistory(program, end);
+  addChanges(program, clock);
   addImport(program);
   addBackup(program, { terminal, clock, end });
   addRestore(program, { terminal, clock });

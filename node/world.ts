@@ -49,7 +49,7 @@ export type NodeTransport = Transport &
   };
 export type NodeRaft = RaftNode & Pick<ReadableLog, 'turn'>;
 export type NodeSource = { open(): Promise<unknown> } & Pick<SourceServer, 'close'> &
-  Partial<Pick<SourceServer, 'dumps' | 'setAccounts' | 'setCertificate'>>;
+  Partial<Pick<SourceServer, 'takeReaders' | 'setAccounts' | 'setCertificate'>>;
 export type NodeAdmin = Pick<AdminServer, 'open' | 'close'>;
 
 /**

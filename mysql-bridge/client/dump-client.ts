@@ -22,6 +22,11 @@ export interface DumpOptions {
   readonly heartbeatPeriodMs: number;
   /** Ask for acks: the server then counts this client as a semisync replica. */
   readonly isSemisync: boolean;
+  /**
+   * Tells a binlog port that this is a consumer of changes, and its name. It is empty or has only
+   * letters, digits, dots, dashes and underscores.
+   */
+  readonly consumer?: string;
   readonly loginTimeoutMs: number;
   readonly clock: Clock;
 }
@@ -88,6 +93,17 @@ export class DumpClient implements AsyncDisposable {
     if (value === undefined || value === null) {
       throw new MalformedPacketError('no row to a question for @@GLOBAL.gtid_executed');
     }
+    return value;
+  }
+
+  /**
+   * What `SHOW BINARY LOG STATUS` says is committed; only before `start`. A binlog port gives a
+   * consumer this answer after asking the leader, so it includes every acknowledged commit.
+   */
+  async committedGtids(): Promise<string> {
+    const answer = await this.#connection.query('SHOW BINARY LOG STATUS');
+    const value = answer.kind === 'rows' ? answer.rows[0]?.[4] : undefined;
+    if (typeof value !== 'string') throw new MalformedPacketError('no status of the binary log');
     return value;
   }
 
@@ -163,7 +179,9 @@ function sessionVariables(options: DumpOptions): string {
     `@rpl_semi_sync_${word} = ${isSemisync}`,
     `@${word}_uuid = '${options.replicaUuid}'`,
   ]);
-  return `SET ${[...ofSource, ...ofReplica].join(', ')}`;
+  const { consumer } = options;
+  const ofConsumer = consumer === undefined ? [] : [`@binraft_consumer = '${consumer}'`];
+  return `SET ${[...ofSource, ...ofReplica, ...ofConsumer].join(', ')}`;
 }
 
 /** Lets event packets through, and turns the packets that end a dump into errors. */

@@ -21,6 +21,7 @@ import {
   type HandshakeResponse,
   nonceBytes,
   readGreeting,
+  tlsRequestBytes,
   writeHandshakeResponse,
 } from '../protocol/handshake.ts';
 import type { Packet } from '../protocol/packet-framer.ts';
@@ -41,6 +42,8 @@ export interface LogInOptions {
   /** The next packet of the server; rejects when the connection is lost. */
   next(): Promise<Packet>;
   send(payload: Uint8Array, sequence: number): void;
+  /** If given, the server must offer TLS, and this begins it. */
+  readonly startTls?: (() => Promise<void>) | undefined;
 }
 
 const loginCapabilities =
@@ -98,10 +101,18 @@ export async function logIn(options: LogInOptions): Promise<number> {
   }
   const { account, choices = ownChoices } = options;
   const capabilities = (greeting.capabilities & (loginCapabilities | choices.capabilities)) >>> 0;
-  options.send(
-    handshakeResponse(greeting, { ...choices, capabilities }, account),
-    first.sequence + 1,
-  );
+  if (options.startTls === undefined) {
+    const response = handshakeResponse(greeting, { ...choices, capabilities }, account);
+    options.send(response, first.sequence + 1);
+  } else {
+    if ((greeting.capabilities & Capability.ssl) === 0)
+      throw new MySqlConnectionError('MYSQL_AUTH_UNSUPPORTED', 'the server does not offer TLS');
+    const secure = { ...choices, capabilities: (capabilities | Capability.ssl) >>> 0 };
+    const response = handshakeResponse(greeting, secure, account);
+    options.send(response.subarray(0, tlsRequestBytes), first.sequence + 1);
+    await options.startTls();
+    options.send(response, first.sequence + 2);
+  }
   await authenticate(options, greeting.nonce);
   return capabilities;
 }

@@ -1,4 +1,5 @@
-import { connect, type Socket } from 'node:net';
+import { connect, isIP, type Socket } from 'node:net';
+import { type ConnectionOptions, connect as connectTls } from 'node:tls';
 import { assert } from '../../base/assert.ts';
 import type { Clock } from '../../base/clock.ts';
 import { OperationalError } from '../../base/errors.ts';
@@ -20,7 +21,15 @@ import { logIn, type SessionChoices } from './log-in.ts';
  */
 export type MySqlEndpoint =
   | { readonly kind: 'unix'; readonly path: string }
-  | { readonly kind: 'tcp'; readonly host: string; readonly port: number };
+  | {
+      readonly kind: 'tcp';
+      readonly host: string;
+      readonly port: number;
+      /** If given, the connection must use TLS. */
+      readonly tls?:
+        | Pick<ConnectionOptions, 'allowPartialTrustChain' | 'ca' | 'rejectUnauthorized'>
+        | undefined;
+    };
 
 export interface MySqlConnectionOptions {
   readonly endpoint: MySqlEndpoint;
@@ -54,7 +63,7 @@ const answerRowsMax = 1000;
  * replication commands. Commands run one after the other; the caller awaits each before the next.
  */
 export class MySqlConnection implements AsyncDisposable {
-  readonly #socket: Socket;
+  #socket: Socket;
   readonly #framer = new PacketFramer();
   readonly #collector = new PacketCollector({ payloadBytesMax: answerBytesMax });
   readonly #packets: Packet[] = [];
@@ -69,6 +78,11 @@ export class MySqlConnection implements AsyncDisposable {
 
   private constructor(socket: Socket) {
     this.#socket = socket;
+    this.#listen();
+  }
+
+  #listen(): void {
+    const socket = this.#socket;
     socket.on('data', (chunk) => this.#receive(chunk));
     socket.on('error', (error) => this.#lose(`the connection failed: ${error.message}`, error));
     socket.on('close', () => {
@@ -168,6 +182,8 @@ export class MySqlConnection implements AsyncDisposable {
   }
 
   async #logIn({ account, choices, endpoint }: MySqlConnectionOptions): Promise<void> {
+    const secure = endpoint.kind === 'tcp' &&
+      endpoint.tls && { ...endpoint.tls, host: endpoint.host };
     this.#capabilities = await this.#answer(() =>
       logIn({
         account,
@@ -175,8 +191,24 @@ export class MySqlConnection implements AsyncDisposable {
         isPrivate: endpoint.kind === 'unix',
         next: () => this.#next(),
         send: (payload, sequence) => this.#write(payload, sequence),
+        startTls: secure ? () => this.#startTls(secure) : undefined,
       }),
     );
+  }
+
+  /** Settles only after the server's certificate was verified, so that no proof is sent before. */
+  async #startTls(options: ConnectionOptions & { readonly host: string }): Promise<void> {
+    const name = isIP(options.host) === 0 ? { servername: options.host } : {};
+    const socket = connectTls({
+      ...options,
+      ...name,
+      socket: this.#socket.removeAllListeners('data'),
+    });
+    this.#socket = socket;
+    this.#listen();
+    const secured = new Promise((resolve) => socket.once('secureConnect', resolve));
+    await Promise.race([secured, this.#closed.promise]);
+    if (this.#end !== null) throw this.#end;
   }
 
   #begin(command: Command): void {

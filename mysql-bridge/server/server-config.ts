@@ -121,6 +121,8 @@ function defaults(options: ServerConfigOptions): readonly Option[] {
     // A table without a key is read whole for each event of changed rows: a replica would need the
     // square of the time.
     ['binlog_row_event_max_size', 16 * 1024 * 1024],
+    // Each change then names its columns, so that a consumer needs no history of the schema.
+    ['binlog_row_metadata', 'FULL'],
     [strictMode, 'OFF'],
     ['session_track_system_variables', trackedVariables.join(',')],
     // Keys that nobody has asked for are not shown, nor dumped.

@@ -12,6 +12,7 @@ import { TransactionScan } from '../ledger/transaction-scan.ts';
 import { isOneShot } from '../protocol/commands.ts';
 import type { ErrPacket } from '../protocol/err-packet.ts';
 import { PacketWriter } from '../protocol/packet-writer.ts';
+import { ConsumerPlace } from './consumer-place.ts';
 import { type DumpTimeline, readLogicalClock } from './dump-timeline.ts';
 import { EventPackets } from './event-packets.ts';
 import { indexBehind } from './find-place.ts';
@@ -44,6 +45,8 @@ export interface DumpStreamOptions {
   readonly sink: DumpSink;
   readonly clock: Clock;
   readonly unknownGtidWaitMs: number;
+  /** Whether this node knows a leader. Only the dump of a consumer asks. */
+  readonly hasLeader?: () => boolean;
   /** Ends the dump; `run` then rejects with its reason. */
   readonly signal: AbortSignal;
 }
@@ -62,6 +65,8 @@ const writeBytesMax = 64 * 1024;
 /** An ERR message is cut at 512 bytes by clients. */
 const errantTextMax = 300;
 const heartbeatCheckMsMin = 10;
+/** A consumer can turn to another node, so it is not kept waiting by one that may be cut off. */
+const consumerWaitMsMax = 2000;
 
 /**
  * The committed transactions that a replica does not have, in the order of the log, each once and
@@ -83,6 +88,8 @@ export class DumpStream {
   /** The final fragment of the transaction that is being sent. */
   #sendingUntil: LogIndex | null = null;
   #ending: ErrPacket | null = null;
+  #place: ConsumerPlace | null = null;
+  #leaderSeenMs: number;
 
   constructor(options: DumpStreamOptions) {
     this.#options = options;
@@ -91,11 +98,17 @@ export class DumpStream {
     this.#isOneShot = isOneShot(options.request);
     this.#heartbeatPeriodMs = Number(options.request.heartbeatPeriodNs) / 1e6;
     this.#lastWriteMs = options.clock.monotonicMs();
+    this.#leaderSeenMs = this.#lastWriteMs;
   }
 
   /** The first entry not looked at yet. */
   get nextIndex(): LogIndex {
     return this.#nextIndex;
+  }
+
+  /** The first entry that a consumer may ask for again; null for other clients, and at first. */
+  get resumeIndex(): LogIndex | null {
+    return this.#place?.resumeIndex ?? null;
   }
 
   /** Makes it end with this error as soon as no transaction is being sent. */
@@ -133,6 +146,7 @@ export class DumpStream {
         ? ((await this.#refusalOf(executed)) ?? (await this.#seek(executed)))
         : await this.#seekPlace(place);
     if (refusal !== null) return this.#refused(refusal);
+    if (this.#isConsumer) this.#place = new ConsumerPlace(this.#nextIndex);
     for (;;) {
       await this.#sendCommitted(executed);
       this.#begin();
@@ -141,6 +155,10 @@ export class DumpStream {
       if (this.#isOneShot) return { kind: 'end-of-log', sequence: this.#sequence };
       await this.#waitFor(this.#nextIndex);
     }
+  }
+
+  get #isConsumer(): boolean {
+    return this.#options.request.consumer !== undefined;
   }
 
   /** It was told to end, and may. */
@@ -162,7 +180,8 @@ export class DumpStream {
    */
   async #refusalOf(executed: GtidSet): Promise<ErrPacket | null> {
     const { ledger, log, clock, unknownGtidWaitMs } = this.#options;
-    const deadlineMs = clock.monotonicMs() + unknownGtidWaitMs;
+    const deadlineMs =
+      clock.monotonicMs() + (this.#isConsumer ? consumerWaitMsMax : unknownGtidWaitMs);
     const timer = clock.every(Math.max(unknownGtidWaitMs / 10, 1), () => this.#wake?.resolve());
     try {
       // It may have come from a node that knew of a commit earlier than this one.
@@ -177,7 +196,11 @@ export class DumpStream {
     const errant = ledger.errantOf(executed);
     if (errant.isEmpty) return null;
     const text = shortened(errant.toString());
-    return log.status.isTailDecided
+    // A follower may only be behind, and a consumer goes on to ask the leader.
+    const isSure = this.#isConsumer
+      ? log.status.leaderReadyIndex !== null
+      : log.status.isTailDecided;
+    return isSure
       ? fatalDumpError(
           `The replica has transactions that are not in the log of this cluster, rebuild it: ${text}`,
         )
@@ -251,6 +274,7 @@ export class DumpStream {
       const clock = readLogicalClock(logged);
       for (const event of this.#options.timeline.before(entry.index, clock)) this.#add(event);
       this.#sendingUntil = finalIndex;
+      this.#place?.begin(entry.index);
     }
     await this.#sendEvents(payload);
     if (entry.index === this.#sendingUntil) {
@@ -268,6 +292,7 @@ export class DumpStream {
 
   async #sendEvents(payload: EntryPayload): Promise<void> {
     this.#options.timeline.sent(payload.events.length);
+    this.#place?.sent(payload.events.length);
     this.#keep(this.#events.payload(payload));
     if (this.#partsBytes >= writeBytesMax) await this.#flush();
   }
@@ -286,6 +311,7 @@ export class DumpStream {
       for await (const entries of readLog(log, { first, last })) {
         const fate = fateIn(entries, scan, firstIndex);
         if (fate !== 'unfinished') return fate;
+        await this.#keepConsumerWaiting();
       }
       if (this.#isOneShot || this.#ending !== null) return 'unfinished';
       first = logIndex(last + 1);
@@ -293,6 +319,25 @@ export class DumpStream {
       await this.#flush();
       await this.#waitFor(first);
     }
+  }
+
+  /** A consumer leaves a silent node, and reading ahead through a gigabyte takes seconds. */
+  async #keepConsumerWaiting(): Promise<void> {
+    if (!this.#isConsumer || !this.#isHeartbeatDue) return;
+    this.#begin();
+    await this.#sendHeartbeat();
+  }
+
+  get #isHeartbeatDue(): boolean {
+    const silentMs = this.#options.clock.monotonicMs() - this.#lastWriteMs;
+    return this.#heartbeatPeriodMs > 0 && silentMs >= this.#heartbeatPeriodMs;
+  }
+
+  #endIfCutOff(): void {
+    const { clock, hasLeader } = this.#options;
+    if (hasLeader?.() !== false) this.#leaderSeenMs = clock.monotonicMs();
+    else if (clock.monotonicMs() - this.#leaderSeenMs > consumerWaitMsMax)
+      this.#ending ??= retryableDumpError('This node knows no leader; try another node');
   }
 
   /** A replica hears that it is served, though nothing is there to be sent. */
@@ -304,13 +349,12 @@ export class DumpStream {
 
   /** Returns when the entry is committed; sends heartbeats meanwhile. Only between transactions. */
   async #waitFor(index: LogIndex): Promise<void> {
-    const { ledger, clock } = this.#options;
+    const { ledger } = this.#options;
     while (ledger.ledgerIndex < index && this.#ending === null) {
       await this.#nextWake();
-      const isDue = clock.monotonicMs() - this.#lastWriteMs >= this.#heartbeatPeriodMs;
-      if (ledger.ledgerIndex < index && this.#heartbeatPeriodMs > 0 && isDue) {
-        await this.#sendHeartbeat();
-      }
+      if (ledger.ledgerIndex >= index) return;
+      if (this.#isHeartbeatDue) await this.#sendHeartbeat();
+      if (this.#isConsumer) this.#endIfCutOff();
     }
   }
 

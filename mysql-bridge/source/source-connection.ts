@@ -82,6 +82,11 @@ export class SourceConnection {
     return this.#dump?.nextIndex ?? null;
   }
 
+  /** See `DumpStream.resumeIndex`. */
+  get resumeIndex(): number | null {
+    return this.#dump?.resumeIndex ?? null;
+  }
+
   /** Ends the connection at once; what was not written is lost, as with a lost network. */
   destroy(reason: string): void {
     this.#end(reason);

@@ -72,6 +72,10 @@ export interface SourceServerOptions {
   /** Of this source; no server that attaches may have the same, not even the node's own. */
   readonly serverUuid: string;
   readonly serverId: number;
+  /** `binlog_row_metadata` of the node's own server. */
+  readonly rowMetadata?: () => string;
+  /** Whether this node knows a leader. A consumer of changes is sent away when it does not. */
+  readonly hasLeader?: () => boolean;
   /** The version of the node's own server. */
   readonly version: string;
   readonly clock: Clock;
@@ -89,6 +93,13 @@ export interface SourceDumpStatus {
   readonly isOneShot: boolean;
 }
 
+/** A replica or a named consumer for which the log is to be kept. */
+export interface SourceReader {
+  readonly name: string;
+  /** It needs the entries after this one. */
+  readonly index: number;
+}
+
 /**
  * The binlog port: to a MySQL replica, `mysqlbinlog` or a change-capture client this node is a
  * MySQL source with GTIDs, whose binlog is the committed part of the Raft log. It serves nothing
@@ -100,6 +111,8 @@ export class SourceServer implements AsyncDisposable {
   readonly #listener: Server;
   readonly #connections = new Set<SourceConnection>();
   readonly #dumps = new Map<SourceConnection, DumpRequest>();
+  /** Named consumers that have left, by name. */
+  readonly #departed = new Map<string, SourceReader>();
   #accounts: readonly (SourceAccount & InternalAccount)[] = [];
   #relayCount = 0;
   #tls: TlsAcceptor | null = null;
@@ -121,6 +134,28 @@ export class SourceServer implements AsyncDisposable {
       isOneShot: isOneShot(request),
       nextIndex: connection.nextIndex,
     }));
+  }
+
+  /**
+   * Who needs the log kept, apart from the node's own server. A named consumer that has left since
+   * the last call is listed once more, so that a short visit counts too.
+   */
+  takeReaders(): readonly SourceReader[] {
+    const attached = [...this.#dumps].flatMap(([connection, request]) =>
+      this.#readerOf(connection, request),
+    );
+    const departed = [...this.#departed.values()];
+    this.#departed.clear();
+    return [...departed, ...attached];
+  }
+
+  #readerOf(connection: SourceConnection, request: DumpRequest): readonly SourceReader[] {
+    const { consumer, serverId } = request;
+    const isOwn = serverId === this.#options.ownFeed?.serverId;
+    const first = consumer === undefined ? connection.nextIndex : connection.resumeIndex;
+    if (isOwn || isOneShot(request) || consumer === '' || first === null) return [];
+    const name = consumer === undefined ? `replica ${serverId}` : `consumer ${consumer}`;
+    return [{ name, index: first - 1 }];
   }
 
   /** Who may attach from now on. Sessions that are there stay. */
@@ -195,6 +230,9 @@ export class SourceServer implements AsyncDisposable {
     });
     this.#connections.add(connection);
     void connection.closed.then(() => {
+      const request = this.#dumps.get(connection);
+      if (request?.consumer !== undefined && this.#departed.size < this.#limits.sessionsMax)
+        for (const one of this.#readerOf(connection, request)) this.#departed.set(one.name, one);
       this.#connections.delete(connection);
       this.#dumps.delete(connection);
     });
@@ -262,6 +300,7 @@ export class SourceServer implements AsyncDisposable {
       }),
       adapt: (payload) => (isOwn ? payload : forOtherServers(payload, internalUser)),
       unknownGtidWaitMs: this.#limits.unknownGtidWaitMs,
+      hasLeader: () => this.#options.hasLeader?.() ?? true,
     });
   }
 
@@ -294,6 +333,7 @@ export class SourceServer implements AsyncDisposable {
         executed,
         commandBytesMax,
         purged: ledger.purged.toString(),
+        rowMetadata: this.#options.rowMetadata?.(),
       }),
       files: [...indexes].map((index) => ({ file: fileAt(index), offset })),
     };

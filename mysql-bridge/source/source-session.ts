@@ -30,6 +30,7 @@ import {
 import { plainOk, writeOk } from '../protocol/ok-packet.ts';
 import type { Packet } from '../protocol/packet-framer.ts';
 import { writeTextResultSet } from '../protocol/result-set.ts';
+import { isConsumerName } from './consumer-place.ts';
 import { indexOfFile, type LogPlace, startOfLog } from './log-place.ts';
 import { routeOf } from './query-route.ts';
 import {
@@ -73,6 +74,8 @@ export interface DumpRequest extends BinlogDumpGtid {
   readonly replicaUuid: string | null;
   /** False: it expects no checksum before a FORMAT_DESCRIPTION has spoken of one. */
   readonly wantsChecksums: boolean;
+  /** The name of a consumer of changes, which may be empty. Undefined for every other client. */
+  readonly consumer?: string | undefined;
 }
 
 /** As whom, and how, a session is logged in at the primary. */
@@ -247,7 +250,7 @@ export class SourceSession {
     const command = withPlainFile(readCommand(payload, capabilities));
     if (command.kind === 'reset-connection') this.#variables.clear();
     if (isRelayed && relayedCommands.has(payload[0])) return [{ kind: 'relay', payload, login }];
-    if (isRelayed && command.kind === 'query')
+    if (command.kind === 'query' && (isRelayed || this.#isConsumerAskingForEnd(command.sql)))
       return [this.#route(command.sql, { payload, sequence }, login)];
     const ok = (): readonly SourceEffect[] => [send(sequence + 1, writeOk(plainOk, capabilities))];
     switch (command.kind) {
@@ -277,6 +280,17 @@ export class SourceSession {
       default:
         return assertNever(command);
     }
+  }
+
+  /** A consumer that starts "now" must not get what was acknowledged before. */
+  #isConsumerAskingForEnd(sql: string): boolean {
+    return this.#consumer !== undefined && routeOf(sql).kind === 'end-of-log';
+  }
+
+  /** People see the name on their terminals, so a malformed one counts as none. */
+  get #consumer(): string | undefined {
+    const name = this.#variables.get('binraft_consumer');
+    return name === undefined || isConsumerName(name) ? name : '';
   }
 
   #route(sql: string, { payload, sequence }: Packet, login: RelayLogin): SourceEffect {
@@ -347,6 +361,7 @@ export class SourceSession {
       heartbeatPeriodNs: this.#heartbeatPeriodNs(),
       replicaUuid: this.#variable('replica_uuid', 'slave_uuid'),
       wantsChecksums: this.#variable('source_binlog_checksum', 'master_binlog_checksum') !== 'NONE',
+      consumer: this.#consumer,
     };
     return [{ kind: 'start-dump', request }];
   }

@@ -6,6 +6,7 @@ export interface SourceIdentity {
   readonly version: string;
   readonly executed: string;
   readonly purged?: string;
+  readonly rowMetadata?: string | undefined;
   readonly commandBytesMax: number;
 }
 
@@ -22,7 +23,6 @@ const fixed: Readonly<Record<string, string>> = {
   binlog_checksum: 'CRC32',
   binlog_format: 'ROW',
   binlog_row_image: 'FULL',
-  binlog_row_metadata: 'MINIMAL',
   binlog_row_value_options: '',
   binlog_transaction_compression: 'OFF',
   character_set_client: characterSet,
@@ -70,6 +70,7 @@ export const booleanVariables: readonly string[] = [
 export function sourceVariables(identity: SourceIdentity): ReadonlyMap<string, string> {
   const all = {
     ...fixed,
+    binlog_row_metadata: identity.rowMetadata ?? 'FULL',
     gtid_executed: identity.executed,
     gtid_purged: identity.purged ?? '',
     max_allowed_packet: String(identity.commandBytesMax),

@@ -20,7 +20,6 @@ import type { RaftStatus } from '../../raft/raft-api.ts';
 import type { SnapshotStore } from '../../raft/snapshot-store.ts';
 import type { NodeConfig } from '../config/config-schema.ts';
 import { dataPath } from '../directory/layout.ts';
-import { deriveServerId } from '../identity/secrets.ts';
 import type { NodeOptions } from '../node-options.ts';
 import type { NodeLogStore, NodeSource, NodeTransport } from '../world.ts';
 
@@ -99,7 +98,6 @@ export class NodeSnapshots {
     const { raft, ledger, bridge, peers, account, source } = parts;
     const { clock, openSession } = world;
     const endpoint = { kind: 'port', port: parts.server.adminPort } as const;
-    const ownId = deriveServerId(config.clusterId, config.node);
     const limits = { ...snapshotLimits(config), ...world.sizes?.snapshots };
     const polls = new EventEmitter();
     parts.watch.subscribeEvery(limits.lookMs, (cluster) => polls.emit('status', cluster));
@@ -120,12 +118,7 @@ export class NodeSnapshots {
         return snapshotPeers(cluster, raft.status);
       },
       openCopy: (donation, signal) => peers.openCopy(donation, signal),
-      replicas: () =>
-        (source.dumps ?? []).flatMap(({ replicaServerId: id, nextIndex, isOneShot }) =>
-          id === ownId || isOneShot || nextIndex === null
-            ? []
-            : [{ name: `replica ${id}`, index: nextIndex - 1 }],
-        ),
+      replicas: () => source.takeReaders?.() ?? [],
       isFirstReleaseLetIn: () => parts.transport.plainLinks === 'allowed',
     });
   }

@@ -3,6 +3,7 @@ import type { Logger } from '../../base/logger.ts';
 import type { FeedValve } from '../../mysql-bridge/compare/feed-valve.ts';
 import type { TransactionLedger } from '../../mysql-bridge/ledger/transaction-ledger.ts';
 import type { MySqlInstallation } from '../../mysql-bridge/server/mysql-server.ts';
+import { chosenOptions } from '../../mysql-bridge/server/option-names.ts';
 import type { SourceServerOptions } from '../../mysql-bridge/source/source-server.ts';
 import type { NamedAccounts } from '../config/account-files.ts';
 import type { NodeConfig } from '../config/config-schema.ts';
@@ -10,6 +11,7 @@ import { deriveServerId, deriveUuid } from '../identity/secrets.ts';
 import type { NodeRaft, NodeSource, World } from '../world.ts';
 import type { IntakeHolder } from './bridge-wiring.ts';
 import { internalUser, replicaUser } from './proxy-options.ts';
+import { extraOptions } from './server-options.ts';
 
 /** The binlog port of a node. */
 export function buildSource(wiring: {
@@ -45,9 +47,17 @@ export function buildSource(wiring: {
     // The same on every node: a stock replica that reconnects elsewhere finds the same source.
     serverUuid: deriveUuid(config.clusterId, 'source'),
     serverId: deriveServerId(config.clusterId, 'source'),
+    rowMetadata: () => rowMetadataOf(config),
+    hasLeader: () => raft.status.leaderId !== null,
     version: wiring.installation.version,
     clock: world.clock,
   });
+}
+
+/** MySQL also takes the number of a value, and its first letters. */
+function rowMetadataOf(config: NodeConfig): string {
+  const chosen = chosenOptions(extraOptions(config)).get('binlog_row_metadata') ?? 'FULL';
+  return /^[f1]/i.test(chosen) ? 'FULL' : 'MINIMAL';
 }
 
 /**

@@ -12,6 +12,7 @@ export const productFolders: readonly string[] = [
   'proxy',
   'cluster',
   'admin',
+  'changes',
   'node',
   'tools',
   'cli',

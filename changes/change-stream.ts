@@ -1,0 +1,57 @@
+import type { GtidSet } from '../mysql-bridge/binlog/gtid-set.ts';
+import { isConsumerName } from '../mysql-bridge/source/consumer-place.ts';
+import type { ChangeBatch } from './batcher.ts';
+import { copyTables } from './copy/initial-copy.ts';
+import { parseCursor } from './cursor.ts';
+import { ChangesError } from './errors.ts';
+import { committedNow, followLog } from './follow-log.ts';
+import type { NodePorts, TurnOptions } from './node-turns.ts';
+import { TableChoice } from './table-choice.ts';
+
+/** What a consumer asks for, unchecked. */
+export interface ConsumerRequest {
+  /** The cursor after which to go on; empty if the consumer has none yet. */
+  readonly cursor: string;
+  /** Without a cursor, whether to begin with the rows that the tables have. Otherwise: now. */
+  readonly wantsCopy: boolean;
+  /** See `TableChoice`. */
+  readonly tables: readonly string[];
+  /** Makes the nodes keep the log for this consumer; empty if it has no name. */
+  readonly name: string;
+  /** Whether the stream ends after what was committed when it began. */
+  readonly endsWhenCaughtUp: boolean;
+  /** The largest JSON text of one event. */
+  readonly eventBytesMax: number;
+}
+
+export interface ClusterAccess extends TurnOptions {
+  readonly binlog: NodePorts;
+  /** For an initial copy; see `CopyAccess`. Null if there is no account for it. */
+  readonly primary: NodePorts | null;
+}
+
+/** The stream of one consumer. Rejects with a ChangesError, or with the reason of the signal. */
+export async function* streamChanges(
+  request: ConsumerRequest,
+  cluster: ClusterAccess,
+): AsyncGenerator<ChangeBatch, void> {
+  const { name, eventBytesMax } = request;
+  if (name !== '' && !isConsumerName(name)) {
+    const message = `the name ${JSON.stringify(name.slice(0, 80))} must be 1 to 64 letters, digits, dots, dashes and underscores`;
+    throw new ChangesError('CHANGES_BAD_REQUEST', message);
+  }
+  const wanted = { tables: new TableChoice(request.tables), eventBytesMax };
+  const access = { ...cluster, name };
+  let after: GtidSet;
+  if (request.cursor !== '') after = parseCursor(request.cursor);
+  else if (!request.wantsCopy) after = await committedNow(access);
+  else if (cluster.primary !== null)
+    after = yield* copyTables(wanted, { ...access, primary: cluster.primary });
+  else {
+    const message =
+      'an initial copy needs an administrator: set accounts.administrator in node.yaml';
+    throw new ChangesError('CHANGES_ACCESS_DENIED', message);
+  }
+  const until = request.endsWhenCaughtUp ? await committedNow(access) : null;
+  yield* followLog({ ...wanted, after, until }, access);
+}

@@ -1,0 +1,124 @@
+import { addAbortListener } from 'node:events';
+import { messageOf } from '../../base/errors.ts';
+import { GtidSet } from '../../mysql-bridge/binlog/gtid-set.ts';
+import { type ChangeBatch, ChangeBatcher } from '../batcher.ts';
+import { cursorText } from '../cursor.ts';
+import { hasStatementEvent, RowEnvelope } from '../envelope.ts';
+import { ChangesError } from '../errors.ts';
+import { type FollowedRange, followLog, type LogAccess } from '../follow-log.ts';
+import { type NodeEndpoint, type NodePorts, NodeTurns } from '../node-turns.ts';
+import { type CopiedTable, listTables } from './copied-table.ts';
+import { CopySession } from './copy-session.ts';
+import { beginSnapshot } from './snapshot-point.ts';
+
+export interface CopyAccess extends LogAccess {
+  /** Ports that lead to the primary, with an account that may read all tables and sessions. */
+  readonly primary: NodePorts;
+}
+
+type CopyRequest = Pick<FollowedRange, 'tables' | 'eventBytesMax'>;
+
+/** A snapshot in which the definitions of the chosen tables cannot change. */
+interface OpenCopy extends Disposable {
+  readonly session: CopySession;
+  readonly tables: readonly CopiedTable[];
+  /** The transactions that the snapshot holds. */
+  readonly point: GtidSet;
+}
+
+const lockPollMs = 1000;
+const tablesPerCommand = 100;
+
+/**
+ * Yields all rows of the chosen tables as of one moment, and returns the cursor of that moment.
+ * Rejects with a ChangesError. A copy that has failed cannot be resumed.
+ */
+export async function* copyTables(
+  request: CopyRequest,
+  access: CopyAccess,
+): AsyncGenerator<ChangeBatch, GtidSet> {
+  const turns = new NodeTurns(access.primary, access);
+  using copy = await turns.untilDone((endpoint) => openCopy(endpoint, request, access));
+  const batcher = new ChangeBatcher(request.eventBytesMax);
+  const origin = { gtid: null, timeMs: access.clock.wallMs() };
+  let count = 0;
+  try {
+    for (const { selectSql, fields, imageOf } of copy.tables) {
+      const envelope = new RowEnvelope('r', fields, origin);
+      for await (const rows of copy.session.rows(selectSql)) {
+        for (const row of rows) {
+          envelope.write(batcher.out, count, { write: (out) => out.text(imageOf(row)) });
+          batcher.endEvent();
+          count += 1;
+        }
+        yield* batcher.takeReady();
+      }
+    }
+  } catch (thrown) {
+    if (!(thrown instanceof ChangesError && thrown.retryable)) throw thrown;
+    const message = `the initial copy was interrupted: ${messageOf(thrown)}. Discard its rows, and start a new one`;
+    throw new ChangesError('CHANGES_COPY_FAILED', message, thrown);
+  }
+  copy[Symbol.dispose]();
+  batcher.commit(cursorText(copy.point));
+  batcher.flush();
+  yield* batcher.takeReady();
+  return copy.point;
+}
+
+async function openCopy(
+  endpoint: NodeEndpoint,
+  request: CopyRequest,
+  access: CopyAccess,
+): Promise<OpenCopy> {
+  const { clock, primary, signal } = access;
+  using stack = new DisposableStack();
+  const session = stack.use(await CopySession.open(endpoint, primary.account, clock));
+  stack.use(addAbortListener(signal, () => session[Symbol.dispose]()));
+  const watcher = stack.use(await CopySession.open(endpoint, primary.account, clock));
+  const [id = ''] = (await session.query('SELECT CONNECTION_ID()')).flat();
+  void yieldToSchemaChanges({ session, watcher, id }, access);
+  const point = await beginSnapshot(session, clock);
+  const tables = await listTables(session, request.tables);
+  // A table that a transaction has read keeps its definition until the transaction ends.
+  for (let at = 0; at < tables.length; at += tablesPerCommand) {
+    const some = tables.slice(at, at + tablesPerCommand);
+    await session.query(some.map(({ name }) => `SELECT 1 FROM ${name} LIMIT 0`).join(';'));
+  }
+  const [locked = ''] = (await session.query('SELECT @@GLOBAL.gtid_executed')).flat();
+  const range = { ...request, after: point, until: GtidSet.parse(locked) };
+  // This also makes the nodes keep the log for a named consumer during its copy.
+  for await (const { lines } of followLog(range, access)) {
+    if (hasStatementEvent(lines))
+      throw new ChangesError('CHANGES_UNAVAILABLE', 'a table was altered while the copy began');
+  }
+  const owned = stack.move();
+  return { session, tables, point, [Symbol.dispose]: () => owned.dispose() };
+}
+
+/**
+ * Ends the copy when a statement waits for one of its tables. Every query of that table would queue
+ * behind the statement, for as long as the consumer takes. Never rejects.
+ */
+async function yieldToSchemaChanges(
+  copy: { readonly session: CopySession; readonly watcher: CopySession; readonly id: string },
+  { clock }: CopyAccess,
+): Promise<void> {
+  const sql = `SELECT CONCAT(OBJECT_SCHEMA, '.', OBJECT_NAME)
+    FROM performance_schema.metadata_locks wanted
+    JOIN performance_schema.metadata_locks held USING (OBJECT_TYPE, OBJECT_SCHEMA, OBJECT_NAME)
+    JOIN performance_schema.threads holder ON holder.THREAD_ID = held.OWNER_THREAD_ID
+    WHERE holder.PROCESSLIST_ID = ${Number(copy.id)} AND wanted.LOCK_STATUS = 'PENDING'
+      AND wanted.LOCK_TYPE IN ('EXCLUSIVE', 'SHARED_NO_READ_WRITE') LIMIT 1`;
+  let reason: string | undefined;
+  while (reason === undefined) {
+    await clock.delay(lockPollMs);
+    reason = await copy.watcher
+      .query(sql)
+      .then(
+        ([row]) => row && `it gave way to a statement that needs the table ${row[0]} for itself`,
+        messageOf,
+      );
+  }
+  copy.session.end(new ChangesError('CHANGES_UNAVAILABLE', reason));
+}

@@ -1,0 +1,233 @@
+import { ByteReader, BytesError } from '../../base/bytes.ts';
+import { sizeText } from '../../base/size-text.ts';
+import {
+  decodeEventHeader,
+  eventChecksumBytes,
+  eventHeaderBytes,
+} from '../../mysql-bridge/binlog/event-header.ts';
+import { EventType, eventTypeName } from '../../mysql-bridge/binlog/event-types.ts';
+import { formatGtid, type Gtid } from '../../mysql-bridge/binlog/gtid.ts';
+import { GtidSet } from '../../mysql-bridge/binlog/gtid-set.ts';
+import { readQueryEvent } from '../../mysql-bridge/binlog/statement-events.ts';
+import {
+  headBytesOf,
+  TransactionBoundaries,
+} from '../../mysql-bridge/binlog/transaction-boundary.ts';
+import { type ChangeBatch, ChangeBatcher } from '../batcher.ts';
+import { cursorText } from '../cursor.ts';
+import { RowEnvelope, statementEvent, tableFields } from '../envelope.ts';
+import { ChangesError, notDecodable } from '../errors.ts';
+import type { TableChoice } from '../table-choice.ts';
+import { type ImageColumn, imageColumnsOf, RowImages } from './row-images.ts';
+import { schemaChangeOf } from './statements.ts';
+import { parseTableMap } from './table-map.ts';
+
+export interface ChangeDecoderOptions {
+  /** The transactions that the consumer has. */
+  readonly after: GtidSet;
+  readonly tables: TableChoice;
+  /** The largest JSON text of one event. */
+  readonly eventBytesMax: number;
+}
+
+interface DecodedTable {
+  /** The table map, to recognise it in later transactions. */
+  readonly body: Buffer;
+  readonly name: string;
+  readonly columns: readonly ImageColumn[];
+  /** See `tableFields`. Null if the table is not chosen. */
+  readonly fields: string | null;
+}
+
+interface OpenTransaction {
+  readonly id: Gtid;
+  readonly gtid: string;
+  readonly timeMs: number;
+  /** The number of the next change. Changes that are not chosen count too. */
+  row: number;
+  /** Changes below this number were passed on before the connection was lost. */
+  firstNew: number;
+}
+
+const operations: ReadonlyMap<number, 'c' | 'u' | 'd'> = new Map([
+  [EventType.writeRows, 'c'],
+  [EventType.updateRows, 'u'],
+  [EventType.deleteRows, 'd'],
+] as const);
+/** They hold no change. */
+const ignoredTypes: readonly number[] = [
+  EventType.xid,
+  EventType.rowsQuery,
+  EventType.ignorable,
+  EventType.intvar,
+  EventType.rand,
+  EventType.userVar,
+];
+const cachedTablesMax = 1000;
+
+/** Turns binlog events into batches of change events. It has no socket and no clock. */
+export class ChangeDecoder {
+  /** All transactions that have ended, including those that the consumer had. */
+  readonly seen: GtidSet;
+  readonly #options: ChangeDecoderOptions;
+  readonly #batcher: ChangeBatcher;
+  readonly #tables = new Map<number, DecodedTable>();
+  #boundaries = new TransactionBoundaries();
+  #transaction: OpenTransaction | null = null;
+
+  constructor(options: ChangeDecoderOptions) {
+    this.#options = options;
+    this.#batcher = new ChangeBatcher(options.eventBytesMax);
+    this.seen = options.after.clone();
+  }
+
+  /** A batch without events that says where the stream is; none in the middle of a transaction. */
+  progress(): readonly ChangeBatch[] {
+    if (this.#batcher.isInTransaction) return [];
+    return [{ lines: Buffer.alloc(0), cursor: cursorText(this.seen) }];
+  }
+
+  /** The next events come from a new dump, which sends an unfinished transaction again. */
+  restart(): void {
+    this.#boundaries = new TransactionBoundaries();
+  }
+
+  /** Returns the whole transactions that are waiting for their batch to fill. */
+  flush(): readonly ChangeBatch[] {
+    this.#batcher.flush();
+    return this.#batcher.takeReady();
+  }
+
+  /**
+   * Yields the batches that this event fills. An event that is shorter than its header says was too
+   * large to be kept. Throws CHANGES_NOT_DECODABLE or CHANGES_TOO_LARGE.
+   */
+  *take(event: Buffer): Generator<ChangeBatch, void> {
+    const header = decodeEventHeader(event);
+    const boundary = this.#boundaries.take(header, event.subarray(0, headBytesOf(header)));
+    if (boundary.kind === 'begin') {
+      const { gtid, immediateCommitTimestamp } = boundary.event;
+      this.#begin(gtid, Number(immediateCommitTimestamp / 1000n));
+      return;
+    }
+    const transaction = this.#transaction;
+    if (boundary.kind === 'outside' || transaction === null) return;
+    try {
+      const body = event.subarray(eventHeaderBytes, -eventChecksumBytes);
+      if (event.length < header.eventSize) this.#takeOversize(body, header, transaction);
+      else if (operations.has(header.type)) yield* this.#takeRows(body, header.type, transaction);
+      else this.#takeOther(body, header.type, transaction);
+    } catch (thrown) {
+      throw this.#explained(thrown, transaction);
+    }
+    if (boundary.kind === 'end') this.#commit(transaction);
+    if (this.#batcher.hasReady) yield* this.#batcher.takeReady();
+  }
+
+  #begin(id: Gtid, timeMs: number): void {
+    const gtid = formatGtid(id);
+    const unfinished = this.#transaction;
+    if (unfinished !== null && unfinished.gtid !== gtid)
+      throw notDecodable(`a node sent ${gtid} where another had begun ${unfinished.gtid}`);
+    const firstNew = Math.max(unfinished?.row ?? 0, unfinished?.firstNew ?? 0);
+    this.#transaction = { id, gtid, timeMs, row: 0, firstNew };
+    if (this.#tables.size > cachedTablesMax) this.#tables.clear();
+  }
+
+  #commit({ id }: OpenTransaction): void {
+    this.seen.add(id);
+    if (this.#batcher.isInTransaction) this.#batcher.commit(cursorText(this.seen));
+    this.#transaction = null;
+  }
+
+  *#takeRows(body: Buffer, type: number, transaction: OpenTransaction): Generator<ChangeBatch> {
+    const op = operations.get(type) ?? 'c';
+    const { columns, fields } = this.#tableOf(body);
+    const images = new RowImages(body, columns, op === 'u' ? 2 : 1);
+    const envelope = fields === null ? null : new RowEnvelope(op, fields, transaction);
+    const batcher = this.#batcher;
+    for (; images.hasMore; transaction.row += 1) {
+      if (envelope === null || transaction.row < transaction.firstNew) {
+        images.write(null);
+        if (op === 'u') images.write(null);
+        continue;
+      }
+      envelope.write(batcher.out, transaction.row, images);
+      batcher.endEvent();
+      if (batcher.hasReady) yield* batcher.takeReady();
+    }
+  }
+
+  /** MySQL gives a row of this size an event of its own. */
+  #takeOversize(
+    head: Buffer,
+    { type, eventSize }: { readonly type: number; readonly eventSize: number },
+    transaction: OpenTransaction,
+  ): void {
+    if (type === EventType.rowsQuery) return;
+    const table = operations.has(type) ? this.#tableOf(head) : null;
+    if (table?.fields === null) transaction.row += 1;
+    else {
+      const what = table === null ? 'a statement' : `a row of ${table.name}`;
+      const message = `${what} takes ${sizeText(eventSize)} in the binlog, too much to be decoded`;
+      throw new ChangesError('CHANGES_TOO_LARGE', message);
+    }
+  }
+
+  #takeOther(body: Buffer, type: number, transaction: OpenTransaction): void {
+    if (type === EventType.tableMap) this.#takeTableMap(body);
+    else if (type === EventType.query) this.#takeStatement(body, transaction);
+    else if (!ignoredTypes.includes(type))
+      throw notDecodable(`binlog events of the kind ${eventTypeName(type)} are not supported`);
+  }
+
+  #takeTableMap(event: Buffer): void {
+    const id = event.readUIntLE(0, 6);
+    if (this.#tables.get(id)?.body.equals(event) === true) return;
+    const body = Buffer.from(event);
+    const table = parseTableMap(body);
+    const name = `${table.schema}.${table.name}`;
+    const isChosen = this.#options.tables.has(table.schema, table.name);
+    if (isChosen && table.columns.some((column) => column.name === null)) {
+      throw notDecodable(
+        `the binlog has no column names for ${name}, because the primary ran with binlog_row_metadata=MINIMAL or was of a version before 0.2.0. Correct that on all nodes, and start with a new initial copy`,
+      );
+    }
+    const key = table.key.map((column) => column.name ?? '');
+    const fields = isChosen ? tableFields(table.schema, table.name, key) : null;
+    this.#tables.set(id, { body, name, fields, columns: imageColumnsOf(table, isChosen) });
+  }
+
+  #takeStatement(body: Buffer, transaction: OpenTransaction): void {
+    const query = readQueryEvent(new ByteReader(body));
+    const head = String.fromCharCode(...query.statement.subarray(0, 10));
+    if (/^(?:BEGIN|COMMIT|SAVEPOINT)/.test(head)) return;
+    // MySQL logs a rollback only after a change to a table that is not InnoDB.
+    if (/^(?:ROLLBACK|XA )/.test(head))
+      throw notDecodable('it has a rollback or is an XA transaction, so its rows may not be final');
+    const change = schemaChangeOf(query, this.#options.tables);
+    if (change !== null && transaction.row >= transaction.firstNew) {
+      const fields = tableFields(change.target.schema, change.target.table);
+      this.#batcher.out.text(statementEvent(change, fields, transaction));
+      this.#batcher.endEvent();
+    }
+    transaction.row += 1;
+  }
+
+  #tableOf(body: Buffer): DecodedTable {
+    const table = this.#tables.get(body.readUIntLE(0, 6));
+    if (table === undefined) throw notDecodable('rows come before the description of their table');
+    return table;
+  }
+
+  #explained(thrown: unknown, { id, gtid }: OpenTransaction): unknown {
+    const isMalformed = thrown instanceof BytesError || thrown instanceof RangeError;
+    if (!(isMalformed || thrown instanceof ChangesError)) return thrown;
+    const past = cursorText(this.seen.union(GtidSet.of(id)));
+    return new ChangesError(
+      thrown instanceof ChangesError ? thrown.code : 'CHANGES_NOT_DECODABLE',
+      `transaction ${gtid}: ${thrown.message}. To skip this transaction, go on after the cursor ${past}`,
+      thrown,
+    );
+  }
+}

@@ -1,0 +1,100 @@
+import { notDecodable } from '../errors.ts';
+import type { JsonBytes } from '../json-bytes.ts';
+import { jsonDocumentText } from './binary-json.ts';
+import { readUtf8, textReaderOf } from './character-sets.ts';
+import { BinlogType, type MappedColumn } from './column-types.ts';
+import { bigintText, decimalText, doubleText, floatText } from './numbers.ts';
+import { dateText, datetimeText, timestampText, timeText } from './times.ts';
+
+/** Writes the value between two offsets as JSON. */
+export type ValueWriter = (out: JsonBytes, bytes: Buffer, start: number, end: number) => void;
+
+const writeBase64: ValueWriter = (out, bytes, start, end) =>
+  out.text(`"${bytes.toString('base64', start, end)}"`);
+
+/** docs/reference/change-events.md says what each type becomes. */
+export function valueWriterOf(column: MappedColumn): ValueWriter {
+  const { type, valueBytes, scale, isUnsigned } = column;
+  switch (type) {
+    case BinlogType.tiny:
+    case BinlogType.short:
+    case BinlogType.int24:
+    case BinlogType.long:
+      return isUnsigned
+        ? (out, bytes, at) => out.integer(bytes.readUIntLE(at, valueBytes))
+        : (out, bytes, at) => out.integer(bytes.readIntLE(at, valueBytes));
+    case BinlogType.longLong:
+      return (out, bytes, at) => out.quoted(bigintText(bytes, at, isUnsigned));
+    case BinlogType.float:
+      return (out, bytes, at) => out.text(floatText(bytes.readFloatLE(at)));
+    case BinlogType.double:
+      return (out, bytes, at) => out.text(doubleText(bytes.readDoubleLE(at)));
+    case BinlogType.decimal:
+      return (out, bytes, at) => out.quoted(decimalText(bytes, at, column));
+    case BinlogType.year:
+      return (out, bytes, at) => out.integer(bytes[at] === 0 ? 0 : 1900 + bytes.readUInt8(at));
+    case BinlogType.date:
+      return (out, bytes, at) => out.quoted(dateText(bytes, at));
+    case BinlogType.datetime:
+      return (out, bytes, at) => out.quoted(datetimeText(bytes, at, scale));
+    case BinlogType.timestamp:
+      return (out, bytes, at) => out.quoted(timestampText(bytes, at, scale));
+    case BinlogType.time:
+      return (out, bytes, at) => out.quoted(timeText(bytes, at, scale));
+    case BinlogType.json:
+      return (out, bytes, at, end) => out.text(JSON.stringify(jsonDocumentText(bytes, at, end)));
+    case BinlogType.enum:
+      return enumWriter(column);
+    case BinlogType.set:
+      return setWriter(column);
+    case BinlogType.string:
+      return textReaderOf(column.collation) === null ? binaryWriter(column) : stringWriter(column);
+    case BinlogType.varchar:
+    case BinlogType.blob:
+      return stringWriter(column);
+    case BinlogType.bit:
+    case BinlogType.vector:
+    case BinlogType.geometry:
+      return writeBase64;
+    default:
+      throw notDecodable(`this version of binraft does not know the column type ${type}`);
+  }
+}
+
+function stringWriter({ collation }: MappedColumn): ValueWriter {
+  const readText = textReaderOf(collation);
+  if (readText === null) return writeBase64;
+  return (out, bytes, start, end) => {
+    if (readText !== readUtf8 || !out.quotedIfPlain(bytes, start, end))
+      out.text(JSON.stringify(readText(bytes, start, end)));
+  };
+}
+
+/** The binlog leaves out the zeros with which a BINARY value is padded. */
+function binaryWriter({ precision }: MappedColumn): ValueWriter {
+  return (out, bytes, start, end) =>
+    writeBase64(out, Buffer.concat([bytes.subarray(start, end)], precision), 0, precision);
+}
+
+/** Members count from 1. An invalid value is stored as 0, and reads as the empty string. */
+function enumWriter(column: MappedColumn): ValueWriter {
+  const write = stringWriter(column);
+  return (out, bytes, at) => {
+    const member = column.members[bytes.readUIntLE(at, column.valueBytes) - 1] ?? Buffer.alloc(0);
+    write(out, member, 0, member.length);
+  };
+}
+
+function setWriter({ collation, members }: MappedColumn): ValueWriter {
+  const readText = textReaderOf(collation);
+  const names = members.map((member) =>
+    readText === null ? member.toString('latin1') : readText(member, 0, member.length),
+  );
+  return (out, bytes, at) => {
+    const text = names
+      .filter((_, bit) => (((bytes[at + (bit >> 3)] ?? 0) >> (bit & 7)) & 1) === 1)
+      .join(',');
+    const value = readText === null ? Buffer.from(text, 'latin1').toString('base64') : text;
+    out.text(JSON.stringify(value));
+  };
+}

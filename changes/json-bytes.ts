@@ -1,0 +1,82 @@
+const usualBytes = 512 * 1024;
+const quote = 0x22;
+const backslash = 0x5c;
+const zero = 0x30;
+
+/** JSON text as it is written, in UTF-8. Joining strings would take three times as long. */
+export class JsonBytes {
+  /** How many bytes are written. Lowering it takes bytes back. */
+  length = 0;
+  #buffer = Buffer.allocUnsafe(usualBytes);
+
+  bytes(value: Uint8Array): void {
+    this.#reserve(value.length).set(value, this.length);
+    this.length += value.length;
+  }
+
+  /** `json` is written as it is. */
+  text(json: string): void {
+    this.length += this.#reserve(Buffer.byteLength(json)).write(json, this.length);
+  }
+
+  /** Writes a short ASCII text, which needs no escapes, in quotes. */
+  quoted(ascii: string): void {
+    const buffer = this.#reserve(ascii.length + 2);
+    let at = this.length;
+    buffer[at++] = quote;
+    for (let index = 0; index < ascii.length; index += 1) buffer[at++] = ascii.charCodeAt(index);
+    buffer[at++] = quote;
+    this.length = at;
+  }
+
+  /** Writes bytes in quotes if all are ASCII that needs no escapes. Returns whether it did. */
+  quotedIfPlain(source: Uint8Array, start: number, end: number): boolean {
+    const buffer = this.#reserve(end - start + 2);
+    let at = this.length;
+    buffer[at++] = quote;
+    for (let index = start; index < end; index += 1) {
+      const byte = source[index] ?? 0;
+      if (byte < 0x20 || byte > 0x7f || byte === quote || byte === backslash) return false;
+      buffer[at++] = byte;
+    }
+    buffer[at++] = quote;
+    this.length = at;
+    return true;
+  }
+
+  integer(value: number): void {
+    if (value < 0 || value > 0x7fff_ffff) {
+      this.text(String(value));
+      return;
+    }
+    let digits = 1;
+    for (let limit = 10; value >= limit; limit *= 10) digits += 1;
+    const buffer = this.#reserve(digits);
+    for (let at = this.length + digits - 1, rest = value; at >= this.length; at -= 1) {
+      buffer[at] = zero + (rest % 10);
+      rest = (rest / 10) | 0;
+    }
+    this.length += digits;
+  }
+
+  /** Removes the first bytes, and returns them. */
+  take(count: number): Buffer {
+    const old = this.#buffer;
+    const isGrown = old.length > usualBytes;
+    const rest = old.subarray(count, this.length);
+    // A buffer that has grown for one large event leaves with it.
+    const taken = isGrown ? old.subarray(0, count) : Buffer.from(old.subarray(0, count));
+    if (isGrown) this.#buffer = Buffer.allocUnsafe(Math.max(usualBytes, rest.length));
+    this.length = rest.copy(this.#buffer);
+    return taken;
+  }
+
+  #reserve(count: number): Buffer {
+    if (this.length + count > this.#buffer.length) {
+      const larger = Buffer.allocUnsafe(this.length + count + Math.max(usualBytes, this.length));
+      this.#buffer.copy(larger, 0, 0, this.length);
+      this.#buffer = larger;
+    }
+    return this.#buffer;
+  }
+}

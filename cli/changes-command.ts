@@ -1,0 +1,86 @@
+import { resolve } from 'node:path';
+import { type Command, InvalidArgumentError } from 'commander';
+import type { Clock } from '../base/clock.ts';
+import { readAddress } from '../base/host.ts';
+import { environment } from '../node/config/config.ts';
+import { readExactPassword } from '../node/config/secret-files.ts';
+import type { PortSearch } from '../tools/changes/find-ports.ts';
+import { createTerminal } from '../tools/text/terminal.ts';
+import { type AskingArguments, askedAddress, asking } from './asking.ts';
+import { examplesText } from './help.ts';
+import { untilStopped } from './until-stopped.ts';
+
+interface ChangesArguments extends AskingArguments {
+  readonly after?: string;
+  readonly copy: boolean;
+  readonly cursorFile?: string;
+  readonly name?: string;
+  readonly exit: boolean;
+  readonly nodes?: PortSearch['nodes'];
+}
+
+/** `binraft changes`. */
+export function addChanges(program: Command, clock: Clock): void {
+  const command = program
+    .command('changes')
+    .description('print committed row changes as JSON lines (change data capture)')
+    .argument('[tables...]', 'schema.table, or a schema (default: all tables)')
+    .option('--after <cursor>', 'go on after this cursor (default: start now)', notEmpty)
+    .option('--copy', 'without a cursor, begin with all rows that the tables have', false)
+    .option('--cursor-file <file>', 'keep the cursor in this file, and go on from it', notEmpty)
+    .option('--name <name>', 'make the nodes keep the log for this consumer while it is away')
+    .option('--exit', 'exit after everything that is committed now', false)
+    .option('--nodes <host:port,...>', 'binlog ports to read (default: ask --admin)', addresses);
+  asking(command)
+    .addHelpText(
+      'after',
+      examplesText([
+        ['changes shop.orders', 'Print the changes of one table from now on'],
+        [
+          'changes shop --copy --name search --cursor-file search.cursor',
+          'Print all rows of a schema, then its changes; the next run goes on from there',
+        ],
+      ]),
+    )
+    .action((tables: readonly string[], options: ChangesArguments) => run(tables, options, clock));
+}
+
+async function run(
+  tables: readonly string[],
+  options: ChangesArguments,
+  clock: Clock,
+): Promise<void> {
+  // Other commands need not load the decoder.
+  const { printChanges } = await import('../tools/changes/print-changes.ts');
+  const { user, passwordFile = environment.passwordFile, cursorFile } = options;
+  const order = {
+    tables,
+    cursor: options.after ?? '',
+    wantsCopy: options.copy,
+    name: options.name ?? '',
+    endsWhenCaughtUp: options.exit,
+    cursorFile: cursorFile === undefined ? null : resolve(cursorFile),
+    admin: askedAddress(options),
+    nodes: options.nodes ?? [],
+    account: passwordFile ? { user, password: readExactPassword(resolve(passwordFile)) } : null,
+  };
+  const notices = createTerminal(process.stderr, { noColor: environment.noColor });
+  await untilStopped(clock, (signal) =>
+    printChanges(order, { output: process.stdout, notices, clock, signal }),
+  );
+}
+
+/** An unset shell variable must not make the stream start now, and skip changes. */
+function notEmpty(text: string): string {
+  if (text === '') throw new InvalidArgumentError('it is empty');
+  return text;
+}
+
+function addresses(text: string): PortSearch['nodes'] {
+  return text.split(',').map((one) => {
+    const { host = null, port = 0 } = readAddress(one.trim()) ?? {};
+    if (port < 1 || port > 65_535)
+      throw new InvalidArgumentError('HOST:PORT is needed, several separated by commas');
+    return { host: host ?? '127.0.0.1', port };
+  });
+}

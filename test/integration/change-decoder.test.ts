@@ -1,0 +1,267 @@
+import fc from 'fast-check';
+import type { RowDataPacket } from 'mysql2/promise';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { SystemClock } from '../../base/clock.ts';
+import type { ChangeBatch } from '../../changes/batcher.ts';
+import { type ConsumerRequest, streamChanges } from '../../changes/change-stream.ts';
+import { textReaderOf } from '../../changes/decode/character-sets.ts';
+import { type ChangeEvent, type EventRow, parseEvent } from '../changes/change-event.ts';
+import { type ColumnKind, columnKinds } from '../changes/column-arbitraries.ts';
+import { startPlainPrimary } from '../changes/plain-primary.ts';
+import { characterSetsOf, charactersOf } from '../changes/server-characters.ts';
+import '../support/property-seed.ts';
+
+// The change stream of one real server, held against what SELECT returns on that server.
+
+const runs = Number(process.env['PROPERTY_RUNS'] ?? 40);
+let mysql: Awaited<ReturnType<typeof startPlainPrimary>>;
+
+beforeAll(async () => {
+  mysql = await startPlainPrimary();
+  await run("CREATE DATABASE shop; USE shop; SET sql_mode = ''");
+});
+
+afterAll(() => mysql?.[Symbol.asyncDispose]());
+
+test('every character of every older character set is decoded as SELECT returns it', async () => {
+  let count = 0;
+  for (const { name, collations } of await characterSetsOf(mysql.session)) {
+    const readers = new Set(collations.map(textReaderOf));
+    expect([name, readers.size]).toEqual([name, 1]);
+    const [read] = readers;
+    if (/^(?:utf|ucs|binary)/.test(name) || !read) continue;
+    const characters = await charactersOf(mysql.session, name);
+    const all = Buffer.concat(characters.map(({ bytes }) => bytes));
+    const decoded = [...read(all, 0, all.length)];
+    const wrong = characters.filter(({ text }, at) => decoded[at] !== text).slice(0, 5);
+    expect([name, wrong]).toEqual([name, []]);
+    count += characters.length;
+  }
+  expect(count).toBeGreaterThan(200_000);
+});
+
+test('events and the initial copy have the values of SELECT, across schema changes', async () => {
+  const kind = columnKinds({
+    characterSets: (await characterSetsOf(mysql.session)).map(({ name }) => name),
+    hasVectors: Number.parseInt(mysql.installation.version, 10) >= 9,
+  });
+  const column = kind.chain(({ type, value }: ColumnKind) =>
+    fc
+      .array(fc.option(value, { nil: 'NULL', freq: 8 }), { minLength: 6, maxLength: 6 })
+      .map((values) => ({ type, values })),
+  );
+  const columns = fc.array(column, { minLength: 2, maxLength: 25, size: 'max' });
+  const property = fc.asyncProperty(columns, async (all) => {
+    const named = all.map((one, at) => ({ ...one, name: `c${at}` }));
+    const [dropped, ...kept] = named.slice(0, -1);
+    const added = named.at(-1);
+    if (dropped === undefined || added === undefined) return;
+    const first = [dropped, ...kept];
+    const second = [{ ...added, name: 'nä"me' }, ...kept];
+    const definitions = first.map(({ name, type }) => `${name} ${type}`);
+    await run(`DROP TABLE IF EXISTS t; CREATE TABLE t (id INT PRIMARY KEY, ${definitions})`);
+    const cursor = await now();
+    const expected = await changeRows(first);
+    await run(`ALTER TABLE t DROP c0, ADD ${added.name} ${added.type} AFTER id;
+      ALTER TABLE t RENAME COLUMN ${added.name} TO \`nä"me\``);
+    expected.push(...(await changeRows(second)));
+
+    const events = (await eventsOf({ cursor })).filter(({ op }) => op !== undefined);
+    expect(events.map((event) => imagesOf(event, named))).toEqual(expected);
+    await insertRows(second);
+    const inserted = (await eventsOf({ cursor })).slice(-3).map(({ after }) => after);
+    const copied = await eventsOf({ wantsCopy: true, tables: ['shop.t'] });
+    expect(copied.map(({ after }) => after)).toEqual(inserted);
+  });
+  await fc.assert(property, { numRuns: runs, endOnFailure: true });
+});
+
+test('generated, invisible and key columns are the same in events and in the copy', async () => {
+  const cursor = await now();
+  await run(`CREATE DATABASE kinds; SET sql_generate_invisible_primary_key = ON;
+    CREATE TABLE kinds.generated_key (a INT); SET sql_generate_invisible_primary_key = OFF;
+    CREATE TABLE kinds.no_key (a INT, b INT AS (a + 1), c INT AS (a + 2) STORED, d INT INVISIBLE,
+      j JSON, INDEX ((a * 2)), INDEX ((CAST(j AS UNSIGNED ARRAY))));
+    CREATE TABLE kinds.prefix_key (a INT, b TEXT, PRIMARY KEY (b(3), a));
+    CREATE TABLE kinds.wide (${Array.from({ length: 300 }, (_, at) => `c${at} INT DEFAULT ${at}`)});
+    INSERT INTO kinds.generated_key VALUES (1); INSERT INTO kinds.no_key (a, d, j) VALUES (1, 4, '[5]');
+    INSERT INTO kinds.prefix_key VALUES (1, 'text'); INSERT INTO kinds.wide VALUES ()`);
+  const shapeOf = ({ after, source }: ChangeEvent): unknown => [source.table, source.key, after];
+  const events = (await eventsOf({ cursor })).filter(({ op }) => op === 'c').map(shapeOf);
+  expect(events.slice(0, 3)).toEqual([
+    ['generated_key', ['my_row_id'], { my_row_id: '1', a: 1 }],
+    ['no_key', [], { a: 1, b: 2, c: 3, d: 4, j: '[5]' }],
+    ['prefix_key', ['a', 'b'], { a: 1, b: 'text' }],
+  ]);
+  expect((await eventsOf({ wantsCopy: true, tables: ['kinds'] })).map(shapeOf)).toEqual(events);
+});
+
+test('DDL comes as events, and account statements and the schema mysql never do', async () => {
+  const cursor = await now();
+  await run(`CREATE USER reader IDENTIFIED BY 'secret'; /* table */ ALTER USER reader ACCOUNT LOCK;
+    GRANT SELECT ON shop.* TO reader; CREATE ROLE view; RENAME USER reader TO event;
+    SET PASSWORD FOR event = 'other'; DROP USER event; FLUSH PRIVILEGES;
+    INSERT INTO mysql.time_zone VALUES (NULL, 'N'); TRUNCATE mysql.time_zone;
+    CREATE DATABASE crm; CREATE TABLE user (a INT); CREATE TABLE crm.user SELECT 1 AS a;
+    CREATE INDEX i ON crm.user (a); ANALYZE TABLE user; /* c */ TRUNCATE TABLE \`crm\`.\`user\`;
+    CREATE DEFINER = user@role VIEW v AS SELECT 1; USE mysql; TRUNCATE shop.user;
+    TRUNCATE time_zone; DROP DATABASE crm; USE shop`);
+  const summaryOf = ({ op, ddl = '', source }: ChangeEvent): string =>
+    `${op ?? /[A-Z]+ [A-Z]+/.exec(ddl)?.[0]} ${source.db}.${source.table}`;
+  const ofCrm = ['CREATE TABLE crm.user', 'c crm.user', 'CREATE INDEX crm.user', 't crm.user'];
+  expect((await eventsOf({ cursor })).map(summaryOf)).toEqual([
+    'CREATE DATABASE crm.null',
+    'CREATE TABLE shop.user',
+    ...ofCrm,
+    'CREATE ALGORITHM shop.null',
+    't shop.user',
+    'DROP DATABASE crm.null',
+  ]);
+  expect((await eventsOf({ cursor, tables: ['crm.user'] })).map(summaryOf)).toEqual([
+    'CREATE DATABASE crm.null',
+    ...ofCrm,
+    'DROP DATABASE crm.null',
+  ]);
+});
+
+test('a change has the same number whichever tables are chosen, and rolled-back rows have none', async () => {
+  await run('CREATE TABLE a (id INT); CREATE TABLE b (id INT)');
+  const cursor = await now();
+  await run(`BEGIN; INSERT INTO a VALUES (1), (2); SAVEPOINT s; INSERT INTO b VALUES (3);
+    CREATE TEMPORARY TABLE scratch (id INT); ROLLBACK TO s; INSERT INTO b VALUES (4); COMMIT`);
+  const all = await eventsOf({ cursor });
+  expect(all.map(({ after, source }) => [source.row, after?.['id']])).toEqual([
+    [0, 1],
+    [1, 2],
+    [2, 4],
+  ]);
+  expect(all.map((event) => event.cursor)).toEqual([undefined, undefined, await now()]);
+  expect(await eventsOf({ cursor, tables: ['shop.b'] })).toEqual(all.slice(2));
+});
+
+test('a large transaction comes in parts, and an oversize row is refused with a way past it', async () => {
+  await run('CREATE TABLE large (id INT, body LONGBLOB)');
+  const cursor = await now();
+  await run(
+    `INSERT INTO large VALUES ${Array.from({ length: 9 }, (_, at) => `(${at}, REPEAT('x', 90000))`)}`,
+  );
+  const batches = (await batchesOf({ cursor })).filter(({ lines }) => lines.length > 0);
+  expect(batches.map((batch) => batch.cursor)).toEqual([null, null, null, null, await now()]);
+  await expect(batchesOf({ cursor, eventBytesMax: 100_000 })).rejects.toMatchObject({
+    code: 'CHANGES_TOO_LARGE',
+    message: expect.stringContaining(`after the cursor ${await now()}`),
+  });
+
+  await run(
+    "INSERT INTO large VALUES (9, REPEAT('x', 66 * 1024 * 1024)); INSERT INTO a VALUES (5)",
+  );
+  await expect(batchesOf({ cursor })).rejects.toThrow(/a row of shop.large takes 66 MiB/);
+  await expect(batchesOf({ wantsCopy: true })).rejects.toThrow(/shop.large is larger than 65 MiB/);
+  expect(await eventsOf({ cursor, tables: ['shop.a'] })).toMatchObject([{ after: { id: 5 } }]);
+});
+
+test('changes without column names are refused, unless their table is not chosen', async () => {
+  const cursor = await now();
+  await run(`SET GLOBAL binlog_row_metadata = MINIMAL; INSERT INTO a VALUES (6);
+    SET GLOBAL binlog_row_metadata = FULL; INSERT INTO b VALUES (7)`);
+  await expect(batchesOf({ cursor })).rejects.toThrow(/no column names for shop.a/);
+  expect(await eventsOf({ cursor, tables: ['shop.b'] })).toMatchObject([{ after: { id: 7 } }]);
+});
+
+interface FilledColumn {
+  readonly name: string;
+  readonly type: string;
+  readonly values: readonly string[];
+}
+
+/** Inserts, updates and deletes three rows. Returns the images that SELECT saw for each change. */
+async function changeRows(columns: readonly FilledColumn[]): Promise<unknown[]> {
+  await insertRows(columns);
+  const inserted = await selectRows(columns);
+  for (const id of [0, 1, 2]) {
+    const values = columns.map((column) => `\`${column.name}\` = ${column.values[3 + id]}`);
+    await run(`UPDATE IGNORE t SET id = id + 3, ${values} WHERE id = ${id}`);
+  }
+  const updated = await selectRows(columns);
+  await run('DELETE FROM t');
+  return [
+    ...inserted.map((row) => [null, row]),
+    ...inserted.map((row, at) => [row, updated[at]]),
+    ...updated.map((row) => [row, null]),
+  ];
+}
+
+async function insertRows(columns: readonly FilledColumn[]): Promise<void> {
+  const rows = [0, 1, 2].map((id) => `(${id}, ${columns.map(({ values }) => values[id])})`);
+  await run(`INSERT IGNORE INTO t VALUES ${rows}`);
+}
+
+/** Plain SELECT, in the JSON type that the manual names for each column. */
+async function selectRows(columns: readonly FilledColumn[]): Promise<EventRow[]> {
+  const all = [{ name: 'id', type: 'INT' }, ...columns];
+  // MySQL prints only six digits of a FLOAT.
+  const list = all.map(({ name, type }) =>
+    type.startsWith('FLOAT') ? `CAST(\`${name}\` AS DOUBLE)` : `\`${name}\``,
+  );
+  const sql = `SELECT ${list} FROM t ORDER BY id`;
+  const [rows] = await mysql.session.query<RowDataPacket[][]>({
+    sql,
+    rowsAsArray: true,
+    typeCast: false,
+  });
+  return (rows as unknown as (Buffer | null)[][]).map((row) =>
+    Object.fromEntries(all.map(({ name, type }, at) => [name, jsonValue(type, row[at] ?? null)])),
+  );
+}
+
+function jsonValue(type: string, value: Buffer | null): string | number | null {
+  if (value === null) return null;
+  if (/BINARY|BLOB|^BIT|GEOMETRY|VECTOR|SET binary/.test(type)) return value.toString('base64');
+  if (type === 'BIGINT ZEROFILL') return String(BigInt(value.toString()));
+  const isNumber = /^(?:(?:TINY|SMALL|MEDIUM)?INT|FLOAT|DOUBLE|YEAR)/.test(type);
+  return isNumber ? Number(value.toString()) : value.toString();
+}
+
+/** A FLOAT is read as a consumer reads it: into four bytes. */
+function imagesOf({ before, after }: ChangeEvent, columns: readonly FilledColumn[]): unknown {
+  const typeOf = (name: string): string =>
+    (name === 'nä"me' ? columns.at(-1) : columns.find((one) => one.name === name))?.type ?? '';
+  const read = ([name, value]: [string, unknown]): [string, unknown] => [
+    name,
+    typeof value === 'number' && typeOf(name).startsWith('FLOAT') ? Math.fround(value) : value,
+  ];
+  return [before, after].map((row) => row && Object.fromEntries(Object.entries(row).map(read)));
+}
+
+async function run(sql: string): Promise<void> {
+  await mysql.session.query(sql);
+}
+
+async function now(): Promise<string> {
+  const [rows] = await mysql.session.query<RowDataPacket[]>('SELECT @@gtid_executed AS gtids');
+  return String(rows[0]?.['gtids']);
+}
+
+async function eventsOf(request: Partial<ConsumerRequest>): Promise<ChangeEvent[]> {
+  return (await batchesOf(request)).flatMap(({ lines }) =>
+    String(lines).split('\n').slice(0, -1).map(parseEvent),
+  );
+}
+
+function batchesOf(request: Partial<ConsumerRequest>): Promise<ChangeBatch[]> {
+  const endpoint = { kind: 'tcp', host: '127.0.0.1', port: mysql.server.port } as const;
+  const ports = { account: mysql.account, endpoints: () => Promise.resolve([endpoint]) };
+  const usual = { cursor: '', wantsCopy: false, tables: [], name: '', endsWhenCaughtUp: true };
+  return Array.fromAsync(
+    streamChanges(
+      { ...usual, eventBytesMax: 2 ** 30, ...request },
+      {
+        binlog: ports,
+        primary: ports,
+        clock: new SystemClock(),
+        signal: new AbortController().signal,
+        isPatient: false,
+      },
+    ),
+  );
+}
