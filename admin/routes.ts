@@ -15,11 +15,12 @@ import {
   transferRoute,
 } from './operation-routes.ts';
 import { type DialledPeer, reachRoute } from './reach-route.ts';
+import { readyRoute } from './ready-route.ts';
 import type { RouteAccess } from './request-guard.ts';
 import { type RetireOptions, retireRoute } from './retire-route.ts';
 import type { Handler } from './route.ts';
 import { type SnapshotLender, snapshotFilesRoute } from './snapshot-transfer.ts';
-import { clusterRoute, metricsRoute, readyRoute } from './status-routes.ts';
+import { clusterRoute, metricsRoute } from './status-routes.ts';
 
 /** What the routes work with. A route whose optional part is absent does not exist on this node. */
 export interface RouteParts extends OperationParts, RetireOptions {

@@ -52,6 +52,8 @@ export const logEvents = {
     'applier-unknown': 'The node could not read the replication status of its MySQL.',
     'binlog-cut':
       'Before starting MySQL, the node removed transactions from the end of the binlog that the cluster never committed. No client was told that they succeeded.',
+    'breaker-changed':
+      'The circuit breaker of the account `user` is now in `state`: open, probing or closed.',
     'close-failed':
       'A part of the node failed to close during shutdown. The other parts are still closed.',
     'cluster-watch-failed':
@@ -72,6 +74,8 @@ export const logEvents = {
       'This node refused a Raft connection from `peer`. `reason` and `detail` say why.',
     'journal-not-created':
       'The node could not create the journal of its Raft log. Commits are as safe and slower, until a restart creates it.',
+    isolated:
+      'This node is cut off from the leader or from the majority, and refuses new read-write sessions at once.',
     'kill-failed':
       'The proxy could not kill MySQL connections whose sessions have ended. It retries.',
     'ledger-checkpoint-not-written':

@@ -4,7 +4,7 @@ import type { Lifetime } from './lifetime.ts';
 import type { NodeOptions } from './node-options.ts';
 import { type NodeFoundation, NodeParts } from './parts.ts';
 import { NodeShell } from './shell.ts';
-import { proxyView } from './status/proxy-view.ts';
+import { PortRoutes } from './status/port-routes.ts';
 import { stageText } from './status/stage-text.ts';
 import { knownPasswords } from './wiring/proxy-options.ts';
 import { otherNodesView, raftWiring } from './wiring/raft-wiring.ts';
@@ -33,7 +33,7 @@ export async function startNode(options: NodeOptions, lifetime: Lifetime): Promi
   observer?.built({ bridge, ledger });
 
   await openClientPorts(shell, parts);
-  followChanges(foundation, parts);
+  const publishView = followChanges(foundation, parts);
   bridge.onState((state) => {
     const text = stageText(state);
     if (text !== null) onProgress(text);
@@ -49,7 +49,7 @@ export async function startNode(options: NodeOptions, lifetime: Lifetime): Promi
   if (verification !== null) await lifetime.own(verification).open();
   await bridge.open();
   comparison.open();
-  publishView(foundation, parts);
+  publishView();
 }
 
 /** Opens the binlog port and the two ports of the proxy. */
@@ -70,35 +70,26 @@ async function openClientPorts(shell: NodeShell, parts: NodeParts): Promise<void
   });
 }
 
-/** Connects the parts that react to changes in Raft, in MySQL's role and on other nodes. */
-function followChanges(foundation: NodeFoundation, parts: NodeParts): void {
-  const { clock, logger } = foundation.shell;
-  const { bridge, control } = parts;
-  const publish = (): void => publishView(foundation, parts);
-  const versions = new VersionWatch({ bridge, clock, logger });
-  foundation.storage.raft.onChange(publish);
-  bridge.onState(publish);
-  control.watch.subscribe(publish);
-  control.watch.subscribe((cluster) => versions.look(cluster));
-}
-
-/** Tells the proxy where its two ports lead now. */
-function publishView({ shell, storage }: NodeFoundation, parts: NodeParts): void {
-  const { config } = shell;
+/**
+ * Connects the parts that react to changes in Raft, in MySQL's role and on other nodes. Returns the
+ * function that tells the proxy where its two ports lead now.
+ */
+function followChanges({ shell, storage }: NodeFoundation, parts: NodeParts): () => void {
+  const { clock, config, lifetime, logger } = shell;
   const { raft, transport } = storage;
-  const { watch } = parts.control;
-  watch.noteLeader(raft.status.leaderId);
-  parts.proxy.setView({
-    ...otherNodesView(config, raft, transport),
-    ...proxyView({
-      self: config.node,
-      members: config.members,
-      mysqlPort: config.mysql.port,
-      raft: raft.status,
-      role: parts.bridge.state,
-      reason: watch.reason,
-    }),
-  });
+  const { bridge, control, freshness, proxy } = parts;
+  const publishView = (): void => {
+    control.watch.noteLeader(raft.status.leaderId);
+    proxy.setView({ ...otherNodesView(config, raft, transport), ...routes.view(bridge.state) });
+  };
+  const routes: PortRoutes = lifetime.own(
+    new PortRoutes({ shell, raft, control, freshness, onChange: publishView }),
+  );
+  const versions = new VersionWatch({ bridge, clock, logger });
+  raft.onChange(publishView);
+  bridge.onState(publishView);
+  control.watch.subscribe((cluster) => versions.look(cluster));
+  return publishView;
 }
 
 async function handOver({ logger }: NodeShell, { bridge, verification }: NodeParts): Promise<void> {

@@ -94,6 +94,11 @@ export class NodeParts {
       host: { readIndex: () => raft.readIndex(), leaseUntilMs: () => raft.leaseUntilMs() },
       killConnections: (ids) => this.bridge.killConnections(ids),
       readAccounts: (users) => this.bridge.readAccounts(users),
+      admission: {
+        readAttributes: async () => (await this.bridge.accountAdmin?.readAttributes()) ?? null,
+        killQuery: async (id) => await this.bridge.accountAdmin?.killQuery(id),
+        refresh: () => this.freshness.refresh(),
+      },
       onStatement: (news) => this.#statements.hear(news),
     });
     raft.onChange(({ commitIndex }) => this.proxy.setCommitIndex(commitIndex));
@@ -232,6 +237,7 @@ export class NodeParts {
       ledger: storage.ledger,
       bridge: this.bridge,
       freshness: this.freshness,
+      proxy: this.proxy,
       server: this.server,
       version: installation.version,
       check: this.comparison.status,

@@ -37,6 +37,7 @@ export interface ShellOptions extends RetireOptions {
 /** What the proxy needs from the MySQL behind it. */
 export type ProxyBackend = Pick<
   ProxyOptions,
+  | 'admission'
   | 'host'
   | 'findCommit'
   | 'killConnections'

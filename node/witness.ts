@@ -10,7 +10,7 @@ import { type ControlPlane, NodeShell } from './shell.ts';
 import { DiskSpaceWatch } from './status/disk-space-watch.ts';
 import { withAddresses } from './status/node-status-view.ts';
 import { admissionProblem, roomProblem } from './status/own-problems.ts';
-import { proxyView } from './status/proxy-view.ts';
+import { PortRoutes } from './status/port-routes.ts';
 import {
   buildRaft,
   type Consensus,
@@ -40,6 +40,7 @@ class Witness {
   readonly #proxy: NodeProxy;
   readonly #disk: DiskSpaceWatch;
   readonly #control: ControlPlane;
+  readonly #routes: PortRoutes;
   readonly #holds = new MemberHolds();
   readonly #since: string;
   #logHold: LogHold | null = null;
@@ -59,6 +60,15 @@ class Witness {
     });
     const { formats, hasLeft } = consensus;
     this.#control = shell.createControlPlane({ ...local, formats }, hasLeft);
+    this.#routes = lifetime.own(
+      new PortRoutes({
+        shell,
+        raft: consensus.raft,
+        control: this.#control,
+        freshness: null,
+        onChange: () => this.#publishView(),
+      }),
+    );
     const { lookMs } = { ...snapshotLimits(config), ...world.sizes?.snapshots };
     this.#control.watch.subscribeEvery(lookMs, (cluster) => this.#compact(cluster));
   }
@@ -83,10 +93,9 @@ class Witness {
   #publishView(): void {
     const { config } = this.#shell;
     const { raft, transport } = this.#consensus;
-    const { node: self, members } = config;
     this.#proxy.setView({
       ...otherNodesView(config, raft, transport),
-      ...proxyView({ self, members, mysqlPort: 0, raft: raft.status, role: { kind: 'undecided' } }),
+      ...this.#routes.view({ kind: 'undecided' }),
     });
   }
 

@@ -11,6 +11,7 @@ export {
   type ReadMode,
 } from './options.ts';
 export type {
+  AccountStatus,
   BlockingSession,
   HoldOutcome,
   ListedSession,

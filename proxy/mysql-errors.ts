@@ -72,6 +72,26 @@ const mysqlErrors: Readonly<Record<ClientErrorCode, MySqlError>> = {
     message:
       'this node was removed from the cluster and serves no clients; connect to another node',
   },
+  PROXY_NODE_ISOLATED: {
+    number: 3032,
+    sqlState: '08004',
+    message: 'this node is cut off from the leader or from the majority; connect to another node',
+  },
+  PROXY_BUSY: {
+    number: 1226,
+    sqlState: 'HY000',
+    message: 'the statement was not executed, because this account has reached its limit',
+  },
+  PROXY_BREAKER_OPEN: {
+    number: 1226,
+    sqlState: 'HY000',
+    message: 'the statement was not executed, because the circuit breaker of this account is open',
+  },
+  PROXY_REPLICA_BEHIND: {
+    number: 1105,
+    sqlState: 'HY000',
+    message: 'the statement was not executed, because this replica is not fresh enough',
+  },
   PROXY_TOO_MANY_SESSIONS: { number: 1040, sqlState: '08004', message: 'Too many connections' },
   PROXY_LOGIN_TIMEOUT: {
     number: 1159,
@@ -181,8 +201,8 @@ export function encodeClientError(error: ClientError): Uint8Array {
 }
 
 /** The table's text, and why it is so. */
-export function noLeaderText(reason: string): string {
-  return `${mysqlErrors.PROXY_NO_LEADER.message}: ${reason}`;
+export function textWithReason(code: ClientErrorCode, reason: string): string {
+  return `${mysqlErrors[code].message}: ${reason}`;
 }
 
 /** As `mysqld` words it, for an account that may not be used through the proxy, or from there. */

@@ -1,12 +1,15 @@
 import { assert, assertNever } from '../base/assert.ts';
 import { messageOf } from '../base/errors.ts';
 import { AccountLookups } from './account-lookups.ts';
+import type { AdmissionNews } from './admission-messages.ts';
+import { AdmissionService } from './admission-service.ts';
 import { claimPorts } from './claim-ports.ts';
 import { CommitRounds } from './commit-rounds.ts';
 import type { Suspect } from './core/suspects.ts';
 import { LeadershipRounds } from './leadership-rounds.ts';
 import { type PortName, type ProxyCertificates, type ProxyOptions, portNames } from './options.ts';
 import {
+  type AccountStatus,
   type HoldOutcome,
   isSameView,
   type Proxy as ProxyContract,
@@ -54,6 +57,7 @@ export class NodeProxy implements ProxyContract {
   readonly #hold: StatementHold;
   readonly #lists: SessionLists;
   readonly #services: MainServices;
+  readonly #admission: AdmissionService | null;
   #pool: Workers | null = null;
   #addresses: ProxyOptions['addresses'];
   #view: ProxyView = { readWrite: null, readOnly: null };
@@ -82,7 +86,13 @@ export class NodeProxy implements ProxyContract {
     this.#services = {
       accountsOf: (user) => new Promise((resolve) => accounts.ask(user, resolve)),
       findCommit: async (question) => (await options.findCommit?.(question)) ?? 'unknown',
+      readSettings: async () => await this.#admission?.readSettings(),
+      killQuery: async (connectionId) => await this.#admission?.killQuery(connectionId),
     };
+    const post = (worker: number, news: AdmissionNews): void =>
+      this.#pool?.post(worker, { kind: 'admission', news });
+    const backend = options.admission;
+    this.#admission = backend ? new AdmissionService({ ...options, backend, post }) : null;
     this.#lists = new SessionLists(options.workers, () =>
       this.#pool?.postAll({ kind: 'list-sessions' }),
     );
@@ -120,6 +130,7 @@ export class NodeProxy implements ProxyContract {
       limits,
       readMode,
       reservedUsers,
+      hasAdmission: this.#admission !== null,
       administrator: this.#options.administrator,
       serverSettings: this.#options.serverSettings,
     };
@@ -136,6 +147,7 @@ export class NodeProxy implements ProxyContract {
       throw thrown;
     }
     this.#pool = pool;
+    this.#admission?.open();
     pool.postAll({ kind: 'view', view: this.#view });
     if (readMode === 'lease') {
       this.#stopLeaseCopies = clock.every(leaseCopyMs, () => this.#copyLease());
@@ -145,6 +157,7 @@ export class NodeProxy implements ProxyContract {
   async close(): Promise<void> {
     this.#stopLeaseCopies?.();
     this.#rounds.close();
+    this.#admission?.close();
     this.closeGate('the node is closing');
     this.#hold.end({ isHandedOver: false });
     await this.#pool?.close();
@@ -204,6 +217,15 @@ export class NodeProxy implements ProxyContract {
   /** See `SharedGate.setFreshAsOf`. */
   setFreshAsOf(ms: number | null): void {
     this.#gate.setFreshAsOf(ms);
+    if (ms !== null) this.#admission?.fresher();
+  }
+
+  /** The accounts that have settings, and the descriptions of settings that are wrong. */
+  get accounts(): {
+    readonly status: readonly AccountStatus[];
+    readonly faults: readonly string[];
+  } {
+    return this.#admission?.limits ?? { status: [], faults: [] };
   }
 
   /** Which statements sessions must not pass on any more, or watch. */
@@ -247,6 +269,12 @@ export class NodeProxy implements ProxyContract {
     return this.#pool === null ? { sessions: [], total: 0 } : await this.#lists.read();
   }
 
+  /** The ports that have as many sessions as they may have. */
+  get fullPorts(): readonly PortName[] {
+    const { sessionsMax } = this.#options.limits;
+    return portNames.filter((port) => this.#gate.sessions(port) >= sessionsMax);
+  }
+
   counts(): ProxyCounts {
     const gate = this.#gate;
     return {
@@ -264,6 +292,9 @@ export class NodeProxy implements ProxyContract {
         break;
       case 'request':
         void serve(this.#services, message).then((answer) => this.#pool?.post(worker, answer));
+        break;
+      case 'admission':
+        this.#admission?.receive(worker, message.request);
         break;
       case 'lull':
         this.#hold.lull(worker);

@@ -5,7 +5,7 @@ import type { Signer } from '../base/x509.ts';
 import type { CommitQuestion, CommitVerdict } from '../mysql-bridge/ledger/commit-search.ts';
 import type { Account } from './core/login/account-hosts.ts';
 import type { Confirming } from './core/transaction-steps.ts';
-import type { ProxyHost } from './proxy-api.ts';
+import type { AdmissionBackend, ProxyHost } from './proxy-api.ts';
 
 export interface ListenAddress {
   readonly host: string;
@@ -121,6 +121,10 @@ export interface ProxyOptions extends ConfirmationLists {
   readonly readAccounts: (users: readonly string[]) => Promise<readonly Account[]>;
   /** Searches this node's log, and never rejects. Without it such outcomes stay unknown. */
   readonly findCommit?: (question: CommitQuestion) => Promise<CommitVerdict>;
+  /** Accounts have no settings when this is left out. */
+  readonly admission?: AdmissionBackend;
+  /** Whether the drills in the settings of accounts take effect. */
+  readonly allowsDrills?: boolean;
   /** What sessions tell of statements that may kill servers. Nobody listens when it is left out. */
   readonly onStatement?: (news: StatementNews) => void;
   /** Applications may use TLS. It is not offered when this is left out. */

@@ -1,4 +1,8 @@
 import type { LogIndex, NodeId } from '../raft/core/types.ts';
+import type { AccountSettings } from './core/admission/account-settings.ts';
+import type { RefusalCause } from './core/admission/admission-step.ts';
+import type { BreakerState } from './core/admission/breaker.ts';
+import type { ReplicaCandidate } from './core/replica-choice.ts';
 
 /**
  * Where sessions of one port go. `local` is this node's mysqld, `remote` another node's forwarding
@@ -15,6 +19,17 @@ export type ProxyTarget =
       readonly port: number;
     };
 
+/** A replica that new read-only sessions may be sent to. */
+export interface ReplicaTarget extends ReplicaCandidate {
+  readonly target: ProxyTarget;
+}
+
+/**
+ * `lost`: this node has known no leader for longer than elections take, so the sessions that it has
+ * forwarded to one end. `isolated`: it is also cut off from the majority, so new ones do not wait.
+ */
+export type LeaderLoss = 'lost' | 'isolated';
+
 /**
  * What the proxy must know of the cluster; replaced as a whole. Null: nobody can serve now, new
  * sessions wait.
@@ -22,6 +37,9 @@ export type ProxyTarget =
 export interface ProxyView {
   readonly readWrite: ProxyTarget | null;
   readonly readOnly: ProxyTarget | null;
+  /** All replicas that the read-only port chooses from. Without any, it leads to `readOnly`. */
+  readonly replicas?: readonly ReplicaTarget[];
+  readonly leaderLoss?: LeaderLoss;
   /** Nodes of a release before TLS between nodes: they forward and are forwarded to without. */
   readonly plainNodes?: readonly NodeId[];
   /** Nodes that were removed from the cluster: they forward no sessions any more. */
@@ -41,8 +59,20 @@ export function isSameView(left: ProxyView, right: ProxyView): boolean {
     (left.reason ?? null) === (right.reason ?? null) &&
     String(left.plainNodes ?? []) === String(right.plainNodes ?? []) &&
     String(left.removedNodes ?? []) === String(right.removedNodes ?? []) &&
+    left.leaderLoss === right.leaderLoss &&
+    areSameReplicas(left.replicas ?? [], right.replicas ?? []) &&
     isSameTarget(left.readWrite, right.readWrite) &&
     isSameTarget(left.readOnly, right.readOnly)
+  );
+}
+
+function areSameReplicas(left: readonly ReplicaTarget[], right: readonly ReplicaTarget[]): boolean {
+  return (
+    left.length === right.length &&
+    left.every(
+      ({ isFit, target }, at) =>
+        isFit === right[at]?.isFit && isSameTarget(target, right[at].target),
+    )
   );
 }
 
@@ -89,6 +119,40 @@ export interface ProxyCounts {
   readonly readOnlySessions: number;
   readonly refusedSessions: number;
   readonly heldResponses: number;
+}
+
+/** An account of the server that has the key `binraft` in its attributes. */
+export interface AccountAttribute {
+  readonly user: string;
+  readonly host: string;
+  /** The value of that key, as JSON. */
+  readonly json: string;
+}
+
+/** An account with settings, and what its sessions do on this node's server. */
+export interface AccountStatus {
+  readonly user: string;
+  /** The settings that are in effect. */
+  readonly settings: AccountSettings;
+  /** Sessions with a statement or a transaction under way. */
+  readonly running: number;
+  /** Commands that wait for a place. */
+  readonly waiting: number;
+  /** Null if the account has no circuit breaker. */
+  readonly breaker: BreakerState | null;
+  /** This and `refused` are totals since the node started, or the account got settings. */
+  readonly timedOut: number;
+  readonly refused: Readonly<Record<RefusalCause, number>>;
+}
+
+/** What freshness and the limits of accounts need of the local MySQL. */
+export interface AdmissionBackend {
+  /** The accounts with settings, ordered by user and host; null while no server runs. */
+  readAttributes(): Promise<readonly AccountAttribute[] | null>;
+  /** Does `KILL QUERY`. A connection that is gone is no error. */
+  killQuery(connectionId: number): Promise<void>;
+  /** A reader waits: see `Freshness.refresh`. */
+  refresh(): void;
 }
 
 /** What the proxy asks of its node; calls come from the main thread. */

@@ -70,6 +70,11 @@ export class SharedTimings {
     return true;
   }
 
+  /** Worker: the command of this connection that is not answered yet has committed something. */
+  isAcked(connectionId: number): boolean {
+    return Atomics.load(this.#cells, cellOf(connectionId)) === (connectionId | 0);
+  }
+
   snapshot(): HistogramSnapshot {
     return this.#histogram.snapshot();
   }

@@ -2,6 +2,7 @@ import { commitComparison } from './commit.ts';
 import type { MakeComparison } from './comparison.ts';
 import { failoverComparison } from './failover.ts';
 import { growthComparison } from './growth.ts';
+import { neighboursComparison } from './neighbours.ts';
 import { raftComparison } from './raft.ts';
 import { readsComparison } from './reads.ts';
 import { tlsComparison } from './tls.ts';
@@ -11,6 +12,7 @@ export const comparisons: ReadonlyMap<string, MakeComparison> = new Map([
   ['commit', commitComparison],
   ['reads', readsComparison],
   ['tls', tlsComparison],
+  ['neighbours', neighboursComparison],
   ['raft', raftComparison],
   ['failover', failoverComparison],
   ['growth', growthComparison],

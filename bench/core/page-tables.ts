@@ -62,6 +62,10 @@ const readers: Labels = {
   haproxy: 'one MySQL behind HAProxy',
   'mysql-router': 'one MySQL behind MySQL Router',
 };
+const neighbours: Labels = {
+  limited: 'the neighbour is limited to half of the processors',
+  unlimited: 'the neighbour has no limit',
+};
 const rafts: Labels = { 'binraft-raft': "**binraft's Raft**", etcd: 'etcd' };
 const sizes: Labels = { 'three-nodes': 'three nodes', 'five-nodes': 'five nodes' };
 const faults: Labels = {
@@ -80,6 +84,7 @@ export const pageTables: readonly PageTable[] = [
   { name: 'leader-cpu', comparison: 'commit', make: leaderCpu },
   { name: 'reads', comparison: 'reads', make: speeds('oltp_point_select', readers) },
   { name: 'tls', comparison: 'tls', make: tlsCost },
+  { name: 'neighbours', comparison: 'neighbours', make: speeds('orders', neighbours) },
   { name: 'raft', comparison: 'raft', make: speeds('put', rafts) },
   { name: 'nodes', comparison: 'growth', make: speeds('oltp_insert', sizes) },
   { name: 'log-length', comparison: 'growth', make: logLengths },

@@ -1,6 +1,7 @@
 import type { CheckSummary } from '../../mysql-bridge/compare/check-report.ts';
 import type { SnapshotStatus } from '../../mysql-bridge/snapshot/core/snapshot-status.ts';
 import type { VerificationStatus } from '../../mysql-bridge/verify/verification-status.ts';
+import type { AccountStatus } from '../../proxy/index.ts';
 import type { RaftStatus } from '../../raft/raft-api.ts';
 import type { WatchedBackup } from './backup-report.ts';
 import type { NodeFiles } from './node-files.ts';
@@ -64,6 +65,8 @@ export interface NodeStatus {
   /** How far DDL and account statements are verified on this node. */
   readonly verification?: VerificationStatus;
   readonly snapshots?: SnapshotStatus;
+  /** The accounts that have settings, and their work on this node's MySQL. */
+  readonly accounts?: readonly AccountStatus[];
   /** The backups that report to this node, or that its `node.yaml` asks for. */
   readonly backups?: readonly WatchedBackup[];
   /** This node's wall clock when it answered, in milliseconds since 1970. */

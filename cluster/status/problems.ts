@@ -32,6 +32,10 @@ export const problemCodes = [
   'no-app-account',
   'password-file',
   'account-hosts',
+  'account-settings',
+  'sessions-full',
+  'breaker-open',
+  'drill',
   'not-admitted',
   'seeding',
   'no-snapshot',
@@ -198,6 +202,23 @@ const remedies: Readonly<Record<ProblemCode, Remedy>> = {
   'account-hosts': {
     advice:
       "Rename the accounts that are in use: 'localhost' to '127.0.0.1', other hosts to a network that also contains the nodes (docs/operating/status.md). Then check again:",
+    command: ask('status'),
+  },
+  'account-settings': {
+    advice:
+      'Correct it with ALTER USER … ATTRIBUTE (docs/operating/account-limits.md). Then check again:',
+    command: ask('status'),
+  },
+  'sessions-full': {
+    advice: 'The administrator can still log in and KILL sessions. To see whose they are:',
+    command: ask('sessions'),
+  },
+  'breaker-open': {
+    advice: 'It closes by itself when statements end in time again. To list the sessions:',
+    command: ask('sessions'),
+  },
+  drill: {
+    advice: 'It ends by itself; docs/developing/drills.md says how to end it earlier. To check:',
     command: ask('status'),
   },
   'not-admitted': {

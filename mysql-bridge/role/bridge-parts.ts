@@ -6,7 +6,7 @@ import type { Raft } from '../../raft/raft-api.ts';
 import type { Gtid } from '../binlog/gtid.ts';
 import type { GtidSet } from '../binlog/gtid-set.ts';
 import type { BinlogPosition } from '../binlog/position.ts';
-import type { AccountRow } from '../server/account-rows.ts';
+import type { AccountRow, AttributeRow } from '../server/account-rows.ts';
 import type { AppAccount } from '../server/app-account.ts';
 import type { CondemnedMark, MySqlServer } from '../server/mysql-server.ts';
 import type { SnapshotOrigin } from '../snapshot/install-snapshot.ts';
@@ -76,11 +76,15 @@ export interface ServerAdmin {
   sessionsInTheWay(): Promise<readonly SessionInTheWay[]>;
   /** Ends these connections; one that is gone is no error. */
   killConnections(connectionIds: readonly number[]): Promise<void>;
+  /** Ends the statement that this connection runs, if any. */
+  killQuery(connectionId: number): Promise<void>;
   ensureAppAccount(account: AppAccount): Promise<void>;
   /** The accounts of these users, and those without a name. */
   readAccounts(users: readonly string[]): Promise<readonly AccountRow[]>;
   /** See `readOpenAccounts` of `account-rows.ts`. */
   readOpenAccounts(ownUsers: readonly string[]): Promise<readonly AccountRow[]>;
+  /** See `readAttributes` of `account-rows.ts`. */
+  readAttributes(): Promise<readonly AttributeRow[]>;
   /** Drops every connection at once. */
   close(): void;
 }

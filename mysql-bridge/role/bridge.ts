@@ -5,7 +5,7 @@ import type { LogIndex } from '../../raft/core/types.ts';
 import type { RaftStatus } from '../../raft/raft-api.ts';
 import type { AccountRow } from '../server/account-rows.ts';
 import { AppAccountKeeper, type KeptAccounts } from './app-account-keeper.ts';
-import type { BridgeOptions, BridgeParts } from './bridge-parts.ts';
+import type { BridgeOptions, BridgeParts, ServerAdmin } from './bridge-parts.ts';
 import type { BridgeStatus, ServerFailure, TransferOutcome } from './bridge-status.ts';
 import { ConnectedServer } from './connected-server.ts';
 import type { Standstill } from './core/applier-policy.ts';
@@ -87,6 +87,11 @@ export class Bridge {
   /** As in `status`, for whoever needs no more: the rest costs a text of all transactions. */
   get state(): RoleState {
     return this.#machine.state;
+  }
+
+  /** What the limits of accounts need of the server; null while none runs. */
+  get accountAdmin(): Pick<ServerAdmin, 'killQuery' | 'readAttributes'> | null {
+    return this.#server.admin;
   }
 
   /** Null unless the server is a replica. */

@@ -59,12 +59,14 @@ export class Freshness {
   #mustProbeAgain = false;
   #isWaiting = false;
   #isClosed = false;
+  #onChange: () => void = () => undefined;
 
   constructor(options: FreshnessOptions) {
     this.#options = options;
     this.#currentAtMs = options.clock.monotonicMs();
     this.#stopProbes = options.clock.every(probeMs, () => {
       this.#advance();
+      this.#onChange();
       void this.#probe();
     });
   }
@@ -86,6 +88,11 @@ export class Freshness {
     return oldest === undefined ? 0 : this.#options.clock.monotonicMs() - oldest.atMs;
   }
 
+  /** Calls back whenever the lag has shrunk, and periodically while it grows. */
+  onChange(listener: () => void): void {
+    this.#onChange = listener;
+  }
+
   /** Forgets what was proven, because a server that restarts may lose its newest transactions. */
   roleChanged({ kind }: RoleState): void {
     if (this.#role === 'primary') this.#currentAtMs = this.#options.clock.monotonicMs();
@@ -94,6 +101,7 @@ export class Freshness {
     this.#marks = [];
     this.#provenIndex = 0;
     this.#options.publish(null);
+    this.#onChange();
     this.refresh();
   }
 
@@ -146,6 +154,7 @@ export class Freshness {
     this.#currentAtMs = Math.max(this.#currentAtMs, reached.atMs);
     if (this.#wantedAtMs !== null && reached.atMs >= this.#wantedAtMs) this.#wantedAtMs = null;
     this.#options.publish(reached.atMs);
+    this.#onChange();
   }
 
   /**

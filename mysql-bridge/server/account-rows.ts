@@ -43,6 +43,32 @@ export async function readOpenAccounts(
   return await readRows(connection, condition, options);
 }
 
+/** The key `binraft` in the attributes of an account. */
+export interface AttributeRow {
+  readonly user: string;
+  readonly host: string;
+  readonly json: string;
+}
+
+/**
+ * The accounts with settings. `applied` is the node's own note about a password, and is left out.
+ */
+export async function readAttributes(
+  connection: SqlConnection,
+  options: { readonly timeoutMs: number },
+): Promise<readonly AttributeRow[]> {
+  const sql = `SELECT User AS user, Host AS host,
+      CAST(JSON_REMOVE(User_attributes->'$.metadata.binraft', '$.applied') AS CHAR) AS settings
+    FROM mysql.user WHERE User_attributes IS NOT NULL
+    HAVING settings <> '{}' ORDER BY User, Host LIMIT ${rowsMax}`;
+  const rows = await connection.query(sql, options);
+  return rows.map((row) => ({
+    user: textOf(row, 'user'),
+    host: textOf(row, 'host'),
+    json: textOf(row, 'settings'),
+  }));
+}
+
 async function readRows(
   connection: SqlConnection,
   condition: string,

@@ -6,7 +6,13 @@ import type { BinlogPosition } from '../binlog/position.ts';
 import type { Bypasses, ServerAdmin, SourceAddress } from '../role/bridge-parts.ts';
 import { type ApplierFailure, statementRefused } from '../role/core/applier-errors.ts';
 import type { SessionInTheWay } from '../role/core/reader-holds.ts';
-import { type AccountRow, readAccounts, readOpenAccounts } from './account-rows.ts';
+import {
+  type AccountRow,
+  type AttributeRow,
+  readAccounts,
+  readAttributes,
+  readOpenAccounts,
+} from './account-rows.ts';
 import { type AppAccount, ensureAppAccount } from './app-account.ts';
 import { MySqlServerError } from './errors.ts';
 import type { InternalAccount } from './mysql-server.ts';
@@ -75,7 +81,7 @@ export class MySqlAdmin implements ServerAdmin, AsyncDisposable {
   readonly #facts: SqlConnection;
   readonly #control: SqlConnection;
   readonly #waits: SqlConnection;
-  /** For log-ins, and opened by the first that asks: leadership does not depend on it. */
+  /** For logins and the limits of accounts. Leadership does not depend on it, so it opens late. */
   readonly #accounts: SqlConnection;
   /** For fresh reads, and also opened on demand. */
   readonly #readerWaits: SqlConnection;
@@ -310,15 +316,11 @@ export class MySqlAdmin implements ServerAdmin, AsyncDisposable {
   }
 
   async killConnections(connectionIds: readonly number[]): Promise<void> {
-    for (const id of connectionIds) {
-      try {
-        await this.#facts.query(`KILL ${id}`, { timeoutMs: statementTimeoutMs });
-      } catch (thrown) {
-        const isGone =
-          thrown instanceof MySqlServerError && thrown.serverErrorNumber === unknownThread;
-        if (!isGone) throw thrown;
-      }
-    }
+    for (const id of connectionIds) await kill(this.#facts, `KILL ${id}`);
+  }
+
+  async killQuery(connectionId: number): Promise<void> {
+    await kill(this.#accounts, `KILL QUERY ${connectionId}`);
   }
 
   async ensureAppAccount(account: AppAccount): Promise<void> {
@@ -331,6 +333,10 @@ export class MySqlAdmin implements ServerAdmin, AsyncDisposable {
 
   async readOpenAccounts(ownUsers: readonly string[]): Promise<readonly AccountRow[]> {
     return await readOpenAccounts(this.#accounts, ownUsers, { timeoutMs: statementTimeoutMs });
+  }
+
+  async readAttributes(): Promise<readonly AttributeRow[]> {
+    return await readAttributes(this.#accounts, { timeoutMs: statementTimeoutMs });
   }
 
   close(): void {
@@ -388,6 +394,15 @@ export class MySqlAdmin implements ServerAdmin, AsyncDisposable {
       abort.abort();
       await takenBack.catch((error: unknown) => messageOf(error));
     }
+  }
+}
+
+async function kill(connection: SqlConnection, sql: string): Promise<void> {
+  try {
+    await connection.query(sql, { timeoutMs: statementTimeoutMs });
+  } catch (thrown) {
+    const isGone = thrown instanceof MySqlServerError && thrown.serverErrorNumber === unknownThread;
+    if (!isGone) throw thrown;
   }
 }
 

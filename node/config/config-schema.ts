@@ -189,6 +189,10 @@ export const nodeSchema = z
         loginTimeoutMs: z.int().min(100).max(600_000).default(9000),
         /** 0: idle sessions are left to mysqld's `wait_timeout`. */
         idleTimeoutMs: z.int().min(0).default(0),
+        /** A replica that lags by more gets new read-only sessions only if no other can. */
+        replicaLagMaxMs: z.int().min(1000).max(86_400_000).default(5000),
+        /** Whether the drills in the settings of accounts take effect on this node's server. */
+        allowDrills: z.boolean().default(false),
         /** Accounts whose transactions are confirmed once, at their end. */
         confirmOnce: accountList,
         /** Accounts whose transactions are confirmed with every statement. */

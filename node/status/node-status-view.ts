@@ -14,10 +14,12 @@ import type { Freshness } from '../../mysql-bridge/role/freshness.ts';
 import type { MySqlServer } from '../../mysql-bridge/server/mysql-server.ts';
 import type { SnapshotStatus } from '../../mysql-bridge/snapshot/core/snapshot-status.ts';
 import type { VerificationStatus } from '../../mysql-bridge/verify/verification-status.ts';
+import type { NodeProxy } from '../../proxy/index.ts';
 import type { Member } from '../../raft/core/membership.ts';
 import type { Raft, RaftStatus } from '../../raft/raft-api.ts';
 import type { MemberConfig, NodeConfig } from '../config/config-schema.ts';
 import { sharedOptions } from '../config/shared-options.ts';
+import { accountProblems } from './account-problems.ts';
 import { ownProblems } from './own-problems.ts';
 
 export interface StatusFacts {
@@ -27,6 +29,7 @@ export interface StatusFacts {
   readonly raft: Raft;
   readonly bridge: Bridge;
   readonly freshness: Pick<Freshness, 'lagMs' | 'overdueMs'>;
+  readonly proxy: Pick<NodeProxy, 'accounts' | 'fullPorts'>;
   readonly ledger: TransactionLedger;
   readonly server: MySqlServer;
   /** The version of MySQL. */
@@ -50,6 +53,7 @@ export interface StatusFacts {
 /** The status of a node with MySQL, put together from its parts. */
 export function nodeStatus(facts: StatusFacts): NodeStatus {
   const { config, raft } = facts;
+  const { status: accounts, faults } = facts.proxy.accounts;
   return {
     ...facts.common,
     raft: withAddresses(raft.status, config.members),
@@ -71,7 +75,16 @@ export function nodeStatus(facts: StatusFacts): NodeStatus {
         isTlsMissing: !facts.isTlsRequired && raft.status.role === 'leader',
       },
       facts.nowMs,
+    ).concat(
+      accountProblems({
+        accounts,
+        faults,
+        fullPorts: facts.proxy.fullPorts,
+        sessionsMax: config.proxy.sessionsMax,
+        isPrimary: facts.bridge.state.kind === 'primary',
+      }),
     ),
+    accounts,
     refusals: facts.refusals,
     isTlsRequired: facts.isTlsRequired,
     format: facts.format,

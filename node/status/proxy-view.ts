@@ -1,12 +1,13 @@
+import type { NodeStatus } from '../../cluster/status/node-status.ts';
 import type { RoleState } from '../../mysql-bridge/role/core/role-types.ts';
-import type { ProxyTarget, ProxyView } from '../../proxy/proxy-api.ts';
+import type { LeaderLoss, ProxyTarget, ProxyView, ReplicaTarget } from '../../proxy/proxy-api.ts';
 import type { RaftStatus } from '../../raft/raft-api.ts';
 import type { MemberConfig } from '../config/config-schema.ts';
 
 /**
  * Where this node's two ports lead, given the state of Raft and of the bridge. Pure. The read-write
- * port leads to the local primary, or else to the leader. The read-only port leads to the local
- * MySQL while it is a replica, or else to a connected follower that is not a witness. A removed
+ * port leads to the local primary, or else to the leader. The read-only port chooses among the
+ * local MySQL, while it is a replica, and the connected followers that are not witnesses. A removed
  * node serves neither, because its data is stale and it no longer learns who leads. Null means that
  * no node can serve now, and new sessions wait.
  */
@@ -18,10 +19,27 @@ export function proxyView(facts: {
   readonly role: RoleState;
   /** Why the cluster accepts no writes, if it does not. */
   readonly reason?: string | null;
+  /** Whether the local server, if it is a replica, lags little enough for new sessions. */
+  readonly isLocalFit?: boolean;
+  /** See `isFitReplica`. A node that has not been polled yet is absent. */
+  readonly fitness?: ReadonlyMap<string, boolean>;
+  readonly leaderLoss?: LeaderLoss | null;
 }): ProxyView {
-  const { reason = null } = facts;
-  const targets = { readWrite: readWriteTarget(facts), readOnly: readOnlyTarget(facts) };
-  return reason === null ? targets : { ...targets, reason };
+  const { leaderLoss = null, raft, reason = null } = facts;
+  const replicas = raft.isRemoved ? [] : replicasOf(facts);
+  return {
+    readWrite: readWriteTarget(facts),
+    readOnly: raft.isRemoved ? { kind: 'removed' } : (replicas[0]?.target ?? null),
+    replicas,
+    ...(reason !== null && { reason }),
+    ...(leaderLoss !== null && { leaderLoss }),
+  };
+}
+
+/** Whether another node should get new read-only sessions. An earlier version reports no lag. */
+export function isFitReplica({ mysql }: NodeStatus, lagMaxMs: number): boolean {
+  const lagMs = (mysql.lagSeconds ?? 0) * 1000;
+  return mysql.role === 'replica' && mysql.health === 'ok' && lagMs <= lagMaxMs;
 }
 
 type Facts = Parameters<typeof proxyView>[0];
@@ -44,18 +62,24 @@ function readWriteTarget({ self, members, mysqlPort, raft, role }: Facts): Proxy
   return { kind: 'remote', nodeId: peer.id, host: leader.host, port: leader.forwardReadWritePort };
 }
 
-function readOnlyTarget({ members, mysqlPort, raft, role }: Facts): ProxyTarget | null {
-  if (raft.isRemoved) return { kind: 'removed' };
+/** The local replica comes first, and learners come last. */
+function replicasOf(facts: Facts): readonly ReplicaTarget[] {
+  const { fitness, isLocalFit = true, members, mysqlPort, raft, role } = facts;
+  const replicas: ReplicaTarget[] = [];
   // A server that is catching up for promotion takes no readers, whose locks would block its
   // applier.
-  if (role.kind === 'replica') return { kind: 'local', port: mysqlPort };
-  const peers = raft.peers.filter(
-    ({ id, kind, isConnected }) => isConnected && kind !== 'witness' && id !== raft.leaderId,
-  );
-  // A learner that was just added has no server yet, or one that begins with the first transaction
-  // of the log.
-  const peer = peers.find(({ kind }) => kind === 'voter') ?? peers[0];
-  const member = members.find(({ id }) => id === peer?.id);
-  if (peer === undefined || member === undefined) return null;
-  return { kind: 'remote', nodeId: peer.id, host: member.host, port: member.forwardReadOnlyPort };
+  if (role.kind === 'replica')
+    replicas.push({ nodeId: null, isFit: isLocalFit, target: { kind: 'local', port: mysqlPort } });
+  for (const wanted of ['voter', 'learner']) {
+    for (const { id: nodeId, kind, isConnected } of raft.peers) {
+      const member = members.find(({ id }) => id === nodeId);
+      if (kind !== wanted || !isConnected || nodeId === raft.leaderId || member === undefined)
+        continue;
+      const { host, forwardReadOnlyPort: port } = member;
+      // A learner that was just added has no server yet, or one that begins with an empty database.
+      const isFit = fitness?.get(nodeId) ?? kind === 'voter';
+      replicas.push({ nodeId, isFit, target: { kind: 'remote', nodeId, host, port } });
+    }
+  }
+  return replicas;
 }

@@ -15,6 +15,7 @@ export function proxyOptions(
   ProxyOptions,
   | 'addresses'
   | 'administrator'
+  | 'allowsDrills'
   | 'balancers'
   | 'confirmedEach'
   | 'confirmedOnce'
@@ -36,6 +37,7 @@ export function proxyOptions(
     readMode: reads,
     confirmedOnce: proxy.confirmOnce,
     confirmedEach: changesIsolation(mysql.options) ? 'all' : proxy.confirmEveryStatement,
+    allowsDrills: proxy.allowDrills,
     workers: proxy.workers,
     limits: {
       ...defaultProxyLimits,

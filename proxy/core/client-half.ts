@@ -1,6 +1,7 @@
 import type { ToldError } from './client-error.ts';
-import type { SessionEffect } from './session-types.ts';
+import type { AdmissionVerdict, SessionEffect } from './session-types.ts';
 import { ClientStream } from './wire/client-stream.ts';
+import type { Run } from './wire/wire-cutter.ts';
 
 /**
  * The client's side of a session: what it has sent and is still to be taken, and which packet
@@ -10,6 +11,8 @@ export class ClientHalf {
   readonly stream: ClientStream;
   /** The number of the latest wire packet to or from the client; -1 before the first. */
   lastSequence = -1;
+  /** Why the latest command was not admitted; null if it was. */
+  refusal: ToldError | null = null;
   readonly #emit: (effect: SessionEffect) => void;
 
   constructor(queuedBytesMax: number, emit: (effect: SessionEffect) => void) {
@@ -24,6 +27,22 @@ export class ClientHalf {
   /** The client has sent nothing that waits. */
   get isSilent(): boolean {
     return this.stream.peek() === null;
+  }
+
+  /**
+   * Takes the next run; null if there is none yet, or if its command must wait. `admit` is given
+   * where a command begins.
+   */
+  next(admit: ((run: Run) => AdmissionVerdict) | null): Run | null {
+    const run = this.stream.next({ beginsCommand: admit !== null });
+    if (run === null || admit === null) return run;
+    const verdict = admit(run);
+    if (verdict === 'wait') {
+      this.stream.putBack(run);
+      return null;
+    }
+    this.refusal = 'bytes' in verdict ? null : verdict;
+    return 'bytes' in verdict ? verdict : run;
   }
 
   /** `sequence` is the number of the last packet that begins in `bytes`. */

@@ -7,6 +7,7 @@ export const harmlessCodes: Readonly<Record<EndCause | 'server-lost', ClientErro
   'idle-timeout': 'PROXY_IDLE_TIMEOUT',
   'login-timeout': 'PROXY_LOGIN_TIMEOUT',
   closing: 'PROXY_SHUTTING_DOWN',
+  drill: 'PROXY_SESSION_LOST',
   'in-the-way': 'PROXY_READER_ENDED',
   'server-lost': 'PROXY_SESSION_LOST',
 };

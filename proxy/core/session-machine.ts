@@ -13,6 +13,7 @@ import type { OwnAnswer, Script } from './own-statements.ts';
 import { PreparedStatements } from './prepared-statements.ts';
 import { ServerHalf } from './server-half.ts';
 import type {
+  AdmissionVerdict,
   EndCause,
   GateView,
   SessionEffect,
@@ -230,6 +231,7 @@ export class SessionMachine {
     this.#server.cursors.answered(this.#response);
     this.#prepared.answered(this.#response);
     this.#steps.answered(this.#response);
+    this.#options.admission?.answered(this.#response);
     const isLoginEnd = this.#rule === null || this.#rule.shape === 'login';
     // After a refused log-in the server has nothing more to say; it closes, and so do we.
     const hasEnded = this.#server.isGone || this.#response.hasLastWord;
@@ -271,7 +273,7 @@ export class SessionMachine {
   /** Takes what the client has sent as far as the session may go on now. */
   #takeClientBytes(gate: GateView): void {
     while (mayTake(this.#turn, gate)) {
-      const run = this.#client.stream.next({ beginsCommand: this.#phase === 'idle' });
+      const run = this.#client.next(this.#phase === 'idle' ? this.#admit : null);
       if (run === null) break;
       this.#takeRun(run, gate);
       // A server may answer before it has read all, to say that the command is too large.
@@ -284,6 +286,9 @@ export class SessionMachine {
     }
     if (this.#phase !== 'ended') this.#client.balance();
   }
+
+  readonly #admit = (run: Run): AdmissionVerdict =>
+    this.#options.admission?.admit(run, this.#guard.textOf(run), this.inTransaction) ?? run;
 
   #takeRun(run: Run, gate: GateView): void {
     this.#client.lastSequence = run.sequence;
@@ -343,7 +348,8 @@ export class SessionMachine {
   }
 
   #beginCommand(run: Run, gate: GateView): void {
-    const verdict = this.#guard.begin(run, { hasEscapes: this.#response.hasEscapes });
+    const { hasEscapes } = this.#response;
+    const verdict = this.#client.refusal ?? this.#guard.begin(run, { hasEscapes });
     if ('code' in verdict) {
       this.#refusal = verdict;
       this.#phase = 'refused';
@@ -375,8 +381,10 @@ export class SessionMachine {
   #endRefused(run: Run): void {
     const replacement = this.#guard.replacement(run);
     this.#phase = 'idle';
-    if (replacement === null) this.#client.sendError(this.#refusal);
-    else {
+    if (replacement === null) {
+      this.#client.sendError(this.#refusal);
+      this.#options.admission?.answered(this.#response);
+    } else {
       this.#command = { kind: 'other', inTransaction: this.inTransaction };
       this.#beginTurn(queryRule);
       this.#server.send(replacement);
@@ -445,6 +453,7 @@ export class SessionMachine {
   /** Leaves the outcome of the command to a search of the log, if a node can make one. */
   #inquires(cause: EndCause | 'server-lost'): boolean {
     const inquirer = this.#options.inquirer?.() ?? 'nobody';
+    if (cause === 'drill') return false;
     if (inquirer === 'nobody' || (inquirer === 'this-node' && cause === 'closing')) return false;
     if (inquirer === 'other-node') this.#close();
     else {

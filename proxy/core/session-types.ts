@@ -1,8 +1,10 @@
-import type { ClientErrorCode } from './client-error.ts';
+import type { ClientErrorCode, ToldError } from './client-error.ts';
 import type { ClientTls } from './login/client-tls.ts';
 import type { LogVerdict } from './outcome.ts';
 import type { Suspects } from './suspects.ts';
 import type { Confirming } from './transaction-steps.ts';
+import type { ResponseStream } from './wire/response-stream.ts';
+import type { Run } from './wire/wire-cutter.ts';
 
 /**
  * Where a session stands.
@@ -53,6 +55,8 @@ export type EndCause =
   | 'idle-timeout'
   | 'login-timeout'
   | 'closing'
+  /** A drill drops the answer to a commit. */
+  | 'drill'
   /** A reader that the replica's applier has waited for too long. */
   | 'in-the-way';
 
@@ -119,6 +123,23 @@ export type SessionEffect =
    */
   | { readonly kind: 'abort'; readonly reason: string };
 
+/** A run passes to the server. An error refuses the command as not executed; the session stays. */
+export type AdmissionVerdict = Run | 'wait' | ToldError;
+
+/** What admission needs to know of the latest response. */
+export type AdmittedResponse = Pick<
+  ResponseStream,
+  'hasAttributes' | 'hasFailed' | 'inTransaction' | 'parameterCount' | 'preparedId'
+>;
+
+/** Decides when the commands of a session may begin: see `admission/admission-step.ts`. */
+export interface Admission {
+  /** `text` is the command's SQL, if any. After `wait`, the next step asks again. */
+  admit(run: Run, text: Uint8Array | null, inTransaction: boolean): AdmissionVerdict;
+  /** The latest command or login is over, also if it was refused after it had passed. */
+  answered(response: AdmittedResponse): void;
+}
+
 export interface SessionMachineOptions {
   /** A read-only session cannot leave an outcome unknown. */
   readonly access: 'read-write' | 'read-only';
@@ -150,6 +171,10 @@ export interface SessionMachineOptions {
    * that has forwarded the session. Nobody can when this is left out.
    */
   readonly inquirer?: () => 'this-node' | 'other-node' | 'nobody';
+  /** Whether this user may log in although the port is full. All may when this is left out. */
+  readonly hasRoomFor?: ((user: string) => boolean) | undefined;
+  /** Every command passes when this is left out. */
+  readonly admission?: Admission;
   /** Statements that may have killed a server; they change while the session lives. */
   readonly suspects: Suspects;
 }

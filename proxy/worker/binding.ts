@@ -1,4 +1,5 @@
 import type { NodeId } from '../../raft/core/types.ts';
+import type { ClientErrorCode } from '../core/client-error.ts';
 import type { ClientTls } from '../core/login/client-tls.ts';
 import type { PortName } from '../options.ts';
 import type { ProxyTarget, ProxyView } from '../proxy-api.ts';
@@ -21,11 +22,17 @@ export function accessOf(port: PortName): 'read-write' | 'read-only' {
 }
 
 /**
- * Where a new session of this port goes now; null when it must wait, or is refused (`isRemoved`).
+ * Where a new session of this port goes now; null when it must wait, or is refused (`refusalOf`).
+ * `replica` is the one that was chosen for a session of the read-only port.
  */
-export function bind(port: PortName, view: ProxyView, gate: SharedGate): Binding | null {
+export function bind(
+  port: PortName,
+  view: ProxyView,
+  gate: SharedGate,
+  replica?: ProxyTarget,
+): Binding | null {
   const access = accessOf(port);
-  const target = targetOf(port, view);
+  const target = replica ?? targetOf(port, view);
   if (target === null || target.kind === 'removed') return null;
   if (target.kind === 'remote') {
     const { host, port: targetPort, nodeId } = target;
@@ -46,9 +53,10 @@ export function toldTls(binding: Binding | null, tls: ClientTls | null): ClientT
   return binding.isPlain === true ? { certificate: null } : tls;
 }
 
-/** Whether this port serves nobody, since this node is no member any more. */
-export function isRemoved(port: PortName, view: ProxyView): boolean {
-  return targetOf(port, view)?.kind === 'removed';
+/** Why a session without a server would wait in vain at this port; null if it may wait. */
+export function refusalOf(port: PortName, view: ProxyView): ClientErrorCode | null {
+  if (targetOf(port, view)?.kind === 'removed') return 'PROXY_NODE_REMOVED';
+  return view.leaderLoss === 'isolated' && !isForwarding(port) ? 'PROXY_NODE_ISOLATED' : null;
 }
 
 /** Whether other nodes forward their sessions to this port. */
@@ -63,13 +71,22 @@ function targetOf(port: PortName, view: ProxyView): ProxyTarget | null {
 }
 
 /**
- * Whether the view still sends this port's sessions where the binding leads. One without a server
- * sends read-write sessions nowhere else.
+ * Whether the view still allows this port's sessions where the binding leads. A read-write session
+ * stays during an election, and a read-only session stays with a replica that is no longer the
+ * best.
  */
 export function isStillWanted(binding: Binding, port: PortName, view: ProxyView): boolean {
   const target = targetOf(port, view);
-  if (target === null || target.kind === 'removed') return accessOf(port) === 'read-write';
-  if (target.kind === 'local') return binding.permission !== null && binding.port === target.port;
-  const isSameNode = binding.host === target.host && binding.port === target.port;
-  return binding.permission === null && isSameNode;
+  if (target === null || target.kind === 'removed') {
+    const isLeaderLost = binding.permission === null && view.leaderLoss !== undefined;
+    return accessOf(port) === 'read-write' && !isLeaderLost;
+  }
+  const others = port === 'readOnly' ? (view.replicas ?? []) : [];
+  return leadsTo(binding, target) || others.some((other) => leadsTo(binding, other.target));
+}
+
+function leadsTo(binding: Binding, target: ProxyTarget): boolean {
+  if (target.kind === 'removed' || binding.port !== target.port) return false;
+  if (target.kind === 'local') return binding.permission !== null;
+  return binding.permission === null && binding.host === target.host;
 }

@@ -6,7 +6,7 @@ import {
   accessDeniedText,
   type ClientError,
   encodeClientError,
-  noLeaderText,
+  textWithReason,
 } from '../mysql-errors.ts';
 import { type Arrival, peerOf } from './session-client.ts';
 import type { SessionSocket } from './session-socket.ts';
@@ -59,8 +59,9 @@ export class Frontend {
 
   /** Sends an error in place of the greeting. `noLeaderReason` is null when it is not known. */
   refuse(code: ClientErrorCode, noLeaderReason: string | null): void {
-    const isExplained = code === 'PROXY_NO_LEADER' && noLeaderReason !== null;
-    const detail = isExplained ? { detail: noLeaderText(noLeaderReason) } : {};
+    const lacksLeader = code === 'PROXY_NO_LEADER' || code === 'PROXY_NODE_ISOLATED';
+    const isExplained = lacksLeader && noLeaderReason !== null;
+    const detail = isExplained ? { detail: textWithReason(code, noLeaderReason) } : {};
     this.send(encodeClientError({ code, sequence: 0, isFirst: true, ...detail }));
   }
 

@@ -6,6 +6,9 @@ export interface MainServices {
   /** The accounts of this user on the local server; null if the server does not say. */
   accountsOf(user: string): Promise<readonly Account[] | null>;
   findCommit(question: CommitQuestion): Promise<CommitVerdict>;
+  /** Settles when the workers have been sent the settings that the accounts have now. */
+  readSettings(nothing: null): Promise<void>;
+  killQuery(connectionId: number): Promise<void>;
 }
 
 type Service = keyof MainServices;

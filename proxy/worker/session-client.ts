@@ -18,6 +18,8 @@ export interface Arrival extends Pick<SessionClient, 'origin'> {
   readonly port: PortName;
   /** It is another node, which expects the frames of `link-frames.ts`. */
   readonly readsFrames?: boolean;
+  /** Only for a client beyond `sessionsMax`: see `SessionMachineOptions`. */
+  readonly hasRoomFor?: (user: string) => boolean;
 }
 
 /** Address and port of the client, or of the node that does not say for whom it speaks. */

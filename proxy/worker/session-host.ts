@@ -1,4 +1,5 @@
 import type { LogEvent } from '../../base/log-events.ts';
+import type { ClientErrorCode } from '../core/client-error.ts';
 import type { Suspects } from '../core/suspects.ts';
 import type { Confirming } from '../core/transaction-steps.ts';
 import type { PortName, ProxyLimits } from '../options.ts';
@@ -8,6 +9,7 @@ import type { MainRequests } from './main-requests.ts';
 import type { RoundWaiter } from './round-queue.ts';
 import type { SessionClient } from './session-client.ts';
 import type { SessionSocket, SessionWorld } from './session-socket.ts';
+import type { WorkerAdmission } from './worker-admission.ts';
 
 /** What a session needs of its worker. */
 export interface SessionHost {
@@ -22,6 +24,7 @@ export interface SessionHost {
   readonly serverSettings: Readonly<Record<string, string>> | undefined;
   readonly confirming: (user: string) => Confirming;
   readonly suspects: Suspects;
+  readonly admission: WorkerAdmission;
   /** The server has lived through a statement that was suspected of killing servers. */
   suspectEnded(digest: string): void;
   /** The local server's connection ended while this ran. */
@@ -38,8 +41,12 @@ export interface SessionHost {
   bind(port: PortName): Binding | null;
   /** Connects to the server that the binding names, for this client. */
   connect(binding: Binding, client: SessionClient): SessionSocket;
-  /** Nobody will ever serve this port. */
-  isRemoved(port: PortName): boolean;
+  /** Why a session without a server would wait in vain at this port; null if it may wait. */
+  refusalOf(port: PortName): ClientErrorCode | null;
+  /** The server of a session of the read-only port has greeted. */
+  replicaGreeted(binding: Binding): void;
+  /** It has not. Returns whether the session may try another replica now. */
+  replicaFailed(binding: Binding): boolean;
   isStillWanted(binding: Binding, port: PortName): boolean;
   /** Why nobody takes writes; null when that is not known. */
   readonly noLeaderReason: string | null;

@@ -1,8 +1,10 @@
 import { assertNever } from '../../base/assert.ts';
 import type { LogEvent } from '../../base/log-events.ts';
 import type { LogFields } from '../../base/logger.ts';
+import type { ClientErrorCode } from '../core/client-error.ts';
 import type { ClientOrigin } from '../core/login/proxy-header.ts';
 import { Lull } from '../core/lull.ts';
+import { ReplicaChoice } from '../core/replica-choice.ts';
 import { Suspects } from '../core/suspects.ts';
 import { encodeClientError } from '../mysql-errors.ts';
 import { confirmingOf, type PortName, type ProxyLimits } from '../options.ts';
@@ -10,7 +12,8 @@ import type { BlockingSession, ProxyView, SessionList } from '../proxy-api.ts';
 import { listedMax } from '../session-lists.ts';
 import { SharedGate } from '../shared-gate.ts';
 import { SharedTimings } from '../shared-timings.ts';
-import { type Binding, bind, isRemoved, isStillWanted } from './binding.ts';
+import { AdministratorReserve } from './administrator-reserve.ts';
+import { type Binding, bind, isStillWanted, refusalOf } from './binding.ts';
 import { ClientPlaces } from './client-places.ts';
 import { LocalServer } from './local-server.ts';
 import { MainRequests } from './main-requests.ts';
@@ -19,9 +22,10 @@ import { ReadOnlyServers } from './read-only-servers.ts';
 import { RoundQueue, type RoundWaiter } from './round-queue.ts';
 import { ServerTls } from './server-tls.ts';
 import { Session } from './session.ts';
-import type { SessionClient } from './session-client.ts';
+import type { Arrival, SessionClient } from './session-client.ts';
 import type { SessionHost } from './session-host.ts';
 import type { SessionSocket, SessionWorld } from './session-socket.ts';
+import { WorkerAdmission } from './worker-admission.ts';
 import type { FromWorker, ToWorker, WorkerSettings } from './worker-messages.ts';
 
 /** Time-outs are looked at this often. */
@@ -33,6 +37,8 @@ const blockingMax = 20;
  * there (proxy/DESIGN.md).
  */
 const crowd = 4;
+/** A full replica refuses a forwarded session before its greeting, so that it can try another. */
+const portsWithReserve: readonly PortName[] = ['readWrite', 'readOnly', 'forwardReadWrite'];
 
 /** All sessions of one worker, and what the main thread orders of them. */
 export class SessionTable implements SessionHost {
@@ -46,6 +52,7 @@ export class SessionTable implements SessionHost {
   readonly serverSettings: SessionHost['serverSettings'];
   readonly suspects: Suspects = new Suspects();
   readonly main: MainRequests;
+  readonly admission: WorkerAdmission;
   readonly #settings: WorkerSettings;
   readonly #post: (message: FromWorker) => void;
   readonly #sessions = new Set<Session>();
@@ -58,6 +65,8 @@ export class SessionTable implements SessionHost {
   readonly #readNowMs: () => number;
   readonly #readOnlyServers: ReadOnlyServers;
   readonly #places: ClientPlaces;
+  readonly #replicas = new ReplicaChoice();
+  readonly #reserves: ReadonlyMap<PortName, AdministratorReserve>;
   #view: ProxyView = { readWrite: null, readOnly: null };
   #passwords: ReadonlyMap<string, string>;
   #nowMs: number;
@@ -80,6 +89,14 @@ export class SessionTable implements SessionHost {
     this.gate = new SharedGate(settings.gateBuffer);
     this.#timings = new SharedTimings(settings.timingsBuffer);
     this.#readNowMs = () => this.#monotonicMs();
+    this.admission = new WorkerAdmission({
+      worker: settings.worker,
+      main: this.main,
+      hasServer: settings.hasAdmission === true,
+      post: (request) => post({ kind: 'admission', request }),
+      readNowMs: this.#readNowMs,
+      hasCommitted: (connectionId) => this.#timings.isAcked(connectionId),
+    });
     this.limits = settings.limits;
     this.usesLease = settings.readMode === 'lease';
     this.confirming = (user) => confirmingOf(user, settings);
@@ -90,6 +107,8 @@ export class SessionTable implements SessionHost {
     this.#serverTls = settings.serverTrust === null ? null : new ServerTls(settings.serverTrust);
     this.#rounds = new RoundQueue(this.gate, settings.worker);
     this.#places = new ClientPlaces(() => world.ownAddresses());
+    const reserved = settings.administrator === undefined ? [] : portsWithReserve;
+    this.#reserves = new Map(reserved.map((port) => [port, this.#newReserve(port)]));
     this.#readOnlyServers = new ReadOnlyServers(() => this.#checkReadOnlyEnded());
   }
 
@@ -122,22 +141,52 @@ export class SessionTable implements SessionHost {
     origin: ClientOrigin | null,
     readsFrames = false,
   ): void {
-    if (this.#isClosing || !this.gate.admitSession(port, this.limits.sessionsMax)) {
-      this.gate.countRefused();
-      refuse(client);
-      return;
-    }
+    const isFramed = readsFrames && port === 'forwardReadWrite';
+    const arrival = { socket: client, port, origin, readsFrames: isFramed };
+    const reserve = this.#reserves.get(port);
+    if (this.#isClosing) this.#refuse(arrival);
+    else if (this.gate.admitSession(port, this.limits.sessionsMax)) this.#start(arrival);
+    else if (reserve === undefined) this.#refuse(arrival);
+    else reserve.accept(arrival, this.#nowMs);
+  }
+
+  /** The session has been counted at its port. */
+  #start(arrival: Arrival, onClosed?: () => void): void {
     const { worker, workers } = this.#settings;
     this.#sessionsEver += 1;
-    const session: Session = new Session(
-      this.#sessionsEver * workers + worker,
-      { socket: client, port, origin, readsFrames: readsFrames && port === 'forwardReadWrite' },
-      this,
-      () => this.#closed(session),
-    );
+    const id = this.#sessionsEver * workers + worker;
+    const session: Session = new Session(id, arrival, this, () => {
+      this.#closed(session);
+      onClosed?.();
+    });
     this.#sessions.add(session);
     this.#sinceMs.set(session, this.#nowMs);
+    if (arrival.port === 'readOnly') this.#replicas.countSession();
     session.attach();
+  }
+
+  #refuse({ socket }: Arrival): void {
+    this.gate.countRefused();
+    refuse(socket);
+  }
+
+  #newReserve(port: PortName): AdministratorReserve {
+    const hasRoomFor = (user: string): boolean => {
+      const hasRoom = this.gate.sessions(port) <= this.limits.sessionsMax;
+      if (hasRoom || user === this.administrator) return true;
+      this.gate.countRefused();
+      return false;
+    };
+    const reserve: AdministratorReserve = new AdministratorReserve({
+      workers: this.#settings.workers,
+      waitMs: this.limits.loginTimeoutMs,
+      start: (arrival) => {
+        this.gate.admitSession(port, Number.POSITIVE_INFINITY);
+        this.#start({ ...arrival, hasRoomFor }, () => reserve.ended());
+      },
+      refuse: (arrival) => this.#refuse(arrival),
+    });
+    return reserve;
   }
 
   receive(message: Exclude<ToWorker, { readonly kind: 'close' }>): void {
@@ -175,6 +224,9 @@ export class SessionTable implements SessionHost {
       case 'answer':
         this.main.take(message);
         break;
+      case 'admission':
+        this.admission.receive(message.news);
+        break;
       case 'account-hosts':
         this.#places.accountHosts = message.hosts;
         break;
@@ -206,6 +258,7 @@ export class SessionTable implements SessionHost {
   sweep(): void {
     this.#nowMs = this.#monotonicMs();
     this.#forEach((session) => session.sweep());
+    for (const reserve of this.#reserves.values()) reserve.sweep(this.#nowMs);
     if (!this.#isEndingReadOnly) return;
     const connectionIds = this.#readOnlyServers.connectionIds();
     if (connectionIds.length > 0) this.#post({ kind: 'lingering', connectionIds });
@@ -213,13 +266,24 @@ export class SessionTable implements SessionHost {
 
   close(): void {
     this.#isClosing = true;
+    for (const reserve of this.#reserves.values()) reserve.sweep(Number.POSITIVE_INFINITY);
     this.#forEach((session) => session.end('closing'));
   }
 
   // What sessions ask for.
 
   bind(port: PortName): Binding | null {
-    return bind(port, this.#view, this.gate);
+    const candidates = port === 'readOnly' ? (this.#view.replicas ?? []) : [];
+    const replica = this.#replicas.choose(candidates, this.#nowMs);
+    return bind(port, this.#view, this.gate, replica?.target);
+  }
+
+  replicaGreeted({ nodeId }: Binding): void {
+    this.#replicas.greeted(nodeId);
+  }
+
+  replicaFailed({ nodeId }: Binding): boolean {
+    return this.#replicas.failed(nodeId, this.#view.replicas ?? [], this.#nowMs);
   }
 
   connect({ host, port, nodeId, isPlain }: Binding, { origin, tls }: SessionClient): SessionSocket {
@@ -249,8 +313,8 @@ export class SessionTable implements SessionHost {
     return (this.#view.plainNodes ?? []).length > 0;
   }
 
-  isRemoved(port: PortName): boolean {
-    return isRemoved(port, this.#view);
+  refusalOf(port: PortName): ClientErrorCode | null {
+    return refusalOf(port, this.#view);
   }
 
   get noLeaderReason(): string | null {

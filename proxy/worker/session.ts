@@ -1,4 +1,5 @@
 import { assert, assertNever } from '../../base/assert.ts';
+import { ResponseHeader, wireHeaderBytes } from '../../mysql-bridge/protocol/constants.ts';
 import type { ClientErrorCode } from '../core/client-error.ts';
 import type { ClientTls } from '../core/login/client-tls.ts';
 import { SessionMachine } from '../core/session-machine.ts';
@@ -10,6 +11,7 @@ import { accessOf, type Binding, isForwarding, toldTls } from './binding.ts';
 import { Confirmation } from './confirmation.ts';
 import { Frontend } from './frontend.ts';
 import { gateView, strictView } from './gate-views.ts';
+import { SessionAdmission } from './session-admission.ts';
 import type { Arrival } from './session-client.ts';
 import type { SessionHost } from './session-host.ts';
 
@@ -22,6 +24,8 @@ const lingerMs = 2_000;
 const partedMs = 2_000;
 /** The pause between two attempts to reach a server for a session that waits. */
 const retryMs = 100;
+/** A replica that has not greeted after this long is given up if there is another. */
+const greetingMs = 1_000;
 /** A former leader has so long to say what became of a command that was forwarded to it. */
 const lastWordMs = 300;
 
@@ -41,6 +45,7 @@ export class Session {
   readonly #machine: SessionMachine;
   #server: Backend | null = null;
   readonly #confirmation: Confirmation;
+  readonly #admission: SessionAdmission;
   #mayReadClient = true;
   #mayReadServer = true;
   /** When this state must be over: waiting for a server, the log-in, being idle, lingering. */
@@ -58,7 +63,15 @@ export class Session {
     this.#host = host;
     this.#onClosed = onClosed;
     this.#confirmation = new Confirmation(this, host);
-    this.#machine = this.#newMachine();
+    this.#admission = new SessionAdmission(
+      {
+        server: () => this.#server,
+        login: () => this.#machine.login,
+        retry: () => this.holdEnded(),
+      },
+      host,
+    );
+    this.#machine = this.#newMachine(arrival);
     this.#deadlineMs = host.nowMs + host.limits.failoverWaitMs;
     this.#client = new Frontend(arrival, {
       onBytes: (bytes) => this.#onClientBytes(bytes),
@@ -107,9 +120,11 @@ export class Session {
     if (this.#state !== 'opening' || this.#server !== null) return;
     const binding = this.#host.bind(this.port);
     if (binding === null) {
-      if (this.#host.isRemoved(this.port)) this.#refuse('PROXY_NODE_REMOVED');
+      const refusal = this.#host.refusalOf(this.port);
+      if (refusal !== null) this.#refuse(refusal);
       return;
     }
+    this.#retryAtMs = this.#host.nowMs + greetingMs;
     const client = { origin: this.#client.origin, tls: () => this.#tls };
     this.#server = new Backend({ binding, client }, this.#host, {
       onBytes: (bytes) => this.#onServerBytes(bytes),
@@ -174,8 +189,13 @@ export class Session {
   /** Called several times a second. */
   sweep(): void {
     const now = this.#host.nowMs;
-    if (this.#state === 'opening' && this.#server === null && now >= this.#retryAtMs) this.attach();
+    if (this.#state === 'opening' && now >= this.#retryAtMs && !this.#triesNextReplica())
+      this.attach();
     if (this.#lastWordDueMs !== null && now >= this.#lastWordDueMs) this.end('moved');
+    // A node that is cut off would search its log in vain.
+    if (this.#machine.phase === 'inquiry' && this.#host.refusalOf(this.port) !== null)
+      this.end('moved');
+    this.#admission.sweep(now);
     if (now < this.#deadlineMs) return;
     switch (this.#state) {
       case 'opening':
@@ -213,7 +233,7 @@ export class Session {
     return this.#server?.isLocalPrimary === true;
   }
 
-  #newMachine(): SessionMachine {
+  #newMachine({ hasRoomFor }: Arrival): SessionMachine {
     const { confirming, limits, reservedUsers, serverSettings, suspects } = this.#host;
     return new SessionMachine({
       access: accessOf(this.port),
@@ -228,6 +248,8 @@ export class Session {
       suspects,
       confirming,
       inquirer: () => this.#inquirer,
+      admission: this.#admission,
+      hasRoomFor,
       tellsTls: () => toldTls(this.binding, this.#tls),
     });
   }
@@ -253,17 +275,34 @@ export class Session {
   #onServerBytes(bytes: Uint8Array): void {
     if (!this.#checkPermission()) return;
     if (this.#state === 'opening') {
+      const isRefusal = bytes[wireHeaderBytes] === ResponseHeader.err;
+      if (isRefusal && this.#triesNextReplica()) return;
+      if (!isRefusal && this.port === 'readOnly' && this.binding !== null)
+        this.#host.replicaGreeted(this.binding);
       this.#state = 'open';
       this.#deadlineMs = this.#host.nowMs + this.#host.limits.loginTimeoutMs;
     }
-    this.#step({ kind: 'server-bytes', bytes }, this.#view());
+    if (!this.#admission.cutsAnswer()) this.#step({ kind: 'server-bytes', bytes }, this.#view());
+    // After a mere cut, the other node would find the commit in its log and answer OK.
+    else if (isForwarding(this.port)) this.end('drill');
+    else this.#drop();
   }
 
   #onServerLost(): void {
     if (this.#state === 'opening') {
+      if (this.#triesNextReplica()) return;
       this.#detach();
       this.#retryAtMs = this.#host.nowMs + retryMs;
     } else this.#step({ kind: 'server-lost' }, strictView);
+  }
+
+  /** The server has not let this session in. Returns whether another replica is tried. */
+  #triesNextReplica(): boolean {
+    const { binding } = this;
+    if (this.port !== 'readOnly' || binding === null) return false;
+    if (!this.#host.replicaFailed(binding)) return false;
+    this.end('moved');
+    return true;
   }
 
   /** The node that the session was forwarded to has the command, and has not answered yet. */
@@ -321,6 +360,7 @@ export class Session {
         break;
       case 'turn-started':
         if (effect.isLogin) {
+          this.#admission.loginStarted();
           this.#client.socket.logInStarted?.();
           this.#server?.socket.logInStarted?.();
         }
@@ -452,6 +492,7 @@ export class Session {
     if (server === null) return;
     this.#server = null;
     this.#confirmation.end();
+    this.#admission.release();
     const { login, phase } = this.#machine;
     server.release({ connectionId: login.connectionId, hasQuit: phase === 'quit' });
   }

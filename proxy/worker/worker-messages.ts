@@ -1,5 +1,6 @@
 import type { LogEvent } from '../../base/log-events.ts';
 import type { LogFields } from '../../base/logger.ts';
+import type { AdmissionNews, AdmissionRequest } from '../admission-messages.ts';
 import type { Suspect } from '../core/suspects.ts';
 import type {
   ConfirmationLists,
@@ -26,6 +27,8 @@ export interface WorkerSettings extends ProxyCertificates, ConfirmationLists {
   readonly limits: ProxyLimits;
   readonly readMode: ReadMode;
   readonly reservedUsers: readonly string[];
+  /** Whether the main thread answers requests of admission. */
+  readonly hasAdmission?: boolean;
   readonly administrator?: string | undefined;
   readonly serverSettings?: Readonly<Record<string, string>> | undefined;
 }
@@ -55,6 +58,7 @@ export type ToWorker =
   | { readonly kind: 'passwords'; readonly passwords: ReadonlyMap<string, string> }
   /** Host parts of the local server's accounts. */
   | { readonly kind: 'account-hosts'; readonly hosts: readonly string[] }
+  | { readonly kind: 'admission'; readonly news: AdmissionNews }
   | { readonly kind: 'end-read-only' }
   | { readonly kind: 'end-readers'; readonly connectionIds: readonly number[] }
   | { readonly kind: 'close' };
@@ -65,6 +69,7 @@ export type FromWorker =
   | { readonly kind: 'listen-failed'; readonly port: number; readonly reason: string }
   | { readonly kind: 'round-wanted' }
   | MainRequest
+  | { readonly kind: 'admission'; readonly request: AdmissionRequest }
   /** While newcomers are held: no command has begun for a while, and none runs. */
   | { readonly kind: 'lull' }
   /** While statements are held: none runs here, and no transaction is open. */

@@ -1,10 +1,14 @@
-import type { RowDataPacket } from 'mysql2/promise';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { type Connection, createConnection, type RowDataPacket } from 'mysql2/promise';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { messageOf } from '../../base/errors.ts';
 import { connectApp } from '../support/app-connection.ts';
-import { BinraftCluster } from '../support/binraft-cluster.ts';
+import { BinraftCluster, type TestNode } from '../support/binraft-cluster.ts';
 import { basePortOf } from '../support/cluster-ports.ts';
 import { eventually } from '../support/eventually.ts';
 import { kill, pause } from '../support/processes.ts';
+import { connectRoot } from '../support/root-connection.ts';
 import { verify } from '../support/verify.ts';
 import { Workload } from '../support/workload.ts';
 
@@ -29,10 +33,15 @@ const writes = [
   'START TRANSACTION READ WRITE; DELETE FROM ro.t; COMMIT',
 ];
 
+const sessionsMax = 20;
 let cluster: BinraftCluster;
 
 beforeAll(async () => {
-  cluster = await BinraftCluster.start({ basePort: basePortOf('read-only-port'), isPatient: true });
+  cluster = await BinraftCluster.start({
+    basePort: basePortOf('read-only-port'),
+    isPatient: true,
+    settings: `proxy: { workers: 2, sessionsMax: ${sessionsMax}, allowDrills: true, replicaLagMaxMs: 2000 }`,
+  });
 });
 
 afterAll(async () => {
@@ -102,4 +111,211 @@ test('a follower that was stopped under load catches up and serves (C10)', async
     const [rows] = await reader.query<RowDataPacket[]>('SELECT COUNT(*) AS n FROM lagging.t');
     return Number(rows[0]?.['n']) === verdict.rows ? true : null;
   }, 'the follower serves all rows');
+});
+
+type Session = Connection & AsyncDisposable;
+
+async function connectAs(user: string, port: number): Promise<Session> {
+  const file = join(cluster.directory, 'administrator.password');
+  const password = user === 'administrator' ? readFileSync(file, 'utf8').trim() : 'secret';
+  const host = '127.0.0.1';
+  const connection = await createConnection({
+    host,
+    port,
+    user,
+    password,
+    connectTimeout: 120_000,
+  });
+  connection.on('error', () => undefined);
+  return Object.assign(connection, { [Symbol.asyncDispose]: async () => connection.destroy() });
+}
+
+/** Gives an account these settings, and makes it first if need be. All nodes have it afterwards. */
+async function configure(user: string, settings: object): Promise<void> {
+  await using boss = await connectAs('administrator', (await cluster.leader()).ports.readWrite);
+  await boss.query(`CREATE USER IF NOT EXISTS ${user} IDENTIFIED BY 'secret'`);
+  await boss.query(`GRANT ALL ON ro.* TO ${user}`);
+  await boss.query(`ALTER USER ${user} ATTRIBUTE ?`, [JSON.stringify({ binraft: settings })]);
+  await cluster.settled();
+}
+
+/** The first value of the result, or the message of the error. */
+async function answerTo(session: Connection, sql: string): Promise<string> {
+  try {
+    const [rows] = await session.query({ sql, rowsAsArray: true });
+    return Array.isArray(rows) && Array.isArray(rows[0]) ? String(rows[0][0]) : 'OK';
+  } catch (thrown) {
+    return messageOf(thrown);
+  }
+}
+
+async function roles(): Promise<readonly [leader: TestNode, TestNode, TestNode]> {
+  const { node } = await cluster.leader();
+  const [first, second] = cluster.nodes.filter(({ id }) => id !== node);
+  if (first === undefined || second === undefined) throw new Error('no two followers');
+  return [cluster.node(node), first, second];
+}
+
+/** Waits until new sessions at this port reach exactly the servers of these nodes. */
+async function untilServedBy(port: number, nodes: readonly TestNode[]): Promise<void> {
+  const statuses = await Promise.all(nodes.map(({ id }) => cluster.nodeStatus(id)));
+  const wanted = statuses.map(({ ports }) => String(ports.mysql)).toSorted();
+  await eventually(async () => {
+    const seen = new Set<string>();
+    for (let count = 0; count < 6; count += 1) {
+      await using session = await connectApp(cluster, port);
+      seen.add(await answerTo(session, 'SELECT @@port'));
+    }
+    return String([...seen].toSorted()) === String(wanted) ? true : null;
+  }, `port ${port} leads to ${wanted}`);
+}
+
+async function untilProblem({ id }: TestNode, code: string): Promise<void> {
+  await eventually(async () => {
+    const { problems = [] } = await cluster.nodeStatus(id);
+    return problems.find((problem) => problem.code === code) ?? null;
+  }, `${id} has the problem ${code}`);
+}
+
+async function readyStatus({ adminPort }: TestNode, query: string): Promise<number> {
+  return (await fetch(`http://127.0.0.1:${adminPort}/ready?${query}`)).status;
+}
+
+test('with staleMs 0, a read on any read-only port sees the write before it', async () => {
+  await configure('fresh', { staleMs: 0, waitMs: 120_000 });
+  await using writer = await connectApp(cluster, (await cluster.leader()).ports.readWrite);
+  let value = 100;
+
+  for (const node of cluster.nodes) {
+    await using reader = await connectAs('fresh', node.readOnlyPort);
+    for (let round = 0; round < 20; round += 1) {
+      value += 1;
+      await writer.query(`UPDATE ro.t SET value = ${value}`);
+      expect(await answerTo(reader, 'SELECT value FROM ro.t')).toBe(String(value));
+    }
+  }
+});
+
+test('a replica that lags says so, refuses fresh reads, gets no new sessions, and comes back', async () => {
+  const [leader, lagging, other] = await roles();
+  await untilServedBy(leader.readOnlyPort, [lagging, other]);
+  await untilServedBy(lagging.readOnlyPort, [lagging]);
+  await using reader = await connectApp(cluster, lagging.readOnlyPort);
+  await using root = await connectRoot(lagging);
+  await using writer = await connectApp(cluster, leader.readWritePort);
+  await root.query('LOCK TABLES ro.t READ');
+
+  await writer.query('UPDATE ro.t SET value = 7');
+
+  await reader.query('SET @binraft_stale_ms = 0');
+  expect(await answerTo(reader, 'SELECT 1')).toMatch(/^PROXY_REPLICA_BEHIND: .*not executed/);
+  await untilServedBy(lagging.readOnlyPort, [other]);
+  expect((await cluster.nodeStatus(lagging.id)).mysql.lagSeconds).toBeGreaterThanOrEqual(2);
+  const queries = ['', 'role=replica', 'role=primary', 'staleMs=1000', 'staleMs=soon'];
+  const codes = await Promise.all(queries.map((query) => readyStatus(lagging, query)));
+  expect(codes).toEqual([200, 200, 503, 503, 400]);
+  expect(await readyStatus(leader, 'role=primary&staleMs=0')).toBe(200);
+  await untilServedBy(leader.readOnlyPort, [other]);
+
+  await root.query('UNLOCK TABLES');
+
+  await untilServedBy(lagging.readOnlyPort, [lagging]);
+  const isFresh = async (): Promise<true | null> =>
+    (await answerTo(reader, 'SELECT value FROM ro.t')) === '7' || null;
+  await eventually(isFresh, 'the session that was refused reads the write');
+});
+
+test('an account keeps to its limit over all ports and workers, and refusals keep the session', async () => {
+  const [leader] = await roles();
+  await configure('limited', { running: 2, waitMs: 120_000 });
+  await using sessions = new AsyncDisposableStack();
+  const all = await Promise.all(
+    [...cluster.nodes, ...cluster.nodes].map(async ({ readWritePort }) =>
+      sessions.use(await connectAs('limited', readWritePort)),
+    ),
+  );
+  const running = `SELECT COUNT(*) + SLEEP(0.02) FROM information_schema.processlist
+    WHERE user = 'limited' AND info LIKE 'SELECT COUNT%'`;
+
+  const seen = await Promise.all(
+    all.flatMap((session) => Array.from({ length: 5 }, () => answerTo(session, running))),
+  );
+
+  expect(seen.filter((count) => count !== '1' && count !== '2')).toEqual([]);
+  await configure('limited', { running: 0, wait: 5 });
+  await using late = await connectAs('limited', leader.readWritePort);
+  expect(await answerTo(late, 'DELETE FROM ro.t')).toMatch(/^PROXY_BUSY: .*not executed/);
+  await untilProblem(leader, 'account-settings');
+  const metrics = await (await fetch(`http://127.0.0.1:${leader.adminPort}/metrics`)).text();
+  expect(metrics).toContain('binraft_account_refused_total{user="limited",reason="busy"} 1\n');
+  await configure('limited', { running: null, wait: null });
+  const isServed = async (): Promise<true | null> =>
+    (await answerTo(late, 'SELECT COUNT(*) FROM ro.t')) === '1' || null;
+  await eventually(isServed, 'the session that was refused is served');
+});
+
+test('statements that run too long are ended, and open the breaker of their account', async () => {
+  const [leader, follower] = await roles();
+  await configure('slow', { statementTimeoutMs: 50, breakerMs: 3_600_000 });
+  await using session = await connectAs('slow', follower.readWritePort);
+  const endless = 'UPDATE ro.t SET value = SLEEP(600)';
+
+  for (let count = 0; count < 10; count += 1)
+    expect(await answerTo(session, endless)).toBe('Query execution was interrupted');
+
+  await untilProblem(leader, 'breaker-open');
+  expect(await answerTo(session, endless)).toMatch(/^PROXY_BREAKER_OPEN: .*not executed/);
+  await using app = await connectApp(cluster, leader.readWritePort);
+  expect(await answerTo(app, 'SELECT value FROM ro.t')).toBe('7');
+});
+
+test('a drill cuts the connection after a commit and before its answer', async () => {
+  const [leader, follower] = await roles();
+  await configure('drilled', { drill: { cutAfterCommit: 1, until: '2999-01-01T00:00Z' } });
+
+  for (const [index, { readWritePort }] of [leader, follower].entries()) {
+    await using session = await connectAs('drilled', readWritePort);
+    await session.query('BEGIN');
+    await session.query(`UPDATE ro.t SET value = ${index}`);
+    expect(await answerTo(session, 'COMMIT')).toMatch(/Connection lost|PROXY_OUTCOME_UNKNOWN/);
+    await using next = await connectAs('drilled', readWritePort);
+    expect(await answerTo(next, 'SELECT value FROM ro.t')).toBe(String(index));
+  }
+  await untilProblem(leader, 'drill');
+});
+
+test('when an application has all sessions, the administrator gets in and ends one', async () => {
+  const [leader, follower] = await roles();
+  await using sessions = new AsyncDisposableStack();
+  const connect = (): Promise<Session> => connectApp(cluster, follower.readWritePort);
+  const victim = sessions.use(await connect());
+  await eventually(async () => {
+    sessions.use(await connect());
+    const { problems = [] } = await cluster.nodeStatus(follower.id);
+    return problems.find(({ code }) => code === 'sessions-full') ?? null;
+  }, 'the port is full');
+  await untilProblem(leader, 'sessions-full');
+
+  const crowd = Promise.allSettled(Array.from({ length: 30 }, connect));
+  await using boss = await connectAs('administrator', follower.readWritePort);
+
+  const reasons = (await crowd).map((each) => ('reason' in each ? messageOf(each.reason) : 'in'));
+  expect(new Set(reasons)).toEqual(new Set(['Too many connections']));
+  const listed = `SELECT user FROM information_schema.processlist WHERE id = ${victim.threadId}`;
+  expect(await answerTo(boss, listed)).toBe('app');
+  expect(await answerTo(boss, `KILL ${victim.threadId}`)).toBe('OK');
+  expect(await answerTo(victim, 'SELECT 1')).not.toBe('1');
+});
+
+test('while the node of one replica hangs, the other replica serves the port of the leader', async () => {
+  const [leader, hanging, other] = await roles();
+  const { pid } = await cluster.nodeStatus(hanging.id);
+  const { ports } = await cluster.nodeStatus(other.id);
+
+  await pause(pid);
+
+  for (let count = 0; count < 6; count += 1) {
+    await using session = await connectApp(cluster, leader.readOnlyPort);
+    expect(await answerTo(session, 'SELECT @@port')).toBe(String(ports.mysql));
+  }
 });

@@ -108,6 +108,11 @@ export class TableUnderTest {
     this.table.receive({ kind: 'view', view });
   }
 
+  /** The connection to a server that a session has opened last. */
+  get newestServer(): FakeSocket {
+    return this.#servers.at(-1) ?? new FakeSocket();
+  }
+
   pass(ms: number): void {
     for (let left = ms; left > 0; left -= sweepMs) {
       this.#nowMs += Math.min(left, sweepMs);
@@ -130,7 +135,7 @@ export class TableUnderTest {
   /** `driver`: the name that it gives itself. */
   login({ driver }: { readonly driver?: string } = {}): Pair {
     const client = this.connect();
-    const server = this.#servers.at(-1) ?? new FakeSocket();
+    const server = this.newestServer;
     const isNamed = driver === undefined ? 0 : Capability.connectAttributes;
     server.say(greeting(modern | isNamed));
     client.say(answer(modern | isNamed, 'app', driver));

@@ -161,7 +161,9 @@ export class CommandGuard {
   replacement(run: Run): Uint8Array | null {
     // A command of several wire packets would have to be answered by a later number than the
     // server's.
-    if (!this.#mayLeaveOut || run.sequence > 0) return null;
+    const isReplaced = this.#mayLeaveOut && run.sequence === 0;
+    this.#mayLeaveOut = false;
+    if (!isReplaced) return null;
     return this.query(`SIGNAL SQLSTATE '01000' SET MESSAGE_TEXT = '${leftOutText}'`);
   }
 

@@ -113,6 +113,8 @@ export class LoginMachine {
     this.user = user;
     if (this.#options.reservedUsers.includes(user))
       return { kind: 'refuse', code: 'PROXY_ACCESS_DENIED' };
+    if (this.#options.hasRoomFor?.(user) === false)
+      return { kind: 'refuse', code: 'PROXY_TOO_MANY_SESSIONS' };
     this.#facts = { ...this.#facts, ...facts };
     return { kind: 'pass', packet, facts: this.#facts };
   }

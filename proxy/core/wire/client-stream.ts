@@ -6,6 +6,8 @@ export class ClientStream {
   readonly #cutter: WireCutter;
   readonly #queuedBytesMax: number;
   #isPaused = false;
+  /** The first run of a command that was taken and put back. */
+  #first: Run | null = null;
 
   constructor(queuedBytesMax: number) {
     this.#queuedBytesMax = queuedBytesMax;
@@ -13,7 +15,7 @@ export class ClientStream {
   }
 
   get isInsidePacket(): boolean {
-    return this.#cutter.isInsidePacket;
+    return this.#first === null && this.#cutter.isInsidePacket;
   }
 
   push(bytes: Uint8Array): void {
@@ -21,12 +23,19 @@ export class ClientStream {
   }
 
   peek(): ReturnType<WireCutter['peek']> {
-    return this.#cutter.peek();
+    return this.#first ?? this.#cutter.peek();
   }
 
   /** Where a command begins, the first run has as much of a statement as it is judged by. */
   next(place: { readonly beginsCommand: boolean }): Run | null {
-    return this.#cutter.next((head) => !place.beginsCommand || !hasText(head[0] ?? -1));
+    const first = this.#first;
+    this.#first = null;
+    return first ?? this.#cutter.next((head) => !place.beginsCommand || !hasText(head[0] ?? -1));
+  }
+
+  /** Undoes the latest `next`, which has returned the first run of a command. */
+  putBack(run: Run): void {
+    this.#first = run;
   }
 
   /**
@@ -40,6 +49,7 @@ export class ClientStream {
   }
 
   clear(): void {
+    this.#first = null;
     this.#cutter.clear();
   }
 }

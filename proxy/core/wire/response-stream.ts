@@ -16,6 +16,8 @@ import { readStateReport, type StateChange } from './state-report.ts';
  * is held.
  */
 export class ResponseStream {
+  /** Commands of this session carry query attributes. */
+  readonly hasAttributes: boolean;
   readonly #walker = new PacketWalker();
   readonly #tracker: ResponseTracker;
   readonly #onChange: ((change: StateChange) => void) | undefined;
@@ -33,6 +35,7 @@ export class ResponseStream {
   constructor(capabilities: number, onChange?: (change: StateChange) => void) {
     this.#tracker = new ResponseTracker(capabilities);
     this.#onChange = onChange;
+    this.hasAttributes = (capabilities & Capability.queryAttributes) !== 0;
     this.#isReportWanted = (capabilities & Capability.sessionTrack) !== 0;
   }
 
@@ -83,6 +86,10 @@ export class ResponseStream {
 
   get preparedId(): number {
     return this.#tracker.preparedId;
+  }
+
+  get parameterCount(): number {
+    return this.#tracker.parameterCount;
   }
 
   get hasEscapes(): boolean {

@@ -52,6 +52,7 @@ export class ResponseTracker {
   #mayLackRows = false;
   #isSeries = false;
   #preparedId = 0;
+  #parameterCount = 0;
   #hasReport = false;
 
   constructor(capabilities: number) {
@@ -88,6 +89,11 @@ export class ResponseTracker {
    */
   get inTransaction(): boolean {
     return (this.#status & ServerStatus.inTransaction) !== 0;
+  }
+
+  /** The number of parameters of the statement that was prepared last. */
+  get parameterCount(): number {
+    return this.#parameterCount;
   }
 
   get isAutocommit(): boolean {
@@ -245,6 +251,7 @@ export class ResponseTracker {
     this.#preparedId = (low ?? 0) + (high ?? 0) * 0x1_0000;
     const columns = byteAt(walker, 5) | (byteAt(walker, 6) << 8);
     const parameters = byteAt(walker, 7) | (byteAt(walker, 8) << 8);
+    this.#parameterCount = parameters;
     this.#blocks = [parameters, columns].filter((count) => count > 0);
     this.#nextBlock();
     return true;

@@ -2,6 +2,7 @@ import type { Mutation } from '../mutation.ts';
 
 const sessionFile = 'proxy/worker/session.ts';
 const confirmationFile = 'proxy/worker/confirmation.ts';
+const freshnessFile = 'mysql-bridge/role/freshness.ts';
 
 /** Busy clients, so that each lost primary leaves several commands without an answer. */
 const lostCommands: NonNullable<Mutation['emphasis']> = {
@@ -237,10 +238,38 @@ export const proxyMutations: readonly Mutation[] = [
     edits: [
       {
         file: 'node/status/proxy-view.ts',
-        find: "if (role.kind === 'replica') return",
-        replace: "if (role.kind === 'replica' || role.kind === 'primary') return",
+        find: "if (role.kind === 'replica') replicas.push",
+        replace: "if (role.kind === 'replica' || role.kind === 'primary') replicas.push",
       },
     ],
     scenario: 'cluster',
+  },
+  {
+    id: 'fresh-before-applied',
+    rule: 'C12',
+    breaks: 'A replica counts as fresh once it knows the read index, before it has applied it.',
+    edits: [
+      {
+        file: freshnessFile,
+        find: 'this.#marks.findLast(({ index }) => index <= appliedIndex);',
+        replace: 'this.#marks.findLast(() => appliedIndex >= 0);',
+      },
+    ],
+    scenario: 'cluster',
+    emphasis: { knobs: { hasLimits: 1, thinkMs: 100 } },
+  },
+  {
+    id: 'fresh-as-of-the-answer',
+    rule: 'C12',
+    breaks: "A replica counts as fresh as of the leader's answer, not as of its question.",
+    edits: [
+      {
+        file: freshnessFile,
+        find: 'this.#addMark({ atMs, index });',
+        replace: 'this.#addMark({ atMs: Math.max(atMs, clock.monotonicMs()), index });',
+      },
+    ],
+    scenario: 'cluster',
+    emphasis: { knobs: { hasLimits: 1, thinkMs: 100, slowPermille: 100, slowUsMax: 300_000 } },
   },
 ];

@@ -101,6 +101,12 @@ export class FakeAdmin implements ServerAdmin {
   waitForApplied(): Promise<boolean> {
     return this.waitForExecuted();
   }
+  killQuery(): Promise<void> {
+    return Promise.resolve();
+  }
+  readAttributes(): Promise<readonly never[]> {
+    return Promise.resolve([]);
+  }
   sessionsInTheWay(): Promise<readonly SessionInTheWay[]> {
     return Promise.resolve(this.inTheWay);
   }

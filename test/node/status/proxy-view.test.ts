@@ -101,7 +101,8 @@ test('neither port leads to a witness: it has no server', () => {
 test('a node that was removed sends nobody to whom it last heard of, who may lead no more, or lead now, and says so', () => {
   const removed = { isRemoved: true, leaderId: nodeId('n1') };
   const follower = view({ kind: 'replica' }, removed);
-  expect(follower).toEqual({ readWrite: { kind: 'removed' }, readOnly: { kind: 'removed' } });
+  const nobody = { kind: 'removed' };
+  expect(follower).toEqual({ readWrite: nobody, readOnly: nobody, replicas: [] });
   expect(view({ kind: 'primary', term: 3 }, removed).readWrite).toEqual(local);
 });
 

@@ -24,6 +24,8 @@ export interface AppOptions {
   /** The port that the application connects to, on any of these nodes. */
   readonly connections: ByteConnections;
   readonly nodes: () => readonly string[];
+  /** `app` when it is left out. */
+  readonly user?: string | undefined;
   /** Mean time between two operations. */
   readonly thinkMs: number;
   /** Said first on each new connection. */
@@ -119,6 +121,7 @@ export class App {
       numbers,
       connections,
       to,
+      user: this.#options.user,
       timeoutMs: connectTimeoutMs,
     });
     if (client === null) {

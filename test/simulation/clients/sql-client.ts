@@ -35,6 +35,7 @@ export class SqlClient {
   readonly #process: SimProcess;
   readonly #numbers: StatementNumbers;
   readonly #socket: ByteSocket;
+  readonly #user: string;
   readonly #framer = new PacketFramer({ packetBytesMax });
   readonly #collector = new PacketCollector({ payloadBytesMax: packetBytesMax });
   #reader: QueryAnswerReader | null = null;
@@ -45,7 +46,9 @@ export class SqlClient {
     readonly process: SimProcess;
     readonly numbers: StatementNumbers;
     readonly socket: ByteSocket;
+    readonly user?: string | undefined;
   }) {
+    this.#user = options.user ?? 'app';
     this.#process = options.process;
     this.#numbers = options.numbers;
     this.#socket = options.socket;
@@ -59,6 +62,7 @@ export class SqlClient {
     readonly numbers: StatementNumbers;
     readonly connections: ByteConnections;
     readonly to: string;
+    readonly user?: string | undefined;
     readonly timeoutMs: number;
   }): Promise<SqlClient | null> {
     const socket = ByteSocket.connecting(options.process, options.connections, options.to);
@@ -117,7 +121,7 @@ export class SqlClient {
     }
     if (this.#state === 'greeting') {
       this.#state = 'login';
-      this.#socket.write(handshakeResponse);
+      this.#socket.write(handshakeResponse(this.#user));
       return;
     }
     this.#state = 'ready';

@@ -2,6 +2,7 @@ import { GtidSet } from '../../../mysql-bridge/binlog/gtid-set.ts';
 import { parseVersion } from '../../../mysql-bridge/server/mysql-version.ts';
 import { requiredSettings } from '../../../mysql-bridge/server/required-settings.ts';
 import type { SqlRow } from '../../../mysql-bridge/server/sql-session.ts';
+import { limitedAccount } from '../clients/fresh-reads.ts';
 import {
   type GlobalSettings,
   type SimAnswer,
@@ -91,6 +92,10 @@ const forms: readonly Form[] = [
   [
     /FROM performance_schema\.setup_consumers/,
     ({ input }) => facts({ kind: 'ping' }, () => switchedOn(input)),
+  ],
+  [
+    /AS settings\s+FROM mysql\.user/,
+    () => facts({ kind: 'ping' }, () => [{ ...limitedAccount, host: '%' }]),
   ],
   [/FROM mysql\.user/, () => done({ kind: 'ping' })],
   [

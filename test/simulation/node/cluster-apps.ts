@@ -1,4 +1,5 @@
 import { App, type Fate, ProcessNames } from '../clients/app.ts';
+import { type FreshReads, limitedAccount } from '../clients/fresh-reads.ts';
 import { Recorder } from '../clients/recorder.ts';
 import { StatementNumbers } from '../clients/sql-client.ts';
 import {
@@ -56,6 +57,7 @@ interface AppKind {
   /** Times the usual pause between operations. */
   readonly pace: number;
   readonly prologue?: readonly SimStatement[];
+  readonly user?: string;
   readonly operate: Operate;
 }
 
@@ -69,6 +71,7 @@ export class ClusterApps {
   readonly #largeBytes: number;
   readonly #transactionReaders: number;
   readonly #isConfirmedOnce: boolean;
+  readonly #fresh: FreshReads | null;
   readonly #numbers = new StatementNumbers();
   readonly #names = new ProcessNames();
   readonly #values = new Values();
@@ -82,7 +85,10 @@ export class ClusterApps {
     readonly largeBytes: number;
     readonly transactionReaders: number;
     readonly isConfirmedOnce: boolean;
+    /** Null: nobody uses the account with limits. */
+    readonly fresh: FreshReads | null;
   }) {
+    this.#fresh = options.fresh;
     this.#cluster = options.cluster;
     this.#observer = options.observer;
     this.#thinkMs = options.thinkMs;
@@ -104,7 +110,9 @@ export class ClusterApps {
   /** Makes the tables, then runs all applications until `stop`. */
   start(): void {
     this.#running = this.#setUp().then(() =>
-      Promise.all(this.#kinds().flatMap((kind) => this.#runAll(kind))),
+      Promise.all(
+        [...this.#kinds(), ...this.#limitedKinds()].flatMap((kind) => this.#runAll(kind)),
+      ),
     );
   }
 
@@ -238,6 +246,16 @@ export class ClusterApps {
     ];
   }
 
+  #limitedKinds(): readonly AppKind[] {
+    const fresh = this.#fresh;
+    if (fresh === null) return [];
+    const common = { count: 2, pace: 1, user: limitedAccount.user };
+    return [
+      { ...common, name: 'limited', isReadOnly: false, operate: (app) => fresh.write(app) },
+      { ...common, name: 'fresh', isReadOnly: true, operate: (app) => fresh.read(app) },
+    ];
+  }
+
   async #setRead(app: App, history: Recorder): Promise<Fate> {
     const { fate, keys } = await setRead(app, history);
     if (fate === 'ok') this.#observer.sawSet(app.name, app.connectionNumber, keys);
@@ -249,6 +267,7 @@ export class ClusterApps {
       const app = this.#app(`${kind.name}${place + 1}`, kind.isReadOnly, {
         pace: kind.pace,
         prologue: kind.prologue ?? [],
+        user: kind.user,
       });
       return app.run(async (each) => {
         const fate = await kind.operate(each);
@@ -265,6 +284,7 @@ export class ClusterApps {
       readonly pace?: number;
       readonly nodes?: () => readonly string[];
       readonly prologue?: readonly SimStatement[];
+      readonly user?: string | undefined;
     } = {},
   ): App {
     const { ports } = this.#cluster.wires.proxy;
@@ -279,6 +299,7 @@ export class ClusterApps {
       nodes: options.nodes ?? (() => this.#cluster.proxyIds),
       thinkMs: Math.ceil(this.#thinkMs * (options.pace ?? 0.1)),
       prologue: options.prologue ?? [],
+      user: options.user,
       onAcknowledged: (gtid) => this.#observer.acknowledged(name, gtid),
     });
     this.#apps.push(app);

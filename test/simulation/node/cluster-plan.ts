@@ -96,7 +96,11 @@ export function drawClusterPlan(scenario: string, seed: number, wishes: Wishes):
   const compacting = random.below(0, 4) === 0 ? whole : withSnapshots(whole, random);
   const isThrifty = random.below(0, 4) === 0 ? 0 : 1;
   const largeEventMs = pickFrom(random, [0, 5, 60, 300]);
-  const drawn = { ...compacting, knobs: { ...compacting.knobs, isThrifty, largeEventMs } };
+  const hasLimits = seed % 3 === 0 ? 1 : 0;
+  const drawn = {
+    ...compacting,
+    knobs: { ...compacting.knobs, isThrifty, largeEventMs, hasLimits },
+  };
   return isFromTheStart ? fromTheStart(drawn) : drawn;
 }
 

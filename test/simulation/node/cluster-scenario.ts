@@ -8,6 +8,7 @@ import { SnapshotChecker, snapshotCounts } from '../checkers/snapshots.ts';
 import { UnloggedChecker } from '../checkers/unlogged-writes.ts';
 import { VisibilityChecker } from '../checkers/visibility.ts';
 import type { Fate } from '../clients/app.ts';
+import { FreshReads } from '../clients/fresh-reads.ts';
 import { tables } from '../clients/workloads.ts';
 import { networkOf } from '../kernel/planned-network.ts';
 import { knobOf, type RunPlan, type RunReport, type Scenario } from '../kernel/scenario.ts';
@@ -91,6 +92,7 @@ function missingIn(totals: Readonly<Record<string, number>>, runs: number): stri
   if (of('promotions') < 2 * runs) missing.push(`only ${of('promotions')} promotions`);
   if (of('at the leader') < runs) missing.push(`only ${of('at the leader')} faults hit a leader`);
   if (of('prefix reads') < 20 * runs) missing.push(`only ${of('prefix reads')} stale reads`);
+  if (of('fresh reads') < 5 * runs) missing.push(`only ${of('fresh reads')} fresh reads`);
   if (of('transfer handed-over') < runs / 20) missing.push('hardly a transfer');
   return missing;
 }
@@ -101,6 +103,7 @@ class ClusterRun {
   readonly #log: CommittedLog;
   readonly #visibility: VisibilityChecker;
   readonly #prefix: PrefixChecker;
+  readonly #fresh: FreshReads;
   readonly #statements: SingleExecutionChecker;
   readonly #gates: GateChecker;
   readonly #rebuilds: RebuildChecker;
@@ -121,6 +124,7 @@ class ClusterRun {
     this.#log = new CommittedLog(simulation);
     this.#visibility = new VisibilityChecker(simulation, this.#log);
     this.#prefix = new PrefixChecker(simulation, this.#log, tables.set);
+    this.#fresh = new FreshReads((text) => simulation.violated('C12', text));
     this.#statements = new SingleExecutionChecker(simulation);
     this.#gates = new GateChecker(simulation);
     this.#rebuilds = new RebuildChecker(simulation);
@@ -134,6 +138,7 @@ class ClusterRun {
       largeBytes: knobOf(plan, 'largeBytes') || 100,
       transactionReaders: knobOf(plan, 'transactionReaders'),
       isConfirmedOnce: knobOf(plan, 'isConfirmedOnce') === 1,
+      fresh: knobOf(plan, 'hasLimits') === 1 ? this.#fresh : null,
       observer: {
         acknowledged: (client, gtid) =>
           this.#log.claim(gtid, 'G3', { who: `${client} was told OK for` }),
@@ -405,6 +410,7 @@ class ClusterRun {
         ...this.#visibility.counts,
         ...this.#unlogged.counts,
         'prefix reads': this.#prefix.count,
+        'fresh reads': this.#fresh.count,
         'recovery ms': this.#recoveryMs,
         undecided: this.#undecided,
         'promotions of newcomers': this.#promotionsOfNewcomers,

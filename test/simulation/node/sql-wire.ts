@@ -48,19 +48,19 @@ export function greetingPacket(connectionId: number): Uint8Array {
   return encodePacket(payload, 0);
 }
 
-export const handshakeResponse: Uint8Array = encodePacket(
-  writeHandshakeResponse({
+export function handshakeResponse(user: string): Uint8Array {
+  const payload = writeHandshakeResponse({
     capabilities,
     packetBytesMax: 1 << 24,
     characterSet: 45,
-    user: 'app',
+    user,
     authResponse: new Uint8Array(32).fill(3),
     database: null,
     authPlugin,
     attributes: [],
-  }),
-  1,
-);
+  });
+  return encodePacket(payload, 1);
+}
 
 /** By which the proxy knows the steps of a transaction. */
 const words: Readonly<Partial<Record<SimStatement['kind'], string>>> = {

@@ -1,0 +1,83 @@
+import type { ClusterStatus } from '../../cluster/status/node-status.ts';
+import type { RoleState } from '../../mysql-bridge/role/core/role-types.ts';
+import type { Freshness } from '../../mysql-bridge/role/freshness.ts';
+import type { ProxyView } from '../../proxy/proxy-api.ts';
+import type { Raft } from '../../raft/raft-api.ts';
+import type { ControlPlane, NodeShell } from '../shell.ts';
+import { IsolationWatch } from './isolation-watch.ts';
+import { isFitReplica, proxyView } from './proxy-view.ts';
+
+export interface PortRoutesOptions {
+  readonly shell: Pick<NodeShell, 'clock' | 'config' | 'logger'>;
+  readonly raft: Pick<Raft, 'status'>;
+  readonly control: Pick<ControlPlane, 'peers' | 'watch'>;
+  /** Null on a witness. */
+  readonly freshness: Pick<Freshness, 'lagMs' | 'onChange'> | null;
+  /** The view may have changed for another reason than Raft or the role of the server. */
+  readonly onChange: () => void;
+}
+
+/** Keeps track of which replicas are fit and whether this node is cut off, for `proxyView`. */
+export class PortRoutes {
+  readonly #options: PortRoutesOptions;
+  readonly #isolation: IsolationWatch;
+  /** By node, as of the latest poll. */
+  #fitness: ReadonlyMap<string, boolean> = new Map();
+  #isLocalFit = false;
+
+  constructor(options: PortRoutesOptions) {
+    const { control, freshness, onChange, raft } = options;
+    const { clock, config, logger } = options.shell;
+    this.#options = options;
+    this.#isolation = new IsolationWatch({
+      config,
+      raft: () => raft.status,
+      peers: control.peers,
+      onChange,
+      clock,
+      logger,
+    });
+    control.watch.subscribe((cluster) => this.#noteCluster(cluster));
+    freshness?.onChange(() => this.#noteLag(freshness.lagMs));
+  }
+
+  /** Where the two ports lead now, while the local server has this role. */
+  view(role: RoleState): ProxyView {
+    const { control, raft, shell } = this.#options;
+    const { config } = shell;
+    this.#isolation.noteLeader(raft.status.leaderId);
+    return proxyView({
+      self: config.node,
+      members: config.members,
+      mysqlPort: config.mysql.port,
+      raft: raft.status,
+      role,
+      reason: control.watch.reason,
+      isLocalFit: this.#isLocalFit,
+      fitness: this.#fitness,
+      leaderLoss: this.#isolation.loss,
+    });
+  }
+
+  close(): void {
+    this.#isolation.close();
+  }
+
+  #noteCluster({ nodes }: ClusterStatus): void {
+    const lagMaxMs = this.#options.shell.config.proxy.replicaLagMaxMs;
+    this.#fitness = new Map(
+      nodes.map((member) => [
+        member.id,
+        member.kind === 'reached' && isFitReplica(member.status, lagMaxMs),
+      ]),
+    );
+    this.#options.onChange();
+  }
+
+  #noteLag(lagMs: number | null): void {
+    const isFit = lagMs !== null && lagMs <= this.#options.shell.config.proxy.replicaLagMaxMs;
+    if (isFit === this.#isLocalFit) return;
+    this.#isLocalFit = isFit;
+    this.#options.onChange();
+  }
+}

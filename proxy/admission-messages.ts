@@ -1,0 +1,22 @@
+import type { AccountSettings } from './core/admission/account-settings.ts';
+
+/** An account with settings, as a worker gets it. */
+export interface SharedAccount {
+  readonly user: string;
+  readonly settings: AccountSettings;
+  /** The memory of its `AccountShare`. */
+  readonly buffer: SharedArrayBuffer;
+}
+
+/** What the admission of a worker asks of the main thread. */
+export type AdmissionRequest =
+  /** A command waits for the replica. It is answered by `fresher`. */
+  | { readonly kind: 'refresh' }
+  /** A place is free, and the command that has waited longest is in another worker. */
+  | { readonly kind: 'offer-place'; readonly user: string; readonly worker: number };
+
+/** What the main thread tells the admission of a worker. */
+export type AdmissionNews =
+  | { readonly kind: 'accounts'; readonly accounts: readonly SharedAccount[] }
+  | { readonly kind: 'fresher' }
+  | { readonly kind: 'place-offered'; readonly user: string };

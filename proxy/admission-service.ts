@@ -1,0 +1,116 @@
+import { assertNever } from '../base/assert.ts';
+import { messageOf } from '../base/errors.ts';
+import { AccountLimits } from './account-limits.ts';
+import type { AdmissionNews, AdmissionRequest } from './admission-messages.ts';
+import type { ProxyOptions } from './options.ts';
+import type { AdmissionBackend } from './proxy-api.ts';
+
+/** Sessions that are logged in already get changed settings within this time. */
+const settingsPollMs = 1000;
+
+export interface AdmissionServiceOptions
+  extends Pick<ProxyOptions, 'administrator' | 'allowsDrills' | 'clock' | 'logger' | 'workers'> {
+  readonly backend: AdmissionBackend;
+  readonly post: (worker: number, news: AdmissionNews) => void;
+}
+
+/** Main thread: does for the admission of the workers what needs the server or another thread. */
+export class AdmissionService {
+  readonly limits: AccountLimits;
+  readonly #options: AdmissionServiceOptions;
+  /** The workers in which a command waits for the replica. */
+  readonly #staleWorkers = new Set<number>();
+  /** Each is called after a read of the settings that begins after it was added. */
+  readonly #afterRead: (() => void)[] = [];
+  #isReading = false;
+  #hasRead = false;
+  #stopPolls: () => void = () => undefined;
+  #isClosed = false;
+
+  constructor(options: AdmissionServiceOptions) {
+    const { administrator, allowsDrills = false, clock, logger, post, workers } = options;
+    this.#options = options;
+    this.limits = new AccountLimits({
+      workers,
+      administrator,
+      allowsDrills,
+      clock,
+      logger,
+      onChange: (accounts) => {
+        for (let worker = 0; worker < workers; worker += 1)
+          post(worker, { kind: 'accounts', accounts });
+      },
+    });
+  }
+
+  /** Call this once the workers run. */
+  open(): void {
+    this.#stopPolls = this.#options.clock.every(settingsPollMs, () => {
+      if (!this.#isReading) void this.#read();
+    });
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#stopPolls();
+    this.limits.close();
+  }
+
+  /** See `MainServices`. */
+  readSettings(): Promise<void> {
+    const { promise, resolve } = Promise.withResolvers<void>();
+    this.#afterRead.push(resolve);
+    if (!this.#isReading) void this.#read();
+    return promise;
+  }
+
+  /** Never rejects. */
+  async killQuery(connectionId: number): Promise<void> {
+    const { backend, logger } = this.#options;
+    await backend.killQuery(connectionId).catch((thrown: unknown) => {
+      logger.warn('kill-failed', { reason: messageOf(thrown) });
+    });
+  }
+
+  receive(worker: number, request: AdmissionRequest): void {
+    const { backend, post } = this.#options;
+    switch (request.kind) {
+      case 'refresh':
+        this.#staleWorkers.add(worker);
+        backend.refresh();
+        break;
+      case 'offer-place':
+        post(request.worker, { kind: 'place-offered', user: request.user });
+        break;
+      default:
+        assertNever(request);
+    }
+  }
+
+  /** The replica is known to be fresher than before. */
+  fresher(): void {
+    for (const worker of this.#staleWorkers) this.#options.post(worker, { kind: 'fresher' });
+    this.#staleWorkers.clear();
+  }
+
+  /**
+   * One query serves all logins that came before it. If it fails, the known settings stay. While
+   * none are known, the logins wait for the next poll.
+   */
+  async #read(): Promise<void> {
+    const { backend, logger } = this.#options;
+    this.#isReading = true;
+    do {
+      const served = this.#afterRead.length;
+      const attributes = await backend.readAttributes().catch((thrown: unknown) => {
+        logger.debug('accounts-not-read', { reason: messageOf(thrown) });
+        return null;
+      });
+      this.#hasRead ||= attributes !== null;
+      if (this.#isClosed || !this.#hasRead) break;
+      if (attributes !== null) this.limits.update(attributes);
+      for (const callback of this.#afterRead.splice(0, served)) callback();
+    } while (this.#afterRead.length > 0);
+    this.#isReading = false;
+  }
+}

@@ -1,0 +1,229 @@
+import { CommandCode } from '../../mysql-bridge/protocol/constants.ts';
+import type { AccountSettings } from '../core/admission/account-settings.ts';
+import { admissionStep } from '../core/admission/admission-step.ts';
+import { type CommandWeight, weightOf } from '../core/admission/command-weight.ts';
+import { RefusedExecutions } from '../core/admission/refused-executions.ts';
+import { staleChoiceOf } from '../core/admission/stale-choice.ts';
+import type { ToldError } from '../core/client-error.ts';
+import type { Admission, AdmissionVerdict, AdmittedResponse } from '../core/session-types.ts';
+import type { Run } from '../core/wire/wire-cutter.ts';
+import type { AccountQueue, HeldSession } from './account-queue.ts';
+import type { Backend } from './backend.ts';
+import type { SessionHost } from './session-host.ts';
+
+/** A statement that is still running this long after `KILL QUERY` gets another one. */
+const killAgainMs = 1000;
+
+type Decision = 'pass' | 'wait' | ToldError;
+
+/** What admission needs to know of its session. */
+export interface AdmittedSession extends HeldSession {
+  readonly server: () => Backend | null;
+  readonly login: () => { readonly user: string; readonly connectionId: number | null };
+}
+
+/** A statement of an account with settings, while the server has it. */
+interface TimedStatement {
+  readonly account: AccountQueue;
+  readonly isProbe: boolean;
+  killAtMs: number;
+  hasTimedOut: boolean;
+}
+
+/**
+ * Applies freshness and the limits of its account to one session. Only the node whose own server
+ * serves the session does so: all sessions of a server meet there.
+ */
+export class SessionAdmission implements Admission {
+  readonly #session: AdmittedSession;
+  readonly #host: Pick<SessionHost, 'admission' | 'gate'>;
+  readonly #executions = new RefusedExecutions();
+  /** The session's own `staleMs`; null if it has not chosen one. */
+  #staleMs: number | null = null;
+  /** Requests to the main thread that the next command must wait for. */
+  #requests = 0;
+  /** When the command that waits arrived; null if none waits. */
+  #arrivedAtMs: number | null = null;
+  #queue: AccountQueue | null = null;
+  /** The account of which this session holds a place. */
+  #place: AccountQueue | null = null;
+  #statement: TimedStatement | null = null;
+  #isCutDecided = false;
+
+  constructor(session: AdmittedSession, host: Pick<SessionHost, 'admission' | 'gate'>) {
+    this.#session = session;
+    this.#host = host;
+  }
+
+  /** The settings are read while the login goes on, so that they hold from the first command. */
+  loginStarted(): void {
+    this.#staleMs = null;
+    this.#executions.clear();
+    if (this.#session.server()?.isLocal !== true) return;
+    this.#requests += 1;
+    this.#host.admission.readSettings(() => this.#requestDone());
+  }
+
+  admit(run: Run, text: Uint8Array | null, inTransaction: boolean): AdmissionVerdict {
+    if (this.#requests > 0) return 'wait';
+    if (this.#session.server()?.isLocal !== true) return run;
+    const decision = this.#decide(run, text, inTransaction);
+    if (decision === 'pass') return this.#executions.passed(run);
+    if (decision !== 'wait') this.#executions.refused(run);
+    return decision;
+  }
+
+  answered(response: AdmittedResponse): void {
+    this.#executions.answered(response);
+    const statement = this.#endStatement();
+    if (statement?.hasTimedOut === false) statement.account.share.countStatement('inTime');
+    if (response.inTransaction) return;
+    this.#place?.leavePlace();
+    this.#place = null;
+  }
+
+  /** Whether a drill wants the connection cut in place of the answer that has just come. */
+  cutsAnswer(): boolean {
+    if (this.#place === null || this.#isCutDecided) return false;
+    const share = this.#place.settings.drill?.cutAfterCommit;
+    const { connectionId, user } = this.#session.login();
+    if (share === undefined || connectionId === null) return false;
+    const { admission } = this.#host;
+    if (this.#session.server()?.isLocalPrimary !== true) return false;
+    if (!admission.hasCommitted(connectionId)) return false;
+    this.#isCutDecided = true;
+    return admission.isCutDue(user, share);
+  }
+
+  /** Looks at the deadlines. `nowMs` is the time of this sweep. */
+  sweep(nowMs: number): void {
+    if (this.#arrivedAtMs !== null) this.#session.retry();
+    const statement = this.#statement;
+    if (statement === null || nowMs < statement.killAtMs || this.#requests > 0) return;
+    if (!statement.hasTimedOut) statement.account.share.countStatement('timedOut');
+    statement.hasTimedOut = true;
+    statement.killAtMs = nowMs + killAgainMs;
+    // The statement may end by itself first. The next one waits, or the kill could strike it.
+    this.#requests += 1;
+    this.#killQuery(() => this.#requestDone());
+  }
+
+  /**
+   * The session leaves its server. MySQL would go on with a statement whose client is gone, beyond
+   * the limits of its account, so that statement is killed before its place is given back.
+   */
+  release(): void {
+    this.#decided('pass');
+    const place = this.#place;
+    this.#place = null;
+    const { running, statementTimeoutMs } = this.#endStatement()?.account.settings ?? {};
+    if (running === undefined && statementTimeoutMs === undefined) place?.leavePlace();
+    else this.#killQuery(() => place?.leavePlace());
+  }
+
+  #decide(run: Run, text: Uint8Array | null, inTransaction: boolean): Decision {
+    const isReplica = this.#session.server()?.isLocalReplica === true;
+    const refusal = isReplica ? this.#noteStaleChoice(run, text) : null;
+    if (refusal !== null) return refusal;
+    const account = this.#host.admission.accountOf(this.#session.login().user);
+    if (account === undefined && this.#staleMs === null) return this.#decided('pass');
+    const weight = weightOf(run, text);
+    if (weight === 'free') return 'pass';
+    const verdict = inTransaction ? this.#enterAnyway(account) : this.#judge(weight, account);
+    if (verdict === 'pass' && weight === 'work' && account !== undefined) this.#time(account);
+    return verdict;
+  }
+
+  /** Returns an error if the command sets the session's staleness to a value that is not clear. */
+  #noteStaleChoice(run: Run, text: Uint8Array | null): ToldError | null {
+    if (run.code === CommandCode.resetConnection) this.#staleMs = null;
+    const choice = staleChoiceOf(run, text);
+    if (choice === null || 'code' in choice) return choice;
+    this.#staleMs = choice.staleMs;
+    return null;
+  }
+
+  #judge(weight: Exclude<CommandWeight, 'free'>, account?: AccountQueue): Decision {
+    const { admission, gate } = this.#host;
+    const nowMs = admission.readNowMs();
+    const isReplica = this.#session.server()?.isLocalReplica === true;
+    this.#arrivedAtMs ??= nowMs;
+    const step = admissionStep({
+      weight,
+      arrivedAtMs: this.#arrivedAtMs,
+      nowMs,
+      settings: this.#settingsOf(account),
+      freshAsOfMs: isReplica ? gate.freshAsOfMs : Number.POSITIVE_INFINITY,
+      isBreakerInTheWay: account?.share.isBreakerInTheWay ?? false,
+      takePlace: () => account === undefined || this.#takePlace(account),
+    });
+    if (step.kind === 'pass') return this.#decided('pass');
+    if (step.kind === 'refuse') {
+      account?.share.countRefused(step.reason);
+      return this.#decided(step.error);
+    }
+    if (step.cause === 'freshness') admission.awaitFreshness(this.#session);
+    this.#waitIn(step.cause === 'place' ? (account ?? null) : null);
+    return 'wait';
+  }
+
+  #settingsOf(account?: AccountQueue): AccountSettings {
+    const settings = account?.settings ?? {};
+    return this.#staleMs === null ? settings : { ...settings, staleMs: this.#staleMs };
+  }
+
+  #takePlace(account: AccountQueue): boolean {
+    if (this.#place === null && account.takePlace(this.#session)) this.#place = account;
+    return this.#place !== null;
+  }
+
+  /** A transaction that began before its account had settings counts from its next statement. */
+  #enterAnyway(account?: AccountQueue): Decision {
+    if (account === undefined || this.#place !== null) return 'pass';
+    account.share.takePlace(Number.POSITIVE_INFINITY);
+    this.#place = account;
+    return 'pass';
+  }
+
+  #waitIn(queue: AccountQueue | null): void {
+    if (queue !== this.#queue) this.#queue?.leave(this.#session);
+    this.#queue = queue;
+    queue?.join(this.#session, this.#host.admission.readNowMs());
+  }
+
+  /** The command waits no longer. */
+  #decided(verdict: Decision): Decision {
+    if (this.#arrivedAtMs === null) return verdict;
+    this.#arrivedAtMs = null;
+    this.#waitIn(null);
+    this.#host.admission.forget(this.#session);
+    return verdict;
+  }
+
+  #time(account: AccountQueue): void {
+    const { statementTimeoutMs = Number.POSITIVE_INFINITY } = account.settings;
+    const isProbe = account.share.breaker === 'probing';
+    if (isProbe) account.share.countProbe(1);
+    const killAtMs = this.#host.admission.readNowMs() + statementTimeoutMs;
+    this.#statement = { account, isProbe, killAtMs, hasTimedOut: false };
+  }
+
+  #endStatement(): TimedStatement | null {
+    const statement = this.#statement;
+    this.#statement = null;
+    this.#isCutDecided = false;
+    if (statement?.isProbe === true) statement.account.share.countProbe(-1);
+    return statement;
+  }
+
+  #killQuery(onDone: () => void): void {
+    const { connectionId } = this.#session.login();
+    if (connectionId === null) onDone();
+    else this.#host.admission.killQuery(connectionId, onDone);
+  }
+
+  #requestDone(): void {
+    this.#requests -= 1;
+    this.#session.retry();
+  }
+}

@@ -1,0 +1,71 @@
+import { setImmediate as settle } from 'node:timers/promises';
+import { expect, test } from 'vitest';
+import { silentLogger } from '../../../base/logger.ts';
+import type { ClusterStatus } from '../../../cluster/status/node-status.ts';
+import { nodeSchema } from '../../../node/config/config-schema.ts';
+import { IsolationWatch } from '../../../node/status/isolation-watch.ts';
+import { nodeId } from '../../../raft/core/types.ts';
+import type { RaftStatus } from '../../../raft/raft-api.ts';
+import { FakeClock } from '../../support/fake-clock.ts';
+import { nodeStatus, raftStatus } from '../../support/node-status.ts';
+
+/** The other nodes that answer a check, each with the leader that it knows. */
+type Answers = Readonly<Record<string, string | null>>;
+
+const { proxy, timings } = nodeSchema.unwrap().shape;
+const peers = ['n1', 'n3'].map((id): RaftStatus['peers'][number] => ({
+  id: nodeId(id),
+  kind: 'voter',
+  isConnected: false,
+  isCaughtUp: null,
+  matchIndex: null,
+  appliedIndex: null,
+}));
+
+function clusterOf(answers: Answers): ClusterStatus {
+  const nodes = Object.entries({ ...answers, n2: null }).map(([id, leader]) => {
+    const raft = raftStatus({ leaderId: leader === null ? null : nodeId(leader) });
+    return { kind: 'reached', id, status: { ...nodeStatus(), node: id, raft } } as const;
+  });
+  return { askedNode: 'n2', nodes };
+}
+
+/** n2 loses its leader, and checks once a second. Returns what it says after each check. */
+async function lossesAfter(checks: readonly Answers[]): Promise<readonly (string | null)[]> {
+  const clock = new FakeClock();
+  let answers: Answers = {};
+  const watch = new IsolationWatch({
+    config: { proxy: proxy.parse({}), timings: timings.parse({}) },
+    raft: () => raftStatus({ id: nodeId('n2'), memberKind: 'voter', leaderId: null, peers }),
+    peers: { status: () => Promise.resolve(clusterOf(answers)) },
+    onChange: () => undefined,
+    clock,
+    logger: silentLogger,
+  });
+  watch.noteLeader('n1');
+  watch.noteLeader(null);
+  const losses = [];
+  for (answers of checks) {
+    clock.advance(1000);
+    await settle();
+    losses.push(watch.loss);
+  }
+  watch.noteLeader('n3');
+  clock.advance(10_000);
+  await settle();
+  return [...losses, watch.loss];
+}
+
+test('a node that reaches nobody is isolated after the second check, until it has a leader', async () => {
+  expect(await lossesAfter([{}, {}])).toEqual([null, 'isolated', null]);
+});
+
+test('a node that does not hear the leader of the others is isolated', async () => {
+  expect(await lossesAfter([{ n3: 'n1' }, { n3: 'n1' }])).toEqual([null, 'isolated', null]);
+});
+
+test('a node among a majority without a leader is not isolated, even if single checks fail', async () => {
+  const losses = await lossesAfter([{}, { n3: null }, {}, { n3: null }]);
+
+  expect(losses).toEqual([null, null, 'lost', 'lost', null]);
+});
