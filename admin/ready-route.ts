@@ -1,6 +1,7 @@
 import { z } from 'zod';
 import type { LocalMember } from '../cluster/local-member.ts';
 import type { NodeStatus } from '../cluster/status/node-status.ts';
+import { isOutOfService } from '../cluster/status/rank.ts';
 import { badRequest, type Handler } from './route.ts';
 
 const conditionsSchema = z.object({
@@ -13,7 +14,8 @@ const conditionsSchema = z.object({
 });
 
 /**
- * `GET /ready`: status 200 while a leader is known and this node's MySQL is healthy. The query may
+ * `GET /ready`: status 200 while a leader is known, this node's MySQL is healthy, and the node is
+ * neither drained nor stopping. The query may
  * also ask for a role, and for a lag of at most `staleMs`.
  */
 export function readyRoute(local: LocalMember): Handler {
@@ -21,8 +23,9 @@ export function readyRoute(local: LocalMember): Handler {
     const conditions = conditionsSchema.safeParse(request.query);
     if (!conditions.success)
       return badRequest(reply, 'role must be primary or replica, and staleMs a whole number');
+    local.drain?.noteReadyCheck();
     const status = local.status();
-    const isReady = isServing(status) && meets(status, conditions.data);
+    const isReady = isServing(status) && !isOutOfService(status) && meets(status, conditions.data);
     return reply.code(isReady ? 200 : 503).send({ ready: isReady, role: status.mysql.role });
   };
 }

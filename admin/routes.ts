@@ -4,6 +4,7 @@ import type { Logger } from '../base/logger.ts';
 import type { BackupLeases } from '../cluster/backup-leases.ts';
 import { backupLeaseRoute, checksumsRoute } from './backup-routes.ts';
 import { type CheckHost, checkRoute, compareRoute } from './check-routes.ts';
+import { drainRoute } from './drain-route.ts';
 import { backupRoute, logRoute } from './log-route.ts';
 import {
   exitReasonRoute,
@@ -20,7 +21,7 @@ import type { RouteAccess } from './request-guard.ts';
 import { type RetireOptions, retireRoute } from './retire-route.ts';
 import type { Handler } from './route.ts';
 import { type SnapshotLender, snapshotFilesRoute } from './snapshot-transfer.ts';
-import { clusterRoute, metricsRoute } from './status-routes.ts';
+import { clusterRoute, metricsRoute, relayRoute } from './status-routes.ts';
 
 /** What the routes work with. A route whose optional part is absent does not exist on this node. */
 export interface RouteParts extends OperationParts, RetireOptions {
@@ -56,6 +57,7 @@ export function adminRoutes(parts: RouteParts): readonly AdminRoute[] {
     ['GET', '/ready', 'public', readyRoute(local)],
     ['GET', '/metrics', 'public', metricsRoute(local)],
     ['GET', '/status', 'read', () => local.status()],
+    ['GET', '/status/relay', 'node', relayRoute(peers)],
     ['GET', '/cluster', 'read', clusterRoute(peers, clock)],
     ['GET', '/latency', 'read', () => local.latency()],
     ['GET', '/cluster/latency', 'read', () => peers.latency()],
@@ -66,6 +68,8 @@ export function adminRoutes(parts: RouteParts): readonly AdminRoute[] {
     ['GET', '/snapshot', 'administrator', snapshots && snapshotFilesRoute(snapshots, clock)],
     ['GET', '/statements', 'node', async () => ({ suspects: await local.suspects() })],
     ['POST', '/transfer', 'transfer', transferRoute(parts)],
+    ['POST', '/drain', 'administrator', drainRoute(parts, true)],
+    ['POST', '/undrain', 'administrator', drainRoute(parts, false)],
     ['POST', '/members', 'administrator', membersRoute(parts)],
     ['POST', '/require-tls', 'administrator', requireTlsRoute(parts)],
     ['POST', '/finish-upgrade', 'administrator', () => parts.operations.finishUpgrade()],

@@ -11,9 +11,14 @@ import type { Handler } from './route.ts';
 /** `GET /cluster`: the status of every member, and what it means as a whole. */
 export function clusterRoute(peers: Peers, clock: Clock): Handler {
   return async () => {
-    const cluster = await peers.status();
+    const cluster = await peers.status({ mayRelay: true });
     return { ...cluster, summary: summarize(cluster, clock.wallMs()) };
   };
+}
+
+/** `GET /status/relay?node=ID`: the status of a member, for a node that cannot reach it. */
+export function relayRoute(peers: Peers): Handler {
+  return ({ query }) => peers.relayStatus(String(Reflect.get(Object(query), 'node')));
 }
 
 /** `GET /metrics`: status and latency in the text format of Prometheus. */

@@ -155,7 +155,11 @@ export const logEvents = {
       'The primary is no longer the leader, and stopped adding transactions to the Raft log. The outcome of the `unacked` transactions is not known yet.',
     'time-zones-missing':
       'The primary could not load the time zone tables. The next primary tries again.',
+    'port-not-reopened':
+      'After `binraft undrain`, the node cannot listen on `port` again. It retries every second.',
     'tls-failed': "A client's TLS handshake at the read-write or the read-only port failed.",
+    'transfer-to-better-node':
+      'This primary tried a switchover to `target`, which should lead instead. `why` is `drained`, `slow-disk` or `priority`.',
     'transfer-to-older-mysql':
       'During a MySQL upgrade, this primary tried a switchover to `target`, because an older MySQL cannot replicate from a newer one.',
     'verification-failed':
@@ -167,6 +171,8 @@ export const logEvents = {
     backup: 'A line of output from the backup process of this node, in `text`.',
     'certificates-renewed':
       'The node renewed its certificates, because they were due or their files or the cluster secret changed.',
+    'drain-before-stop':
+      'The node drained itself before shutting down. `reason` says whether it still led or ran commands.',
     'event-resumed':
       'This new primary gave the scheduled event `name` the `status` that it had on the former primary.',
     'format-raised':
@@ -183,10 +189,12 @@ export const logEvents = {
     'log-store-opened': 'The node opened its Raft log.',
     'membership-changed': 'The list of members changed at log index `index`.',
     'node-closed': 'The node has shut down.',
+    'node-drained': 'The node was taken out of service by `binraft drain`.',
     'node-goes-on': 'The disk has free space again, and the node restarts.',
     'node-open': 'The node has opened its ports. Its MySQL may still be starting.',
     'node-starting':
       'The node is starting. `fingerprint` stands for the settings that must be equal on all nodes.',
+    'node-undrained': 'The node was put back into service.',
     'nodes-compared': 'The background consistency check found the data equal on all nodes.',
     'own-accounts-made-again': "binraft's internal MySQL accounts exist again.",
     'password-changed': 'The node read a new password for `user` from its file.',

@@ -6,7 +6,7 @@ import type { Command } from 'commander';
 const groups: Readonly<Record<string, readonly string[]>> = {
   'Set up and run:': ['up', 'init', 'join', 'node'],
   'Monitor and diagnose:': ['status', 'doctor', 'sessions', 'latency', 'check'],
-  'Maintain:': ['transfer', 'snapshot', 'upgrade', 'require-tls'],
+  'Maintain:': ['transfer', 'drain', 'undrain', 'snapshot', 'upgrade', 'require-tls'],
   'Add and remove nodes:': ['invite', 'add', 'remove', 'replace'],
   'Back up, restore and import:': ['backup', 'restore', 'import'],
   'Stream changes:': ['changes'],
@@ -53,6 +53,11 @@ const examples: Readonly<Record<string, readonly Example[]>> = {
     ['transfer', 'Switch over to the best follower'],
     ['transfer n2', 'Make n2 the primary'],
   ],
+  drain: [
+    ['drain n2 --dry-run', 'Show what draining n2 would do'],
+    ['drain n2', 'Move the primary and all sessions away from n2, before maintenance'],
+  ],
+  undrain: [['undrain n2', 'Let n2 take client sessions again']],
   snapshot: [['snapshot n2', 'Take a snapshot on n2, and wait until it is complete']],
   upgrade: [
     ['upgrade --finish', 'Run this once, when all nodes run the new version of binraft'],
@@ -61,13 +66,17 @@ const examples: Readonly<Record<string, readonly Example[]>> = {
   'require-tls': [['require-tls', 'Run this once, when no node runs version 0.1.0a any more']],
   invite: [
     ['invite n4 --host 10.0.0.4', 'Add a new node on that host'],
+    ['invite n5 --host 10.0.0.5 --replica', 'Add a read replica, which never votes'],
     ['invite n3', 'Send the files of n3 to the machine that replaces it'],
   ],
   add: [
     ['add n4 --host 10.0.0.4', 'Add a node that has run `binraft join` and is running'],
     ['add n2', 'Add a removed node again'],
   ],
-  remove: [['remove n2', 'Remove n2, whether it is running or dead']],
+  remove: [
+    ['remove n2 --dry-run', 'Show how many nodes could fail without n2'],
+    ['remove n2', 'Remove n2, whether it is running or dead'],
+  ],
   replace: [['replace n2 n4 --host 10.0.0.4', 'Add n4, wait until it votes, then remove n2']],
   recover: [
     ['recover data --plan', 'Show what this data directory holds, and what may be lost'],

@@ -195,6 +195,7 @@ interface InitArguments {
 interface InviteArguments {
   readonly config?: string;
   readonly host?: string;
+  readonly replica: boolean;
   readonly witness: boolean;
 }
 
@@ -236,9 +237,11 @@ function addHosts(program: Command): void {
     .option('--config <file>', `path of node.yaml (default: ${usualConfigFiles.join(', or ')})`)
     .option('--host <host>', 'address of a new node, which is added to the cluster when it starts')
     .option('--witness', 'make the new node a witness: it votes, but runs no MySQL', false)
+    .option('--replica', 'make the new node a read replica, which never votes or leads', false)
     .action(async (names: readonly string[], options: InviteArguments, command: Command) => {
-      const { host, witness: isWitness } = options;
-      if (host === undefined ? isWitness : names.length !== 1)
+      const { host, witness: isWitness, replica: isReplica } = options;
+      if (isWitness && isReplica) command.error('error: give either --witness or --replica');
+      if (host === undefined ? isWitness || isReplica : names.length !== 1)
         command.error(
           'error: a new node needs exactly one name and --host, as in: invite n4 --host 10.0.0.4',
         );
@@ -249,7 +252,7 @@ function addHosts(program: Command): void {
         await runInvite({ configFile, names, ...newcomer, port: invitationPort }, shell, signal);
         const [node = ''] = names;
         if (host !== undefined && !signal.aborted)
-          await admitNewcomer(configFile, { node, host }, { ...shell, signal });
+          await admitNewcomer(configFile, { node, host, isReplica }, { ...shell, signal });
       });
     });
 }

@@ -9,8 +9,9 @@ import type { MemberAddress } from '../raft/core/membership.ts';
 import { fetchCluster } from '../tools/client/admin-client.ts';
 import { defaultBasePort, localPorts } from '../tools/local/local-cluster.ts';
 import type { MemberShell } from '../tools/members/change-members.ts';
-import { runAdd, runRemove, runReplace } from '../tools/members/change-members.ts';
+import { runAdd, runReplace } from '../tools/members/change-members.ts';
 import { runFinishUpgrade } from '../tools/members/finish-upgrade.ts';
+import { runRemove, runRemoveDry } from '../tools/members/remove-member.ts';
 import { upgradePlan } from '../tools/members/upgrade-plan.ts';
 import type { AskingArguments } from './asking.ts';
 import { askedAddress, asking } from './asking.ts';
@@ -21,10 +22,16 @@ import {
   withMySqlOptions,
   withServer,
 } from './backup-arguments.ts';
+import { confirmAtTerminal } from './confirm.ts';
+import { addDrainCommands } from './drain-commands.ts';
 import { portNumber } from './numbers.ts';
 import { untilStopped } from './until-stopped.ts';
 
 type AddArguments = AskingArguments & { readonly host?: MemberAddress };
+
+type RemoveArguments = AskingArguments & { readonly yes: boolean };
+
+const yesText = 'do not ask before the number of nodes that may fail is reduced';
 
 /** Adds the commands that change the membership, and those for upgrades and disaster recovery. */
 export function addMemberCommands(program: Command, shell: MemberShell): void {
@@ -36,31 +43,42 @@ export function addMemberCommands(program: Command, shell: MemberShell): void {
     );
   const placed = ({ host }: AddArguments): Pick<MemberRequest, 'address'> =>
     host ? { address: host } : {};
+  const confirming = ({ yes }: RemoveArguments): MemberShell =>
+    yes ? shell : { ...shell, confirm: confirmAtTerminal };
   asking(
     program
       .command('remove')
       .description('remove a node, unless that would stop writes')
-      .argument('<node>', 'the node to remove; it may be dead'),
-  ).action((node: string, options: AskingArguments) =>
-    runRemove(askedAddress(options), node, shell),
+      .argument('<node>', 'the node to remove; it may be dead')
+      .option(
+        '--dry-run',
+        'show what the cluster would survive without it; nothing is changed',
+        false,
+      )
+      .option('--yes', yesText, false),
+  ).action((node: string, options: RemoveArguments & { readonly dryRun: boolean }) =>
+    (options.dryRun ? runRemoveDry : runRemove)(askedAddress(options), node, confirming(options)),
   );
   withHost(
     program
       .command('add')
       .description('add a running node, and wait until it has caught up and votes')
-      .argument('<node>', 'a new name, or the name of a removed node'),
-  ).action((node: string, options: AddArguments) =>
-    runAdd(askedAddress(options), { node, ...placed(options) }, shell),
+      .argument('<node>', 'a new name, or the name of a removed node')
+      .option('--replica', 'add it as a read replica, which never votes or leads', false),
+  ).action((node: string, options: AddArguments & { readonly replica: boolean }) =>
+    runAdd(askedAddress(options), { node, isReplica: options.replica, ...placed(options) }, shell),
   );
   withHost(
     program
       .command('replace')
       .description('add a node, then remove another one')
       .argument('<old>', 'the node to remove; it may be dead')
-      .argument('<new>', 'the node to add; it must be running'),
-  ).action((old: string, node: string, options: AddArguments) =>
-    runReplace(askedAddress(options), { old, node, ...placed(options) }, shell),
+      .argument('<new>', 'the node to add; it must be running')
+      .option('--yes', yesText, false),
+  ).action((old: string, node: string, options: AddArguments & RemoveArguments) =>
+    runReplace(askedAddress(options), { old, node, ...placed(options) }, confirming(options)),
   );
+  addDrainCommands(program, shell.terminal);
   asking(
     program.command('upgrade').description('finish an upgrade of binraft, or plan one of MySQL'),
   )

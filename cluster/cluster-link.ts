@@ -2,6 +2,7 @@ import type { SnapshotLabel } from '../mysql-bridge/snapshot/core/snapshot-statu
 import type { SnapshotCopy } from '../mysql-bridge/snapshot/snapshot-files.ts';
 import type { SessionList } from '../proxy/index.ts';
 import type { RequireTlsReport } from '../raft/index.ts';
+import type { DrainReport } from './drain.ts';
 import type { SnapshotReport, TransferReport } from './local-member.ts';
 import type { MemberReport, MemberRequest } from './member-change.ts';
 import type { LatencyReport } from './status/latency-report.ts';
@@ -23,6 +24,7 @@ export type NodeRequest =
   | { readonly kind: 'sessions' }
   | { readonly kind: 'suspects' }
   | { readonly kind: 'transfer'; readonly target: string | null }
+  | { readonly kind: 'drain'; readonly node: string; readonly isDrained: boolean }
   | { readonly kind: 'change-members'; readonly change: MemberRequest }
   | { readonly kind: 'require-tls' }
   | { readonly kind: 'take-snapshot'; readonly node: string }
@@ -38,6 +40,7 @@ export interface NodeAnswers {
   readonly sessions: SessionList;
   readonly suspects: { readonly suspects: readonly SuspectStatement[] };
   readonly transfer: TransferReport;
+  readonly drain: DrainReport;
   readonly 'change-members': MemberReport;
   readonly 'require-tls': RequireTlsReport;
   readonly 'take-snapshot': SnapshotReport;

@@ -1,6 +1,7 @@
 import type { SnapshotOrderReport } from '../mysql-bridge/snapshot/snapshot-keeper.ts';
 import type { SessionList } from '../proxy/index.ts';
 import type { RequireTlsReport } from '../raft/index.ts';
+import type { NodeDrain } from './drain.ts';
 import type { FormatSwitch } from './format-switch.ts';
 import type { MemberReport, MemberRequest } from './member-change.ts';
 import type { LatencyReport } from './status/latency-report.ts';
@@ -40,6 +41,8 @@ export interface LocalMember {
   transfer(target: string | null): Promise<TransferReport>;
   /** Verifies pending statements at once, and waits for that at most this long. Needs MySQL. */
   verifyNow?(msMax: number): Promise<void>;
+  /** Takes this node out of service. */
+  readonly drain?: Pick<NodeDrain, 'noteReadyCheck' | 'set'>;
   /** Proposes a membership change, which only a leader can. Never rejects. */
   changeMembers(request: MemberRequest): Promise<MemberReport>;
   /** Makes all members that this node knows refuse links without TLS. Never rejects. */

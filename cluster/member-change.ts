@@ -14,6 +14,13 @@ export interface MemberRequest {
   readonly address?: MemberAddress;
   /** Whether the new node reports that it is a witness. */
   readonly isWitness?: boolean;
+  /** The new node is a read replica: a learner that is never promoted. */
+  readonly isReplica?: boolean;
+  /**
+   * The `raft.membershipIndex` at which the caller assessed a removal. If the members have changed
+   * since, the request is refused.
+   */
+  readonly ifMembershipIndex?: number;
 }
 
 /** How a membership change ended. */
@@ -24,15 +31,18 @@ export interface MemberReport {
    */
   readonly outcome: 'changed' | 'refused' | 'unknown';
   readonly reason: string;
+  /** The request was refused because of its `ifMembershipIndex`. */
+  readonly isOutdated?: boolean;
 }
 
 const requestSchema = z.union([
-  z.strictObject({ remove: z.string() }),
-  z.strictObject({ add: z.string() }),
+  z.strictObject({ remove: z.string(), ifMembershipIndex: z.int().min(0).optional() }),
+  z.strictObject({ add: z.string(), replica: z.boolean().optional() }),
   z.strictObject({
     add: z.string().refine(isNodeId),
     host: z.string().refine(isHost),
     port: z.int().min(1).max(65_530),
+    replica: z.boolean().optional(),
   }),
 ]);
 
@@ -40,16 +50,27 @@ const requestSchema = z.union([
 export function memberRequestOf(body: unknown): MemberRequest | null {
   const { data } = requestSchema.safeParse(body);
   if (data === undefined) return null;
-  if ('remove' in data) return { kind: 'remove', node: data.remove };
+  if ('remove' in data) {
+    const { remove: node, ifMembershipIndex } = data;
+    return { kind: 'remove', node, ...(ifMembershipIndex !== undefined && { ifMembershipIndex }) };
+  }
   return {
     kind: 'add',
     node: data.add,
     ...('host' in data && { address: { host: data.host, port: data.port } }),
+    ...(data.replica === true && { isReplica: true }),
   };
 }
 
-export function bodyOfRequest({ kind, node, address }: MemberRequest): object {
-  return { [kind]: node, ...address };
+/** Options that are not in use are left out, because earlier versions reject them. */
+export function bodyOfRequest(request: MemberRequest): object {
+  const { kind, node, address, isReplica, ifMembershipIndex } = request;
+  return {
+    [kind]: node,
+    ...address,
+    ...(isReplica === true && { replica: true }),
+    ...(ifMembershipIndex !== undefined && { ifMembershipIndex }),
+  };
 }
 
 /** Why a new node cannot be added, given the status that it reported; null if it can. */

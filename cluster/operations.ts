@@ -1,10 +1,12 @@
 import type { RequireTlsReport } from '../raft/index.ts';
 import type { AdminPeer, NodeAnswers, NodeRequest } from './cluster-link.ts';
+import type { DrainReport } from './drain.ts';
 import { type FinishReport, finishUpgrade } from './finish-upgrade.ts';
 import type { SnapshotReport, TransferReport } from './local-member.ts';
 import { type MemberReport, type MemberRequest, newcomerFault } from './member-change.ts';
 import type { ClusterOptions, Peers } from './peers.ts';
 import { witnessRole } from './status/cluster-summary.ts';
+import { drainRefusal } from './status/drain-refusal.ts';
 import type { ClusterStatus } from './status/node-status.ts';
 import type { StatementRequest } from './status/statement-news.ts';
 import { transferLeadership } from './transfer.ts';
@@ -22,6 +24,8 @@ type Forwarded<Report> =
   | { readonly outcome: 'refused' | 'unknown'; readonly reason: string };
 
 const forwardTimeoutMs = 60_000;
+/** Longer than a drain takes with the largest settings that `node.yaml` is likely to have. */
+const drainTimeoutMs = 1_200_000;
 const snapshotTimeoutMs = 5000;
 
 /**
@@ -51,6 +55,28 @@ export class Operations {
     return forwarded.outcome === 'answered'
       ? forwarded.report
       : { ...forwarded, from: leader.id, to: target, durationMs: 0 };
+  }
+
+  /** Takes a node out of service, or puts it back. The node that was asked first checks a drain. */
+  async drain(
+    { node, isDrained }: { readonly node: string; readonly isDrained: boolean },
+    { isForwarded }: RequestSource,
+  ): Promise<DrainReport> {
+    const { self, members, local, link } = this.#options;
+    if (isDrained && !isForwarded) {
+      const reason = drainRefusal(await this.#peers.status(), node);
+      if (reason !== null) return { outcome: 'refused', reason };
+    }
+    if (node === self && local.drain !== undefined) return await local.drain.set(isDrained);
+    const peer = members.find(({ id }) => id === node && id !== self);
+    if (peer === undefined || isForwarded)
+      return { outcome: 'refused', reason: `${self} cannot carry this out` };
+    const options = { timeoutMs: isDrained ? drainTimeoutMs : forwardTimeoutMs, forwardedBy: self };
+    const reply = await link.send(peer, { kind: 'drain', node, isDrained }, options);
+    if (reply.kind === 'answered') return reply.answer;
+    return reply.kind === 'rejected'
+      ? { outcome: 'refused', reason: `it answered with ${reply.reason}` }
+      : { outcome: 'unknown', reason: `it did not confirm the request: ${reply.reason}` };
   }
 
   async changeMembers(change: MemberRequest, source: RequestSource): Promise<MemberReport> {
@@ -100,8 +126,13 @@ export class Operations {
 
   /** A new node is queried first, so that a wrong address changes nothing. */
   async #changeMembersHere(change: MemberRequest): Promise<MemberReport> {
-    const { local } = this.#options;
-    const { node: id, address } = change;
+    const { local, self } = this.#options;
+    const { node: id, address, ifMembershipIndex } = change;
+    const { raft } = local.status();
+    if (ifMembershipIndex !== undefined && ifMembershipIndex !== raft.membershipIndex)
+      return { outcome: 'refused', reason: 'the members have changed meanwhile', isOutdated: true };
+    if (change.kind === 'remove' && id === self && raft.role === 'leader')
+      return await this.#removeLeader(change);
     if (address === undefined) return await local.changeMembers(change);
     const peer = { id, host: address.host, adminPort: address.port + 1 };
     const newcomer = await this.#peers.statusOf(peer);
@@ -109,6 +140,21 @@ export class Operations {
     if (reason !== null) return { outcome: 'refused', reason };
     const isWitness = newcomer.kind === 'reached' && newcomer.status.mysql.role === witnessRole;
     return await local.changeMembers({ ...change, isWitness });
+  }
+
+  /**
+   * A primary that is removed loses the commits in progress, as in a crash. So it hands over first,
+   * and its successor removes it. That node is not the one to remove, so the request ends there.
+   */
+  async #removeLeader(change: MemberRequest): Promise<MemberReport> {
+    const { outcome, reason, to } = await this.transfer(null, { isForwarded: true });
+    const successor = this.#options.members.find(({ id }) => id === to && id !== change.node);
+    if (outcome !== 'handed-over' || successor === undefined) {
+      const why = `${change.node} leads, and the switchover before its removal failed: ${reason}`;
+      return { outcome: 'refused', reason: why };
+    }
+    const forwarded = await this.#forward(successor, { kind: 'change-members', change });
+    return forwarded.outcome === 'answered' ? forwarded.report : forwarded;
   }
 
   /** Null if this node must answer itself: it leads, knows no leader, or may not forward. */

@@ -21,6 +21,11 @@ export async function changeMembers(
   settings: Settings,
   request: MemberRequest,
 ): Promise<MemberReport> {
+  if (request.isReplica === true && votingKindOf(settings, request) === 'witness')
+    return {
+      outcome: 'refused',
+      reason: `${request.node} is a witness, and has no MySQL to read from`,
+    };
   try {
     const index = await raft.changeMembership([changeOf(settings, request)]);
     return { outcome: 'changed', reason: `committed at index ${index}` };
@@ -30,12 +35,16 @@ export async function changeMembers(
   }
 }
 
-function changeOf({ members, witnesses }: Settings, request: MemberRequest): MemberChange {
+function votingKindOf({ witnesses }: Settings, request: MemberRequest): 'voter' | 'witness' {
+  return (request.isWitness ?? witnesses.includes(request.node)) ? 'witness' : 'voter';
+}
+
+function changeOf(settings: Settings, request: MemberRequest): MemberChange {
   const { kind, node } = request;
   const id = nodeId(node);
   if (kind === 'remove') return { kind, id };
-  const place = members.find((member) => member.id === node);
+  const place = settings.members.find((member) => member.id === node);
   const address = request.address ?? (place ? { host: place.host, port: place.raftPort } : null);
-  const promotion = (request.isWitness ?? witnesses.includes(node)) ? 'witness' : 'voter';
+  const promotion = request.isReplica === true ? null : votingKindOf(settings, request);
   return { kind, member: { id, kind: 'learner', address, promotion } };
 }

@@ -1,17 +1,10 @@
 import type { Logger } from '../base/logger.ts';
 
 export interface StopOptions {
-  /** Do not transfer leadership first: the whole cluster stops, or this node has failed. */
+  /** Do not hand over or drain first: the whole cluster stops, or this node has failed. */
   readonly skipHandover: boolean;
   /** The node has failed already. Errors while closing are logged, and do not hide that failure. */
   readonly isBroken: boolean;
-}
-
-/** What a node with MySQL adds to a stop. */
-export interface ServerHooks {
-  /** Transfers leadership if this node is the primary. */
-  handOver(): Promise<void>;
-  kill(): Promise<void>;
 }
 
 /**
@@ -21,7 +14,8 @@ export interface ServerHooks {
 export class Lifetime {
   readonly #logger: Logger;
   readonly #closers: (() => Promise<void> | void)[] = [];
-  #server: ServerHooks | null = null;
+  #drain: (() => Promise<void>) | null = null;
+  #killServer: (() => Promise<void>) | null = null;
   #closed: Promise<void> | null = null;
 
   constructor(logger: Logger) {
@@ -44,11 +38,18 @@ export class Lifetime {
     this.own(part);
   }
 
-  attachServer(server: ServerHooks): void {
-    this.#server = server;
+  /** `drain` runs before anything is closed, unless the stop has `skipHandover`. */
+  drainFirst(drain: () => Promise<void>): void {
+    this.#drain = drain;
   }
 
-  /** Shuts the node down. A primary first transfers leadership, unless `skipHandover` is set. */
+  attachServer(kill: () => Promise<void>): void {
+    this.#killServer = kill;
+  }
+
+  /**
+   * Shuts the node down. It first hands over and ends its sessions, unless `skipHandover` is set.
+   */
   close(options: StopOptions): Promise<void> {
     this.#closed ??= this.#close(options);
     return this.#closed;
@@ -56,11 +57,11 @@ export class Lifetime {
 
   /** Sends SIGKILL to mysqld, for when `close` hangs. */
   async killServer(): Promise<void> {
-    await this.#server?.kill();
+    await this.#killServer?.();
   }
 
   async #close({ skipHandover, isBroken }: StopOptions): Promise<void> {
-    if (!skipHandover) await this.#server?.handOver();
+    if (!skipHandover) await this.#drain?.();
     const failures: unknown[] = [];
     // A part that fails to close must not keep the others open.
     for (let close = this.#closers.pop(); close !== undefined; close = this.#closers.pop()) {

@@ -1,4 +1,5 @@
-import { VersionWatch } from '../cluster/version-watch.ts';
+import { RankWatch } from '../cluster/rank-watch.ts';
+import { handOverForDrain, handOverForStop } from './hand-over.ts';
 import type { Certificates } from './identity/own-certificates.ts';
 import type { Lifetime } from './lifetime.ts';
 import type { NodeOptions } from './node-options.ts';
@@ -10,9 +11,6 @@ import { knownPasswords } from './wiring/proxy-options.ts';
 import { otherNodesView, raftWiring } from './wiring/raft-wiring.ts';
 import { sourceAccounts } from './wiring/source-wiring.ts';
 import { openStorage } from './wiring/storage-wiring.ts';
-
-/** How long a primary that is stopping waits for its last statements to be verified. */
-const verifyMsMax = 3000;
 
 /**
  * Starts a node with MySQL. This file has the order in which the parts open; they close in reverse.
@@ -29,10 +27,13 @@ export async function startNode(options: NodeOptions, lifetime: Lifetime): Promi
   const parts: NodeParts = new NodeParts(foundation);
   const { bridge, comparison, control, server, verification } = parts;
   const { raft, ledger, snapshots } = storage;
-  lifetime.attachServer({ handOver: () => handOver(shell, parts), kill: () => server.kill() });
+  lifetime.attachServer(() => server.kill());
   observer?.built({ bridge, ledger });
 
   await openClientPorts(shell, parts);
+  shell.openDrain(parts.proxy, (state) =>
+    state === 'stopping' ? handOverForStop(parts, shell.logger) : handOverForDrain(parts),
+  );
   const publishView = followChanges(foundation, parts);
   bridge.onState((state) => {
     const text = stageText(state);
@@ -85,16 +86,15 @@ function followChanges({ shell, storage }: NodeFoundation, parts: NodeParts): ()
   const routes: PortRoutes = lifetime.own(
     new PortRoutes({ shell, raft, control, freshness, onChange: publishView }),
   );
-  const versions = new VersionWatch({ bridge, clock, logger });
+  const ranks = new RankWatch({
+    bridge,
+    transfer: (target) => control.operations.transfer(target, { isForwarded: true }),
+    isDraining: () => shell.drain.isRunning,
+    clock,
+    logger,
+  });
   raft.onChange(publishView);
   bridge.onState(publishView);
-  control.watch.subscribe((cluster) => versions.look(cluster));
+  control.watch.subscribe((cluster) => ranks.look(cluster));
   return publishView;
-}
-
-async function handOver({ logger }: NodeShell, { bridge, verification }: NodeParts): Promise<void> {
-  if (verification?.status.unverifiedStatements) await verification.verifyNow(verifyMsMax);
-  if (bridge.state.kind !== 'primary') return;
-  const { outcome, reason } = await bridge.transfer(null);
-  logger.info('transfer-before-stop', { outcome, reason });
 }

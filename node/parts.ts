@@ -218,6 +218,7 @@ export class NodeParts {
       sessions: () => this.proxy.sessions(),
       transfer: (target) => this.#transfer(target),
       verifyNow: async (msMax) => await this.verification?.verifyNow(msMax),
+      drain: shell.drain,
       changeMembers: (request) => changeMembers(raft, shell.config, request),
       requireTls: () => requireTls(transport),
       formats: storage.formats,

@@ -6,6 +6,7 @@ import { addressText } from '../base/host.ts';
 import type { Logger } from '../base/logger.ts';
 import { BackupLeases } from '../cluster/backup-leases.ts';
 import { ClusterWatch } from '../cluster/cluster-watch.ts';
+import { type DrainedParts, NodeDrain } from '../cluster/drain.ts';
 import type { LocalMember } from '../cluster/local-member.ts';
 import { Operations } from '../cluster/operations.ts';
 import { Peers } from '../cluster/peers.ts';
@@ -21,6 +22,8 @@ import { adminAccess } from './identity/admin-access.ts';
 import { type Certificates, OwnCertificates } from './identity/own-certificates.ts';
 import type { Lifetime } from './lifetime.ts';
 import { MemberBook } from './member-book.ts';
+import { DiskSyncWatch } from './status/disk-sync-watch.ts';
+import { HalfOpenWatch } from './status/half-open-watch.ts';
 import { latencyReport } from './status/latency-report-view.ts';
 import { packageVersion } from './version.ts';
 import { proxyOptions } from './wiring/proxy-options.ts';
@@ -71,11 +74,14 @@ export class NodeShell {
   readonly accounts: AccountFiles;
   readonly certificates: OwnCertificates;
   readonly lifetime: Lifetime;
+  readonly drain: NodeDrain;
   readonly clock: Clock;
   readonly logger: Logger;
   readonly #options: ShellOptions;
   readonly #startedMs: number;
   readonly #backups: BackupLeases;
+  readonly #diskSync: DiskSyncWatch;
+  readonly #halfOpen: HalfOpenWatch;
 
   /** Rejects with FatalError CONFIG_INVALID if the secret or a password file cannot be read. */
   static async create(options: ShellOptions, lifetime: Lifetime): Promise<NodeShell> {
@@ -101,6 +107,16 @@ export class NodeShell {
     // Backups do not report to witnesses.
     const backup = isWitness(this.config) ? null : this.config.backup;
     this.#backups = new BackupLeases(this.clock, backup?.target ?? null);
+    const { world } = options;
+    const { dataDirectory, drain, members } = this.config;
+    const mark = world.openDrainMark?.(dataDirectory);
+    this.drain = new NodeDrain({ ...drain, mark, clock: this.clock, logger: this.logger });
+    const probe = world.openSyncProbe?.([
+      dataPath(dataDirectory, 'log'),
+      dataPath(dataDirectory, 'mysql'),
+    ]);
+    this.#diskSync = lifetime.own(new DiskSyncWatch(probe, this.clock));
+    this.#halfOpen = new HalfOpenWatch(members, world.findHalfOpenCallers);
   }
 
   createProxy(backend: ProxyBackend): NodeProxy {
@@ -174,8 +190,15 @@ export class NodeShell {
     await this.lifetime.open(admin);
   }
 
+  /** From now on the node can be drained, and drains itself before it stops. */
+  openDrain(proxy: NodeProxy, handOver: DrainedParts['handOver']): void {
+    this.lifetime.own(this.drain).open({ sessions: proxy.drain, handOver });
+    this.lifetime.drainFirst(() => this.drain.stop());
+  }
+
   /** Starts polling the status of all members. */
   startPolling({ watch }: ControlPlane): void {
+    watch.subscribe((cluster) => void this.#halfOpen.look(cluster));
     void this.lifetime.own(watch).run();
   }
 
@@ -200,6 +223,12 @@ export class NodeShell {
       secretCheck,
       ...(oldSecretCheck !== undefined && { oldSecretCheck }),
       backups: this.#backups.status(),
+      clockMs: this.clock.wallMs(),
+      priority: config.priority,
+      zone: config.zone,
+      drain: this.drain.state,
+      diskSync: this.#diskSync.times,
+      halfOpenFrom: this.#halfOpen.callers,
       admin: addressText(self.host, self.adminPort),
       files: {
         config: this.#options.configFile,

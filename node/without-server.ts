@@ -45,6 +45,7 @@ export function localMemberWithoutServer(
     sessions: () => proxy.sessions(),
     latency: () => shell.latency(status().raft, timings, proxy),
     transfer: (to) => Promise.resolve({ ...refused, from: shell.config.node, to, durationMs: 0 }),
+    drain: shell.drain,
     changeMembers: () => Promise.resolve(refused),
     requireTls: () => Promise.resolve(refused),
     takeSnapshot: () => noSnapshots,

@@ -76,6 +76,8 @@ class Witness {
   async open(): Promise<void> {
     const { raft } = this.#consensus;
     await this.#shell.openClientPorts(this.#proxy);
+    // Raft makes a witness hand over as soon as it is elected.
+    this.#shell.openDrain(this.#proxy, () => Promise.resolve(null));
     await this.#shell.openAdminPort(this.#control);
     raft.onChange(() => this.#publishView());
     await raft.open();

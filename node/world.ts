@@ -3,6 +3,7 @@ import type { PeerAccess } from '../admin/client/peer-request.ts';
 import type { Clock } from '../base/clock.ts';
 import type { Random } from '../base/random.ts';
 import type { ClusterLink } from '../cluster/cluster-link.ts';
+import type { DrainMark } from '../cluster/drain.ts';
 import type { LevelLogStoreOptions } from '../log-store/index.ts';
 import type { BinlogFiles } from '../mysql-bridge/cut/binlog-cut.ts';
 import type { EventKeeperParts } from '../mysql-bridge/events/event-keeper.ts';
@@ -35,6 +36,8 @@ import type { AccountConfig, NodeConfig } from './config/config-schema.ts';
 import type { ClusterSecrets } from './config/secret-files.ts';
 import type { NodeCredentials } from './identity/node-credentials.ts';
 import type { DiskUse } from './status/disk-space-watch.ts';
+import type { SyncProbe } from './status/disk-sync-watch.ts';
+import type { FindHalfOpenCallers } from './status/half-open-watch.ts';
 
 export type NodeLogStore = LogStore & {
   readonly disk: Disk;
@@ -76,6 +79,11 @@ export interface World {
   };
   /** How much room a node takes, and how much there is. */
   diskUse?(dataDirectory: string): Promise<DiskUse>;
+  /** Without it a drain is forgotten at a restart. */
+  openDrainMark?(dataDirectory: string): DrainMark;
+  /** Without it the speed of the disks under these directories is unknown. */
+  openSyncProbe?(directories: readonly string[]): SyncProbe;
+  readonly findHalfOpenCallers?: FindHalfOpenCallers;
   /** Rejects with CONFIG_INVALID when the log has other members than the settings. */
   openLogStore(options: LevelLogStoreOptions, config: NodeConfig): Promise<NodeLogStore>;
   /** For the next start, and for commands on this host. */
@@ -123,10 +131,13 @@ export type ShellWorld = Pick<
   | 'clock'
   | 'createAdmin'
   | 'createClusterLink'
+  | 'findHalfOpenCallers'
   | 'isIdentityReplaced'
   | 'keepMembers'
   | 'keepServerPassword'
   | 'nodeCredentials'
+  | 'openDrainMark'
+  | 'openSyncProbe'
   | 'proxyPlatform'
   | 'readAccount'
   | 'readSecrets'

@@ -17,6 +17,7 @@ import {
   type ProxyView,
   type SessionList,
 } from './proxy-api.ts';
+import { SessionDrain } from './session-drain.ts';
 import { SessionLists } from './session-lists.ts';
 import { SharedGate } from './shared-gate.ts';
 import { SharedTimings } from './shared-timings.ts';
@@ -53,6 +54,8 @@ export class NodeProxy implements ProxyContract {
   readonly timings: SharedTimings = SharedTimings.allocate();
   /** Counts the node's committed proposals as quorum rounds. */
   readonly commitRounds: CommitRounds;
+  /** Ends the sessions of a node that goes out of service. */
+  readonly drain: SessionDrain;
   readonly #rounds: LeadershipRounds;
   readonly #hold: StatementHold;
   readonly #lists: SessionLists;
@@ -96,6 +99,11 @@ export class NodeProxy implements ProxyContract {
     this.#lists = new SessionLists(options.workers, () =>
       this.#pool?.postAll({ kind: 'list-sessions' }),
     );
+    this.drain = new SessionDrain({
+      gate: this.#gate,
+      clock: options.clock,
+      postAll: (message) => this.#pool?.postAll(message),
+    });
     this.#hold = new StatementHold({
       gate: this.#gate,
       clock: options.clock,

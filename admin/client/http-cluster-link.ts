@@ -68,6 +68,8 @@ function encode(request: NodeRequest): Pick<PeerRequest, 'path' | 'body' | 'isUr
       return { path: '/statements' };
     case 'transfer':
       return { path: '/transfer', body: { target: request.target } };
+    case 'drain':
+      return { path: request.isDrained ? '/drain' : '/undrain', body: { node: request.node } };
     case 'change-members':
       return { path: '/members', body: bodyOfRequest(request.change) };
     case 'require-tls':

@@ -74,10 +74,8 @@ export class ClusterView {
     return this.leader === null ? (this.reached.find(follows) ?? null) : null;
   }
 
-  /** Both a majority and a server that can be primary must be left. */
   get failuresSurvived(): number {
-    const votes = this.quorum((id) => this.#isHealthy(id)).spare;
-    return Math.max(0, Math.min(votes, this.#healthyServers.length - 1));
+    return this.failuresSurvivedWithout([]);
   }
 
   statusOf(id: string): NodeStatus | undefined {
@@ -110,10 +108,21 @@ export class ClusterView {
     return counts.sort((left, right) => left.spare - right.spare)[0] ?? nobody;
   }
 
-  /** Whether a majority and a server that can be primary are left without these nodes. */
+  /** Whether writes could go on without these nodes. */
   survivesLossOf(lost: readonly string[]): boolean {
+    return this.#spareWithout(lost) >= 0;
+  }
+
+  /** How many more nodes may fail, whichever they are, once these are lost. */
+  failuresSurvivedWithout(lost: readonly string[]): number {
+    return Math.max(0, this.#spareWithout(lost));
+  }
+
+  /** Both a majority and a server that can be primary must be left. */
+  #spareWithout(lost: readonly string[]): number {
     const votes = this.quorum((id) => this.#isHealthy(id) && !lost.includes(id));
-    return votes.spare >= 0 && this.#healthyServers.some(({ id }) => !lost.includes(id));
+    const servers = this.#healthyServers.filter(({ id }) => !lost.includes(id));
+    return Math.min(votes.spare, servers.length - 1);
   }
 
   /** A learner's server does not count, because a learner cannot lead. */

@@ -1,4 +1,5 @@
 import { type MemberStatus, type MySqlStatus, reachedOf } from './node-status.ts';
+import { compareRanks, isOutOfService, rankOf } from './rank.ts';
 import { olderThan } from './version-order.ts';
 
 /**
@@ -11,8 +12,8 @@ export type Successor =
 
 /**
  * Whom this leader may hand on to, by what the others say of their servers: one that has to apply
- * much first, or is held up by a reader, could not serve soon. Whoever does not answer here is left
- * to Raft.
+ * much first, or is held up by a reader, could not serve soon. Of the others, the best rank wins. A
+ * node that does not answer here is left to Raft.
  */
 export function chooseSuccessor(
   nodes: readonly MemberStatus[],
@@ -29,6 +30,7 @@ export function chooseSuccessor(
     .map((node) => ({
       id: node.id,
       ...judge(node, options.takeOverMsMax),
+      ...mustNotLead(nodes, { self, id: node.id }),
       ...tooNew(nodes, node.id),
     }));
   const ready = judged.filter(({ obstacle }) => obstacle === null);
@@ -36,8 +38,9 @@ export function chooseSuccessor(
     const reason = judged.map(({ id, obstacle }) => `${id} cannot take over now: ${obstacle}`);
     return { kind: 'none', reason: reason.join('; ') };
   }
-  const fewest = Math.min(...ready.map(({ id }) => unverifiedOn(nodes, id)));
-  const best = ready.filter(({ id }) => unverifiedOn(nodes, id) === fewest);
+  const ranked = ready.filter(({ id }) => !ready.some((other) => outranks(nodes, other.id, id)));
+  const fewest = Math.min(...ranked.map(({ id }) => unverifiedOn(nodes, id)));
+  const best = ranked.filter(({ id }) => unverifiedOn(nodes, id) === fewest);
   if (target !== null || best.length === judged.length) return { kind: 'ready', target };
   const [soonest] = best.sort((one, other) => one.takeOverMs - other.takeOverMs);
   return { kind: 'ready', target: soonest?.id ?? null };
@@ -56,6 +59,28 @@ function unverifiedOn(nodes: readonly MemberStatus[], id: string): number {
   }));
   const own = counts.find(({ node }) => node === id);
   return own?.count ?? Math.max(0, ...counts.map(({ count }) => count));
+}
+
+/** False if either node does not answer. */
+function outranks(nodes: readonly MemberStatus[], better: string, worse: string): boolean {
+  const all = reachedOf({ nodes });
+  const [left, right] = [better, worse].map((id) => all.find(({ node }) => node === id));
+  if (left === undefined || right === undefined) return false;
+  return compareRanks(rankOf(left, all), rankOf(right, all)) < 0;
+}
+
+/** A drained node takes over only from a worse one, such as a primary with a newer MySQL. */
+function mustNotLead(
+  nodes: readonly MemberStatus[],
+  { self, id }: { readonly self: string; readonly id: string },
+): Pick<Judgement, 'obstacle'> | null {
+  const all = reachedOf({ nodes });
+  const status = all.find(({ node }) => node === id);
+  const member = all.find(({ node }) => node === self)?.raft.peers.find((peer) => peer.id === id);
+  if (member?.kind === 'learner') return { obstacle: 'it does not vote' };
+  if (status === undefined || !isOutOfService(status)) return null;
+  if (status.drain === 'stopping') return { obstacle: 'it is stopping' };
+  return outranks(nodes, id, self) ? null : { obstacle: 'it is drained' };
 }
 
 function tooNew(nodes: readonly MemberStatus[], id: string): Pick<Judgement, 'obstacle'> | null {

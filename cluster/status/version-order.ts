@@ -22,7 +22,8 @@ export function olderThan(cluster: Pick<ClusterStatus, 'nodes'>, node: string): 
   if (reachedOf(cluster).every(({ mysql }) => ['', own].includes(mysql.version))) return null;
   const older = serversOf(cluster).filter(({ mysql }) => versionOrder(mysql.version, own, 2) < 0);
   const able = older.filter(
-    ({ raft, mysql }) => raft.memberKind === 'voter' && mysql.health === 'ok',
+    ({ raft, mysql, drain }) =>
+      raft.memberKind === 'voter' && mysql.health === 'ok' && drain !== 'stopping',
   );
   return able.find(({ mysql }) => mysql.role === 'replica') ?? able[0] ?? null;
 }

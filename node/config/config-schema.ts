@@ -1,6 +1,7 @@
 import { availableParallelism } from 'node:os';
 import { z } from 'zod';
 import { isHost } from '../../base/host.ts';
+import { defaultPriority } from '../../cluster/status/rank.ts';
 import { isNetwork } from '../../proxy/worker/networks.ts';
 import { isNodeId } from '../../raft/core/types.ts';
 import { membersMax } from './member-issues.ts';
@@ -94,6 +95,17 @@ export const nodeSchema = z
     newcomer: z.boolean().default(false),
     node: nodeIdText,
     dataDirectory: z.string().min(1),
+    /** Of two equally healthy nodes, the one with the higher priority leads. */
+    priority: z.int().min(0).max(100).default(defaultPriority),
+    /** What fails together with this node: its rack, site or availability zone. */
+    zone: z
+      .string()
+      .regex(
+        /^[A-Za-z0-9][\w.-]{0,31}$/,
+        'at most 32 letters, digits, dots, dashes and underscores',
+      )
+      .nullable()
+      .default(null),
     listen: z
       .strictObject({
         /** Address of all listeners. Loopback unless you mean otherwise: nodes talk without TLS. */
@@ -202,6 +214,16 @@ export const nodeSchema = z
       .prefault({}),
     /** A transfer holds statements and waits for open transactions at most this long. */
     transferDeadlineMs: z.int().min(100).max(600_000).default(5000),
+    /** How this node ends its sessions when it is drained or stopped. */
+    drain: z
+      .strictObject({
+        /** It serves as usual for this long after `/ready` has begun to fail. */
+        noticeMs: z.int().min(0).max(120_000).default(4000),
+        /** Then open transactions get this long to finish. */
+        deadlineMs: z.int().min(0).max(600_000).default(10_000),
+      })
+      .readonly()
+      .prefault({}),
     /** Comparing all nodes by itself, while this one is the primary. */
     check: z
       .strictObject({

@@ -27,6 +27,8 @@ export const dataLayout = {
   verification: 'verification.json',
   /** The current members, for the next start and for commands on this host. */
   members: 'members.json',
+  /** Exists while this node is drained. */
+  drained: 'drained',
   /** The certificate authority with which clients verify the nodes. */
   authority: 'ca.pem',
   /** Whether this node still accepts links without TLS from other nodes. */

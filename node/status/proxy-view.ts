@@ -1,4 +1,5 @@
 import type { NodeStatus } from '../../cluster/status/node-status.ts';
+import { isOutOfService } from '../../cluster/status/rank.ts';
 import type { RoleState } from '../../mysql-bridge/role/core/role-types.ts';
 import type { LeaderLoss, ProxyTarget, ProxyView, ReplicaTarget } from '../../proxy/proxy-api.ts';
 import type { RaftStatus } from '../../raft/raft-api.ts';
@@ -37,7 +38,9 @@ export function proxyView(facts: {
 }
 
 /** Whether another node should get new read-only sessions. An earlier version reports no lag. */
-export function isFitReplica({ mysql }: NodeStatus, lagMaxMs: number): boolean {
+export function isFitReplica(status: NodeStatus, lagMaxMs: number): boolean {
+  if (isOutOfService(status)) return false;
+  const { mysql } = status;
   const lagMs = (mysql.lagSeconds ?? 0) * 1000;
   return mysql.role === 'replica' && mysql.health === 'ok' && lagMs <= lagMaxMs;
 }

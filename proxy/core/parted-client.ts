@@ -1,6 +1,6 @@
 import { CommandCode } from '../../mysql-bridge/protocol/constants.ts';
 import { isCheck } from './wire/command-table.ts';
-import { type Run, WireCutter } from './wire/wire-cutter.ts';
+import { WireCutter } from './wire/wire-cutter.ts';
 
 /** How pools check a session when their driver has no `COM_PING`. */
 const checkStatement = /^(?:\/\*[^*]*\*\/ ?)?select 1;?$/i;
@@ -19,11 +19,20 @@ export class PartedClient {
   take(bytes: Uint8Array): { readonly isTold: boolean; readonly sequence: number } | null {
     this.#cutter.push(bytes);
     const run = this.#cutter.next();
-    return run && { isTold: !expectsEnd(run), sequence: (run.sequence + 1) & 0xff };
+    return (
+      run && {
+        isTold: !isPoolCheck(run.bytes, run.headerBytes),
+        sequence: (run.sequence + 1) & 0xff,
+      }
+    );
   }
 }
 
-function expectsEnd({ bytes, code, headerBytes }: Run): boolean {
+/**
+ * Whether the command at the start of `bytes` is a pool's check or a quit, and expects no error.
+ */
+export function isPoolCheck(bytes: Uint8Array, headerBytes: number): boolean {
+  const code = bytes[headerBytes] ?? -1;
   if (code === CommandCode.quit || isCheck(code)) return true;
   const text = bytes.subarray(headerBytes + 1, headerBytes + 100);
   return code === CommandCode.query && checkStatement.test(String.fromCharCode(...text));

@@ -1,5 +1,6 @@
 import type { LogEvent } from '../../base/log-events.ts';
 import type { ClientErrorCode } from '../core/client-error.ts';
+import type { DrainStage } from '../core/drain-rule.ts';
 import type { Suspects } from '../core/suspects.ts';
 import type { Confirming } from '../core/transaction-steps.ts';
 import type { PortName, ProxyLimits } from '../options.ts';
@@ -50,6 +51,7 @@ export interface SessionHost {
   isStillWanted(binding: Binding, port: PortName): boolean;
   /** Why nobody takes writes; null when that is not known. */
   readonly noLeaderReason: string | null;
+  drainStageOf(port: PortName): DrainStage;
   /** The round that a command which has arrived now needs. */
   requestRound(): bigint;
   /** Calls `confirmed` on the session once that round is confirmed. */

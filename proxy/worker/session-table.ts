@@ -2,6 +2,7 @@ import { assertNever } from '../../base/assert.ts';
 import type { LogEvent } from '../../base/log-events.ts';
 import type { LogFields } from '../../base/logger.ts';
 import type { ClientErrorCode } from '../core/client-error.ts';
+import type { DrainStage } from '../core/drain-rule.ts';
 import type { ClientOrigin } from '../core/login/proxy-header.ts';
 import { Lull } from '../core/lull.ts';
 import { ReplicaChoice } from '../core/replica-choice.ts';
@@ -75,6 +76,7 @@ export class SessionTable implements SessionHost {
   #turnsEver = 0;
   #lull = new Lull();
   #isClosing = false;
+  #drainStage: DrainStage = 'none';
   /** Statements are held, and the main thread has not been told yet that this worker is quiet. */
   #mustTellQuiet = false;
   #isEndingReadOnly = false;
@@ -144,7 +146,9 @@ export class SessionTable implements SessionHost {
     const isFramed = readsFrames && port === 'forwardReadWrite';
     const arrival = { socket: client, port, origin, readsFrames: isFramed };
     const reserve = this.#reserves.get(port);
-    if (this.#isClosing) this.#refuse(arrival);
+    // The node that forwards a read-only session then tries another replica.
+    if (port === 'forwardReadOnly' && this.#drainStage !== 'none') client.destroy();
+    else if (this.#isClosing) this.#refuse(arrival);
     else if (this.gate.admitSession(port, this.limits.sessionsMax)) this.#start(arrival);
     else if (reserve === undefined) this.#refuse(arrival);
     else reserve.accept(arrival, this.#nowMs);
@@ -240,6 +244,9 @@ export class SessionTable implements SessionHost {
         if (message.certificates.nodeCredentials !== null)
           this.links?.renew(message.certificates.nodeCredentials);
         break;
+      case 'drain':
+        this.#drainStage = message.stage;
+        break;
       case 'end-read-only':
         this.#endReadOnly();
         break;
@@ -331,6 +338,10 @@ export class SessionTable implements SessionHost {
 
   statementCut(digest: string): void {
     this.#post({ kind: 'statement-cut', digest });
+  }
+
+  drainStageOf(port: PortName): DrainStage {
+    return port === 'forwardReadWrite' ? 'none' : this.#drainStage;
   }
 
   requestRound(): bigint {

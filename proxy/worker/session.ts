@@ -1,6 +1,7 @@
 import { assert, assertNever } from '../../base/assert.ts';
 import { ResponseHeader, wireHeaderBytes } from '../../mysql-bridge/protocol/constants.ts';
 import type { ClientErrorCode } from '../core/client-error.ts';
+import { type DrainVerdict, drainVerdict } from '../core/drain-rule.ts';
 import type { ClientTls } from '../core/login/client-tls.ts';
 import { SessionMachine } from '../core/session-machine.ts';
 import type { EndCause, GateView, SessionEffect, SessionInput } from '../core/session-types.ts';
@@ -52,6 +53,7 @@ export class Session {
   #deadlineMs: number;
   #retryAtMs = 0;
   #busySinceMs: number | null = null;
+  #activeAtMs = 0;
   /** The command under way is the last one there; null: the session stays. */
   #lastWordDueMs: number | null = null;
   /** What this session has done since the draining before a transfer began. */
@@ -196,6 +198,7 @@ export class Session {
     if (this.#machine.phase === 'inquiry' && this.#host.refusalOf(this.port) !== null)
       this.end('moved');
     this.#admission.sweep(now);
+    this.#endIfDrained(null);
     if (now < this.#deadlineMs) return;
     switch (this.#state) {
       case 'opening':
@@ -257,6 +260,8 @@ export class Session {
   #onClientBytes(bytes: Uint8Array): void {
     // Nobody speaks before the greeting: what does is no client (HAZARDS N12).
     if (this.#state === 'opening') this.#client.socket.destroy();
+    if (this.#endIfDrained(bytes) === 'refuse') return;
+    this.#activeAtMs = this.#host.nowMs;
     if (this.#state === 'parted' && this.#client.answerWithoutServer(bytes)) this.#close();
     if (this.#state !== 'open') return;
     if (this.#hasPermission()) this.#step({ kind: 'client-bytes', bytes }, this.#view());
@@ -310,6 +315,19 @@ export class Session {
     if (this.#state !== 'open' || this.#machine.phase !== 'turn') return false;
     this.#lastWordDueMs ??= this.#host.nowMs + lastWordMs;
     return true;
+  }
+
+  /** Ends the session between two commands if the drain asks for it. `next` has just arrived. */
+  #endIfDrained(next: Uint8Array | null): DrainVerdict {
+    const stage = this.#host.drainStageOf(this.port);
+    if (stage === 'none' || this.#state !== 'open' || this.#machine.phase !== 'idle') return 'stay';
+    const { inTransaction } = this.#machine;
+    const idleMs = this.#host.nowMs - this.#activeAtMs;
+    const verdict = drainVerdict(stage, { inTransaction, idleMs, next });
+    if (verdict === 'end') this.end('closing');
+    if (verdict === 'refuse' && next !== null)
+      this.#step({ kind: 'end', cause: 'closing', unread: next }, strictView);
+    return verdict;
   }
 
   #hasPermission(): boolean {
@@ -421,6 +439,7 @@ export class Session {
   }
 
   #endTurn(): void {
+    this.#activeAtMs = this.#host.nowMs;
     this.#confirmation.end();
     const { connectionId } = this.#machine.login;
     if (this.#isOnPrimary && connectionId !== null) this.#confirmation.learn(connectionId);

@@ -1,13 +1,13 @@
 import { createServer, type Server, type Socket } from 'node:net';
 import { parentPort, workerData } from 'node:worker_threads';
 import { assert } from '../../base/assert.ts';
-import { codeOf, messageOf } from '../../base/errors.ts';
 import { plainAddress } from '../../base/ip-address.ts';
 import type { TlsAcceptor } from '../../base/tls-acceptor.ts';
 import type { ClientOrigin } from '../core/login/proxy-header.ts';
-import { type PortName, type ProxyCertificates, portNames } from '../options.ts';
+import type { PortName, ProxyCertificates } from '../options.ts';
 import { isForwarding } from './binding.ts';
 import { readHeader } from './header-reader.ts';
+import { Listeners } from './listeners.ts';
 import { Networks } from './networks.ts';
 import type { Forwarded } from './node-links.ts';
 import type { SessionSocket } from './session-socket.ts';
@@ -18,7 +18,6 @@ import type { FromWorker, ToWorker, WorkerSettings } from './worker-messages.ts'
 
 /** How long clients may take to read the last error when the node closes. */
 const closeMs = 500;
-const backlog = 1024;
 
 /**
  * A worker thread: its own listeners on the ports that all workers share, and the sessions that
@@ -30,7 +29,7 @@ class ProxyWorker {
   readonly #table: SessionTable;
   #tls: TlsAcceptor | null;
   readonly #balancers: Networks;
-  #servers: Server[] = [];
+  readonly #listeners: Listeners;
   #sweep: NodeJS.Timeout | null = null;
 
   constructor(settings: WorkerSettings, post: (message: FromWorker) => void) {
@@ -39,15 +38,12 @@ class ProxyWorker {
     this.#balancers = new Networks(settings.balancers);
     this.#table = new SessionTable(settings, post, systemWorld);
     this.#tls = this.#acceptorFor(settings);
+    this.#listeners = new Listeners(settings.addresses, (name) => this.#createServer(name));
   }
 
   async open(): Promise<void> {
-    this.#servers = portNames.map((name) => this.#createServer(name));
-    for (const [index, name] of portNames.entries()) {
-      const server = this.#servers[index];
-      if (server === undefined || !(await this.#listen(server, name))) return;
-    }
-    this.#post({ kind: 'listening' });
+    const failure = await this.#listeners.open();
+    this.#post(failure === null ? { kind: 'listening' } : { kind: 'listen-failed', ...failure });
   }
 
   receive(message: ToWorker): void {
@@ -55,7 +51,13 @@ class ProxyWorker {
     else this.#table.receive(message);
     // Handshakes that have begun end as they began.
     if (message.kind === 'certificates') this.#tls = this.#acceptorFor(message.certificates);
+    if (message.kind === 'drain') this.#setDrained(message.stage !== 'none');
     if (!this.#table.isIdle) this.#keepSweeping();
+  }
+
+  #setDrained(isDrained: boolean): void {
+    if (isDrained) this.#listeners.drain();
+    else this.#listeners.resume((failure) => this.#table.log('port-not-reopened', { ...failure }));
   }
 
   #acceptorFor({ tls }: ProxyCertificates): TlsAcceptor | null {
@@ -119,21 +121,9 @@ class ProxyWorker {
     return new TlsClient(socket, this.#tls, this.#settings.limits.preAuthPacketBytesMax);
   }
 
-  #listen(server: Server, name: PortName): Promise<boolean> {
-    const { host, port } = this.#settings.addresses[name];
-    return new Promise((resolve) => {
-      server.once('error', (error) => {
-        const reason = codeOf(error) ?? messageOf(error);
-        this.#post({ kind: 'listen-failed', port, reason });
-        resolve(false);
-      });
-      server.listen({ host, port, backlog, reusePort: true }, () => resolve(true));
-    });
-  }
-
   #close(): void {
     this.#keepSweeping();
-    for (const server of this.#servers) server.close();
+    this.#listeners.close();
     this.#table.close();
     const deadlineMs = this.#table.nowMs + closeMs;
     const timer = setInterval(() => {

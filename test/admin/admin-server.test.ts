@@ -170,6 +170,8 @@ test('a node is ready while a leader is known and its MySQL serves, and only the
   expect(await ready()).toEqual([503, { ready: false, role: 'replica' }]);
   n2.current = nodeStatus({ mysql: { health: 'degraded', role: 'joining' } });
   expect(await ready()).toEqual([503, { ready: false, role: 'joining' }]);
+  n2.current = { ...nodeStatus(), drain: 'drained' };
+  expect(await ready()).toEqual([503, { ready: false, role: 'replica' }]);
 });
 
 test('status is what the node says of itself', async () => {

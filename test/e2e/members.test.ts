@@ -1,10 +1,11 @@
 import { cpSync, renameSync, rmSync } from 'node:fs';
-import type { RowDataPacket } from 'mysql2/promise';
+import { createConnection, type RowDataPacket } from 'mysql2/promise';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { basePortOf } from '../support/cluster-ports.ts';
 import { eventually } from '../support/eventually.ts';
 import { LoneNodes } from '../support/lone-nodes.ts';
-import { type Ended, runCommand } from '../support/run-command.ts';
+import { type Ended, mustSucceed, runCommand } from '../support/run-command.ts';
+import { Workload } from '../support/workload.ts';
 
 // What people do to the list of members and to folders: who belongs to the cluster is in its log,
 // and a disk that was replaced has no say until the others have admitted it.
@@ -15,10 +16,12 @@ let rows = 0;
 
 beforeAll(async () => {
   nodes = await LoneNodes.prepared(basePortOf('members'));
+  for (const id of three) nodes.configure(id, { drain: { noticeMs: 0, deadlineMs: 600_000 } });
   for (const id of three) nodes.start(id);
   await using app = await nodes.connect('n1');
   await app.query('CREATE DATABASE people');
   await app.query('CREATE TABLE people.t (id INT PRIMARY KEY)');
+  await app.query('CREATE TABLE people.writes (id VARCHAR(40) PRIMARY KEY, writer_note TEXT)');
 });
 
 afterAll(() => nodes?.[Symbol.asyncDispose]());
@@ -48,6 +51,10 @@ function settled(): Promise<string> {
     );
     return isWhole && leader !== undefined ? leader.node : null;
   }, 'three voters follow one leader');
+}
+
+async function readyStatus(id: string): Promise<number> {
+  return (await fetch(`http://${nodes.adminAddress(id)}/ready`, { method: 'HEAD' })).status;
 }
 
 test('status shows the address of every member', async () => {
@@ -129,6 +136,78 @@ test('a dead node is removed by a command, never one that is needed, and taken b
   expect(early).toMatchObject({ status: 1, output: expect.stringContaining('does not answer') });
   expect(again).toMatchObject({ status: 1, output: expect.stringContaining('a member already') });
   expect(await count(dead)).toBe(rows);
+});
+
+test('a follower that is stopped fails /ready, lets a transaction finish, and leaves no outcome unknown', async () => {
+  const leader = await settled();
+  const [follower = ''] = three.filter((id) => id !== leader);
+  await using app = await nodes.connect(follower);
+  await using writers = new Workload({
+    ports: [nodes.ports(follower).readWrite],
+    user: 'app',
+    password: 'secret',
+    writers: 2,
+    table: 'people.writes',
+  });
+  await writers.progress(10);
+  rows += 1;
+  await app.query('BEGIN');
+  await app.query('INSERT INTO people.t VALUES (?)', [rows]);
+
+  const stopped = nodes.stop(follower);
+  await eventually(async () => ((await readyStatus(follower)) === 503 ? true : null), 'not ready');
+  await eventually(async () => {
+    const { proxy } = await nodes.status(follower);
+    return proxy.readWriteSessions === 1 ? true : null;
+  }, 'only the session with the transaction is left');
+  await app.query('COMMIT');
+  await stopped;
+
+  expect((await writers.stop()).count('unknown')).toBe(0);
+  expect(await count(leader)).toBe(rows);
+  nodes.start(follower);
+});
+
+test('a drained leader hands over, and takes no clients after a restart until it is undrained', async () => {
+  const drained = await settled();
+  const [other = ''] = three.filter((id) => id !== drained);
+  const admin = ['--admin', nodes.adminAddress(other)];
+  const login = { host: '127.0.0.1', port: nodes.ports(drained).readWrite };
+
+  const output = await mustSucceed(['drain', drained, ...admin]);
+  expect((await nodes.status(drained)).raft.role).toBe('follower');
+  await nodes.stop(drained);
+  nodes.start(drained);
+  await settled();
+
+  expect(output).toContain(`${drained} is drained, and still votes.`);
+  expect(await readyStatus(drained)).toBe(503);
+  await expect(createConnection(login)).rejects.toMatchObject({ code: 'ECONNREFUSED' });
+  await mustSucceed(['undrain', drained, ...admin]);
+  expect(await count(drained)).toBe(rows);
+});
+
+test('a leader that is removed hands over first, and can come back as a read replica', async () => {
+  const leader = await settled();
+  const others = three.filter((id) => id !== leader);
+  const admin = ['--admin', nodes.adminAddress(others[0] ?? '')];
+  const { pid } = (await nodes.status(leader)).mysql;
+
+  const removed = await mustSucceed(['remove', leader, ...admin]);
+  const added = await mustSucceed(['add', leader, '--replica', ...admin]);
+  await insert(leader);
+
+  expect(removed).toMatch(/^Warning: .* may fail drops from 1 to 0\.\n.* was removed/);
+  expect(added).toContain(`${leader} is a read replica`);
+  // A primary that loses leadership without a switchover restarts its MySQL.
+  expect(await nodes.status(leader)).toMatchObject({
+    raft: { memberKind: 'learner' },
+    mysql: { role: 'replica', pid },
+    drain: 'none',
+  });
+  await mustSucceed(['remove', leader, ...admin]);
+  await mustSucceed(['add', leader, ...admin]);
+  await settled();
 });
 
 test('a list of other members is refused with both lists, and makes no second primary', async () => {

@@ -15,13 +15,17 @@ const startMsMax = 60 * 60 * 1000;
 /** The rest of `binraft invite` for a new name: its node becomes a member as soon as it runs. */
 export async function admitNewcomer(
   configFile: string,
-  { node, host }: { readonly node: string; readonly host: string },
+  {
+    node,
+    host,
+    isReplica,
+  }: { readonly node: string; readonly host: string; readonly isReplica: boolean },
   shell: MemberShell,
 ): Promise<void> {
   const { terminal, clock } = shell;
   const config = readNodeConfig(configFile);
   const address = { host, port: ownMember(config).raftPort };
-  const add = `${asTyped('binraft add')} ${node} --host ${quoteForShell(addressText(host, address.port))}`;
+  const add = `${asTyped('binraft add')} ${node} --host ${quoteForShell(addressText(host, address.port))}${isReplica ? ' --replica' : ''}`;
   terminal.line(
     `Start its node, and this command will add it. If you stop this command first, run ${add}`,
   );
@@ -36,5 +40,5 @@ export async function admitNewcomer(
       );
     await clock.delay(pollMs);
   }
-  await ensureMember(adminAddressOf(config), { node, address }, shell);
+  await ensureMember(adminAddressOf(config), { node, address, isReplica }, shell);
 }

@@ -64,13 +64,14 @@ export function hostSettings(plan: {
 
 /**
  * What a host that joins takes over of the settings of another one: all that must be equal, and
- * what somebody has added there. Not what names files of that machine. Pure.
+ * what somebody has added there. Not its zone and priority, or what names its files. Pure.
  */
 export function joinedSettings(
   there: HostSettings,
   here: { readonly node: string; readonly listenHost: string },
 ): HostSettings {
-  const { tls: _certificate, clientAuthorityFile: _authority, ...shared } = there;
+  const { tls: _certificate, clientAuthorityFile: _authority, ...portable } = there;
+  const { zone: _zone, priority: _priority, ...shared } = portable;
   const { mysqld: _program, ...mysql } = recordOf(there['mysql']);
   const accounts = Object.keys(accountFiles).flatMap((role) => {
     const account = recordOf(there['accounts'])[role];

@@ -1,67 +1,37 @@
-import type { Clock } from '../../base/clock.ts';
-import { OperationalError } from '../../base/errors.ts';
-import type { MemberReport, MemberRequest } from '../../cluster/member-change.ts';
-import { bodyOfRequest } from '../../cluster/member-change.ts';
+import type { MemberRequest } from '../../cluster/member-change.ts';
 import { leadersOf, summarize, witnessRole } from '../../cluster/status/cluster-summary.ts';
 import type { ClusterStatus, NodeStatus } from '../../cluster/status/node-status.ts';
 import { reachedOf } from '../../cluster/status/node-status.ts';
 import { transferText } from '../../cluster/status/transfer-text.ts';
-import { hasLastServer, withoutMember } from '../../cluster/status/without-member.ts';
 import type { AdminAddress } from '../client/admin-client.ts';
-import { answerOf, askNode, fetchCluster } from '../client/admin-client.ts';
+import { fetchCluster } from '../client/admin-client.ts';
 import { mayFail } from '../text/status-text.ts';
-import type { Terminal } from '../text/terminal.ts';
+import {
+  failed,
+  type MemberShell,
+  mustHaveChanged,
+  requestChange,
+  requestTimeoutMs,
+} from './member-request.ts';
+import { runRemove } from './remove-member.ts';
 
-const requestTimeoutMs = 60_000;
+export type { MemberShell } from './member-request.ts';
+
 const pollMs = 500;
 /** A new node that has not connected to the leader by then is down, or has another address. */
 const arrivalMs = 10_000;
 
-export interface MemberShell {
-  readonly terminal: Terminal;
-  readonly clock: Clock;
-  /** Stops waiting for a new member. The member continues to catch up. */
-  readonly signal?: AbortSignal;
-}
-
 /**
- * `binraft remove NODE`: refuses a removal that would stop writes, and says how many nodes may fail
- * afterwards.
- */
-export async function runRemove(
-  admin: AdminAddress,
-  node: string,
-  { terminal, clock }: MemberShell,
-): Promise<void> {
-  const cluster = await fetchCluster(admin);
-  if (summarize(cluster, clock.wallMs()).areWritesPossible) {
-    const after = summarize(withoutMember(cluster, node), clock.wallMs());
-    if (!after.areWritesPossible) {
-      throw failed(
-        `removing ${node} would stop all writes: ${after.reason}. Start the other nodes first`,
-      );
-    }
-  }
-  if (hasLastServer(cluster, node))
-    throw failed(
-      `${node} has the only working MySQL server: wait until another node has a copy of the data`,
-    );
-  await change(admin, { kind: 'remove', node });
-  const { failuresSurvived } = summarize(await fetchCluster(admin), clock.wallMs());
-  terminal.line(`${node} was removed from the cluster. ${mayFail(failuresSurvived)}`);
-}
-
-/**
- * `binraft add NODE`: the node gets all that it lacks, and votes from then on. Until then nothing
- * waits for it.
+ * `binraft add NODE`: the node gets all that it lacks, and votes from then on, unless it is a
+ * read replica. Until then nothing waits for it.
  */
 export async function runAdd(
   admin: AdminAddress,
   newcomer: Omit<MemberRequest, 'kind'>,
   shell: MemberShell,
 ): Promise<void> {
-  await change(admin, { ...newcomer, kind: 'add' });
-  await untilVoting(admin, newcomer.node, shell);
+  mustHaveChanged(await requestChange(admin, { ...newcomer, kind: 'add' }));
+  await untilCaughtUp(admin, newcomer.node, shell);
 }
 
 /** As `runAdd`, for a command that may have been interrupted: a member is only waited for. */
@@ -71,7 +41,7 @@ export async function ensureMember(
   shell: MemberShell,
 ): Promise<void> {
   if (isMember(await fetchCluster(admin), newcomer.node))
-    await untilVoting(admin, newcomer.node, shell);
+    await untilCaughtUp(admin, newcomer.node, shell);
   else await runAdd(admin, newcomer, shell);
 }
 
@@ -93,7 +63,7 @@ export async function runReplace(
   await runRemove(admin, old, shell);
 }
 
-async function untilVoting(
+async function untilCaughtUp(
   admin: AdminAddress,
   node: string,
   { terminal, clock, signal }: MemberShell,
@@ -112,12 +82,12 @@ async function untilVoting(
     const progress = progressOf(cluster, node);
     if (progress?.isDone === true) {
       const { failuresSurvived } = summarize(cluster, clock.wallMs());
-      terminal.line(`${node} is a member and votes. ${mayFail(failuresSurvived)}`);
+      terminal.line(`${node} ${progress.goal}. ${mayFail(failuresSurvived)}`);
       return;
     }
     hasConnected ||= progress?.isConnected === true;
     if (!hasConnected && answeredMs - begunMs > arrivalMs) {
-      const later = 'start it; it gets its vote automatically when it has caught up';
+      const later = 'start it; unless it is a read replica, it gets its vote when it has caught up';
       throw failed(`${node} is a member without a vote, and does not answer: ${later}`);
     }
     if (progress?.stage)
@@ -136,17 +106,10 @@ function isMember(cluster: ClusterStatus, node: string): boolean {
   );
 }
 
-async function change(admin: AdminAddress, request: MemberRequest): Promise<void> {
-  const question = { body: bodyOfRequest(request), timeoutMs: requestTimeoutMs };
-  const answer = (await answerOf(await askNode(admin, '/members', question))) as MemberReport;
-  const { outcome, reason } = answer;
-  if (outcome === 'changed') return;
-  const isUnknown = outcome === 'unknown';
-  throw failed(`${isUnknown ? 'whether the members were changed is unknown: ' : ''}${reason}`);
-}
-
 interface Progress {
   readonly isDone: boolean;
+  /** What the new node is once it is done, in words. */
+  readonly goal: string;
   readonly isConnected: boolean;
   /** What the new node is doing; null while it does not answer. */
   readonly stage: { readonly what: string; readonly share: number; readonly detail: string } | null;
@@ -162,10 +125,13 @@ function progressOf(cluster: ClusterStatus, node: string): Progress | null {
     throw failed(`${node} was removed meanwhile`);
   const own = reachedOf(cluster).find((status) => status.node === node);
   const isSettled = outgoing.length === 0 && leader.membershipIndex <= leader.commitIndex;
+  const isReplica = member?.kind === 'learner' && member.promotion === null;
+  const isCaughtUp = leader.peers.some((peer) => peer.id === node && peer.isCaughtUp === true);
   return {
+    goal: isReplica ? 'is a read replica, and has caught up' : 'is a member and votes',
     isDone:
       isSettled &&
-      member?.kind !== 'learner' &&
+      (isReplica ? isCaughtUp : member?.kind !== 'learner') &&
       own?.mysql.health === 'ok' &&
       own.mysql.rebuild !== 'under-way',
     isConnected:
@@ -187,8 +153,4 @@ function stageOf({ raft, mysql, snapshots }: NodeStatus, commitIndex: number): P
   const reached = mysql.role === witnessRole ? raft.commitIndex : mysql.appliedIndex;
   const share = (reached - raft.firstIndex) / Math.max(1, commitIndex - raft.firstIndex);
   return { what: 'catches up', share, detail: '' };
-}
-
-function failed(message: string): OperationalError {
-  return new OperationalError('ADMIN_MEMBERS_FAILED', message, { retryable: true });
 }

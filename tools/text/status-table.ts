@@ -1,5 +1,11 @@
 import { waitingRole } from '../../cluster/status/cluster-summary.ts';
-import type { ClusterStatus, MemberStatus, NodeStatus } from '../../cluster/status/node-status.ts';
+import {
+  type ClusterStatus,
+  type MemberStatus,
+  type NodeStatus,
+  reachedOf,
+} from '../../cluster/status/node-status.ts';
+import { defaultPriority } from '../../cluster/status/rank.ts';
 import { releaseOf } from '../../cluster/status/release.ts';
 import { type Cell, renderTable } from './table.ts';
 
@@ -8,6 +14,8 @@ interface Column {
   readonly cell: (status: NodeStatus, nowMs: number) => Cell;
   /** Columns are dropped from a table that is too wide, the highest rank first; 0 always stays. */
   readonly dropRank: number;
+  /** If this is set, the column is shown only if it is true for some node. */
+  readonly isInUse?: (status: NodeStatus) => boolean;
 }
 
 const columns: readonly Column[] = [
@@ -21,20 +29,25 @@ const columns: readonly Column[] = [
     dropRank: 0,
     cell: ({ mysql: { role } }) => (role === 'primary' ? { text: role, style: 'green' } : role),
   },
-  {
-    header: 'health',
-    dropRank: 0,
-    cell: ({ mysql: { health } }) => ({
-      text: health,
-      style: health === 'ok' ? 'green' : 'yellow',
-    }),
-  },
+  { header: 'health', dropRank: 0, cell: healthCell },
   {
     header: 'since',
     dropRank: 4,
-    cell: ({ mysql }, nowMs) => duration(nowMs - Date.parse(mysql.since)),
+    cell: ({ mysql, clockMs }, nowMs) => duration((clockMs ?? nowMs) - Date.parse(mysql.since)),
   },
   { header: 'version', dropRank: 1, cell: releaseOf },
+  {
+    header: 'zone',
+    dropRank: 1,
+    cell: ({ zone }) => zone ?? '-',
+    isInUse: ({ zone }) => typeof zone === 'string',
+  },
+  {
+    header: 'priority',
+    dropRank: 1,
+    cell: ({ priority = defaultPriority }) => String(priority),
+    isInUse: ({ priority = defaultPriority }) => priority !== defaultPriority,
+  },
 ];
 
 const widthMax = 80;
@@ -49,18 +62,35 @@ export function renderStatus(
   options: { readonly colours: boolean; readonly nowMs: number },
 ): string {
   const render = (shown: readonly Column[], colours: boolean): string => {
-    const rows = cluster.nodes.map((member) => memberRow(member, shown, options.nowMs));
+    const rows = withKnownLag(cluster).map((member) => memberRow(member, shown, options.nowMs));
     return renderTable(['node', ...shown.map(({ header }) => header)], rows, { colours });
   };
   const fitsTerminal = (shown: readonly Column[]): boolean =>
     render(shown, false)
       .split('\n')
       .every((line) => line.length <= widthMax);
-  let left = columns;
+  let left = columns.filter(({ isInUse }) => !isInUse || reachedOf(cluster).some(isInUse));
   for (let dropRank = dropRankMax; dropRank > 0 && !fitsTerminal(left); dropRank -= 1) {
     left = left.filter((column) => column.dropRank < dropRank);
   }
   return render(left, options.colours);
+}
+
+/** A replica without a leader does not know how far behind it is, but the other nodes do. */
+function withKnownLag(cluster: ClusterStatus): readonly MemberStatus[] {
+  const commitIndex = Math.max(...reachedOf(cluster).map(({ raft }) => raft.commitIndex));
+  return cluster.nodes.map((member) => {
+    if (member.kind !== 'reached') return member;
+    const { raft, mysql } = member.status;
+    if (raft.leaderId !== null || mysql.role !== 'replica') return member;
+    const entriesBehind = Math.max(mysql.entriesBehind, commitIndex - mysql.appliedIndex);
+    return { ...member, status: { ...member.status, mysql: { ...mysql, entriesBehind } } };
+  });
+}
+
+function healthCell({ mysql: { health }, drain = 'none' }: NodeStatus): Cell {
+  const text = health === 'ok' && drain !== 'none' ? drain : health;
+  return { text, style: text === 'ok' ? 'green' : 'yellow' };
 }
 
 function memberRow(member: MemberStatus, left: readonly Column[], nowMs: number): Cell[] {
@@ -78,13 +108,15 @@ function shortName(id: string): string {
   return id.length <= nameLengthMax ? id : `${id.slice(0, nameLengthMax - 1)}…`;
 }
 
-/** The Raft role, or why the node counts in no quorum: offline, removed or a learner. */
+/** The Raft role, or why the node counts in no quorum: offline, removed, learner or non-voter. */
 function raftCell({ raft, mysql }: NodeStatus): Cell {
   const { role, memberKind, isRemoved } = raft;
   if (mysql.role === waitingRole) return { text: 'offline', style: 'yellow' };
   if (role === 'leader') return { text: role, style: 'green' };
   if (isRemoved) return { text: 'removed', style: 'yellow' };
-  return role === 'follower' && memberKind === 'learner' ? memberKind : role;
+  if (role !== 'follower' || memberKind !== 'learner') return role;
+  const member = raft.membership.incoming.find(({ id }) => id === raft.id);
+  return member?.promotion === null ? 'non-voter' : memberKind;
 }
 
 /** `850 ms`, `12 s`, `3 min`, `5 h`, `2 d`: one unit, for people. */

@@ -2,6 +2,7 @@ import { expect, test } from 'vitest';
 import type { MemberStatus, MySqlStatus } from '../../../cluster/status/node-status.ts';
 import { chooseSuccessor } from '../../../cluster/status/successor.ts';
 import type { VerificationStatus } from '../../../mysql-bridge/verify/verification-status.ts';
+import { clusterWith, syncing } from '../../support/cluster-status.ts';
 import { nodeStatus } from '../../support/node-status.ts';
 
 function member(id: string, mysql: Partial<MySqlStatus> = {}): MemberStatus {
@@ -69,5 +70,29 @@ test('a verified replica is preferred, and one that differs from the primary is 
   expect(choose([verifying('n3', { reseed })], 'n3')).toEqual({
     kind: 'none',
     reason: 'n3 cannot take over now: it is being reseeded, because it differs',
+  });
+});
+
+test.each([
+  ['the higher priority', [{}, {}, { priority: 2 }]],
+  ['a healthy disk, whatever its priority', [{}, { ...syncing(300), priority: 9 }, syncing(1)]],
+  ['the node that is not drained', [{}, { drain: 'drained', priority: 9 }, {}]],
+  ['the node that is not stopping', [{}, { drain: 'stopping' }, {}]],
+] as const)('the successor is %s', (_what, nodes) => {
+  expect(choose(clusterWith(...nodes).nodes)).toEqual({ kind: 'ready', target: 'n3' });
+});
+
+test('a drained node and a read replica are refused by name', () => {
+  const peers = clusterWith({}, {}, {}).nodes.flatMap((one) =>
+    one.kind === 'reached' && one.id === 'n1' ? one.status.raft.peers : [],
+  );
+  const learners = peers.map((peer) =>
+    peer.id === 'n3' ? { ...peer, kind: 'learner' as const } : peer,
+  );
+  const { nodes } = clusterWith({ raft: { peers: learners } }, { drain: 'drained' }, {});
+
+  expect(choose(nodes)).toEqual({
+    kind: 'none',
+    reason: 'n2 cannot take over now: it is drained; n3 cannot take over now: it does not vote',
   });
 });

@@ -1,10 +1,7 @@
-import { expect, test, vi } from 'vitest';
-import { silentLogger } from '../../../base/logger.ts';
+import { expect, test } from 'vitest';
 import type { ClusterStatus } from '../../../cluster/status/node-status.ts';
 import { chooseSuccessor } from '../../../cluster/status/successor.ts';
-import { VersionWatch } from '../../../cluster/version-watch.ts';
 import { upgradePlan } from '../../../tools/members/upgrade-plan.ts';
-import { FakeClock } from '../../support/fake-clock.ts';
 import { nodeStatus } from '../../support/node-status.ts';
 
 /** n1 is the primary, and is asked. */
@@ -26,27 +23,6 @@ test('leadership goes to no newer series while an older one can lead', () => {
     reason: expect.stringContaining('MySQL 8.4.2 of n1 cannot replicate'),
   });
   expect(choose('n2', '8.4.2', '8.4.10', '8.4.2')).toEqual({ kind: 'ready', target: 'n2' });
-});
-
-test('a primary of a newer series hands on by itself, and tries again a minute after a failure', async () => {
-  const clock = new FakeClock();
-  const transfer = vi.fn(() => Promise.resolve({ outcome: 'aborted', reason: '' } as const));
-  const bridge = {
-    state: { kind: 'primary', term: 1 } as const,
-    letOthersGoFirst: vi.fn(),
-    transfer,
-  };
-  const watch = new VersionWatch({ bridge, clock, logger: silentLogger });
-
-  watch.look(clusterOf('9.7.4', '9.7.4', ''));
-  for (let look = 0; look < 3; look += 1) {
-    watch.look(clusterOf('9.7.4', '9.7.4', '8.4.2'));
-    await Promise.resolve();
-    clock.advance(30_000);
-  }
-
-  expect(transfer.mock.calls).toEqual([['n3'], ['n3']]);
-  expect(bridge.letOthersGoFirst.mock.calls.flat()).toEqual([false, true, true, true]);
 });
 
 test.each([

@@ -100,6 +100,8 @@ export class StatusPort implements NodeAdmin {
           request.receipt.outcome = report.outcome;
           return report;
         });
+      case 'drain':
+        return operations.drain(request, request);
       case 'change-members':
         return operations.changeMembers(request.change, request);
       case 'require-tls':

@@ -1,0 +1,25 @@
+import type { Command } from 'commander';
+import { runDrain, runUndrain } from '../tools/members/drain-node.ts';
+import type { Terminal } from '../tools/text/terminal.ts';
+import { type AskingArguments, askedAddress, asking } from './asking.ts';
+
+/** Adds the commands that take a node out of service and put it back. */
+export function addDrainCommands(program: Command, terminal: Terminal): void {
+  asking(
+    program
+      .command('drain')
+      .description('take a node out of service: move the primary and its sessions away')
+      .argument('<node>', 'the node to drain; it keeps voting and replicating')
+      .option('--dry-run', 'show what would happen; nothing is changed', false),
+  ).action((node: string, options: AskingArguments & { readonly dryRun: boolean }) =>
+    runDrain(askedAddress(options), { node, isDryRun: options.dryRun }, terminal),
+  );
+  asking(
+    program
+      .command('undrain')
+      .description('put a drained node back into service')
+      .argument('<node>', 'the drained node'),
+  ).action((node: string, options: AskingArguments) =>
+    runUndrain(askedAddress(options), node, terminal),
+  );
+}

@@ -1,0 +1,61 @@
+import type { Clock } from '../base/clock.ts';
+import { type DrainStage, drainIdleMs } from './core/drain-rule.ts';
+import type { SharedGate } from './shared-gate.ts';
+import type { ToWorker } from './worker/worker-messages.ts';
+
+const pollMs = 20;
+/** After the deadline, the sessions that are left get this long to be told that they end. */
+export const drainTailMs: number = drainIdleMs + 1000;
+
+export interface SessionDrainOptions {
+  readonly gate: SharedGate;
+  readonly clock: Clock;
+  readonly postAll: (message: ToWorker) => void;
+}
+
+/**
+ * Main thread: closes the ports for applications, and takes the workers through the stages of
+ * `core/drain-rule.ts`. Writes that other nodes forward are left alone, because they can go nowhere
+ * else while this node is the primary.
+ */
+export class SessionDrain {
+  readonly #options: SessionDrainOptions;
+
+  constructor(options: SessionDrainOptions) {
+    this.#options = options;
+  }
+
+  /** The number of sessions that a drain would end. */
+  get count(): number {
+    const { gate } = this.#options;
+    return (
+      gate.sessions('readWrite') + gate.sessions('readOnly') + gate.sessions('forwardReadOnly')
+    );
+  }
+
+  /**
+   * Settles when no session is left, `drainTailMs` after the deadline, or when `signal` aborts. The
+   * ports stay closed until `resume`, and commands that still run end their sessions later.
+   */
+  async run(deadlineMs: number, signal: AbortSignal): Promise<void> {
+    const { clock, postAll } = this.#options;
+    const begunMs = clock.monotonicMs();
+    const stages: readonly (readonly [stage: DrainStage, untilMs: number])[] = [
+      ['idle', Math.min(drainIdleMs, deadlineMs)],
+      ['commands', deadlineMs],
+      ['transactions', deadlineMs + drainTailMs],
+    ];
+    for (const [stage, untilMs] of stages) {
+      if (signal.aborted) return;
+      postAll({ kind: 'drain', stage });
+      while (this.count > 0 && !signal.aborted && clock.monotonicMs() - begunMs < untilMs)
+        await clock.delay(pollMs);
+      if (this.count === 0) return;
+    }
+  }
+
+  /** Opens the ports again. Abort the signal of `run` first. */
+  resume(): void {
+    this.#options.postAll({ kind: 'drain', stage: 'none' });
+  }
+}

@@ -1,0 +1,101 @@
+import { expect, test } from 'vitest';
+import { silentLogger } from '../../base/logger.ts';
+import type { TransferReport } from '../../cluster/local-member.ts';
+import { RankWatch } from '../../cluster/rank-watch.ts';
+import { clusterWith, type NodeChange, syncing } from '../support/cluster-status.ts';
+import { FakeClock } from '../support/fake-clock.ts';
+
+const pollSeconds = 5;
+const old: NodeChange = { mysql: { version: '8.0.40' } };
+
+/** The watch of one node, whose transfers end with `outcome` and change nothing. */
+class Watched {
+  /** Each as the second of the attempt, its target and its reason. */
+  readonly transfers: string[] = [];
+  isDeferring = false;
+  readonly #clock = new FakeClock();
+  readonly #self: string;
+  readonly #watch: RankWatch;
+  #seconds = 0;
+
+  constructor(self = 'n1', outcome: TransferReport['outcome'] = 'aborted') {
+    this.#self = self;
+    this.#watch = new RankWatch({
+      bridge: {
+        state: self === 'n1' ? { kind: 'primary', term: 1 } : { kind: 'undecided' },
+        letOthersGoFirst: (isDeferring) => {
+          this.isDeferring = isDeferring;
+        },
+      },
+      transfer: (to, why) => {
+        this.transfers.push(`${this.#seconds} ${to} ${why}`);
+        return Promise.resolve({ outcome, reason: '', from: self, to, durationMs: 0 });
+      },
+      isDraining: () => false,
+      clock: this.#clock,
+      logger: silentLogger,
+    });
+  }
+
+  /** Polls for so long, and finds these nodes each time. */
+  async sees(seconds: number, ...nodes: readonly (NodeChange | string)[]): Promise<this> {
+    for (const end = this.#seconds + seconds; this.#seconds < end; this.#seconds += pollSeconds) {
+      this.#watch.look({ ...clusterWith(...nodes), askedNode: this.#self });
+      await Promise.resolve();
+      this.#clock.advance(1000 * pollSeconds);
+    }
+    return this;
+  }
+}
+
+test.each<[string, readonly NodeChange[], readonly string[]]>([
+  ['equal nodes', [{}, {}, {}], []],
+  ['an older MySQL, even if drained', [{}, {}, { ...old, drain: 'drained' }], ['0 n3 older-mysql']],
+  ['an older MySQL that is stopping', [{}, {}, { ...old, drain: 'stopping' }], []],
+  ['a higher priority with a newer MySQL', [old, { priority: 9 }, {}], []],
+  ['being drained', [{ drain: 'drained' }, {}, { priority: 2 }], ['0 n3 drained']],
+  ['its own slow disk', [syncing(300), syncing(300), syncing(2)], ['0 n3 slow-disk']],
+  ['disks that are all slow', [syncing(900), syncing(300), syncing(250)], []],
+  ['its own priority of 0', [{ priority: 0 }, {}, { priority: 0 }], ['0 n2 priority']],
+  ['a read replica', [{ priority: 0 }, { raft: { memberKind: 'learner' } }], []],
+  ['a better node that lags', [{ priority: 0 }, { mysql: { takeOverSeconds: 30 } }], []],
+])('what a primary does at once about %s', async (_what, nodes, transfers) => {
+  expect((await new Watched().sees(30, ...nodes)).transfers).toEqual(transfers);
+});
+
+test('a transfer that failed is tried again after a minute', async () => {
+  const { transfers } = await new Watched().sees(90, {}, {}, old);
+
+  expect(transfers).toEqual(['0 n3 older-mysql', '60 n3 older-mysql']);
+});
+
+test('a higher priority gets the lead only after a whole minute of health', async () => {
+  const watched = new Watched();
+
+  await watched.sees(55, {}, {}, { priority: 5 });
+  await watched.sees(5, {}, {}, 'no answer in time');
+  await watched.sees(55, {}, {}, { priority: 5 });
+  await watched.sees(5, {}, {}, { priority: 5, uptimeMs: 0 });
+  await watched.sees(60, {}, {}, { priority: 5 });
+
+  expect(watched.transfers).toEqual(['175 n3 priority']);
+});
+
+test('a node whose disk was slow gets the lead back only five minutes later', async () => {
+  const watched = new Watched();
+
+  await watched.sees(100, syncing(1), {}, { ...syncing(300), priority: 5 });
+  await watched.sees(310, syncing(1), {}, { ...syncing(1), priority: 5 });
+
+  expect(watched.transfers).toEqual(['395 n3 priority']);
+});
+
+test('a follower lets a better follower campaign first, and does not wait for the leader', async () => {
+  const watched = new Watched('n2');
+
+  expect((await watched.sees(5, { priority: 9 }, {}, {})).isDeferring).toBe(false);
+  expect((await watched.sees(5, {}, {}, { priority: 2 })).isDeferring).toBe(true);
+  expect((await watched.sees(5, {}, {}, 'no answer in time')).isDeferring).toBe(false);
+  expect((await watched.sees(5, {}, syncing(300), syncing(1))).isDeferring).toBe(true);
+  expect(watched.transfers).toEqual([]);
+});

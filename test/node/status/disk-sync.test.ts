@@ -1,0 +1,42 @@
+import { readdirSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { SystemClock } from '../../../base/clock.ts';
+import { DiskSyncWatch } from '../../../node/status/disk-sync-watch.ts';
+import { FileSyncProbe } from '../../../node/status/file-sync-probe.ts';
+import { FakeClock } from '../../support/fake-clock.ts';
+import { temporaryFolder } from '../../support/temporary-folder.ts';
+
+test('the times are those of the last ten seconds, and unknown before there are ten', async () => {
+  const clock = new FakeClock();
+  let syncMs = 0;
+  const watch = new DiskSyncWatch({ measure: async () => syncMs, close: () => undefined }, clock);
+  const pass = async (seconds: number, ms: number): Promise<DiskSyncWatch['times']> => {
+    syncMs = ms;
+    for (let second = 0; second < seconds; second += 1) {
+      clock.advance(1000);
+      await new Promise(setImmediate);
+    }
+    return watch.times;
+  };
+
+  expect(await pass(9, 2)).toBeNull();
+  expect(await pass(9, 300)).toEqual({ minMs: 2, medianMs: 300 });
+  expect(await pass(1, 300)).toEqual({ minMs: 300, medianMs: 300 });
+});
+
+test('a probe leaves no file behind, and skips a directory that is missing', async () => {
+  using temporary = temporaryFolder();
+  const folder = temporary.path;
+  const missing = join(folder, 'mysql');
+  const probes = [[missing, folder], [missing]].map(
+    (directories) => new FileSyncProbe(directories, new SystemClock()),
+  );
+
+  const times = await Promise.all(probes.map((probe) => probe.measure()));
+  const files = readdirSync(folder);
+  for (const probe of probes) probe.close();
+
+  expect(times).toEqual([expect.any(Number), null]);
+  expect(files).toEqual([]);
+});
