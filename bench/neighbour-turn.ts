@@ -36,7 +36,7 @@ const schema = [
 ];
 
 /**
- * Measures the orders of the account `app` beside more and more sessions of a neighbour, all on the
+ * Measures the orders of the account `app` beside few and many sessions of a neighbour, all on the
  * primary. Rejects with BENCH_LOAD_FAILED if there is an election although the neighbour is
  * limited.
  */

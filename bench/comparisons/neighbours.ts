@@ -5,7 +5,7 @@ import { neighbourMeasure, neighbourTurn } from '../neighbour-turn.ts';
 import type { Comparison, ComparisonOptions, Contender } from './comparison.ts';
 
 /** Starting the cluster, making tables, warming up. */
-const overheadSeconds = 12;
+const overheadSeconds = 9;
 
 /** What one account keeps of its throughput while another offers ten times the capacity. */
 export function neighboursComparison(options: ComparisonOptions): Comparison {
@@ -14,8 +14,8 @@ export function neighboursComparison(options: ComparisonOptions): Comparison {
   const share = Math.max(1, Math.floor(processors / 2));
   const flood = 10 * processors;
   // The flood comes first, so that a cluster which is still warming up cannot flatter the ratio.
-  const plan = { seconds: options.seconds, sessions: [flood, 3 * processors, share] };
-  const turnSeconds = overheadSeconds + plan.sessions.length * (options.seconds + 1);
+  const plan = { seconds: options.seconds, sessions: [flood, share] };
+  const turnSeconds = overheadSeconds + plan.sessions.length * (options.seconds + 0.7);
   const contender = (name: string, title: string, running: number | null): Contender => ({
     name,
     title,

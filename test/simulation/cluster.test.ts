@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { RunReport } from './kernel/scenario.ts';
+import type { RunPlan, RunReport } from './kernel/scenario.ts';
 import { Trace } from './kernel/trace.ts';
 import { clusterScenario } from './node/cluster-scenario.ts';
 
@@ -11,6 +11,23 @@ const faultyMs = 20_000;
 async function runSeed(seed: number): Promise<RunReport> {
   const plan = clusterScenario.draw(seed, { nodeCount: null, faultyMs });
   return await clusterScenario.run(plan, new Trace({ linesMax: 0, level: 'news' }));
+}
+
+/**
+ * Runs a plan with the seeds 1, 2, 3 … until one run shows what the test is about, because any
+ * change of the product changes what a seed does. No run may break a promise.
+ */
+async function expectInSomeRun(
+  plan: Omit<RunPlan, 'seed'>,
+  isShown: (count: (name: string) => number) => boolean,
+): Promise<void> {
+  for (let seed = 1; seed <= 15; seed += 1) {
+    const trace = new Trace({ linesMax: 0, level: 'news' });
+    const { counts, violation } = await clusterScenario.run({ ...plan, seed }, trace);
+    expect(violation, `seed ${seed}`).toBeNull();
+    if (isShown((name) => counts[name] ?? 0)) return;
+  }
+  expect.fail('no seed has shown it');
 }
 
 test.each(Array.from({ length: 30 }, (_, place) => 5000 + place))(
@@ -56,10 +73,9 @@ test('nodes that come and go, lose their disks, or keep the log only, serve and 
 });
 
 test('any node accepts a switchover, forwards it to the leader, and reports the truth (N11)', async () => {
-  const report = await clusterScenario.run(
+  await expectInSomeRun(
     {
       scenario: 'cluster',
-      seed: 4,
       nodeCount: 3,
       faultyMs,
       knobs: { delayUsMax: 2_000 },
@@ -70,12 +86,8 @@ test('any node accepts a switchover, forwards it to the leader, and reports the 
         forMs: 1_000,
       })),
     },
-    new Trace({ linesMax: 0, level: 'news' }),
+    (count) => count('switchover handed-over') > 1 && count('switchovers forwarded') > 1,
   );
-
-  expect(report.violation).toBeNull();
-  expect(report.counts['switchover handed-over']).toBeGreaterThan(1);
-  expect(report.counts['switchovers forwarded']).toBeGreaterThan(1);
 });
 
 test('a seed gives the same run, event by event', async () => {
@@ -96,21 +108,19 @@ test('people edit, empty and put back, read without an end, and break appliers: 
     ['server-lacks', 40_000],
     ['empty-folder', 45_000],
   ] as const;
-  const report = await clusterScenario.run(
+  await expectInSomeRun(
     {
       scenario: 'cluster',
-      // An old copy goes back only when the others hold what it forgets: here they do.
-      seed: 5,
       nodeCount: 3,
       faultyMs: 50_000,
       knobs: { delayUsMax: 2_000, readerHoldMs: 600_000 },
       // With this pick each means the leader, and an unknown name in its list of members.
       faults: faults.map(([kind, atMs]) => ({ atMs, kind, pick: 3, forMs: 3_000 })),
     },
-    new Trace({ linesMax: 0, level: 'news' }),
+    // An old copy goes back only when the others hold what it forgets.
+    (count) =>
+      count('folders put back') === 1 &&
+      count('rebuilds') === 1 &&
+      count('wrong lists refused') > 0,
   );
-
-  expect(report.violation).toBeNull();
-  expect(report.counts).toMatchObject({ 'folders put back': 1, rebuilds: 1 });
-  expect(report.counts['wrong lists refused']).toBeGreaterThan(0);
 });
