@@ -126,6 +126,8 @@ export const logEvents = {
       "The node created its MySQL's data from the snapshot at log index `index`.",
     'session-aborted':
       'The proxy closed a client session for the cause in `reason`, such as a protocol violation.',
+    'session-not-moved':
+      'A session could not follow a switchover for the cause in `reason`, and was closed.',
     'sessions-in-the-way-ended':
       'The node killed sessions whose locks blocked replication or a promotion.',
     'snapshot-failed':

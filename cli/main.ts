@@ -37,6 +37,7 @@ import { runRequireTls } from './require-tls.ts';
 import { addRestore } from './restore-command.ts';
 import { runSessions } from './sessions.ts';
 import { runSnapshot } from './snapshot.ts';
+import { previewTransfer } from './transfer-preview.ts';
 import { untilStopped } from './until-stopped.ts';
 
 /** Exit statuses of the command line itself; those of `FatalReason` start at 10. */
@@ -313,9 +314,12 @@ function addTransfer(program: Command): void {
     program
       .command('transfer')
       .description('switch the primary over to another node (switchover)')
-      .argument('[node]', 'the new primary (default: the best follower)'),
-  ).action((node: string | undefined, options: AskingArguments) =>
-    runTransfer(askedAddress(options), node ?? null, terminal),
+      .argument('[node]', 'the new primary (default: the best follower)')
+      .option('--dry-run', 'list the sessions that would not move, and change nothing'),
+  ).action((node: string | undefined, options: AskingArguments & { readonly dryRun?: boolean }) =>
+    options.dryRun === true
+      ? previewTransfer(askedAddress(options), terminal)
+      : runTransfer(askedAddress(options), node ?? null, terminal),
   );
 }
 

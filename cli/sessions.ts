@@ -13,10 +13,14 @@ export async function runSessions(
   options: { readonly admin: AdminAddress; readonly json: boolean },
   terminal: Terminal,
 ): Promise<void> {
-  const response = await askNode(options.admin, '/cluster/sessions', { timeoutMs });
-  const cluster = (await answerOf(response)) as ClusterSessions;
+  const cluster = await fetchSessions(options.admin);
   const look = { colours: terminal.hasColours };
   terminal.line(options.json ? JSON.stringify(cluster, null, 2) : renderSessions(cluster, look));
+}
+
+export async function fetchSessions(admin: AdminAddress): Promise<ClusterSessions> {
+  const response = await askNode(admin, '/cluster/sessions', { timeoutMs });
+  return (await answerOf(response)) as ClusterSessions;
 }
 
 /** As text: a line for each session, and one for each node that has more, or does not answer. */
@@ -37,11 +41,11 @@ function rowsOf({ id, report }: MemberSessions & { readonly kind: 'reached' }): 
 }
 
 /** Where an account is for everybody, clients choose their names. */
-function printable(user: string): string {
+export function printable(user: string): string {
   return user.replace(/\p{C}/gu, '?');
 }
 
-function remarkOn(node: MemberSessions): string[] {
+export function remarkOn(node: MemberSessions): string[] {
   if (node.kind === 'unreachable') return [`${node.id} does not answer: ${node.reason}`];
   const { sessions, total } = node.report;
   const left = total - sessions.length;

@@ -26,5 +26,6 @@ export async function handOverForStop(parts: NodeParts, logger: Logger): Promise
   const target = successor.kind === 'ready' ? successor.target : null;
   const { outcome, reason } = await bridge.transfer(target);
   logger.info('transfer-before-stop', { outcome, reason });
+  if (outcome === 'handed-over') await parts.proxy.drain.awaitForwarded();
   return outcome === 'handed-over' ? null : reason;
 }

@@ -88,6 +88,7 @@ export class NodeParts {
     const waitMs = config.proxy.failoverWaitMs;
     const commits = lifetime.own(new CommitFinder({ raft, clock, waitMs }));
     this.proxy = shell.createProxy({
+      readHoldings: () => this.bridge.readHoldings(),
       findCommit: (question) => commits.find(question),
       serverTrust: serverIdentity?.trust ?? null,
       passwords: knownPasswords(shell.accounts.current),

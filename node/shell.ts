@@ -45,6 +45,7 @@ export type ProxyBackend = Pick<
   | 'findCommit'
   | 'killConnections'
   | 'readAccounts'
+  | 'readHoldings'
   | 'onStatement'
   | 'passwords'
   | 'serverTrust'

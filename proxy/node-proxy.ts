@@ -7,9 +7,11 @@ import { claimPorts } from './claim-ports.ts';
 import { CommitRounds } from './commit-rounds.ts';
 import type { Suspect } from './core/suspects.ts';
 import { LeadershipRounds } from './leadership-rounds.ts';
+import { awaitLongWork } from './long-work.ts';
 import { type PortName, type ProxyCertificates, type ProxyOptions, portNames } from './options.ts';
 import {
   type AccountStatus,
+  type HoldOptions,
   type HoldOutcome,
   isSameView,
   type Proxy as ProxyContract,
@@ -18,8 +20,9 @@ import {
   type SessionList,
 } from './proxy-api.ts';
 import { SessionDrain } from './session-drain.ts';
-import { SessionLists } from './session-lists.ts';
+import { SessionLists, withHoldings } from './session-lists.ts';
 import { SharedGate } from './shared-gate.ts';
+import { SharedMovedIds } from './shared-moved-ids.ts';
 import { SharedTimings } from './shared-timings.ts';
 import { StatementHold } from './statement-hold.ts';
 import { type MainServices, serve } from './worker/main-requests.ts';
@@ -88,6 +91,7 @@ export class NodeProxy implements ProxyContract {
     const accounts = new AccountLookups({ read: options.readAccounts, logger: options.logger });
     this.#services = {
       accountsOf: (user) => new Promise((resolve) => accounts.ask(user, resolve)),
+      holdings: async () => (await options.readHoldings?.().catch(() => null)) ?? null,
       findCommit: async (question) => (await options.findCommit?.(question)) ?? 'unknown',
       readSettings: async () => await this.#admission?.readSettings(),
       killQuery: async (connectionId) => await this.#admission?.killQuery(connectionId),
@@ -126,6 +130,8 @@ export class NodeProxy implements ProxyContract {
     const settings = {
       workers,
       gateBuffer: this.#gate.buffer,
+      // Sessions come to the primary by two ports.
+      movedIdsBuffer: SharedMovedIds.allocate(2 * limits.sessionsMax).buffer,
       timingsBuffer: this.timings.buffer,
       addresses: this.#addresses,
       tls: tls ?? null,
@@ -260,10 +266,14 @@ export class NodeProxy implements ProxyContract {
     this.#pool?.postAll({ kind: 'end-readers', connectionIds });
   }
 
-  holdStatements(options: { readonly deadlineMs: number }): Promise<HoldOutcome> {
+  async holdStatements({ deadlineMs, waitsFirst = false }: HoldOptions): Promise<HoldOutcome> {
+    const epoch = this.#gate.epoch('gate');
+    const wait = { clock: this.#options.clock, deadlineMs };
+    const sessions = waitsFirst ? await awaitLongWork(() => this.#listSessions(), wait) : [];
+    if (sessions.length > 0 || epoch !== this.#gate.epoch('gate'))
+      return { kind: 'blocked', sessions };
     // Without workers there is nothing to wait for, and nobody who could say so.
-    if (this.#pool === null) return Promise.resolve({ kind: 'quiet' });
-    return this.#hold.begin(options.deadlineMs);
+    return this.#pool === null ? { kind: 'quiet' } : await this.#hold.begin(deadlineMs);
   }
 
   releaseStatements(outcome: 'aborted' | 'handed-over'): void {
@@ -274,6 +284,12 @@ export class NodeProxy implements ProxyContract {
 
   /** Lists the sessions of clients on this node's server. */
   async sessions(): Promise<SessionList> {
+    const list = await this.#listSessions();
+    const mayMove = list.sessions.some(({ endsBecause }) => endsBecause === null);
+    return mayMove ? withHoldings(list, await this.#services.holdings(null)) : list;
+  }
+
+  async #listSessions(): Promise<SessionList> {
     return this.#pool === null ? { sessions: [], total: 0 } : await this.#lists.read();
   }
 

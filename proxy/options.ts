@@ -3,6 +3,7 @@ import type { Logger } from '../base/logger.ts';
 import type { NodeCredentials } from '../base/node-tls.ts';
 import type { Signer } from '../base/x509.ts';
 import type { CommitQuestion, CommitVerdict } from '../mysql-bridge/ledger/commit-search.ts';
+import type { ServerHoldings } from '../mysql-bridge/protocol/holdings.ts';
 import type { Account } from './core/login/account-hosts.ts';
 import type { Confirming } from './core/transaction-steps.ts';
 import type { AdmissionBackend, ProxyHost } from './proxy-api.ts';
@@ -125,6 +126,8 @@ export interface ProxyOptions extends ConfirmationLists {
   readonly admission?: AdmissionBackend;
   /** Whether the drills in the settings of accounts take effect. */
   readonly allowsDrills?: boolean;
+  /** Asks the local server. Sessions do not move in a switchover without an answer. */
+  readonly readHoldings?: () => Promise<ServerHoldings | null>;
   /** What sessions tell of statements that may kill servers. Nobody listens when it is left out. */
   readonly onStatement?: (news: StatementNews) => void;
   /** Applications may use TLS. It is not offered when this is left out. */
@@ -135,7 +138,7 @@ export interface ProxyOptions extends ConfirmationLists {
   readonly nodeCredentials?: NodeCredentials | null;
   /**
    * Passwords by user, as the settings of the node have them. These users log in with any client at
-   * a server that does not remember them yet.
+   * a server that does not remember them yet, and their sessions move in a switchover.
    */
   readonly passwords?: ReadonlyMap<string, string>;
   /**

@@ -102,12 +102,26 @@ export interface ListedSession {
   readonly client: string;
   readonly isSecure: boolean;
   readonly ageMs: number;
+  /** How long its statement or transaction has been running; null if idle. Absent before 0.2.0. */
+  readonly busyMs?: number | null;
+  /**
+   * Why a switchover would end this read-write session; null if it would move. Absent before 0.2.0.
+   */
+  readonly endsBecause?: string | null;
 }
 
 export interface SessionList {
   /** The oldest first, up to a maximum. */
   readonly sessions: readonly ListedSession[];
   readonly total: number;
+}
+
+export interface HoldOptions {
+  readonly deadlineMs: number;
+  /**
+   * Nothing is held until the work that has been running for a while has ended, or the deadline.
+   */
+  readonly waitsFirst?: boolean;
 }
 
 export type HoldOutcome =
@@ -195,10 +209,10 @@ export interface Proxy {
    * no transaction is open, or at the deadline with the sessions in the way. Statements inside an
    * open transaction still pass.
    */
-  holdStatements(options: { readonly deadlineMs: number }): Promise<HoldOutcome>;
+  holdStatements(options: HoldOptions): Promise<HoldOutcome>;
   /**
-   * `aborted`: held statements go on here. `handed-over`: sessions end, told that the held
-   * statement was not executed.
+   * `aborted`: held statements go on here. `handed-over`: sessions move, or else end, told
+   * that the held statement was not executed.
    */
   releaseStatements(outcome: 'aborted' | 'handed-over'): void;
   counts(): ProxyCounts;

@@ -4,6 +4,7 @@ import type { SharedGate } from './shared-gate.ts';
 import type { ToWorker } from './worker/worker-messages.ts';
 
 const pollMs = 20;
+const leavingMs = 5000;
 /** After the deadline, the sessions that are left get this long to be told that they end. */
 export const drainTailMs: number = drainIdleMs + 1000;
 
@@ -52,6 +53,17 @@ export class SessionDrain {
         await clock.delay(pollMs);
       if (this.count === 0) return;
     }
+  }
+
+  /**
+   * After a switchover, waits until the sessions that other nodes had forwarded have left. Their
+   * state is read from this node's server, which must still run.
+   */
+  async awaitForwarded(): Promise<void> {
+    const { clock, gate } = this.#options;
+    const untilMs = clock.monotonicMs() + leavingMs;
+    while (gate.sessions('forwardReadWrite') > 0 && clock.monotonicMs() < untilMs)
+      await clock.delay(pollMs);
   }
 
   /** Opens the ports again. Abort the signal of `run` first. */

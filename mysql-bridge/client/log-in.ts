@@ -30,7 +30,8 @@ import { MySqlConnectionError, type MySqlConnectionErrorCode, serverError } from
 import { sealPassword } from './seal-password.ts';
 
 /** What a client chooses for its session at the log-in. */
-export type SessionChoices = Pick<HandshakeResponse, 'capabilities' | 'characterSet' | 'database'>;
+export type SessionChoices = Pick<HandshakeResponse, 'capabilities' | 'characterSet' | 'database'> &
+  Partial<Pick<HandshakeResponse, 'attributes'>>;
 
 /** A connection on which nothing has been said yet. */
 export interface LogInOptions {
@@ -128,7 +129,7 @@ function handshakeResponse(
     user: account.user,
     authResponse: fastAuthProof(account.password, greeting.nonce, sha256),
     authPlugin: cachingSha2Password,
-    attributes: [],
+    attributes: choices.attributes ?? [],
   });
 }
 

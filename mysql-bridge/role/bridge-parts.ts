@@ -6,6 +6,7 @@ import type { Raft } from '../../raft/raft-api.ts';
 import type { Gtid } from '../binlog/gtid.ts';
 import type { GtidSet } from '../binlog/gtid-set.ts';
 import type { BinlogPosition } from '../binlog/position.ts';
+import type { ServerHoldings } from '../protocol/holdings.ts';
 import type { AccountRow, AttributeRow } from '../server/account-rows.ts';
 import type { AppAccount } from '../server/app-account.ts';
 import type { CondemnedMark, MySqlServer } from '../server/mysql-server.ts';
@@ -81,6 +82,8 @@ export interface ServerAdmin {
   ensureAppAccount(account: AppAccount): Promise<void>;
   /** The accounts of these users, and those without a name. */
   readAccounts(users: readonly string[]): Promise<readonly AccountRow[]>;
+  /** What the sessions of the server hold. Sessions do not move if this is left out. */
+  readHoldings?(): Promise<ServerHoldings>;
   /** See `readOpenAccounts` of `account-rows.ts`. */
   readOpenAccounts(ownUsers: readonly string[]): Promise<readonly AccountRow[]>;
   /** See `readAttributes` of `account-rows.ts`. */
@@ -174,7 +177,7 @@ export interface ClientGate {
    * that they held up replication.
    */
   endReaders(connectionIds: readonly number[]): void;
-  holdStatements(options: { readonly deadlineMs: number }): Promise<
+  holdStatements(options: { readonly deadlineMs: number; readonly waitsFirst?: boolean }): Promise<
     | { readonly kind: 'quiet' }
     | {
         readonly kind: 'blocked';

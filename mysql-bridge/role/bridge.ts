@@ -3,6 +3,7 @@ import { codeOf, messageOf } from '../../base/errors.ts';
 import { endOnAssertion } from '../../base/fatal.ts';
 import type { LogIndex } from '../../raft/core/types.ts';
 import type { RaftStatus } from '../../raft/raft-api.ts';
+import type { ServerHoldings } from '../protocol/holdings.ts';
 import type { AccountRow } from '../server/account-rows.ts';
 import { AppAccountKeeper, type KeptAccounts } from './app-account-keeper.ts';
 import type { BridgeOptions, BridgeParts, ServerAdmin } from './bridge-parts.ts';
@@ -173,6 +174,11 @@ export class Bridge {
   /** See `ServerAdmin.readAccounts`. Rejects with MYSQL_NOT_RUNNING while no server runs. */
   async readAccounts(users: readonly string[]): Promise<readonly AccountRow[]> {
     return await this.#server.running.readAccounts(users);
+  }
+
+  /** Null while no server runs. */
+  async readHoldings(): Promise<ServerHoldings | null> {
+    return (await this.#server.admin?.readHoldings?.()) ?? null;
   }
 
   /** See `readOpenAccounts` of `account-rows.ts`; none while no server runs. */

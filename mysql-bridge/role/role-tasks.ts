@@ -327,9 +327,8 @@ export class RoleTasks {
   async #quiesce(deadlineMs: number, signal: AbortSignal): Promise<void> {
     const { gate, clock } = this.#parts;
     const admin = this.#server.running;
+    const held = await gate.holdStatements({ deadlineMs, waitsFirst: true });
     const endsMs = clock.monotonicMs() + deadlineMs;
-    const left = (): number => Math.max(1, endsMs - clock.monotonicMs());
-    const held = await gate.holdStatements({ deadlineMs });
     if (held.kind === 'blocked') {
       const who = held.sessions
         .slice(0, 5)
@@ -343,7 +342,7 @@ export class RoleTasks {
     signal.throwIfAborted();
     this.#eventKeeper?.stop();
     await admin.setEventScheduler(false);
-    await admin.setWritable(false, { timeoutMs: left() });
+    await admin.setWritable(false, { timeoutMs: deadlineMs });
     while (this.#server.unackedCount > 0) {
       signal.throwIfAborted();
       if (clock.monotonicMs() > endsMs) {

@@ -3,6 +3,7 @@ import type { Clock } from '../../base/clock.ts';
 import { messageOf } from '../../base/errors.ts';
 import type { NewFormats } from '../../base/new-formats.ts';
 import type { BinlogPosition } from '../binlog/position.ts';
+import type { ServerHoldings } from '../protocol/holdings.ts';
 import type { Bypasses, ServerAdmin, SourceAddress } from '../role/bridge-parts.ts';
 import { type ApplierFailure, statementRefused } from '../role/core/applier-errors.ts';
 import type { SessionInTheWay } from '../role/core/reader-holds.ts';
@@ -28,6 +29,7 @@ import {
 import type { CheckedRole } from './required-settings.ts';
 import { roleStatement, schedulerStatement } from './role-settings.ts';
 import { readSemisyncCounters, readSemisyncStatus, readVariables, textOf } from './server-facts.ts';
+import { readHoldings } from './session-holdings.ts';
 import { readSessionsInTheWay } from './sessions-in-the-way.ts';
 import {
   checkBypass,
@@ -329,6 +331,12 @@ export class MySqlAdmin implements ServerAdmin, AsyncDisposable {
 
   async readAccounts(users: readonly string[]): Promise<readonly AccountRow[]> {
     return await readAccounts(this.#accounts, users, { timeoutMs: statementTimeoutMs });
+  }
+
+  async readHoldings(): Promise<ServerHoldings> {
+    return await readHoldings((sql) =>
+      this.#accounts.query(sql, { timeoutMs: statementTimeoutMs }),
+    );
   }
 
   async readOpenAccounts(ownUsers: readonly string[]): Promise<readonly AccountRow[]> {

@@ -6,12 +6,14 @@ import type { NodeConfig } from './config-schema.ts';
 import { exactPassword } from './secret-files.ts';
 
 const lookMs = 2000;
-const purposes = ['app', 'administrator', 'binlog'] as const;
 
-type Purpose = (typeof purposes)[number];
+type Purpose = 'app' | 'administrator' | 'binlog';
+type NamedFile = NodeConfig['accounts']['others'][number];
 
 /** The accounts that `node.yaml` names, with their passwords; null where it names none. */
-export type NamedAccounts = Readonly<Record<Purpose, AppAccount | null>>;
+export type NamedAccounts = Readonly<Record<Purpose, AppAccount | null>> & {
+  readonly others: readonly AppAccount[];
+};
 
 export interface AccountFilesOptions {
   readonly config: Pick<NodeConfig, 'accounts'>;
@@ -22,23 +24,27 @@ export interface AccountFilesOptions {
 /** The password files of a node, which may change while it runs. */
 export class AccountFiles {
   readonly #options: AccountFilesOptions;
-  readonly #faults = new Map<Purpose, string>();
-  #current: NamedAccounts;
+  readonly #faults = new Map<NamedFile, string>();
+  readonly #accounts: Map<NamedFile, AppAccount>;
 
   /** FatalError CONFIG_INVALID when a file cannot be read. */
   constructor(options: AccountFilesOptions) {
-    const { app, administrator, binlog } = options.config.accounts;
-    const { readAccount } = options.world;
+    const { app, administrator, binlog, others } = options.config.accounts;
+    const files = [app, administrator, binlog, ...others].filter((named) => named !== null);
     this.#options = options;
-    this.#current = {
-      app: app && readAccount(app),
-      administrator: administrator && readAccount(administrator),
-      binlog: binlog && readAccount(binlog),
-    };
+    this.#accounts = new Map(files.map((named) => [named, options.world.readAccount(named)]));
   }
 
   get current(): NamedAccounts {
-    return this.#current;
+    const { app, administrator, binlog, others } = this.#options.config.accounts;
+    const read = (named: NamedFile | null): AppAccount | null =>
+      named && (this.#accounts.get(named) ?? null);
+    return {
+      app: read(app),
+      administrator: read(administrator),
+      binlog: read(binlog),
+      others: others.flatMap((named) => read(named) ?? []),
+    };
   }
 
   /** Why password files were not accepted. Their accounts keep the previous passwords. */
@@ -48,27 +54,27 @@ export class AccountFiles {
 
   /** Reloads the files until the returned function is called. */
   keepFresh(onChanged: (accounts: NamedAccounts) => void): () => void {
-    if (purposes.every((purpose) => this.#current[purpose] === null)) return () => undefined;
+    if (this.#accounts.size === 0) return () => undefined;
     return this.#options.world.clock.every(lookMs, () => {
-      const before = this.#current;
-      for (const purpose of purposes) this.#look(purpose);
-      if (this.#current !== before) onChanged(this.#current);
+      const changed = [...this.#accounts.keys()].filter((named) => this.#reload(named));
+      if (changed.length > 0) onChanged(this.current);
     });
   }
 
-  #look(purpose: Purpose): void {
-    const { config, logger, world } = this.#options;
-    const named = config.accounts[purpose];
-    if (named === null) return;
-    this.#faults.delete(purpose);
+  /** Returns whether the password has changed. */
+  #reload(named: NamedFile): boolean {
+    const { logger, world } = this.#options;
+    this.#faults.delete(named);
     try {
       const found = world.readAccount(named);
-      if (found.password === this.#current[purpose]?.password) return;
+      if (found.password === this.#accounts.get(named)?.password) return false;
       const password = exactPassword(found.password, named.passwordFile);
-      this.#current = { ...this.#current, [purpose]: { ...found, password } };
+      this.#accounts.set(named, { ...found, password });
       logger.info('password-changed', { user: found.user });
+      return true;
     } catch (thrown) {
-      this.#faults.set(purpose, messageOf(thrown));
+      this.#faults.set(named, messageOf(thrown));
+      return false;
     }
   }
 }

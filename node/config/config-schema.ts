@@ -158,6 +158,8 @@ export const nodeSchema = z
         administrator: accountSchema.nullable().default(null),
         /** May read the binlog port: for stock replicas and mysqlbinlog. */
         binlog: accountSchema.nullable().default(null),
+        /** Accounts made by SQL whose passwords the node may use, to move their sessions. */
+        others: z.array(accountSchema).max(100).readonly().default([]),
       })
       .readonly(),
     admin: z

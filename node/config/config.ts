@@ -82,6 +82,7 @@ function withAbsolutePaths(config: NodeConfig, path: string): NodeConfig {
       app: withAbsoluteFile(folder, config.accounts.app),
       administrator: withAbsoluteFile(folder, config.accounts.administrator),
       binlog: withAbsoluteFile(folder, config.accounts.binlog),
+      others: config.accounts.others.flatMap((other) => withAbsoluteFile(folder, other) ?? []),
     },
     tls: config.tls && {
       certificateFile: absolute(folder, config.tls.certificateFile),

@@ -22,6 +22,7 @@ const fileFields = z.object({
     app: account,
     administrator: account,
     binlog: account,
+    others: z.array(account).catch([]),
   }),
   tls: z.object({ certificateFile: z.string(), keyFile: z.string() }).nullable().catch(null),
   clientAuthorityFile: file,
@@ -35,11 +36,13 @@ export function fileFaults(
   const { data } = fileFields.safeParse(input);
   if (data === undefined) return { refused: [], tolerated: [] };
   const { folder, hasData } = options;
-  const { clusterSecretFile, app, administrator, binlog } = data.accounts;
+  const { clusterSecretFile, app, administrator, binlog, others } = data.accounts;
   const absolute = (path: string | null | undefined): string[] =>
     typeof path === 'string' ? [resolve(folder, path)] : [];
   const secrets = absolute(clusterSecretFile);
-  const passwords = [app, administrator, binlog].flatMap((one) => absolute(one?.passwordFile));
+  const passwords = [app, administrator, binlog, ...others].flatMap((one) =>
+    absolute(one?.passwordFile),
+  );
   const judges = [
     ...secrets.map((path) => () => secretFileFaults(path, 'secret')),
     ...[...new Set(passwords)]

@@ -1,6 +1,6 @@
 import type { ClientGate } from '../../mysql-bridge/role/bridge-parts.ts';
 import type { NodeProxy } from '../../proxy/index.ts';
-import type { HoldOutcome } from '../../proxy/proxy-api.ts';
+import type { HoldOptions, HoldOutcome } from '../../proxy/proxy-api.ts';
 
 /** Lets the bridge control the proxy, and remembers whether responses may leave this node. */
 export class NodeGate implements ClientGate {
@@ -38,7 +38,7 @@ export class NodeGate implements ClientGate {
     this.#proxy.endReaders(connectionIds);
   }
 
-  holdStatements(options: { readonly deadlineMs: number }): Promise<HoldOutcome> {
+  holdStatements(options: HoldOptions): Promise<HoldOutcome> {
     return this.#proxy.holdStatements(options);
   }
 

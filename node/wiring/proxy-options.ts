@@ -60,7 +60,11 @@ function changesIsolation(options: NodeConfig['mysql']['options']): boolean {
 }
 
 /** By user, of the accounts for applications and people. */
-export function knownPasswords({ administrator, app }: NamedAccounts): ReadonlyMap<string, string> {
-  const accounts = [app, administrator].filter((account) => account !== null);
+export function knownPasswords({
+  administrator,
+  app,
+  others,
+}: NamedAccounts): ReadonlyMap<string, string> {
+  const accounts = [...others, app, administrator].filter((account) => account !== null);
   return new Map(accounts.map(({ user, password }) => [user, password]));
 }

@@ -38,11 +38,11 @@ export class ClientHalf {
     if (run === null || admit === null) return run;
     const verdict = admit(run);
     if (verdict === 'wait') {
-      this.stream.putBack(run);
+      this.stream.rewindCommand();
       return null;
     }
-    this.refusal = 'bytes' in verdict ? null : verdict;
-    return 'bytes' in verdict ? verdict : run;
+    this.refusal = verdict === 'pass' ? null : verdict;
+    return run;
   }
 
   /** `sequence` is the number of the last packet that begins in `bytes`. */

@@ -1,7 +1,8 @@
-import { ByteReader, concatBytes, fromLatin1 } from '../../base/bytes.ts';
-import { Capability, wireHeaderBytes } from '../../mysql-bridge/protocol/constants.ts';
+import { ByteReader, concatBytes, fromLatin1, latin1 } from '../../base/bytes.ts';
+import { Capability, CommandCode, wireHeaderBytes } from '../../mysql-bridge/protocol/constants.ts';
 import { isErr, readErr } from '../../mysql-bridge/protocol/err-packet.ts';
 import { isOk } from '../../mysql-bridge/protocol/ok-packet.ts';
+import { encodePacket } from '../../mysql-bridge/protocol/packet-writer.ts';
 
 /** The server's response to a statement that the proxy ran in a client's session. */
 export interface OwnAnswer {
@@ -21,6 +22,13 @@ export interface OwnAnswer {
  */
 export type Script = Generator<string | null, string | OwnAnswer | null, OwnAnswer>;
 
+/** A COM_QUERY for a session with these capabilities. `sql` has one character for each byte. */
+export function queryPacket(sql: string, capabilities: number): Uint8Array {
+  const hasAttributes = (capabilities & Capability.queryAttributes) !== 0;
+  const head = [CommandCode.query, ...(hasAttributes ? [0, 1] : [])];
+  return encodePacket(concatBytes([new Uint8Array(head), latin1(sql)]), 0);
+}
+
 /** Reads a whole response that `ResponseStream` has found well-formed. Only one result is read. */
 export function readOwnAnswer(chunks: readonly Uint8Array[], capabilities: number): OwnAnswer {
   const bytes = concatBytes(chunks);
@@ -35,7 +43,7 @@ export function readOwnAnswer(chunks: readonly Uint8Array[], capabilities: numbe
   return { bytes, error: null, rows };
 }
 
-function payloadsOf(bytes: Uint8Array): Uint8Array[] {
+export function payloadsOf(bytes: Uint8Array): Uint8Array[] {
   const reader = new ByteReader(bytes);
   const payloads: Uint8Array[] = [];
   while (reader.left >= wireHeaderBytes) payloads.push(reader.bytes(reader.u32() & 0xff_ffff));

@@ -1,56 +1,240 @@
-import { CommandCode } from '../../mysql-bridge/protocol/constants.ts';
+import { bytesEqual } from '../../base/bytes.ts';
+import {
+  Capability,
+  CommandCode,
+  wirePayloadBytesMax,
+} from '../../mysql-bridge/protocol/constants.ts';
+import type { ToldError } from './client-error.ts';
 import { kindOf, type StatementKind } from './statement-kind.ts';
+import { namesStatement } from './wire/command-table.ts';
+import {
+  type SentTypes,
+  sentTypesOf,
+  statementIdOf,
+  withStatementId,
+  withTypes,
+} from './wire/execution.ts';
+import type { StateChange } from './wire/state-report.ts';
 import type { Run } from './wire/wire-cutter.ts';
 
-/**
- * As many statements as a server allows by default (`max_prepared_stmt_count`). Those past it are
- * not remembered, and their executions count as `other`.
- */
+/** As many statements as a server allows by default (`max_prepared_stmt_count`). */
 const statementsMax = 16_382;
+/** Of the commands that prepared them. */
+const keptBytesMax = 4 * 1024 * 1024;
+/** The server reads a statement under these, as they are when it is prepared. */
+const contextVariables: ReadonlySet<string> = new Set([
+  'character_set_client',
+  'character_set_connection',
+  'session_track_schema',
+  'sql_mode',
+]);
 
-/** The statements that a session has prepared with COM_STMT_PREPARE. */
+/** Its SQLSTATE makes pools drop the connection, with the statement that they may have cached. */
+const spoiled: ToldError = {
+  code: 'PROXY_NOT_EXECUTED',
+  detail:
+    'the statement was not executed, because the server has missed some of its parameters; prepare it again',
+};
+
+interface Prepared {
+  readonly kind: StatementKind;
+  /** The command that prepared it; null if it is not kept. */
+  readonly packet: Uint8Array | null;
+  readonly parameters: number;
+  readonly context: string;
+  serverId: number;
+  /** As the client last sent them; null before it has. */
+  types: Uint8Array | 'unreadable' | null;
+  /** The server has not seen them: it is a new one, or their execution was refused. */
+  lacksTypes: boolean;
+  hasCursor: boolean;
+  /** The server holds parameters that were sent ahead with COM_STMT_SEND_LONG_DATA. */
+  hasLongData: boolean;
+  /** An execution would run with other parameters than the client means. */
+  isSpoiled: boolean;
+}
+
+export interface PreparedAnswer {
+  readonly hasFailed: boolean;
+  readonly hasCursor: boolean;
+  readonly preparedId: number;
+  readonly parameterCount: number;
+}
+
+/**
+ * The statements that a session has prepared with COM_STMT_PREPARE, by the ids that its client
+ * knows. After a move the server has other ids for them.
+ */
 export class PreparedStatements {
-  readonly #kinds = new Map<number, StatementKind>();
+  readonly #statements = new Map<number, Prepared>();
+  readonly #contextValues = new Map<string, string>();
+  #context = '';
+  #hasAttributes = false;
+  #keptBytes = 0;
+  #hasForgotten = false;
+  #highestId = 0;
+  /** Added to the ids that the server gives out, so that they differ from all earlier ones. */
+  #idOffset = 0;
   #preparing: StatementKind | null = null;
+  #named: Prepared | undefined;
+
+  /** Why the statements cannot be prepared again on another server; null if they can. */
+  get obstacle(): string | null {
+    const statements = [...this.#statements.values()];
+    const isLost = ({ packet, types }: Prepared): boolean =>
+      packet === null || types === 'unreadable';
+    if (this.#hasForgotten || statements.some(isLost))
+      return 'its prepared statements are too large';
+    if (statements.some(({ hasCursor, hasLongData }) => hasCursor || hasLongData))
+      return 'a prepared statement has an open cursor, or half of its parameters';
+    const isOtherContext = statements.some(({ context }) => context !== this.#context);
+    return isOtherContext
+      ? 'it has prepared statements under another schema, SQL mode or character set'
+      : null;
+  }
+
+  /** The commands that prepare the statements again. */
+  get packets(): readonly Uint8Array[] {
+    return [...this.#statements.values()].flatMap(({ packet }) => packet ?? []);
+  }
+
+  /** A login or a change of user has begun. */
+  logIn(capabilities: number): void {
+    this.#hasAttributes = (capabilities & Capability.queryAttributes) !== 0;
+    this.#clear();
+  }
+
+  report(change: StateChange): void {
+    if (change.kind === 'schema') this.#contextValues.set('schema', change.name);
+    else if (contextVariables.has(change.name)) this.#contextValues.set(change.name, change.value);
+    else return;
+    this.#context = JSON.stringify([...this.#contextValues]);
+  }
 
   /** Returns the kind of the statement that the command runs. `text` is its SQL, if it has any. */
   begin(run: Run, text: Uint8Array | null): StatementKind {
-    this.#preparing = null;
-    switch (run.code) {
-      case CommandCode.query:
-        return text === null ? 'other' : kindOf(text, run.isLast);
-      case CommandCode.stmtPrepare:
-        this.#preparing = text === null ? 'other' : kindOf(text, run.isLast);
-        return 'none';
-      case CommandCode.stmtExecute:
-        return this.#kinds.get(statementIdOf(run)) ?? 'other';
-      case CommandCode.stmtClose:
-        this.#kinds.delete(statementIdOf(run));
-        return 'none';
-      case CommandCode.resetConnection:
-        this.clear();
-        return 'none';
-      default:
-        return 'none';
+    const kind = text === null ? 'none' : kindOf(text, run.isLast);
+    this.#preparing = run.code === CommandCode.stmtPrepare ? kind : null;
+    this.#named = namesStatement(run.code) ? this.#statements.get(statementIdOf(run)) : undefined;
+    if (run.code === CommandCode.resetConnection) this.#clear();
+    if (run.code === CommandCode.stmtExecute) return this.#named?.kind ?? 'other';
+    return run.code === CommandCode.query ? kind : 'none';
+  }
+
+  /** Why the command may not pass; null if it may. */
+  refusalOf(run: Run): ToldError | null {
+    const statement = this.#executedBy(run);
+    if (statement === undefined) return null;
+    const lacksRoom = statement.lacksTypes && !this.#canCarryTypes(run, statement);
+    return statement.isSpoiled || lacksRoom ? spoiled : null;
+  }
+
+  /**
+   * The server will not see this command. If it brings types, the next execution must carry them.
+   * Long data stays at the server, which would append the data of the next execution to it.
+   */
+  refused(run: Run): void {
+    const statement = this.#executedBy(run);
+    if (statement === undefined) return;
+    const sent = this.#noteTypes(run, statement);
+    statement.lacksTypes ||= sent.kind === 'sent';
+    statement.isSpoiled ||= statement.hasLongData || sent.kind === 'unreadable';
+  }
+
+  /** The command that prepared the statement which the latest command names. */
+  get namedPacket(): Uint8Array | null {
+    return this.#named?.packet ?? null;
+  }
+
+  /** The first run of the command that has just begun, as the server must get it. */
+  forServer(run: Run): Run {
+    if (!namesStatement(run.code)) return run;
+    const statement = this.#named;
+    const id = statementIdOf(run);
+    const serverId = statement?.serverId ?? Math.max(id - this.#idOffset, 0);
+    const renamed = serverId === id ? run : withStatementId(run, serverId);
+    if (statement === undefined) return renamed;
+    if (run.code === CommandCode.stmtSendLongData) statement.hasLongData = true;
+    if (run.code === CommandCode.stmtClose) {
+      this.#statements.delete(id);
+      this.#keptBytes -= statement.packet?.length ?? 0;
     }
+    return run.code === CommandCode.stmtExecute ? this.#execution(renamed, statement) : renamed;
   }
 
-  answered(response: { readonly hasFailed: boolean; readonly preparedId: number }): void {
+  /** `packet` returns a copy of the whole command, or null if it was too large to keep. */
+  answered(answer: PreparedAnswer, packet: () => Uint8Array | null): void {
     const kind = this.#preparing;
+    if (this.#named !== undefined) {
+      this.#named.hasCursor = answer.hasCursor;
+      this.#named.hasLongData = false;
+    }
+    this.#named = undefined;
     this.#preparing = null;
-    if (kind === null || response.hasFailed || this.#kinds.size >= statementsMax) return;
-    this.#kinds.set(response.preparedId, kind);
+    if (kind === null || answer.hasFailed) return;
+    const { preparedId, parameterCount } = answer;
+    this.#highestId = Math.max(this.#highestId, preparedId);
+    this.#hasForgotten ||= this.#statements.size >= statementsMax;
+    if (this.#statements.size >= statementsMax) return;
+    const kept = this.#keptBytes < keptBytesMax ? packet() : null;
+    this.#keptBytes += kept?.length ?? 0;
+    this.#statements.set(preparedId, {
+      kind,
+      packet: kept,
+      parameters: parameterCount,
+      context: this.#context,
+      serverId: preparedId - this.#idOffset,
+      types: null,
+      lacksTypes: false,
+      hasCursor: false,
+      hasLongData: false,
+      isSpoiled: false,
+    });
   }
 
-  /** The server has dropped all statements of the session. */
-  clear(): void {
-    this.#kinds.clear();
+  /**
+   * A new server has prepared `packets` under these ids. Returns what to add to the ids that it
+   * gives out from now on.
+   */
+  moved(serverIds: readonly number[]): number {
+    for (const [place, statement] of [...this.#statements.values()].entries()) {
+      statement.serverId = serverIds[place] ?? 0;
+      statement.lacksTypes = true;
+    }
+    this.#idOffset = this.#highestId;
+    return this.#idOffset;
   }
-}
 
-/** 0, which no statement has, if the command is too short. */
-function statementIdOf({ bytes, headerBytes }: Run): number {
-  const idAt = headerBytes + 1;
-  if (bytes.length < idAt + 4) return 0;
-  return new DataView(bytes.buffer, bytes.byteOffset).getUint32(idAt, true);
+  #executedBy(run: Run): Prepared | undefined {
+    const isExecution = run.code === CommandCode.stmtExecute;
+    return isExecution ? this.#statements.get(statementIdOf(run)) : undefined;
+  }
+
+  #canCarryTypes(run: Run, { parameters, types }: Prepared): boolean {
+    const isOmitted = sentTypesOf(run, parameters, this.#hasAttributes).kind === 'omitted';
+    return !isOmitted || run.length + (types?.length ?? 0) < wirePayloadBytesMax;
+  }
+
+  #execution(run: Run, statement: Prepared): Run {
+    const sent = this.#noteTypes(run, statement);
+    const { types, lacksTypes } = statement;
+    statement.lacksTypes = false;
+    const isNeeded = sent.kind === 'omitted' && lacksTypes && types instanceof Uint8Array;
+    return isNeeded ? withTypes(run, sent.flagAt, types) : run;
+  }
+
+  #noteTypes(run: Run, statement: Prepared): SentTypes {
+    const sent = sentTypesOf(run, statement.parameters, this.#hasAttributes);
+    const { types } = statement;
+    if (sent.kind === 'unreadable') statement.types = 'unreadable';
+    if (sent.kind === 'sent' && !(types instanceof Uint8Array && bytesEqual(types, sent.types)))
+      statement.types = new Uint8Array(sent.types);
+    return sent;
+  }
+
+  #clear(): void {
+    this.#statements.clear();
+    this.#keptBytes = 0;
+    this.#hasForgotten = false;
+  }
 }

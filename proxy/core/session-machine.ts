@@ -1,28 +1,26 @@
 import { assert, assertNever } from '../../base/assert.ts';
-import { CommandCode, wireHeaderBytes } from '../../mysql-bridge/protocol/constants.ts';
+import { Capability, CommandCode, wireHeaderBytes } from '../../mysql-bridge/protocol/constants.ts';
 import type { ToldError } from './client-error.ts';
 import { ClientHalf } from './client-half.ts';
 import { headOf, noHead } from './commit-forecast.ts';
-import { endingCode } from './ending.ts';
-import { isShutdown } from './farewell.ts';
 import { CommandGuard } from './guard/command-guard.ts';
 import { administratorScript } from './login/administrator-script.ts';
 import { type LoginFacts, LoginMachine, type LoginStep } from './login/login-machine.ts';
-import { type LogVerdict, type LostCommand, outcomeOf } from './outcome.ts';
+import { killScript } from './move/kill-script.ts';
 import type { OwnAnswer, Script } from './own-statements.ts';
-import { PreparedStatements } from './prepared-statements.ts';
 import { ServerHalf } from './server-half.ts';
+import { SessionCommands } from './session-commands.ts';
+import { SessionEnd } from './session-end.ts';
 import type {
   AdmissionVerdict,
-  EndCause,
   GateView,
   SessionEffect,
   SessionInput,
   SessionMachineOptions,
   SessionPhase,
+  SessionRecord,
 } from './session-types.ts';
-import { TransactionSteps } from './transaction-steps.ts';
-import { commandAtStake, mayTake, type Turn } from './turn.ts';
+import { mayTake, type Turn } from './turn.ts';
 import { type CommandRule, checkRule, queryRule } from './wire/command-table.ts';
 import type { ResponseStream } from './wire/response-stream.ts';
 import type { Run } from './wire/wire-cutter.ts';
@@ -38,15 +36,13 @@ export class SessionMachine {
   readonly #client: ClientHalf;
   #server: ServerHalf;
   readonly #guard: CommandGuard;
-  readonly #prepared = new PreparedStatements();
-  readonly #steps = new TransactionSteps(
+  readonly #commands = new SessionCommands(
     () => this.#options.confirming?.(this.login.user) ?? 'each',
   );
+  readonly #end: SessionEnd;
   #effects: SessionEffect[] = [];
   #phase: SessionPhase = 'greeting';
   #rule: CommandRule | null = null;
-  /** The latest command, as it was when it began. */
-  #command: LostCommand = { kind: 'none', inTransaction: false };
   #refusal: ToldError = { code: 'PROXY_COMMAND_UNKNOWN' };
   /** The proxy's own statements that run for the client's command, which waits meanwhile. */
   #script: { readonly steps: Script; readonly command: Run | null } | null = null;
@@ -62,6 +58,19 @@ export class SessionMachine {
     this.#guard = new CommandGuard(options);
     this.#client = new ClientHalf(options.queuedBytesMax, (effect) => this.#effects.push(effect));
     this.#server = this.#newServer({ capabilities: 0, isTracked: false });
+    this.#end = new SessionEnd({
+      options,
+      login: this.login,
+      client: this.#client,
+      guard: this.#guard,
+      commands: this.#commands,
+      server: () => this.#server,
+      turn: () => this.#turn,
+      emit: (effect) => this.#effects.push(effect),
+      enter: (phase) => {
+        this.#phase = phase;
+      },
+    });
   }
 
   get phase(): SessionPhase {
@@ -92,6 +101,35 @@ export class SessionMachine {
     return this.login.closeDetection === 'watchful' && isIdle && !this.inTransaction;
   }
 
+  /**
+   * Why the session could not move to another server once it is outside a transaction; null if the
+   * machine knows of nothing. The server may know more.
+   */
+  get moveObstacle(): string | null {
+    if (!this.login.facts.isTracked) return 'MySQL does not track its state';
+    return this.#commands.obstacle;
+  }
+
+  /** It is outside a transaction, and idle or waiting with a command that can be sent elsewhere. */
+  get isAtMovablePoint(): boolean {
+    if (!this.#isLoggedIn || this.inTransaction) return false;
+    const isWaiting = this.#phase === 'turn' && !this.#response.isLogin && !this.isReleased;
+    return this.#phase === 'idle' || (isWaiting && this.#client.stream.hasCommand);
+  }
+
+  get record(): SessionRecord {
+    const { attributes, connectionId, facts, greetedId, user } = this.login;
+    const capabilities = facts.capabilities | Capability.sessionTrack;
+    return {
+      user,
+      choices: { attributes, capabilities, characterSet: facts.collation & 0xff, database: null },
+      connectionId: connectionId ?? 0,
+      greetedId: greetedId ?? 0,
+      prepares: this.#commands.prepared.packets,
+      commands: this.#commands.carried.packets,
+    };
+  }
+
   step(input: SessionInput, gate: GateView): readonly SessionEffect[] {
     if (this.#phase === 'ended') return [];
     this.#effects = [];
@@ -110,14 +148,20 @@ export class SessionMachine {
         this.#takeClientBytes(gate);
         break;
       case 'server-lost':
-        this.#serverLost();
+        this.#end.serverLost();
+        break;
+      case 'left':
+        this.#leave();
+        break;
+      case 'arrived':
+        this.#arrive(input.statementIds, gate);
         break;
       case 'verdict':
-        this.#conclude(input.verdict);
+        this.#end.conclude(input.verdict);
         break;
       case 'end':
         if (input.unread !== undefined) this.#client.stream.push(input.unread);
-        this.#sayEnd(input.cause);
+        this.#end.say(input.cause);
         break;
       default:
         assertNever(input);
@@ -135,7 +179,7 @@ export class SessionMachine {
       emit: (effect) => this.#effects.push(effect),
       onChange: (change) => {
         this.#guard.report(change);
-        this.#steps.report(change);
+        this.#commands.report(change);
       },
     });
   }
@@ -145,13 +189,13 @@ export class SessionMachine {
       this.#greet(received);
       return;
     }
-    const mayEndSilently = this.#isQuiet && !this.inTransaction;
+    const mayEndSilently = !this.inTransaction;
     const bytes = this.#response.follow(received);
     const isAsked = this.#phase === 'turn';
     if (bytes === null)
-      this.#abort(isAsked ? 'the response breaks the protocol' : 'the server speaks unasked');
+      this.#end.abort(isAsked ? 'the response breaks the protocol' : 'the server speaks unasked');
     else if (bytes.length === 0) return;
-    else if (mayEndSilently && this.#endsSilently(bytes)) return;
+    else if (mayEndSilently && this.#end.endsSilently(bytes)) return;
     else if (!isAsked) this.#pass(bytes);
     else this.#answered(bytes, gate);
   }
@@ -174,11 +218,11 @@ export class SessionMachine {
     const greeting = this.login.greet(bytes);
     if (greeting === null) return;
     if (greeting.kind === 'malformed') {
-      this.#abort(greeting.reason);
+      this.#end.abort(greeting.reason);
       return;
     }
     this.#client.send(greeting.packet, greeting.sequence);
-    if (greeting.kind === 'refused') this.#close();
+    if (greeting.kind === 'refused') this.#end.close();
     else this.#phase = 'answer';
   }
 
@@ -187,7 +231,7 @@ export class SessionMachine {
     const response = this.#response;
     this.#guard.answer(followed);
     const bytes = response.numbered(followed, this.#client.nextSequence);
-    if (!response.isReleased && !gate.mayLeave && !this.#steps.mayLeave(response)) {
+    if (!response.isReleased && !gate.mayLeave && !this.#commands.steps.mayLeave(response)) {
       this.#server.hold(bytes);
       return;
     }
@@ -229,14 +273,14 @@ export class SessionMachine {
     this.#phase = 'idle';
     this.#effects.push({ kind: 'turn-ended' }, ...this.#guard.answered(this.#response));
     this.#server.cursors.answered(this.#response);
-    this.#prepared.answered(this.#response);
-    this.#steps.answered(this.#response);
-    this.#options.admission?.answered(this.#response);
+    this.#commands.answered(this.#response, this.#client.stream.copyCommand);
+    this.#client.stream.forgetCommand();
+    this.#options.admission?.answered(this.inTransaction);
     const isLoginEnd = this.#rule === null || this.#rule.shape === 'login';
     // After a refused log-in the server has nothing more to say; it closes, and so do we.
     const hasEnded = this.#server.isGone || this.#response.hasLastWord;
     if (hasEnded || (isLoginEnd && this.#response.hasFailed)) {
-      this.#close();
+      this.#end.close();
       return;
     }
     if (!this.#isLoggedIn) {
@@ -244,19 +288,6 @@ export class SessionMachine {
       this.#effects.push({ kind: 'logged-in' });
     }
     this.#takeClientBytes(gate);
-  }
-
-  /**
-   * Ends the session without an error if the server says that it shuts down, either unasked or in
-   * answer to a pool's check. Returns whether it did.
-   */
-  #endsSilently(bytes: Uint8Array): boolean {
-    const isAsked = this.#phase === 'turn';
-    const isCheck = this.#rule === checkRule && this.#response.hasLastWord;
-    if ((isAsked && !isCheck) || !isShutdown(bytes)) return false;
-    if (isAsked) this.#close();
-    else this.#part();
-    return true;
   }
 
   get #turn(): Turn {
@@ -267,6 +298,7 @@ export class SessionMachine {
       isLoggedIn: this.#isLoggedIn,
       isSending: this.#isSending,
       isCheck: this.#rule === checkRule,
+      mayWrite: this.#rule?.mayWrite === true,
     };
   }
 
@@ -288,7 +320,7 @@ export class SessionMachine {
   }
 
   readonly #admit = (run: Run): AdmissionVerdict =>
-    this.#options.admission?.admit(run, this.#guard.textOf(run), this.inTransaction) ?? run;
+    this.#options.admission?.admit(run, this.#guard.textOf(run), this.inTransaction) ?? 'pass';
 
   #takeRun(run: Run, gate: GateView): void {
     this.#client.lastSequence = run.sequence;
@@ -325,7 +357,7 @@ export class SessionMachine {
   #logIn(step: LoginStep): void {
     if (step === null) return;
     if (step.kind === 'refuse') {
-      this.#fail({ code: step.code });
+      this.#end.fail({ code: step.code });
       return;
     }
     if (this.#phase === 'answer') this.#server = this.#newServer(step.facts);
@@ -333,8 +365,7 @@ export class SessionMachine {
     this.#isAdministratorLogin = this.login.user === administrator && isLocal?.() === true;
     this.#guard.logIn(step.facts);
     this.#server.cursors.clear();
-    this.#prepared.clear();
-    this.#steps.clear();
+    this.#commands.logIn(step.facts.capabilities);
     this.#beginTurn(this.#rule);
     this.#server.send(step.packet);
   }
@@ -349,32 +380,66 @@ export class SessionMachine {
 
   #beginCommand(run: Run, gate: GateView): void {
     const { hasEscapes } = this.#response;
-    const verdict = this.#client.refusal ?? this.#guard.begin(run, { hasEscapes });
+    const { prepared } = this.#commands;
+    const refusal = this.#client.refusal ?? prepared.refusalOf(run);
+    const verdict = refusal ?? this.#guard.begin(run, { hasEscapes });
     if ('code' in verdict) {
+      prepared.refused(run);
       this.#refusal = verdict;
       this.#phase = 'refused';
+      this.#takeRun(run, gate);
     } else if (verdict.shape === 'none') {
-      this.#prepared.begin(run, null);
+      prepared.begin(run, null);
       this.#phase = run.code === CommandCode.quit ? 'quit' : 'silent';
+      this.#takeRun(prepared.forServer(run), gate);
     } else if (run.code === CommandCode.changeUser) {
       this.#rule = verdict;
       this.#phase = 'gather';
-    } else {
-      const head = headOf(run.bytes.subarray(wireHeaderBytes), this.inTransaction);
-      const text = this.#guard.textOf(run);
-      const kind = this.#prepared.begin(run, text);
-      this.#command = { kind, inTransaction: this.inTransaction };
-      const isStep = this.#steps.begin({ code: run.code, kind, text }, this.#response);
-      this.#beginTurn(verdict, { head, isStep });
-      const steps = this.#guard.scriptFor(run, this.inTransaction);
-      if (steps !== null) {
-        this.#script = { steps, command: run };
-        this.#runScript(gate);
-        return;
-      }
-      this.#isSending = true;
+      this.#takeRun(run, gate);
+    } else this.#beginAnswered(run, verdict, gate);
+  }
+
+  /** Begins a command that the server answers. */
+  #beginAnswered(run: Run, rule: CommandRule, gate: GateView): void {
+    const text = this.#guard.textOf(run);
+    const isStep = this.#commands.begin(run, text, this.#response);
+    if (this.#commands.needsFormerServer) {
+      this.#end.fail({ code: 'PROXY_NOT_EXECUTED' });
+      return;
     }
-    this.#takeRun(run, gate);
+    const head = headOf(run.bytes.subarray(wireHeaderBytes), this.inTransaction);
+    this.#beginTurn(rule, { head, isStep });
+    const steps = this.#guard.scriptFor(run, this.inTransaction) ?? this.#killScript(run, text);
+    const command = this.#commands.prepared.forServer(run);
+    if (steps === null) {
+      this.#isSending = true;
+      this.#takeRun(command, gate);
+    } else {
+      this.#script = { steps, command };
+      this.#runScript(gate);
+    }
+  }
+
+  #killScript(run: Run, text: Uint8Array | null): Script | null {
+    const { administrator, movedIdsOf } = this.#options;
+    const mayBeKill = this.#commands.latest.kind === 'other' && run.isLast;
+    if (!mayBeKill || text === null || movedIdsOf === undefined) return null;
+    return killScript(text, { movedIdsOf, isAdministrator: this.login.user === administrator });
+  }
+
+  #leave(): void {
+    if (this.#phase !== 'turn') return;
+    this.#client.stream.rewindCommand();
+    this.#guard.answered({ hasFailed: true, preparedId: 0 });
+    this.#response.begin('none');
+    this.#isSending = false;
+    this.#phase = 'idle';
+  }
+
+  #arrive(statementIds: readonly number[], gate: GateView): void {
+    this.#server.cursors.clear();
+    this.#response.offsetStatementIds(this.#commands.moved(statementIds));
+    this.#takeClientBytes(gate);
   }
 
   /** The client has sent all of a command that does not pass. */
@@ -383,9 +448,9 @@ export class SessionMachine {
     this.#phase = 'idle';
     if (replacement === null) {
       this.#client.sendError(this.#refusal);
-      this.#options.admission?.answered(this.#response);
+      this.#options.admission?.answered(this.inTransaction);
     } else {
-      this.#command = { kind: 'other', inTransaction: this.inTransaction };
+      this.#commands.latest = { kind: 'other', inTransaction: this.inTransaction };
       this.#beginTurn(queryRule);
       this.#server.send(replacement);
     }
@@ -394,12 +459,12 @@ export class SessionMachine {
   #takeInTurn(run: Run): void {
     const refusal = this.#guard.goOn(run);
     if (refusal !== null) {
-      this.#fail(refusal);
+      this.#end.fail(refusal);
       return;
     }
     const isLoginPacket = this.#response.isLogin && !this.#isLoggedIn;
     if (isLoginPacket && run.length > this.#options.preAuthPacketBytesMax) {
-      this.#fail({ code: 'PROXY_PACKET_TOO_LARGE' });
+      this.#end.fail({ code: 'PROXY_PACKET_TOO_LARGE' });
       return;
     }
     if (this.#isSending && this.#server.cursors.take(run)) this.#response.expectOkBehindColumns();
@@ -408,100 +473,5 @@ export class SessionMachine {
     this.#isSending = false;
     // An empty packet ends the file that the server asked for.
     if (this.#response.wantsFile && run.isFirst && run.length === 0) this.#response.fileSent();
-  }
-
-  #serverLost(): void {
-    if (this.#phase === 'turn' && this.#response.isAnswered && this.#response.heldBytes > 0) {
-      // The answer is whole and only waits for leave: it is still true, so it goes out first.
-      this.#server.isGone = true;
-    } else if (this.#response.hasFarewell) this.#close();
-    else this.#sayEnd('server-lost');
-  }
-
-  /** Tells the client what became of its latest statement. */
-  #sayEnd(cause: EndCause | 'server-lost'): void {
-    if (this.#phase === 'quit') {
-      this.#close();
-      return;
-    }
-    if (this.#phase === 'inquiry') {
-      this.#conclude('unknown');
-      return;
-    }
-    // Half a packet is with the client: whatever came next would be read as its other half.
-    const cutsPacket =
-      this.#phase === 'turn' && this.#response.isReleased && !this.#response.isAtBoundary;
-    if (cutsPacket) {
-      this.#abort('the end cuts a packet');
-      return;
-    }
-    // The client's answer to the greeting, number 1, is to be expected on the wire by now.
-    if (this.#phase === 'answer') this.#client.lastSequence = 1;
-    const { command, sequence = this.#client.lastSequence } = commandAtStake(this.#turn);
-    this.#client.lastSequence = sequence;
-    if (command === 'started') this.#effects.push(...this.#guard.cut());
-    const isReadWrite = this.#options.access === 'read-write';
-    const mayWrite = isReadWrite && this.#rule?.mayWrite === true;
-    const inTransaction = isReadWrite && this.inTransaction;
-    const code = endingCode(cause, { command, mayWrite, inTransaction, isQuiet: this.#isQuiet });
-    if (code === 'PROXY_OUTCOME_UNKNOWN' && this.#inquires(cause)) return;
-    if (code !== null) this.#client.sendError({ code });
-    if (code === null && this.#phase === 'idle' && this.#client.isSilent) this.#part();
-    else this.#close();
-  }
-
-  /** Leaves the outcome of the command to a search of the log, if a node can make one. */
-  #inquires(cause: EndCause | 'server-lost'): boolean {
-    const inquirer = this.#options.inquirer?.() ?? 'nobody';
-    if (cause === 'drill') return false;
-    if (inquirer === 'nobody' || (inquirer === 'this-node' && cause === 'closing')) return false;
-    if (inquirer === 'other-node') this.#close();
-    else {
-      this.#phase = 'inquiry';
-      this.#effects.push({ kind: 'inquire' });
-    }
-    return true;
-  }
-
-  #conclude(verdict: LogVerdict): void {
-    const kind = this.#guard.isOneStatement ? this.#command.kind : 'other';
-    const inTransaction = this.#command.inTransaction || this.inTransaction;
-    const outcome = outcomeOf({ kind, inTransaction }, verdict);
-    if (outcome !== 'ok') {
-      this.#fail({ code: outcome });
-      return;
-    }
-    const { nextSequence } = this.#client;
-    this.#client.send(this.#server.okPacket(nextSequence), nextSequence);
-    if (this.#client.isSilent) this.#part();
-    else this.#close();
-  }
-
-  /** The client is idle: it would take an error for the answer to what it asks next. */
-  #part(): void {
-    this.#finish({ kind: 'part', isBlind: this.login.closeDetection === 'blind' });
-  }
-
-  get #isQuiet(): boolean {
-    return this.#isLoggedIn && this.#options.isForwarded !== true;
-  }
-
-  #fail(error: ToldError): void {
-    this.#client.sendError(error);
-    this.#close();
-  }
-
-  #close(): void {
-    this.#finish({ kind: 'close' });
-  }
-
-  #abort(reason: string): void {
-    this.#finish({ kind: 'abort', reason });
-  }
-
-  #finish(last: SessionEffect): void {
-    this.#phase = 'ended';
-    this.#client.stream.clear();
-    this.#effects.push(last);
   }
 }

@@ -1,9 +1,9 @@
+import type { HandshakeResponse } from '../../mysql-bridge/protocol/handshake.ts';
 import type { ClientErrorCode, ToldError } from './client-error.ts';
 import type { ClientTls } from './login/client-tls.ts';
 import type { LogVerdict } from './outcome.ts';
 import type { Suspects } from './suspects.ts';
 import type { Confirming } from './transaction-steps.ts';
-import type { ResponseStream } from './wire/response-stream.ts';
 import type { Run } from './wire/wire-cutter.ts';
 
 /**
@@ -43,10 +43,35 @@ export type SessionInput =
   | { readonly kind: 'hold-ended' }
   /** The server closed the connection, or it broke. */
   | { readonly kind: 'server-lost' }
+  /**
+   * The session has left its server in a switchover. A command that it had sent was not executed.
+   */
+  | { readonly kind: 'left' }
+  /** It is ready on another server, which has prepared `SessionRecord.prepares` under these ids. */
+  | {
+      readonly kind: 'arrived';
+      readonly statementIds: readonly number[];
+    }
   /** The answer to `inquire`. */
   | { readonly kind: 'verdict'; readonly verdict: LogVerdict }
   /** `unread`: what the client has sent and this machine was not given. */
   | { readonly kind: 'end'; readonly cause: EndCause; readonly unread?: Uint8Array };
+
+/** What a session brings to a new server, besides the state that is read from the old one. */
+export interface SessionRecord {
+  readonly user: string;
+  /** What the client chose when it logged in. */
+  readonly choices: Pick<
+    HandshakeResponse,
+    'attributes' | 'capabilities' | 'characterSet' | 'database'
+  >;
+  /** Its id on the server that it leaves, and the one that the client knows. */
+  readonly connectionId: number;
+  readonly greetedId: number;
+  /** Whole commands: those that prepare its statements, and then the others to send again. */
+  readonly prepares: readonly Uint8Array[];
+  readonly commands: readonly Uint8Array[];
+}
 
 /** Why the proxy itself ends a session. */
 export type EndCause =
@@ -123,21 +148,15 @@ export type SessionEffect =
    */
   | { readonly kind: 'abort'; readonly reason: string };
 
-/** A run passes to the server. An error refuses the command as not executed; the session stays. */
-export type AdmissionVerdict = Run | 'wait' | ToldError;
-
-/** What admission needs to know of the latest response. */
-export type AdmittedResponse = Pick<
-  ResponseStream,
-  'hasAttributes' | 'hasFailed' | 'inTransaction' | 'parameterCount' | 'preparedId'
->;
+/** An error refuses the command as not executed, and the session stays. */
+export type AdmissionVerdict = 'pass' | 'wait' | ToldError;
 
 /** Decides when the commands of a session may begin: see `admission/admission-step.ts`. */
 export interface Admission {
   /** `text` is the command's SQL, if any. After `wait`, the next step asks again. */
   admit(run: Run, text: Uint8Array | null, inTransaction: boolean): AdmissionVerdict;
   /** The latest command or login is over, also if it was refused after it had passed. */
-  answered(response: AdmittedResponse): void;
+  answered(inTransaction: boolean): void;
 }
 
 export interface SessionMachineOptions {
@@ -175,6 +194,8 @@ export interface SessionMachineOptions {
   readonly hasRoomFor?: ((user: string) => boolean) | undefined;
   /** Every command passes when this is left out. */
   readonly admission?: Admission;
+  /** See `KillContext`. KILL passes as it is when this is left out. */
+  readonly movedIdsOf?: (id: number) => readonly number[];
   /** Statements that may have killed a server; they change while the session lives. */
   readonly suspects: Suspects;
 }

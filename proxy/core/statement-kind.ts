@@ -16,6 +16,8 @@ export type StatementKind =
   | 'write'
   | 'savepoint'
   | 'set'
+  /** The SQL statement PREPARE. */
+  | 'prepare'
   /** A command that runs no SQL. */
   | 'none'
   | 'other';
@@ -40,6 +42,7 @@ const kinds: ReadonlyMap<string, StatementKind> = new Map([
   ['release', 'savepoint'],
   ['rollback to', 'savepoint'],
   ['set', 'set'],
+  ['prepare', 'prepare'],
 ]);
 /** These words count in strings too, which costs a quorum round at worst. */
 const locking = /\b(?:update|delete|share|get_lock|is_free_lock|is_used_lock)\b/i;

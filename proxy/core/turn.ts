@@ -15,6 +15,8 @@ export interface Turn {
   readonly isSending: boolean;
   /** The latest command is one by which a pool checks the session. */
   readonly isCheck: boolean;
+  /** The latest command may change what is stored. */
+  readonly mayWrite: boolean;
 }
 
 /** Whether the next that the client has sent may go on its way now. */

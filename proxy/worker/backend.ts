@@ -1,5 +1,5 @@
 import type { CommitQuestion } from '../../mysql-bridge/ledger/commit-search.ts';
-import { LinkReader, type LogMark } from '../core/wire/link-frames.ts';
+import { type LinkNotice, LinkReader, type LogMark } from '../core/wire/link-frames.ts';
 import type { Binding } from './binding.ts';
 import type { SessionClient } from './session-client.ts';
 import type { SessionHost } from './session-host.ts';
@@ -7,7 +7,8 @@ import type { SessionSocket } from './session-socket.ts';
 
 export interface BackendEvents {
   onBytes(bytes: Uint8Array): void;
-  onDrain(): void;
+  onDrain?(): void;
+  onNotice?(notice: LinkNotice): void;
   onLost(): void;
 }
 
@@ -18,6 +19,8 @@ export interface BackendEvents {
 export class Backend {
   readonly binding: Binding;
   readonly socket: SessionSocket;
+  /** Who listens to it: its session, or the session's move. */
+  events: BackendEvents | null = null;
   readonly #host: SessionHost;
   /** Null for the local server. */
   readonly #frames: LinkReader | null;
@@ -30,7 +33,6 @@ export class Backend {
   constructor(
     to: { readonly binding: Binding; readonly client: SessionClient },
     host: SessionHost,
-    events: BackendEvents,
   ) {
     this.binding = to.binding;
     this.#host = host;
@@ -38,10 +40,10 @@ export class Backend {
     if (this.isLocalPrimary && host.gate.term > 0) this.#mark = { term: host.gate.term, index: 0 };
     this.socket = host.connect(to.binding, to.client);
     const onLost = (): void => {
-      if (!this.#isReleased) events.onLost();
+      if (!this.#isReleased) this.events?.onLost();
     };
-    this.socket.on('data', (bytes) => this.#receive(bytes, events));
-    this.socket.on('drain', () => events.onDrain());
+    this.socket.on('data', (bytes) => this.#receive(bytes));
+    this.socket.on('drain', () => this.events?.onDrain?.());
     this.socket.on('end', onLost);
     this.socket.on('error', onLost);
     this.socket.on('close', onLost);
@@ -50,6 +52,11 @@ export class Backend {
   /** It leads to this node's own server. */
   get isLocal(): boolean {
     return this.binding.permission !== null;
+  }
+
+  /** It leads to another node, which has answered in frames. */
+  get isFramed(): boolean {
+    return this.#frames?.isFramed === true;
   }
 
   get isLocalPrimary(): boolean {
@@ -88,15 +95,16 @@ export class Backend {
     return { term: this.#mark.term, after: this.#commandAfter, connectionId };
   }
 
-  #receive(received: Uint8Array, events: BackendEvents): void {
+  #receive(received: Uint8Array): void {
     if (this.#frames === null) {
-      if (!this.#isReleased) events.onBytes(received);
+      if (!this.#isReleased) this.events?.onBytes(received);
       return;
     }
     for (const item of this.#frames.take(received)) {
       if (this.#isReleased) return;
       if (item.kind === 'mark') this.#mark = item.mark;
-      else events.onBytes(item.bytes);
+      else if (item.kind === 'bytes') this.events?.onBytes(item.bytes);
+      else this.events?.onNotice?.(item);
     }
   }
 

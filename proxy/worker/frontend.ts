@@ -1,7 +1,12 @@
 import type { ClientErrorCode } from '../core/client-error.ts';
 import type { ClientOrigin } from '../core/login/proxy-header.ts';
 import { PartedClient } from '../core/parted-client.ts';
-import { LinkWriter, type LogMark } from '../core/wire/link-frames.ts';
+import {
+  type LinkNotice,
+  LinkWriter,
+  type LogMark,
+  noticeFrame,
+} from '../core/wire/link-frames.ts';
 import {
   accessDeniedText,
   type ClientError,
@@ -47,6 +52,12 @@ export class Frontend {
   /** Returns false if the socket is full. Another node is told of the mark of `server` as well. */
   send(bytes: Uint8Array, server: { readonly mark: LogMark | null } | null = null): boolean {
     return this.socket.write(this.#frames?.bytes(bytes, server?.mark ?? null) ?? bytes);
+  }
+
+  /** Tells the node that has forwarded the session. Does nothing for an application. */
+  notify(notice: LinkNotice): void {
+    const frame = this.isFramed ? noticeFrame(notice) : null;
+    if (frame !== null) this.socket.write(frame);
   }
 
   /** `user` is the account that the client has named. */

@@ -1,10 +1,13 @@
 import type { CommitQuestion, CommitVerdict } from '../../mysql-bridge/ledger/commit-search.ts';
+import type { ServerHoldings } from '../../mysql-bridge/protocol/holdings.ts';
 import type { Account } from '../core/login/account-hosts.ts';
 
 /** What a worker can ask the main thread: each request with its answer. */
 export interface MainServices {
   /** The accounts of this user on the local server; null if the server does not say. */
   accountsOf(user: string): Promise<readonly Account[] | null>;
+  /** Null if the server does not say. */
+  holdings(none: null): Promise<ServerHoldings | null>;
   findCommit(question: CommitQuestion): Promise<CommitVerdict>;
   /** Settles when the workers have been sent the settings that the accounts have now. */
   readSettings(nothing: null): Promise<void>;

@@ -2,10 +2,9 @@ import { CommandCode } from '../../mysql-bridge/protocol/constants.ts';
 import type { AccountSettings } from '../core/admission/account-settings.ts';
 import { admissionStep } from '../core/admission/admission-step.ts';
 import { type CommandWeight, weightOf } from '../core/admission/command-weight.ts';
-import { RefusedExecutions } from '../core/admission/refused-executions.ts';
 import { staleChoiceOf } from '../core/admission/stale-choice.ts';
 import type { ToldError } from '../core/client-error.ts';
-import type { Admission, AdmissionVerdict, AdmittedResponse } from '../core/session-types.ts';
+import type { Admission, AdmissionVerdict } from '../core/session-types.ts';
 import type { Run } from '../core/wire/wire-cutter.ts';
 import type { AccountQueue, HeldSession } from './account-queue.ts';
 import type { Backend } from './backend.ts';
@@ -37,7 +36,6 @@ interface TimedStatement {
 export class SessionAdmission implements Admission {
   readonly #session: AdmittedSession;
   readonly #host: Pick<SessionHost, 'admission' | 'gate'>;
-  readonly #executions = new RefusedExecutions();
   /** The session's own `staleMs`; null if it has not chosen one. */
   #staleMs: number | null = null;
   /** Requests to the main thread that the next command must wait for. */
@@ -58,7 +56,6 @@ export class SessionAdmission implements Admission {
   /** The settings are read while the login goes on, so that they hold from the first command. */
   loginStarted(): void {
     this.#staleMs = null;
-    this.#executions.clear();
     if (this.#session.server()?.isLocal !== true) return;
     this.#requests += 1;
     this.#host.admission.readSettings(() => this.#requestDone());
@@ -66,18 +63,15 @@ export class SessionAdmission implements Admission {
 
   admit(run: Run, text: Uint8Array | null, inTransaction: boolean): AdmissionVerdict {
     if (this.#requests > 0) return 'wait';
-    if (this.#session.server()?.isLocal !== true) return run;
-    const decision = this.#decide(run, text, inTransaction);
-    if (decision === 'pass') return this.#executions.passed(run);
-    if (decision !== 'wait') this.#executions.refused(run);
-    return decision;
+    return this.#session.server()?.isLocal === true
+      ? this.#decide(run, text, inTransaction)
+      : 'pass';
   }
 
-  answered(response: AdmittedResponse): void {
-    this.#executions.answered(response);
+  answered(inTransaction: boolean): void {
     const statement = this.#endStatement();
     if (statement?.hasTimedOut === false) statement.account.share.countStatement('inTime');
-    if (response.inTransaction) return;
+    if (inTransaction) return;
     this.#place?.leavePlace();
     this.#place = null;
   }

@@ -1,11 +1,14 @@
 import type { LogEvent } from '../../base/log-events.ts';
+import type { ServerHoldings } from '../../mysql-bridge/protocol/holdings.ts';
 import type { ClientErrorCode } from '../core/client-error.ts';
 import type { DrainStage } from '../core/drain-rule.ts';
+import type { SessionMachineOptions } from '../core/session-types.ts';
 import type { Suspects } from '../core/suspects.ts';
 import type { Confirming } from '../core/transaction-steps.ts';
 import type { PortName, ProxyLimits } from '../options.ts';
 import type { SharedGate } from '../shared-gate.ts';
-import type { Binding } from './binding.ts';
+import type { SharedMovedIds } from '../shared-moved-ids.ts';
+import { accessOf, type Binding, isForwarding } from './binding.ts';
 import type { MainRequests } from './main-requests.ts';
 import type { RoundWaiter } from './round-queue.ts';
 import type { SessionClient } from './session-client.ts';
@@ -17,6 +20,7 @@ export interface SessionHost {
   readonly gate: SharedGate;
   readonly world: SessionWorld;
   readonly main: MainRequests;
+  readonly movedIds: SharedMovedIds;
   readonly limits: ProxyLimits;
   readonly usesLease: boolean;
   readonly reservedUsers: readonly string[];
@@ -66,7 +70,30 @@ export interface SessionHost {
    * when that committed something.
    */
   answered(connectionId: number): boolean;
+  /** Null for an account that `node.yaml` does not name. */
+  passwordOf(user: string): string | null;
+  /** All sessions on the local primary are idle and held, and leadership is about to move. */
+  readonly isHandingOver: boolean;
+  /** What these sessions hold, read once for each switchover. Null if the server does not say. */
+  holdings(): Promise<ServerHoldings | null>;
   /** A command has ended, or the session. */
   settled(): void;
   log(event: LogEvent<'warn'>, fields: Readonly<Record<string, unknown>>): void;
+}
+
+/** The options of a session's machine that are the same for all sessions of its port. */
+export function machineSettings(port: PortName, host: SessionHost): SessionMachineOptions {
+  const { administrator, confirming, limits, reservedUsers, serverSettings, suspects } = host;
+  return {
+    access: accessOf(port),
+    isForwarded: isForwarding(port),
+    preAuthPacketBytesMax: limits.preAuthPacketBytesMax,
+    queuedBytesMax: limits.queuedBytesMax,
+    heldBytesMax: limits.heldBytesMax,
+    reservedUsers,
+    serverSettings,
+    administrator,
+    suspects,
+    confirming,
+  };
 }

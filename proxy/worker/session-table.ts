@@ -1,6 +1,7 @@
 import { assertNever } from '../../base/assert.ts';
 import type { LogEvent } from '../../base/log-events.ts';
 import type { LogFields } from '../../base/logger.ts';
+import type { ServerHoldings } from '../../mysql-bridge/protocol/holdings.ts';
 import type { ClientErrorCode } from '../core/client-error.ts';
 import type { DrainStage } from '../core/drain-rule.ts';
 import type { ClientOrigin } from '../core/login/proxy-header.ts';
@@ -12,6 +13,7 @@ import { confirmingOf, type PortName, type ProxyLimits } from '../options.ts';
 import type { BlockingSession, ProxyView, SessionList } from '../proxy-api.ts';
 import { listedMax } from '../session-lists.ts';
 import { SharedGate } from '../shared-gate.ts';
+import { SharedMovedIds } from '../shared-moved-ids.ts';
 import { SharedTimings } from '../shared-timings.ts';
 import { AdministratorReserve } from './administrator-reserve.ts';
 import { type Binding, bind, isStillWanted, refusalOf } from './binding.ts';
@@ -54,6 +56,7 @@ export class SessionTable implements SessionHost {
   readonly suspects: Suspects = new Suspects();
   readonly main: MainRequests;
   readonly admission: WorkerAdmission;
+  readonly movedIds: SharedMovedIds;
   readonly #settings: WorkerSettings;
   readonly #post: (message: FromWorker) => void;
   readonly #sessions = new Set<Session>();
@@ -79,6 +82,9 @@ export class SessionTable implements SessionHost {
   #drainStage: DrainStage = 'none';
   /** Statements are held, and the main thread has not been told yet that this worker is quiet. */
   #mustTellQuiet = false;
+  /** This worker has been quiet since the hold began, so a closing gate means a switchover. */
+  #isHandingOver = false;
+  #holdings: Promise<ServerHoldings | null> | null = null;
   #isEndingReadOnly = false;
 
   constructor(settings: WorkerSettings, post: (message: FromWorker) => void, world: SessionWorld) {
@@ -87,6 +93,7 @@ export class SessionTable implements SessionHost {
     this.world = world;
     this.#nowMs = this.#monotonicMs();
     this.#post = post;
+    this.movedIds = new SharedMovedIds(settings.movedIdsBuffer);
     this.main = new MainRequests(post);
     this.gate = new SharedGate(settings.gateBuffer);
     this.#timings = new SharedTimings(settings.timingsBuffer);
@@ -217,6 +224,7 @@ export class SessionTable implements SessionHost {
       case 'report-blocking':
         // The transfer is given up, so a transaction that ends now must not close idle sessions.
         this.#mustTellQuiet = false;
+        this.#isHandingOver = false;
         this.#post({ kind: 'blocking', sessions: this.#blocking() });
         break;
       case 'list-sessions':
@@ -311,7 +319,7 @@ export class SessionTable implements SessionHost {
       address,
       packetBytesMax: this.limits.preAuthPacketBytesMax,
       accountsOf: (user) => this.main.ask('accountsOf', user),
-      passwordOf: (user) => this.#passwords.get(user) ?? null,
+      passwordOf: (user) => this.passwordOf(user),
     });
   }
 
@@ -330,6 +338,19 @@ export class SessionTable implements SessionHost {
 
   isStillWanted(binding: Binding, port: PortName): boolean {
     return isStillWanted(binding, port, this.#view);
+  }
+
+  passwordOf(user: string): string | null {
+    return this.#passwords.get(user) ?? null;
+  }
+
+  get isHandingOver(): boolean {
+    return this.#isHandingOver;
+  }
+
+  holdings(): Promise<ServerHoldings | null> {
+    this.#holdings ??= this.main.ask('holdings', null);
+    return this.#holdings;
   }
 
   suspectEnded(digest: string): void {
@@ -365,6 +386,8 @@ export class SessionTable implements SessionHost {
   settled(): void {
     if (!this.#mustTellQuiet || this.#isBusyOnPrimary) return;
     this.#mustTellQuiet = false;
+    this.#isHandingOver = true;
+    this.#holdings = null;
     this.#forEach((session) => session.part('last'));
     this.#post({ kind: 'quiet' });
   }
@@ -424,6 +447,7 @@ export class SessionTable implements SessionHost {
       if (isHandedOver && isOnPrimary) session.end('moved');
       else session.holdEnded();
     });
+    this.#isHandingOver = false;
   }
 
   #endReadOnly(): void {

@@ -1,4 +1,4 @@
-import { assert, assertNever } from '../../base/assert.ts';
+import { assertNever } from '../../base/assert.ts';
 import { ResponseHeader, wireHeaderBytes } from '../../mysql-bridge/protocol/constants.ts';
 import type { ClientErrorCode } from '../core/client-error.ts';
 import { type DrainVerdict, drainVerdict } from '../core/drain-rule.ts';
@@ -10,11 +10,13 @@ import type { ListedSession } from '../proxy-api.ts';
 import { Backend } from './backend.ts';
 import { accessOf, type Binding, isForwarding, toldTls } from './binding.ts';
 import { Confirmation } from './confirmation.ts';
+import { FlowControl } from './flow-control.ts';
 import { Frontend } from './frontend.ts';
 import { gateView, strictView } from './gate-views.ts';
+import { LeaderChange, type LeaderChangeSession } from './leader-change.ts';
 import { SessionAdmission } from './session-admission.ts';
-import type { Arrival } from './session-client.ts';
-import type { SessionHost } from './session-host.ts';
+import type { Arrival, SessionClient } from './session-client.ts';
+import { machineSettings, type SessionHost } from './session-host.ts';
 
 /** How long a client may take to read the last error and close. */
 const lingerMs = 2_000;
@@ -27,8 +29,6 @@ const partedMs = 2_000;
 const retryMs = 100;
 /** A replica that has not greeted after this long is given up if there is another. */
 const greetingMs = 1_000;
-/** A former leader has so long to say what became of a command that was forwarded to it. */
-const lastWordMs = 300;
 
 type State = 'opening' | 'open' | 'parted' | 'closing' | 'closed';
 
@@ -47,17 +47,13 @@ export class Session {
   #server: Backend | null = null;
   readonly #confirmation: Confirmation;
   readonly #admission: SessionAdmission;
-  #mayReadClient = true;
-  #mayReadServer = true;
+  readonly #flow = new FlowControl();
   /** When this state must be over: waiting for a server, the log-in, being idle, lingering. */
   #deadlineMs: number;
   #retryAtMs = 0;
   #busySinceMs: number | null = null;
   #activeAtMs = 0;
-  /** The command under way is the last one there; null: the session stays. */
-  #lastWordDueMs: number | null = null;
-  /** What this session has done since the draining before a transfer began. */
-  #latest: 'nothing' | 'command' | 'pause' = 'nothing';
+  readonly #leaderChange: LeaderChange;
 
   constructor(id: number, arrival: Arrival, host: SessionHost, onClosed: () => void) {
     this.#id = id;
@@ -81,6 +77,7 @@ export class Session {
       onEnd: () => this.#onClientEnd(),
       onLost: () => this.#drop(),
     });
+    this.#leaderChange = this.#newLeaderChange();
   }
 
   get binding(): Binding | null {
@@ -104,7 +101,9 @@ export class Session {
     const isLocal = this.#state === 'open' && this.#server?.isLocal === true;
     if (!isLocal || !this.#machine.isLoggedIn || connectionId === null) return null;
     const who = { connectionId, user, client: this.#client.peer, isSecure: this.#tls !== null };
-    return { ...who, port: accessOf(this.port) };
+    const busyMs = this.#busySinceMs === null ? null : this.describe().inTransactionMs;
+    const fate = this.#isOnPrimary ? { endsBecause: this.#leaderChange.obstacle } : {};
+    return { ...who, ...fate, busyMs, port: accessOf(this.port) };
   }
 
   describe(): { id: number; user: string; peer: string; inTransactionMs: number } {
@@ -127,41 +126,32 @@ export class Session {
       return;
     }
     this.#retryAtMs = this.#host.nowMs + greetingMs;
-    const client = { origin: this.#client.origin, tls: () => this.#tls };
-    this.#server = new Backend({ binding, client }, this.#host, {
-      onBytes: (bytes) => this.#onServerBytes(bytes),
-      onDrain: () => this.#balance(),
-      onLost: () => this.#onServerLost(),
-    });
+    this.#use(new Backend({ binding, client: this.#asClient }, this.#host));
   }
 
   /** The view, or a permission, has changed. */
   reconsider(): void {
     const { binding } = this;
+    this.#leaderChange.reconsider();
     if (binding === null) {
       this.attach();
       return;
     }
     if (this.#hasPermission() && this.#host.isStillWanted(binding, this.port)) return;
-    if (binding.permission !== null || !this.#awaitsLastWord()) this.end('moved');
+    if (binding.permission !== null || !this.#leaderChange.awaitsFormerLeader()) this.end('moved');
   }
 
-  /**
-   * Ends it in a pause between two commands, if its client takes that for no error. One that was
-   * idle `first` stays for the `last`: the transfer may still be given up.
-   */
+  /** See `LeaderChange.part`. */
   part(look: 'first' | 'next' | 'last'): void {
-    if (look === 'first') this.#latest = 'nothing';
-    if (!this.#isOnPrimary || this.#state !== 'open' || !this.#machine.mayPart) return;
-    if (look === 'last' || this.#latest === 'pause') this.end('moved');
-    else if (this.#latest === 'command') this.#latest = 'pause';
+    this.#leaderChange.part(look);
   }
 
   /**
-   * Ends the session with the error that is true of it. Before it was greeted it looks for another
-   * server instead.
+   * Ends the session with the error that is true of it. Before it was greeted, and after a
+   * switchover, it looks for another server instead.
    */
   end(cause: EndCause): void {
+    if (cause === 'moved' && this.#leaderChange.leavesLocalPrimary()) return;
     if (this.#state === 'open') {
       this.#step({ kind: 'end', cause }, strictView);
     } else if (this.#state === 'parted' && cause === 'closing') {
@@ -182,6 +172,7 @@ export class Session {
   }
 
   holdEnded(): void {
+    this.#leaderChange.reconsider();
     if (this.#state === 'opening') this.attach();
     else if (this.#state === 'open' && this.#checkPermission()) {
       this.#step({ kind: 'hold-ended' }, this.#view());
@@ -193,10 +184,7 @@ export class Session {
     const now = this.#host.nowMs;
     if (this.#state === 'opening' && now >= this.#retryAtMs && !this.#triesNextReplica())
       this.attach();
-    if (this.#lastWordDueMs !== null && now >= this.#lastWordDueMs) this.end('moved');
-    // A node that is cut off would search its log in vain.
-    if (this.#machine.phase === 'inquiry' && this.#host.refusalOf(this.port) !== null)
-      this.end('moved');
+    this.#leaderChange.sweep(now);
     this.#admission.sweep(now);
     this.#endIfDrained(null);
     if (now < this.#deadlineMs) return;
@@ -227,9 +215,8 @@ export class Session {
       : (this.#client.socket.tls ?? null);
   }
 
-  get #inquirer(): 'this-node' | 'other-node' | 'nobody' {
-    if (isForwarding(this.port)) return this.#client.isFramed ? 'other-node' : 'nobody';
-    return (this.#server?.mark ?? null) === null ? 'nobody' : 'this-node';
+  get #asClient(): SessionClient {
+    return { origin: this.#client.origin, tls: () => this.#tls };
   }
 
   get #isOnPrimary(): boolean {
@@ -237,24 +224,52 @@ export class Session {
   }
 
   #newMachine({ hasRoomFor }: Arrival): SessionMachine {
-    const { confirming, limits, reservedUsers, serverSettings, suspects } = this.#host;
     return new SessionMachine({
-      access: accessOf(this.port),
-      isForwarded: isForwarding(this.port),
-      preAuthPacketBytesMax: limits.preAuthPacketBytesMax,
-      queuedBytesMax: limits.queuedBytesMax,
-      heldBytesMax: limits.heldBytesMax,
-      reservedUsers,
-      serverSettings,
-      administrator: this.#host.administrator,
+      ...machineSettings(this.port, this.#host),
       isLocal: () => this.#server?.isLocal === true,
-      suspects,
-      confirming,
-      inquirer: () => this.#inquirer,
+      inquirer: () => this.#leaderChange.inquirer,
+      movedIdsOf: (id) => (this.#isOnPrimary ? this.#host.movedIds.find(id) : []),
       admission: this.#admission,
       hasRoomFor,
       tellsTls: () => toldTls(this.binding, this.#tls),
     });
+  }
+
+  #newLeaderChange(): LeaderChange {
+    const session: LeaderChangeSession = {
+      isForwarded: isForwarding(this.port),
+      machine: this.#machine,
+      frontend: this.#client,
+      client: this.#asClient,
+      server: () => (this.#state === 'open' ? this.#server : null),
+      detach: (options) => this.#detach(options),
+      adopt: (server, input) => this.#adopt(server, input),
+      tell: (input) => {
+        if (this.#state === 'open') this.#step(input, strictView);
+      },
+      close: () => this.#close(),
+    };
+    return new LeaderChange(session, this.#host);
+  }
+
+  #use(server: Backend): void {
+    this.#server = server;
+    server.events = {
+      onBytes: (bytes) => this.#onServerBytes(bytes),
+      onDrain: () => this.#balance(),
+      onNotice: (notice) => this.#leaderChange.hear(notice),
+      onLost: () => this.#onServerLost(),
+    };
+  }
+
+  #adopt(server: Backend, input: SessionInput): void {
+    this.#use(server);
+    this.#leaderChange.loggedIn();
+    this.#endTurn();
+    this.#step(input, strictView);
+    this.reconsider();
+    this.holdEnded();
+    this.#balance();
   }
 
   #onClientBytes(bytes: Uint8Array): void {
@@ -264,6 +279,7 @@ export class Session {
     this.#activeAtMs = this.#host.nowMs;
     if (this.#state === 'parted' && this.#client.answerWithoutServer(bytes)) this.#close();
     if (this.#state !== 'open') return;
+    this.#leaderChange.leavesLocalPrimary();
     if (this.#hasPermission()) this.#step({ kind: 'client-bytes', bytes }, this.#view());
     // A command among them is answered: it was not executed.
     else this.#step({ kind: 'end', cause: 'moved', unread: bytes }, strictView);
@@ -310,13 +326,6 @@ export class Session {
     return true;
   }
 
-  /** The node that the session was forwarded to has the command, and has not answered yet. */
-  #awaitsLastWord(): boolean {
-    if (this.#state !== 'open' || this.#machine.phase !== 'turn') return false;
-    this.#lastWordDueMs ??= this.#host.nowMs + lastWordMs;
-    return true;
-  }
-
   /** Ends the session between two commands if the drain asks for it. `next` has just arrived. */
   #endIfDrained(next: Uint8Array | null): DrainVerdict {
     const stage = this.#host.drainStageOf(this.port);
@@ -346,7 +355,7 @@ export class Session {
 
   #view(): GateView {
     const mayLeave = !this.#isOnPrimary || this.#machine.isReleased || this.#confirmation.isGiven;
-    const elsewhere = this.#lastWordDueMs === null ? 'nothing' : 'statements';
+    const elsewhere = this.#leaderChange.isHolding ? 'statements' : 'nothing';
     const hold = this.#isOnPrimary ? this.#host.gate.hold : elsewhere;
     return gateView(hold, mayLeave);
   }
@@ -365,7 +374,7 @@ export class Session {
       this.#client.socket.uncork();
       server?.uncork();
     }
-    if (this.#lastWordDueMs !== null && this.#machine.phase === 'idle') this.end('moved');
+    this.#leaderChange.stepped();
   }
 
   #carryOut(effect: SessionEffect): void {
@@ -388,6 +397,7 @@ export class Session {
         this.#endTurn();
         break;
       case 'logged-in':
+        this.#leaderChange.loggedIn();
         break;
       case 'suspect-ended':
         this.#host.suspectEnded(effect.digest);
@@ -397,17 +407,17 @@ export class Session {
         if (this.#server?.isLocal !== false) this.#host.statementCut(effect.digest);
         break;
       case 'inquire':
-        this.#inquire();
+        this.#leaderChange.inquire();
         break;
       case 'held':
         this.#confirmation.await();
         break;
       case 'read-client':
-        this.#mayReadClient = effect.on;
+        this.#flow.mayReadClient = effect.on;
         this.#balance();
         break;
       case 'read-server':
-        this.#mayReadServer = effect.on;
+        this.#flow.mayReadServer = effect.on;
         this.#balance();
         break;
       case 'error':
@@ -430,7 +440,7 @@ export class Session {
   }
 
   #startTurn({ head, isStep }: { readonly head: number; readonly isStep: boolean }): void {
-    this.#latest = 'command';
+    this.#leaderChange.commandBegun();
     this.#server?.beginCommand();
     if (this.#isOnPrimary) this.#confirmation.begin(head, { isStep });
     if (!this.#machine.isLoggedIn) return;
@@ -450,26 +460,9 @@ export class Session {
     this.#host.settled();
   }
 
-  /** Reads each side as far as the machine wants it and the other side takes it. */
   #balance(): void {
     if (this.#state === 'parted') return;
-    const server = this.#server?.socket;
-    if (this.#state === 'open' && this.#mayReadClient && server?.writableNeedDrain !== true) {
-      this.#client.socket.resume();
-    } else if (this.#state === 'open') this.#client.socket.pause();
-    if (this.#mayReadServer && !this.#client.socket.writableNeedDrain) server?.resume();
-    else server?.pause();
-  }
-
-  #inquire(): void {
-    const question = this.#server?.question(this.#machine.login.connectionId) ?? null;
-    assert(question !== null, 'only a session with a mark inquires');
-    this.#detach();
-    this.#lastWordDueMs = null;
-    this.#host.settled();
-    void this.#host.main.ask('findCommit', question).then((verdict) => {
-      if (this.#state === 'open') this.#step({ kind: 'verdict', verdict }, strictView);
-    });
+    this.#flow.balance(this.#client.socket, this.#server?.socket, this.#state === 'open');
   }
 
   #part(isBlind: boolean): void {
@@ -506,13 +499,14 @@ export class Session {
     this.#host.settled();
   }
 
-  #detach(): void {
+  #detach({ isKept = false } = {}): void {
     const server = this.#server;
+    this.#leaderChange.release();
     if (server === null) return;
     this.#server = null;
     this.#confirmation.end();
     this.#admission.release();
     const { login, phase } = this.#machine;
-    server.release({ connectionId: login.connectionId, hasQuit: phase === 'quit' });
+    if (!isKept) server.release({ connectionId: login.connectionId, hasQuit: phase === 'quit' });
   }
 }

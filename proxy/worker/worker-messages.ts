@@ -20,6 +20,7 @@ export interface WorkerSettings extends ProxyCertificates, ConfirmationLists {
   readonly worker: number;
   readonly workers: number;
   readonly gateBuffer: SharedArrayBuffer;
+  readonly movedIdsBuffer: SharedArrayBuffer;
   readonly timingsBuffer: SharedArrayBuffer;
   readonly addresses: Readonly<Record<PortName, ListenAddress>>;
   readonly serverTrust: ServerTrust | null;

@@ -49,7 +49,7 @@ async function accessOf(
   const administrator = { user: 'administrator', passwordFile: '' };
   return adminAccess(
     {
-      accounts: { clusterSecretFile: '', app: null, administrator, binlog: null },
+      accounts: { clusterSecretFile: '', app: null, administrator, binlog: null, others: [] },
       admin: { openReads: 'loopback' },
       dataDirectory: '/nowhere',
       members,

@@ -1,14 +1,23 @@
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { type Connection, createConnection, type RowDataPacket } from 'mysql2/promise';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { connectApp } from '../support/app-connection.ts';
 import { BinraftCluster } from '../support/binraft-cluster.ts';
 import { basePortOf } from '../support/cluster-ports.ts';
+import { eventually } from '../support/eventually.ts';
+import { mustSucceed } from '../support/run-command.ts';
 import { verify } from '../support/verify.ts';
 import { Workload } from '../support/workload.ts';
 
 let cluster: BinraftCluster;
 
 beforeAll(async () => {
-  cluster = await BinraftCluster.start({ basePort: basePortOf('transfer'), isPatient: true });
+  cluster = await BinraftCluster.start({
+    basePort: basePortOf('transfer'),
+    isPatient: true,
+    settings: 'proxy: { failoverWaitMs: 120000 }\n',
+  });
   await using session = await connectApp(cluster, cluster.nodes[0]?.readWritePort ?? 0);
   await session.query('CREATE DATABASE moves');
 });
@@ -45,6 +54,7 @@ test('a planned transfer under load loses nothing and restarts no server', async
 
   const verdict = await verify(cluster, 'moves.writes', [history]);
   expect(verdict.violations).toEqual([]);
+  expect(verdict).toMatchObject({ failed: 0, unknown: 0 });
   expect((await cluster.settled()).map((status) => status.mysql.pid)).toEqual(pidsBefore);
 });
 
@@ -64,4 +74,143 @@ test('a transfer is given up when a transaction stays open past the deadline, an
     {},
   ]);
   expect((await cluster.leader()).node).toBe(leader.node);
+});
+
+async function switchOver(): Promise<void> {
+  expect(await cluster.transfer(null)).toMatchObject({ outcome: 'handed-over' });
+}
+
+async function rowOf(session: Connection, sql: string): Promise<RowDataPacket | undefined> {
+  const [[row]] = await session.query<RowDataPacket[]>(sql);
+  return row;
+}
+
+/** One session at each node. */
+async function connectAll(stack: AsyncDisposableStack): Promise<Connection[]> {
+  const sessions = cluster.nodes.map(({ readWritePort }) => connectApp(cluster, readWritePort));
+  return (await Promise.all(sessions)).map((session) => stack.use(session));
+}
+
+const stateSql = `SELECT DATABASE(), CURRENT_USER(), LAST_INSERT_ID(), @@time_zone, @@sql_mode,
+  @@character_set_client, @@character_set_results, @@collation_connection, @@transaction_isolation,
+  @@foreign_key_checks, @@long_query_time, @@optimizer_switch, @@sql_select_limit, @id, @nothing,
+  HEX(@bytes), HEX(@latin), COLLATION(@latin), JSON_ARRAY(@negative, @huge, @exact, @whole, @rough),
+  @exact * 1, @whole / 7, @huge - 1`;
+
+test('sessions at every node keep their schema, variables and prepared statements', async () => {
+  await using stack = new AsyncDisposableStack();
+  const sessions = await connectAll(stack);
+  await sessions[0]?.query('CREATE TABLE moves.kept (id INT AUTO_INCREMENT PRIMARY KEY, n INT)');
+  const before = [];
+  for (const session of sessions) {
+    await session.query(`USE moves; SET NAMES latin1 COLLATE latin1_bin;
+      SET time_zone = '+05:30', sql_mode = 'ANSI_QUOTES', foreign_key_checks = 0,
+        transaction_isolation = 'READ-COMMITTED', long_query_time = 1.5, sql_select_limit = 7,
+        optimizer_switch = 'index_merge=off';
+      SET @id = UUID(), @nothing = NULL, @bytes = x'00ff27', @latin = _latin1 x'e4', @negative = -5,
+        @huge = 18446744073709551615, @exact = 1.50, @whole = CAST(3 AS DECIMAL), @rough = 1e0 / 3`);
+    await session.execute('SELECT ? AS closed', [1]);
+    await session.execute('INSERT INTO kept (n) VALUES (?)', [1]);
+    session.unprepare('SELECT ? AS closed');
+    before.push(await rowOf(session, stateSql));
+  }
+
+  for (const round of [1, 2]) {
+    await switchOver();
+    for (const [place, session] of sessions.entries()) {
+      expect(await rowOf(session, stateSql)).toEqual(before[place]);
+      // A new statement must not get the id of an old one.
+      const [fresh] = await session.execute(`SELECT ? + ${round} AS sum`, [10]);
+      expect(fresh).toEqual([{ sum: 10 + round }]);
+      await session.execute('INSERT INTO kept (n) VALUES (?)', [1]);
+      before[place] = await rowOf(session, stateSql);
+    }
+  }
+  const counts = await Promise.all(
+    sessions.map((each) => rowOf(each, 'SELECT COUNT(*) n FROM kept')),
+  );
+  expect(counts).toEqual([{ n: 9 }, { n: 9 }, { n: 9 }]);
+});
+
+test('a dry run names the sessions that cannot move, and the switchover ends those', async () => {
+  await using stack = new AsyncDisposableStack();
+  const sessions = await connectAll(stack);
+  const [locking, temporary, preparing] = sessions;
+  await locking?.query("DO GET_LOCK('job', 0)");
+  await temporary?.query('CREATE TEMPORARY TABLE moves.scratch (id INT)');
+  await preparing?.query("PREPARE s FROM 'SELECT 1'");
+  const password = readFileSync(join(cluster.directory, 'administrator.password'), 'utf8').trim();
+  const port = cluster.nodes[0]?.readWritePort ?? 0;
+  const administrator = await createConnection({
+    port,
+    host: '127.0.0.1',
+    user: 'administrator',
+    password,
+  });
+  stack.defer(() => administrator.destroy());
+  await administrator.query("CREATE USER guest IDENTIFIED BY 'a guest'");
+  const guest = await createConnection({
+    port,
+    host: '127.0.0.1',
+    user: 'guest',
+    password: 'a guest',
+  });
+  guest.on('error', () => undefined);
+  stack.defer(() => guest.destroy());
+  const roles = await rowOf(administrator, 'SELECT CURRENT_ROLE()');
+
+  const admin = `127.0.0.1:${cluster.nodes[0]?.adminPort}`;
+  const file = join(cluster.directory, 'administrator.password');
+  const said = await mustSucceed([
+    'transfer',
+    '--dry-run',
+    '--admin',
+    admin,
+    '--password-file',
+    file,
+  ]);
+  expect(said).toContain('ends, because it holds a lock from GET_LOCK');
+  expect(said).toContain('ends, because it has created a temporary table');
+  expect(said).toContain('ends, because it has used PREPARE');
+  expect(said).toMatch(/guest .* ends, because node.yaml does not name its account/);
+
+  await switchOver();
+  for (const session of [...sessions, guest]) await expect(session.query('DO 1')).rejects.toThrow();
+  expect(await rowOf(administrator, 'SELECT CURRENT_ROLE()')).toEqual(roles);
+});
+
+test("a driver's KILL QUERY finds its session after a move, by the id of the first greeting", async () => {
+  await using stack = new AsyncDisposableStack();
+  const sessions = await connectAll(stack);
+  await switchOver();
+  await using killer = await connectApp(cluster, cluster.nodes[0]?.readWritePort ?? 0);
+  for (const session of sessions) {
+    const sleeping = rowOf(session, 'SELECT SLEEP(200) AS interrupted');
+    const running = "SELECT 1 FROM performance_schema.processlist WHERE INFO LIKE 'SELECT SLEEP%'";
+    await eventually(async () => (await rowOf(killer, running)) ?? null, 'the statement runs');
+    await killer.query(`KILL QUERY ${session.threadId}`);
+    expect(await sleeping).toEqual({ interrupted: 1 });
+  }
+});
+
+test('writers go on while a switchover waits for a long statement, and fails', async () => {
+  const { node, ports } = await cluster.leader();
+  await using reader = await connectApp(cluster, ports.readWrite);
+  await using writer = await connectApp(cluster, ports.readWrite);
+  await writer.query('CREATE TABLE moves.meanwhile (id INT AUTO_INCREMENT PRIMARY KEY)');
+  const sleeping = rowOf(reader, 'SELECT SLEEP(200)');
+  const old =
+    "SELECT 1 FROM performance_schema.processlist WHERE INFO LIKE 'SELECT SLEEP%' AND TIME > 1";
+  await eventually(async () => (await rowOf(writer, old)) ?? null, 'the statement is long');
+
+  const transfer = cluster.transfer(null);
+  await eventually(async () => {
+    const { mysql } = await cluster.nodeStatus(node);
+    return mysql.role === 'quiescing' ? true : null;
+  }, 'the switchover has begun');
+  const written = writer.query('INSERT INTO moves.meanwhile VALUES ()');
+  expect(await Promise.race([written.then(() => 'written'), transfer])).toBe('written');
+  expect(await transfer).toMatchObject({ outcome: 'aborted' });
+  await writer.query(`KILL QUERY ${reader.threadId}`);
+  await sleeping;
 });

@@ -59,7 +59,13 @@ async function serve(
 ): Promise<AsyncDisposable & { orders: RetireOrder[] }> {
   const members = ['n1', 'n3'].map((id) => usualMember(id, { host, port: port - 1 }));
   const credentials = await makeNodeCredentials({ secret, clusterId, node: 'n1' });
-  const accounts = { clusterSecretFile: '', app: null, administrator: null, binlog: null };
+  const accounts = {
+    clusterSecretFile: '',
+    app: null,
+    administrator: null,
+    binlog: null,
+    others: [],
+  };
   const orders: RetireOrder[] = [];
   const server = adminServer({
     listen: { host, port },

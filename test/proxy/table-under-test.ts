@@ -4,6 +4,7 @@ import { Capability } from '../../mysql-bridge/protocol/constants.ts';
 import { defaultProxyLimits, type PortName } from '../../proxy/options.ts';
 import type { ProxyView } from '../../proxy/proxy-api.ts';
 import { SharedGate } from '../../proxy/shared-gate.ts';
+import { SharedMovedIds } from '../../proxy/shared-moved-ids.ts';
 import { SharedTimings } from '../../proxy/shared-timings.ts';
 import type { SessionSocket } from '../../proxy/worker/session-socket.ts';
 import { SessionTable, sweepMs } from '../../proxy/worker/session-table.ts';
@@ -76,6 +77,7 @@ export class TableUnderTest {
       worker: 0,
       workers: 1,
       gateBuffer: this.gate.buffer,
+      movedIdsBuffer: SharedMovedIds.allocate(4).buffer,
       timingsBuffer: SharedTimings.allocate().buffer,
       addresses: {
         readWrite: anyPort,

@@ -62,6 +62,15 @@ export function hostSettings(plan: {
   };
 }
 
+/** The name that the password file of an entry of `accounts.others` gets on a joining host. */
+export function otherAccountFile(place: number): string {
+  return `account-${place + 1}.password`;
+}
+
+export function isAccountFile(name: string): boolean {
+  return Object.values<string>(accountFiles).includes(name) || /^account-\d+\.password$/.test(name);
+}
+
 /**
  * What a host that joins takes over of the settings of another one: all that must be equal, and
  * what somebody has added there. Not its zone and priority, or what names its files. Pure.
@@ -79,13 +88,22 @@ export function joinedSettings(
     const passwordFile = accountFiles[role as keyof typeof accountFiles];
     return [[role, { ...recordOf(account), passwordFile }] as const];
   });
+  const named = recordOf(there['accounts'])['others'];
+  const others = (Array.isArray(named) ? named : []).map((account, place) => ({
+    ...recordOf(account),
+    passwordFile: otherAccountFile(place),
+  }));
   return {
     ...shared,
     node: here.node,
     dataDirectory: dataFolder,
     listen: { ...recordOf(there['listen']), host: here.listenHost },
     mysql,
-    accounts: { clusterSecretFile: accountFiles.clusterSecret, ...Object.fromEntries(accounts) },
+    accounts: {
+      clusterSecretFile: accountFiles.clusterSecret,
+      ...Object.fromEntries(accounts),
+      ...(others.length > 0 && { others }),
+    },
   };
 }
 

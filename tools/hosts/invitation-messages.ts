@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net';
 import { z } from 'zod';
-import { accountFiles } from './host-settings.ts';
+import { isAccountFile } from './host-settings.ts';
 
 // What two hosts say to each other while one joins, as JSON lines over TLS:
 //
@@ -36,7 +36,7 @@ export const settingsMessage = z.object({
 /** `files`: name and content, as base64, and no other names; null when a port did not greet. */
 export const filesMessage = z.object({
   ports: z.array(portAnswer),
-  files: z.partialRecord(z.enum(Object.values(accountFiles)), z.string()).nullable(),
+  files: z.record(z.string().refine(isAccountFile), z.string()).nullable(),
 });
 export type FilesMessage = z.infer<typeof filesMessage>;
 

@@ -16,7 +16,12 @@ import { lookForMySql } from '../install/locate-mysql.ts';
 import { asTyped } from '../text/own-command.ts';
 import type { Terminal } from '../text/terminal.ts';
 import { PortGreeter } from './greeting.ts';
-import { accountFiles, type HostSettings, laterSettings } from './host-settings.ts';
+import {
+  accountFiles,
+  type HostSettings,
+  laterSettings,
+  otherAccountFile,
+} from './host-settings.ts';
 import { Invitation } from './invitation.ts';
 
 const lifeMs = 60 * 60 * 1000;
@@ -193,12 +198,13 @@ function guestsOf(config: NodeConfig, names: readonly string[]): readonly Member
 
 /** The secret and password files, by the names that they get on the joining host. */
 function filesOf({ accounts }: NodeConfig): ReadonlyMap<string, Buffer> {
-  const { clusterSecretFile, app, administrator, binlog } = accounts;
+  const { clusterSecretFile, app, administrator, binlog, others } = accounts;
   const paths = [
     [accountFiles.clusterSecret, clusterSecretFile],
     [accountFiles.app, app?.passwordFile],
     [accountFiles.administrator, administrator?.passwordFile],
     [accountFiles.binlog, binlog?.passwordFile],
+    ...others.map(({ passwordFile }, place) => [otherAccountFile(place), passwordFile] as const),
   ] as const;
   return new Map(
     paths.flatMap(([name, path]) => (path === undefined ? [] : [[name, readFileSync(path)]])),

@@ -4,7 +4,7 @@ import { encodePacket } from '../../../mysql-bridge/protocol/packet-writer.ts';
 import { skipQueryAttributes } from '../../../mysql-bridge/protocol/query-attributes.ts';
 import type { ToldError } from '../client-error.ts';
 import type { LoginFacts } from '../login/login-machine.ts';
-import type { Script } from '../own-statements.ts';
+import { queryPacket, type Script } from '../own-statements.ts';
 import { RunningStatement } from '../running-statement.ts';
 import type { SessionEffect, SessionMachineOptions } from '../session-types.ts';
 import { type CommandRule, judgeCommand } from '../wire/command-table.ts';
@@ -169,9 +169,7 @@ export class CommandGuard {
 
   /** A COM_QUERY for this session. `sql` has one character for each byte. */
   query(sql: string): Uint8Array {
-    const hasAttributes = (this.#capabilities & Capability.queryAttributes) !== 0;
-    const head = [CommandCode.query, ...(hasAttributes ? [0, 1] : [])];
-    return encodePacket(concatBytes([new Uint8Array(head), latin1(sql)]), 0);
+    return queryPacket(sql, this.#capabilities);
   }
 
   /** The client's command with another text. An execution of a prepared text becomes a query. */

@@ -1,6 +1,7 @@
 import { Capability, wireHeaderBytes } from '../../../mysql-bridge/protocol/constants.ts';
+import type { HandshakeResponse } from '../../../mysql-bridge/protocol/handshake.ts';
 import type { ClientErrorCode } from '../client-error.ts';
-import type { CloseDetection } from '../close-detection.ts';
+import { type CloseDetection, closeDetectionOf } from '../close-detection.ts';
 import type { SessionMachineOptions } from '../session-types.ts';
 import type { Run } from '../wire/wire-cutter.ts';
 import { type ClientTls, readCertificateNote, withNote } from './client-tls.ts';
@@ -11,6 +12,7 @@ import {
   readAnswer,
   readChangeUser,
 } from './login.ts';
+import { readMovedNote } from './moved-login.ts';
 
 /** What the two sides have agreed on in a login. */
 export interface LoginFacts {
@@ -43,7 +45,10 @@ export class LoginMachine {
   user = '';
   /** The server's own number of this connection, as KILL takes it. */
   connectionId: number | null = null;
+  /** The id that the client knows. It differs from `connectionId` once the session has moved. */
+  greetedId: number | null = null;
   closeDetection: CloseDetection = 'unknown';
+  attributes: HandshakeResponse['attributes'] = [];
   readonly #options: SessionMachineOptions;
   readonly #greeting: GreetingReader;
   readonly #gatherer: PacketGatherer;
@@ -63,6 +68,10 @@ export class LoginMachine {
     this.#gatherer = new PacketGatherer(options.preAuthPacketBytesMax);
   }
 
+  get facts(): LoginFacts {
+    return this.#facts;
+  }
+
   /** Takes the server's first bytes. Null until the greeting is whole. */
   greet(bytes: Uint8Array): PassedGreeting | null {
     const greeting = this.#greeting.take(bytes);
@@ -70,6 +79,7 @@ export class LoginMachine {
     const { connectionId, capabilities, serverCollation, serverVersion } = greeting;
     const isTracked = (capabilities & Capability.sessionTrack) !== 0;
     this.connectionId = connectionId;
+    this.greetedId = connectionId;
     this.#offered = capabilities;
     this.#facts = { ...this.#facts, isTracked, serverCollation, serverVersion };
     return greeting;
@@ -81,16 +91,13 @@ export class LoginMachine {
     if (packet === null) return null;
     if (packet === 'too-large') return { kind: 'refuse', code: 'PROXY_PACKET_TOO_LARGE' };
     const payload = packet.subarray(wireHeaderBytes);
-    const note = this.#options.isForwarded === true ? readCertificateNote(payload) : null;
-    if (note !== null) {
-      this.saysTls = { certificate: note };
-      return null;
-    }
+    if (this.#options.isForwarded === true && this.#takeNote(payload)) return null;
     const told = this.#options.tellsTls?.() ?? null;
     const answer = readAnswer(payload, told !== null, this.#offered & Capability.sessionTrack);
     if (answer.kind === 'refused') return { kind: 'refuse', code: answer.code };
     if (answer.saysTls) this.saysTls ??= { certificate: null };
-    this.closeDetection = answer.closeDetection;
+    this.attributes = answer.attributes;
+    this.closeDetection = closeDetectionOf(answer.attributes);
     return this.#admit(answer.user, withNote(told, answer.payload, run.sequence), {
       capabilities: answer.capabilities & this.#offered,
       schema: answer.schema ?? '',
@@ -107,6 +114,15 @@ export class LoginMachine {
     if (change === null) return { kind: 'refuse', code: 'PROXY_PACKET_MALFORMED' };
     const collation = change.collation ?? this.#facts.serverCollation;
     return this.#admit(change.user, packet, { schema: change.schema, collation });
+  }
+
+  /** Returns whether the packet is a note that another node has put ahead of the answer. */
+  #takeNote(payload: Uint8Array): boolean {
+    const certificate = readCertificateNote(payload);
+    if (certificate !== null) this.saysTls = { certificate };
+    const greetedId = readMovedNote(payload);
+    if (greetedId !== null) this.greetedId = greetedId;
+    return certificate !== null || greetedId !== null;
   }
 
   #admit(user: string, packet: Uint8Array, facts: Partial<LoginFacts>): LoginStep {

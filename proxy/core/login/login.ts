@@ -8,12 +8,12 @@ import { MalformedPacketError } from '../../../mysql-bridge/protocol/errors.ts';
 import {
   filterGreetingCapabilities,
   filterResponseCapabilities,
+  type HandshakeResponse,
   readGreeting,
   readGreetingAnswer,
 } from '../../../mysql-bridge/protocol/handshake.ts';
 import { encodePacket } from '../../../mysql-bridge/protocol/packet-writer.ts';
 import type { ClientErrorCode } from '../client-error.ts';
-import { type CloseDetection, closeDetectionOf } from '../close-detection.ts';
 import { type Run, WireCutter } from '../wire/wire-cutter.ts';
 
 /**
@@ -53,7 +53,7 @@ export type LoginAnswer =
       readonly user: string;
       readonly schema: string | null;
       readonly collation: number;
-      readonly closeDetection: CloseDetection;
+      readonly attributes: HandshakeResponse['attributes'];
       /** The client says that it has TLS. Only another node is believed. */
       readonly saysTls: boolean;
     }
@@ -79,7 +79,7 @@ export function readAnswer(payload: Uint8Array, tellsTls = false, added = 0): Lo
         user: answer.response.user,
         schema: answer.response.database,
         collation: answer.response.characterSet,
-        closeDetection: closeDetectionOf(answer.response.attributes),
+        attributes: answer.response.attributes,
         saysTls: (answer.response.capabilities & Capability.ssl) !== 0,
       };
     },

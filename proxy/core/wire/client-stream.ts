@@ -1,13 +1,25 @@
+import { concatBytes } from '../../../base/bytes.ts';
 import { hasText, statementHeadBytesMax } from '../guard/command-guard.ts';
+import { namesStatement } from './command-table.ts';
 import { type Run, WireCutter } from './wire-cutter.ts';
+
+/** A larger command that waits during a switchover is answered with "not executed". */
+const commandBytesMax = 4 * 1024 * 1024;
+
+/** The beginning of these commands is looked into, so it is not passed on in pieces. */
+function isReadWhole(code: number): boolean {
+  return hasText(code) || namesStatement(code);
+}
 
 /** What a client has sent and its session has not taken yet. */
 export class ClientStream {
   readonly #cutter: WireCutter;
   readonly #queuedBytesMax: number;
   #isPaused = false;
-  /** The first run of a command that was taken and put back. */
-  #first: Run | null = null;
+  /** What was taken of the latest command; null if that is too much to keep. */
+  #command: Uint8Array[] | null = null;
+  #commandBytes = 0;
+  #isCommandWhole = true;
 
   constructor(queuedBytesMax: number) {
     this.#queuedBytesMax = queuedBytesMax;
@@ -15,7 +27,7 @@ export class ClientStream {
   }
 
   get isInsidePacket(): boolean {
-    return this.#first === null && this.#cutter.isInsidePacket;
+    return this.#cutter.isInsidePacket;
   }
 
   push(bytes: Uint8Array): void {
@@ -23,19 +35,41 @@ export class ClientStream {
   }
 
   peek(): ReturnType<WireCutter['peek']> {
-    return this.#first ?? this.#cutter.peek();
+    return this.#cutter.peek();
   }
 
   /** Where a command begins, the first run has as much of a statement as it is judged by. */
   next(place: { readonly beginsCommand: boolean }): Run | null {
-    const first = this.#first;
-    this.#first = null;
-    return first ?? this.#cutter.next((head) => !place.beginsCommand || !hasText(head[0] ?? -1));
+    const run = this.#cutter.next((head) => !place.beginsCommand || !isReadWhole(head[0] ?? -1));
+    if (run !== null) this.#keep(run, place.beginsCommand);
+    return run;
   }
 
-  /** Undoes the latest `next`, which has returned the first run of a command. */
-  putBack(run: Run): void {
-    this.#first = run;
+  get hasCommand(): boolean {
+    return this.#command !== null;
+  }
+
+  /** A copy of the latest command; null if it was too large to keep. */
+  readonly copyCommand = (): Uint8Array | null =>
+    this.#command && new Uint8Array(concatBytes(this.#command));
+
+  /** The latest command will be taken again. Only for one that no server has executed. */
+  rewindCommand(): void {
+    this.#cutter.rewind(this.#command ?? []);
+    this.forgetCommand();
+  }
+
+  forgetCommand(): void {
+    this.#command = null;
+  }
+
+  #keep({ bytes, isLast }: Run, beginsCommand: boolean): void {
+    if (beginsCommand) this.#command = [];
+    else if (this.#isCommandWhole) return;
+    this.#commandBytes = (beginsCommand ? 0 : this.#commandBytes) + bytes.length;
+    this.#isCommandWhole = isLast;
+    if (this.#commandBytes > commandBytesMax) this.#command = null;
+    else this.#command?.push(bytes);
   }
 
   /**
@@ -49,7 +83,6 @@ export class ClientStream {
   }
 
   clear(): void {
-    this.#first = null;
     this.#cutter.clear();
   }
 }

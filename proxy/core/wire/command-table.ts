@@ -80,6 +80,19 @@ export function isCheck(code: number): boolean {
   return rules.get(code) === checkRule;
 }
 
+const statementCommands: ReadonlySet<number> = new Set<number>([
+  CommandCode.stmtExecute,
+  CommandCode.stmtSendLongData,
+  CommandCode.stmtClose,
+  CommandCode.stmtReset,
+  CommandCode.stmtFetch,
+]);
+
+/** Whether the id of a prepared statement follows this code. */
+export function namesStatement(code: number): boolean {
+  return statementCommands.has(code);
+}
+
 /** A rule, or why the command does not pass. */
 export type CommandVerdict = CommandRule | ClientErrorCode;
 

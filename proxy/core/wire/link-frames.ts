@@ -1,4 +1,5 @@
-import { ByteReader, ByteWriter, concatBytes } from '../../../base/bytes.ts';
+import { ByteReader, ByteWriter, concatBytes, fromUtf8, utf8 } from '../../../base/bytes.ts';
+import type { SessionState } from '../move/session-state.ts';
 
 // What the primary's node sends to a node that has forwarded a read-write session. Each frame is
 // three bytes of length, one byte of kind, and a body. A node of an earlier release sends MySQL's
@@ -7,7 +8,7 @@ import { ByteReader, ByteWriter, concatBytes } from '../../../base/bytes.ts';
 /** The ALPN name by which the forwarding node says that it reads frames. */
 export const framedLinkProtocol = 'binraft-session/2';
 
-const Kind = { bytes: 1, mark: 2 } as const;
+const Kind = { bytes: 1, mark: 2, switchover: 3, state: 4 } as const;
 const headerBytes = 4;
 const bodyBytesMax = 0xff_ffff;
 
@@ -22,7 +23,14 @@ export type LinkItem =
   /** MySQL's bytes, for the client. */
   | { readonly kind: 'bytes'; readonly bytes: Uint8Array }
   /** It holds for the bytes that follow it. */
-  | { readonly kind: 'mark'; readonly mark: LogMark };
+  | { readonly kind: 'mark'; readonly mark: LogMark }
+  | LinkNotice;
+
+export type LinkNotice =
+  /** A switchover has begun. If it succeeds, `state` or the end of the session follows. */
+  | { readonly kind: 'switchover' }
+  /** The session has left the server while it was idle: no unanswered command was executed. */
+  | { readonly kind: 'state'; readonly state: SessionState };
 
 /** Turns what a session sends into frames. */
 export class LinkWriter {
@@ -41,6 +49,13 @@ export class LinkWriter {
     }
     return writer.finish();
   }
+}
+
+/** Null if the notice is too large for a frame. */
+export function noticeFrame(notice: LinkNotice): Uint8Array | null {
+  const body = notice.kind === 'state' ? utf8(JSON.stringify(notice.state)) : new Uint8Array();
+  if (body.length > bodyBytesMax) return null;
+  return writeHeader(new ByteWriter(), Kind[notice.kind], body.length).bytes(body).finish();
 }
 
 function writeHeader(writer: ByteWriter, kind: number, length: number): ByteWriter {
@@ -96,6 +111,8 @@ export class LinkReader {
 }
 
 function itemOf(kind: number | undefined, body: Uint8Array): LinkItem | null {
+  if (kind === Kind.switchover) return { kind: 'switchover' };
+  if (kind === Kind.state) return { kind: 'state', state: JSON.parse(fromUtf8(body)) };
   if (kind !== Kind.mark || body.length < 16) return null;
   const reader = new ByteReader(body);
   return { kind: 'mark', mark: { term: Number(reader.u64()), index: Number(reader.u64()) } };

@@ -16,8 +16,6 @@ import { readStateReport, type StateChange } from './state-report.ts';
  * is held.
  */
 export class ResponseStream {
-  /** Commands of this session carry query attributes. */
-  readonly hasAttributes: boolean;
   readonly #walker = new PacketWalker();
   readonly #tracker: ResponseTracker;
   readonly #onChange: ((change: StateChange) => void) | undefined;
@@ -35,7 +33,6 @@ export class ResponseStream {
   constructor(capabilities: number, onChange?: (change: StateChange) => void) {
     this.#tracker = new ResponseTracker(capabilities);
     this.#onChange = onChange;
-    this.hasAttributes = (capabilities & Capability.queryAttributes) !== 0;
     this.#isReportWanted = (capabilities & Capability.sessionTrack) !== 0;
   }
 
@@ -90,6 +87,11 @@ export class ResponseStream {
 
   get parameterCount(): number {
     return this.#tracker.parameterCount;
+  }
+
+  /** See `PreparedStatements.moved`. */
+  offsetStatementIds(offset: number): void {
+    this.#tracker.statementIdOffset = offset;
   }
 
   get hasEscapes(): boolean {

@@ -40,6 +40,8 @@ const deadlockError = 1213;
  * looked into. `MySQL: Client/Server Protocol, Text Protocol and Prepared Statements`.
  */
 export class ResponseTracker {
+  /** Added to the id of each statement that is prepared, in the response itself. */
+  statementIdOffset = 0;
   readonly #deprecatesEof: boolean;
   readonly #mayAskForFile: boolean;
   #expecting: Expecting = 'nothing';
@@ -247,8 +249,9 @@ export class ResponseTracker {
 
   #prepared(walker: PacketWalker): boolean {
     if (walker.code !== ResponseHeader.ok || walker.length < 9) return false;
-    const [low, high] = [1, 3].map((at) => byteAt(walker, at) | (byteAt(walker, at + 1) << 8));
-    this.#preparedId = (low ?? 0) + (high ?? 0) * 0x1_0000;
+    const id = new DataView(walker.head.buffer, walker.head.byteOffset + walker.headAt + 1, 4);
+    this.#preparedId = id.getUint32(0, true) + this.statementIdOffset;
+    id.setUint32(0, this.#preparedId, true);
     const columns = byteAt(walker, 5) | (byteAt(walker, 6) << 8);
     const parameters = byteAt(walker, 7) | (byteAt(walker, 8) << 8);
     this.#parameterCount = parameters;

@@ -57,6 +57,15 @@ export class WireCutter {
     this.#queuedBytes += bytes.length;
   }
 
+  /** Puts back the runs that were taken of the latest packet, which then begins again. */
+  rewind(taken: readonly Uint8Array[]): void {
+    this.#queue.unshift(...taken);
+    for (const bytes of taken) this.#queuedBytes += bytes.length;
+    this.#payloadLeft = 0;
+    this.#isContinued = false;
+    this.#isInside = false;
+  }
+
   clear(): void {
     this.#queue = [];
     this.#queuedBytes = 0;

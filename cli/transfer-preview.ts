@@ -1,0 +1,47 @@
+import type { ClusterSessions } from '../cluster/status/session-report.ts';
+import type { ListedSession } from '../proxy/proxy-api.ts';
+import type { AdminAddress } from '../tools/client/admin-client.ts';
+import { duration } from '../tools/text/status-table.ts';
+import { renderTable } from '../tools/text/table.ts';
+import type { Terminal } from '../tools/text/terminal.ts';
+import { fetchSessions, printable, remarkOn } from './sessions.ts';
+
+const headers = ['id', 'account', 'client', 'in a switchover'];
+/** Work that has run this long is worth naming, because a switchover waits for it. */
+const longMs = 1000;
+
+/** `binraft transfer --dry-run`: what a switchover would do to the sessions on the primary. */
+export async function previewTransfer(admin: AdminAddress, terminal: Terminal): Promise<void> {
+  const cluster = await fetchSessions(admin);
+  terminal.line(renderTransferPreview(cluster, { colours: terminal.hasColours }));
+}
+
+export function renderTransferPreview(
+  { nodes }: ClusterSessions,
+  look: { readonly colours: boolean },
+): string {
+  const sessions = nodes
+    .flatMap((node) => (node.kind === 'reached' ? node.report.sessions : []))
+    .filter(({ port }) => port === 'read-write');
+  const rows = sessions.flatMap((session) => {
+    const remarks = remarksOn(session);
+    const who = [String(session.connectionId), printable(session.user), session.client];
+    return remarks.length === 0 ? [] : [[...who, remarks.join('; ')]];
+  });
+  const moving = sessions.filter(({ endsBecause }) => endsBecause === null).length;
+  return [
+    `${moving} of ${sessions.length} read-write sessions would move to the new primary.`,
+    ...(rows.length === 0 ? [] : ['', renderTable(headers, rows, look), '']),
+    ...nodes.flatMap(remarkOn),
+    'This was a dry run: nothing was changed.',
+  ].join('\n');
+}
+
+function remarksOn({ busyMs, endsBecause }: ListedSession): string[] {
+  const reason = endsBecause ?? 'the primary runs an earlier version';
+  const runningMs = busyMs ?? 0;
+  return [
+    ...(runningMs < longMs ? [] : [`must first finish work that began ${duration(runningMs)} ago`]),
+    ...(endsBecause === null ? [] : [`ends, because ${reason}`]),
+  ];
+}

@@ -1,0 +1,146 @@
+import type { ToldError } from './client-error.ts';
+import type { ClientHalf } from './client-half.ts';
+import { endingCode } from './ending.ts';
+import { isShutdown } from './farewell.ts';
+import type { CommandGuard } from './guard/command-guard.ts';
+import type { LoginMachine } from './login/login-machine.ts';
+import { type LogVerdict, outcomeOf } from './outcome.ts';
+import type { ServerHalf } from './server-half.ts';
+import type { SessionCommands } from './session-commands.ts';
+import type { EndCause, SessionEffect, SessionMachineOptions } from './session-types.ts';
+import { commandAtStake, type Turn } from './turn.ts';
+
+/** What `SessionEnd` needs of its machine. */
+export interface EndingMachine {
+  readonly options: SessionMachineOptions;
+  readonly login: LoginMachine;
+  readonly client: ClientHalf;
+  readonly guard: CommandGuard;
+  readonly commands: SessionCommands;
+  server(): ServerHalf;
+  turn(): Turn;
+  emit(effect: SessionEffect): void;
+  enter(phase: 'inquiry' | 'ended'): void;
+}
+
+/** The ways in which a session ends, and what its client is told in each (HAZARDS C9, H16). */
+export class SessionEnd {
+  readonly #machine: EndingMachine;
+
+  constructor(machine: EndingMachine) {
+    this.#machine = machine;
+  }
+
+  serverLost(): void {
+    const { phase, response } = this.#machine.turn();
+    if (phase === 'turn' && response.isAnswered && response.heldBytes > 0) {
+      // The answer is whole and only waits for leave: it is still true, so it goes out first.
+      this.#machine.server().isGone = true;
+    } else if (response.hasFarewell) this.close();
+    else this.say('server-lost');
+  }
+
+  /**
+   * Ends an application's session without an error if the server says that it shuts down, either
+   * unasked or in answer to a pool's check. Returns whether it did.
+   */
+  endsSilently(bytes: Uint8Array): boolean {
+    if (!isShutdown(bytes)) return false;
+    const turn = this.#machine.turn();
+    const isAsked = turn.phase === 'turn';
+    const isCheck = turn.isCheck && turn.response.hasLastWord;
+    if (!this.#isQuiet(turn) || (isAsked && !isCheck)) return false;
+    if (isAsked) this.close();
+    else this.#part();
+    return true;
+  }
+
+  /** Tells the client what became of its latest statement. */
+  say(cause: EndCause | 'server-lost'): void {
+    const turn = this.#machine.turn();
+    const { phase, response } = turn;
+    // Half a packet is with the client: whatever came next would be read as its other half.
+    const cutsPacket = phase === 'turn' && response.isReleased && !response.isAtBoundary;
+    if (phase === 'quit') this.close();
+    else if (phase === 'inquiry') this.conclude('unknown');
+    else if (cutsPacket) this.abort('the end cuts a packet');
+    else this.#sayWhatWasAtStake(cause, turn);
+  }
+
+  /** The log has been searched for the latest command. */
+  conclude(verdict: LogVerdict): void {
+    const { client, commands, guard } = this.#machine;
+    const server = this.#machine.server();
+    const kind = guard.isOneStatement ? commands.latest.kind : 'other';
+    const inTransaction = commands.latest.inTransaction || server.response.inTransaction;
+    const outcome = outcomeOf({ kind, inTransaction }, verdict);
+    if (outcome !== 'ok') {
+      this.fail({ code: outcome });
+      return;
+    }
+    client.send(server.okPacket(client.nextSequence), client.nextSequence);
+    if (client.isSilent) this.#part();
+    else this.close();
+  }
+
+  fail(error: ToldError): void {
+    this.#machine.client.sendError(error);
+    this.close();
+  }
+
+  close(): void {
+    this.#finish({ kind: 'close' });
+  }
+
+  abort(reason: string): void {
+    this.#finish({ kind: 'abort', reason });
+  }
+
+  #sayWhatWasAtStake(cause: EndCause | 'server-lost', turn: Turn): void {
+    const { client, emit, guard, options } = this.#machine;
+    // The client's answer to the greeting, number 1, is to be expected on the wire by now.
+    if (turn.phase === 'answer') client.lastSequence = 1;
+    const { command, sequence = client.lastSequence } = commandAtStake(turn);
+    client.lastSequence = sequence;
+    if (command === 'started') for (const effect of guard.cut()) emit(effect);
+    const isReadWrite = options.access === 'read-write';
+    const code = endingCode(cause, {
+      command,
+      mayWrite: isReadWrite && turn.mayWrite,
+      inTransaction: isReadWrite && turn.response.inTransaction,
+      isQuiet: this.#isQuiet(turn),
+    });
+    if (code === 'PROXY_OUTCOME_UNKNOWN' && this.#inquires(cause)) return;
+    if (code !== null) this.fail({ code });
+    else if (turn.phase === 'idle' && client.isSilent) this.#part();
+    else this.close();
+  }
+
+  /** Leaves the outcome of the command to a search of the log, if a node can make one. */
+  #inquires(cause: EndCause | 'server-lost'): boolean {
+    const inquirer = this.#machine.options.inquirer?.() ?? 'nobody';
+    if (cause === 'drill') return false;
+    if (inquirer === 'nobody' || (inquirer === 'this-node' && cause === 'closing')) return false;
+    if (inquirer === 'other-node') this.close();
+    else {
+      this.#machine.enter('inquiry');
+      this.#machine.emit({ kind: 'inquire' });
+    }
+    return true;
+  }
+
+  #isQuiet({ isLoggedIn }: Turn): boolean {
+    return isLoggedIn && this.#machine.options.isForwarded !== true;
+  }
+
+  /** The client is idle: it would take an error for the answer to what it asks next. */
+  #part(): void {
+    this.#finish({ kind: 'part', isBlind: this.#machine.login.closeDetection === 'blind' });
+  }
+
+  #finish(last: SessionEffect): void {
+    this.#machine.enter('ended');
+    this.#machine.client.stream.clear();
+    this.#machine.emit(last);
+  }
+}

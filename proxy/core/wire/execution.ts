@@ -1,0 +1,65 @@
+import { ByteReader, BytesError, concatBytes } from '../../../base/bytes.ts';
+import { wireHeaderBytes } from '../../../mysql-bridge/protocol/constants.ts';
+import type { Run } from './wire-cutter.ts';
+
+// The beginning of the commands that name a prepared statement, and of COM_STMT_EXECUTE in
+// particular. `MySQL: Client/Server Protocol, Prepared Statements`.
+
+const idAt = wireHeaderBytes + 1;
+const countIsSent = 0x08;
+
+/** 0, which no statement has, if the command is too short. */
+export function statementIdOf({ bytes }: Run): number {
+  return bytes.length < idAt + 4 ? 0 : viewOf(bytes).getUint32(idAt, true);
+}
+
+export function withStatementId(run: Run, id: number): Run {
+  if (run.bytes.length < idAt + 4) return run;
+  const bytes = new Uint8Array(run.bytes);
+  viewOf(bytes).setUint32(idAt, id, true);
+  return { ...run, bytes };
+}
+
+/** Clients may send the types of the parameters with the first execution only. */
+export type SentTypes =
+  | { readonly kind: 'sent'; readonly types: Uint8Array }
+  /** `flagAt`: the byte that says so. The types would follow it. */
+  | { readonly kind: 'omitted'; readonly flagAt: number }
+  | { readonly kind: 'no-parameters' }
+  | { readonly kind: 'unreadable' };
+
+/** `hasNames`: the client has the capability for query attributes. `types` is a view on the run. */
+export function sentTypesOf(run: Run, parameters: number, hasNames: boolean): SentTypes {
+  try {
+    const reader = new ByteReader(run.bytes, idAt + 4);
+    const flags = reader.u8();
+    reader.u32();
+    const hasCount = hasNames && (parameters > 0 || (flags & countIsSent) !== 0);
+    const count = hasCount ? Number(reader.lengthEncodedInteger()) : parameters;
+    if (count === 0) return { kind: 'no-parameters' };
+    reader.bytes(Math.ceil(count / 8));
+    const flagAt = reader.offset;
+    if (reader.u8() === 0) return { kind: 'omitted', flagAt };
+    for (let parameter = 0; parameter < count; parameter += 1) {
+      reader.u16();
+      if (hasNames) reader.lengthEncodedBytes();
+    }
+    return { kind: 'sent', types: run.bytes.subarray(flagAt + 1, reader.offset) };
+  } catch (thrown) {
+    if (thrown instanceof BytesError) return { kind: 'unreadable' };
+    throw thrown;
+  }
+}
+
+/** The command must still fit into one wire packet. */
+export function withTypes(run: Run, flagAt: number, types: Uint8Array): Run {
+  const length = run.length + types.length;
+  const [before, after] = [run.bytes.subarray(0, flagAt), run.bytes.subarray(flagAt + 1)];
+  const bytes = concatBytes([before, Uint8Array.of(1), types, after]);
+  viewOf(bytes).setUint32(0, length + run.sequence * 2 ** 24, true);
+  return { ...run, bytes, length };
+}
+
+function viewOf(bytes: Uint8Array): DataView {
+  return new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+}

@@ -1,0 +1,138 @@
+import { concatBytes } from '../../base/bytes.ts';
+import { MySqlConnectionError, serverError } from '../../mysql-bridge/client/errors.ts';
+import { logIn, type SessionChoices } from '../../mysql-bridge/client/log-in.ts';
+import { wireHeaderBytes } from '../../mysql-bridge/protocol/constants.ts';
+import { readErr } from '../../mysql-bridge/protocol/err-packet.ts';
+import { readGreeting } from '../../mysql-bridge/protocol/handshake.ts';
+import {
+  type Packet,
+  PacketCollector,
+  PacketFramer,
+} from '../../mysql-bridge/protocol/packet-framer.ts';
+import { encodePacket } from '../../mysql-bridge/protocol/packet-writer.ts';
+import { type OwnAnswer, payloadsOf, queryPacket, readOwnAnswer } from '../core/own-statements.ts';
+import { judgeCommand, type ResponseShape } from '../core/wire/command-table.ts';
+import { ResponseStream } from '../core/wire/response-stream.ts';
+import type { Backend, BackendEvents } from './backend.ts';
+
+const loginPacketBytesMax = 64 * 1024;
+
+export interface DialogueLogin {
+  readonly account: { readonly user: string; readonly password: string };
+  readonly choices: SessionChoices;
+  /** Turns the answer to the greeting into the bytes to send. It may throw. */
+  readonly answer: (payload: Uint8Array, sequence: number) => Uint8Array;
+}
+
+/**
+ * The proxy's own conversation with the server of a session that moves. The client sees none of it.
+ * Its calls reject with a `MySqlConnectionError`, of the code MYSQL_CONNECTION_LOST if another
+ * attempt may succeed.
+ */
+export class ServerDialogue implements BackendEvents {
+  readonly #backend: Backend;
+  readonly #capabilities: number;
+  readonly #response: ResponseStream;
+  readonly #received: Uint8Array[] = [];
+  #wake: (() => void) | null = null;
+  #isLost = false;
+
+  /** It takes the events of `backend` over. */
+  constructor(backend: Backend, capabilities: number) {
+    this.#backend = backend;
+    this.#capabilities = capabilities;
+    this.#response = new ResponseStream(capabilities);
+    backend.events = this;
+    backend.socket.resume();
+  }
+
+  onBytes(bytes: Uint8Array): void {
+    this.#received.push(bytes);
+    this.#wake?.();
+  }
+
+  onLost(): void {
+    this.#isLost = true;
+    this.#wake?.();
+  }
+
+  /** The connection ended, or the server said something unasked. */
+  get isBroken(): boolean {
+    return this.#isLost || this.#received.length > 0;
+  }
+
+  /** Returns the id of the connection. */
+  async logIn({ account, choices, answer }: DialogueLogin): Promise<number> {
+    const { socket } = this.#backend;
+    const framer = new PacketFramer({ packetBytesMax: loginPacketBytesMax });
+    const collector = new PacketCollector({ payloadBytesMax: loginPacketBytesMax });
+    const packets: Packet[] = [];
+    let read = 0;
+    const next = async (): Promise<Packet> => {
+      for (;;) {
+        const packet = packets[read];
+        if (packet !== undefined) {
+          read += 1;
+          return packet;
+        }
+        packets.push(
+          ...framer.push(await this.#next()).flatMap((piece) => collector.add(piece) ?? []),
+        );
+      }
+    };
+    const send = (payload: Uint8Array, sequence: number): void => {
+      if (read === 1) socket.logInStarted?.();
+      socket.write(read === 1 ? answer(payload, sequence) : encodePacket(payload, sequence));
+    };
+    await logIn({ account, choices, isPrivate: false, next, send });
+    return readGreeting(packets[0]?.payload ?? new Uint8Array()).connectionId;
+  }
+
+  /** Runs the statements that a script yields, and gives it their rows. */
+  async run<Result>(script: Generator<string, Result, OwnAnswer['rows']>): Promise<Result> {
+    let step = script.next();
+    while (step.done !== true) {
+      const chunks = await this.#ask(queryPacket(step.value, this.#capabilities), 'results');
+      step = script.next(readOwnAnswer(chunks, this.#capabilities).rows);
+    }
+    return step.value;
+  }
+
+  /** Sends a command that the client has sent before. Returns the id of what it has prepared. */
+  async repeat(packet: Uint8Array): Promise<number> {
+    const rule = judgeCommand(packet[wireHeaderBytes] ?? -1);
+    await this.#ask(packet, typeof rule === 'string' ? 'packet' : rule.shape);
+    return this.#response.preparedId;
+  }
+
+  async #ask(packet: Uint8Array, shape: ResponseShape): Promise<readonly Uint8Array[]> {
+    const response = this.#response;
+    const chunks: Uint8Array[] = [];
+    response.begin(shape);
+    this.#backend.socket.write(packet);
+    while (!response.isAnswered) {
+      const chunk = response.follow(await this.#next());
+      if (chunk === null) throw lost();
+      chunks.push(chunk);
+    }
+    if (response.hasLastWord) throw lost();
+    if (!response.hasFailed) return chunks;
+    const err = readErr(payloadsOf(concatBytes(chunks)).at(-1) ?? new Uint8Array());
+    throw serverError(err, 'a statement of the move');
+  }
+
+  async #next(): Promise<Uint8Array> {
+    for (;;) {
+      const bytes = this.#received.shift();
+      if (bytes !== undefined) return bytes;
+      if (this.#isLost) throw lost();
+      await new Promise<void>((resolve) => {
+        this.#wake = resolve;
+      });
+    }
+  }
+}
+
+function lost(): MySqlConnectionError {
+  return new MySqlConnectionError('MYSQL_CONNECTION_LOST', 'the connection to the server was lost');
+}

@@ -1,0 +1,148 @@
+import { codeOf, messageOf } from '../../base/errors.ts';
+import { MySqlConnectionError } from '../../mysql-bridge/client/errors.ts';
+import { movedAnswer } from '../core/login/moved-login.ts';
+import { readState, restoreState, type SessionState } from '../core/move/session-state.ts';
+import type { SessionRecord } from '../core/session-types.ts';
+import { Backend } from './backend.ts';
+import { type Binding, toldTls } from './binding.ts';
+import { ServerDialogue } from './server-dialogue.ts';
+import type { SessionClient } from './session-client.ts';
+import type { SessionHost } from './session-host.ts';
+
+export type MoveResult =
+  /** The session is ready on the new primary. */
+  | {
+      readonly kind: 'arrived';
+      readonly server: Backend;
+      readonly connectionId: number;
+      readonly statementIds: readonly number[];
+    }
+  /** The node that has forwarded the session goes on with this state. */
+  | { readonly kind: 'read'; readonly state: SessionState }
+  | { readonly kind: 'failed'; readonly reason: string };
+
+export interface MovingSession {
+  readonly client: SessionClient;
+  readonly record: SessionRecord;
+  readonly isForwarded: boolean;
+}
+
+/**
+ * Takes one session from the former primary to the new one after a switchover. The node of the
+ * former primary reads the session's state, and the client's own node restores it.
+ */
+export class SessionMove {
+  readonly #session: MovingSession;
+  readonly #host: SessionHost;
+  /** The conversation under way with the former or the new server. */
+  #current: { readonly server: Backend; readonly dialogue: ServerDialogue } | null = null;
+  #isEntering = false;
+  #isCancelled = false;
+  #wake: (() => void) | null = null;
+
+  constructor(session: MovingSession, host: SessionHost) {
+    this.#session = session;
+    this.#host = host;
+  }
+
+  /** `from` is the connection to the former primary, or the state that its node has read there. */
+  async run(from: Backend | SessionState): Promise<MoveResult> {
+    try {
+      const state = from instanceof Backend ? await this.#leave(from) : from;
+      if (typeof state === 'string') return { kind: 'failed', reason: state };
+      return this.#session.isForwarded ? { kind: 'read', state } : await this.#arrive(state);
+    } catch (thrown) {
+      return { kind: 'failed', reason: messageOf(thrown) };
+    } finally {
+      this.#hangUp();
+    }
+  }
+
+  /** Time has passed, or the view or a permission has changed. */
+  reconsider(): void {
+    const server = this.#isEntering ? this.#current?.server : undefined;
+    if (server !== undefined) {
+      if (server.hasPermission && this.#host.isStillWanted(server.binding, 'readWrite')) return;
+      this.#hangUp();
+    }
+    this.#wake?.();
+  }
+
+  cancel(): void {
+    this.#isCancelled = true;
+    this.#hangUp();
+    this.#wake?.();
+  }
+
+  async #leave(server: Backend): Promise<SessionState | string> {
+    const dialogue = this.#talkTo(server);
+    const holdings = await this.#host.holdings();
+    if (holdings === null) return 'MySQL does not report what the session holds';
+    const { connectionId } = this.#session.record;
+    const state = await dialogue.run(
+      readState(holdings.sessions.get(connectionId), holdings.defaults),
+    );
+    this.#hangUp();
+    return state;
+  }
+
+  async #arrive(state: SessionState): Promise<MoveResult> {
+    this.#isEntering = true;
+    while (!this.#isCancelled) {
+      const binding = this.#host.bind('readWrite');
+      try {
+        if (binding !== null) return await this.#enter(binding, state);
+      } catch (thrown) {
+        if (codeOf(thrown) !== 'MYSQL_CONNECTION_LOST') throw thrown;
+      }
+      // A connection that was given up for another target needs no pause.
+      const isGivenUp = binding !== null && this.#current === null;
+      this.#hangUp();
+      if (!isGivenUp) await this.#nextLook();
+    }
+    return { kind: 'failed', reason: 'no primary took it in time' };
+  }
+
+  async #enter(binding: Binding, state: SessionState): Promise<MoveResult> {
+    const { client, record } = this.#session;
+    const server = new Backend({ binding, client }, this.#host);
+    const dialogue = this.#talkTo(server);
+    const connectionId = await dialogue.logIn({
+      account: { user: record.user, password: this.#host.passwordOf(record.user) ?? '' },
+      choices: record.choices,
+      answer: (payload, sequence) => {
+        if (!server.isLocal && !server.isFramed)
+          throw new MySqlConnectionError('MYSQL_AUTH_UNSUPPORTED', 'the new primary is too old');
+        const greetedId = server.isLocal ? null : record.greetedId;
+        return movedAnswer({ payload, sequence, greetedId, tls: toldTls(binding, client.tls()) });
+      },
+    });
+    const reason = await dialogue.run(restoreState(state));
+    if (reason !== null) return { kind: 'failed', reason };
+    const statementIds: number[] = [];
+    for (const packet of record.prepares) statementIds.push(await dialogue.repeat(packet));
+    for (const packet of record.commands) await dialogue.repeat(packet);
+    if (dialogue.isBroken)
+      throw new MySqlConnectionError('MYSQL_CONNECTION_LOST', 'it was cut off');
+    this.#current = null;
+    return { kind: 'arrived', server, connectionId, statementIds };
+  }
+
+  #talkTo(server: Backend): ServerDialogue {
+    const dialogue = new ServerDialogue(server, this.#session.record.choices.capabilities);
+    this.#current = { server, dialogue };
+    return dialogue;
+  }
+
+  #hangUp(): void {
+    this.#current?.server.release({ connectionId: null, hasQuit: false });
+    this.#current?.dialogue.onLost();
+    this.#current = null;
+  }
+
+  #nextLook(): Promise<void> {
+    return new Promise((resolve) => {
+      this.#wake = resolve;
+    });
+  }
+}

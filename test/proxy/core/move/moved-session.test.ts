@@ -1,0 +1,119 @@
+import { expect, test } from 'vitest';
+import { ByteWriter, concatBytes } from '../../../../base/bytes.ts';
+import {
+  Capability,
+  CommandCode,
+  ServerStatus,
+} from '../../../../mysql-bridge/protocol/constants.ts';
+import { SessionUnderTest } from '../session-under-test.ts';
+import { command, modern, query, Response } from '../wire.ts';
+
+// Goal: the client of a session that has moved notices nothing, or gets an error; never a wrong
+// statement or a wrong answer.
+
+const ok = new Response(modern).ok().bytes;
+const idBytes = (id: number): Uint8Array => new ByteWriter().u32(id).finish();
+const prepare = (sql: string): Uint8Array => command(CommandCode.stmtPrepare, sql);
+
+/** The answer for a statement with one parameter. */
+function prepared(id: number): Uint8Array {
+  const head = concatBytes([Uint8Array.of(0), idBytes(id), Uint8Array.of(0, 0, 1, 0, 0, 0, 0)]);
+  return new Response(modern).raw(head).definitions(1).bytes;
+}
+
+/** With the value 9 as a TINYINT. */
+function execution(id: number, { hasTypes }: { readonly hasTypes: boolean }): Uint8Array {
+  const parameters = Uint8Array.of(0, 1, 0, 0, 0, 0, ...(hasTypes ? [1, 1, 0] : [0]), 9);
+  return command(CommandCode.stmtExecute, concatBytes([idBytes(id), parameters]));
+}
+
+function exchange(session: SessionUnderTest, asked: Uint8Array, answer: Uint8Array = ok): void {
+  session.forget();
+  session.client(asked);
+  session.server(answer);
+}
+
+function move(session: SessionUnderTest, statementIds: readonly number[] = []): void {
+  session.forget();
+  session.step({ kind: 'left' });
+  session.step({ kind: 'arrived', statementIds });
+}
+
+function withStatement(): SessionUnderTest {
+  const session = SessionUnderTest.loggedIn();
+  exchange(session, prepare('DO ?'), prepared(7));
+  exchange(session, execution(7, { hasTypes: true }));
+  return session;
+}
+
+test('a prepared statement keeps its id, and the new server is told its types once', () => {
+  const session = withStatement();
+  expect(session.machine.record.prepares).toEqual([prepare('DO ?')]);
+  move(session, [1]);
+  exchange(session, execution(7, { hasTypes: false }));
+  expect(session.toServer).toEqual(execution(1, { hasTypes: true }));
+  exchange(session, execution(7, { hasTypes: false }));
+  expect(session.toServer).toEqual(execution(1, { hasTypes: false }));
+});
+
+test('statements prepared after a move get ids that the client has never had', () => {
+  const session = withStatement();
+  move(session, [1]);
+  exchange(session, prepare('DO ? + 1'), prepared(7));
+  expect(session.toClient).toEqual(prepared(14));
+  exchange(session, execution(14, { hasTypes: true }));
+  expect(session.toServer).toEqual(execution(7, { hasTypes: true }));
+  // The server has a statement 1, and the client has none.
+  exchange(session, execution(1, { hasTypes: true }));
+  expect(session.toServer).toEqual(execution(0, { hasTypes: true }));
+});
+
+test('a command that the former primary had only held goes to the new one, whole', () => {
+  const session = SessionUnderTest.loggedIn();
+  const asked = query(`DO '${'x'.repeat(3000)}'`);
+  session.client(asked.subarray(0, 2000));
+  expect(session.machine.isAtMovablePoint).toBe(true);
+  move(session);
+  session.client(asked.subarray(2000));
+  expect(session.toServer).toEqual(asked);
+});
+
+test.each([
+  ['SELECT FOUND_ROWS()', 'PROXY_NOT_EXECUTED'],
+  ['show warnings', 'PROXY_NOT_EXECUTED'],
+  ['SELECT 1', undefined],
+])('"%s" as the first statement after a move gets %s', (sql, code) => {
+  const session = SessionUnderTest.loggedIn();
+  move(session);
+  exchange(session, command(CommandCode.ping));
+  session.client(query(sql));
+  expect(session.error?.code).toBe(code);
+});
+
+test('SET TRANSACTION is carried to the new server until its transaction begins', () => {
+  const session = SessionUnderTest.loggedIn(modern);
+  const set = query('SET TRANSACTION ISOLATION LEVEL SERIALIZABLE');
+  exchange(session, set);
+  expect(session.machine.record.commands).toEqual([set]);
+  const open = ServerStatus.autocommit | ServerStatus.inTransaction;
+  exchange(session, query('BEGIN'), new Response(modern).ok(open).bytes);
+  expect(session.machine.record.commands).toEqual([]);
+});
+
+test.each([
+  [
+    'half of its parameters',
+    [command(CommandCode.stmtSendLongData, concatBytes([idBytes(7), Uint8Array.of(0, 0, 1)]))],
+  ],
+  ['SET TRANSACTION', [query('SET TRANSACTION READ ONLY'), query('SELECT 1')]],
+  ['PREPARE', [query("PREPARE s FROM 'DO 1'")]],
+])('a session cannot move because of %s', (reason, commands) => {
+  const session = SessionUnderTest.loggedIn(modern | Capability.sessionTrack);
+  exchange(session, prepare('DO ?'), prepared(7));
+  expect(session.machine.moveObstacle).toBeNull();
+  for (const asked of commands) {
+    session.client(asked);
+    if (session.machine.phase === 'turn') session.server(ok);
+  }
+  expect(session.machine.moveObstacle).toContain(reason);
+});
