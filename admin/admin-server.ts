@@ -4,6 +4,7 @@ import { FatalError } from '../base/fatal.ts';
 import { addressText } from '../base/host.ts';
 import { AdminListener } from './admin-listener.ts';
 import { type AdminAccess, RequestGuard } from './request-guard.ts';
+import { recordRequests } from './request-record.ts';
 import { refused } from './route.ts';
 import { adminRoutes, type RouteParts } from './routes.ts';
 
@@ -30,6 +31,7 @@ export class AdminServer {
     const guard = new RequestGuard(access, { names, clock, logger });
     const served: string[] = [];
     this.#handleErrors(served);
+    recordRequests(this.#http, guard, logger);
     for (const [method, url, who, handler, bodyBytesMax] of adminRoutes({ ...options, guard })) {
       if (handler === undefined) continue;
       const bodyLimit = bodyBytesMax ?? defaultBodyBytesMax;

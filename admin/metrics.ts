@@ -7,7 +7,8 @@ import type { NodeStatus } from '../cluster/status/node-status.ts';
 const gauges: readonly {
   readonly name: string;
   readonly help: string;
-  readonly read: (status: NodeStatus) => number;
+  /** Null if there is no value now. */
+  readonly read: (status: NodeStatus) => number | null;
 }[] = [
   { name: 'binraft_raft_term', help: 'Current Raft term.', read: ({ raft }) => raft.term },
   {
@@ -49,6 +50,11 @@ const gauges: readonly {
     name: 'binraft_mysql_entries_behind',
     help: 'Replication lag: committed log entries that this node has not applied yet.',
     read: ({ mysql }) => mysql.entriesBehind,
+  },
+  {
+    name: 'binraft_mysql_lag_seconds',
+    help: 'Replication lag in seconds: 0 on the primary, and absent while MySQL does not serve.',
+    read: ({ mysql }) => mysql.lagSeconds ?? null,
   },
   {
     name: 'binraft_mysql_unacked_transactions',
@@ -177,7 +183,11 @@ export function registerMetrics(registry: Registry, status: () => NodeStatus): v
       name,
       help,
       registers: [registry],
-      collect: () => gauge.set(read(status())),
+      collect: () => {
+        const value = read(status());
+        if (value === null) gauge.remove();
+        else gauge.set(value);
+      },
     });
   }
   for (const { name, help, read } of backupGauges) {

@@ -1,9 +1,15 @@
 import { hostname } from 'node:os';
 import { TLSSocket } from 'node:tls';
 import type { FastifyReply, FastifyRequest, onRequestHookHandler } from 'fastify';
+import { plainAddress } from '../base/ip-address.ts';
 import { Administrators, type AdministratorsOptions, type Credentials } from './administrators.ts';
 import type { PeerAccess } from './client/peer-request.ts';
-import { isFromThisMachine, isOwnName, type RequestOrigin } from './request-origin.ts';
+import {
+  isFromOtherSite,
+  isFromThisMachine,
+  isOwnName,
+  type RequestOrigin,
+} from './request-origin.ts';
 
 /** Whom the admin port answers. */
 export interface AdminAccess
@@ -44,6 +50,7 @@ export class RequestGuard {
 
   for(purpose: RouteAccess): onRequestHookHandler {
     return (request, reply, pass) => {
+      if (request.method === 'POST' && isFromOtherSite(request.headers)) return refuseSite(reply);
       if (purpose === 'public' || this.#isOpen(purpose, originOf(request))) return pass();
       const credentials = this.#judge(request);
       const isAdmitted = credentials.kind === 'account' && purpose !== 'node';
@@ -54,6 +61,14 @@ export class RequestGuard {
 
   isNode(request: FastifyRequest): boolean {
     return this.#judge(request).kind === 'cluster-secret';
+  }
+
+  /** Who sent a request that was admitted, in words for the history. */
+  senderOf(request: FastifyRequest): string {
+    const { kind } = this.#judge(request);
+    const address = plainAddress(request.socket.remoteAddress ?? '');
+    if (kind === 'account') return `${this.#access.account()?.user} from ${address}`;
+    return `${kind === 'cluster-secret' ? 'a holder of the cluster secret' : 'an anonymous client'} from ${address}`;
   }
 
   #judge(request: FastifyRequest): Credentials {
@@ -78,6 +93,11 @@ export class RequestGuard {
 function originOf({ socket, headers }: FastifyRequest): RequestOrigin {
   const { remoteAddress, localAddress } = socket;
   return { remoteAddress, localAddress, host: headers.host, origin: headers.origin };
+}
+
+function refuseSite(reply: FastifyReply): void {
+  const message = 'a web page of another site may not send requests to this port';
+  void reply.code(403).send({ code: 'ADMIN_UNAUTHORIZED', message });
 }
 
 function refuse(reply: FastifyReply, purpose: RouteAccess, credentials: Credentials): void {

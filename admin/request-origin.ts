@@ -1,3 +1,4 @@
+import type { IncomingHttpHeaders } from 'node:http';
 import { isIP } from 'node:net';
 
 /** Where a request comes from, as its connection and its headers tell. */
@@ -30,4 +31,14 @@ export function isOwnName(host: string | undefined, known: readonly string[]): b
     .replace(/:\d+$/, '')
     .replace(/^\[(.*)\]$/, '$1');
   return isIP(name) !== 0 || known.some((one) => one.toLowerCase() === name);
+}
+
+/**
+ * Whether a browser sent the request for a page that this port did not serve. The browser may have
+ * added a password that it remembers. Only browsers send these headers, and a page cannot set them.
+ */
+export function isFromOtherSite(headers: IncomingHttpHeaders): boolean {
+  const { host, origin, 'sec-fetch-site': site } = headers;
+  if (site !== undefined) return site !== 'same-origin' && site !== 'none';
+  return origin !== undefined && URL.parse(origin)?.host !== host;
 }

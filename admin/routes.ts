@@ -2,9 +2,11 @@ import type { FedLog } from '../backup/log-feed.ts';
 import type { Clock } from '../base/clock.ts';
 import type { Logger } from '../base/logger.ts';
 import type { BackupLeases } from '../cluster/backup-leases.ts';
+import type { ClusterMonitor } from '../cluster/timeline/monitor.ts';
 import { backupLeaseRoute, checksumsRoute } from './backup-routes.ts';
 import { type CheckHost, checkRoute, compareRoute } from './check-routes.ts';
 import { drainRoute } from './drain-route.ts';
+import { clusterHistoryRoute, historyRoute, samplesRoute } from './history-routes.ts';
 import { backupRoute, logRoute } from './log-route.ts';
 import {
   exitReasonRoute,
@@ -15,6 +17,7 @@ import {
   takeSnapshotRoute,
   transferRoute,
 } from './operation-routes.ts';
+import { pageFileRoute, pageRoute } from './page-routes.ts';
 import { type DialledPeer, reachRoute } from './reach-route.ts';
 import { readyRoute } from './ready-route.ts';
 import type { RouteAccess } from './request-guard.ts';
@@ -30,6 +33,7 @@ export interface RouteParts extends OperationParts, RetireOptions {
   readonly comparison?: CheckHost | undefined;
   readonly snapshots?: SnapshotLender | undefined;
   readonly backups?: BackupLeases | undefined;
+  readonly monitor?: ClusterMonitor | undefined;
   /** The Raft log, for backups. */
   readonly log?: FedLog | undefined;
   readonly clock: Clock;
@@ -52,15 +56,21 @@ const compareBytesMax = 1024 * 1024;
 /** Every route of the admin port. docs/reference/admin-port.md describes them for users. */
 export function adminRoutes(parts: RouteParts): readonly AdminRoute[] {
   const { local, peers, comparison, snapshots, backups, log, onRetire, clock, logger } = parts;
+  const { monitor } = parts;
   return [
+    ['GET', '/', 'public', pageRoute()],
+    ['GET', '/page/:file', 'public', pageFileRoute()],
     ['GET', '/health', 'public', () => ({ status: 'alive' })],
     ['GET', '/ready', 'public', readyRoute(local)],
-    ['GET', '/metrics', 'public', metricsRoute(local)],
+    ['GET', '/metrics', 'public', metricsRoute(local, monitor)],
     ['GET', '/status', 'read', () => local.status()],
     ['GET', '/status/relay', 'node', relayRoute(peers)],
     ['GET', '/cluster', 'read', clusterRoute(peers, clock)],
     ['GET', '/latency', 'read', () => local.latency()],
     ['GET', '/cluster/latency', 'read', () => peers.latency()],
+    ['GET', '/history', 'read', monitor && historyRoute(monitor)],
+    ['GET', '/cluster/history', 'read', monitor && clusterHistoryRoute(monitor)],
+    ['GET', '/cluster/samples', 'read', monitor && samplesRoute(monitor)],
     ['GET', '/reach', 'read', reachRoute(parts)],
     ['GET', '/sessions', 'administrator', () => local.sessions()],
     ['GET', '/cluster/sessions', 'administrator', () => peers.sessions()],

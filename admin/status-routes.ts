@@ -3,7 +3,9 @@ import type { Clock } from '../base/clock.ts';
 import type { LocalMember } from '../cluster/local-member.ts';
 import type { Peers } from '../cluster/peers.ts';
 import { summarize } from '../cluster/status/cluster-summary.ts';
+import type { ClusterMonitor } from '../cluster/timeline/monitor.ts';
 import { registerAccountMetrics } from './account-metrics.ts';
+import { registerClusterMetrics, registerCommitCounter } from './cluster-metrics.ts';
 import { registerLatencyMetrics } from './latency-metrics.ts';
 import { registerMetrics } from './metrics.ts';
 import type { Handler } from './route.ts';
@@ -22,10 +24,12 @@ export function relayRoute(peers: Peers): Handler {
 }
 
 /** `GET /metrics`: status and latency in the text format of Prometheus. */
-export function metricsRoute(local: LocalMember): Handler {
+export function metricsRoute(local: LocalMember, monitor: ClusterMonitor | undefined): Handler {
   const registry = new Registry();
   registerMetrics(registry, () => local.status());
   registerAccountMetrics(registry, () => local.status().accounts ?? []);
   registerLatencyMetrics(registry, () => local.latency());
+  registerCommitCounter(registry, () => local.latency().stages['propose-to-quorum'].count);
+  registerClusterMetrics(registry, () => monitor?.summary ?? null);
   return async (_request, reply) => reply.type(registry.contentType).send(await registry.metrics());
 }

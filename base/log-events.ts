@@ -101,6 +101,8 @@ export const logEvents = {
       'After disaster recovery, something answers at the address of the old node `peer` and could not be shut down. If it is the old node, stop it to prevent split brain.',
     'old-node-retired':
       'After disaster recovery, the old node `peer` came back and was shut down permanently.',
+    'operator-request-failed':
+      'The request in `what` was refused or aborted, or its `outcome` is unknown. `reason` says why.',
     'order-refused': "This node refused a peer's request to require TLS between nodes.",
     'own-accounts-lost':
       "binraft's internal MySQL accounts were dropped or changed. The node creates them again.",
@@ -198,6 +200,8 @@ export const logEvents = {
       'The node is starting. `fingerprint` stands for the settings that must be equal on all nodes.',
     'node-undrained': 'The node was put back into service.',
     'nodes-compared': 'The background consistency check found the data equal on all nodes.',
+    'operator-request':
+      'The admin port accepted a request to change the cluster: `what` was asked for, and `by` whom.',
     'own-accounts-made-again': "binraft's internal MySQL accounts exist again.",
     'password-changed': 'The node read a new password for `user` from its file.',
     'peer-down': 'The Raft connection to `peer` closed.',

@@ -5,7 +5,15 @@ import type { Command } from 'commander';
 /** In the order in which they are listed. */
 const groups: Readonly<Record<string, readonly string[]>> = {
   'Set up and run:': ['up', 'init', 'join', 'node'],
-  'Monitor and diagnose:': ['status', 'doctor', 'sessions', 'latency', 'check'],
+  'Monitor and diagnose:': [
+    'status',
+    'history',
+    'doctor',
+    'sessions',
+    'latency',
+    'check',
+    'report',
+  ],
   'Maintain:': ['transfer', 'drain', 'undrain', 'snapshot', 'upgrade', 'require-tls'],
   'Add and remove nodes:': ['invite', 'add', 'remove', 'replace'],
   'Back up, restore and import:': ['backup', 'restore', 'import'],

@@ -8,6 +8,7 @@ import type { MemberReport, MemberRequest } from './member-change.ts';
 import type { LatencyReport } from './status/latency-report.ts';
 import type { LastWords, NodeStatus } from './status/node-status.ts';
 import type { StatementRequest, SuspectStatement } from './status/statement-news.ts';
+import type { TimelinePart } from './timeline/timeline-event.ts';
 
 /** The address at which a member takes requests from other nodes. */
 export interface AdminPeer {
@@ -22,6 +23,7 @@ export type NodeRequest =
   | { readonly kind: 'relay-status'; readonly node: string }
   | { readonly kind: 'latency' }
   | { readonly kind: 'sessions' }
+  | { readonly kind: 'history'; readonly after: string | null }
   | { readonly kind: 'suspects' }
   | { readonly kind: 'transfer'; readonly target: string | null }
   | { readonly kind: 'drain'; readonly node: string; readonly isDrained: boolean }
@@ -38,6 +40,7 @@ export interface NodeAnswers {
   readonly 'relay-status': { readonly status: NodeStatus | null };
   readonly latency: LatencyReport;
   readonly sessions: SessionList;
+  readonly history: TimelinePart;
   readonly suspects: { readonly suspects: readonly SuspectStatement[] };
   readonly transfer: TransferReport;
   readonly drain: DrainReport;

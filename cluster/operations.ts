@@ -111,7 +111,10 @@ export class Operations {
     const peer = members.find(({ id }) => id === node && id !== self);
     if (peer === undefined) return { ...local.takeSnapshot(), node: self };
     const request = { kind: 'take-snapshot', node } as const;
-    const reply = await link.send(peer, request, { timeoutMs: snapshotTimeoutMs });
+    const reply = await link.send(peer, request, {
+      timeoutMs: snapshotTimeoutMs,
+      forwardedBy: self,
+    });
     if (reply.kind === 'answered') return reply.answer;
     return reply.kind === 'unanswered'
       ? { outcome: 'unknown', reason: `it did not answer: ${reply.reason}`, node }

@@ -7,6 +7,7 @@ import {
   withoutRelays,
 } from '../cluster/status/node-status.ts';
 import type { OwnProblem } from '../cluster/status/problems.ts';
+import type { EventTimeline } from '../cluster/timeline/timeline.ts';
 import type { ProxyView } from '../proxy/index.ts';
 import { emptyMembership } from '../raft/core/membership.ts';
 import { logIndex, nodeId, term } from '../raft/core/types.ts';
@@ -22,6 +23,7 @@ export interface DegradedModeOptions {
   readonly configFile: string;
   /** Why the node cannot run. */
   readonly problem: OwnProblem;
+  readonly timeline?: EventTimeline;
   readonly clock: Clock;
   readonly logger: Logger;
 }

@@ -12,6 +12,8 @@ import { Operations } from '../cluster/operations.ts';
 import { Peers } from '../cluster/peers.ts';
 import type { LatencyReport } from '../cluster/status/latency-report.ts';
 import type { NodeStatus } from '../cluster/status/node-status.ts';
+import { ClusterMonitor } from '../cluster/timeline/monitor.ts';
+import type { EventTimeline } from '../cluster/timeline/timeline.ts';
 import type { CommitTimings } from '../mysql-bridge/intake/commit-timings.ts';
 import { createProxy, type NodeProxy, type ProxyOptions } from '../proxy/index.ts';
 import type { RaftStatus } from '../raft/raft-api.ts';
@@ -34,6 +36,8 @@ export interface ShellOptions extends RetireOptions {
   readonly config: NodeConfig;
   readonly configFile: string | null;
   readonly world: ShellWorld;
+  /** Without it, the node keeps no history and no samples. */
+  readonly timeline?: EventTimeline;
   readonly logger: Logger;
 }
 
@@ -81,6 +85,7 @@ export class NodeShell {
   readonly #options: ShellOptions;
   readonly #startedMs: number;
   readonly #backups: BackupLeases;
+  #monitor: ClusterMonitor | undefined;
   readonly #diskSync: DiskSyncWatch;
   readonly #halfOpen: HalfOpenWatch;
 
@@ -142,6 +147,8 @@ export class NodeShell {
     const link = this.#options.world.createClusterLink(access);
     const { node: self, members } = config;
     const options = { self, members, hasLeft, local, link, clock, logger };
+    const { timeline } = this.#options;
+    this.#monitor = timeline && new ClusterMonitor(timeline, options);
     const peers = new Peers(options);
     const operations = new Operations(options, peers);
     const watch = new ClusterWatch({ peers, clock, logger });
@@ -181,6 +188,7 @@ export class NodeShell {
       ...control,
       ...services,
       backups: this.#backups,
+      monitor: this.#monitor,
       listen: { host: config.listen.host, port: this.self.adminPort },
       self: config.node,
       members: config.members,
@@ -200,6 +208,7 @@ export class NodeShell {
   /** Starts polling the status of all members. */
   startPolling({ watch }: ControlPlane): void {
     watch.subscribe((cluster) => void this.#halfOpen.look(cluster));
+    watch.subscribe((cluster) => this.#monitor?.look(cluster));
     void this.lifetime.own(watch).run();
   }
 
@@ -224,6 +233,7 @@ export class NodeShell {
       secretCheck,
       ...(oldSecretCheck !== undefined && { oldSecretCheck }),
       backups: this.#backups.status(),
+      ...this.#monitor?.status,
       clockMs: this.clock.wallMs(),
       priority: config.priority,
       zone: config.zone,

@@ -64,6 +64,8 @@ function encode(request: NodeRequest): Pick<PeerRequest, 'path' | 'body' | 'isUr
       return { path: '/latency' };
     case 'sessions':
       return { path: '/sessions' };
+    case 'history':
+      return { path: `/history?after=${encodeURIComponent(request.after ?? '')}` };
     case 'suspects':
       return { path: '/statements' };
     case 'transfer':

@@ -69,6 +69,9 @@ export interface NodeStatus {
   readonly accounts?: readonly AccountStatus[];
   /** The backups that report to this node, or that its `node.yaml` asks for. */
   readonly backups?: readonly WatchedBackup[];
+  /** Changes whenever this node has a new event in its history. */
+  readonly historyCursor?: string;
+  readonly recentCommits?: CommitRate;
   /** This node's wall clock when it answered, in milliseconds since 1970. */
   readonly clockMs?: number;
   /** `priority` in `node.yaml`: of two equally healthy nodes, the higher one leads. */
@@ -111,6 +114,14 @@ export interface PeerRefusal {
   readonly by: string;
   /** `wire-version`, `cluster-id`, `config-fingerprint`, …: see `raft/tcp/refusal-reason.ts`. */
   readonly reason: string;
+}
+
+/** What a node has committed as the primary, over about the last five seconds. */
+export interface CommitRate {
+  readonly perSecond: number;
+  /** The median time that a commit waited for a majority; null if there were no commits. */
+  readonly p50Ms: number | null;
+  readonly p99Ms: number | null;
 }
 
 export interface WritesSeen {

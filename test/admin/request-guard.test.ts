@@ -222,7 +222,7 @@ test.each(['text/plain', 'application/x-www-form-urlencoded', 'multipart/form-da
   'an order has a type that no page may send to another site unasked: not %s',
   async (type) => {
     const { port, transfers } = await serve({ areTransfersGuarded: () => false });
-    const headers = { 'content-type': type, origin: 'http://pages.example' };
+    const headers = { 'content-type': type };
     expect((await ask(port, '/transfer', { ...anyOrder, headers })).status).toBe(415);
     // What a browser asks before it sends JSON.
     const asked = await fetch(`http://${host}:${port}/transfer`, { method: 'OPTIONS' });
@@ -230,6 +230,19 @@ test.each(['text/plain', 'application/x-www-form-urlencoded', 'multipart/form-da
     expect(transfers).toEqual([]);
   },
 );
+
+test.each([
+  [{ origin: 'http://pages.example' }, 403],
+  [{ origin: 'null' }, 403],
+  [{ origin: 'http://127.0.0.1:1', 'sec-fetch-site': 'same-site' }, 403],
+  [{ origin: 'http://localhost:1', host: 'localhost:1' }, 200],
+  [{ origin: 'https://proxy.example', 'sec-fetch-site': 'same-origin' }, 200],
+])('a browser that knows the password and sends %o gets status %i', async (sent, status) => {
+  const { port, transfers } = await serve();
+  const headers = { ...json, ...sent, authorization: ofPeople };
+  expect((await ask(port, '/transfer', { ...anyOrder, headers })).status).toBe(status);
+  expect(transfers).toHaveLength(status === 200 ? 1 : 0);
+});
 
 test('programs of a cluster of the first release move the leadership as before', async () => {
   const { port, transfers } = await serve({

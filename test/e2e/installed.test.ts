@@ -57,6 +57,11 @@ test('the packed program, installed in an empty folder, runs a cluster for an or
   expect(cluster.output).toContain('`npx binraft status');
   const status = execFileSync(binraft, statusArgs, { env: environment, encoding: 'utf8' });
   expect(status).toMatch(/n1 +leader/);
+  const [url = ''] = /http:\S+/.exec(cluster.output.split('The web page')[1] ?? '') ?? [];
+  expect(await (await fetch(url)).text()).toContain('src="page/main.js"');
+  expect(await (await fetch(`${url}page/main.js`)).text()).toContain("from './store.js'");
+  for (const file of ['store.js', 'base.css', 'icon.svg', 'preact-hooks.js', 'uplot.js'])
+    expect((await fetch(`${url}page/${file}`, { method: 'HEAD' })).status, file).toBe(200);
 
   kill(cluster.pid, 'SIGTERM');
   await cluster.leavesNothing();

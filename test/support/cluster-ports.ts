@@ -47,6 +47,7 @@ const users = [
   'up',
   'upgrade',
   'server-features',
+  'page',
 ] as const;
 
 export type ClusterUser = (typeof users)[number];

@@ -86,6 +86,7 @@ export function readyText(
     '',
     `  read-write  ${addressText(host, listen.readWritePort)}  leads to the primary, wherever it is`,
     `  read-only   ${addressText(host, listen.readOnlyPort)}`,
+    `  web page    http://${addressText(host, ownMember(config).adminPort)}/`,
     '',
     `  mysql --host=${host} --port=${listen.readWritePort} ${login}`,
     '',

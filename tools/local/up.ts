@@ -240,6 +240,7 @@ function announce(
   const login = `--user=app --password=${quoteForShell(password)}`;
   terminal.line(`  ${access.clientCommand} ${options} ${login}`);
   terminal.line('');
+  terminal.line(`The web page of the cluster is at http://${loopback}:${first?.ports.admin ?? 0}/`);
   terminal.line(verifyText(access.authorityPath));
   terminal.line(
     `Ctrl-C stops the cluster. \`${statusCommand(first?.ports.admin ?? 0)}\` shows it.`,

@@ -92,6 +92,8 @@ export class StatusPort implements NodeAdmin {
         return local[request.kind]();
       case 'relay-status':
         return peers.relayStatus(request.node);
+      case 'history':
+        return { events: [], cursor: '' };
       case 'suspects':
         return local.suspects().then((suspects) => ({ suspects }));
       case 'transfer':

@@ -1,0 +1,178 @@
+import type { Clock } from '../../base/clock.ts';
+import type { LogEvent } from '../../base/log-events.ts';
+import type { LogFields, Logger } from '../../base/logger.ts';
+import type { EventTimeline } from './timeline.ts';
+import type { EventDraft, TimelineKind } from './timeline-event.ts';
+
+// Picks the log events that belong in the history, and gives each a sentence.
+
+type EventName = LogEvent<'error'> | LogEvent<'info'> | LogEvent<'warn'>;
+
+/** What earlier log lines said, as far as the sentence for a later one depends on it. */
+interface Context {
+  readonly self: string;
+  readonly timeline: EventTimeline;
+  readonly clock: Pick<Clock, 'wallMs'>;
+  leader: string | null;
+  /** Whether this node has held a pre-vote since it last heard from a leader. */
+  hasTimedOut: boolean;
+  mysqlRole: string;
+  isRebuilding: boolean;
+}
+
+type Describe = (fields: LogFields, context: Context) => EventDraft | null;
+
+const draft =
+  (level: EventDraft['level']) =>
+  (kind: TimelineKind, text: string): EventDraft => ({ kind, level, text });
+const info = draft('info');
+const warn = draft('warn');
+const error = draft('error');
+
+const describers: Readonly<Partial<Record<EventName, Describe>>> = {
+  'node-starting': (_, context) => started(context),
+  'node-closed': (_, { self }) => ofProcess(self, 'stopped', info('node', `${self} stopped`)),
+  'node-failed': (fields, { self }) => exited(self, fields),
+  'node-ended': (fields) => exited(String(fields['node']), fields),
+  'node-waits': ({ message }, { self }) =>
+    error('node', `${self} waits for free disk space: ${message}`),
+  stalled: ({ stalledMs }, { self }) => warn('node', `${self} did not run for ${stalledMs} ms`),
+  'role-changed': raftRoleChanged,
+  abdicating: ({ reason }, { self }) => warn('election', `${self} gives up leadership: ${reason}`),
+  role: mysqlRoleChanged,
+  'transfer-before-stop': (fields, { self }) => switchover(fields, `${self} is stopping`),
+  'transfer-to-older-mysql': (fields) =>
+    switchover(fields, `${fields['target']} runs an older MySQL`),
+  'transfer-to-better-node': (fields) => switchover(fields, rankCause(fields)),
+  'operator-request': ({ what, by }) => ({ ...info('request', `${what} requested`), by: `${by}` }),
+  'operator-request-failed': ({ what, by, outcome, reason }) => ({
+    ...warn('request', `${what} ended as ${outcome}: ${reason}`),
+    by: `${by}`,
+  }),
+  'membership-changed': membersChanged,
+  'server-condemned': ({ reason }, { self }) =>
+    error('rebuild', `The MySQL of ${self} must be rebuilt: ${reason}`),
+  'reseed-wanted': ({ reason }, { self }) =>
+    warn('rebuild', `${self} will be reseeded from the primary: ${reason}`),
+  'snapshot-taken': ({ index }, { self }) =>
+    info('snapshot', `${self} took a snapshot at log index ${index}`),
+  'snapshot-fetched': ({ index, donor }, { self }) =>
+    info('snapshot', `${self} downloaded the snapshot at log index ${index} from ${donor}`),
+  'backup-failed': backupFailed,
+  'format-raised': ({ format }, { self }) =>
+    info('version', `${self} uses data format ${format}, which older versions cannot read`),
+  'password-changed': ({ user }, { self }) =>
+    info('settings', `${self} read a new password for the account ${user}`),
+  'certificates-renewed': ({ isSecretChanged }, { self }) =>
+    isSecretChanged === true ? info('settings', `${self} read a new cluster secret`) : null,
+  'old-node-retired': ({ peer }) =>
+    warn('members', `${peer} of the cluster before the recovery came back, and was shut down`),
+};
+
+/** Returns a logger that also records events in `timeline`, whatever the log level is. */
+export function recordingLogger(
+  logger: Logger,
+  options: Pick<Context, 'clock' | 'self' | 'timeline'>,
+): Logger {
+  const context: Context = {
+    ...options,
+    leader: null,
+    hasTimedOut: false,
+    mysqlRole: '',
+    isRebuilding: false,
+  };
+  const recording =
+    <Name extends EventName>(write: (event: Name, fields?: LogFields) => void) =>
+    (event: Name, fields?: LogFields): void => {
+      write(event, fields);
+      const found = describers[event]?.(fields ?? {}, context);
+      if (found) options.timeline.record(found);
+    };
+  const wrap = (inner: Logger): Logger => ({
+    debug: (event, fields) => inner.debug(event, fields),
+    info: recording<LogEvent<'info'>>((event, fields) => inner.info(event, fields)),
+    warn: recording<LogEvent<'warn'>>((event, fields) => inner.warn(event, fields)),
+    error: recording<LogEvent<'error'>>((event, fields) => inner.error(event, fields)),
+    child: (fields) => wrap(inner.child(fields)),
+  });
+  return wrap(logger);
+}
+
+function ofProcess(node: string, state: string, event: EventDraft): EventDraft {
+  return { ...event, change: { subject: `process:${node}`, state } };
+}
+
+function started({ self, timeline }: Context): EventDraft {
+  const last = timeline.events.findLast(({ change }) => change?.subject === `process:${self}`);
+  const event = last?.change?.state.startsWith('running')
+    ? warn('node', `${self} started after a crash or a power cut`)
+    : info('node', `${self} started`);
+  return ofProcess(self, `running ${timeline.cursor}`, event);
+}
+
+function exited(node: string, { code, message }: LogFields): EventDraft {
+  const event = error('node', `${node} exited with ${code}: ${message}`);
+  return ofProcess(node, `failed ${code}`, event);
+}
+
+/** Only the winner records an election. A node that is handed leadership skips the pre-vote. */
+function raftRoleChanged({ role, term, leader }: LogFields, context: Context): EventDraft | null {
+  const { self, timeline, leader: former, hasTimedOut } = context;
+  timeline.term = Number(term);
+  if (role === 'pre-candidate') context.hasTimedOut = true;
+  if (typeof leader !== 'string') return null;
+  context.leader = leader;
+  context.hasTimedOut = false;
+  if (role !== 'leader') return null;
+  const elected = `${self} was elected leader`;
+  if (former === null) return info('election', `${elected}: no leader was known`);
+  if (former === self) return warn('election', `${elected} again, after it had stepped down`);
+  if (hasTimedOut) return warn('election', `${elected}: it lost contact with the leader ${former}`);
+  return info('election', `${elected}: ${former} handed over`);
+}
+
+function mysqlRoleChanged({ kind, reason }: LogFields, context: Context): EventDraft | null {
+  const { self, mysqlRole: former, isRebuilding } = context;
+  context.mysqlRole = String(kind);
+  if (kind === former) return null;
+  if (kind === 'fencing') return warn('node', `${self} stops its MySQL: ${reason}`);
+  if (kind === 'primary' && former !== 'resuming')
+    return info('primary', `${self} is the primary and accepts writes`);
+  if (kind === 'rebuilding') {
+    context.isRebuilding = true;
+    return warn('rebuild', `${self} began to rebuild its MySQL: ${reason}`);
+  }
+  if (kind !== 'joining' || !isRebuilding) return null;
+  context.isRebuilding = false;
+  return info('rebuild', `${self} has rebuilt its MySQL, which now applies the log`);
+}
+
+function switchover({ outcome, reason }: LogFields, cause: string): EventDraft {
+  return outcome === 'handed-over'
+    ? info('election', `Switchover, because ${cause}`)
+    : warn('election', `A switchover was tried because ${cause}; it was ${outcome}: ${reason}`);
+}
+
+function rankCause({ target, why }: LogFields): string {
+  if (why === 'priority') return `${target} has a higher priority`;
+  return why === 'slow-disk' ? "the leader's disk is slow" : 'the leader is drained';
+}
+
+/** The joint configuration in the middle of a change is left out. */
+function membersChanged({ index, members, leaving }: LogFields): EventDraft | null {
+  if (leaving !== undefined || !Array.isArray(members) || members.length === 0) return null;
+  const list = members.map((member) => String(member).replace(/ (.*)/, ' ($1)')).join(', ');
+  return {
+    ...info('members', `The members are ${list}`),
+    change: { subject: `members:${index}`, state: list },
+  };
+}
+
+/** The process is restarted after each failure, so repeats are recorded only once an hour. */
+function backupFailed({ code, message }: LogFields, { self, clock }: Context): EventDraft {
+  const hour = Math.floor(clock.wallMs() / 3_600_000);
+  return {
+    ...error('backup', `The backup process on ${self} failed with ${code}: ${message}`),
+    change: { subject: `backup-process:${self}`, state: `${code} ${hour}` },
+  };
+}

@@ -1,0 +1,83 @@
+import {
+  countedBetween,
+  type HistogramSnapshot,
+  quantileUs,
+} from '../../base/histogram-snapshot.ts';
+import type { CommitRate, NodeStatus } from '../status/node-status.ts';
+
+/** The figures of the cluster at one poll. */
+export interface ClusterSample {
+  /** Milliseconds since 1970, on the clock of the node that took the sample. */
+  readonly atMs: number;
+  /** The commits of the primary; null if no primary answered. */
+  readonly commits: CommitRate | null;
+  /** The nodes that answered. A figure is null if the node does not know it. */
+  readonly nodes: readonly {
+    readonly id: string;
+    readonly lagSeconds: number | null;
+    readonly freeBytes: number | null;
+  }[];
+}
+
+/** What `GET /cluster/samples` answers. */
+export interface SampleList {
+  /** The time on the clock of the samples. */
+  readonly nowMs: number;
+  /** Oldest first. */
+  readonly samples: readonly ClusterSample[];
+}
+
+/** Polls are 5 s apart, and more frequent in an outage. */
+const intervalMsMin = 4000;
+/** At least an hour. */
+const samplesMax = 900;
+
+/** Keeps the last hour of samples in memory. It takes them from polls that happen anyway. */
+export class Sampler {
+  readonly #samples: ClusterSample[] = [];
+  #last: { readonly monotonicMs: number; readonly commits: HistogramSnapshot } | null = null;
+  #commitRate: CommitRate = { perSecond: 0, p50Ms: null, p99Ms: null };
+
+  /** The commits of this node between its last two samples. */
+  get commitRate(): CommitRate {
+    return this.#commitRate;
+  }
+
+  /** `commits` reads the durations of all commits of this node since it started. */
+  look(
+    statuses: readonly NodeStatus[],
+    commits: () => HistogramSnapshot,
+    now: { readonly monotonicMs: number; readonly wallMs: number },
+  ): void {
+    const last = this.#last;
+    if (last !== null && now.monotonicMs - last.monotonicMs < intervalMsMin) return;
+    this.#last = { monotonicMs: now.monotonicMs, commits: commits() };
+    if (last !== null) {
+      const recent = countedBetween(last.commits, this.#last.commits);
+      this.#commitRate = rateOf(recent, now.monotonicMs - last.monotonicMs);
+    }
+    this.#samples.push({
+      atMs: now.wallMs,
+      commits: statuses.find(({ proxy }) => proxy.isGateOpen)?.recentCommits ?? null,
+      nodes: statuses.map((status) => ({
+        id: status.node,
+        lagSeconds: status.mysql.lagSeconds ?? null,
+        freeBytes: status.disk?.freeBytes ?? null,
+      })),
+    });
+    if (this.#samples.length > samplesMax) this.#samples.shift();
+  }
+
+  after(atMs: number): readonly ClusterSample[] {
+    return this.#samples.filter((sample) => sample.atMs > atMs);
+  }
+}
+
+function rateOf(recent: HistogramSnapshot, elapsedMs: number): CommitRate {
+  const quantileMs = (share: number): number | null => {
+    const us = quantileUs(recent, share);
+    return us === null ? null : us / 1000;
+  };
+  const perSecond = Math.round((recent.count * 100_000) / elapsedMs) / 100;
+  return { perSecond, p50Ms: quantileMs(0.5), p99Ms: quantileMs(0.99) };
+}

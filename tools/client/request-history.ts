@@ -1,0 +1,16 @@
+import { OperationalError } from '../../base/errors.ts';
+import type { ClusterTimeline } from '../../cluster/timeline/timeline-event.ts';
+import { type AdminAddress, answerOf, askNode } from './admin-client.ts';
+
+const timeoutMs = 5000;
+
+/** The events of all nodes; with a cursor, only those that the node has learnt of since. */
+export async function requestHistory(admin: AdminAddress, cursor = ''): Promise<ClusterTimeline> {
+  const path = `/cluster/history?after=${encodeURIComponent(cursor)}`;
+  const response = await askNode(admin, path, { timeoutMs });
+  if (response.status !== 404) return (await answerOf(response)) as ClusterTimeline;
+  await response.body?.cancel();
+  const message =
+    'this node runs a version that keeps no history; ask an upgraded node with --admin';
+  throw new OperationalError('ADMIN_REFUSED', message);
+}
