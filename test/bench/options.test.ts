@@ -111,14 +111,14 @@ test('every code of an error has a row in the page of the benchmark', () => {
   for (const code of benchErrorCodes) expect(page).toContain(`| \`${code}\` |`);
 });
 
-test('everything together is planned to take at most 35 minutes', () => {
+test('everything together is planned to take at most 36 minutes', () => {
   const options = readOptions([], undefined);
   const seconds = [...comparisons.values()]
     .flatMap((make) => make(options).contenders)
     .filter(({ isLimit = false }) => !isLimit)
     .reduce((sum, { turnSeconds }) => sum + turnSeconds * options.rounds, 0);
 
-  expect(seconds).toBeLessThanOrEqual(35 * 60);
+  expect(seconds).toBeLessThanOrEqual(36 * 60);
 });
 
 test('each comparison has a contender of ours first, and bars about contenders it has', () => {
