@@ -1,3 +1,4 @@
+import { onceObjects } from '../../tools/once/once-objects.ts';
 import { ClientSession, type Login } from './session.ts';
 
 /** For tools that change tables and read the binlog. */
@@ -37,6 +38,7 @@ export const checkNames = [
   'passwords',
   'types',
   'transaction',
+  'once',
   'errors',
   'rows',
   'read-only',
@@ -72,6 +74,8 @@ export class Trial {
         moment DATETIME NOT NULL, words VARCHAR(20) CHARACTER SET utf8mb4, bytes BLOB)`,
       'CREATE TABLE clients.numbers (number INT NOT NULL PRIMARY KEY)',
       'INSERT INTO clients.numbers VALUES (1)',
+      'USE clients',
+      ...onceObjects().map(({ sql }) => sql),
     ]);
   }
 
@@ -110,6 +114,18 @@ export class Trial {
         ['INSERT INTO numbers VALUES (3)', /^$/],
         ['COMMIT', /^$/],
         ['SELECT number FROM numbers WHERE number IN (2, 3)', /^3$/],
+      ]),
+    once: () =>
+      this.#ask({}, [
+        ['START TRANSACTION', /^$/],
+        ["CALL once('order 1')", /^$/],
+        ['INSERT INTO numbers VALUES (6)', /^$/],
+        ['COMMIT', /^$/],
+        ['START TRANSACTION', /^$/],
+        ["CALL once('order 1')", /31001|ONCE_DONE/],
+        ['INSERT INTO numbers VALUES (7)', /1792|READ ONLY/],
+        ['ROLLBACK', /^$/],
+        ['SELECT number FROM numbers WHERE number IN (6, 7)', /^6$/],
       ]),
     errors: async () => [
       ...(await this.#ask({}, [

@@ -15,7 +15,7 @@ const known = [
 
 test('a client that gets the same answers from both differs in nothing', () => {
   expect(differencesOf(fine)).toEqual([]);
-  expect(renderMatrix([fine], { colours: false })).toMatch(/^fine +1\.0( +✓){9}$/m);
+  expect(renderMatrix([fine], { colours: false })).toMatch(/^fine +1\.0( +✓){10}$/m);
 });
 
 test('a client that fails with a plain server, too, is shown as such and does not differ', () => {

@@ -1,39 +1,115 @@
 import { execFile } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
-import type { RowDataPacket } from 'mysql2/promise';
-import { expect, test } from 'vitest';
+import type { Connection, RowDataPacket } from 'mysql2/promise';
+import { afterAll, beforeAll, expect, test } from 'vitest';
 import { connectApp } from '../support/app-connection.ts';
 import { BinraftCluster } from '../support/binraft-cluster.ts';
 import { basePortOf } from '../support/cluster-ports.ts';
 import { eventually } from '../support/eventually.ts';
+import { type Ended, runCommand } from '../support/run-command.ts';
 import { strikeLeader } from '../support/strike-leader.ts';
 
-const orders = 400;
+// Exactly once by an idempotency key: the command, the procedure, and the example that uses them.
+
+const basePort = basePortOf('examples');
+const orders = 150;
 const example = fileURLToPath(new URL('../../examples/orders.ts', import.meta.url));
+const schema = 'Köln `shop`';
+let cluster: BinraftCluster;
+
+beforeAll(async () => {
+  cluster = await BinraftCluster.start({ basePort });
+  await using app = await connectApp(cluster, basePort + 101);
+  await app.query('CREATE DATABASE ??; CREATE TABLE ??.work (n INT PRIMARY KEY)', [schema, schema]);
+});
+
+afterAll(() => cluster?.[Symbol.asyncDispose]());
+
+function install(...args: readonly string[]): Promise<Ended> {
+  return runCommand(['install-once', ...args, '--admin', String(basePort + 105)]);
+}
+
+async function connect(): ReturnType<typeof connectApp> {
+  const session = await connectApp(cluster, (await cluster.leader()).ports.readWrite);
+  await session.query('USE ??', [schema]);
+  return session;
+}
+
+async function valuesOf(session: Pick<Connection, 'query'>, sql: string): Promise<unknown[]> {
+  const [rows] = await session.query<RowDataPacket[]>(sql);
+  return rows.flatMap((row) => Object.values(row));
+}
+
+test("the installation can be repeated, keeps its setting, and spares others' objects", async () => {
+  await using app = await connect();
+  await app.query('CREATE PROCEDURE once_forget() SELECT 1');
+  expect(await install(schema)).toEqual({
+    status: 1,
+    output: expect.stringContaining("has a procedure once_forget that is not binraft's"),
+  });
+  expect(await valuesOf(app, 'SHOW TABLES')).toEqual(['work']);
+  await app.query('DROP PROCEDURE once_forget');
+
+  const first = await install(schema, '--keep-days', '90');
+  const second = await install(schema);
+
+  expect(first.output.match(/ created/g), first.output).toHaveLength(4);
+  expect(second.output.match(/ unchanged/g)).toHaveLength(4);
+  expect(second).toEqual({ status: 0, output: expect.stringContaining('deleted after 90 days') });
+  expect(await valuesOf(app, 'SELECT id FROM once_keys')).toEqual([]);
+});
+
+test('a key counts only with its commit, and after an error no work can be done', async () => {
+  await using app = await connect();
+  await using other = await connect();
+  const refuses = async (key: string | null, errno: number): Promise<void> => {
+    await app.query('START TRANSACTION; INSERT INTO work VALUES (2)');
+    await expect(app.query('CALL once(?)', [key])).rejects.toMatchObject({ errno });
+    await expect(app.query('INSERT INTO work VALUES (3)')).rejects.toMatchObject({ errno: 1792 });
+    await app.query('COMMIT');
+  };
+
+  await expect(app.query("CALL once('a')")).rejects.toMatchObject({ errno: 31002 });
+  await app.query("START TRANSACTION; CALL once('a'); ROLLBACK");
+  await other.query("START TRANSACTION; CALL once('a'); INSERT INTO work VALUES (1)");
+  await app.query('SET innodb_lock_wait_timeout = 1');
+  await refuses('a', 1205);
+  await other.query('COMMIT');
+  await refuses('a', 31001);
+  for (const key of [null, '', 'x'.repeat(129)]) await refuses(key, 31003);
+  await app.query("SET autocommit = 0; CALL once('A'); CALL once('a '); COMMIT");
+
+  expect(await valuesOf(app, 'SELECT n FROM work')).toEqual([1]);
+});
+
+test('only old keys are forgotten, however many there are', async () => {
+  await using app = await connect();
+  await app.query(`SET cte_max_recursion_depth = 2500; DELETE FROM once_keys;
+    INSERT INTO once_keys (id, used_at)
+    WITH RECURSIVE ages (hours) AS (SELECT 1 UNION ALL SELECT hours + 1 FROM ages WHERE hours < 2500)
+    SELECT hours, UTC_TIMESTAMP() - INTERVAL 60 * hours - 30 MINUTE FROM ages`);
+
+  await expect(app.query('CALL once_forget(0)')).rejects.toMatchObject({ errno: 31003 });
+  await app.query('CALL once_forget(2)');
+
+  expect(await valuesOf(app, 'SELECT COUNT(*), MAX(id + 0) FROM once_keys')).toEqual([48, 48]);
+});
 
 test('the example places every order once while the leader is killed', async () => {
-  await using cluster = await BinraftCluster.start({ basePort: basePortOf('examples') });
-  const port = cluster.nodes[0]?.readWritePort ?? 0;
-  const ended = promisify(execFile)(process.execPath, [
-    example,
-    cluster.directory,
-    String(orders),
-    String(port),
-  ]);
+  const args = [example, cluster.directory, String(orders), String(basePort + 101)];
+  const ended = promisify(execFile)(process.execPath, args);
   // Its failure is told when it is asked for, below.
   ended.catch(() => undefined);
-  await eventually(async () => ((await placed(cluster)) > 20 ? true : null), 'orders come in');
+  await eventually(async () => Number((await placed())[0]) > 20 || null, 'orders come in');
   await strikeLeader(cluster, 'both');
   const { stdout } = await ended;
 
-  expect(stdout).toContain(`${orders} orders placed once each`);
-  expect(await eventually(() => placed(cluster), 'the orders can be counted')).toBe(orders);
+  expect(stdout).toContain(`The table has ${orders}.`);
+  expect(await eventually(placed, 'the orders can be counted')).toEqual([orders, orders]);
 });
 
-async function placed(cluster: BinraftCluster): Promise<number> {
-  const leader = await cluster.leader();
-  await using session = await connectApp(cluster, leader.ports.readWrite);
-  const [rows] = await session.query<RowDataPacket[]>('SELECT COUNT(*) AS n FROM shop.orders');
-  return Number(rows[0]?.['n']);
+async function placed(): Promise<unknown[]> {
+  await using session = await connect();
+  return await valuesOf(session, 'SELECT COUNT(*), COUNT(DISTINCT item) FROM example.orders');
 }

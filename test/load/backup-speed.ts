@@ -126,7 +126,8 @@ async function measureBinraft(name: string): Promise<void> {
   process.env['NODE_OPTIONS'] = `${before} ${reportMemory}`;
   await measure(name, {
     out: async () => {
-      process.stderr.write(await mustSucceed(['snapshot', ...admin]));
+      const [taken] = (await mustSucceed(['snapshot', ...admin])).split('\n');
+      process.stderr.write(`${taken}\n`);
       return await runCommand(['backup', at('out'), ...admin]);
     },
     back: () =>

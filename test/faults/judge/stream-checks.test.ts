@@ -148,6 +148,10 @@ test('half a transaction of a client that went away in COMMIT is a violation, no
   expect((await verdictOf('unknown', history(add(1), left, read([1, 2]))))[0]).toBe('held');
 });
 
+test('an order that was placed twice is a violation', async () => {
+  expect((await verdictOf('once', history(add(1), read([1, 1]))))[0]).toBe('violated');
+});
+
 test('a large row that is damaged is a violation', async () => {
   expect(await verdictOf('large', history(add(1), read(['1 damaged'])))).toEqual([
     'violated',

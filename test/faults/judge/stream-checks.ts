@@ -23,6 +23,7 @@ const rules: Readonly<Record<string, CheckOptions>> = {
   accounts: { model: 'register', initial: 'gone' },
   large: { model: 'set' },
   unknown: { model: 'set' },
+  once: { model: 'set' },
 };
 
 /**

@@ -13,6 +13,8 @@ export const changer = { user: 'faults_changer', password: 'changes-accounts' } 
 /** What one session of a workload has to work with. */
 export interface SessionContext {
   readonly session: SqlSession;
+  /** One more session of the same kind, not yet connected. It ends with the client's process. */
+  anotherSession(): SqlSession;
   readonly random: Random;
   /** Since the load began, on the clock that all client processes share. */
   elapsedSeconds(): number;

@@ -40,10 +40,12 @@ export function openSession(
   const account =
     kind.account === 'changer' ? changer : { user: site.appUser, password: site.appPassword };
   const nodes = [...site.nodes, ...(site.spares ?? [])];
-  const session = new SqlSession({ ...kind, ...account, nodes, random });
+  const anotherSession = (): SqlSession => new SqlSession({ ...kind, ...account, nodes, random });
+  const session = anotherSession();
   const recorder = new Recorder({ log, tally, numbers: processNumbers });
   const context: SessionContext = {
     session,
+    anotherSession,
     random,
     ratePerSecond,
     plannedSeconds,

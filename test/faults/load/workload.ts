@@ -12,6 +12,7 @@ export const workloadNames = [
   'accounts',
   'large',
   'unknown',
+  'once',
 ] as const;
 export type WorkloadName = (typeof workloadNames)[number];
 

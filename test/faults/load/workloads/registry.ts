@@ -5,6 +5,7 @@ import { bank } from './bank.ts';
 import { ddl } from './ddl.ts';
 import { large } from './large.ts';
 import { listAppend, listAppendRepeatableRead } from './list-append.ts';
+import { once } from './once.ts';
 import { prefix } from './prefix.ts';
 import { register } from './register.ts';
 import { set } from './set.ts';
@@ -21,6 +22,7 @@ const workloads: Readonly<Record<WorkloadName, ClientWorkload>> = {
   accounts,
   large,
   unknown,
+  once,
 };
 
 export function workloadNamed(name: WorkloadName): ClientWorkload {
