@@ -18,6 +18,7 @@ const groups: Readonly<Record<string, readonly string[]>> = {
   'Add and remove nodes:': ['invite', 'add', 'remove', 'replace'],
   'Back up, restore and import:': ['backup', 'restore', 'import'],
   'Stream changes:': ['changes'],
+  'Develop applications:': ['install-once'],
   'Recover from a disaster:': ['recover', 'rescue'],
   'Test:': ['check-history'],
 };

@@ -31,6 +31,7 @@ import { type CheckHistoryArguments, runCheckHistory } from './check-history.ts'
 import { arrangeHelp } from './help.ts';
 import { addHistory } from './history-command.ts';
 import { type ImportArguments, importCommand } from './import-command.ts';
+import { addInstallOnce } from './install-once-command.ts';
 import { defaultLatencySeconds, type LatencyArguments, runLatency } from './latency.ts';
 import { addMemberCommands } from './member-commands.ts';
 import { wholeNumber } from './numbers.ts';
@@ -80,6 +81,7 @@ async function main(argv: readonly string[]): Promise<number> {
   addCheckHistory(program, end);
   addChanges(program, clock);
   addImport(program);
+  addInstallOnce(program, terminal);
   addBackup(program, { terminal, clock, end });
   addRestore(program, { terminal, clock });
   arrangeHelp(program);
