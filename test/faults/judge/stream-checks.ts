@@ -18,6 +18,7 @@ const rules: Readonly<Record<string, CheckOptions>> = {
   bank: { model: 'bank', total: bankTotal },
   set: { model: 'set-full' },
   prefix: { model: 'prefix' },
+  fresh: { model: 'register' },
   ddl: { model: 'register', initial: 'gone' },
   'ddl-rows': { model: 'set' },
   accounts: { model: 'register', initial: 'gone' },

@@ -10,6 +10,13 @@ export const faultsDatabase = 'faults';
 /** An account that may change schemas and other accounts, which the account of apps may not. */
 export const changer = { user: 'faults_changer', password: 'changes-accounts' } as const;
 
+/** An account with fresh reads and every kind of limit. It has more sessions than places. */
+export const limited = {
+  user: 'faults_limited',
+  password: 'has-limits',
+  settings: { staleMs: 0, running: 2, waitMs: 2000, statementTimeoutMs: 3000, breakerMs: 1000 },
+} as const;
+
 /** What one session of a workload has to work with. */
 export interface SessionContext {
   readonly session: SqlSession;
@@ -39,7 +46,7 @@ export interface SessionKind {
   /** In each client process. */
   readonly count: number;
   readonly port: 'read-write' | 'read-only';
-  readonly account: 'app' | 'changer';
+  readonly account: 'app' | 'changer' | 'limited';
   readonly setup: readonly string[];
   /** Longer than a failover takes, shorter than what a person would wait. */
   readonly statementTimeoutMs: number;

@@ -1,7 +1,7 @@
 import { SeededRandom } from '../../../base/random.ts';
 import { eventually } from '../../support/eventually.ts';
 import { connectRoot } from '../../support/root-connection.ts';
-import { type ClientWorkload, changer, faultsDatabase } from './client-workload.ts';
+import { type ClientWorkload, changer, faultsDatabase, limited } from './client-workload.ts';
 import { SqlSession } from './sql-session.ts';
 import type { LoadNode, LoadSite } from './workload.ts';
 
@@ -23,8 +23,8 @@ export async function prepareSite(
     `CREATE TABLE ${faultsDatabase}.ready (mark BIGINT PRIMARY KEY)`,
     `INSERT INTO ${faultsDatabase}.ready (mark) VALUES (${mark})`,
   ];
-  if (workloads.some(({ sessions }) => sessions.some(({ account }) => account === 'changer'))) {
-    await eventually(() => makeChanger(site), 'a primary has the account that changes accounts');
+  if (workloads.some(({ sessions }) => sessions.some(({ account }) => account !== 'app'))) {
+    await eventually(() => makeAccounts(site), 'a primary has the accounts of the workloads');
   }
   await eventually(async () => {
     using session = sessionOn(site, site.nodes, 'read-write');
@@ -63,7 +63,7 @@ async function awaitMark(site: LoadSite, node: LoadNode, mark: number): Promise<
 }
 
 /** On the one server that takes writes, by its root account, as an operator would. */
-async function makeChanger({ nodes }: LoadSite): Promise<true | null> {
+async function makeAccounts({ nodes }: LoadSite): Promise<true | null> {
   const { user, password } = changer;
   for (const node of nodes) {
     await using root = await connectRoot(node);
@@ -73,6 +73,10 @@ async function makeChanger({ nodes }: LoadSite): Promise<true | null> {
     await root.query(`GRANT ALL ON ${faultsDatabase}.* TO ${user} WITH GRANT OPTION`);
     await root.query(`GRANT CREATE USER ON *.* TO ${user}`);
     await root.query(`GRANT SELECT ON mysql.* TO ${user}`);
+    const attribute = JSON.stringify({ binraft: limited.settings });
+    await root.query(`CREATE USER IF NOT EXISTS ${limited.user}
+      IDENTIFIED BY '${limited.password}' ATTRIBUTE '${attribute}'`);
+    await root.query(`GRANT ALL ON ${faultsDatabase}.* TO ${limited.user}`);
     return true;
   }
   return null;

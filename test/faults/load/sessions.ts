@@ -2,6 +2,7 @@ import type { Random } from '../../../base/random.ts';
 import {
   type ClientWorkload,
   changer,
+  limited,
   type SessionContext,
   type SessionKind,
 } from './client-workload.ts';
@@ -37,8 +38,8 @@ export function openSession(
 ): OpenSession {
   const { site, log, tally, processNumbers, elements, plannedSeconds } = host;
   const { random, ratePerSecond } = given;
-  const account =
-    kind.account === 'changer' ? changer : { user: site.appUser, password: site.appPassword };
+  const app = { user: site.appUser, password: site.appPassword };
+  const account = { app, changer, limited }[kind.account];
   const nodes = [...site.nodes, ...(site.spares ?? [])];
   const anotherSession = (): SqlSession => new SqlSession({ ...kind, ...account, nodes, random });
   const session = anotherSession();

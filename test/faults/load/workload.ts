@@ -8,6 +8,7 @@ export const workloadNames = [
   'bank',
   'set',
   'prefix',
+  'fresh',
   'ddl',
   'accounts',
   'large',

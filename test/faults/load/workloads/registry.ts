@@ -3,6 +3,7 @@ import type { WorkloadName } from '../workload.ts';
 import { accounts } from './accounts.ts';
 import { bank } from './bank.ts';
 import { ddl } from './ddl.ts';
+import { fresh } from './fresh.ts';
 import { large } from './large.ts';
 import { listAppend, listAppendRepeatableRead } from './list-append.ts';
 import { once } from './once.ts';
@@ -18,6 +19,7 @@ const workloads: Readonly<Record<WorkloadName, ClientWorkload>> = {
   bank,
   set,
   prefix,
+  fresh,
   ddl,
   accounts,
   large,
