@@ -37,6 +37,13 @@ const columns: readonly Column[] = [
   },
   { header: 'version', dropRank: 1, cell: releaseOf },
   {
+    header: 'lag',
+    dropRank: 0,
+    cell: ({ mysql: { lagSeconds = null } }) =>
+      lagSeconds === null ? '-' : `${Math.floor(lagSeconds)} s`,
+    isInUse: ({ mysql }) => (mysql.lagSeconds ?? 0) >= 1,
+  },
+  {
     header: 'zone',
     dropRank: 1,
     cell: ({ zone }) => zone ?? '-',

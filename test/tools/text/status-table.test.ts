@@ -102,3 +102,14 @@ test.each([
 ])('%d ms read as %s', (ms, text) => {
   expect(duration(ms)).toBe(text);
 });
+
+test('the lag in seconds has a column while a replica lags', () => {
+  const tableWith = (lagSeconds: number): string => {
+    const status = nodeStatus({ node: 'n2', mysql: { lagSeconds } });
+    const nodes = [{ kind: 'reached', id: 'n2', status }] as const;
+    return renderStatus({ askedNode: 'n2', nodes }, { colours: false, nowMs });
+  };
+
+  expect(tableWith(15.4)).toMatch(/ lag\n.* 15 s/);
+  expect(tableWith(0.4)).not.toContain('lag');
+});
