@@ -3,6 +3,7 @@ import type { Clock } from '../base/clock.ts';
 import type { Logger } from '../base/logger.ts';
 import type { BackupLeases } from '../cluster/backup-leases.ts';
 import type { ClusterMonitor } from '../cluster/timeline/monitor.ts';
+import { TopologyFeed, type TopologyFeedOptions } from '../cluster/topology-feed.ts';
 import { backupLeaseRoute, checksumsRoute } from './backup-routes.ts';
 import { type CheckHost, checkRoute, compareRoute } from './check-routes.ts';
 import { drainRoute } from './drain-route.ts';
@@ -25,6 +26,7 @@ import { type RetireOptions, retireRoute } from './retire-route.ts';
 import type { Handler } from './route.ts';
 import { type SnapshotLender, snapshotFilesRoute } from './snapshot-transfer.ts';
 import { clusterRoute, metricsRoute, relayRoute } from './status-routes.ts';
+import { watchRoute } from './watch-route.ts';
 
 /** What the routes work with. A route whose optional part is absent does not exist on this node. */
 export interface RouteParts extends OperationParts, RetireOptions {
@@ -32,6 +34,7 @@ export interface RouteParts extends OperationParts, RetireOptions {
   readonly members: readonly (OperationParts['members'][number] | DialledPeer)[];
   readonly comparison?: CheckHost | undefined;
   readonly snapshots?: SnapshotLender | undefined;
+  readonly watch?: TopologyFeedOptions['watch'];
   readonly backups?: BackupLeases | undefined;
   readonly monitor?: ClusterMonitor | undefined;
   /** The Raft log, for backups. */
@@ -66,6 +69,7 @@ export function adminRoutes(parts: RouteParts): readonly AdminRoute[] {
     ['GET', '/status', 'read', () => local.status()],
     ['GET', '/status/relay', 'node', relayRoute(peers)],
     ['GET', '/cluster', 'read', clusterRoute(peers, clock)],
+    ['GET', '/watch', 'read', watchRoute(new TopologyFeed(parts), clock)],
     ['GET', '/latency', 'read', () => local.latency()],
     ['GET', '/cluster/latency', 'read', () => peers.latency()],
     ['GET', '/history', 'read', monitor && historyRoute(monitor)],

@@ -11,6 +11,8 @@ export const logEvents = {
       'A request to the admin port failed with an internal error. Report it with its `stack`.',
     'backup-failed':
       'The backup process of this node exited with `code` and `message`, and is restarted.',
+    'grpc-failed':
+      'The process that serves gRPC failed with `message`. If it has exited, the next client starts it again.',
     'certificates-not-renewed':
       'The node could not renew its certificates. It keeps the old ones and retries; fix `reason` before they expire.',
     'check-failed': 'A consistency check failed with an error, so the nodes were not compared.',

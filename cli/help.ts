@@ -30,7 +30,7 @@ type Example = readonly [line: string, effect: string];
 const examples: Readonly<Record<string, readonly Example[]>> = {
   up: [
     ['up', 'Run three nodes, with their data in ./data'],
-    ['up --nodes 5 --data-dir demo --base-port 8000', 'Run five nodes, on ports 8101 to 8509'],
+    ['up --nodes 5 --data-dir demo --base-port 8000', 'Run five nodes, on ports 8101 to 8510'],
   ],
   init: [
     ['init 10.0.0.1 10.0.0.2 10.0.0.3', 'On 10.0.0.1: create a cluster of three hosts'],

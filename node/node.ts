@@ -7,6 +7,7 @@ import { type NodeFoundation, NodeParts } from './parts.ts';
 import { NodeShell } from './shell.ts';
 import { PortRoutes } from './status/port-routes.ts';
 import { stageText } from './status/stage-text.ts';
+import { openGrpcPort } from './wiring/grpc-wiring.ts';
 import { knownPasswords } from './wiring/proxy-options.ts';
 import { otherNodesView, raftWiring } from './wiring/raft-wiring.ts';
 import { sourceAccounts } from './wiring/source-wiring.ts';
@@ -40,6 +41,7 @@ export async function startNode(options: NodeOptions, lifetime: Lifetime): Promi
     if (text !== null) onProgress(text);
   });
   await shell.openAdminPort(control, { comparison, snapshots: snapshots?.forAdmin, log: raft });
+  await openGrpcPort({ shell, control, raft });
   await raft.open();
   shell.startPolling(control);
 

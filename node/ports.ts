@@ -30,6 +30,7 @@ export function portsOf({ listen, members, node }: NodeConfig): readonly PortUse
     { port: listen.readWritePort, purpose: 'read-write' },
     { port: listen.readOnlyPort, purpose: 'read-only' },
     { port: listen.binlogPort, purpose: 'binlog' },
+    ...(listen.grpcPort === null ? [] : [{ port: listen.grpcPort, purpose: 'gRPC' }]),
     ...others,
   ];
 }

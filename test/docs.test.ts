@@ -19,7 +19,7 @@ const pages = globSync('**/*.md', {
 });
 /** All our codes begin with the name of what they are about. */
 const codePattern =
-  /'((?:PROXY|RAFT|LOG_STORE|MYSQL|ADMIN|BACKUP|RESTORE|DATA|CONFIG|DISK|BINLOG|PORT|SNAPSHOT|START|STOP|HISTORY|HOST|INVITATION)_[A-Z_]+)'/g;
+  /'((?:PROXY|RAFT|LOG_STORE|MYSQL|ADMIN|BACKUP|RESTORE|DATA|CONFIG|DISK|BINLOG|CHANGES|PORT|SNAPSHOT|START|STOP|HISTORY|HOST|INVITATION)_[A-Z_]+)'/g;
 
 test('docs/reference/errors.md has a row for every code that an operator or an application can meet', () => {
   const source = textOf(productFolders.flatMap(sourceFiles));

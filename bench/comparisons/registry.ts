@@ -1,3 +1,4 @@
+import { changesComparison } from './changes.ts';
 import { commitComparison } from './commit.ts';
 import type { MakeComparison } from './comparison.ts';
 import { failoverComparison } from './failover.ts';
@@ -16,4 +17,5 @@ export const comparisons: ReadonlyMap<string, MakeComparison> = new Map([
   ['raft', raftComparison],
   ['failover', failoverComparison],
   ['growth', growthComparison],
+  ['changes', changesComparison],
 ]);

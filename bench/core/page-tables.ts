@@ -1,4 +1,5 @@
 import { nearestRank } from '../../base/nearest-rank.ts';
+import { changesMeasures } from './changes-measures.ts';
 import {
   far,
   loopback,
@@ -89,6 +90,8 @@ export const pageTables: readonly PageTable[] = [
   { name: 'nodes', comparison: 'growth', make: speeds('oltp_insert', sizes) },
   { name: 'log-length', comparison: 'growth', make: logLengths },
   { name: 'entry-sizes', comparison: 'growth', make: entrySizes },
+  { name: 'changes', comparison: 'changes', make: changeStreams },
+  { name: 'consumer-cost', comparison: 'changes', make: consumerCost },
 ];
 
 /** A row for each contender that ran, and a column for each number of sessions. */
@@ -209,6 +212,38 @@ function entrySizes(samples: Samples): Table {
       `${quantileText(samples, series, 0.5)} ms`,
       `${medianText(samples, series, 'memoryRiseMiB')} MiB`,
     ]),
+  };
+}
+
+function changeStreams(samples: Samples): Table {
+  const labels: Labels = { binraft: '**binraft**, gRPC', zongji: 'zongji, one MySQL' };
+  return {
+    headers: ['', 'rows of a backlog', 'memory', 'delay, median', 'delay, 99th percentile'],
+    rows: Object.entries(labels).map(([contender, label]) => {
+      const backlog = { contender, measure: changesMeasures.backlog, x: 1 };
+      const delay = { ...backlog, measure: changesMeasures.delay };
+      return [
+        label,
+        `${medianText(samples, backlog, 'throughput')}/s`,
+        `${medianText(samples, backlog, 'memoryMiB')} MiB`,
+        ...[0.5, 0.99].map((share) => `${quantileText(samples, delay, share)} ms`),
+      ];
+    }),
+  };
+}
+
+function consumerCost(samples: Samples): Table {
+  return {
+    headers: ['', changesMeasures.cost, 'median latency', 'CPU for each insert'],
+    rows: ['no consumer', 'one consumer'].map((label, x) => {
+      const series = { contender: 'binraft', measure: changesMeasures.cost, x };
+      return [
+        label,
+        `${medianText(samples, series, 'throughput')}/s`,
+        `${quantileText(samples, series, 0.5)} ms`,
+        `${medianText(samples, series, 'cpuMicroseconds')} µs`,
+      ];
+    }),
   };
 }
 

@@ -37,6 +37,8 @@ export interface NodeStatus {
     readonly raft: number;
     readonly admin: number;
     readonly mysql: number;
+    /** Absent if the node serves no gRPC. */
+    readonly grpc?: number;
   };
   // What follows is absent in the answer of an earlier version.
   /** What this node knows to be wrong with itself. */

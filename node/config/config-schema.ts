@@ -113,6 +113,8 @@ export const nodeSchema = z
         readWritePort: port,
         readOnlyPort: port,
         binlogPort: port,
+        /** Null: the node serves no gRPC. */
+        grpcPort: port.nullable().default(null),
       })
       .readonly(),
     mysql: z

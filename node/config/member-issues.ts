@@ -50,6 +50,7 @@ const relatedFields = z.object({
     readWritePort: port,
     readOnlyPort: port,
     binlogPort: port,
+    grpcPort: port,
   }),
   mysql: z.object({ port, adminPort: port }),
 });

@@ -54,8 +54,10 @@ export interface StatusFacts {
 export function nodeStatus(facts: StatusFacts): NodeStatus {
   const { config, raft } = facts;
   const { status: accounts, faults } = facts.proxy.accounts;
+  const { grpcPort: grpc } = config.listen;
   return {
     ...facts.common,
+    ports: { ...facts.common.ports, ...(grpc !== null && { grpc }) },
     raft: withAddresses(raft.status, config.members),
     mysql: mysqlStatus(facts),
     problems: ownProblems(

@@ -98,7 +98,7 @@ test('no two things listen on one port, and all ports are among those that are c
   const ports = benchPorts(20_000);
   const peers = [1, 2, 3].flatMap((number) => Object.values(ports.server(number)));
   const nodes = [1, 2, 3, 4, 5, 6, 7].flatMap((node) =>
-    [1, 2, 3, 4, 5, 6, 7, 8, 9].map((offset) => ports.binraftBase + node * 100 + offset),
+    [1, 2, 3, 4, 5, 6, 7, 8, 9, 10].map((offset) => ports.binraftBase + node * 100 + offset),
   );
   const all = [...peers, ports.frontEnd, ...nodes];
 
@@ -111,14 +111,14 @@ test('every code of an error has a row in the page of the benchmark', () => {
   for (const code of benchErrorCodes) expect(page).toContain(`| \`${code}\` |`);
 });
 
-test('everything together is planned to take at most 36 minutes', () => {
+test('everything together is planned to take at most 38 minutes', () => {
   const options = readOptions([], undefined);
   const seconds = [...comparisons.values()]
     .flatMap((make) => make(options).contenders)
     .filter(({ isLimit = false }) => !isLimit)
     .reduce((sum, { turnSeconds }) => sum + turnSeconds * options.rounds, 0);
 
-  expect(seconds).toBeLessThanOrEqual(36 * 60);
+  expect(seconds).toBeLessThanOrEqual(38 * 60);
 });
 
 test('each comparison has a contender of ours first, and bars about contenders it has', () => {

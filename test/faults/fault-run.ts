@@ -5,6 +5,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { unlessAborted } from '../support/unless-aborted.ts';
 import { conduct } from './conduct.ts';
 import { BackupTrial } from './judge/backup-trial.ts';
+import { ChangesTrial } from './judge/changes-trial.ts';
 import { isSound } from './judge/check.ts';
 import type { ControlRun } from './judge/control-run.ts';
 import { judgeRun, type RunRecord } from './judge/judge-run.ts';
@@ -153,6 +154,7 @@ async function strikeAndRecord(
   });
   const backupPlace = { folder: join(out, 'backup'), port: given.basePort + 50 };
   using backup = given.withBackup ? new BackupTrial(site, backupPlace) : null;
+  using changes = given.withChanges ? await ChangesTrial.start(site, out) : null;
   await using watch = new LeaderWatch(site);
   const events: FaultEvent[] = [];
   const originMs = performance.now();
@@ -178,10 +180,12 @@ async function strikeAndRecord(
   progress[Symbol.dispose]();
   const concluded = await unlessAborted(signal, concludeLoad({ site, load, events }));
   const leaders = [...watch.sightings];
+  // Before the backup's trial, which destroys the cluster.
+  const rebuilt = changes === null ? [] : [await unlessAborted(signal, changes.conclude())];
   const restored = backup === null ? [] : [await unlessAborted(signal, backup.conclude())];
   return {
     ...concluded,
-    others: [...concluded.others, ...restored],
+    others: [...concluded.others, ...rebuilt, ...restored],
     events,
     control,
     ratePerSecond,

@@ -23,13 +23,15 @@ export interface FaultOptions {
   readonly confirmsOnce: boolean;
   /** A backup follows the run, and must outlive the cluster. */
   readonly withBackup: boolean;
+  /** A consumer of changes follows the run, and must end with the cluster's tables. */
+  readonly withChanges: boolean;
   /** Null: namespaces where they can be made, link proxies elsewhere. */
   readonly network: 'namespaces' | 'link-proxies' | null;
 }
 
 export const usage: string = `usage: npm run test:faults -- [--nodes 3|5] [--minutes M] [--workload W,…|all] [--nemesis N,…|all|kills|none]
        [--rate R] [--seed S] [--out DIR] [--base-port P] [--network namespaces|link-proxies] [--tick-ms T]
-       [--confirm-once] [--backup]
+       [--confirm-once] [--backup] [--changes]
 nemeses: ${catalogue.map(({ name }) => name).join(', ')}; one variant alone: partition:ring`;
 
 const minutesMax = 24 * 60;
@@ -76,6 +78,7 @@ export function parseOptions(
     network,
     confirmsOnce: values['confirm-once'],
     withBackup: values.backup,
+    withChanges: values.changes,
     basePort: Math.floor(number('base-port', values['base-port'], [1024, basePortMax])),
     tickMs:
       values['tick-ms'] === undefined
@@ -102,6 +105,7 @@ export function commandLine(options: FaultOptions): string {
     ...(tickMs === null ? [] : [`--tick-ms ${tickMs}`]),
     ...(options.confirmsOnce ? ['--confirm-once'] : []),
     ...(options.withBackup ? ['--backup'] : []),
+    ...(options.withChanges ? ['--changes'] : []),
   ].join(' ');
 }
 
@@ -118,6 +122,7 @@ function readArgs(args: readonly string[]): {
   readonly 'tick-ms'?: string;
   readonly 'confirm-once': boolean;
   readonly backup: boolean;
+  readonly changes: boolean;
 } {
   return parseArgs({
     args: [...args],
@@ -133,6 +138,7 @@ function readArgs(args: readonly string[]): {
       'tick-ms': { type: 'string' },
       'confirm-once': { type: 'boolean', default: false },
       backup: { type: 'boolean', default: false },
+      changes: { type: 'boolean', default: false },
       'base-port': { type: 'string', default: '24000' },
     },
   }).values;

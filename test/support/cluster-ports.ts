@@ -5,7 +5,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 // theirs when they start.
 
 const lowest = 10_000;
-/** Five nodes use `base + 101` to `base + 509`. */
+/** Five nodes use `base + 101` to `base + 510`. */
 const portsEach = 500;
 
 /**
@@ -48,6 +48,7 @@ const users = [
   'upgrade',
   'server-features',
   'page',
+  'changes',
 ] as const;
 
 export type ClusterUser = (typeof users)[number];
@@ -62,7 +63,7 @@ export function basePortOf(user: ClusterUser): number {
  * into the range above.
  */
 export function portsOutOfList(): readonly string[] {
-  const highest = lowest + portsEach * users.length + 9;
+  const highest = lowest + portsEach * users.length + 10;
   const folder = new URL('../e2e/', import.meta.url).pathname;
   const own = readdirSync(folder).filter((name) =>
     /basePort(?:: | = )\d|LoneNodes\(\d|base-port',\s*'\d/.test(

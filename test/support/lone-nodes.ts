@@ -93,6 +93,7 @@ export class LoneNodes implements AsyncDisposable {
     // An earlier release does not know these fields.
     delete config.accounts.administrator;
     delete config.admin;
+    delete config.listen.grpcPort;
     delete config.mysql.timeZones;
     config.listen.host = this.#hostOf(id);
     writeFileSync(path, stringify({ ...config, members }));

@@ -14,8 +14,8 @@ import type { PortUse } from '../../node/ports.ts';
 import { joined, withKeptSettings } from './kept-settings.ts';
 
 /**
- * The ports of node `number` (1, 2, …) of a local cluster. The first five are for people, the
- * others between processes.
+ * The ports of node `number` (1, 2, …) of a local cluster. The first five and `grpc` are for
+ * people, and the others are used between processes.
  */
 export interface LocalPorts {
   readonly readWrite: number;
@@ -27,6 +27,7 @@ export interface LocalPorts {
   readonly mysqlAdmin: number;
   readonly forwardReadWrite: number;
   readonly forwardReadOnly: number;
+  readonly grpc: number;
 }
 
 export interface LocalNode {
@@ -93,6 +94,7 @@ export function localPorts(basePort: number, number: number): LocalPorts {
     mysqlAdmin: first + 7,
     forwardReadWrite: first + 8,
     forwardReadOnly: first + 9,
+    grpc: first + 10,
   };
 }
 
@@ -120,7 +122,7 @@ export function planLocalCluster(options: LocalClusterOptions): LocalCluster {
     const message = `--tick-ms is ${tickMs}; allowed: ${tickMsMin} to ${tickMsMax}`;
     throw new FatalError('CONFIG_INVALID', message);
   }
-  const highestPort = localPorts(basePort, identity.nodes).forwardReadOnly;
+  const highestPort = localPorts(basePort, identity.nodes).grpc;
   if (highestPort > portMax) {
     const message = `--base-port is ${basePort}; allowed: at most ${basePort - highestPort + portMax}`;
     throw new FatalError('CONFIG_INVALID', message);
@@ -292,6 +294,7 @@ function nodeConfig(
       readWritePort: ports.readWrite,
       readOnlyPort: ports.readOnly,
       binlogPort: ports.binlog,
+      grpcPort: ports.grpc,
     },
     mysql: { mysqld: options.mysqld, port: ports.mysql, adminPort: ports.mysqlAdmin },
     accounts: {

@@ -242,6 +242,8 @@ function announce(
   terminal.line('');
   terminal.line(`The web page of the cluster is at http://${loopback}:${first?.ports.admin ?? 0}/`);
   terminal.line(verifyText(access.authorityPath));
+  const grpc = `${loopback}:${first?.ports.grpc ?? 0}`;
+  terminal.line(`\`${ownCommand} changes\` prints row changes, and gRPC serves them at ${grpc}.`);
   terminal.line(
     `Ctrl-C stops the cluster. \`${statusCommand(first?.ports.admin ?? 0)}\` shows it.`,
   );

@@ -1,0 +1,65 @@
+import { SystemClock } from '../../base/clock.ts';
+import { LatencyRecorder } from '../core/latency-recorder.ts';
+import type { ConsumerOrder, ConsumerReport } from './consumer.ts';
+
+// A consumer of changes in a process of its own. Both kinds end with every row as an object. It is
+// sent a number of rows, and answers when it has seen that many.
+
+const order: ConsumerOrder = JSON.parse(process.argv[2] ?? '');
+const clock = new SystemClock();
+const delays = new LatencyRecorder();
+let begunMs = 0;
+let rows = 0;
+let awaitedRows: number | null = null;
+
+process.on('disconnect', () => process.exit());
+process.on('message', (count: number) => {
+  awaitedRows = count;
+  reportIfDue();
+});
+await (order.kind === 'binraft' ? followGrpc(order) : followBinlog(order));
+
+function take(row: object): void {
+  const sentMs = 'sent_ms' in row ? row.sent_ms : null;
+  if (typeof sentMs === 'number') delays.add(clock.monotonicMs() - sentMs);
+  rows += 1;
+  reportIfDue();
+}
+
+function reportIfDue(): void {
+  if (awaitedRows === null || rows < awaitedRows || begunMs === 0) return;
+  awaitedRows = null;
+  const elapsedMs = clock.monotonicMs() - begunMs;
+  process.send?.({ elapsedMs, delays: delays.distribution } satisfies ConsumerReport);
+}
+
+async function followGrpc({
+  directory,
+  port,
+  after,
+}: Extract<ConsumerOrder, { readonly kind: 'binraft' }>): Promise<void> {
+  const { GrpcClient } = await import('../../test/changes/grpc-client.ts');
+  const client = new GrpcClient(directory, port);
+  // The node starts its service at the first call.
+  await client.status();
+  begunMs = clock.monotonicMs();
+  for await (const { events } of client.follow({ after })) {
+    for (const event of events) take(JSON.parse(event).after);
+    reportIfDue();
+  }
+}
+
+async function followBinlog({
+  endpoint,
+  after,
+}: Extract<ConsumerOrder, { readonly kind: 'zongji' }>): Promise<void> {
+  const { default: ZongJi } = await import('@vlasky/zongji');
+  const client = new ZongJi({ ...endpoint, host: '127.0.0.1' });
+  client.on('ready', () => {
+    begunMs = clock.monotonicMs();
+  });
+  client.on('binlog', (event) => {
+    if ('rows' in event) for (const row of event.rows) take(row);
+  });
+  client.start({ gtidSet: after, serverId: 4711, includeEvents: ['tablemap', 'writerows'] });
+}

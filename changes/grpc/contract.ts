@@ -1,0 +1,56 @@
+import { fileURLToPath } from 'node:url';
+import { type ServiceDefinition as ServedDefinition, status } from '@grpc/grpc-js';
+import { loadSync, type PackageDefinition, type ServiceDefinition } from '@grpc/proto-loader';
+import { assert } from '../../base/assert.ts';
+import type { ChangesErrorCode } from '../errors.ts';
+import { encodeBatch } from './batch-message.ts';
+
+// What clients see of the service: `binraft.proto`, and the status of each error.
+
+export const changesService = 'binraft.v1.Changes';
+export const clusterService = 'binraft.v1.Cluster';
+
+export interface FollowRequest {
+  readonly after: string;
+  readonly copy: boolean;
+  readonly tables: readonly string[];
+  readonly name: string;
+  readonly endWhenCaughtUp: boolean;
+  readonly maxMessageBytes: number;
+}
+
+export const statusOfError: Readonly<Record<ChangesErrorCode, status>> = {
+  CHANGES_ACCESS_DENIED: status.UNAUTHENTICATED,
+  CHANGES_BAD_REQUEST: status.INVALID_ARGUMENT,
+  CHANGES_COPY_FAILED: status.ABORTED,
+  CHANGES_CURSOR_EXPIRED: status.OUT_OF_RANGE,
+  CHANGES_CURSOR_UNKNOWN: status.OUT_OF_RANGE,
+  CHANGES_NAME_TAKEN: status.ALREADY_EXISTS,
+  CHANGES_NOT_DECODABLE: status.FAILED_PRECONDITION,
+  CHANGES_TOO_LARGE: status.FAILED_PRECONDITION,
+  CHANGES_TOO_MANY: status.RESOURCE_EXHAUSTED,
+  CHANGES_UNAVAILABLE: status.UNAVAILABLE,
+};
+
+/** With fields in camel case, as handlers use them. */
+export function loadContract(): PackageDefinition {
+  return loadSync(pathOf('binraft.proto'), { defaults: true, longs: Number });
+}
+
+/** The service Changes, whose handler writes each `ChangeBatch` as it is. */
+export function changesDefinition(contract: PackageDefinition): ServedDefinition {
+  const follow = (contract[changesService] as ServiceDefinition)['Follow'];
+  assert(follow !== undefined, 'binraft.proto has the call Follow');
+  return { Follow: { ...follow, responseSerialize: encodeBatch } };
+}
+
+/** With fields as they are written, and with the health service. */
+export function loadReflected(): PackageDefinition {
+  return loadSync(['binraft.proto', 'health.proto'].map(pathOf), { keepCase: true });
+}
+
+/** In a package this file lies below `dist`, and the .proto files do not. */
+function pathOf(name: string): string {
+  const directory = import.meta.url.endsWith('.ts') ? '..' : '../../../changes';
+  return fileURLToPath(new URL(`${directory}/${name}`, import.meta.url));
+}

@@ -1,0 +1,82 @@
+import { readFileSync } from 'node:fs';
+import { assert } from '../../base/assert.ts';
+import { ownAddress } from '../../base/host.ts';
+import { GrpcPort } from '../../changes/grpc/grpc-port.ts';
+import type { ServiceSettings } from '../../changes/grpc/service-messages.ts';
+import type { NodeEndpoint } from '../../changes/node-turns.ts';
+import { witnessRole } from '../../cluster/status/cluster-summary.ts';
+import { reachedOf } from '../../cluster/status/node-status.ts';
+import { TopologyFeed } from '../../cluster/topology-feed.ts';
+import type { NodeConfig } from '../config/config-schema.ts';
+import { dataPath } from '../directory/layout.ts';
+import type { ControlPlane, NodeShell } from '../shell.ts';
+import type { NodeRaft } from '../world.ts';
+
+/**
+ * Opens the gRPC port if `node.yaml` has one; a simulated node never does. Rejects with FatalError
+ * PORT_TAKEN.
+ */
+export async function openGrpcPort(parts: {
+  readonly shell: NodeShell;
+  readonly control: ControlPlane;
+  readonly raft: NodeRaft;
+}): Promise<void> {
+  const { shell, control, raft } = parts;
+  const { config, clock, logger, lifetime } = shell;
+  const { host, grpcPort } = config.listen;
+  if (grpcPort === null) return;
+  /** The binlog ports of the other nodes with MySQL, by node. */
+  const otherPorts = new Map<string, number>();
+  const port = new GrpcPort({
+    listen: { host, port: grpcPort },
+    settings: () => settingsOf(shell, otherPorts, raft.status.leaderId !== null),
+    peers: control.peers,
+    topology: new TopologyFeed({ peers: control.peers, watch: control.watch, clock, logger }),
+    clock,
+    logger,
+  });
+  // Each poll also picks up new passwords and certificates.
+  control.watch.subscribe((cluster) => {
+    for (const { node, mysql, ports } of reachedOf(cluster))
+      if (node !== config.node && mysql.role !== witnessRole) otherPorts.set(node, ports.binlog);
+    port.refresh();
+  });
+  await lifetime.open(port);
+}
+
+function settingsOf(
+  { config, certificates, accounts }: NodeShell,
+  otherPorts: ReadonlyMap<string, number>,
+  hasLeader: boolean,
+): ServiceSettings {
+  assert(certificates.identity !== null, 'a node that serves gRPC has a certificate');
+  const { certificate, key } = certificates.identity;
+  const own = { kind: 'tcp', host: ownAddress(config.listen.host) } as const;
+  // With certificates of the user's own, another node must share an issuer with this node's chain.
+  const tls =
+    config.tls === null
+      ? { ca: authorityOf(config) }
+      : { ca: certificate, allowPartialTrustChain: true };
+  const others = config.members.flatMap(({ id, host }): NodeEndpoint[] => {
+    const port = otherPorts.get(id);
+    return port === undefined ? [] : [{ kind: 'tcp', host, port, tls }];
+  });
+  return {
+    certificate,
+    key,
+    binlogAccount: accounts.current.binlog,
+    administrator: accounts.current.administrator,
+    binlogPorts: [{ ...own, port: config.listen.binlogPort }, ...others],
+    readWritePort: { ...own, port: config.listen.readWritePort },
+    hasLeader,
+  };
+}
+
+/** Empty if somebody has removed the file: no other node is trusted then. */
+function authorityOf({ dataDirectory }: NodeConfig): string {
+  try {
+    return readFileSync(dataPath(dataDirectory, 'authority'), 'utf8');
+  } catch {
+    return '';
+  }
+}
