@@ -6,7 +6,9 @@ import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { parse, stringify } from 'yaml';
+import { SystemClock } from '../../../base/clock.ts';
 import { SeededRandom } from '../../../base/random.ts';
+import { runSnapshot } from '../../../cli/snapshot.ts';
 import { requestTransfer } from '../../../tools/client/request-transfer.ts';
 import { joined } from '../../../tools/local/kept-settings.ts';
 import { writeClusterFiles } from '../../faults/site/cluster-files.ts';
@@ -53,6 +55,10 @@ const kinds = [
   'replica',
   'primary',
 ] as const;
+/** Waits for a snapshot, which takes too long for every round. */
+const afterCompaction = { kind: 'primary, after a compaction', first: 3, every: 25 } as const;
+type Kind = (typeof kinds)[number] | typeof afterCompaction.kind;
+const compacted = /"event":"log-compacted"/;
 const settings = { mysql: { options: { max_binlog_size: 128 * 1024 } } };
 const ids = ['n1', 'n2', 'n3'];
 const random = new SeededRandom(Number(values.seed));
@@ -80,7 +86,7 @@ async function run(): Promise<void> {
   for (const sql of schema) await setup.query(sql);
   setup.destroy();
   while (totals.cuts < Number(values.cuts)) {
-    const kind = kinds[totals.cuts % kinds.length] ?? 'primary';
+    const kind = kindOf(totals.cuts);
     await untilUnsynced(primary);
     await cutUnderLoad(kind, primary);
     primary = await settled();
@@ -93,17 +99,33 @@ async function run(): Promise<void> {
   report();
 }
 
-async function cutUnderLoad(kind: (typeof kinds)[number], primary: Host): Promise<void> {
+function kindOf(cut: number): Kind {
+  if (cut % afterCompaction.every === afterCompaction.first - 1) return afterCompaction.kind;
+  return kinds[cut % kinds.length] ?? 'primary';
+}
+
+async function cutUnderLoad(kind: Kind, primary: Host): Promise<void> {
   const stop = new AbortController();
   const before = clients.rows.length;
   const working = clients.run({ port: primary.node.readWritePort, password }, stop.signal);
   await until(() => clients.rows.length >= before + 20, 'clients write');
   await delay(random.below(200, 1400));
-  if (kind === 'former primary') {
-    await requestTransfer({ host: primary.node.host, port: primary.node.adminPort }, null);
+  const admin = { host: primary.node.host, port: primary.node.adminPort };
+  if (kind === 'former primary') await requestTransfer(admin, null);
+  if (kind === afterCompaction.kind) {
+    const compactions = primary.count(compacted);
+    const terminal = { hasColours: false, line: () => undefined, progress: () => undefined };
+    // Refused while a node takes one by itself, which does as well.
+    await runSnapshot(admin, null, { terminal, clock: new SystemClock() }).catch(() => undefined);
+    await until(() => primary.count(compacted) > compactions, 'the primary compacts its log');
   }
   const replicas = hosts.filter((host) => host !== primary);
   const victims = { all: hosts, replica: replicas.slice(0, 1) }[kind as string] ?? [primary];
+  if (kind === 'all') {
+    // The primary lasts a moment longer, and writes what no majority has.
+    await Promise.all(replicas.map((host) => host.freeze()));
+    await delay(random.below(0, 30));
+  }
   await cutPower(victims);
   stop.abort();
   if (kind === 'primary, again in its recovery') {
@@ -170,7 +192,7 @@ function report(): void {
     'cuts that lost a part of a binlog': totals.withLostBinlog,
     'starts that removed uncommitted transactions': logged(/"event":"binlog-cut"/),
     'starts that restored GTIDs': logged(/"event":"gtids-restored"/),
-    'log compactions': logged(/"event":"log-compacted"/),
+    'log compactions': logged(compacted),
     'acknowledged transactions': clients.rows.length,
     'acknowledged DDL and account statements': clients.statements,
     seconds: seconds(),
