@@ -50,6 +50,14 @@ export function takeSnapshotRoute({ members, operations }: OperationParts): Hand
   };
 }
 
+export function restartRoute({ members, operations }: OperationParts): Handler {
+  return (request, reply) => {
+    const node = memberOrNull(request.body, 'node', members);
+    if (typeof node !== 'string') return badRequest(reply, expected('{"node": NODE}', members));
+    return operations.restart(node);
+  };
+}
+
 export function statementsRoute({ guard, operations }: OperationParts): Handler {
   return (request, reply) => {
     const news = statementRequestOf(request.body);

@@ -14,7 +14,7 @@ const groups: Readonly<Record<string, readonly string[]>> = {
     'check',
     'report',
   ],
-  'Maintain:': ['transfer', 'drain', 'undrain', 'snapshot', 'upgrade', 'require-tls'],
+  'Maintain:': ['transfer', 'drain', 'undrain', 'snapshot', 'restart', 'upgrade', 'require-tls'],
   'Add and remove nodes:': ['invite', 'add', 'remove', 'replace'],
   'Back up, restore and import:': ['backup', 'restore', 'import'],
   'Stream changes:': ['changes'],
@@ -68,6 +68,10 @@ const examples: Readonly<Record<string, readonly Example[]>> = {
   ],
   undrain: [['undrain n2', 'Let n2 take client sessions again']],
   snapshot: [['snapshot n2', 'Take a snapshot on n2, and wait until it is complete']],
+  restart: [
+    ['restart', 'Apply a change of node.yaml on all nodes, without downtime'],
+    ['restart --dry-run', 'Show the order'],
+  ],
   upgrade: [
     ['upgrade --finish', 'Run this once, when all nodes run the new version of binraft'],
     ['upgrade --plan', 'Show on which node to upgrade MySQL next'],

@@ -37,6 +37,7 @@ import { addMemberCommands } from './member-commands.ts';
 import { wholeNumber } from './numbers.ts';
 import { addReport } from './report-command.ts';
 import { runRequireTls } from './require-tls.ts';
+import { addRestart } from './restart.ts';
 import { addRestore } from './restore-command.ts';
 import { runSessions } from './sessions.ts';
 import { runSnapshot } from './snapshot.ts';
@@ -76,6 +77,7 @@ async function main(argv: readonly string[]): Promise<number> {
   addTransfer(program);
   addMemberCommands(program, { terminal, clock });
   addSnapshot(program);
+  addRestart(program, { terminal, clock });
   addRequireTls(program);
   addCheck(program, end);
   addCheckHistory(program, end);
@@ -185,7 +187,13 @@ function addNode(program: Command): void {
         const { runNode } = await import('../tools/node-process/run-node.ts');
         return untilStopped(clock, (signal) =>
           runNode(
-            { config: readNodeConfig(configFile), configFile, clock, terminal: operatorTerminal() },
+            {
+              config: readNodeConfig(configFile),
+              configFile,
+              checkConfig: () => checkConfig(configFile, { ...terminal, line: () => undefined }),
+              clock,
+              terminal: operatorTerminal(),
+            },
             signal,
           ),
         );

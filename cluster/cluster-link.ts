@@ -3,7 +3,7 @@ import type { SnapshotCopy } from '../mysql-bridge/snapshot/snapshot-files.ts';
 import type { SessionList } from '../proxy/index.ts';
 import type { RequireTlsReport } from '../raft/index.ts';
 import type { DrainReport } from './drain.ts';
-import type { SnapshotReport, TransferReport } from './local-member.ts';
+import type { RestartReport, SnapshotReport, TransferReport } from './local-member.ts';
 import type { MemberReport, MemberRequest } from './member-change.ts';
 import type { LatencyReport } from './status/latency-report.ts';
 import type { LastWords, NodeStatus } from './status/node-status.ts';
@@ -29,6 +29,7 @@ export type NodeRequest =
   | { readonly kind: 'drain'; readonly node: string; readonly isDrained: boolean }
   | { readonly kind: 'change-members'; readonly change: MemberRequest }
   | { readonly kind: 'require-tls' }
+  | { readonly kind: 'restart'; readonly node: string }
   | { readonly kind: 'take-snapshot'; readonly node: string }
   | { readonly kind: 'statements'; readonly news: StatementRequest }
   | { readonly kind: 'exit-reason'; readonly node: string; readonly reason: LastWords };
@@ -46,6 +47,7 @@ export interface NodeAnswers {
   readonly drain: DrainReport;
   readonly 'change-members': MemberReport;
   readonly 'require-tls': RequireTlsReport;
+  readonly restart: RestartReport;
   readonly 'take-snapshot': SnapshotReport;
   readonly statements: unknown;
   readonly 'exit-reason': unknown;

@@ -31,6 +31,13 @@ export interface SnapshotReport {
   readonly node: string;
 }
 
+/** How a request to restart one node ended. */
+export interface RestartReport {
+  /** `restarting`: the node stops now, and then starts again. `unknown`: it did not answer. */
+  readonly outcome: 'restarting' | 'refused' | 'unknown';
+  readonly reason: string;
+}
+
 /** What this node can report and do by itself. No method contacts another node's admin port. */
 export interface LocalMember {
   status(): NodeStatus;

@@ -2,7 +2,7 @@ import type { RequireTlsReport } from '../raft/index.ts';
 import type { AdminPeer, NodeAnswers, NodeRequest } from './cluster-link.ts';
 import type { DrainReport } from './drain.ts';
 import { type FinishReport, finishUpgrade } from './finish-upgrade.ts';
-import type { SnapshotReport, TransferReport } from './local-member.ts';
+import type { RestartReport, SnapshotReport, TransferReport } from './local-member.ts';
 import { type MemberReport, type MemberRequest, newcomerFault } from './member-change.ts';
 import type { ClusterOptions, Peers } from './peers.ts';
 import { witnessRole } from './status/cluster-summary.ts';
@@ -26,6 +26,8 @@ type Forwarded<Report> =
 const forwardTimeoutMs = 60_000;
 /** Longer than a drain takes with the largest settings that `node.yaml` is likely to have. */
 const drainTimeoutMs = 1_200_000;
+/** A node tries changed options on a temporary server before it answers. */
+const restartTimeoutMs = 120_000;
 const snapshotTimeoutMs = 5000;
 
 /**
@@ -102,6 +104,19 @@ export class Operations {
     if (formats === undefined) return { outcome: 'refused', reason: `${self} cannot run now` };
     const requireTls = (): Promise<RequireTlsReport> => this.requireTls({ isForwarded: false });
     return await finishUpgrade({ formats, peers: this.#peers, requireTls, clock });
+  }
+
+  /** Restarts one node with its MySQL server. The caller decides whether the cluster can spare it. */
+  async restart(node: string): Promise<RestartReport> {
+    const { self, members, link, onRestart } = this.#options;
+    const peer = members.find(({ id }) => id === node && id !== self);
+    if (peer === undefined) {
+      const reason = onRestart === undefined ? 'it cannot run now' : await onRestart();
+      return reason === null ? { outcome: 'restarting', reason: '' } : { outcome: 'refused', reason };
+    }
+    const reply = await link.send(peer, { kind: 'restart', node }, { timeoutMs: restartTimeoutMs });
+    if (reply.kind === 'answered') return reply.answer;
+    return { outcome: reply.kind === 'rejected' ? 'refused' : 'unknown', reason: reply.reason };
   }
 
   /** Starts a snapshot on the node `wanted`; null chooses a replica. */

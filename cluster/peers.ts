@@ -30,6 +30,8 @@ export interface ClusterOptions {
   readonly hasLeft: (id: string) => boolean;
   readonly local: LocalMember;
   readonly link: ClusterLink;
+  /** Asks this node to restart. Resolves with the reason for a refusal, or null. */
+  readonly onRestart?: (() => Promise<string | null>) | undefined;
   readonly clock: Clock;
   readonly logger: Logger;
 }

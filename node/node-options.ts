@@ -19,6 +19,8 @@ export interface NodeOptions extends RetireOptions {
   readonly onFatal: (error: unknown) => void;
   /** Reports the slow steps of a start, in words for an operator. */
   readonly onProgress: (text: string) => void;
+  /** Asks for a restart with `node.yaml` as it is now. Resolves with the refusal, or null. */
+  readonly onRestart?: () => Promise<string | null>;
   readonly observer?: NodeObserver;
 }
 

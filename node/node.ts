@@ -47,6 +47,7 @@ export async function startNode(options: NodeOptions, lifetime: Lifetime): Promi
 
   lifetime.own(bridge);
   lifetime.own(comparison);
+  parts.keepSettings();
   if (!world.exists(server.dataDirectory)) onProgress('initializing the MySQL data directory');
   if (snapshots !== undefined) lifetime.own(snapshots.keeper).open();
   if (verification !== null) await lifetime.own(verification).open();

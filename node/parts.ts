@@ -6,6 +6,7 @@ import type { NodeStatus } from '../cluster/status/node-status.ts';
 import { FeedValve } from '../mysql-bridge/compare/feed-valve.ts';
 import { CommitFinder } from '../mysql-bridge/ledger/commit-finder.ts';
 import { Bridge } from '../mysql-bridge/role/bridge.ts';
+import { isServerUp } from '../mysql-bridge/role/core/role-servers.ts';
 import { Freshness } from '../mysql-bridge/role/freshness.ts';
 import type {
   InternalAccount,
@@ -154,6 +155,19 @@ export class NodeParts {
     });
     this.bridge.onState((state) => freshness.roleChanged(state));
     return freshness;
+  }
+
+  /** Applies the cluster-wide settings to MySQL until the node closes. */
+  keepSettings(): void {
+    const { shell, world } = this.#foundation;
+    const keeper = world.createSettingsKeeper?.({
+      server: this.server,
+      account: this.#account,
+      isServerUp: () => isServerUp(this.bridge.state.kind),
+      clock: shell.clock,
+      logger: shell.logger,
+    });
+    if (keeper !== undefined) shell.lifetime.own(keeper);
   }
 
   #buildVerification(): Verification | null {

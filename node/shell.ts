@@ -9,7 +9,7 @@ import { ClusterWatch } from '../cluster/cluster-watch.ts';
 import { type DrainedParts, NodeDrain } from '../cluster/drain.ts';
 import type { LocalMember } from '../cluster/local-member.ts';
 import { Operations } from '../cluster/operations.ts';
-import { Peers } from '../cluster/peers.ts';
+import { type ClusterOptions, Peers } from '../cluster/peers.ts';
 import type { LatencyReport } from '../cluster/status/latency-report.ts';
 import type { NodeStatus } from '../cluster/status/node-status.ts';
 import { ClusterMonitor } from '../cluster/timeline/monitor.ts';
@@ -32,7 +32,7 @@ import { proxyOptions } from './wiring/proxy-options.ts';
 import { isWitness, ownMember } from './wiring/raft-wiring.ts';
 import type { ShellWorld } from './world.ts';
 
-export interface ShellOptions extends RetireOptions {
+export interface ShellOptions extends RetireOptions, Pick<ClusterOptions, 'onRestart'> {
   readonly config: NodeConfig;
   readonly configFile: string | null;
   readonly world: ShellWorld;
@@ -150,7 +150,7 @@ export class NodeShell {
     const { timeline } = this.#options;
     this.#monitor = timeline && new ClusterMonitor(timeline, options);
     const peers = new Peers(options);
-    const operations = new Operations(options, peers);
+    const operations = new Operations({ ...options, onRestart: this.#options.onRestart }, peers);
     const watch = new ClusterWatch({ peers, clock, logger });
     watch.subscribe((cluster) => void local.formats?.follow(cluster));
     return { local, access, peers, operations, watch };

@@ -11,6 +11,7 @@ import { keepPassword } from '../mysql-bridge/server/account-mark.ts';
 import { bytesBelow, freeBytesOf } from '../mysql-bridge/server/data-folder.ts';
 import { openMysql2Session } from '../mysql-bridge/server/mysql2-session.ts';
 import { MysqldProcess } from '../mysql-bridge/server/mysqld-process.ts';
+import { SettingsKeeper } from '../mysql-bridge/settings/settings-keeper.ts';
 import { SnapshotFolder } from '../mysql-bridge/snapshot/snapshot-folder.ts';
 import { SourceServer } from '../mysql-bridge/source/source-server.ts';
 import { systemPlatform } from '../proxy/node-proxy.ts';
@@ -59,6 +60,7 @@ export function systemWorld(clock: Clock): World {
     createTransport: (options) => new TcpTransport(options),
     createRaft: createRaftNode,
     createEventKeeper: (parts) => new EventKeeper(parts),
+    createSettingsKeeper: (options) => new SettingsKeeper(options),
     createServer: (options) => new MysqldProcess(options),
     canVerify: true,
     openShelf: async (options) => {

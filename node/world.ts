@@ -16,6 +16,7 @@ import type { AppAccount } from '../mysql-bridge/server/app-account.ts';
 import type { MySqlServer } from '../mysql-bridge/server/mysql-server.ts';
 import type { MysqldOptions } from '../mysql-bridge/server/mysqld-process.ts';
 import type { OpenSqlSession } from '../mysql-bridge/server/sql-session.ts';
+import type { SettingsKeeperOptions } from '../mysql-bridge/settings/settings-keeper.ts';
 import type { SnapshotFolderOptions } from '../mysql-bridge/snapshot/snapshot-folder.ts';
 import type { SnapshotLimits } from '../mysql-bridge/snapshot/snapshot-parts.ts';
 import type { SnapshotShelf } from '../mysql-bridge/snapshot/snapshot-shelf.ts';
@@ -99,6 +100,8 @@ export interface World {
   readonly openSession: OpenSqlSession;
   /** Without it a new primary does not resume scheduled events. */
   readonly createEventKeeper?: (parts: EventKeeperParts) => ScheduledEvents;
+  /** Without it a server does not get the cluster-wide settings. */
+  readonly createSettingsKeeper?: (options: SettingsKeeperOptions) => { close(): void };
   /** The dump of its binlog. */
   readonly openDump: NonNullable<BinlogIntakeOptions['openDump']>;
   /** The binlog port. */

@@ -76,6 +76,8 @@ function encode(request: NodeRequest): Pick<PeerRequest, 'path' | 'body' | 'isUr
       return { path: '/members', body: bodyOfRequest(request.change) };
     case 'require-tls':
       return { path: '/require-tls', body: {} };
+    case 'restart':
+      return { path: '/restart', body: { node: request.node } };
     case 'take-snapshot':
       return { path: '/snapshot', body: { node: request.node } };
     case 'statements': {

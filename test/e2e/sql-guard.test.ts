@@ -1,16 +1,19 @@
 import { execFileSync } from 'node:child_process';
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type Connection, createConnection, type RowDataPacket } from 'mysql2/promise';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { parse, stringify } from 'yaml';
 import { rowBytesMax } from '../../mysql-bridge/server/row-limit.ts';
 import { socketPathFor } from '../../mysql-bridge/server/socket-path.ts';
 import { readSecret } from '../../node/config/secret-files.ts';
 import { connectApp } from '../support/app-connection.ts';
 import { BinraftCluster, type TestNode } from '../support/binraft-cluster.ts';
 import { basePortOf } from '../support/cluster-ports.ts';
+import { eventually } from '../support/eventually.ts';
 import { runMySqlClient } from '../support/mysql-client.ts';
 import { connectRoot } from '../support/root-connection.ts';
+import { runCommand } from '../support/run-command.ts';
 
 // An account with every privilege does what people do with one, through the ports of applications.
 // Goal: what works on one server works here, and what would take the cluster apart is refused at
@@ -73,8 +76,10 @@ test.for([
   ['USE mysql; /*!80000 DROP*/ TABLE `user`', 'PROXY_SYSTEM_TABLE'],
   ['SET @@SESSION.SQL_LOG_BIN= 0', 'PROXY_SETTING_REFUSED.*--set-gtid-purged=OFF'],
   ["SET @@GLOBAL.GTID_PURGED=/*!80000 '+'*/ 'a:1'", 'PROXY_SETTING_REFUSED'],
-  ['SET PERSIST innodb_lock_wait_timeout = 7', 'PROXY_SETTING_REFUSED.*mysql.options'],
-  ["SET GLOBAL sql_mode = ''", 'PROXY_SETTING_REFUSED.*mysql.options'],
+  ['SET PERSIST innodb_buffer_pool_size = 7', 'PROXY_SETTING_REFUSED.*mysql.options'],
+  ["SET GLOBAL sql_mode = ''; SELECT 1", 'PROXY_SETTING_REFUSED.*by itself'],
+  ['SET GLOBAL wait_timeout = 0', 'PROXY_SETTING_REFUSED: wait_timeout must be 1 to'],
+  ["SET GLOBAL time_zone = 'Mars/Olympus'", 'PROXY_SETTING_REFUSED: time_zone must be'],
   ['RESET BINARY LOGS AND GTIDS', 'PROXY_STATEMENT_REFUSED'],
   ["CHANGE REPLICATION SOURCE TO SOURCE_HOST = 'old'", 'PROXY_STATEMENT_REFUSED'],
   ["PREPARE s FROM 'STOP REPLICA'", 'PROXY_STATEMENT_REFUSED'],
@@ -248,3 +253,71 @@ async function load(
   const place = ['--host=127.0.0.1', `--port=${node.readWritePort}`, '--get-server-public-key'];
   return await runMySqlClient('mysql', [...login, ...place, ...args], { input });
 }
+
+async function globalsOf(session: Connection, names: readonly string[]): Promise<string[]> {
+  const sql = `SELECT ${names.map((name) => `CAST(@@GLOBAL.${name} AS CHAR)`).join(', ')}`;
+  const [rows] = await session.query<RowDataPacket[][]>({ sql, rowsAsArray: true });
+  return (rows[0] ?? []).map(String);
+}
+
+async function untilAllHave(wanted: Readonly<Record<string, string>>): Promise<void> {
+  for (const node of cluster.nodes) {
+    await using root = await connectRoot(node);
+    await eventually(async () => {
+      expect(await globalsOf(root, Object.keys(wanted))).toEqual(Object.values(wanted));
+      return true;
+    }, `${node.id} has the settings`);
+  }
+}
+
+test('SET GLOBAL by the administrator holds on all servers, and by an application on none', async () => {
+  const follower = (await cluster.settled()).find(({ mysql }) => mysql.role === 'replica');
+  const port = follower?.ports.readWrite ?? 0;
+  const password = readSecret(join(cluster.directory, 'administrator.password'));
+  await using admin = await createConnection({ port, host: '127.0.0.1', user: 'administrator', password });
+  await using app = await connectApp(cluster, port);
+
+  await admin.query('SET GLOBAL long_query_time = 1 / 2, slow_query_log = ON, wait_timeout = 99');
+  await admin.query("SET PERSIST sql_mode = (SELECT REPLACE('ANSI_QUOTES,X', 'X', ''))");
+  await admin.query('SET GLOBAL wait_timeout = DEFAULT');
+
+  const wanted = {
+    long_query_time: '0.500000',
+    slow_query_log: '1',
+    sql_mode: 'ANSI_QUOTES',
+    wait_timeout: '28800',
+  };
+  expect(await globalsOf(admin, Object.keys(wanted))).toEqual(Object.values(wanted));
+  expect(await answerTo(app, 'SET GLOBAL wait_timeout = 5')).toMatch(/only an administrator/);
+  await expect(admin.execute('SET GLOBAL wait_timeout = 5')).rejects.toMatchObject({ errno: 1295 });
+  await admin.query('BEGIN');
+  expect(await answerTo(admin, 'SET GLOBAL wait_timeout = 5')).toMatch(/open transaction/);
+  await admin.query('ROLLBACK');
+  await untilAllHave(wanted);
+});
+
+test('binraft restart gives every node a new server with its changed options, the primary last', async () => {
+  const before = await cluster.settled();
+  const primary = (await cluster.leader()).node;
+  const [first = ''] = before.map(({ node }) => node).filter((id) => id !== primary);
+  const restart = ['restart', '--admin', String(cluster.node(first).adminPort)];
+  const file = join(cluster.node(first).directory, 'node.yaml');
+  const config = parse(readFileSync(file, 'utf8'));
+  const setOptions = (options: object): void =>
+    writeFileSync(file, stringify({ ...config, mysql: { ...config.mysql, options } }));
+
+  setOptions({ binlog_format: 'STATEMENT' });
+  expect(await runCommand(restart)).toEqual({
+    status: 1,
+    output: expect.stringMatching(/ADMIN_NOT_RESTARTED.*binlog_format/s),
+  });
+  setOptions({ max_connect_errors: 77 });
+  const { status, output } = await runCommand(restart);
+
+  expect([status, output]).toEqual([0, expect.stringContaining(`then ${primary}.`)]);
+  const oldPids = before.map(({ mysql }) => mysql.pid);
+  for (const { mysql } of await cluster.settled()) expect(oldPids).not.toContain(mysql.pid);
+  await using root = await connectRoot(cluster.node(first));
+  expect(await globalsOf(root, ['max_connect_errors'])).toEqual(['77']);
+  await untilAllHave({ long_query_time: '0.500000', wait_timeout: '28800' });
+}, 300_000);

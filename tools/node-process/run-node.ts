@@ -38,11 +38,14 @@ import { tellWhenReady } from '../local/ready-notice.ts';
 import type { Terminal } from '../text/terminal.ts';
 import { Parent } from './parent.ts';
 import { createLogger } from './pino-logger.ts';
+import { RestartOrder } from './restart-order.ts';
 
 export interface RunNodeOptions {
   readonly config: NodeConfig;
   /** The path from which `config` was read. */
   readonly configFile: string;
+  /** Rejects with the faults of the file as it is now. */
+  readonly checkConfig: () => Promise<void>;
   readonly clock: Clock;
   /** The operator's terminal; null if there is none, and the log is the only output. */
   readonly terminal: Terminal | null;
@@ -81,14 +84,7 @@ export async function runNode(options: RunNodeOptions, signal: AbortSignal): Pro
   process.on('uncaughtExceptionMonitor', logBug);
   try {
     using _watch = watchPredecessor(options, logger);
-    const pause = new RestartDelay();
-    for (;;) {
-      const begunMs = options.clock.monotonicMs();
-      const full = await runOnce(options, { logger, parent, signal });
-      if (full === null) return;
-      const pauseMs = pause.after(options.clock.monotonicMs() - begunMs);
-      if (!(await waitForSpace(options, { logger, parent, signal }, { full, pauseMs }))) return;
-    }
+    await runUntilStopped(options, { logger, parent, signal });
   } catch (thrown) {
     const message = messageOf(thrown);
     const code = codeOf(thrown) ?? 'INTERNAL';
@@ -104,6 +100,23 @@ export async function runNode(options: RunNodeOptions, signal: AbortSignal): Pro
     parent.close();
     process.off('uncaughtExceptionMonitor', logBug);
   }
+}
+
+/** Starts the node again after `binraft restart`, and when a full disk has free space again. */
+async function runUntilStopped(first: RunNodeOptions, around: Around): Promise<void> {
+  const { clock } = first;
+  const pause = new RestartDelay();
+  let options = first;
+  do {
+    const begunMs = clock.monotonicMs();
+    const end = await runOnce(options, around);
+    if (end.kind === 'stopped') return;
+    if (end.kind === 'restart') options = { ...first, config: end.config };
+    else {
+      const pauseMs = pause.after(clock.monotonicMs() - begunMs);
+      if (!(await waitForSpace(options, around, { full: end.error, pauseMs }))) return;
+    }
+  } while (!around.signal.aborted && !around.parent.isClusterStopping);
 }
 
 function watchPredecessor(
@@ -135,11 +148,14 @@ interface Around {
   readonly signal: AbortSignal;
 }
 
-/**
- * Resolves with null if the node was asked to stop, and with the error if it shut down cleanly
- * because its disk is full. Rejects with any other error.
- */
-async function runOnce(options: RunNodeOptions, around: Around): Promise<Error | null> {
+/** Why a node has shut down cleanly. */
+type RunEnd =
+  | { readonly kind: 'stopped' }
+  | { readonly kind: 'restart'; readonly config: NodeConfig }
+  | { readonly kind: 'disk-full'; readonly error: Error };
+
+/** Rejects with any error that the process must exit with. */
+async function runOnce(options: RunNodeOptions, around: Around): Promise<RunEnd> {
   const { config } = options;
   // A node that hangs keeps its files and ports until the process exits, so it cannot restart.
   let isHanging = false;
@@ -154,10 +170,9 @@ async function runOnce(options: RunNodeOptions, around: Around): Promise<Error |
       node: config.node,
     });
     await checkPortsFree(config.listen.host, portsOf(config));
-    await runClaimed(options, { ...around, onHang });
-    return null;
+    return await runClaimed(options, { ...around, onHang });
   } catch (thrown) {
-    if (!isHanging && codeOf(thrown) === 'DISK_FULL' && thrown instanceof Error) return thrown;
+    if (!isHanging && codeOf(thrown) === 'DISK_FULL' && thrown instanceof Error) return { kind: 'disk-full', error: thrown };
     throw thrown;
   }
 }
@@ -213,7 +228,7 @@ async function waitForSpace(
 async function runClaimed(
   options: RunNodeOptions,
   around: Around & { readonly onHang: () => void },
-): Promise<void> {
+): Promise<RunEnd> {
   const { logger, parent, signal, onHang } = around;
   const { terminal } = options;
   const closing = new AbortController();
@@ -224,6 +239,7 @@ async function runClaimed(
   for (const { promise } of [fatal, retired]) promise.catch(() => undefined);
   const start = isWitness(options.config) ? startWitness : startNode;
   const lifetime = new Lifetime(logger);
+  const restart = new RestartOrder(options);
   const nodeOptions: NodeOptions = {
     ...options,
     world: systemWorld(options.clock),
@@ -243,6 +259,7 @@ async function runClaimed(
         retired.reject(retiredError(dataDirectory)),
       );
     },
+    onRestart: () => restart.request(),
     onProgress: (text) => {
       parent.tell({ kind: 'progress', text });
       terminal?.line(`… ${text}`);
@@ -260,7 +277,11 @@ async function runClaimed(
     parent.tell({ kind: 'open' });
     if (terminal !== null)
       void tellWhenReady(options.config, { ...options, terminal }, closing.signal);
-    await Promise.race([aborted(signal), parent.stopped, fatal.promise, retired.promise]);
+    const stopped = Promise.race([aborted(signal), parent.stopped]).then(() => null);
+    const config = await Promise.race([stopped, fatal.promise, retired.promise, restart.given]);
+    if (config === null) return { kind: 'stopped' };
+    logger.info('node-restarting');
+    return { kind: 'restart', config };
   } catch (thrown) {
     isBroken = true;
     throw thrown;

@@ -3,6 +3,7 @@ import { CommandCode } from '../../../mysql-bridge/protocol/constants.ts';
 import type { Script } from '../own-statements.ts';
 import type { Run } from '../wire/wire-cutter.ts';
 import { keyScript, type SentKeyChange } from './key-script.ts';
+import { settingScript } from './setting-script.ts';
 import type { PlacedRewrite, SessionReading, StatementGuard } from './statement-guard.ts';
 
 /** Drivers execute DDL right after they prepare it, so only the newest statements are kept. */
@@ -28,6 +29,8 @@ export class CommandPlans {
   scriptFor(run: Run, text: Uint8Array | null, inTransaction: boolean): Script | null {
     const { reading: dialect, rewrites } = this.#statements;
     this.#preparing = null;
+    if (text !== null && this.#statements.settings.length > 0)
+      return this.#settingScript(run, text, inTransaction);
     const change = text === null ? this.#executedChange(run) : this.#changeIn(text);
     if (change !== null && run.code === CommandCode.stmtPrepare)
       this.#preparing = { change, reading: dialect };
@@ -51,6 +54,16 @@ export class CommandPlans {
   /** The server has dropped all prepared statements of the session. */
   clear(): void {
     this.#prepared.clear();
+  }
+
+  #settingScript({ code }: Run, text: Uint8Array, inTransaction: boolean): Script {
+    // MySQL cannot prepare SIGNAL, and answers with the error that tells a driver to send text.
+    if (code === CommandCode.stmtPrepare) return thenSend(null, "SIGNAL SQLSTATE '42000'");
+    const changes = this.#statements.settings.map(({ name, start, end }) => ({
+      name,
+      expression: fromLatin1(text.subarray(start, end)),
+    }));
+    return settingScript(changes, inTransaction);
   }
 
   #executedChange({ bytes, code, headerBytes }: Run): SentKeyChange | null {

@@ -1,3 +1,4 @@
+import { clusterSettings } from '../../../mysql-bridge/settings/cluster-settings.ts';
 import { doubleByteSetOf } from './character-sets.ts';
 import { type Refusal, refuse } from './refusal.ts';
 import { isHarmless, restrictedSetting } from './session-settings.ts';
@@ -35,12 +36,14 @@ const setVar = /set_var\s*\(\s*[`"]?(\w+)[`"]?\s*=\s*['"]?([^\s'")]*)/g;
 
 type Settings = Pick<GuardContext, 'serverSettings'>;
 
-interface Assignment {
+export interface Assignment {
   /** Empty for a variable of the session. */
   readonly globalScope: string;
   readonly name: string;
   /** Null when it is more than one plain value. */
   readonly value: string | null;
+  /** The places of the first and the last token of the value. */
+  readonly valueAt: { readonly first: number; readonly last: number };
 }
 
 /**
@@ -56,6 +59,24 @@ export function settingRefusal(statement: Statement): Refusal | null {
     if (refusal !== null) return refusal;
   }
   return null;
+}
+
+/** The assignments of a `SET` that changes cluster-wide settings and nothing else; or none. */
+export function clusterAssignments(statement: Statement): readonly Assignment[] {
+  const { context, tokens } = statement;
+  if (statement.word(0) !== 'set' || context.access !== 'read-write' || context.isLoadingDump)
+    return [];
+  const assignments = assignmentsOf(statement);
+  const isComplete = assignments.length === statement.listed({ from: 1, to: tokens.length }).length;
+  const hasValue = ({ valueAt: { first, last } }: Assignment): boolean =>
+    first <= last && statement.mark(first - 1) === '=';
+  return isComplete && assignments.every(isClusterWide) && assignments.every(hasValue)
+    ? assignments
+    : [];
+}
+
+function isClusterWide({ globalScope, name }: Assignment): boolean {
+  return (globalScope === 'global' || globalScope === 'persist') && clusterSettings.has(name);
 }
 
 /** Whether a file of mysqldump begins or ends here; null for any other statement. */
@@ -112,13 +133,21 @@ function refusedInSession(
   return refuse('PROXY_SETTING_REFUSED', { what: `SET ${name}`, ...setting });
 }
 
-function refusedGlobally({ globalScope, name, value }: Assignment): Refusal | null {
+function refusedGlobally(assignment: Assignment): Refusal | null {
+  const { globalScope, name, value } = assignment;
   const what = `SET ${globalScope.toUpperCase()} ${name}`;
   if (name === 'gtid_purged') {
     return refuse('PROXY_SETTING_REFUSED', {
       what,
       reason: 'the cluster numbers transactions by itself',
       instead: 'dump again with mysqldump --set-gtid-purged=OFF',
+    });
+  }
+  if (isClusterWide(assignment)) {
+    return refuse('PROXY_SETTING_REFUSED', {
+      what,
+      reason: 'in this form it would apply to only one server',
+      instead: 'send it to the read-write port by itself, without other statements or variables',
     });
   }
   const isHeld = value !== null && heldEverywhere.get(name)?.includes(value) === true;
@@ -181,7 +210,7 @@ function isScope(word: string): boolean {
 function readAssignment(
   statement: Statement,
   range: { readonly from: number; readonly to: number },
-): Pick<Assignment, 'name' | 'value'> {
+): Omit<Assignment, 'globalScope'> {
   let at = range.from;
   let name = statement.name(at).toLowerCase();
   at += 1;
@@ -191,5 +220,6 @@ function readAssignment(
   }
   while (statement.mark(at) === ':' || statement.mark(at) === '=') at += 1;
   const isPlain = range.to - at === 1 && statement.mark(at) === '';
-  return { name, value: isPlain ? statement.name(at).toLowerCase() : null };
+  const value = isPlain ? statement.name(at).toLowerCase() : null;
+  return { name, value, valueAt: { first: at, last: range.to - 1 } };
 }

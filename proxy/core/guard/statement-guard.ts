@@ -3,7 +3,7 @@ import { type KeyChange, keyChangeOf } from './key-change.ts';
 import { ProgramReader, programBodyOf } from './program-reader.ts';
 import type { Refusal } from './refusal.ts';
 import { type Rewrite, rewritesOf } from './rewrites.ts';
-import { dumpEdge, hintRefusal, readingChanges } from './setting-rules.ts';
+import { clusterAssignments, dumpEdge, hintRefusal, readingChanges } from './setting-rules.ts';
 import { type SqlDialect, SqlLexer, type SqlToken, tokensOf, usualDialect } from './sql-lexer.ts';
 import { type GuardContext, Statement } from './statement.ts';
 import { isJudged, judgeStatement } from './statement-rules.ts';
@@ -37,6 +37,9 @@ export interface FoundKeyChange {
   readonly isFirst: boolean;
 }
 
+/** Where the value for a cluster-wide setting stands in its command. */
+export type PlacedSetting = TokenSpan & { readonly name: string };
+
 export type PlacedRewrite = TokenSpan & Pick<Rewrite, 'write'>;
 
 /**
@@ -60,6 +63,9 @@ export class StatementGuard {
   #isWhole = false;
   #keyChange: FoundKeyChange | null = null;
   #rewrites: PlacedRewrite[] = [];
+  #settings: PlacedSetting[] = [];
+  /** The refusal of a `SET GLOBAL` that passes only if no other statement follows it. */
+  #unlessAlone: Refusal | null = null;
   /** Reads the stored program that the current statement defines. */
   #program: ProgramReader | null = null;
   #isLoadingDump = false;
@@ -86,6 +92,11 @@ export class StatementGuard {
   /** What must be replaced in the current command, in the order of its text. */
   get rewrites(): readonly PlacedRewrite[] {
     return this.#rewrites;
+  }
+
+  /** Empty unless the current command is a `SET GLOBAL`, which must never reach the server. */
+  get settings(): readonly PlacedSetting[] {
+    return this.#settings;
   }
 
   get statementCount(): number {
@@ -148,6 +159,7 @@ export class StatementGuard {
       this.#lexer.end();
       this.#endStatement();
     }
+    if (this.#statements > 1) this.#refusal ??= this.#unlessAlone;
     // Nothing of a refused command is executed, not even a USE in front.
     if (this.#refusal !== null) this.#expected = this.#known;
     return this.#refusal;
@@ -164,6 +176,8 @@ export class StatementGuard {
     this.#statements = 0;
     this.#keyChange = null;
     this.#rewrites = [];
+    this.#settings = [];
+    this.#unlessAlone = null;
     this.#endProgram();
   }
 
@@ -239,6 +253,7 @@ export class StatementGuard {
       return;
     }
     const statement = this.#statement();
+    if (this.#noteSettings(statement)) return;
     const bodyAt = programBodyOf(statement);
     if (bodyAt !== null) this.#program = new ProgramReader();
     this.#refusal = judgeStatement(statement) ?? this.#rewrite(statement, 0);
@@ -248,6 +263,19 @@ export class StatementGuard {
       this.#texts = new Map();
       this.#judgeProgramPart(this.#program, bodyAt ?? 0);
     }
+  }
+
+  /** Whether the statement changes cluster-wide settings, and a script can take its place. */
+  #noteSettings(statement: Statement): boolean {
+    if (!this.#isWhole || this.#statements > 1 || this.#tokens.length >= tokensMax) return false;
+    this.#settings = clusterAssignments(statement).map(({ name, valueAt }) => ({
+      name,
+      start: this.#spans[valueAt.first]?.start ?? 0,
+      end: this.#spans[valueAt.last]?.end ?? 0,
+    }));
+    if (this.#settings.length === 0) return false;
+    this.#unlessAlone = judgeStatement(statement);
+    return true;
   }
 
   #judgeProgramPart(program: ProgramReader, from: number): void {

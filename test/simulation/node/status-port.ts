@@ -108,6 +108,8 @@ export class StatusPort implements NodeAdmin {
         return operations.changeMembers(request.change, request);
       case 'require-tls':
         return operations.requireTls(request);
+      case 'restart':
+        return operations.restart(request.node);
       case 'take-snapshot':
         return operations.takeSnapshot(request.node);
       case 'statements':

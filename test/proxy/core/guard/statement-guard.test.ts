@@ -115,7 +115,14 @@ const refused = {
   ],
   PROXY_SETTING_REFUSED: [
     'SET GLOBAL max_connections = 5',
-    "SET PERSIST sql_mode = ''",
+    "SET PERSIST_ONLY sql_mode = ''",
+    'SET GLOBAL wait_timeout = 5, max_connections = 5',
+    'SET GLOBAL wait_timeout = 5, SESSION wait_timeout = 5',
+    'SET GLOBAL wait_timeout = 5, @a = 1',
+    'SET GLOBAL wait_timeout = 5; SELECT 1',
+    'SELECT 1; SET GLOBAL wait_timeout = 5',
+    "PREPARE s FROM 'SET GLOBAL wait_timeout = 5'",
+    'CREATE PROCEDURE p() SET GLOBAL wait_timeout = 5',
     'SET PERSIST_ONLY sync_binlog = 0',
     'SET @@GLOBAL.max_connections = 5',
     'SET @@persist.max_connections := 5',
@@ -413,4 +420,18 @@ test.each([
   guard.begin(utf8(sql), whole);
   if (change === null) expect(guard.keyChange).toBeNull();
   else expect(guard.keyChange?.change).toMatchObject(change);
+});
+
+test.each([
+  ['SET GLOBAL wait_timeout = 5;', ['wait_timeout', '5']],
+  ['set @@persist.LONG_QUERY_TIME := 0.5', ['long_query_time', '0.5']],
+  ["SET GLOBAL time_zone='UTC', wait_timeout=(1+2)", ['time_zone', "'UTC'", 'wait_timeout', '(1+2)']],
+])('%s changes cluster-wide settings, on the read-write port alone', (sql, expected) => {
+  const guard = guardOf('read-write');
+
+  expect(guard.begin(utf8(sql), { isWhole: true, hasEscapes: true })).toBeNull();
+
+  const found = guard.settings.flatMap(({ name, start, end }) => [name, sql.slice(start, end)]);
+  expect(found).toEqual(expected);
+  expect(codeOf(sql, { access: 'read-only' })).toBe('PROXY_SETTING_REFUSED');
 });

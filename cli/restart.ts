@@ -1,0 +1,38 @@
+import type { Command } from 'commander';
+import type { Clock } from '../base/clock.ts';
+import { rollingRestart } from '../tools/members/rolling-restart.ts';
+import type { Terminal } from '../tools/text/terminal.ts';
+import { type AskingArguments, askedAddress, asking } from './asking.ts';
+import { wholeNumber } from './numbers.ts';
+
+interface RestartArguments extends AskingArguments {
+  readonly dryRun: boolean;
+  readonly force: boolean;
+  readonly timeout: number;
+}
+
+export function addRestart(
+  program: Command,
+  shell: { readonly terminal: Terminal; readonly clock: Clock },
+): void {
+  asking(
+    program
+      .command('restart')
+      .summary('restart the MySQL servers one by one, the primary last')
+      .description(
+        'restart the MySQL servers one by one, the primary last; each node reads its node.yaml again',
+      ),
+  )
+    .option('--dry-run', 'print the order; nothing is restarted', false)
+    .option('--force', 'restart even if writes stop while a node is down', false)
+    .option('--timeout <seconds>', 'how long to wait for each node', wholeNumber, 600)
+    .action((options: RestartArguments) =>
+      rollingRestart({
+        ...shell,
+        address: askedAddress(options),
+        isDryRun: options.dryRun,
+        isForced: options.force,
+        timeoutMs: options.timeout * 1000,
+      }),
+    );
+}

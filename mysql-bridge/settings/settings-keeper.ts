@@ -1,0 +1,122 @@
+import { escape as quote } from 'mysql2';
+import { z } from 'zod';
+import type { Clock } from '../../base/clock.ts';
+import { codeOf, messageOf } from '../../base/errors.ts';
+import type { Logger } from '../../base/logger.ts';
+import { poll } from '../../base/poll.ts';
+import type { InternalAccount, MySqlServer } from '../server/mysql-server.ts';
+import { SqlConnection } from '../server/sql-connection.ts';
+import { appliedRevisionsVariable, clusterSettings, settingsRole } from './cluster-settings.ts';
+
+const periodMs = 500;
+const timeoutMs = 5000;
+
+/** An administrator can write any attribute, so nothing in it is trusted. */
+const texts = z.record(z.string(), z.coerce.string()).catch({});
+const attributeSchema = z
+  .object({ settings: texts, revisions: texts })
+  .catch({ settings: {}, revisions: {} });
+
+export interface SettingsKeeperOptions {
+  readonly server: Pick<MySqlServer, 'pid' | 'socketPath'>;
+  readonly account: InternalAccount;
+  /** Whether the server has started and accepts statements. */
+  readonly isServerUp: () => boolean;
+  readonly clock: Clock;
+  readonly logger: Logger;
+}
+
+/** What was done to one setting in the life of one server. */
+interface Applied {
+  /** The value that the server started with, from `mysql.options` or MySQL's default. */
+  readonly original: string;
+  /** What the cluster asked for: undefined if nothing, null while the outcome is unknown. */
+  readonly wanted: string | undefined | null;
+  readonly isRefused: boolean;
+}
+
+/** Gives this node's server the cluster-wide settings that its own data holds. */
+export class SettingsKeeper {
+  readonly #options: SettingsKeeperOptions;
+  readonly #connection: SqlConnection;
+  readonly #stop: () => void;
+  readonly #applied = new Map<string, Applied>();
+  #pid: number | null = null;
+
+  constructor(options: SettingsKeeperOptions) {
+    const { account, server, clock } = options;
+    const endpoint = { kind: 'socket', path: server.socketPath } as const;
+    this.#options = options;
+    this.#connection = new SqlConnection({ ...account, endpoint }, clock);
+    this.#stop = poll(clock, { everyMs: periodMs }, () => this.#look());
+  }
+
+  close(): void {
+    this.#stop();
+    this.#connection.close();
+  }
+
+  async #look(): Promise<void> {
+    const { server, isServerUp, logger } = this.#options;
+    if (!isServerUp()) return;
+    if (server.pid !== this.#pid) this.#applied.clear();
+    this.#pid = server.pid;
+    try {
+      await this.#applyAll();
+    } catch (thrown) {
+      logger.debug('settings-not-read', { reason: messageOf(thrown) });
+    }
+  }
+
+  async #applyAll(): Promise<void> {
+    const [row] = await this.#connection.query(
+      `SELECT User_attributes->>'$.metadata' AS attribute, @${appliedRevisionsVariable} AS reported
+       FROM mysql.user WHERE User = ? AND Host = '%'`,
+      { values: [settingsRole], timeoutMs },
+    );
+    const stored: unknown = JSON.parse(String(row?.['attribute'] ?? null));
+    const { settings, revisions } = attributeSchema.parse(stored);
+    const done: string[] = [];
+    for (const name of clusterSettings.keys()) {
+      if (settings[name] !== this.#applied.get(name)?.wanted)
+        await this.#apply(name, settings[name]);
+      const revision = revisions[name];
+      if (revision !== undefined && this.#applied.get(name)?.isRefused !== true)
+        done.push(revision);
+    }
+    if (row === undefined || String(row['reported']) === done.join()) return;
+    const report = `SET @${appliedRevisionsVariable} = ?`;
+    await this.#connection.query(report, { values: [done.join()], timeoutMs });
+  }
+
+  /** Without `wanted`, the setting returns to its original value. */
+  async #apply(name: string, wanted: string | undefined): Promise<void> {
+    const { logger } = this.#options;
+    const original = this.#applied.get(name)?.original ?? (await this.#read(name));
+    // Recorded first, because a statement whose answer is lost may have changed the value.
+    this.#applied.set(name, { original, wanted: null, isRefused: false });
+    const value = wanted === undefined ? original : clusterSettings.get(name)?.parse(wanted);
+    const refusal = typeof value === 'string' ? await this.#set(name, value) : 'it is not allowed';
+    this.#applied.set(name, { original, wanted, isRefused: refusal !== null });
+    if (refusal === null) logger.info('setting-applied', { name, value });
+    else logger.warn('setting-refused', { name, value: wanted, reason: refusal });
+  }
+
+  async #read(name: string): Promise<string> {
+    const sql = `SELECT CAST(@@GLOBAL.${name} AS CHAR) AS value`;
+    const [row] = await this.#connection.query(sql, { timeoutMs });
+    return String(row?.['value']);
+  }
+
+  /** Null on success, or the server's reason for refusing the value. */
+  async #set(name: string, value: string): Promise<string | null> {
+    const literal = /^\d+(?:\.\d+)?$/.test(value) ? value : quote(value);
+    try {
+      await this.#connection.query(`SET GLOBAL ${name} = ${literal}`, { timeoutMs });
+      return null;
+    } catch (thrown) {
+      if (codeOf(thrown) === 'MYSQL_STATEMENT_FAILED') return messageOf(thrown);
+      throw thrown;
+    }
+  }
+}

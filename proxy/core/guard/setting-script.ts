@@ -1,0 +1,89 @@
+import {
+  appliedRevisionsVariable,
+  clusterSettings,
+  type SettingsAttribute,
+  settingsRole,
+} from '../../../mysql-bridge/settings/cluster-settings.ts';
+import type { OwnAnswer, Script } from '../own-statements.ts';
+
+/** One assignment of a `SET GLOBAL` to a cluster-wide setting. */
+export interface SettingChange {
+  readonly name: string;
+  /** The value as the client wrote it, with one character for each byte. */
+  readonly expression: string;
+}
+
+type Steps<Result> = Generator<string, Result, OwnAnswer>;
+
+const accessDenied = 1227;
+const wrongValue = 1231;
+const noSuchAccount = 1396;
+/** The session waits about five seconds for its own node to apply the change. */
+const looksMax = 100;
+const lookPauseSeconds = 0.05;
+
+/**
+ * What a session runs in place of `SET GLOBAL`: it stores the values by a replicated statement, and
+ * waits until the primary has them. See mysql-bridge/settings/DESIGN.md.
+ */
+export function* settingScript(changes: readonly SettingChange[], inTransaction: boolean): Script {
+  if (inTransaction)
+    return refusal(accessDenied, 'SET GLOBAL would commit the open transaction; end it first');
+  const settings: Record<string, string | null> = {};
+  for (const { name, expression } of changes) {
+    if (/^default$/i.test(expression)) {
+      settings[name] = null;
+      continue;
+    }
+    // A bare word, such as ON or SYSTEM, is its own value.
+    const sql = /^[a-z_]+$/i.test(expression) ? `'${expression}'` : `(${expression}\n)`;
+    const evaluated = yield `SELECT IFNULL(CAST(${sql} AS CHAR), 'NULL') LIMIT 1`;
+    if (evaluated.error !== null) return evaluated;
+    const value = yield* allowedValue(name, evaluated.rows[0]?.[0] ?? '');
+    if (value === null)
+      return refusal(wrongValue, `${name} must be ${clusterSettings.get(name)?.allowed}`);
+    settings[name] = value;
+  }
+
+  const revision = (yield 'SELECT UUID() LIMIT 1').rows[0]?.[0]?.replaceAll(/\W/g, '') ?? '';
+  const revisions = Object.fromEntries(changes.map(({ name }) => [name, revision]));
+  const stored = yield* store({ settings, revisions });
+  if (stored.error === accessDenied)
+    return refusal(accessDenied, 'only an administrator may use SET GLOBAL');
+  if (stored.error !== null) return stored;
+  if (yield* isApplied(revision, Object.keys(revisions).length)) return 'DO 0';
+  return `SIGNAL SQLSTATE '01000' SET MESSAGE_TEXT = 'The setting is stored, but this server has not confirmed it; look for setting-refused in the log of the node'`;
+}
+
+function* allowedValue(name: string, text: string): Steps<string | null> {
+  const value = clusterSettings.get(name)?.parse(text) ?? null;
+  if (value === null || name !== 'time_zone') return value;
+  const { rows } = yield `SELECT CONVERT_TZ('2000-01-01', '+00:00', '${value}') IS NULL LIMIT 1`;
+  return rows[0]?.[0] === '0' ? value : null;
+}
+
+function* store(patch: SettingsAttribute): Steps<OwnAnswer> {
+  const alter = `ALTER USER '${settingsRole}' ATTRIBUTE '${JSON.stringify(patch)}'`;
+  const altered = yield alter;
+  if (altered.error !== noSuchAccount) return altered;
+  const created = yield `CREATE ROLE IF NOT EXISTS '${settingsRole}'`;
+  return created.error === null ? yield alter : created;
+}
+
+/** The node lists a revision once for each setting that it has applied. */
+function* isApplied(revision: string, count: number): Steps<boolean> {
+  for (let look = 0; look < looksMax; look += 1) {
+    const { error, rows } = yield `SELECT VARIABLE_VALUE FROM performance_schema.user_variables_by_thread
+      WHERE VARIABLE_NAME = '${appliedRevisionsVariable}' LIMIT 1`;
+    if (error !== null) return false;
+    const applied = rows[0]?.[0]?.split(',') ?? [];
+    if (applied.filter((one) => one === revision).length === count) return true;
+    yield `DO SLEEP(${lookPauseSeconds})`;
+  }
+  return false;
+}
+
+/** A statement that fails with this error. MySQL allows 128 characters for its text. */
+function refusal(number: number, text: string): string {
+  return `SIGNAL SQLSTATE '42000' SET MYSQL_ERRNO = ${number}, MESSAGE_TEXT = 'PROXY_SETTING_REFUSED: ${text}'`;
+}
