@@ -6,6 +6,7 @@ import type { NodeOptions } from './node-options.ts';
 import { type NodeFoundation, NodeParts } from './parts.ts';
 import { NodeShell } from './shell.ts';
 import { PortRoutes } from './status/port-routes.ts';
+import { isOnlyProgress } from './status/proxy-view.ts';
 import { stageText } from './status/stage-text.ts';
 import { openGrpcPort } from './wiring/grpc-wiring.ts';
 import { knownPasswords } from './wiring/proxy-options.ts';
@@ -96,7 +97,12 @@ function followChanges({ shell, storage }: NodeFoundation, parts: NodeParts): ()
     clock,
     logger,
   });
-  raft.onChange(publishView);
+  // A leader's status changes several times in each commit.
+  let before = raft.status;
+  raft.onChange((now) => {
+    if (!isOnlyProgress(before, now)) publishView();
+    before = now;
+  });
   bridge.onState(publishView);
   control.watch.subscribe((cluster) => ranks.look(cluster));
   return publishView;

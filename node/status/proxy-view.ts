@@ -86,3 +86,16 @@ function replicasOf(facts: Facts): readonly ReplicaTarget[] {
   }
   return replicas;
 }
+
+/** Whether a leader's status differs only in the progress of the log, which no view depends on. */
+export function isOnlyProgress(before: RaftStatus, now: RaftStatus): boolean {
+  return (
+    before.role === 'leader' &&
+    now.role === 'leader' &&
+    before.term === now.term &&
+    before.membershipIndex === now.membershipIndex &&
+    before.commitIndex >= before.membershipIndex &&
+    before.peers.length === now.peers.length &&
+    before.peers.every(({ isConnected }, at) => isConnected === now.peers[at]?.isConnected)
+  );
+}

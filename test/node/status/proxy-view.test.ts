@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
 import type { RoleState } from '../../../mysql-bridge/role/core/role-types.ts';
-import { proxyView } from '../../../node/status/proxy-view.ts';
+import { isOnlyProgress, proxyView } from '../../../node/status/proxy-view.ts';
 import type { ProxyView } from '../../../proxy/proxy-api.ts';
 import type { MemberKind } from '../../../raft/core/membership.ts';
-import { nodeId } from '../../../raft/core/types.ts';
+import { logIndex, nodeId } from '../../../raft/core/types.ts';
 import type { RaftStatus } from '../../../raft/raft-api.ts';
 import { raftStatus } from '../../support/node-status.ts';
 
@@ -116,4 +116,15 @@ test('read-only leads to a learner only where there is no other', () => {
 
   expect(both.readOnly).toMatchObject({ nodeId: 'n3' });
   expect(alone.readOnly).toMatchObject({ nodeId: 'n1' });
+});
+
+test.each<[string, Partial<RaftStatus>, boolean]>([
+  ['a commit', { commitIndex: logIndex(10) }, true],
+  ['a lost peer', { peers: [peer('n1', false)] }, false],
+  ['a new configuration', { membershipIndex: logIndex(10) }, false],
+  ['the end of leadership', { role: 'follower' }, false],
+])('%s leaves the view of a leader as it is, or may change it', (_, change, isSame) => {
+  const before = raftStatus({ role: 'leader', commitIndex: logIndex(9), peers: [peer('n1', true)] });
+
+  expect(isOnlyProgress(before, { ...before, ...change })).toBe(isSame);
 });
