@@ -134,7 +134,8 @@ export const logEvents = {
       'A session could not follow a switchover for the cause in `reason`, and was closed.',
     'sessions-in-the-way-ended':
       'The node killed sessions whose locks blocked replication or a promotion.',
-    'setting-refused': 'The cluster-wide setting `name` has a value that this server cannot take, and keeps its previous value. Set it again.',
+    'setting-refused':
+      'The cluster-wide setting `name` has a value that this server cannot take, and keeps its previous value. Set it again.',
     'snapshot-failed':
       'The node could not install the snapshot that the leader offered. The leader offers it again.',
     'snapshot-install-slow':
@@ -199,7 +200,8 @@ export const logEvents = {
     'node-drained': 'The node was taken out of service by `binraft drain`.',
     'node-goes-on': 'The disk has free space again, and the node restarts.',
     'node-open': 'The node has opened its ports. Its MySQL may still be starting.',
-    'node-restarting': '`binraft restart` has asked the node to stop, and to start again with its node.yaml as it is now.',
+    'node-restarting':
+      '`binraft restart` has asked the node to stop, and to start again with its node.yaml as it is now.',
     'node-starting':
       'The node is starting. `fingerprint` stands for the settings that must be equal on all nodes.',
     'node-undrained': 'The node was put back into service.',
@@ -243,7 +245,8 @@ export const logEvents = {
       'A quorum did not confirm that this node still leads, so the responses that wait for it are held back.',
     'mysql-source-failed':
       'A package source for the download of MySQL failed, so the next one is tried.',
-    'settings-not-read': 'The cluster-wide settings could not be read or applied. The node tries again.',
+    'settings-not-read':
+      'The cluster-wide settings could not be read or applied. The node tries again.',
     'source-session-ended': 'A connection to the binlog port ended.',
     'source-tls-failed': 'A TLS handshake at the binlog port failed.',
   },

@@ -106,17 +106,22 @@ export class Operations {
     return await finishUpgrade({ formats, peers: this.#peers, requireTls, clock });
   }
 
-  /** Restarts one node with its MySQL server. The caller decides whether the cluster can spare it. */
+  /**
+   * Restarts one node with its MySQL server. The caller decides whether the cluster can spare it.
+   */
   async restart(node: string): Promise<RestartReport> {
     const { self, members, link, onRestart } = this.#options;
     const peer = members.find(({ id }) => id === node && id !== self);
     if (peer === undefined) {
       const reason = onRestart === undefined ? 'it cannot run now' : await onRestart();
-      return reason === null ? { outcome: 'restarting', reason: '' } : { outcome: 'refused', reason };
+      return reason === null
+        ? { outcome: 'restarting', reason: '' }
+        : { outcome: 'refused', reason };
     }
     const reply = await link.send(peer, { kind: 'restart', node }, { timeoutMs: restartTimeoutMs });
     if (reply.kind === 'answered') return reply.answer;
-    return { outcome: reply.kind === 'rejected' ? 'refused' : 'unknown', reason: reply.reason };
+    const { kind, reason } = reply;
+    return { outcome: kind === 'rejected' ? 'refused' : 'unknown', reason };
   }
 
   /** Starts a snapshot on the node `wanted`; null chooses a replica. */

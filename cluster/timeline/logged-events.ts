@@ -61,6 +61,9 @@ const describers: Readonly<Partial<Record<EventName, Describe>>> = {
   'backup-failed': backupFailed,
   'format-raised': ({ format }, { self }) =>
     info('version', `${self} uses data format ${format}, which older versions cannot read`),
+  'setting-applied': ({ name, value }, { self }) =>
+    info('settings', `${self} set ${name} to ${value}`),
+  'node-restarting': (_, { self }) => info('node', `${self} restarts for binraft restart`),
   'password-changed': ({ user }, { self }) =>
     info('settings', `${self} read a new password for the account ${user}`),
   'certificates-renewed': ({ isSecretChanged }, { self }) =>

@@ -274,7 +274,12 @@ test('SET GLOBAL by the administrator holds on all servers, and by an applicatio
   const follower = (await cluster.settled()).find(({ mysql }) => mysql.role === 'replica');
   const port = follower?.ports.readWrite ?? 0;
   const password = readSecret(join(cluster.directory, 'administrator.password'));
-  await using admin = await createConnection({ port, host: '127.0.0.1', user: 'administrator', password });
+  await using admin = await createConnection({
+    port,
+    host: '127.0.0.1',
+    user: 'administrator',
+    password,
+  });
   await using app = await connectApp(cluster, port);
 
   await admin.query('SET GLOBAL long_query_time = 1 / 2, slow_query_log = ON, wait_timeout = 99');

@@ -101,11 +101,15 @@ async function restartNode(before: NodeStatus, options: RestartOptions): Promise
   while (clock.monotonicMs() < deadlineMs) {
     await clock.delay(pauseMs);
     const cluster = await clusterUnlessDown(address);
-    const statuses = cluster === null ? [] : reachedOf(cluster).filter(hasServer);
+    if (cluster === null) {
+      pending = 'the admin port is closed';
+      continue;
+    }
+    const statuses = reachedOf(cluster).filter(hasServer);
     const now = statuses.find((status) => status.node === node);
     if (now?.mysql.pid === before.mysql.pid) continue;
-    if (cluster !== null) checkNotExited(cluster, node);
-    const unhealthy = cluster === null ? 'the admin port is closed' : whyUnhealthy(cluster, clock);
+    checkNotExited(cluster, node);
+    const unhealthy = whyUnhealthy(cluster, clock);
     pending = unhealthy ?? 'it has not caught up';
     if (unhealthy !== null || now === undefined) continue;
     goal ??= Math.max(...statuses.map(({ raft }) => raft.commitIndex));

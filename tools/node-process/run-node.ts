@@ -172,7 +172,8 @@ async function runOnce(options: RunNodeOptions, around: Around): Promise<RunEnd>
     await checkPortsFree(config.listen.host, portsOf(config));
     return await runClaimed(options, { ...around, onHang });
   } catch (thrown) {
-    if (!isHanging && codeOf(thrown) === 'DISK_FULL' && thrown instanceof Error) return { kind: 'disk-full', error: thrown };
+    if (!isHanging && codeOf(thrown) === 'DISK_FULL' && thrown instanceof Error)
+      return { kind: 'disk-full', error: thrown };
     throw thrown;
   }
 }

@@ -73,7 +73,8 @@ function* store(patch: SettingsAttribute): Steps<OwnAnswer> {
 /** The node lists a revision once for each setting that it has applied. */
 function* isApplied(revision: string, count: number): Steps<boolean> {
   for (let look = 0; look < looksMax; look += 1) {
-    const { error, rows } = yield `SELECT VARIABLE_VALUE FROM performance_schema.user_variables_by_thread
+    const { error, rows } =
+      yield `SELECT VARIABLE_VALUE FROM performance_schema.user_variables_by_thread
       WHERE VARIABLE_NAME = '${appliedRevisionsVariable}' LIMIT 1`;
     if (error !== null) return false;
     const applied = rows[0]?.[0]?.split(',') ?? [];

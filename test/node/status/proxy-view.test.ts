@@ -124,7 +124,11 @@ test.each<[string, Partial<RaftStatus>, boolean]>([
   ['a new configuration', { membershipIndex: logIndex(10) }, false],
   ['the end of leadership', { role: 'follower' }, false],
 ])('%s leaves the view of a leader as it is, or may change it', (_, change, isSame) => {
-  const before = raftStatus({ role: 'leader', commitIndex: logIndex(9), peers: [peer('n1', true)] });
+  const before = raftStatus({
+    role: 'leader',
+    commitIndex: logIndex(9),
+    peers: [peer('n1', true)],
+  });
 
   expect(isOnlyProgress(before, { ...before, ...change })).toBe(isSame);
 });

@@ -425,7 +425,10 @@ test.each([
 test.each([
   ['SET GLOBAL wait_timeout = 5;', ['wait_timeout', '5']],
   ['set @@persist.LONG_QUERY_TIME := 0.5', ['long_query_time', '0.5']],
-  ["SET GLOBAL time_zone='UTC', wait_timeout=(1+2)", ['time_zone', "'UTC'", 'wait_timeout', '(1+2)']],
+  [
+    "SET GLOBAL time_zone='UTC', wait_timeout=(1+2)",
+    ['time_zone', "'UTC'", 'wait_timeout', '(1+2)'],
+  ],
 ])('%s changes cluster-wide settings, on the read-write port alone', (sql, expected) => {
   const guard = guardOf('read-write');
 
