@@ -4,9 +4,13 @@ import type { Clock } from '../../base/clock.ts';
 import { codeOf, messageOf } from '../../base/errors.ts';
 import type { Logger } from '../../base/logger.ts';
 import { poll } from '../../base/poll.ts';
+import {
+  appliedRevisionsVariable,
+  clusterSettings,
+  settingsRole,
+} from '../protocol/cluster-settings.ts';
 import type { InternalAccount, MySqlServer } from '../server/mysql-server.ts';
 import { SqlConnection } from '../server/sql-connection.ts';
-import { appliedRevisionsVariable, clusterSettings, settingsRole } from './cluster-settings.ts';
 
 const periodMs = 500;
 const timeoutMs = 5000;

@@ -1,4 +1,4 @@
-import { clusterSettings } from '../../../mysql-bridge/settings/cluster-settings.ts';
+import { clusterSettings } from '../../../mysql-bridge/protocol/cluster-settings.ts';
 import { doubleByteSetOf } from './character-sets.ts';
 import { type Refusal, refuse } from './refusal.ts';
 import { isHarmless, restrictedSetting } from './session-settings.ts';

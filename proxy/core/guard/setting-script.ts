@@ -3,7 +3,7 @@ import {
   clusterSettings,
   type SettingsAttribute,
   settingsRole,
-} from '../../../mysql-bridge/settings/cluster-settings.ts';
+} from '../../../mysql-bridge/protocol/cluster-settings.ts';
 import type { OwnAnswer, Script } from '../own-statements.ts';
 
 /** One assignment of a `SET GLOBAL` to a cluster-wide setting. */
