@@ -194,6 +194,6 @@ test.each([['not JSON'], ['{}'], ['{"clusterId": "x", "nodes": 1000000}'], ['nul
 test('no two nodes share a port, and each port says what it is for', () => {
   const { nodes } = planLocalCluster(optionsFor('/nonexistent', { nodeCount: 7 }));
   const uses = nodes.flatMap(portUses);
-  expect(new Set(uses.map(({ port }) => port)).size).toBe(7 * 9);
+  expect(new Set(uses.map(({ port }) => port)).size).toBe(7 * 10);
   expect(uses).toContainEqual({ port: 7108, purpose: 'n1 forward-read-write' });
 });
