@@ -3,6 +3,7 @@ import { existsSync } from 'node:fs';
 import { AdminServer } from '../admin/admin-server.ts';
 import { HttpClusterLink } from '../admin/client/http-cluster-link.ts';
 import type { Clock } from '../base/clock.ts';
+import { findHalfOpenCallers } from '../base/half-open-callers.ts';
 import { SeededRandom } from '../base/random.ts';
 import { openLevelLogStore } from '../log-store/index.ts';
 import { DumpClient } from '../mysql-bridge/client/dump-client.ts';
@@ -21,6 +22,7 @@ import { checkMembers } from './config/known-members.ts';
 import { readMembersFile, writeMembersFile } from './config/members-file.ts';
 import { readSecrets } from './config/secret-files.ts';
 import { formatOf, raiseFormat } from './directory/data-folder.ts';
+import { openDrainMark } from './directory/drain-mark.ts';
 import { dataPath } from './directory/layout.ts';
 import { authoritiesOf } from './identity/authorities.ts';
 import { makeNodeCredentials } from './identity/node-credentials.ts';
@@ -31,6 +33,7 @@ import {
   vouchedIdentity,
   writeAuthority,
 } from './identity/tls-identity.ts';
+import { FileSyncProbe } from './status/file-sync-probe.ts';
 import type { ShellWorld, World } from './world.ts';
 
 /** Disks, sockets, threads and a mysqld of this machine. */
@@ -39,6 +42,8 @@ export function systemWorld(clock: Clock): World {
     ...shellWorld(clock, writeAuthority),
     random: () => new SeededRandom(randomInt(2 ** 31)),
     exists: existsSync,
+    openSyncProbe: (directories) => new FileSyncProbe(directories, clock),
+    findHalfOpenCallers,
     directoryFormat: { read: formatOf, raise: raiseFormat },
     diskUse: async (directory) => ({
       freeBytes: await freeBytesOf(directory),
@@ -88,6 +93,7 @@ function shellWorld(clock: Clock, keepAuthority: typeof writeAuthority | null): 
     proxyPlatform: systemPlatform,
     createAdmin: (options) => new AdminServer(options),
     createClusterLink: (access) => new HttpClusterLink(access, clock),
+    openDrainMark,
     readAccount: readAppAccount,
     readSecrets,
     secretCheck: deriveSecretCheck,

@@ -32,6 +32,7 @@ import { PredecessorWatch } from '../../node/predecessor-watch.ts';
 import { systemWorld } from '../../node/system-world.ts';
 import { isWitness } from '../../node/wiring/raft-wiring.ts';
 import { startWitness } from '../../node/witness.ts';
+import { drainTailMs } from '../../proxy/session-drain.ts';
 import { superviseBackup } from '../backup/backup-supervisor.ts';
 import { locateMySql } from '../install/locate-mysql.ts';
 import { tellWhenReady } from '../local/ready-notice.ts';
@@ -51,7 +52,7 @@ export interface RunNodeOptions {
   readonly terminal: Terminal | null;
 }
 
-/** A node that hangs while it stops is killed after this time, plus the deadline of a transfer. */
+/** A node that hangs while it stops is killed after this time, plus the time for its drain. */
 const closeDeadlineMs = 15_000;
 const killDeadlineMs = 2000;
 const spacePollMs = 1000;
@@ -294,6 +295,16 @@ async function runClaimed(
   }
 }
 
+/** A switchover is tried before the sessions are ended, and again afterwards. */
+function drainMsMax({ drain, transferDeadlineMs }: NodeConfig): number {
+  return (
+    Math.max(drain.noticeMs, transferDeadlineMs) +
+    drain.deadlineMs +
+    drainTailMs +
+    transferDeadlineMs
+  );
+}
+
 /**
  * Closes the node within a deadline. A node that has already failed exits with that first error.
  */
@@ -303,7 +314,7 @@ async function closeInTime(
   around: RunNodeOptions & { readonly logger: Logger; readonly onHang: () => void },
 ): Promise<void> {
   const { config, clock, logger } = around;
-  const deadlineMs = closeDeadlineMs + (how.skipHandover ? 0 : config.transferDeadlineMs);
+  const deadlineMs = closeDeadlineMs + (how.skipHandover ? 0 : drainMsMax(config));
   if (await withinDeadline(node.close(how), deadlineMs, clock)) return;
   const late = new StopTimeoutError(deadlineMs);
   logger.error('node-close-hangs', { code: late.code, message: late.message });

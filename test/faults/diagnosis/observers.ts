@@ -48,7 +48,7 @@ export class Observers implements AsyncDisposable {
     return paragraphs.filter((paragraph) => !/^node +data /.test(paragraph)).join('\n\n');
   }
 
-  /** The page's headline and the headings of its problems, in one line. */
+  /** The page's headline and the codes of its problems, in one line. */
   async page(node: FaultNode): Promise<string> {
     if (this.#browser === null) return 'not shown';
     await using page = await this.#browser.newPage();
@@ -59,7 +59,7 @@ export class Observers implements AsyncDisposable {
     } catch {
       return 'it does not load';
     }
-    const texts = await page.locator('#headline, li.card h3').allInnerTexts();
+    const texts = await page.locator('#headline, li.card h3 code').allInnerTexts();
     return texts.map((text) => text.replaceAll(/\s*\n\s*/g, ' | ')).join(' | ');
   }
 
