@@ -19,7 +19,7 @@ import { MySqlServerError } from './errors.ts';
 import type { InternalAccount } from './mysql-server.ts';
 import { type MySqlVersion, parseVersion } from './mysql-version.ts';
 import { chosenOptions } from './option-names.ts';
-import { channelStatements, mayTakeRowsOnly } from './replica-channel.ts';
+import { channelStatements, mayTakeRowsOnly, startStatement } from './replica-channel.ts';
 import {
   type ReplicaStatus,
   readApplierFailure,
@@ -197,7 +197,7 @@ export class MySqlAdmin implements ServerAdmin, AsyncDisposable {
     const statements =
       (await this.applierFailure())?.number === statementRefused
         ? ['STOP REPLICA', ...channelStatements(source, 'everything')]
-        : ['START REPLICA'];
+        : [startStatement(source)];
     // On the connection of every other change of this: one that comes later takes effect later.
     for (const sql of statements)
       if (this.#isFollowing) await this.#control.query(sql, { timeoutMs: statementTimeoutMs });

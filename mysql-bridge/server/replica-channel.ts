@@ -24,7 +24,6 @@ export function channelStatements(
     `SOURCE_HOST = ${quote(source.host)}`,
     `SOURCE_PORT = ${source.port}`,
     `SOURCE_USER = ${quote(source.user)}`,
-    `SOURCE_PASSWORD = ${quote(source.password)}`,
     'SOURCE_AUTO_POSITION = 1',
     'SOURCE_CONNECT_RETRY = 1',
     `SOURCE_RETRY_COUNT = ${connectRetriesMax}`,
@@ -39,6 +38,14 @@ export function channelStatements(
     // (ER_REPLICA_RLI_INIT_REPOSITORY).
     'RESET REPLICA ALL',
     `CHANGE REPLICATION SOURCE TO ${clauses.join(', ')}`,
-    'START REPLICA',
+    startStatement(source),
   ];
+}
+
+/** MySQL keeps a password that is given here in memory only, so no snapshot or backup holds it. */
+export function startStatement({
+  user,
+  password,
+}: Pick<SourceAddress, 'user' | 'password'>): string {
+  return `START REPLICA USER = ${quote(user)} PASSWORD = ${quote(password)}`;
 }

@@ -81,6 +81,9 @@ test('a replica follows by GTID, is promoted without a restart, and follows agai
   expect(await admin.replicaFaults()).toEqual([]);
   await admin.setFlush('replica');
   expect(await admin.settingsFaults()).toEqual([]);
+  // A snapshot of this server must not hold the password.
+  const [stored] = await reader.query('SELECT User_password FROM mysql.slave_master_info');
+  expect(stored).toEqual([{ User_password: '' }]);
 
   await admin.stopFollowing();
   await admin.setFlush('primary');

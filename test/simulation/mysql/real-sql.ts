@@ -1,6 +1,8 @@
 import type { Connection, ResultSetHeader, RowDataPacket } from 'mysql2/promise';
 import { assert } from '../../../base/assert.ts';
 import { formatGtid } from '../../../mysql-bridge/binlog/gtid.ts';
+import { startStatement } from '../../../mysql-bridge/server/replica-channel.ts';
+import { replicationAccount } from '../../integration/source-support.ts';
 import { schemaChangeText } from './sql-text.ts';
 import {
   type GlobalSettings,
@@ -135,7 +137,7 @@ function sqlOf(statement: SimStatement): readonly string[] {
     case 'reset-replica':
       return ['RESET REPLICA ALL'];
     case 'start-replica':
-      return ['START REPLICA'];
+      return [startStatement(replicationAccount)];
     case 'stop-replica':
       return ['STOP REPLICA'];
     default:

@@ -61,7 +61,7 @@ const forms: readonly Form[] = [
     /^CHANGE REPLICATION SOURCE TO .*SOURCE_AUTO_POSITION = 1/,
     () => done({ kind: 'change-source' }),
   ],
-  [/^START REPLICA$/, () => done({ kind: 'start-replica' })],
+  [/^START REPLICA USER = /, () => done({ kind: 'start-replica' })],
   [
     /^SHOW REPLICA STATUS$/,
     () => facts({ kind: 'replica-status' }, (status) => [replicaRow(status)]),
