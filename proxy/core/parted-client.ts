@@ -5,6 +5,16 @@ import { WireCutter } from './wire/wire-cutter.ts';
 /** How pools check a session when their driver has no `COM_PING`. */
 const checkStatement = /^(?:\/\*[^*]*\*\/ ?)?select 1;?$/i;
 
+/** With query attributes, the text follows two counts. */
+const resetStatement = /^\W{0,2}(?:rollback|set autocommit ?= ?1)$/i;
+const resetBytesMax = 32;
+
+/** A pool that checks the session, and a client that quits, expect no answer but the end. */
+export interface PartedAnswer {
+  readonly kind: 'nothing' | 'ok' | 'not-executed';
+  readonly sequence: number;
+}
+
 /**
  * A client whose session has ended while it was idle, and who would not notice before its next
  * command.
@@ -12,19 +22,16 @@ const checkStatement = /^(?:\/\*[^*]*\*\/ ?)?select 1;?$/i;
 export class PartedClient {
   readonly #cutter = new WireCutter();
 
-  /**
-   * Null until a command has come. `isTold`: it was not executed, and the client is to hear that; a
-   * pool that checks the session, and a client that quits, expect no error.
-   */
-  take(bytes: Uint8Array): { readonly isTold: boolean; readonly sequence: number } | null {
+  /** Null until a command has come. */
+  take(bytes: Uint8Array): PartedAnswer | null {
     this.#cutter.push(bytes);
     const run = this.#cutter.next();
-    return (
-      run && {
-        isTold: !isPoolCheck(run.bytes, run.headerBytes),
-        sequence: (run.sequence + 1) & 0xff,
-      }
-    );
+    if (run === null) return null;
+    const sequence = (run.sequence + 1) & 0xff;
+    if (isPoolCheck(run.bytes, run.headerBytes)) return { kind: 'nothing', sequence };
+    const isQuery = run.code === CommandCode.query && run.isLast;
+    const isReset = isQuery && isPoolReset(run.bytes.subarray(run.headerBytes + 1));
+    return { kind: isReset ? 'ok' : 'not-executed', sequence };
   }
 }
 
@@ -36,4 +43,12 @@ export function isPoolCheck(bytes: Uint8Array, headerBytes: number): boolean {
   if (code === CommandCode.quit || isCheck(code)) return true;
   const text = bytes.subarray(headerBytes + 1, headerBytes + 100);
   return code === CommandCode.query && checkStatement.test(String.fromCharCode(...text));
+}
+
+/**
+ * Whether this is what a pool sends when a connection comes back. Outside a transaction it changes
+ * no data, and an error would be thrown at an application whose COMMIT has just succeeded.
+ */
+export function isPoolReset(text: Uint8Array): boolean {
+  return text.length <= resetBytesMax && resetStatement.test(String.fromCharCode(...text));
 }

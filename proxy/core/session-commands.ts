@@ -2,6 +2,7 @@ import { fromUtf8 } from '../../base/bytes.ts';
 import { CommandCode } from '../../mysql-bridge/protocol/constants.ts';
 import { CarriedCommands } from './move/carried-commands.ts';
 import type { LostCommand } from './outcome.ts';
+import { isPoolReset } from './parted-client.ts';
 import { PreparedStatements } from './prepared-statements.ts';
 import { type Confirming, TransactionSteps } from './transaction-steps.ts';
 import type { ResponseStream } from './wire/response-stream.ts';
@@ -41,6 +42,11 @@ export class SessionCommands {
     if (!this.#hasJustMoved || this.latest.kind === 'none') return false;
     const sql = this.#text ?? this.prepared.namedPacket;
     return sql !== null && looksBack.test(fromUtf8(sql));
+  }
+
+  /** The command under way is what a pool sends when a connection comes back. */
+  get isPoolReset(): boolean {
+    return this.#code === CommandCode.query && this.#text !== null && isPoolReset(this.#text);
   }
 
   /** A login or a change of user has begun. */

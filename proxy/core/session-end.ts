@@ -74,7 +74,7 @@ export class SessionEnd {
     const kind = guard.isOneStatement ? commands.latest.kind : 'other';
     const inTransaction = commands.latest.inTransaction || server.response.inTransaction;
     const outcome = outcomeOf({ kind, inTransaction }, verdict);
-    if (outcome !== 'ok') {
+    if (outcome !== 'ok' && (inTransaction || !commands.isPoolReset)) {
       this.fail({ code: outcome });
       return;
     }

@@ -1,3 +1,5 @@
+import { plainOk, writeOk } from '../../mysql-bridge/protocol/ok-packet.ts';
+import { encodePacket } from '../../mysql-bridge/protocol/packet-writer.ts';
 import type { ClientErrorCode } from '../core/client-error.ts';
 import type { ClientOrigin } from '../core/login/proxy-header.ts';
 import { PartedClient } from '../core/parted-client.ts';
@@ -78,13 +80,14 @@ export class Frontend {
 
   /**
    * Takes what a client sends after its server is gone, and says that the command was not executed.
-   * Returns whether the command is over.
+   * Returns whether the session is over. After a pool's reset it is not: the next use must fail.
    */
   answerWithoutServer(bytes: Uint8Array): boolean {
     const answer = this.#parted.take(bytes);
-    if (answer?.isTold === true)
+    if (answer?.kind === 'ok') this.send(encodePacket(writeOk(plainOk, 0), answer.sequence));
+    if (answer?.kind === 'not-executed')
       this.send(encodeClientError({ code: 'PROXY_NOT_EXECUTED', sequence: answer.sequence }));
-    return answer !== null;
+    return answer !== null && answer.kind !== 'ok';
   }
 
   /** The client is still read and ignored for a while, or a reset would swallow the last error. */

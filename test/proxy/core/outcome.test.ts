@@ -2,6 +2,7 @@ import { expect, test } from 'vitest';
 import { ServerStatus } from '../../../mysql-bridge/protocol/constants.ts';
 import { plainOk, writeOk } from '../../../mysql-bridge/protocol/ok-packet.ts';
 import { encodePacket } from '../../../mysql-bridge/protocol/packet-writer.ts';
+import { PartedClient } from '../../../proxy/core/parted-client.ts';
 import { SessionUnderTest } from './session-under-test.ts';
 import { modern, query, Response } from './wire.ts';
 
@@ -65,3 +66,16 @@ test("the primary's node leaves the answer to the node that forwarded the sessio
   expect(session.error).toBeUndefined();
   expect(session.kinds.at(-1)).toBe('close');
 });
+
+test.each(['ROLLBACK', 'set autocommit=1'])(
+  "a pool's %s after a successful COMMIT gets no error, whether it is lost or comes later",
+  (sql) => {
+    const session = lostIn(sql);
+    session.step({ kind: 'verdict', verdict: 'absent' });
+    expect(session.error).toBeUndefined();
+    expect(session.kinds.at(-1)).toBe('part');
+    const parted = new PartedClient();
+    expect(parted.take(query(sql))).toEqual({ kind: 'ok', sequence: 1 });
+    expect(parted.take(query(`${sql}; DELETE FROM t`))?.kind).toBe('not-executed');
+  },
+);
