@@ -1,11 +1,9 @@
-import { spawn } from 'node:child_process';
-import { readFileSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { createPool, type Pool, type PoolConnection, type RowDataPacket } from 'mysql2/promise';
 import { messageOf } from '../../base/errors.ts';
 import { renderTable } from '../../tools/text/table.ts';
+import { balancerMs, startBalancer } from '../support/balancer.ts';
 import { eventually } from '../support/eventually.ts';
 import { LoneNodes } from '../support/lone-nodes.ts';
 
@@ -23,8 +21,6 @@ const basePort = Number(values['base-port']);
 const ids = ['n1', 'n2', 'n3'];
 const clientsEach = 4;
 const pauseMs = 40;
-/** HAProxy checks each second, and must see a restarted node before the next one stops. */
-const balancerMs = 2500;
 const safeToRetry = /PROXY_(?:NOT_EXECUTED|TRANSACTION_ROLLED_BACK|SESSION_MOVED)/;
 
 /** An application with a pool of its own, and what it was told about each of its rows. */
@@ -100,7 +96,14 @@ for (const id of ids) nodes.start(id);
 for (const id of ids) await untilReady(id);
 await onPrimary('CREATE DATABASE rolling');
 await onPrimary('CREATE TABLE rolling.t (id VARCHAR(80) PRIMARY KEY)');
-using _balancer = startBalancer();
+using _balancer = startBalancer(
+  { directory: nodes.directory, port: basePort },
+  ids.map((id) => ({
+    id,
+    readWritePort: nodes.ports(id).readWrite,
+    adminPort: nodes.ports(id).admin,
+  })),
+);
 await delay(balancerMs);
 const applications = [true, false].flatMap((checks) =>
   [true, false].map((transactions) => new Application(checks, transactions)),
@@ -148,23 +151,4 @@ async function onPrimary(statement: string): Promise<RowDataPacket[]> {
 async function untilReady(id: string): Promise<void> {
   const url = `http://${nodes.adminAddress(id)}/ready`;
   await eventually(async () => (await fetch(url, { method: 'HEAD' })).ok || null, `${id} is ready`);
-}
-
-function startBalancer(): Disposable {
-  const manual = readFileSync(
-    new URL('../../docs/operating/load-balancer.md', import.meta.url),
-    'utf8',
-  );
-  const [defaults = ''] = /^defaults\n(?: .*\n)+/m.exec(manual) ?? [];
-  const servers = ids.map((id) => {
-    const { readWrite, admin } = nodes.ports(id);
-    return `  server ${id} 127.0.0.1:${readWrite} port ${admin}\n`;
-  });
-  const path = join(nodes.directory, 'haproxy.cfg');
-  writeFileSync(
-    path,
-    `${defaults}listen read-write\n  bind 127.0.0.1:${basePort}\n${servers.join('')}`,
-  );
-  const child = spawn('haproxy', ['-db', '-n', '500', '-f', path], { stdio: 'ignore' });
-  return { [Symbol.dispose]: () => void child.kill('SIGKILL') };
 }

@@ -1,0 +1,53 @@
+import com.zaxxer.hikari.HikariDataSource;
+import java.sql.*;
+
+/** hikari-pool.java PORT PASSWORD NAME. See run.ts for the output. */
+class HikariPool {
+  static volatile boolean isStopped = false;
+
+  public static void main(String[] given) throws Exception {
+    HikariDataSource pool = new HikariDataSource();
+    pool.setJdbcUrl("jdbc:mariadb://127.0.0.1:" + given[0] + "/pools");
+    pool.setUsername("app");
+    pool.setPassword(given[1]);
+    Thread[] threads = new Thread[3];
+    for (int i = 0; i < threads.length; i++) {
+      String name = given[2] + "-" + i;
+      threads[i] = new Thread(() -> work(pool, name));
+      threads[i].start();
+    }
+    System.in.read();
+    isStopped = true;
+    for (Thread thread : threads) thread.join();
+    pool.close();
+  }
+
+  static void work(HikariDataSource pool, String name) {
+    for (int number = 0; !isStopped; number++) {
+      String id = name + "-" + number;
+      try {
+        request(pool, id);
+        System.out.println("ok " + id);
+      } catch (SQLException error) {
+        System.out.println("error " + id + " " + String.valueOf(error.getMessage()).replace('\n', ' '));
+      }
+      java.util.concurrent.locks.LockSupport.parkNanos(50_000_000);
+    }
+  }
+
+  static void request(HikariDataSource pool, String id) throws SQLException {
+    try (Connection connection = pool.getConnection()) {
+      run(connection, "SELECT id FROM t WHERE id = ?", id);
+      connection.setAutoCommit(false);
+      run(connection, "INSERT INTO t VALUES (?)", id);
+      connection.commit();
+    }
+  }
+
+  static void run(Connection connection, String sql, String id) throws SQLException {
+    try (PreparedStatement statement = connection.prepareStatement(sql)) {
+      statement.setString(1, id);
+      statement.execute();
+    }
+  }
+}
