@@ -39,6 +39,12 @@ const page = await browser.newPage({
   viewport: { width: 1120, height: 800 },
   deviceScaleFactor: 1.5,
 });
+// The commands in the pictures get a usual directory in place of the temporary one.
+await page.route('**/cluster', async (route) => {
+  const response = await route.fetch().catch(() => null);
+  const body = (await response?.text())?.replaceAll(cluster.directory, '/srv/binraft');
+  await (response && body ? route.fulfill({ response, body }) : route.abort());
+});
 await page.goto(`http://127.0.0.1:${adminPort}/`);
 await headlineIs(page, 'Writes are possible');
 await signIn(page, readFileSync(passwordFile, 'utf8').trim());
