@@ -1,5 +1,6 @@
 import type { RetireOptions } from '../admin/retire-route.ts';
 import type { Logger } from '../base/logger.ts';
+import type { EventTimeline } from '../cluster/timeline/timeline.ts';
 import type { TransactionLedger } from '../mysql-bridge/ledger/transaction-ledger.ts';
 import type { Bridge } from '../mysql-bridge/role/bridge.ts';
 import type { MySqlInstallation } from '../mysql-bridge/server/mysql-server.ts';
@@ -21,6 +22,8 @@ export interface NodeOptions extends RetireOptions {
   readonly onProgress: (text: string) => void;
   /** Asks for a restart with `node.yaml` as it is now. Resolves with the refusal, or null. */
   readonly onRestart?: () => Promise<string | null>;
+  /** The event history, which outlives this start of the node. The simulation has none. */
+  readonly timeline?: EventTimeline;
   readonly observer?: NodeObserver;
 }
 

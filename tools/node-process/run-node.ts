@@ -1,3 +1,4 @@
+import { randomBytes } from 'node:crypto';
 import { dirname } from 'node:path';
 import { HttpClusterLink } from '../../admin/client/http-cluster-link.ts';
 import { aborted } from '../../base/aborted.ts';
@@ -7,6 +8,8 @@ import type { Logger } from '../../base/logger.ts';
 import { RestartDelay } from '../../base/restart-delay.ts';
 import { withinDeadline } from '../../base/within-deadline.ts';
 import { announceExit } from '../../cluster/exit-reason.ts';
+import { recordingLogger } from '../../cluster/timeline/logged-events.ts';
+import { EventTimeline } from '../../cluster/timeline/timeline.ts';
 import { clusterFingerprint, configRefusal } from '../../node/config/config.ts';
 import type { NodeConfig } from '../../node/config/config-schema.ts';
 import { withCurrentMembers } from '../../node/config/members-file.ts';
@@ -23,6 +26,7 @@ import {
 } from '../../node/directory/data-folder.ts';
 import { checkSeries } from '../../node/directory/data-series.ts';
 import { readPredecessor } from '../../node/directory/predecessor-file.ts';
+import { TimelineFile } from '../../node/directory/timeline-file.ts';
 import { boundHeapGrowth } from '../../node/heap-growth.ts';
 import { Lifetime, type StopOptions } from '../../node/lifetime.ts';
 import { startNode } from '../../node/node.ts';
@@ -55,6 +59,7 @@ export interface RunNodeOptions {
 /** A node that hangs while it stops is killed after this time, plus the time for its drain. */
 const closeDeadlineMs = 15_000;
 const killDeadlineMs = 2000;
+const timelineDeadlineMs = 1000;
 const spacePollMs = 1000;
 
 /**
@@ -75,9 +80,17 @@ class StopTimeoutError extends OperationalError {
  */
 export async function runNode(options: RunNodeOptions, signal: AbortSignal): Promise<void> {
   boundHeapGrowth();
-  const { config } = options;
-  const logger = createLogger(config.logLevel, { node: config.node });
+  const { config, clock } = options;
+  const self = config.node;
+  const timeline = new EventTimeline({ self, run: randomBytes(5).toString('hex'), clock });
+  const timelineFile = new TimelineFile(config.dataDirectory, timeline);
+  const logger = recordingLogger(createLogger(config.logLevel, { node: self }), {
+    self,
+    timeline,
+    clock,
+  });
   const parent = new Parent();
+  const around = { logger, parent, signal, timeline, timelineFile };
   // Logs a bug before it ends the process. The process must end, because an unforeseen state must
   // not serve clients. The kernel ends mysqld with it.
   const logBug = (error: Error, origin: string): void =>
@@ -85,7 +98,7 @@ export async function runNode(options: RunNodeOptions, signal: AbortSignal): Pro
   process.on('uncaughtExceptionMonitor', logBug);
   try {
     using _watch = watchPredecessor(options, logger);
-    await runUntilStopped(options, { logger, parent, signal });
+    await runUntilStopped(options, around);
   } catch (thrown) {
     const message = messageOf(thrown);
     const code = codeOf(thrown) ?? 'INTERNAL';
@@ -98,6 +111,7 @@ export async function runNode(options: RunNodeOptions, signal: AbortSignal): Pro
     await reportExit(options, { code, message });
     throw thrown;
   } finally {
+    await withinDeadline(timelineFile.close(), timelineDeadlineMs, clock);
     parent.close();
     process.off('uncaughtExceptionMonitor', logBug);
   }
@@ -147,6 +161,8 @@ interface Around {
   readonly logger: Logger;
   readonly parent: Parent;
   readonly signal: AbortSignal;
+  readonly timeline: EventTimeline;
+  readonly timelineFile: TimelineFile;
 }
 
 /** Why a node has shut down cleanly. */
@@ -171,6 +187,7 @@ async function runOnce(options: RunNodeOptions, around: Around): Promise<RunEnd>
       node: config.node,
     });
     await checkPortsFree(config.listen.host, portsOf(config));
+    await around.timelineFile.open();
     return await runClaimed(options, { ...around, onHang });
   } catch (thrown) {
     if (!isHanging && codeOf(thrown) === 'DISK_FULL' && thrown instanceof Error)
@@ -202,7 +219,7 @@ async function waitForSpace(
   { full, pauseMs }: { readonly full: Error; readonly pauseMs: number },
 ): Promise<boolean> {
   const { config, clock } = options;
-  const { logger, parent, signal } = around;
+  const { logger, parent, signal, timeline } = around;
   const { message } = full;
   logger.error('node-waits', { code: 'DISK_FULL', message });
   parent.tell({ kind: 'waiting', code: 'DISK_FULL', message });
@@ -211,7 +228,7 @@ async function waitForSpace(
   const problem = { code: 'disk-full', text: message } as const;
   const lifetime = new Lifetime(logger);
   try {
-    const degraded = { ...options, config: withCurrentMembers(config), problem, logger };
+    const degraded = { ...options, config: withCurrentMembers(config), problem, logger, timeline };
     await startDegradedMode(degraded, lifetime);
     const pause = (ms: number): Promise<void> =>
       clock.delay(ms, { signal: over.signal }).catch(() => undefined);
@@ -245,6 +262,7 @@ async function runClaimed(
   const nodeOptions: NodeOptions = {
     ...options,
     world: systemWorld(options.clock),
+    timeline: around.timeline,
     logger,
     locateServer: async () => {
       const installation = await locateMySql(options.config.mysql.mysqld, { logger, terminal });
