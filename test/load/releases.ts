@@ -117,10 +117,8 @@ async function upgradeFrom(release: string): Promise<void> {
       await run(`ALTER TABLE ${table} ADD PRIMARY KEY (v)`);
     }
     if (direction === 'up') match(await mustSucceed(['status', ...admin]), /not\s+finished/);
-    if (direction === 'again') {
-      await settled();
+    if (direction === 'again')
       print((await mustSucceed(['upgrade', '--finish', ...admin])).trimEnd());
-    }
     await load.progress(50);
     const history = await load.stop();
     const verdict = await verify({ appPassword: 'secret', settled }, writes, [history]);
