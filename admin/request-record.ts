@@ -14,6 +14,7 @@ const requestNames: Readonly<Record<string, (body: Fields) => string | null>> = 
     add === undefined ? `Removal of ${nameOf(remove)}` : `Addition of ${nameOf(add)}`,
   '/drain': ({ node }) => `Drain of ${nameOf(node)}`,
   '/undrain': ({ node }) => `Return of ${nameOf(node)} to service`,
+  '/restart': ({ node }) => `Restart of ${nameOf(node)}`,
   '/finish-upgrade': () => 'End of the upgrade',
   '/require-tls': () => 'TLS between all nodes',
   '/snapshot': ({ node }) => `Snapshot of ${nameOf(node, 'a replica')}`,

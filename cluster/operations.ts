@@ -118,7 +118,8 @@ export class Operations {
         ? { outcome: 'restarting', reason: '' }
         : { outcome: 'refused', reason };
     }
-    const reply = await link.send(peer, { kind: 'restart', node }, { timeoutMs: restartTimeoutMs });
+    const options = { timeoutMs: restartTimeoutMs, forwardedBy: self };
+    const reply = await link.send(peer, { kind: 'restart', node }, options);
     if (reply.kind === 'answered') return reply.answer;
     const { kind, reason } = reply;
     return { outcome: kind === 'rejected' ? 'refused' : 'unknown', reason };

@@ -37,7 +37,7 @@ export function unreachableProblem(
 function signOfLife(id: string, reached: readonly NodeStatus[]): string | null {
   const connected = reached.find((status) => isLinkUp(status, id) === true);
   if (connected !== undefined)
-    return `It is running, because ${connected.node} has a Raft connection to it`;
+    return `Its process exists and may hang, because ${connected.node} still has a Raft connection to it`;
   const called = reached.find(({ halfOpenFrom }) => halfOpenFrom?.includes(id));
   if (called === undefined) return null;
   return `Its packets reach ${called.node}, but packets in the other direction are lost`;
