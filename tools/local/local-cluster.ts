@@ -1,13 +1,18 @@
 import { randomBytes, randomUUID } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { stringify } from 'yaml';
 import { codeOf, messageOf } from '../../base/errors.ts';
 import { FatalError } from '../../base/fatal.ts';
 import { makeFolder } from '../../base/make-folder.ts';
 import { tickMsMax, tickMsMin } from '../../node/config/config-schema.ts';
 import { readSecrets } from '../../node/config/secret-files.ts';
-import { writePrivateFile } from '../../node/directory/data-folder.ts';
+import {
+  directoryFormats,
+  formatOf,
+  isClaimed,
+  writePrivateFile,
+} from '../../node/directory/data-folder.ts';
 import { authoritiesOf } from '../../node/identity/authorities.ts';
 import { clusterAuthority, writeAuthority } from '../../node/identity/tls-identity.ts';
 import type { PortUse } from '../../node/ports.ts';
@@ -268,6 +273,12 @@ function writing<Result>(directory: string, write: () => Result): Result {
   }
 }
 
+/** An earlier release may still start on this node's data, and refuses fields that it lacks. */
+function mayGoBack({ configPath }: LocalNode): boolean {
+  const directory = dirname(configPath);
+  return isClaimed(directory) && formatOf(directory) === directoryFormats.first;
+}
+
 function nodeConfig(
   options: LocalClusterOptions,
   clusterId: string,
@@ -294,7 +305,7 @@ function nodeConfig(
       readWritePort: ports.readWrite,
       readOnlyPort: ports.readOnly,
       binlogPort: ports.binlog,
-      grpcPort: ports.grpc,
+      ...(!mayGoBack(self) && { grpcPort: ports.grpc }),
     },
     mysql: { mysqld: options.mysqld, port: ports.mysql, adminPort: ports.mysqlAdmin },
     accounts: {

@@ -5,6 +5,7 @@ import { quoteForShell } from '../../base/shell-quote.ts';
 import { witnessRole } from '../../cluster/status/cluster-summary.ts';
 import type { ClusterStatus } from '../../cluster/status/node-status.ts';
 import type { MySqlInstallation } from '../../mysql-bridge/server/mysql-server.ts';
+import { readNodeConfig } from '../../node/config/config.ts';
 import { readPassword } from '../../node/config/secret-files.ts';
 import { lockFolder } from '../../node/directory/folder-lock.ts';
 import { checkPortsFree } from '../../node/ports.ts';
@@ -242,8 +243,9 @@ function announce(
   terminal.line('');
   terminal.line(`The web page of the cluster is at http://${loopback}:${first?.ports.admin ?? 0}/`);
   terminal.line(verifyText(access.authorityPath));
-  const grpc = `${loopback}:${first?.ports.grpc ?? 0}`;
-  terminal.line(`\`${ownCommand} changes\` prints row changes, and gRPC serves them at ${grpc}.`);
+  const grpcPort = first === undefined ? null : readNodeConfig(first.configPath).listen.grpcPort;
+  const served = grpcPort === null ? '' : `, and gRPC serves them at ${loopback}:${grpcPort}`;
+  terminal.line(`\`${ownCommand} changes\` prints row changes${served}.`);
   terminal.line(
     `Ctrl-C stops the cluster. \`${statusCommand(first?.ports.admin ?? 0)}\` shows it.`,
   );

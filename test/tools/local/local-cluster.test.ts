@@ -1,4 +1,4 @@
-import { existsSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { readNodeConfig } from '../../../node/config/config.ts';
@@ -67,6 +67,17 @@ test('the length of a tick is that of all nodes, and the default unless given', 
 
   expect(tickOf(200)).toEqual([200, 200, 200]);
   expect(tickOf(null)).toEqual([25, 25, 25]);
+});
+
+test('a node that may still go back to an earlier release gets no field that it would refuse', () => {
+  using folder = temporaryFolder();
+  mkdirSync(join(folder.path, 'n1'));
+  const identity = { formatVersion: 1, clusterId: 'old', node: 'n1' };
+  writeFileSync(join(folder.path, 'n1', 'node.json'), JSON.stringify(identity));
+  const { nodes } = plannedAndWritten(optionsFor(folder.path));
+  const ports = nodes.map(({ configPath }) => readNodeConfig(configPath).listen.grpcPort);
+
+  expect(ports).toEqual([null, 7210, 7310]);
 });
 
 test('what somebody adds to a node.yaml stays, and what up decides does not (S1)', () => {
