@@ -134,10 +134,11 @@ test('a tool of the administrator has tables and binlog at one address', async (
     },
     onEnd: () => undefined,
   });
+  await tool.query("DO GET_LOCK('cut-over', 0)");
   expect(await cluster.transfer(null)).toMatchObject({ outcome: 'handed-over' });
   await runAsApp(cluster, ["REPLACE INTO tool.t VALUES (99, 'behind the transfer')"]);
   await until(() => heard.includes('behind the transfer'), 'the dump goes on');
-  // Its locks and variables are gone with the old primary: it must not go on as if they were there.
+  // Its lock is gone with the old primary: it must not go on as if the lock were there.
   await expect(ask('SELECT 1')).rejects.toThrow();
   await dump.close();
 });
