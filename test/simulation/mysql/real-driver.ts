@@ -56,7 +56,10 @@ export class RealDriver implements MysqlUnderTest, AsyncDisposable {
   }
 
   static async open(): Promise<RealDriver> {
-    const mysql = await startTestMySql({ serverId, tuning: { performanceSchema: true } });
+    // The model writes no column names into table maps. Only the change stream reads them.
+    const extraOptions = { binlog_row_metadata: 'MINIMAL' };
+    const tuning = { performanceSchema: true, extraOptions };
+    const mysql = await startTestMySql({ serverId, tuning });
     const control = await connectTo(mysql);
     const [rows] = await control.query<RowDataPacket[]>('SELECT @@server_uuid AS uuid');
     await control.query(quietRedo);
