@@ -18,25 +18,26 @@ const fieldsBytes = 8 + 8 + 1 + 8 + 4;
  */
 export class LogHash {
   readonly #input: Buffer = Buffer.alloc(hashBytes + fieldsBytes);
+  #hex: string;
 
   constructor(hex: string = '0'.repeat(2 * hashBytes)) {
-    this.#input.write(hex, 0, hashBytes, 'hex');
+    this.#hex = hex;
   }
 
   get hex(): string {
-    return this.#input.toString('hex', 0, hashBytes);
+    return this.#hex;
   }
 
   /** Answers with the CRC-32 of the entry's payload, which it needs anyway. */
   take(entry: Entry): number {
     const payloadCrc32 = crc32(entry.payload);
-    let at = hashBytes;
+    let at = this.#input.write(this.#hex, 'hex');
     at = this.#input.writeBigUInt64LE(BigInt(entry.term), at);
     at = this.#input.writeBigUInt64LE(BigInt(entry.index), at);
     at = this.#input.writeUInt8(entry.kind, at);
     at = this.#input.writeBigUInt64LE(BigInt(entry.payload.length), at);
     this.#input.writeUInt32LE(payloadCrc32, at);
-    hash('sha256', this.#input, 'buffer').copy(this.#input);
+    this.#hex = hash('sha256', this.#input, 'hex');
     return payloadCrc32;
   }
 }
