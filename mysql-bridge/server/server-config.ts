@@ -27,7 +27,7 @@ export interface ServerTuning {
 export const defaultTuning: ServerTuning = {
   bufferPoolBytes: 128 * 1024 * 1024,
   maxConnections: 500,
-  // Transactions come in bunches, and the coordinator spins while no worker is free.
+  // Each takes about 8 MiB of memory.
   replicaWorkers: 16,
   performanceSchema: false,
   extraOptions: {},

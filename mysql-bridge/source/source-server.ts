@@ -16,6 +16,7 @@ import { writeErr } from '../protocol/err-packet.ts';
 import { nonceBytes } from '../protocol/handshake.ts';
 import { encodePacket } from '../protocol/packet-writer.ts';
 import type { InternalAccount } from '../server/mysql-server.ts';
+import { withinApplierWindow } from './applier-window.ts';
 import { type DumpLedger, DumpStream } from './dump-stream.ts';
 import { DumpTimeline } from './dump-timeline.ts';
 import { forOtherServers } from './for-other-servers.ts';
@@ -63,7 +64,12 @@ export interface SourceServerOptions {
   /**
    * What this node's own server is fed, if that is not simply all; it is known by its server id.
    */
-  readonly ownFeed?: { readonly serverId: number; readonly ledger: DumpLedger };
+  readonly ownFeed?: {
+    readonly serverId: number;
+    readonly ledger: DumpLedger;
+    /** Its `replica_parallel_workers`. */
+    readonly appliers: number;
+  };
   /**
    * The FORMAT_DESCRIPTION event of this node's own server; null while it is not known: dumps are
    * then put off.
@@ -298,7 +304,10 @@ export class SourceServer implements AsyncDisposable {
         isByPlace: request.place !== null,
         isFirstRotateChecked: request.wantsChecksums,
       }),
-      adapt: (payload) => (isOwn ? payload : forOtherServers(payload, internalUser)),
+      adapt: (payload) =>
+        isOwn
+          ? withinApplierWindow(payload, ownFeed.appliers)
+          : forOtherServers(payload, internalUser),
       unknownGtidWaitMs: this.#limits.unknownGtidWaitMs,
       hasLeader: () => this.#options.hasLeader?.() ?? true,
     });

@@ -4,6 +4,7 @@ import type { FeedValve } from '../../mysql-bridge/compare/feed-valve.ts';
 import type { TransactionLedger } from '../../mysql-bridge/ledger/transaction-ledger.ts';
 import type { MySqlInstallation } from '../../mysql-bridge/server/mysql-server.ts';
 import { chosenOptions } from '../../mysql-bridge/server/option-names.ts';
+import { defaultTuning } from '../../mysql-bridge/server/server-config.ts';
 import type { SourceServerOptions } from '../../mysql-bridge/source/source-server.ts';
 import type { NamedAccounts } from '../config/account-files.ts';
 import type { NodeConfig } from '../config/config-schema.ts';
@@ -42,7 +43,11 @@ export function buildSource(wiring: {
       loginTimeoutMs: config.proxy.failoverWaitMs + config.proxy.loginTimeoutMs,
       readIndex: () => raft.readIndexOfLeader(),
     },
-    ownFeed: { serverId: deriveServerId(config.clusterId, config.node), ledger: valve },
+    ownFeed: {
+      serverId: deriveServerId(config.clusterId, config.node),
+      ledger: valve,
+      appliers: appliersOf(config),
+    },
     formatDescription: () => intake.current?.formatDescription ?? null,
     // The same on every node: a stock replica that reconnects elsewhere finds the same source.
     serverUuid: deriveUuid(config.clusterId, 'source'),
@@ -52,6 +57,12 @@ export function buildSource(wiring: {
     version: wiring.installation.version,
     clock: world.clock,
   });
+}
+
+/** MySQL runs at least one applier thread, whatever the option says. */
+function appliersOf(config: NodeConfig): number {
+  const chosen = Number(chosenOptions(extraOptions(config)).get('replica_parallel_workers'));
+  return Number.isSafeInteger(chosen) ? Math.max(1, chosen) : defaultTuning.replicaWorkers;
 }
 
 /** MySQL also takes the number of a value, and its first letters. */

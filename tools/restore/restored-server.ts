@@ -160,7 +160,11 @@ async function openSource(
     internalUser,
     raft: log,
     ledger,
-    ownFeed: { serverId: deriveServerId(clusterId, 'restored'), ledger },
+    ownFeed: {
+      serverId: deriveServerId(clusterId, 'restored'),
+      ledger,
+      appliers: defaultTuning.replicaWorkers,
+    },
     formatDescription: () => formatDescription,
     serverUuid: deriveUuid(clusterId, 'archive'),
     serverId: deriveServerId(clusterId, 'archive'),
