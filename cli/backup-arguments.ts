@@ -29,8 +29,16 @@ export interface ServerArguments {
 /** For a command that runs a server of its own. */
 export function withServer(command: Command, port = 7120): Command {
   return command
-    .option('--port <number>', 'serve the restored data on this loopback port', portNumber, port)
-    .option('--mysqld <path>', 'run this mysqld (default: the one that `up` would run)');
+    .option(
+      '--port <number>',
+      'run the restored server on this loopback port and the next',
+      portNumber,
+      port,
+    )
+    .option(
+      '--mysqld <path>',
+      'MySQL server to run (default: BINRAFT_MYSQLD, an installed one, or a download)',
+    );
 }
 
 export interface MySqlOptionArguments {

@@ -11,7 +11,6 @@ import type { Terminal } from '../tools/text/terminal.ts';
 import { type AskingArguments, askedAddress, asking } from './asking.ts';
 import type { ServerArguments } from './backup-arguments.ts';
 import { proverOf, schemaOrTable, timeParser, withServer, withTarget } from './backup-arguments.ts';
-import { examplesText } from './help.ts';
 import { wholeNumber } from './numbers.ts';
 import { untilStopped } from './until-stopped.ts';
 
@@ -32,21 +31,14 @@ interface BackupArguments extends AskingArguments, ServerArguments, StoreArgumen
 export function addBackup(program: Command, shell: BackupCommandShell): void {
   const backup = program
     .command('backup')
-    .description('copy a snapshot and the log to a backup, or add what is new')
+    .description('back up the cluster, or bring a backup up to date')
     .hook('preAction', tuneHeapForCopying);
   withServer(asking(withTarget(backup)), 7130)
     .option('--follow', 'keep copying new commits, a second or two behind', false)
     .option('--keep-days <number>', 'keep only enough to restore the last N days', wholeNumber)
     .option(
-      '--prove-in <folder>',
+      '--prove-in <directory>',
       'restore into this directory once a day, and compare with the cluster',
-    )
-    .addHelpText(
-      'after',
-      examplesText([
-        ['backup /backup/shop', 'Copy everything that has committed so far, and exit'],
-        ['backup s3://backups/shop --follow --keep-days 14', 'Keep a backup in S3 up to date'],
-      ]),
     )
     .action(async (target: string, options: BackupArguments) => {
       const order = {
@@ -65,8 +57,7 @@ export function addBackup(program: Command, shell: BackupCommandShell): void {
 
 function addVerify(backup: Command, shell: BackupCommandShell): void {
   withTarget(backup.command('verify'))
-    .description('read a whole backup and say what it can restore; exit with 1 if it is damaged')
-    .addHelpText('after', examplesText([['backup verify /backup/shop', 'Check every object']]))
+    .description('read a whole backup and say what it can restore; exit status 1: damaged')
     .action(async (target: string, _options: unknown, command: Command) =>
       shell.end(await runVerify(await openStore(target, command.optsWithGlobals()), shell)),
     );
@@ -75,11 +66,7 @@ function addVerify(backup: Command, shell: BackupCommandShell): void {
 function addList(backup: Command, shell: BackupCommandShell): void {
   withTarget(backup.command('list'))
     .description('show the restorable time spans and the snapshots, without reading the data')
-    .option('--json', 'print JSON', false)
-    .addHelpText(
-      'after',
-      examplesText([['backup list s3://backups/shop', 'See how far back it goes']]),
-    )
+    .option('--json', 'print the list as JSON', false)
     .action(async (target: string, { json }: { readonly json: boolean }, command: Command) =>
       runList(await openStore(target, command.optsWithGlobals()), { isJson: json }, shell),
     );
@@ -105,17 +92,7 @@ function addLog(backup: Command, shell: BackupCommandShell): void {
     .addOption(new Option('--only <kind>', 'list only changes of this kind').choices(kinds))
     .option('--min-rows <number>', 'list only changes of at least N rows', wholeNumber)
     .option('--limit <number>', 'show the newest N matches', wholeNumber, 100)
-    .option('--json', 'print JSON', false)
-    .addHelpText(
-      'after',
-      examplesText([
-        [
-          "backup log /backup/shop --table shop.orders --only delete --since '2 hours ago'",
-          'Find a wrong DELETE',
-        ],
-        ['backup log /backup/shop --only statement', 'List schema and account changes'],
-      ]),
-    )
+    .option('--json', 'print the list as JSON', false)
     .action(async (target: string, options: LogArguments, command: Command) => {
       const search = {
         sinceMs: options.since ?? null,

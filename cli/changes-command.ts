@@ -7,7 +7,6 @@ import { readExactPassword } from '../node/config/secret-files.ts';
 import type { PortSearch } from '../tools/changes/find-ports.ts';
 import { createTerminal } from '../tools/text/terminal.ts';
 import { type AskingArguments, askedAddress, asking } from './asking.ts';
-import { examplesText } from './help.ts';
 import { untilStopped } from './until-stopped.ts';
 
 interface ChangesArguments extends AskingArguments {
@@ -25,24 +24,15 @@ export function addChanges(program: Command, clock: Clock): void {
     .command('changes')
     .description('print committed row changes as JSON lines (change data capture)')
     .argument('[tables...]', 'schema.table, or a schema (default: all tables)')
-    .option('--after <cursor>', 'go on after this cursor (default: start now)', notEmpty)
+    .option('--after <cursor>', 'continue after this cursor (default: start now)', notEmpty)
     .option('--copy', 'without a cursor, begin with all rows that the tables have', false)
-    .option('--cursor-file <file>', 'keep the cursor in this file, and go on from it', notEmpty)
-    .option('--name <name>', 'make the nodes keep the log for this consumer while it is away')
+    .option('--cursor-file <file>', 'keep the cursor in this file, and continue from it', notEmpty)
+    .option('--name <name>', 'make the nodes keep the log for this consumer while it is offline')
     .option('--exit', 'exit after everything that is committed now', false)
     .option('--nodes <host:port,...>', 'binlog ports to read (default: ask --admin)', addresses);
-  asking(command)
-    .addHelpText(
-      'after',
-      examplesText([
-        ['changes shop.orders', 'Print the changes of one table from now on'],
-        [
-          'changes shop --copy --name search --cursor-file search.cursor',
-          'Print all rows of a schema, then its changes; the next run goes on from there',
-        ],
-      ]),
-    )
-    .action((tables: readonly string[], options: ChangesArguments) => run(tables, options, clock));
+  asking(command).action((tables: readonly string[], options: ChangesArguments) =>
+    run(tables, options, clock),
+  );
 }
 
 async function run(

@@ -8,7 +8,7 @@ export function addDrainCommands(program: Command, terminal: Terminal): void {
   asking(
     program
       .command('drain')
-      .description('take a node out of service: move the primary and its sessions away')
+      .description('take a node out of service, for maintenance')
       .argument('<node>', 'the node to drain; it keeps voting and replicating')
       .option('--dry-run', 'show what would happen; nothing is changed', false),
   ).action((node: string, options: AskingArguments & { readonly dryRun: boolean }) =>

@@ -1,6 +1,7 @@
-import type { Command } from 'commander';
+import { type Command, Help, type Option } from 'commander';
 
-// The layout of `binraft --help`: which group each command is listed in, and its examples.
+// The layout of `binraft --help`: the group of each command, its page of the manual, and its
+// examples.
 
 /** In the order in which they are listed. */
 const groups: Readonly<Record<string, readonly string[]>> = {
@@ -17,16 +18,54 @@ const groups: Readonly<Record<string, readonly string[]>> = {
   'Maintain:': ['transfer', 'drain', 'undrain', 'snapshot', 'restart', 'upgrade', 'require-tls'],
   'Add and remove nodes:': ['invite', 'add', 'remove', 'replace'],
   'Back up, restore and import:': ['backup', 'restore', 'import'],
-  'Stream changes:': ['changes'],
-  'Develop applications:': ['install-once'],
+  'Develop applications:': ['changes', 'install-once'],
   'Recover from a disaster:': ['recover', 'rescue'],
   'Test:': ['check-history'],
 };
 
+/** The page of the manual for each command. A subcommand has the name of its command in front. */
+const pages: Readonly<Record<string, string>> = {
+  up: 'docs/operating/local-cluster.md',
+  init: 'docs/operating/set-up-hosts.md',
+  join: 'docs/operating/set-up-hosts.md',
+  node: 'docs/reference/configuration.md',
+  status: 'docs/operating/status.md',
+  history: 'docs/operating/history.md',
+  doctor: 'docs/operating/doctor.md',
+  sessions: 'docs/operating/monitoring.md',
+  latency: 'docs/operating/troubleshooting.md',
+  check: 'docs/operating/check.md',
+  report: 'docs/operating/bug-report.md',
+  transfer: 'docs/operating/switchover.md',
+  drain: 'docs/operating/drain.md',
+  undrain: 'docs/operating/drain.md',
+  snapshot: 'docs/operating/snapshots.md',
+  restart: 'docs/operating/rolling-restart.md',
+  upgrade: 'docs/operating/upgrade.md',
+  'require-tls': 'docs/operating/upgrade.md',
+  invite: 'docs/operating/members.md',
+  add: 'docs/operating/members.md',
+  remove: 'docs/operating/members.md',
+  replace: 'docs/operating/members.md',
+  backup: 'docs/operating/backup.md',
+  'backup verify': 'docs/operating/backup.md',
+  'backup list': 'docs/operating/backup.md',
+  'backup log': 'docs/operating/point-in-time-recovery.md',
+  restore: 'docs/operating/point-in-time-recovery.md',
+  import: 'docs/operating/import.md',
+  changes: 'docs/developing/changes.md',
+  'install-once': 'docs/developing/exactly-once.md',
+  recover: 'docs/operating/disaster-recovery.md',
+  rescue: 'docs/operating/disaster-recovery.md',
+  'check-history': 'docs/reference/check-history.md',
+};
+
+/** Most commands have these options, which are listed apart and last. */
+const connectionFlags: readonly string[] = ['--admin', '--user', '--password-file', '--ca-file'];
+
 /** A command line, and what it does. */
 type Example = readonly [line: string, effect: string];
 
-/** Commands that are not listed here bring their own examples. */
 const examples: Readonly<Record<string, readonly Example[]>> = {
   up: [
     ['up', 'Run three nodes, with their data in ./data'],
@@ -48,6 +87,11 @@ const examples: Readonly<Record<string, readonly Example[]>> = {
     ['status', 'Ask the node on this host'],
     ['status --admin 10.0.0.2:7105 --password-file administrator.password', 'Ask another host'],
   ],
+  history: [
+    ['history', 'Show the latest events of all nodes'],
+    ["history --since 'yesterday 22:00'", 'Show what happened during the night'],
+    ['history --follow --json', 'Stream events to a program'],
+  ],
   doctor: [['doctor', 'Check this host; exit status 1 if a check fails']],
   sessions: [['sessions', 'List the client sessions of all nodes']],
   latency: [
@@ -58,7 +102,12 @@ const examples: Readonly<Record<string, readonly Example[]>> = {
     ['check', 'Compare all tables and accounts'],
     ['check shop.orders crm', 'Compare one table and one schema'],
   ],
+  report: [
+    ['report', 'Report on the cluster, with the logs of this host'],
+    ['report --config data/n2/node.yaml', 'Report on that node, even if it is not running'],
+  ],
   transfer: [
+    ['transfer --dry-run', 'See which sessions a switchover would close'],
     ['transfer', 'Switch over to the best follower'],
     ['transfer n2', 'Make n2 the primary'],
   ],
@@ -91,6 +140,41 @@ const examples: Readonly<Record<string, readonly Example[]>> = {
     ['remove n2', 'Remove n2, whether it is running or dead'],
   ],
   replace: [['replace n2 n4 --host 10.0.0.4', 'Add n4, wait until it votes, then remove n2']],
+  backup: [
+    ['backup /backup/shop', 'Copy everything that has committed so far, and exit'],
+    ['backup s3://backups/shop --follow --keep-days 14', 'Keep a backup in S3 up to date'],
+  ],
+  'backup verify': [['backup verify /backup/shop', 'Check every object']],
+  'backup list': [['backup list s3://backups/shop', 'See how far back it goes']],
+  'backup log': [
+    [
+      "backup log /backup/shop --table shop.orders --only delete --since '2 hours ago'",
+      'Find a wrong DELETE',
+    ],
+    ['backup log /backup/shop --only statement', 'List schema and account changes'],
+  ],
+  restore: [
+    [
+      "restore /backup/shop --to-time '2027-01-31 03:00' --dry-run",
+      'See where a restore would stop',
+    ],
+    [
+      "restore /backup/shop --into then --before 'DROP TABLE shop.orders' --copy-back shop.orders",
+      'Bring back a dropped table',
+    ],
+    ['restore /backup/shop --into new --cluster', 'Make a new cluster from the backup'],
+  ],
+  changes: [
+    ['changes shop.orders', 'Print the changes of one table from now on'],
+    [
+      'changes shop --copy --name search --cursor-file search.cursor',
+      'Print all rows of a schema, then its changes; the next run continues from there',
+    ],
+  ],
+  'install-once': [
+    ['install-once shop', 'Install it into the schema shop'],
+    ['install-once shop --keep-days 365', 'Remember keys for a year from now on'],
+  ],
   recover: [
     ['recover data --plan', 'Show what this data directory holds, and what may be lost'],
     ['recover data --apply PLAN --into /srv/new', 'Create the new cluster from it'],
@@ -108,13 +192,12 @@ const examples: Readonly<Record<string, readonly Example[]>> = {
   ],
 };
 
-/** Groups the commands of `program` and adds their examples. Call it after all are defined. */
+/** Groups the commands of `program` and completes their help. Call it after all are defined. */
 export function arrangeHelp(program: Command): void {
   for (const command of program.commands) {
     const group = Object.entries(groups).find(([, names]) => names.includes(command.name()));
     if (group !== undefined) command.helpGroup(group[0]);
-    const own = examples[command.name()];
-    if (own !== undefined) command.addHelpText('after', examplesText(own));
+    completeHelp(command, command.name());
   }
   const order = Object.values(groups).flat();
   const rankOf = (command: Command): number => order.indexOf(command.name());
@@ -130,7 +213,23 @@ export function arrangeHelp(program: Command): void {
     );
 }
 
-export function examplesText(list: readonly Example[]): string {
-  const lines = list.map(([line, effect]) => `  # ${effect}\n  binraft ${line}`);
-  return `\nExamples:\n${lines.join('\n\n')}`;
+function completeHelp(command: Command, name: string): void {
+  const isConnection = ({ long = '' }: Option): boolean => connectionFlags.includes(long);
+  for (const option of command.options.filter(isConnection)) option.helpGroup('Connection:');
+  // Commander lists groups in the order in which their first options were added.
+  (command.options as Option[]).sort(
+    (left, right) => Number(isConnection(left)) - Number(isConnection(right)),
+  );
+  command.configureHelp({ optionDescription });
+  const lines = (examples[name] ?? []).map(([line, effect]) => `  # ${effect}\n  binraft ${line}`);
+  const page = pages[name] ?? 'docs/README.md';
+  command.addHelpText('after', `\nManual: ${page}\n\nExamples:\n${lines.join('\n\n')}`);
+  for (const child of command.commands) completeHelp(child, `${name} ${child.name()}`);
+}
+
+/** Leaves out the "(default: false)" that Commander adds to every switch. */
+function optionDescription(this: Help, option: Option): string {
+  return option.isBoolean()
+    ? option.description
+    : Help.prototype.optionDescription.call(this, option);
 }

@@ -9,7 +9,6 @@ import { eventLine, historyHeader } from '../tools/text/history-text.ts';
 import type { Terminal } from '../tools/text/terminal.ts';
 import { parseTime } from '../tools/text/time-text.ts';
 import { type AskingArguments, askedAddress, asking } from './asking.ts';
-import { examplesText } from './help.ts';
 import { wholeNumber } from './numbers.ts';
 import { untilStopped } from './until-stopped.ts';
 
@@ -46,14 +45,6 @@ export function addHistory(program: Command, shell: Shell): void {
     )
     .option('--follow', 'keep printing new events until Ctrl-C', false)
     .option('--json', 'print one JSON object for each event', false)
-    .addHelpText(
-      'after',
-      examplesText([
-        ['history', `Show the last ${defaultLast} events of all nodes`],
-        ["history --since 'yesterday 22:00'", 'Show what happened in the night'],
-        ['history --follow --json', 'Stream events to a program'],
-      ]),
-    )
     .action((options: HistoryArguments) =>
       untilStopped(clock, (signal) =>
         runHistory(askedAddress(options), options, { ...shell, signal }),

@@ -2,7 +2,6 @@ import { type Command, InvalidArgumentError } from 'commander';
 import { environment } from '../node/config/config.ts';
 import type { Terminal } from '../tools/text/terminal.ts';
 import { type AskingArguments, askedAddress, asking } from './asking.ts';
-import { examplesText } from './help.ts';
 import { wholeNumber } from './numbers.ts';
 
 /** The limit of `once_forget` in `deploy/once.sql`. */
@@ -15,19 +14,12 @@ interface InstallOnceArguments extends AskingArguments {
 /** `binraft install-once SCHEMA`. */
 export function addInstallOnce(program: Command, terminal: Terminal): void {
   asking(program.command('install-once'))
-    .description('install the procedure once(), which makes transactions safe to repeat')
+    .description('install once(), which makes transactions safe to repeat')
     .argument('<schema>', "the application's schema")
     .option(
       '--keep-days <number>',
-      'delete keys after so many days (default: as set before, or 30)',
+      'delete keys after this many days (default: as set before, or 30)',
       keepDaysOf,
-    )
-    .addHelpText(
-      'after',
-      examplesText([
-        ['install-once shop', 'Install it into the schema shop'],
-        ['install-once shop --keep-days 365', 'Remember keys for a year from now on'],
-      ]),
     )
     .action(async (schema: string, options: InstallOnceArguments) => {
       const { findTarget } = await import('../tools/import/target.ts');

@@ -58,7 +58,7 @@ setTimeout(() => process.exit(), lingerMs).unref();
 
 async function main(argv: readonly string[]): Promise<number> {
   const program = new Command('binraft')
-    .description('Unmodified MySQL whose binlog lives in a Raft log.')
+    .description('Highly available, unmodified MySQL whose binlog lives in a Raft log.')
     .version(packageVersion)
     .exitOverride();
   addUp(program);
@@ -329,7 +329,7 @@ function addTransfer(program: Command): void {
       .command('transfer')
       .description('switch the primary over to another node (switchover)')
       .argument('[node]', 'the new primary (default: the best follower)')
-      .option('--dry-run', 'list the sessions that would not move, and change nothing'),
+      .option('--dry-run', 'list the sessions that would not move; nothing is changed'),
   ).action((node: string | undefined, options: AskingArguments & { readonly dryRun?: boolean }) =>
     options.dryRun === true
       ? previewTransfer(askedAddress(options), terminal)
@@ -442,7 +442,7 @@ function addImport(program: Command): void {
       '--default-character-set <name>',
       'encoding of files without SET NAMES (default: UTF-8)',
     )
-    .option('--check', 'check the source and the cluster, and write nothing', false)
+    .option('--check', 'check the source and the cluster; nothing is changed', false)
     .option('--force', 'import the rest when something cannot be imported', false)
     .option('--follow', 'apply later changes too, until the source is read-only', false)
     .option('--mysqld <path>', 'read the source with the client programs of this MySQL')

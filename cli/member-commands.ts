@@ -62,7 +62,7 @@ export function addMemberCommands(program: Command, shell: MemberShell): void {
   withHost(
     program
       .command('add')
-      .description('add a running node, and wait until it has caught up and votes')
+      .description('add a running node, and wait until it has caught up')
       .argument('<node>', 'a new name, or the name of a removed node')
       .option('--replica', 'add it as a read replica, which never votes or leads', false),
   ).action((node: string, options: AddArguments & { readonly replica: boolean }) =>
@@ -157,7 +157,12 @@ function addRescue(program: Command, { terminal, clock }: MemberShell): void {
     .command('rescue')
     .description('run the MySQL of a stopped node read-only, to copy its data out')
     .option('--config <file>', `path of node.yaml (default: ${usualConfigFiles.join(', or ')})`)
-    .option('--port <number>', 'port of that server, on loopback only', portNumber, 7110)
+    .option(
+      '--port <number>',
+      'run that server on this loopback port and the next',
+      portNumber,
+      7110,
+    )
     .action((options: { readonly config?: string; readonly port: number }, command: Command) => {
       const configFile = configFileOf(options.config, command);
       return untilStopped(clock, async (signal) =>

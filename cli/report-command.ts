@@ -6,7 +6,6 @@ import { adminAddressOf, findConfigFile, usualConfigFiles } from '../node/config
 import { writeBugReport } from '../tools/report/write-report.ts';
 import type { Terminal } from '../tools/text/terminal.ts';
 import { type AskingArguments, askedAddress, asking } from './asking.ts';
-import { examplesText } from './help.ts';
 
 interface ReportArguments extends AskingArguments {
   readonly config?: string;
@@ -22,13 +21,6 @@ export function addReport(
   )
     .option('--config <file>', `path of node.yaml (default: ${usualConfigFiles.join(', or ')})`)
     .option('--output <file>', 'file to create (default: binraft-report-TIME.md)')
-    .addHelpText(
-      'after',
-      examplesText([
-        ['report', 'Report on the cluster, with the logs of this host'],
-        ['report --config data/n2/node.yaml', 'Report on that node, even if it is not running'],
-      ]),
-    )
     .action((options: ReportArguments) => {
       const named = options.config === undefined ? null : resolve(options.config);
       const config = named === null ? null : judgeNodeConfig(named).config;

@@ -18,12 +18,12 @@ export function addRestart(
   asking(
     program
       .command('restart')
-      .summary('restart the MySQL servers one by one, the primary last')
+      .summary('restart the MySQL servers one at a time, the primary last')
       .description(
-        'restart the MySQL servers one by one, the primary last; each node reads its node.yaml again',
+        'restart the MySQL servers one at a time, the primary last; each node reads its node.yaml again',
       ),
   )
-    .option('--dry-run', 'print the order; nothing is restarted', false)
+    .option('--dry-run', 'show the order; nothing is changed', false)
     .option('--force', 'restart even if writes stop while a node is down', false)
     .option('--timeout <seconds>', 'how long to wait for each node', wholeNumber, 600)
     .action((options: RestartArguments) =>

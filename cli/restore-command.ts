@@ -17,7 +17,6 @@ import {
   withServer,
   withTarget,
 } from './backup-arguments.ts';
-import { examplesText } from './help.ts';
 import { untilStopped } from './until-stopped.ts';
 
 interface RestoreArguments
@@ -36,7 +35,7 @@ interface RestoreArguments
   readonly cluster: boolean;
 }
 
-/** `binraft restore TARGET --into FOLDER`. */
+/** `binraft restore TARGET --into DIR`. */
 export function addRestore(
   program: Command,
   shell: Pick<RestoreShell, 'clock' | 'terminal'>,
@@ -47,10 +46,11 @@ export function addRestore(
     return option.conflicts(moments.filter((name) => name !== option.attributeName()));
   };
   const command = withTarget(program.command('restore'))
+    .summary('restore a backup to a point in time')
     .description(
       'restore a backup to a point in time (default: its end) on a separate MySQL server',
     )
-    .option('--into <folder>', 'restore into this new directory')
+    .option('--into <directory>', 'restore into this new directory')
     .addOption(
       moment(
         '--to-time <time>',
@@ -65,7 +65,7 @@ export function addRestore(
         "stop just before this statement, such as 'DROP TABLE shop.orders'",
       ),
     )
-    .option('--dry-run', 'show where the restore would stop, and write nothing', false)
+    .option('--dry-run', 'show where the restore would stop; nothing is changed', false)
     .addOption(
       new Option(
         '--copy-back <schema.table>',
@@ -75,21 +75,7 @@ export function addRestore(
         .conflicts('cluster'),
     )
     .option('--exit', 'exit after the restore instead of serving the data', false)
-    .option('--cluster', 'restore as the first node of a new cluster', false)
-    .addHelpText(
-      'after',
-      examplesText([
-        [
-          "restore /backup/shop --to-time '2027-01-31 03:00' --dry-run",
-          'See where a restore would stop',
-        ],
-        [
-          "restore /backup/shop --into then --before 'DROP TABLE shop.orders' --copy-back shop.orders",
-          'Bring back a dropped table',
-        ],
-        ['restore /backup/shop --into new --cluster', 'Make a new cluster from the backup'],
-      ]),
-    );
+    .option('--cluster', 'restore as the first node of a new cluster', false);
   asking(withMySqlOptions(withServer(command))).action(
     async (target: string, options: RestoreArguments) => {
       const order = {
@@ -116,7 +102,7 @@ function addTable(text: string, before: readonly TableName[] | undefined): reado
 
 async function useOf(options: RestoreArguments, command: Command): Promise<RestoreUse> {
   if (options.dryRun) return { kind: 'dry-run' };
-  if (options.into === undefined) command.error('error: give --into <folder>, or --dry-run');
+  if (options.into === undefined) command.error('error: give --into <directory>, or --dry-run');
   const into = resolve(options.into);
   if (options.cluster) return { kind: 'cluster', into };
   if (options.copyBack === undefined) return { kind: options.exit ? 'exit' : 'serve', into };
