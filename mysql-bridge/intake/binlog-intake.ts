@@ -57,6 +57,11 @@ export type Dump = Pick<
 
 /** What is received beyond this waits in the server. */
 const outboxBytesMax = 8 * 1024 * 1024;
+/**
+ * While this many entries wait for their commit, new ones are gathered up to so many bytes. See
+ * "Gathering" in DESIGN.md.
+ */
+const gathering = { uncommittedEntries: 4, bytesMax: 64 * 1024 } as const;
 const heartbeatPeriodMs = 1000;
 const loginTimeoutMs = 5000;
 
@@ -301,7 +306,7 @@ export class BinlogIntake implements Intake {
 
   #flush(): void {
     const mode = this.#mode;
-    if (mode.kind !== 'propose') return;
+    if (mode.kind !== 'propose' || this.#isGathering(mode.outbox)) return;
     const outcome = mode.outbox.flush((transaction) => this.#proposed(mode.acks, transaction));
     if (outcome.kind === 'not-leading') {
       this.#options.logger.warn('tail-shut', {
@@ -317,6 +322,12 @@ export class BinlogIntake implements Intake {
     const isFull = mode.outbox.bytes > outboxBytesMax;
     if (isFull && this.#client?.isPaused === false) this.#client.pause();
     if (!isFull && this.#client?.isPaused === true) this.#client.resume();
+  }
+
+  #isGathering(outbox: ProposalOutbox): boolean {
+    const { commitIndex, lastIndex } = this.#options.raft.status;
+    const isCrowded = lastIndex - commitIndex >= gathering.uncommittedEntries;
+    return isCrowded && outbox.bytes < gathering.bytesMax;
   }
 
   #proposed(acks: AckQueue, proposed: ProposedTransaction): void {

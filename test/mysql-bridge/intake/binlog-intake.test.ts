@@ -68,6 +68,20 @@ test('an ack goes out when the transaction is committed under the intake’s own
   expect(node.intake.unackedCount).toBe(0);
 });
 
+test('behind four uncommitted entries, transactions are gathered and proposed when those commit', async () => {
+  const node = await leading(2);
+  const ends = [1n, 2n, 3n, 4n, 5n, 6n].map((number) => node.commitTransaction(number));
+  const before = { lastIndex: node.raft.status.lastIndex, unacked: node.intake.unackedCount };
+
+  node.raft.commit();
+  const after = { lastIndex: node.raft.status.lastIndex, acks: [...node.acks] };
+  node.raft.commit();
+
+  expect(before).toEqual({ lastIndex: 4, unacked: 6 });
+  expect(after).toEqual({ lastIndex: 6, acks: [ends[3]] });
+  expect(node.acks).toEqual([ends[3], ends[5]]);
+});
+
 test('what the server executed though no ack covered it is named, for as long as none does (G2, H11)', async () => {
   const node = await leading(2);
   const executed = GtidSet.parse(`${serverUuid}:1-2`);
