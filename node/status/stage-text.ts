@@ -10,7 +10,7 @@ export function stageText(state: RoleState): string | null {
     case 'undecided':
       return 'waiting for a leader';
     case 'cutting':
-      return 'cutting its binlog to what is committed';
+      return 'checking the MySQL data against the Raft log';
     case 'starting':
       return 'starting MySQL';
     case 'joining':
