@@ -32,7 +32,15 @@ const objectKinds: ReadonlySet<string> = new Set(
 );
 const definingVerbs: ReadonlySet<string> = new Set(['create', 'alter', 'drop', 'rename']);
 /** Words that can be left out without changing what a statement does. */
-const optionalWords: ReadonlySet<string> = new Set(['if', 'exists', 'column']);
+const optionalWords: ReadonlySet<string> = new Set([
+  'if',
+  'exists',
+  'column',
+  'cascade',
+  'restrict',
+  'to',
+  'as',
+]);
 /** The beginning of a statement is enough to recognise it. */
 const charactersMax = 64 * 1024;
 
@@ -41,20 +49,42 @@ const charactersMax = 64 * 1024;
  * `remembered` in the same order. A name without a schema matches in every schema.
  */
 export function statementMatcher(remembered: string): (logged: LoggedStatement) => boolean {
-  const wanted = meaningOf(remembered);
+  const typed = meaningOf(remembered);
+  const altered = asAlterTable(typed);
+  const wanted = altered.length > 0 ? altered : [typed];
   return ({ schema, text }) => {
-    const { action, targets, rest } = meaningOf(text);
-    if (action !== wanted.action && !action.startsWith(`${wanted.action} `)) return false;
+    const logged = meaningOf(text);
+    const meanings = [logged, ...asAlterTable(logged)];
     const current = foldedName(schema);
-    const isThere = (one: Term): boolean => targets.some((term) => isSame(one, term, current));
-    if (wanted.action === '' || !wanted.targets.every(isThere)) return false;
-    let found = 0;
-    for (const term of wanted.targets.length === 0 ? [...targets, ...rest] : rest) {
-      const next = wanted.rest[found];
-      if (next !== undefined && isSame(next, term, current)) found += 1;
-    }
-    return found === wanted.rest.length;
+    return wanted.every((one) => meanings.some((meaning) => covers(meaning, one, current)));
   };
+}
+
+function covers({ action, targets, rest }: Meaning, wanted: Meaning, current: string): boolean {
+  if (action !== wanted.action && !action.startsWith(`${wanted.action} `)) return false;
+  const isThere = (one: Term): boolean => targets.some((term) => isSame(one, term, current));
+  if (wanted.action === '' || !wanted.targets.every(isThere)) return false;
+  let found = 0;
+  for (const term of wanted.targets.length === 0 ? [...targets, ...rest] : rest) {
+    const next = wanted.rest[found];
+    if (next !== undefined && isSame(next, term, current)) found += 1;
+  }
+  return found === wanted.rest.length;
+}
+
+/** The ALTER TABLE statements that RENAME TABLE, CREATE INDEX and DROP INDEX stand for. */
+function asAlterTable({ action, targets, rest }: Meaning): readonly Meaning[] {
+  const word = (text: string): Term => ({ schema: null, kind: 'word', text });
+  const alter = (table: Term | undefined, change: readonly Term[]): readonly Meaning[] =>
+    table === undefined ? [] : [{ action: 'alter table', targets: [table], rest: change }];
+  if (action === 'rename table')
+    return targets.flatMap((table, at) =>
+      at % 2 === 0 ? alter(table, [word('rename'), ...targets.slice(at + 1, at + 2)]) : [],
+    );
+  const on = rest.findIndex(({ kind, text }) => kind === 'word' && text === 'on');
+  if (on === -1 || !['create index', 'drop index'].includes(action)) return [];
+  const verb = word(action === 'drop index' ? 'drop' : 'add');
+  return alter(rest[on + 1], [verb, word('index'), ...targets, ...rest.slice(on + 2)]);
 }
 
 /** Whether a statement names this table or drops its schema. An empty `name` means any table. */
