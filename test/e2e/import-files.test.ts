@@ -185,6 +185,15 @@ test.each([
      DROP PROCEDURE IF EXISTS p; CREATE PROCEDURE p() BEGIN INSERT INTO v VALUES ('p'); END; CALL p()$$`,
   ],
   [
+    'redefined',
+    `CREATE TABLE t (a INT PRIMARY KEY); INSERT INTO t VALUES (1) ON DUPLICATE KEY UPDATE a = t.a;
+     ALTER TABLE t ADD b INT; INSERT INTO t VALUES (2, 2); CREATE TABLE IF NOT EXISTS t (c INT);
+     INSERT INTO t (a) VALUES (3); CREATE TABLE u (a INT); CREATE TABLE v (a INT); DROP TABLE v, u;
+     CREATE TABLE u LIKE t; CREATE TEMPORARY TABLE u (z INT); DROP TABLE u; INSERT INTO u VALUES (4, 4);
+     CREATE TABLE m (a INT, FOREIGN KEY (a) REFERENCES nowhere (a) ON DELETE CASCADE) ENGINE=MyISAM;
+     INSERT INTO m VALUES (5);`,
+  ],
+  [
     'recreated',
     `DROP DATABASE IF EXISTS recreated; CREATE DATABASE recreated CHARSET latin1; USE recreated;
      CREATE TABLE t (a VARCHAR(3000), KEY (a)); INSERT INTO t VALUES ('ü');`,
@@ -275,6 +284,11 @@ test.each([
   ['CREATE TABLE b (a TEXT, UNIQUE (a));', 'error 1170'],
   ['CREATE TABLE b (a VARCHAR(3000) PRIMARY KEY) CHARSET utf8mb4;', 'error 1071'],
   ['CREATE TABLE b (a TEXT COLLATE klingon_ci);', 'error 1273'],
+  ['INSERT INTO a VALUES (1), (2, 3);', 'error 1136'],
+  ['INSERT INTO checked.a(b) VALUES (1);', "Unknown column 'b'"],
+  ['CREATE TABLE a (b INT);', 'has already created this table'],
+  ['DROP TABLE b;', 'does not exist at this point'],
+  ['CREATE TABLE b (a INT, FOREIGN KEY (a) REFERENCES c (a));', 'table checked.c ('],
   ['SET no_such_setting = 1;', 'error 1193'],
   ["SET time_zone = 'Mars/Olympus'; DO 1;", 'error 1298'],
   ["XA START 'a';", 'PROXY_XA_REFUSED'],

@@ -3,7 +3,7 @@ import { messageOf } from '../../base/errors.ts';
 import { errorNumber, serverError, wireText } from './cluster-connection.ts';
 import type { ClusterSession } from './cluster-session.ts';
 import { type ImportPlanner, type ImportStep, neutralSchema } from './core/planner.ts';
-import { type TableDefinition, trialTable } from './core/table-definition.ts';
+import type { TableDefinition } from './core/table-definition.ts';
 import { ImportError } from './errors.ts';
 import type { PartBatch } from './input/read-statements.ts';
 import type { ProgressListener } from './progress.ts';
@@ -41,6 +41,8 @@ const lengthErrors: ReadonlySet<number> = new Set([1067, 1071, 1074, 1118, 1253,
 /** After this many problems the server is not asked any more. */
 const problemsMax = 100;
 const settingsRememberedMax = 1000;
+/** So many temporary tables are kept, to try the INSERT statements of a script on them. */
+const trialsKeptMax = 200;
 
 /**
  * Reads the whole input before anything is written. The planner finds what it knows cannot work,
@@ -51,6 +53,9 @@ export class Preflight {
   readonly #options: PreflightOptions;
   /** A dump repeats the same few statements around each table. */
   readonly #parsed = new Set<string>();
+  /** The temporary tables that have the current columns of the input's, by label in lower case. */
+  readonly #trials = new Map<string, { readonly what: string; readonly name: string }>();
+  #trialsKept = 0;
   #hasInvalidText = false;
 
   constructor(options: PreflightOptions) {
@@ -72,6 +77,7 @@ export class Preflight {
     const { planner, parsesRows } = this.#options;
     const isScript = planner.survey.firstScriptStatement !== null;
     if (isScript) this.#checkEncoding(step);
+    if (step.kind === 'definition') this.#trials.delete(step.what.toLowerCase());
     if (planner.findings.missingCount >= problemsMax) return;
     if (step.kind === 'rows' && !(parsesRows && isScript)) return;
     if (step.kind === 'framing' && ((!isScript && step.what !== '') || this.#isKnown(step))) return;
@@ -98,11 +104,18 @@ export class Preflight {
 
   /** Returns false if the server refuses the statement. */
   async #parse(step: ImportStep): Promise<boolean> {
+    const { session, planner } = this.#options;
+    const trial = this.#trials.get(step.what.toLowerCase());
+    const isTried = trial?.what === step.what && planner.survey.hasTable(step.what);
+    const sql = isTried && step.into !== undefined ? step.into(trial.name) : step.sql;
     try {
-      await this.#options.session.parse({ ...step, schema: neutralSchema });
+      await session.parse({ ...step, sql, schema: neutralSchema });
     } catch (thrown) {
       if (thrown instanceof ImportError) throw thrown;
-      const isRefused = parseErrors.has(errorNumber(thrown)) || /^PROXY_/.test(messageOf(thrown));
+      const isRefused =
+        parseErrors.has(errorNumber(thrown)) ||
+        /^PROXY_/.test(messageOf(thrown)) ||
+        (sql !== step.sql && isColumnError(thrown));
       if (!isRefused || isSecondStatement(step, thrown)) return true;
       this.#refuse(step, thrown);
       return false;
@@ -111,9 +124,11 @@ export class Preflight {
   }
 
   async #try(step: ImportStep, table: TableDefinition): Promise<void> {
-    const { session } = this.#options;
+    const { session, planner, parsesRows } = this.#options;
+    // Every server has the schema `sys`.
+    const name = `sys.binraft_import_trial_${this.#trialsKept}`;
     try {
-      await session.define({ ...step, sql: table.trial(), schema: neutralSchema });
+      await session.define({ ...step, sql: table.trial(name), schema: neutralSchema });
     } catch (thrown) {
       if (thrown instanceof ImportError) throw thrown;
       const number = errorNumber(thrown);
@@ -121,13 +136,23 @@ export class Preflight {
       if (!trialErrors.has(number) && !isDoubtful) this.#refuse(step, thrown);
       return;
     }
-    await session.run(`DROP TEMPORARY TABLE IF EXISTS ${trialTable}`);
+    const isScript = planner.survey.firstScriptStatement !== null;
+    if (parsesRows && isScript && !table.mayHaveNamesake && this.#trialsKept < trialsKeptMax) {
+      this.#trials.set(step.what.toLowerCase(), { what: step.what, name });
+      this.#trialsKept += 1;
+    } else await session.run(`DROP TEMPORARY TABLE IF EXISTS ${name}`);
   }
 
   #refuse({ what, location }: ImportStep, thrown: unknown): void {
     const subject = what === '' ? location : `${what} (${location})`;
     this.#options.planner.findings.refuse(subject, serverError(thrown));
   }
+}
+
+/** A wrong number of values, or an unknown column. `t.a` is unknown in any table but `t`. */
+function isColumnError(thrown: unknown): boolean {
+  const number = errorNumber(thrown);
+  return number === 1136 || (number === 1054 && !messageOf(thrown).includes('.'));
 }
 
 /** In `… END; CALL p()$$` the server runs two statements, but PREPARE accepts only one. */

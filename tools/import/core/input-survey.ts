@@ -15,7 +15,7 @@ export interface SchemaUse {
   isDropped: boolean;
   /** The names of the tables and views that the input creates, drops or renames. */
   readonly defined: Set<string>;
-  /** The tables that it writes to before it has created them, each with the first location. */
+  /** The tables that it uses before it has created them, each with the first location. */
   readonly required: Map<string, string>;
 }
 
@@ -39,6 +39,24 @@ export class InputSurvey {
   firstScriptStatement: string | null = null;
   /** After CALL, EXECUTE or a rename, tables may exist that no CREATE statement has named. */
   hasHiddenTables = false;
+
+  /** The labels of the tables that it has created and not dropped, by their lower case. */
+  readonly #tables = new Map<string, string>();
+
+  /** Whether the input has created this table, and has surely neither dropped nor renamed it. */
+  hasTable(what: string): boolean {
+    return !this.hasHiddenTables && this.#tables.get(what.toLowerCase()) === what;
+  }
+
+  addTable(what: string): void {
+    this.#tables.set(what.toLowerCase(), what);
+  }
+
+  /** Records a DROP TABLE; without a table, a DROP DATABASE. */
+  forgetTables(what?: string): void {
+    if (what === undefined) this.#tables.clear();
+    else this.#tables.delete(what.toLowerCase());
+  }
 
   use(schema: string): SchemaUse {
     const use = this.schemas.get(schema) ?? {

@@ -207,6 +207,12 @@ export class ParsedSql {
     }
   }
 
+  /** The original statement with other text in place of these tokens. It makes no edit. */
+  withText({ from, to }: TokenRange, text: string): string {
+    const before = this.#slice(0, this.#tokens[from]?.start ?? 0);
+    return `${before} ${text} ${this.#slice(this.#tokens[to - 1]?.end ?? 0, this.bytes.length)}`;
+  }
+
   /** The statement to send: the original bytes, unless a token was changed. */
   get edited(): Uint8Array | string {
     if (this.#edits.size === 0) return this.bytes;

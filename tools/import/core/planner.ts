@@ -33,6 +33,8 @@ export interface ImportStep {
   readonly settings: DumpSettings;
   /** Present for a CREATE TABLE that can be tried as a temporary table. */
   readonly table?: TableDefinition;
+  /** Present for an INSERT: the same statement for another table. */
+  readonly into?: (table: string) => string;
 }
 
 export interface PlannerOptions {
@@ -181,6 +183,7 @@ export class ImportPlanner {
     use.isManaged ||= verb !== 'alter';
     use.isDropped ||= verb === 'drop';
     if (verb === 'drop' && isKnown) this.#ruleOutParallel(location);
+    if (verb === 'drop') this.survey.forgetTables();
     const what = objectLabel('schema', schema, '');
     if (verb !== 'drop') this.#adapt(sql, target, what);
     const step = this.#step(verb === 'drop' ? 'framing' : 'definition', statement, what);
@@ -205,7 +208,7 @@ export class ImportPlanner {
     this.survey.needSchema(table.schema);
     if (isDumpFraming(sql)) return this.#step('framing', statement, what);
     const verb = sql.word(0);
-    if (verb === 'insert' || verb === 'replace') return this.#rows(statement, table, what);
+    if (verb === 'insert' || verb === 'replace') return this.#rows(statement, target, table);
     const isIndex = sql.word(target.kindAt) === 'index';
     if (verb === 'create' && !isIndex) return this.#create(statement, target, table);
     if (verb === 'drop' && !isIndex) return this.#drop(statement, target, what);
@@ -223,8 +226,9 @@ export class ImportPlanner {
     this.survey.hasHiddenTables = true;
   }
 
-  #rows(statement: InputStatement, table: InputTable, what: string): ImportStep {
+  #rows(statement: InputStatement, target: StatementTarget, table: InputTable): ImportStep {
     const { sql, settings, location } = statement;
+    const what = objectLabel('table', table.schema, table.name);
     const { survey } = this;
     survey.needTable(table, location);
     survey.rowBytes.set(what, (survey.rowBytes.get(what) ?? 0) + sql.bytes.length);
@@ -234,7 +238,8 @@ export class ImportPlanner {
       sql.word(sql.length - 1) === 'values' &&
       settings.get('foreign_key_checks') === '0';
     if (!isIndependent) this.#ruleOutParallel(location);
-    return this.#step('rows', statement, what);
+    const name = { from: target.nameAt, to: target.afterName };
+    return { ...this.#step('rows', statement, what), into: (other) => sql.withText(name, other) };
   }
 
   #create(
@@ -254,12 +259,30 @@ export class ImportPlanner {
 
     const definition = new TableDefinition(sql, target);
     if (!definition.isSelfContained || sql.word(1) === 'temporary') this.#ruleOutParallel(location);
+    this.#surveyTable(statement, table, definition);
     if (this.#isCopy(sql) && definition.hasRoundedFloats)
       this.findings.note(what, 'a dump has only six digits of each FLOAT value');
     const keys = this.#options.large?.has(what) ? definition.deferKeys() : null;
     const step = this.#step('definition', statement, what);
     if (keys !== null) this.#deferredKeys = { ...step, sql: keys };
     return definition.isSelfContained ? { ...step, table: definition } : step;
+  }
+
+  /** Finds a table that is created twice, and foreign keys whose parent does not exist yet. */
+  #surveyTable(
+    { sql, settings, location }: InputStatement,
+    { schema, name }: InputTable,
+    definition: TableDefinition,
+  ): void {
+    const what = objectLabel('table', schema, name);
+    if (sql.word(1) !== 'table') return;
+    if (this.survey.hasTable(what) && !definition.mayHaveNamesake)
+      this.findings.refuse(`${what} (${location})`, 'the input has already created this table');
+    this.survey.addTable(what);
+    const checksParents = /^(?:1|on|true)$/i.test(settings.get('foreign_key_checks') ?? '1');
+    for (const parent of checksParents ? definition.parents : [])
+      if ((parent.schema ?? schema) === schema)
+        this.survey.needTable({ schema, name: parent.name }, location);
   }
 
   #drop(statement: InputStatement, target: StatementTarget, what: string): ImportStep | null {
@@ -271,7 +294,10 @@ export class ImportPlanner {
     const items = sql.items(sql.rest(target.nameAt));
     for (const { from } of items) {
       const { schema, name } = nameAtIndex(sql, from);
-      this.survey.needSchema(schema ?? this.#schema).defined.add(name);
+      const table = { schema: schema ?? this.#schema, name };
+      if (sql.word(target.nameAt - 1) !== 'exists') this.survey.needTable(table, location);
+      this.survey.needSchema(table.schema).defined.add(name);
+      this.survey.forgetTables(objectLabel('table', table.schema, name));
     }
     if (items.length > 1 || this.survey.rowBytes.has(what)) this.#ruleOutParallel(location);
     // A dump needs to drop only what it has created itself: the placeholder of a view.

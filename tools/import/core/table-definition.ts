@@ -1,5 +1,5 @@
 import type { ParsedSql, TokenRange } from './parsed-sql.ts';
-import type { StatementTarget } from './statement-target.ts';
+import { nameAtIndex, type StatementTarget, type WrittenName } from './statement-target.ts';
 
 /** The result of adapting a definition to the cluster. The edits are made in its `ParsedSql`. */
 export interface AdaptedDefinition {
@@ -8,9 +8,6 @@ export interface AdaptedDefinition {
   /** What was changed. */
   readonly notes: readonly string[];
 }
-
-/** The temporary table on which a definition is tried. Every server has the schema `sys`. */
-export const trialTable = 'sys.binraft_import_trial';
 
 /** Tables of these engines hold no rows of their own, or rows that only their server can read. */
 const engineWithoutRows =
@@ -61,6 +58,21 @@ export class TableDefinition {
     return this.#elements.length > 0 && this.#options.to === this.#sql.length;
   }
 
+  /** True with IF NOT EXISTS or TEMPORARY: another table of this name may exist. */
+  get mayHaveNamesake(): boolean {
+    const sql = this.#sql;
+    return sql.word(1) !== 'table' || sql.word(this.#target.nameAt - 1) === 'exists';
+  }
+
+  /** The tables that its foreign keys refer to, without the keys that `adapt` has removed. */
+  get parents(): readonly WrittenName[] {
+    const sql = this.#sql;
+    return this.#foreignKeys
+      .map((key) => sql.find(key, 'references'))
+      .filter((at) => sql.written(at) !== '')
+      .map((at) => nameAtIndex(sql, at + 1));
+  }
+
   /** Dump tools print only six digits of a FLOAT, unless the column says how many it has. */
   get hasRoundedFloats(): boolean {
     const sql = this.#sql;
@@ -89,6 +101,7 @@ export class TableDefinition {
     if (engine !== null) {
       this.#notes.add(`converted from ${engine} to InnoDB`);
       this.#addAutoIncrementKey();
+      for (const key of this.#foreignKeys) this.#keepOnlyIndex(key);
     }
     if (this.#sql.word(0) === 'create')
       for (const at of this.#sql.topLevel(this.#options)) this.#adaptOption(at, engine !== null);
@@ -101,7 +114,7 @@ export class TableDefinition {
    */
   deferKeys(): string | null {
     const sql = this.#sql;
-    if (this.#elements.some((element) => this.#isKey(element, 'foreign'))) return null;
+    if (this.#foreignKeys.length > 0) return null;
     const column = this.#autoIncrementColumn;
     const keys = this.#elements.filter(
       (key) => sql.word(key.from) === 'key' && !(column && this.#beginsWith(key, column)),
@@ -114,17 +127,21 @@ export class TableDefinition {
   }
 
   /** The same table as a temporary one, without the parts that a temporary table cannot have. */
-  trial(): string {
+  trial(name: string): string {
     const sql = this.#sql;
     const elements = this.#elements.filter((one) => !this.#isKey(one, 'foreign', 'fulltext'));
     const partition = sql.find(this.#options, 'partition');
     const options = { ...this.#options, to: partition === -1 ? this.#options.to : partition };
     const list = elements.map((element) => sql.text(element)).join(', ');
-    return `CREATE TEMPORARY TABLE ${trialTable} (${list}) ${sql.text(options)}`;
+    return `CREATE TEMPORARY TABLE ${name} (${list}) ${sql.text(options)}`;
   }
 
   get #columns(): readonly TokenRange[] {
     return this.#elements.filter(({ from }) => !keyWords.test(this.#sql.word(from)));
+  }
+
+  get #foreignKeys(): readonly TokenRange[] {
+    return this.#elements.filter((element) => this.#isKey(element, 'foreign'));
   }
 
   get #autoIncrementColumn(): TokenRange | undefined {
@@ -214,6 +231,17 @@ export class TableDefinition {
     const close = this.#options.from - 1;
     sql.replace(close, `, KEY (${sql.written(column.from)}))`);
     this.#notes.add('AUTO_INCREMENT now counts for the whole table, not for each group of rows');
+  }
+
+  /** Other engines ignore a foreign key, apart from its index. InnoDB would enforce it. */
+  #keepOnlyIndex(key: TokenRange): void {
+    const sql = this.#sql;
+    const foreign = sql.find(key, 'foreign');
+    const references = sql.find(key, 'references');
+    if (references === -1) return;
+    sql.remove({ from: key.from, to: foreign + 1 });
+    sql.remove({ from: references, to: key.to });
+    this.#notes.add('foreign keys are only indexes, as they were in the old engine');
   }
 
   /** Removes an option that InnoDB refuses, or that refers to the machine of the old server. */
