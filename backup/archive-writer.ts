@@ -1,7 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import { assert } from '../base/assert.ts';
 import { concatBytes } from '../base/bytes.ts';
-import { crc32 } from '../base/crc32.ts';
 import { GtidSet } from '../mysql-bridge/binlog/gtid-set.ts';
 import { emptyRecord, LedgerState } from '../mysql-bridge/ledger/ledger-state.ts';
 import type { SnapshotNote } from '../mysql-bridge/snapshot/snapshot-note.ts';
@@ -12,10 +11,11 @@ import { findArchive, identityCopyName, identityName } from './archive.ts';
 import { ledgerAt } from './archive-log.ts';
 import { planArchive } from './archive-plan.ts';
 import type { Archive } from './archive-state.ts';
-import { snapshotName } from './archived-snapshot.ts';
+import { repairNote, snapshotName } from './archived-snapshot.ts';
 import { BackupError } from './errors.ts';
+import { encodeFrames } from './log-frames.ts';
 import { PartBuilder } from './part-builder.ts';
-import { compress, readPieceContent } from './piece-content.ts';
+import { compress, readPieceContent, unpacked } from './piece-content.ts';
 import type { ArchiveIdentity, PieceRecord } from './piece-record.ts';
 import {
   decodeArchiveIdentity,
@@ -49,8 +49,8 @@ export interface ArchiveWriterOptions {
 
 /** What is known of the open piece, besides what its ledger tells. */
 interface OpenPiece extends Pick<PieceRecord, 'before' | 'first' | 'previousLast'> {
-  /** The parts in the store, with their frames before compression. */
-  readonly parts: { readonly offset: number; readonly frames: readonly Uint8Array[] }[];
+  /** The parts in the store, compressed or not. They are kept to be joined. */
+  readonly parts: { readonly offset: number; readonly stored: Uint8Array }[];
   bytes: number;
   crc32: number;
   earliestCommit: string | null;
@@ -120,11 +120,11 @@ export class ArchiveWriter {
     return this.#ledger;
   }
 
-  /** The next entry of the log. It counts once `save` has settled. */
-  async add(entry: Entry): Promise<void> {
+  /** The next entry of the log, and its frame. It counts once `save` has settled. */
+  async add(entry: Entry, frame: Uint8Array = encodeFrames([entry])): Promise<void> {
     // A piece that is long enough ends only now: until then it tells up to when all is there.
     const { bytes = 0, parts = [] } = this.#piece ?? {};
-    const waitingBytes = this.#waiting?.payloadBytes ?? 0;
+    const waitingBytes = this.#waiting?.bytes ?? 0;
     if (bytes + waitingBytes >= this.#pieceBytes || parts.length >= partsMax)
       await this.#endPiece();
     const piece = this.#piece ?? this.#beginPiece();
@@ -135,8 +135,8 @@ export class ArchiveWriter {
       if (time <= (piece.earliestCommit ?? time)) piece.earliestCommit = time;
       if (time >= (piece.latestCommit ?? time)) piece.latestCommit = time;
     }
-    this.#waiting ??= new PartBuilder({ isCompressed: this.#isCompressed });
-    this.#waiting.add(entry);
+    this.#waiting ??= new PartBuilder({ isCompressed: this.#isCompressed, crc32: piece.crc32 });
+    this.#waiting.add(frame);
   }
 
   /** `completeAtMs`: whatever was acknowledged before it has been added; null: nobody knows. */
@@ -146,13 +146,11 @@ export class ArchiveWriter {
     if (piece === null) return;
     await this.#checkOwner();
     if (this.#waiting !== null) {
-      const { frames, stored } = await this.#waiting.finish();
+      const { bytes, crc32, stored } = await this.#waiting.finish();
       await this.#store.put(partName(piece.first, piece.bytes), stored);
-      piece.parts.push({ offset: piece.bytes, frames });
-      for (const batch of frames) {
-        piece.bytes += batch.length;
-        piece.crc32 = crc32(batch, piece.crc32);
-      }
+      piece.parts.push({ offset: piece.bytes, stored });
+      piece.bytes += bytes;
+      piece.crc32 = crc32;
       this.#waiting = null;
     }
     const { parts: _parts, ...sums } = piece;
@@ -213,6 +211,7 @@ export class ArchiveWriter {
     this.repairs.push(...found.rebuilt.map((name) => `${name} was damaged or missing`));
     for (const piece of found.pieces)
       if (found.rebuilt.includes(`${pieceName(piece.first)}.json`)) await this.#putManifest(piece);
+    for (const snapshot of found.identity.snapshots) await repairNote(this.#store, snapshot);
     let newest = found.pieces.at(-1);
     if (newest === undefined) return await this.note(() => ({ oldestPiece: 1 }));
     const content = await readPieceContent(this.#store, newest);
@@ -225,7 +224,7 @@ export class ArchiveWriter {
     this.#ledger = await ledgerAt(this.archive, logIndex(newest.last));
     this.#completeUntil = newest.completeUntil;
     const { bytes } = content;
-    this.#piece = { ...newest, parts: bytes.length === 0 ? [] : [{ offset: 0, frames: [bytes] }] };
+    this.#piece = { ...newest, parts: bytes.length === 0 ? [] : [{ offset: 0, stored: bytes }] };
     const { first } = newest;
     const isPart = (name: string): boolean =>
       new RegExp(`^${pieceName(first)}\\.\\d+\\.log$`).test(name);
@@ -247,8 +246,10 @@ export class ArchiveWriter {
     await this.save(null);
     const { first = 0, parts = [] } = this.#piece ?? {};
     const later = parts.slice(1).map(({ offset }) => partName(first, offset));
-    if (later.length > 0)
-      await this.#join(first, concatBytes(parts.flatMap(({ frames }) => frames)), later);
+    if (later.length > 0) {
+      const frames = await severalAtOnce(parts, ({ stored }) => unpacked(stored));
+      await this.#join(first, concatBytes(frames), later);
+    }
     this.#piece = null;
   }
 

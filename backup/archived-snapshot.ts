@@ -43,8 +43,7 @@ export async function archiveSnapshot(
     await writes.add(compress(bytes).then((packed) => store.put(object, packed)));
   }
   await writes.finish();
-  // A backup holds no password. A restore gives root a new one.
-  await store.put(`${name}.json`, utf8(encodeNote({ ...note, rootPassword: '' })));
+  await putNote(store, note);
   const archived = archivedOf(note);
   // A file that two attempts have brought was checked by neither.
   if (names.has(`${name}.0.zst`)) await readWhole(await openArchivedSnapshot(store, archived));
@@ -56,16 +55,50 @@ export async function findArchivedSnapshots(
   store: ObjectStore,
   names: readonly string[],
 ): Promise<readonly ArchivedSnapshot[]> {
+  const snapshots = new Set(
+    names.flatMap((name) => /^(snapshot\.\d+\.\d+)(?:\.copy)?\.json$/.exec(name)?.[1] ?? []),
+  );
   const found: ArchivedSnapshot[] = [];
-  for (const name of names.filter((one) => /^snapshot\.\d+\.\d+\.json$/.test(one)).toSorted()) {
-    const bytes = (await store.get(name)) ?? new Uint8Array(0);
-    try {
-      found.push(archivedOf(decodeNote(fromUtf8(bytes))));
-    } catch {
-      // Without its note a snapshot cannot be restored.
-    }
+  for (const name of [...snapshots].toSorted()) {
+    const { note } = await readNote(store, name);
+    if (note !== null) found.push(archivedOf(note));
   }
   return found;
+}
+
+/** Writes the note of a snapshot again if one of its two objects is lost. */
+export async function repairNote(store: ObjectStore, snapshot: SnapshotLabel): Promise<void> {
+  const { note, lost } = await readNote(store, snapshotName(snapshot));
+  if (note !== null && lost.length > 0) await putNote(store, note);
+}
+
+/** The blocks of a snapshot are useless without its note, so the note is stored twice. */
+function noteNames(snapshot: string): readonly string[] {
+  return [`${snapshot}.json`, `${snapshot}.copy.json`];
+}
+
+async function putNote(store: ObjectStore, note: SnapshotNote): Promise<void> {
+  // A backup holds no password. A restore gives root a new one.
+  const bytes = utf8(encodeNote({ ...note, rootPassword: '' }));
+  for (const name of noteNames(snapshotName(note))) await store.put(name, bytes);
+}
+
+/** `lost` names the objects that are damaged or missing. The note is null if both are. */
+async function readNote(
+  store: ObjectStore,
+  snapshot: string,
+): Promise<{ readonly note: SnapshotNote | null; readonly lost: readonly string[] }> {
+  let note: SnapshotNote | null = null;
+  const lost: string[] = [];
+  for (const name of noteNames(snapshot)) {
+    const bytes = (await store.get(name)) ?? new Uint8Array(0);
+    try {
+      note = decodeNote(fromUtf8(bytes));
+    } catch {
+      lost.push(name);
+    }
+  }
+  return { note, lost };
 }
 
 function archivedOf(note: SnapshotNote): ArchivedSnapshot {
@@ -97,25 +130,22 @@ async function* blocksOf(pieces: AsyncIterable<Uint8Array>): AsyncGenerator<Uint
 export async function openArchivedSnapshot(
   store: ObjectStore,
   snapshot: SnapshotLabel,
-): Promise<SnapshotCopy> {
-  const load = async <Content>(
-    suffix: string,
-    decode: (bytes: Uint8Array) => Content | Promise<Content>,
-  ): Promise<Content> => {
-    const name = `${snapshotName(snapshot)}.${suffix}`;
-    const bytes = await store.get(name);
-    try {
-      return await decode(bytes ?? new Uint8Array(0));
-    } catch {
+): Promise<SnapshotCopy & { readonly lostNotes: readonly string[] }> {
+  const { note, lost } = await readNote(store, snapshotName(snapshot));
+  if (note === null)
+    throw new SnapshotDamagedError(snapshot.index, `${snapshotName(snapshot)}.json`);
+  const load = async (block: number, length: number): Promise<Uint8Array> => {
+    const name = `${snapshotName(snapshot)}.${block}.zst`;
+    const packed = (await store.get(name)) ?? new Uint8Array(0);
+    return await unpack(packed, length).catch(() => {
       throw new SnapshotDamagedError(snapshot.index, name);
-    }
+    });
   };
-  const note = await load('json', (bytes) => decodeNote(fromUtf8(bytes)));
   const total = bytesOf(note);
   const blocks = new Map<number, Promise<Uint8Array>>();
   const blockAt = (block: number): Promise<Uint8Array> => {
     const length = Math.min(blockBytes, total - block * blockBytes);
-    const loading = blocks.get(block) ?? load(`${block}.zst`, (packed) => unpack(packed, length));
+    const loading = blocks.get(block) ?? load(block, length);
     blocks.set(block, loading).delete(block - blocksAtOnce - 1);
     return loading;
   };
@@ -126,6 +156,7 @@ export async function openArchivedSnapshot(
   });
   return {
     note,
+    lostNotes: lost,
     async *read(file, from) {
       const place = places[file] ?? { start: 0, end: 0 };
       for (let at = place.start + from; at < place.end; ) {

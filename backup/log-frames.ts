@@ -12,7 +12,7 @@ export interface CompleteMark {
 
 /** What a node sends to a backup. A piece of an archive holds the entries in the same form. */
 export type LogFrame =
-  | { readonly kind: 'entry'; readonly entry: Entry }
+  | { readonly kind: 'entry'; readonly entry: Entry; readonly bytes: Uint8Array }
   | { readonly kind: 'mark'; readonly mark: CompleteMark };
 
 //  0  4  length of what follows the checksum
@@ -107,5 +107,5 @@ function decodeFrame(bytes: Uint8Array): LogFrame {
   const entryKind = Object.values(EntryKind).find((known) => known === kind);
   if (entryKind === undefined) throw new BytesError(`${kind} is no kind of log entry`);
   const entry = { kind: entryKind, index, term: term(number), payload: reader.rest() };
-  return { kind: 'entry', entry };
+  return { kind: 'entry', entry, bytes };
 }

@@ -30,8 +30,15 @@ export interface PieceContent {
 const zstdMagic = [0x28, 0xb5, 0x2f, 0xfd];
 const partBytesMax = 512 * 1024 * 1024;
 
-/** Fast, and with a checksum, so that damage is found in the object that has it. */
-const params = { [constants.ZSTD_c_compressionLevel]: 1, [constants.ZSTD_c_checksumFlag]: 1 };
+/**
+ * Fast: the table of matches fits into a processor's first cache. With the checksum, damage is
+ * found in the object that has it.
+ */
+const params = {
+  [constants.ZSTD_c_compressionLevel]: 1,
+  [constants.ZSTD_c_hashLog]: 12,
+  [constants.ZSTD_c_checksumFlag]: 1,
+};
 
 export function compress(bytes: Uint8Array): Promise<Uint8Array> {
   return promisify(zstdCompress)(bytes, { chunkSize: chunkSizeFor(bytes), params });
@@ -97,7 +104,8 @@ function isCompressed(stored: Uint8Array): boolean {
   return zstdMagic.every((byte, at) => stored[at] === byte);
 }
 
-async function unpacked(stored: Uint8Array): Promise<Uint8Array> {
+/** The frames in a part. */
+export async function unpacked(stored: Uint8Array): Promise<Uint8Array> {
   if (!isCompressed(stored)) return stored;
   return await promisify(zstdDecompress)(stored, {
     chunkSize: chunkSizeFor(stored),

@@ -13,10 +13,14 @@ import { decodeBefore } from './piece-record.ts';
 
 const weekMs = 7 * 24 * 3_600_000;
 
-/** When a restore would read more log than a snapshot takes, and once a week. */
+/**
+ * When a restore would read more log than a snapshot takes, and once a week. Also after a failed
+ * proof, because restores from a new snapshot need none of the objects that may be damaged.
+ */
 export function isWorthCopying(
   offered: SnapshotLabel & { readonly bytes: number },
   { pieces, identity }: Pick<Archive, 'identity' | 'pieces'>,
+  { isAskedFor } = { isAskedFor: false },
 ): boolean {
   const first = stretchesOf(pieces).at(-1)?.[0]?.first ?? 1;
   const oldest = Math.max(first - 1, oldestStartFor(Infinity, identity.suspicions));
@@ -29,6 +33,8 @@ export function isWorthCopying(
     (piece) => newest.index < piece.last && piece.first <= offered.index,
   );
   return (
+    isAskedFor ||
+    identity.proofFailure !== null ||
     between.reduce((sum, { bytes }) => sum + bytes, 0) >= offered.bytes ||
     Date.parse(offered.takenAt) - Date.parse(newest.takenAt) >= weekMs ||
     !canRunOn(newest, offered.mysqlVersion)

@@ -24,6 +24,8 @@ export interface ArchiveReport {
   /** One message for each, which names the object. */
   readonly damagedSnapshots: readonly string[];
   readonly faults: readonly ArchiveFault[];
+  /** Damaged or missing objects whose content was found again in other objects. */
+  readonly rebuilt: readonly string[];
 }
 
 /** Reads each object once, and believes none of the manifests. */
@@ -41,7 +43,7 @@ export async function verifyArchive(
     onProgress(readBytes / bytes);
   };
   const { pieces, faults } = await intactLog(archive, onBytes);
-  const { sound: snapshots, damaged } = await verifySnapshots(archive, onBytes);
+  const { sound: snapshots, damaged, lostNotes } = await verifySnapshots(archive, onBytes);
   const spans = stretchesOf(pieces).flatMap(
     (stretch) => spanOf(stretch, { ...archive.identity, snapshots }) ?? [],
   );
@@ -54,6 +56,7 @@ export async function verifyArchive(
     spans,
     damagedSnapshots: damaged,
     faults,
+    rebuilt: [...archive.rebuilt, ...lostNotes],
   };
 }
 
@@ -103,21 +106,32 @@ async function intactPart(
   });
 }
 
+interface SnapshotFindings {
+  readonly sound: ArchivedSnapshot[];
+  /** One message for each snapshot that cannot be restored. */
+  readonly damaged: string[];
+  readonly lostNotes: string[];
+}
+
 async function verifySnapshots(
   { store, identity }: Archive,
   onBytes: (bytes: number) => void,
-): Promise<{ readonly sound: ArchivedSnapshot[]; readonly damaged: string[] }> {
-  const [sound, damaged]: [ArchivedSnapshot[], string[]] = [[], []];
+): Promise<SnapshotFindings> {
+  const { sound, damaged, lostNotes }: SnapshotFindings = { sound: [], damaged: [], lostNotes: [] };
+  // Release 0.1.0 kept no copies.
+  const isExpected = (name: string): boolean => identity.version > 1 || !name.includes('.copy.');
   for (const snapshot of identity.snapshots) {
     try {
-      await readWhole(await openArchivedSnapshot(store, snapshot), onBytes);
+      const copy = await openArchivedSnapshot(store, snapshot);
+      lostNotes.push(...copy.lostNotes.filter(isExpected));
+      await readWhole(copy, onBytes);
       sound.push(snapshot);
     } catch (thrown) {
       if (!(thrown instanceof SnapshotDamagedError)) throw thrown;
       damaged.push(`${thrown.message}\n  lost: the snapshot of ${snapshot.takenAt}`);
     }
   }
-  return { sound, damaged };
+  return { sound, damaged, lostNotes };
 }
 
 /** Null where the piece begins inside a transaction: only the piece before it tells then. */

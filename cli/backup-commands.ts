@@ -12,6 +12,7 @@ import { type AskingArguments, askedAddress, asking } from './asking.ts';
 import type { ServerArguments } from './backup-arguments.ts';
 import { proverOf, schemaOrTable, timeParser, withServer, withTarget } from './backup-arguments.ts';
 import { wholeNumber } from './numbers.ts';
+import { runSnapshot } from './snapshot.ts';
 import { untilStopped } from './until-stopped.ts';
 
 export interface BackupCommandShell {
@@ -23,6 +24,7 @@ export interface BackupCommandShell {
 
 interface BackupArguments extends AskingArguments, ServerArguments, StoreArguments {
   readonly follow: boolean;
+  readonly snapshot: boolean;
   readonly keepDays?: number;
   readonly proveIn?: string;
 }
@@ -35,16 +37,23 @@ export function addBackup(program: Command, shell: BackupCommandShell): void {
     .hook('preAction', tuneHeapForCopying);
   withServer(asking(withTarget(backup)), 7130)
     .option('--follow', 'keep copying new commits, a second or two behind', false)
+    .addOption(
+      new Option('--snapshot', 'take a new snapshot, and copy it too')
+        .default(false)
+        .conflicts('follow'),
+    )
     .option('--keep-days <number>', 'keep only enough to restore the last N days', wholeNumber)
     .option(
       '--prove-in <directory>',
       'restore into this directory once a day, and compare with the cluster',
     )
     .action(async (target: string, options: BackupArguments) => {
+      const admin = askedAddress(options);
       const order = {
         store: await openStore(target, options),
-        admin: askedAddress(options),
+        admin,
         isFollowed: options.follow,
+        takeSnapshot: options.snapshot ? () => runSnapshot(admin, null, shell) : undefined,
         keepDays: options.keepDays,
         prove: proverOf(options.proveIn, options, shell),
       };

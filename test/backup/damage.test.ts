@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { openArchive } from '../../backup/archive.ts';
 import { ArchiveLog } from '../../backup/archive-log.ts';
 import { ArchiveWriter } from '../../backup/archive-writer.ts';
-import { archiveSnapshot } from '../../backup/archived-snapshot.ts';
+import { archiveSnapshot, snapshotName } from '../../backup/archived-snapshot.ts';
 import { encodeFrames } from '../../backup/log-frames.ts';
 import { emptyIdentity, encodeArchiveIdentity, partName } from '../../backup/piece-record.ts';
 import { withEncryption } from '../../backup/store/encrypted-store.ts';
@@ -60,6 +60,7 @@ function damage(objects: Objects, name: string, how: 'remove' | 'cut' | 'flip', 
   else objects.set(name, bytes.with(place, (bytes[place] ?? 0) ^ 0xff));
 }
 
+const noteCopy = `${snapshotName(snapshotAt(2).note)}.copy.json`;
 const damages = ['remove', 'cut', 'flip'] as const;
 
 test.each([
@@ -70,7 +71,7 @@ test.each([
   const intact: Objects = new Map();
   intact.set('archive.json', encodeArchiveIdentity({ ...emptyIdentity('shop'), version }));
   const firsts = await fill(storeOf(intact), start);
-  if (version === 1) intact.delete('archive.copy.json');
+  if (version === 1) for (const name of ['archive.copy.json', noteCopy]) intact.delete(name);
   expect([...intact.keys()].filter((name) => /\d\.\d+\.log$/.test(name))).not.toEqual([]);
 
   const cases = [...intact.keys()].flatMap((name) => damages.map((how) => ({ name, how })));
@@ -81,10 +82,11 @@ test.each([
       const archive = await openArchive(storeOf(objects));
       const report = await verifyArchive(archive, () => undefined);
       const said = [...report.faults.map(({ what }) => what), ...report.damagedSnapshots];
-      expect([...said, ...archive.rebuilt].join('\n')).toContain(name);
+      expect([...said, ...report.rebuilt].join('\n')).toContain(name);
 
       const last = (firsts.get(name) ?? entries.length + 1) - 1;
-      if (name.startsWith('snapshot.') || last === start) return;
+      const isOnlyNote = version === 1 && name.startsWith('snapshot.');
+      if (name.endsWith('.zst') || isOnlyNote || last === start) return;
       expect(report.restorableTo).toBe(last);
       const gtid = formatGtid(gtidOf(last));
       const plan = await planRestore(archive, { kind: 'to-gtid', gtid }, {});
@@ -121,6 +123,8 @@ test('the next backup repairs the index and the newest piece', async () => {
   for (const name of [lost[2] ?? '', partName((await openArchive(store)).identity.newestPiece, 0)])
     objects.delete(name);
 
+  objects.delete(noteCopy.replace('.copy', ''));
+
   const writer = await ArchiveWriter.open({ store, ...options });
   for (const entry of entries.slice(writer.ledger.index)) await writer.add(entry);
   await writer.save(null);
@@ -129,6 +133,7 @@ test('the next backup repairs the index and the newest piece', async () => {
   expect(archive).toMatchObject({ rebuilt: [], identity: { clusterId: 'shop' } });
   expect(await verifyArchive(archive, () => undefined)).toMatchObject({
     faults: [],
+    rebuilt: [],
     restorableTo: 20,
   });
 });

@@ -23,7 +23,11 @@ test('frames come out as they went in, however the stream is cut', () => {
         found.push(...cutter.push(bytes.subarray(at, at + length)));
         at += length;
       }
-      const sent = entries.map((entry) => ({ kind: 'entry' as const, entry }));
+      const sent = entries.map((entry) => ({
+        kind: 'entry' as const,
+        entry,
+        bytes: encodeFrames([entry]),
+      }));
       expect(found).toEqual([...sent, { kind: 'mark', mark }]);
       expect(cutter.pendingBytes).toBe(0);
     }),

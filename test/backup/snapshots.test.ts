@@ -17,7 +17,9 @@ import { verifyArchive } from '../../backup/verify.ts';
 import { utf8 } from '../../base/bytes.ts';
 import { crc32 } from '../../base/crc32.ts';
 import { barrierName } from '../../mysql-bridge/snapshot/core/snapshot-trust.ts';
+import { runList } from '../../tools/backup/run-list.ts';
 import { findMoment } from '../../tools/restore/find-moment.ts';
+import { timeText } from '../../tools/text/time-text.ts';
 import { temporaryFolder } from '../support/temporary-folder.ts';
 import { entries, snapshotAt } from './numbered-log.ts';
 
@@ -100,6 +102,44 @@ test('no restore replays a statement that replicas could not, and the next snaps
   expect(await wayTo(folder.path, 115)).toBe('11 from 10');
 });
 
+test('after a failed proof, the next snapshot is copied', async () => {
+  using folder = temporaryFolder();
+  const writer = await addStretch(folder.path, 2, 12);
+
+  await writer.note(() => ({ proofFailure: 'an object is missing' }));
+
+  const isWanted = (index: number): boolean =>
+    isWorthCopying({ ...snapshotAt(index).note, bytes: 1e9 }, writer.archive);
+  expect([2, 10].map(isWanted)).toEqual([false, true]);
+});
+
+test('the listing has the spans and snapshots, and reads neither the log nor a snapshot', async () => {
+  using folder = temporaryFolder();
+  await addStretch(folder.path, 2, 8);
+  const { store } = (await addStretch(folder.path, 14, 20)).archive;
+  const get = vi.spyOn(store, 'get');
+  const terminal = { hasColours: false, line: vi.fn(), progress: vi.fn() };
+
+  await runList(store, { isJson: true }, { terminal });
+  await runList(store, { isJson: false }, { terminal });
+
+  const [json, text] = terminal.line.mock.calls.flat();
+  const second = (count: number): string => new Date(1000 * count).toISOString();
+  expect(JSON.parse(json)).toMatchObject({
+    spans: [
+      { since: second(21), until: second(85) },
+      { since: second(141), until: second(205) },
+    ],
+    snapshots: [
+      { index: 2, bytes: 9 },
+      { index: 14, bytes: 10 },
+    ],
+    faults: [],
+  });
+  expect(text).toContain(`${timeText(second(141))}  ${timeText(second(205))}`);
+  expect(get.mock.calls.flat().filter((name) => /^snapshot|log$/.test(name))).toEqual([]);
+});
+
 test('retention never removes what a promised moment needs, and in the end all else', async () => {
   using folder = temporaryFolder();
   const writer = await addStretch(folder.path, 2, 20);
@@ -117,7 +157,7 @@ test('retention never removes what a promised moment needs, and in the end all e
     restorableTo: 20,
   });
   const names = readdirSync(folder.path);
-  expect(names.filter((name) => name.startsWith('snapshot.'))).toHaveLength(2);
+  expect(names.filter((name) => name.startsWith('snapshot.'))).toHaveLength(3);
   expect(names.filter((name) => (firstOfPiece(name) ?? 99) < 15)).toEqual([]);
 });
 

@@ -187,8 +187,9 @@ test('all nodes are destroyed: the backup becomes a new cluster, which grows, an
     expect(status, output).toBe(0);
     return output;
   };
-  await succeeds('snapshot', ...admin());
-  const proof = await succeeds('backup', archive, '--prove-in', folder, ...port, ...admin());
+  const proving = ['--prove-in', folder, ...port];
+  const proof = await succeeds('backup', archive, '--snapshot', ...proving, ...admin());
+  expect(proof).toMatch(/has a snapshot of log index.*copying a snapshot/s);
   expect(proof).toMatch(/proven restorable at log index \d+: 2 tables and \d+ definitions equal/);
   expect(await succeeds('status', ...admin())).toMatch(/last\s+proven\s+restorable/);
   const backup = follow();

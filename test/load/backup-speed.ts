@@ -7,7 +7,7 @@ import { renderTable } from '../../tools/text/table.ts';
 import { connectApp } from '../support/app-connection.ts';
 import { BinraftCluster } from '../support/binraft-cluster.ts';
 import { runMySqlClient } from '../support/mysql-client.ts';
-import { type Ended, mustSucceed, runCommand } from '../support/run-command.ts';
+import { type Ended, runCommand } from '../support/run-command.ts';
 import { StockMySql } from '../support/stock-mysql.ts';
 import { temporaryFolder } from '../support/temporary-folder.ts';
 
@@ -60,7 +60,12 @@ const rows: string[][] = [];
   const target = ['--host=127.0.0.1', `--port=${plain?.port}`, '--user=root'];
   await measure('mysqldump', {
     out: () =>
-      runMySqlClient('mysqldump', ['--host=127.0.0.1', ...source, ...dump], { output: at('out') }),
+      runMySqlClient('mysqldump', [
+        '--host=127.0.0.1',
+        `--result-file=${at('out')}`,
+        ...source,
+        ...dump,
+      ]),
     back: () => runMySqlClient('mysql', target, { input: at('out') }),
   });
 }
@@ -79,7 +84,6 @@ const headers = [
 process.stdout.write(`${renderTable(headers, rows, { colours: false })}\n`);
 
 async function filledCluster(tables: number): Promise<BinraftCluster> {
-  const begunMs = performance.now();
   const cluster = await BinraftCluster.start({
     basePort,
     nodeCount: 1,
@@ -92,8 +96,6 @@ async function filledCluster(tables: number): Promise<BinraftCluster> {
     names.map((name) => `CREATE TABLE ${name} (id INT PRIMARY KEY, body VARCHAR(1020))`),
   );
   await runAll(cluster, inserts(names));
-  const seconds = (performance.now() - begunMs) / 1000;
-  process.stderr.write(`filled ${tables} table(s) in ${seconds.toFixed(0)} s\n`);
   return cluster;
 }
 
@@ -125,11 +127,7 @@ async function measureBinraft(name: string): Promise<void> {
   const before = process.env['NODE_OPTIONS'] ?? '';
   process.env['NODE_OPTIONS'] = `${before} ${reportMemory}`;
   await measure(name, {
-    out: async () => {
-      const [taken] = (await mustSucceed(['snapshot', ...admin])).split('\n');
-      process.stderr.write(`${taken}\n`);
-      return await runCommand(['backup', at('out'), ...admin]);
-    },
+    out: () => runCommand(['backup', at('out'), '--snapshot', ...admin]),
     back: () =>
       runCommand([
         'restore',
@@ -160,7 +158,6 @@ async function measure(
     const memory = peak === undefined ? '-' : (Number(peak) / 1024).toFixed(0);
     row.push(seconds.toFixed(1), ((mebibytes * 2 ** 20) / 1e6 / seconds).toFixed(0), memory);
   }
-  process.stderr.write(`${row.join(' ')}\n`);
   rows.push(row);
   for (const made of ['out', 'back']) rmSync(at(made), { recursive: true, force: true });
 }

@@ -50,6 +50,8 @@ export interface CareOptions {
   readonly keepDays?: number | undefined;
   /** Restores the archive, and rejects unless it equals the cluster; absent: there is no proof. */
   readonly prove?: ((subject: ProofSubject, signal: AbortSignal) => Promise<void>) | undefined;
+  /** Has the cluster take a snapshot, which is then copied however recent the last one is. */
+  readonly takeSnapshot?: (() => Promise<void>) | undefined;
   /** The node whose `node.yaml` asks for this backup; absent for a command. */
   readonly node?: string | undefined;
 }
@@ -119,16 +121,24 @@ export class ArchiveCare {
       );
   }
 
+  /** Copies a snapshot of this node, if the archive should have it. */
+  async copySnapshot(node: LogNode, signal: AbortSignal): Promise<void> {
+    await this.#suspect(node.snapshots?.suspicions ?? {});
+    const { archive } = this.#writer;
+    const isAskedFor = this.#options.takeSnapshot !== undefined;
+    const fits = (offered: Held): boolean => isWorthCopying(offered, archive, { isAskedFor });
+    const snapshot = await this.#choose(node, fits);
+    if (snapshot !== undefined)
+      await this.#copy(node, await openNodeCopy(node, snapshot, { ...this.#shell, signal }));
+  }
+
   /** Does what is due. Nothing is removed while the newest proof has failed. */
   async tend(node: LogNode, subject: ProofSubject, signal: AbortSignal): Promise<void> {
     const writer = this.#writer;
     const { clock, terminal } = this.#shell;
     const { keepDays } = this.#options;
     await this.recordSettings(node);
-    await this.#suspect(node.snapshots?.suspicions ?? {});
-    const snapshot = await this.#choose(node, (offered) => isWorthCopying(offered, writer.archive));
-    if (snapshot !== undefined)
-      await this.#copy(node, await openNodeCopy(node, snapshot, { clock, signal }));
+    await this.copySnapshot(node, signal);
     if (!(await this.#isProven(subject, signal)) || keepDays === undefined) return;
 
     const kept = retained(writer.archive, clock.wallMs() - keepDays * dayMs);

@@ -119,6 +119,20 @@ export async function* readNodeLog(
   }
 }
 
+/** The node with the newest snapshot, of those that let in whom `admitting` has let in. */
+export function newestSnapshotNode(
+  nodes: readonly LogNode[],
+  admitting: LogNode | null,
+): LogNode | undefined {
+  const own = nodes.find(({ id }) => id === admitting?.id);
+  // Without a password, only the nodes of this host let a backup in.
+  const open = nodes.filter(
+    ({ address }) => address.authorization !== undefined || address.host === own?.address.host,
+  );
+  const newest = ({ snapshots }: LogNode): number => snapshots?.held.at(-1)?.index ?? 0;
+  return open.toSorted((one, other) => newest(other) - newest(one))[0];
+}
+
 /** A snapshot that the node holds. */
 export function openNodeCopy(
   { address }: LogNode,

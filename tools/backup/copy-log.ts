@@ -3,6 +3,7 @@ import { ArchiveWriter } from '../../backup/archive-writer.ts';
 import { BackupError } from '../../backup/errors.ts';
 import type { LogFrame } from '../../backup/log-frames.ts';
 import type { ObjectStore } from '../../backup/store/object-store.ts';
+import { aborted } from '../../base/aborted.ts';
 import { AssertionFailure } from '../../base/assert.ts';
 import type { Clock } from '../../base/clock.ts';
 import { crc32 } from '../../base/crc32.ts';
@@ -10,12 +11,19 @@ import { codeOf, messageOf } from '../../base/errors.ts';
 import { endOnAssertion } from '../../base/fatal.ts';
 import type { BackupReport } from '../../cluster/status/backup-report.ts';
 import type { Entry } from '../../raft/core/entry.ts';
+import { SnapshotDamagedError } from '../../raft/errors.ts';
 import type { AdminAddress } from '../client/admin-client.ts';
 import type { Terminal } from '../text/terminal.ts';
 import type { CareOptions, ProofSubject } from './archive-care.ts';
 import { ArchiveCare } from './archive-care.ts';
 import { BackupLease, type BackupProgress } from './backup-lease.ts';
-import { findLogNodes, type LogNode, readNodeLog, tellPlace } from './cluster-log.ts';
+import {
+  findLogNodes,
+  type LogNode,
+  newestSnapshotNode,
+  readNodeLog,
+  tellPlace,
+} from './cluster-log.ts';
 import { isUrl } from './open-store.ts';
 
 /** Without `--follow`: so long without anything new, and the copy is given up. */
@@ -52,6 +60,8 @@ export class LogCopy {
   #node: LogNode | null = null;
   /** What runs beside the copy of the log. */
   #tending: { readonly stop: AbortController; readonly over: Promise<void> } | null = null;
+  /** Settles when the snapshot that was asked for is taken; null if none was. */
+  #taking: Promise<void> | null = null;
   #savedMs = 0;
   /** How far the lease's holder was when this process last asked. */
   #holderIndex = -1;
@@ -82,7 +92,7 @@ export class LogCopy {
     ];
     try {
       if (!(await this.#awaitLease(signal))) return null;
-      await this.#copy(signal);
+      await (this.#options.isFollowed ? this.#copy(signal) : this.#copyOnce(signal));
       await this.#open?.writer.save(
         this.#completeUntil === null ? null : Date.parse(this.#completeUntil),
       );
@@ -158,6 +168,19 @@ export class LogCopy {
       await clock.delay(retryMs, { signal }).catch(() => undefined);
   }
 
+  async #copyOnce(signal: AbortSignal): Promise<void> {
+    this.#taking = this.#options.takeSnapshot?.() ?? null;
+    // A failure is reported when the log is safe.
+    const taken = this.#taking?.catch(() => undefined);
+    // With a compacted log, the backup may have to begin with a snapshot: it should be the new one.
+    if (this.#nodes.every(({ firstIndex }) => firstIndex > 1))
+      await Promise.race([taken, aborted(signal)]);
+    await this.#copy(signal);
+    await this.#tending?.over;
+    // A restore can start from a snapshot only if the log reaches its end.
+    if (this.#taking !== null) await this.#copy(signal);
+  }
+
   async #archiveUpTo(index: number, signal: AbortSignal): Promise<Archive> {
     for (;;) {
       signal.throwIfAborted();
@@ -174,19 +197,32 @@ export class LogCopy {
   }
 
   async #tend(signal: AbortSignal): Promise<void> {
-    const nodes = await this.#findNodes();
-    const own = nodes.find(({ id }) => id === this.#node?.id);
-    // Without a password, only the nodes of this host let it in.
-    const open = nodes.filter(
-      ({ address }) => address.authorization !== undefined || address.host === own?.address.host,
-    );
-    const newest = ({ snapshots }: LogNode): number => snapshots?.held.at(-1)?.index ?? 0;
-    const [node] = open.toSorted((one, other) => newest(other) - newest(one));
+    const node = newestSnapshotNode(await this.#findNodes(), this.#node);
     const subject: ProofSubject = {
       findPrimary: async () => (await this.#findNodes()).find(({ isPrimary }) => isPrimary),
       archiveUpTo: (index, stop) => this.#archiveUpTo(index, stop),
     };
     if (node !== undefined) await this.#open?.care.tend(node, subject, signal);
+  }
+
+  /** For a backup that ends: the log and the snapshot then do not wait for each other. */
+  #copySnapshotBeside(care: ArchiveCare, outer: AbortSignal): void {
+    if (this.#tending !== null) return;
+    const stop = new AbortController();
+    const signal = AbortSignal.any([outer, stop.signal]);
+    const copy = async (): Promise<void> => {
+      await Promise.race([this.#taking, aborted(signal)]);
+      try {
+        const node = newestSnapshotNode(await this.#findNodes(), this.#node);
+        if (node !== undefined && !signal.aborted) await care.copySnapshot(node, signal);
+      } catch (thrown) {
+        endOnAssertion(thrown);
+        // After any other failure, the copy continues when the log is there.
+        if (thrown instanceof SnapshotDamagedError) throw thrown;
+      }
+    };
+    this.#tending = { stop, over: copy() };
+    this.#tending.over.catch(() => undefined);
   }
 
   #keepTending(): void {
@@ -208,7 +244,7 @@ export class LogCopy {
 
   async #stopTending(): Promise<void> {
     this.#tending?.stop.abort();
-    await this.#tending?.over;
+    await this.#tending?.over.catch(() => undefined);
     this.#tending = null;
   }
 
@@ -297,6 +333,7 @@ export class LogCopy {
       await care.leap(node, signal);
     }
     await this.#tellPlace();
+    if (!isFollowed) this.#copySnapshotBeside(care, signal);
     // The entry before is asked for again: it tells whether this is still the same log.
     const first = Math.max(node.firstIndex, writer.ledger.settled.index);
     for await (const frames of readNodeLog(node, { first, isFollowed, clock }, signal)) {
@@ -315,7 +352,7 @@ export class LogCopy {
       const { entry } = frame;
       const next = writer.ledger.index + 1;
       if (entry.index > next) throw new Error(`it sent log index ${entry.index}, not ${next}`);
-      if (entry.index === next) await writer.add(entry);
+      if (entry.index === next) await writer.add(entry, frame.bytes);
       else checkSame(entry, writer, this.#options.store.place);
       return false;
     }

@@ -17,12 +17,12 @@ export async function runVerify(
   const report = await verifyArchive(archive, (share) => terminal.progress('reading', share));
   for (const fault of report.faults) terminal.line(faultText(fault));
   for (const text of report.damagedSnapshots) terminal.line(text);
-  for (const name of archive.rebuilt)
+  for (const name of report.rebuilt)
     terminal.line(
       `${name} is damaged or missing\n  lost: nothing; the next \`binraft backup\` writes it again`,
     );
   const { pieces, bytes, spans, faults, damagedSnapshots } = report;
-  const isWhole = faults.length + damagedSnapshots.length + archive.rebuilt.length === 0;
+  const isWhole = faults.length + damagedSnapshots.length + report.rebuilt.length === 0;
   const size = `${counted(archive.identity.snapshots.length, 'snapshot')}, ${counted(pieces, 'piece')} of the log, ${(bytes / 1e6).toFixed(1)} MB`;
   terminal.line(`${isWhole ? 'The backup is whole' : 'THE BACKUP IS DAMAGED'}: ${size}.`);
   if (spans.length === 0) terminal.line('Nothing can be restored.');

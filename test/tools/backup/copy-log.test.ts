@@ -1,17 +1,18 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, expect, test } from 'vitest';
+import { afterEach, expect, test, vi } from 'vitest';
 import type { AdminServer } from '../../../admin/admin-server.ts';
 import { folderStore } from '../../../backup/store/folder-store.ts';
 import { SystemClock } from '../../../base/clock.ts';
 import { silentLogger } from '../../../base/logger.ts';
 import type { LocalMember } from '../../../cluster/local-member.ts';
 import { LogCopy } from '../../../tools/backup/copy-log.ts';
-import type { Terminal } from '../../../tools/text/terminal.ts';
 import { buildLog } from '../../mysql-bridge/ledger/log-arbitrary.ts';
 import { adminServer } from '../../support/admin-server.ts';
 import { ArrayRaft } from '../../support/array-raft.ts';
+import { eventually } from '../../support/eventually.ts';
+import { completeUntilMs } from '../../support/following-backup.ts';
 import { lowPort } from '../../support/low-port.ts';
 import { nodeStatus } from '../../support/node-status.ts';
 
@@ -54,12 +55,9 @@ async function serve(passwords: readonly string[]): Promise<number> {
   return members[0]?.adminPort ?? 0;
 }
 
+const terminal = { hasColours: false, line: vi.fn(), progress: vi.fn() };
+
 async function copy(port: number): Promise<number | undefined> {
-  const terminal: Terminal = {
-    hasColours: false,
-    line: () => undefined,
-    progress: () => undefined,
-  };
   const admin = { host, port, authorization: 'Bearer right' };
   const order = { store: folderStore(directory), admin, isFollowed: false };
   const { signal } = new AbortController();
@@ -74,4 +72,34 @@ test('a backup goes on at a node that lets it in', async () => {
 test('a backup that no node lets in ends, and says what it needs', async () => {
   const port = await serve(['wrong', 'wrong']);
   await expect(copy(port)).rejects.toMatchObject({ code: 'ADMIN_UNAUTHORIZED' });
+});
+
+test('a backup that follows an idle cluster sends no requests to a bucket', async () => {
+  const admin = { host, port: await serve(['right']), authorization: 'Bearer right' };
+  const store = { ...folderStore(directory), place: 's3://backups/shop' };
+  const requests = (['get', 'put', 'list', 'remove'] as const).map((name) => vi.spyOn(store, name));
+  const count = (): number =>
+    requests.flatMap(({ mock }) => mock.calls.length).reduce((a, b) => a + b);
+  const clock = new SystemClock();
+  // Each look at the clock is two seconds later, so every mark of the node is a time to save.
+  const looks = vi
+    .spyOn(clock, 'monotonicMs')
+    .mockImplementation(() => 2000 * looks.mock.calls.length);
+  const afterLooks = async (more: number): Promise<void> => {
+    const wanted = looks.mock.calls.length + more;
+    await eventually(async () => looks.mock.calls.length >= wanted || null, 'marks arrive');
+  };
+  const stop = new AbortController();
+  const running = new LogCopy({ store, admin, isFollowed: true }, { terminal, clock }).run(
+    stop.signal,
+  );
+  await eventually(async () => (await completeUntilMs(directory)) || null, 'the log is copied');
+  await afterLooks(4);
+
+  const before = count();
+  await afterLooks(8);
+
+  expect(count()).toBe(before);
+  stop.abort();
+  expect((await running)?.ledger.index).toBe(2);
 });
