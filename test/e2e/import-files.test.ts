@@ -185,6 +185,11 @@ test.each([
      DROP PROCEDURE IF EXISTS p; CREATE PROCEDURE p() BEGIN INSERT INTO v VALUES ('p'); END; CALL p()$$`,
   ],
   [
+    'maintenance',
+    `CREATE TABLE t (a INT PRIMARY KEY); flush /*!50503 binary */ logs; INSERT INTO t VALUES (1), (2);
+     DELETE FROM q USING t AS q WHERE q.a = 1; OPTIMIZE TABLE t; ANALYZE TABLE t; CHECK TABLE t; FLUSH TABLES;`,
+  ],
+  [
     'redefined',
     `CREATE TABLE t (a INT PRIMARY KEY); INSERT INTO t VALUES (1) ON DUPLICATE KEY UPDATE a = t.a;
      ALTER TABLE t ADD b INT; INSERT INTO t VALUES (2, 2); CREATE TABLE IF NOT EXISTS t (c INT);
@@ -230,6 +235,12 @@ commit;
   expect(output).toMatch(/a dump of mariadb-dump.*All is there: 1 row/s);
   await administrator.query('INSERT INTO maria.t (id) VALUES (2)');
   expect(await rowsOf('SELECT note FROM maria.v')).toEqual([{ note: 'ü' }, { note: 'none' }]);
+});
+
+test('a MyISAM table whose AUTO_INCREMENT column is second in its key is imported', async () => {
+  const script = `CREATE TABLE t (g INT, id INT AUTO_INCREMENT, PRIMARY KEY (g, id)) ENGINE=MyISAM;
+    INSERT INTO t VALUES (1, 1), (2, 1);`;
+  expect(await importText('grouped', script)).toMatch(/the whole table.*All is there: 2 rows/s);
 });
 
 test('a directory of mydumper is imported, with its views and programs', async () => {

@@ -91,6 +91,7 @@ test('what is cut into chunks anywhere is read as the whole', () => {
 test.each([
   ['/*!999999\\- enable the sandbox mode */ \nUSE a;', ['USE a']],
   ['mysqldump: [Warning] Using a password can be insecure.\nUSE a;', ['USE a']],
+  ['mysql: [Warning] Using a password can be insecure.\nUSE a;', ['USE a']],
   ["Enter password: -- it's a dump\nUSE a;\n\uFEFFUSE b;", ['USE a', 'USE b']],
   ['use a\nSELECT 1;\nexit\nSELECT 2;', ['use a', 'SELECT 1']],
   ['DELIMITER "$$"\nDO 1; DO 2$$', ['DO 1', ' DO 2']],

@@ -41,7 +41,7 @@ const empty = new Uint8Array();
 const lineComment = /^(?:#|--(?:[^!-\xff]|$))/;
 /** The server does not execute MariaDB's `/*M!`, or a comment with one of its version numbers. */
 const blockComment = /^\/\*(?!!)|^\/\*![1-9]\d{5}/;
-const toolMessage = /^(?:[\w/.-]*(?:mysqldump|mariadb-dump|mysqlpump)(?:\.exe)?|warning): /i;
+const toolMessage = /^(?:[\w/.-]*(?:mysql(?:dump|pump)?|mariadb(?:-dump)?)(?:\.exe)?|warning): /i;
 /**
  * A password prompt that was redirected into the dump, and the byte-order mark of a joined file.
  */

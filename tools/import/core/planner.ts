@@ -122,6 +122,10 @@ export class ImportPlanner {
     }
     if (verb === 'set') return this.#set(statement);
     if (isForOldServer(sql)) return null;
+    if (verb === 'flush' && sql.word(sql.length - 1) !== 'privileges') {
+      this.findings.note('FLUSH', 'skipped, because it changes no data');
+      return null;
+    }
     const refusal = knownRefusal(sql);
     if (refusal !== null) return this.refuse(location, refusal);
     const target = targetOf(sql);

@@ -46,7 +46,9 @@ export function targetOf(sql: ParsedSql): StatementTarget | null {
       return targetAt(sql, 'table', 0, sql.skip(1, ...writeModifiers));
     case 'delete': {
       const at = sql.skip(1, ...writeModifiers);
-      return sql.word(at) === 'from' ? targetAt(sql, 'table', 0, at + 1) : null;
+      // With USING, the names after FROM may be aliases.
+      const hasOneTable = sql.word(at) === 'from' && sql.find(sql.rest(at), 'using') === -1;
+      return hasOneTable ? targetAt(sql, 'table', 0, at + 1) : null;
     }
     case 'truncate':
       return targetAt(sql, 'table', 0, sql.skip(1, 'table'));

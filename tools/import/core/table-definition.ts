@@ -133,7 +133,9 @@ export class TableDefinition {
     const partition = sql.find(this.#options, 'partition');
     const options = { ...this.#options, to: partition === -1 ? this.#options.to : partition };
     const list = elements.map((element) => sql.text(element)).join(', ');
-    return `CREATE TEMPORARY TABLE ${name} (${list}) ${sql.text(options)}`;
+    // `adapt` may have put a key in front of the closing parenthesis.
+    const end = sql.written(this.#options.from - 1);
+    return `CREATE TEMPORARY TABLE ${name} (${list}${end} ${sql.text(options)}`;
   }
 
   get #columns(): readonly TokenRange[] {
