@@ -1,4 +1,6 @@
+import { Registry } from 'prom-client';
 import { expect, test } from 'vitest';
+import { registerMetrics } from '../../admin/metrics.ts';
 import { BackupLeases, backupLeaseMs } from '../../cluster/backup-leases.ts';
 import type { BackupReport } from '../../cluster/status/backup-report.ts';
 import { backupProblems } from '../../cluster/status/backup-status.ts';
@@ -93,4 +95,20 @@ test('the node with the newest report decides, and gaps and failed proofs are pr
     `backup-gap: the backup ${target} has a gap: 5.log is missing`,
     `backup-proof: the backup ${target} failed its proof: shop.orders differs`,
   ]);
+});
+
+test('a backup that is late or has a gap shows in the metrics', async () => {
+  const clock = new FakeClock();
+  const leases = new BackupLeases(clock, target);
+  const registry = new Registry();
+  registerMetrics(registry, () => ({ ...nodeStatus(), backups: leases.status() }));
+  const alarms = async (): Promise<unknown> =>
+    (await registry.metrics()).match(/^binraft_backup_(?:is_late|has_gap)(?=\{.*\} 1$)/gm);
+  leases.take(report('a'));
+  expect(await alarms()).toBeNull();
+
+  leases.take(report('a', { gap: '5.log is missing' }));
+  clock.advance(61_000);
+
+  expect(await alarms()).toEqual(['binraft_backup_is_late', 'binraft_backup_has_gap']);
 });

@@ -170,9 +170,8 @@ export async function restore(
 /** Throws RESTORE_REFUSED for a server of another series, unless the user has named it. */
 export function seriesText(
   { mysqlSeries }: RestoreSource,
-  installation: MySqlInstallation,
+  { version, origin }: Pick<MySqlInstallation, 'version' | 'origin'>,
 ): string {
-  const { version, origin } = installation;
   if (mysqlSeries === null) return `MySQL: ${version}`;
   if (seriesOf(version) === mysqlSeries || origin === 'option')
     return `MySQL: ${version} (the cluster ran ${mysqlSeries})`;

@@ -1,0 +1,69 @@
+import { readdirSync } from 'node:fs';
+import { expect, test, vi } from 'vitest';
+import { openArchive } from '../../../backup/archive.ts';
+import { ArchiveWriter } from '../../../backup/archive-writer.ts';
+import { folderStore } from '../../../backup/store/folder-store.ts';
+import type { ObjectStore } from '../../../backup/store/object-store.ts';
+import { SystemClock } from '../../../base/clock.ts';
+import { formatGtid } from '../../../mysql-bridge/binlog/gtid.ts';
+import type { MySqlInstallation } from '../../../mysql-bridge/server/mysql-server.ts';
+import { planRestore } from '../../../tools/restore/plan-restore.ts';
+import { seriesText } from '../../../tools/restore/restoration.ts';
+import { runRestore } from '../../../tools/restore/run-restore.ts';
+import { timeText } from '../../../tools/text/time-text.ts';
+import { entries } from '../../backup/numbered-log.ts';
+import { gtidOf } from '../../mysql-bridge/ledger/log-arbitrary.ts';
+import { temporaryFolder } from '../../support/temporary-folder.ts';
+
+/** The backup of a cluster that ran MySQL 8.4. Transaction n committed in second 10 n. */
+async function backupIn(path: string): Promise<ObjectStore> {
+  const store = folderStore(path);
+  const writer = await ArchiveWriter.open({ store, clusterId: 'shop' });
+  const options = { div_precision_increment: '8' };
+  await writer.note(() => ({ serverSettings: [{ firstIndex: 1, mysqlSeries: '8.4', options }] }));
+  for (const entry of entries) await writer.add(entry);
+  await writer.save(205_000);
+  return store;
+}
+
+test('a dry run prints the time that was understood and both neighbours, and starts no server', async () => {
+  using folder = temporaryFolder();
+  const store = await backupIn(folder.path);
+  const names = readdirSync(folder.path);
+  const terminal = { hasColours: false, line: vi.fn(), progress: vi.fn() };
+  const findMySql = vi.fn();
+  const moment = { kind: 'to-time', ms: 75_000 } as const;
+
+  await runRestore(
+    { store, moment, use: { kind: 'dry-run' }, mysqlOptions: {}, port: 0 },
+    { terminal, clock: new SystemClock(), findMySql },
+    new AbortController().signal,
+  );
+
+  const lines = terminal.line.mock.calls.join('\n').replaceAll(/ +/g, ' ').split('\n');
+  expect(lines).toEqual([
+    `Restore point: ${timeText(75_000)}`,
+    'Last included: DROP TABLE t7 (in shop)',
+    ` ${timeText(70_000)}, GTID ${formatGtid(gtidOf(7))}`,
+    'Stops before: DROP TABLE t8 (in shop)',
+    ` ${timeText(80_000)}, GTID ${formatGtid(gtidOf(8))}`,
+    'Starts from: an empty server',
+    'MySQL series: 8.4',
+    'Server options: div_precision_increment=8 (from the backup)',
+    'This was a dry run: nothing was written.',
+  ]);
+  expect(findMySql).not.toHaveBeenCalled();
+  expect(readdirSync(folder.path)).toEqual(names);
+});
+
+test('a server of another series restores a backup only if the user names it', async () => {
+  using folder = temporaryFolder();
+  const archive = await openArchive(await backupIn(folder.path));
+  const { source } = await planRestore(archive, { kind: 'end' }, {});
+  const textFor = (version: string, origin: MySqlInstallation['origin']): string =>
+    seriesText(source, { version, origin });
+
+  expect(() => textFor('9.7.4', 'fetched')).toThrow('install MySQL 8.4 and give its mysqld');
+  expect(textFor('9.7.4', 'option')).toBe('MySQL: 9.7.4 (the cluster ran 8.4)');
+  expect(textFor('8.4.9', 'path')).toBe('MySQL: 8.4.9 (the cluster ran 8.4)');
+});
