@@ -67,6 +67,8 @@ const errantTextMax = 300;
 const heartbeatCheckMsMin = 10;
 /** A consumer can turn to another node, so it is not kept waiting by one that may be cut off. */
 const consumerWaitMsMax = 2000;
+/** A consumer does not wait for the ledger's pause, unless it was written to within this time. */
+const consumerGapMs = 3;
 
 /**
  * The committed transactions that a replica does not have, in the order of the log, each once and
@@ -118,9 +120,10 @@ export class DumpStream {
   }
 
   async run(): Promise<DumpEnd> {
-    const { ledger, clock, signal } = this.#options;
+    const { log, ledger, clock, signal } = this.#options;
     const wake = (): void => this.#wake?.resolve();
     const unsubscribe = ledger.onAdvance(wake);
+    const unwatch = this.#isConsumer ? log.onChange(() => this.#hurry()) : () => {};
     signal.addEventListener('abort', wake, { once: true });
     const stopHeartbeats =
       this.#heartbeatPeriodMs > 0
@@ -131,6 +134,7 @@ export class DumpStream {
     } finally {
       stopHeartbeats();
       signal.removeEventListener('abort', wake);
+      unwatch();
       unsubscribe();
     }
   }
@@ -159,6 +163,18 @@ export class DumpStream {
 
   get #isConsumer(): boolean {
     return this.#options.request.consumer !== undefined;
+  }
+
+  /**
+   * Makes the ledger read a commit at once for which this dump waits. Its advance wakes the dump.
+   */
+  #hurry(): void {
+    const { log, ledger, clock, signal } = this.#options;
+    const { commitIndex } = log.status;
+    if (this.#wake === null || commitIndex <= ledger.ledgerIndex) return;
+    if (clock.monotonicMs() - this.#lastWriteMs < consumerGapMs) return;
+    // A ledger that fails ends the node.
+    ledger.caughtUpTo(commitIndex, { signal }).catch(() => undefined);
   }
 
   /** It was told to end, and may. */

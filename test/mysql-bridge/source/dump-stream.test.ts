@@ -1,3 +1,4 @@
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { concatBytes } from '../../../base/bytes.ts';
@@ -75,6 +76,27 @@ test('a one-shot dump has all that was committed before it, though the ledger is
   expect(reader.transactions.map(({ gtid }) => gtid)).toEqual(
     [1, 2].map((number) => formatGtid(gtidOf(number))),
   );
+  await ledger.close();
+});
+
+test('a consumer gets a commit during the pause of the ledger, unless it has just got one', async () => {
+  const raft = new ArrayRaft();
+  for (const number of [1, 2, 3]) raft.append(1, eventPayload(gtidOf(number)));
+  const clock = new FakeClock();
+  const ledger = await ledgerOf(raft, { clock, pauseMs: 10 });
+  const { reader, end, abort } = startDump({ raft, ledger, clock, request: { consumer: '' } });
+  raft.commit(1);
+  await waitFor(() => expect(reader.transactions).toHaveLength(1));
+
+  raft.commit(2);
+  clock.advance(3);
+  await nextTurn();
+  expect(reader.transactions).toHaveLength(1);
+  raft.commit(3);
+  await waitFor(() => expect(reader.transactions).toHaveLength(3));
+
+  abort.abort();
+  await expect(end).rejects.toThrow('aborted');
   await ledger.close();
 });
 
