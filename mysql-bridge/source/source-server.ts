@@ -78,8 +78,8 @@ export interface SourceServerOptions {
   /** Of this source; no server that attaches may have the same, not even the node's own. */
   readonly serverUuid: string;
   readonly serverId: number;
-  /** `binlog_row_metadata` of the node's own server. */
-  readonly rowMetadata?: () => string;
+  /** Variables of the node's own server that a client needs in order to read the binlog. */
+  readonly chosenVariables?: () => Readonly<Record<string, string>>;
   /** Whether this node knows a leader. A consumer of changes is sent away when it does not. */
   readonly hasLeader?: () => boolean;
   /** The version of the node's own server. */
@@ -342,7 +342,7 @@ export class SourceServer implements AsyncDisposable {
         executed,
         commandBytesMax,
         purged: ledger.purged.toString(),
-        rowMetadata: this.#options.rowMetadata?.(),
+        chosen: this.#options.chosenVariables?.(),
       }),
       files: [...indexes].map((index) => ({ file: fileAt(index), offset })),
     };

@@ -6,7 +6,8 @@ export interface SourceIdentity {
   readonly version: string;
   readonly executed: string;
   readonly purged?: string;
-  readonly rowMetadata?: string | undefined;
+  /** What the node's own server has in place of the usual values. */
+  readonly chosen?: Readonly<Record<string, string>> | undefined;
   readonly commandBytesMax: number;
 }
 
@@ -23,6 +24,7 @@ const fixed: Readonly<Record<string, string>> = {
   binlog_checksum: 'CRC32',
   binlog_format: 'ROW',
   binlog_row_image: 'FULL',
+  binlog_row_metadata: 'FULL',
   binlog_row_value_options: '',
   binlog_transaction_compression: 'OFF',
   character_set_client: characterSet,
@@ -70,7 +72,7 @@ export const booleanVariables: readonly string[] = [
 export function sourceVariables(identity: SourceIdentity): ReadonlyMap<string, string> {
   const all = {
     ...fixed,
-    binlog_row_metadata: identity.rowMetadata ?? 'FULL',
+    ...identity.chosen,
     gtid_executed: identity.executed,
     gtid_purged: identity.purged ?? '',
     max_allowed_packet: String(identity.commandBytesMax),

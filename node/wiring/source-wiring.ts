@@ -52,7 +52,7 @@ export function buildSource(wiring: {
     // The same on every node: a stock replica that reconnects elsewhere finds the same source.
     serverUuid: deriveUuid(config.clusterId, 'source'),
     serverId: deriveServerId(config.clusterId, 'source'),
-    rowMetadata: () => rowMetadataOf(config),
+    chosenVariables: () => chosenVariablesOf(config),
     hasLeader: () => raft.status.leaderId !== null,
     version: wiring.installation.version,
     clock: world.clock,
@@ -65,10 +65,14 @@ function appliersOf(config: NodeConfig): number {
   return Number.isSafeInteger(chosen) ? Math.max(1, chosen) : defaultTuning.replicaWorkers;
 }
 
-/** MySQL also takes the number of a value, and its first letters. */
-function rowMetadataOf(config: NodeConfig): string {
-  const chosen = chosenOptions(extraOptions(config)).get('binlog_row_metadata') ?? 'FULL';
-  return /^[f1]/i.test(chosen) ? 'FULL' : 'MINIMAL';
+function chosenVariablesOf(config: NodeConfig): Readonly<Record<string, string>> {
+  const chosen = chosenOptions(extraOptions(config));
+  // MySQL also takes the number of a value, and its first letters.
+  const isFull = /^[f1]/i.test(chosen.get('binlog_row_metadata') ?? 'FULL');
+  return {
+    binlog_row_metadata: isFull ? 'FULL' : 'MINIMAL',
+    lower_case_table_names: (chosen.get('lower_case_table_names') ?? '0') === '0' ? '0' : '1',
+  };
 }
 
 /**
