@@ -19,14 +19,16 @@ export class JsonBytes {
     this.length += this.#reserve(Buffer.byteLength(json)).write(json, this.length);
   }
 
-  /** Writes a short ASCII text, which needs no escapes, in quotes. */
-  quoted(ascii: string): void {
-    const buffer = this.#reserve(ascii.length + 2);
+  /** As `text`, and faster for a few characters. */
+  ascii(json: string): void {
+    const buffer = this.#reserve(json.length);
     let at = this.length;
-    buffer[at++] = quote;
-    for (let index = 0; index < ascii.length; index += 1) buffer[at++] = ascii.charCodeAt(index);
-    buffer[at++] = quote;
+    for (let index = 0; index < json.length; index += 1) buffer[at++] = json.charCodeAt(index);
     this.length = at;
+  }
+
+  byte(value: number): void {
+    this.#reserve(1)[this.length++] = value;
   }
 
   /** Writes bytes in quotes if all are ASCII that needs no escapes. Returns whether it did. */
@@ -46,17 +48,24 @@ export class JsonBytes {
 
   integer(value: number): void {
     if (value < 0 || value > 0x7fff_ffff) {
-      this.text(String(value));
+      this.ascii(String(value));
       return;
     }
-    let digits = 1;
-    for (let limit = 10; value >= limit; limit *= 10) digits += 1;
-    const buffer = this.#reserve(digits);
-    for (let at = this.length + digits - 1, rest = value; at >= this.length; at -= 1) {
-      buffer[at] = zero + (rest % 10);
-      rest = (rest / 10) | 0;
+    let count = 1;
+    for (let limit = 10; value >= limit; limit *= 10) count += 1;
+    this.digits(value, count);
+  }
+
+  /** Writes a number from 0 to 2^31 - 1 with leading zeros. */
+  digits(value: number, count: number): void {
+    const buffer = this.#reserve(count);
+    const start = this.length;
+    for (let at = start + count - 1, rest = value | 0; at >= start; at -= 1) {
+      const tens = (rest / 10) | 0;
+      buffer[at] = zero + rest - 10 * tens;
+      rest = tens;
     }
-    this.length += digits;
+    this.length = start + count;
   }
 
   /** Removes the first bytes, and returns them. */

@@ -1,7 +1,8 @@
 import { notDecodable } from '../errors.ts';
+import { JsonBytes } from '../json-bytes.ts';
 import { BinlogType } from './column-types.ts';
-import { decimalText, jsonDoubleText } from './numbers.ts';
-import { fractionText, packedDatetimeText, packedTimeText } from './times.ts';
+import { jsonDoubleText, writeDecimal } from './numbers.ts';
+import { writeFraction, writePackedDay, writePackedTime } from './times.ts';
 
 // Prints MySQL's binary JSON as the server does. The format is described in its `json_binary.h`.
 
@@ -23,6 +24,8 @@ const Kind = {
 } as const;
 
 const literals: readonly string[] = ['null', 'true', 'false'];
+/** Turns what is written as bytes into a string. It is empty between calls. */
+const scratch = new JsonBytes();
 
 /** A NOT NULL column that was never given a value has no bytes, and reads as `null`. */
 export function jsonDocumentText(bytes: Buffer, start: number, end: number): string {
@@ -100,14 +103,13 @@ function counted(bytes: Buffer, start: number): Buffer {
 function opaqueText(type: number, value: Buffer): string {
   switch (type) {
     case BinlogType.decimal:
-      return decimalText(value, 2, { precision: value.readUInt8(0), scale: value.readUInt8(1) });
+      writeDecimal(scratch, value, 2, { precision: value.readUInt8(0), scale: value.readUInt8(1) });
+      return scratch.take(scratch.length).toString();
     case BinlogType.date:
-      return `"${temporalText(value, packedDatetimeText).slice(0, 10)}"`;
     case BinlogType.oldDatetime:
     case BinlogType.oldTimestamp:
-      return `"${temporalText(value, packedDatetimeText)}"`;
     case BinlogType.oldTime:
-      return `"${temporalText(value, packedTimeText)}"`;
+      return `"${temporalText(type, value.readBigInt64LE(0))}"`;
     case BinlogType.varString:
       return JSON.stringify(value.toString());
     default:
@@ -119,10 +121,16 @@ function base64Lines(value: Buffer): string {
   return value.toString('base64').replaceAll(/.{76}(?=.)/g, '$&\n');
 }
 
-/** A signed number whose lowest 24 bits are microseconds. */
-function temporalText(value: Buffer, textOf: (packed: number) => string): string {
-  const signed = value.readBigInt64LE(0);
+/** The lowest 24 bits are microseconds. Above them are 17 bits of the time, and then the day. */
+function temporalText(type: number, signed: bigint): string {
   const size = signed < 0n ? -signed : signed;
-  const text = textOf(Number(size >> 24n)) + fractionText(Number(size & 0xff_ffffn), 6);
-  return signed < 0n ? `-${text}` : text;
+  const hasDay = type !== BinlogType.oldTime;
+  if (signed < 0n) scratch.ascii('-');
+  if (hasDay) writePackedDay(scratch, Number(size >> 41n));
+  if (type !== BinlogType.date) {
+    if (hasDay) scratch.ascii(' ');
+    writePackedTime(scratch, Number(hasDay ? (size >> 24n) & 0x1_ffffn : size >> 24n));
+    writeFraction(scratch, Number(size & 0xff_ffffn), 6);
+  }
+  return scratch.take(scratch.length).toString();
 }

@@ -55,6 +55,11 @@ export function textReaderOf(collation: number): TextReader | null {
   return readers.get(name) ?? null;
 }
 
+/** Whether a text whose bytes are all below 128 is ASCII. */
+export function extendsAscii(collation: number): boolean {
+  return !/^(?:ucs2|utf16|utf32|swe7)/.test(characterSetOf(collation));
+}
+
 function characterSetOf(collation: number): string {
   for (const [name, ids] of Object.entries(collationIds)) {
     const isHere = ids.split(' ').some((range) => {

@@ -1,13 +1,15 @@
 import { notDecodable } from '../errors.ts';
 import type { JsonBytes } from '../json-bytes.ts';
 import { jsonDocumentText } from './binary-json.ts';
-import { readUtf8, textReaderOf } from './character-sets.ts';
+import { extendsAscii, textReaderOf } from './character-sets.ts';
 import { BinlogType, type MappedColumn } from './column-types.ts';
-import { bigintText, decimalText, doubleText, floatText } from './numbers.ts';
-import { dateText, datetimeText, timestampText, timeText } from './times.ts';
+import { doubleText, floatText, writeBigint, writeDecimal } from './numbers.ts';
+import { writeDate, writeDatetime, writeTime, writeTimestamp } from './times.ts';
 
 /** Writes the value between two offsets as JSON. */
 export type ValueWriter = (out: JsonBytes, bytes: Buffer, start: number, end: number) => void;
+
+const quote = 0x22;
 
 const writeBase64: ValueWriter = (out, bytes, start, end) =>
   out.text(`"${bytes.toString('base64', start, end)}"`);
@@ -24,23 +26,23 @@ export function valueWriterOf(column: MappedColumn): ValueWriter {
         ? (out, bytes, at) => out.integer(bytes.readUIntLE(at, valueBytes))
         : (out, bytes, at) => out.integer(bytes.readIntLE(at, valueBytes));
     case BinlogType.longLong:
-      return (out, bytes, at) => out.quoted(bigintText(bytes, at, isUnsigned));
+      return quoted((out, bytes, at) => writeBigint(out, bytes, at, isUnsigned));
     case BinlogType.float:
-      return (out, bytes, at) => out.text(floatText(bytes.readFloatLE(at)));
+      return (out, bytes, at) => out.ascii(floatText(bytes.readFloatLE(at)));
     case BinlogType.double:
-      return (out, bytes, at) => out.text(doubleText(bytes.readDoubleLE(at)));
+      return (out, bytes, at) => out.ascii(doubleText(bytes.readDoubleLE(at)));
     case BinlogType.decimal:
-      return (out, bytes, at) => out.quoted(decimalText(bytes, at, column));
+      return quoted((out, bytes, at) => writeDecimal(out, bytes, at, column));
     case BinlogType.year:
       return (out, bytes, at) => out.integer(bytes[at] === 0 ? 0 : 1900 + bytes.readUInt8(at));
     case BinlogType.date:
-      return (out, bytes, at) => out.quoted(dateText(bytes, at));
+      return quoted(writeDate);
     case BinlogType.datetime:
-      return (out, bytes, at) => out.quoted(datetimeText(bytes, at, scale));
+      return quoted((out, bytes, at) => writeDatetime(out, bytes, at, scale));
     case BinlogType.timestamp:
-      return (out, bytes, at) => out.quoted(timestampText(bytes, at, scale));
+      return quoted((out, bytes, at) => writeTimestamp(out, bytes, at, scale));
     case BinlogType.time:
-      return (out, bytes, at) => out.quoted(timeText(bytes, at, scale));
+      return quoted((out, bytes, at) => writeTime(out, bytes, at, scale));
     case BinlogType.json:
       return (out, bytes, at, end) => out.text(JSON.stringify(jsonDocumentText(bytes, at, end)));
     case BinlogType.enum:
@@ -61,11 +63,20 @@ export function valueWriterOf(column: MappedColumn): ValueWriter {
   }
 }
 
+function quoted(write: ValueWriter): ValueWriter {
+  return (out, bytes, start, end) => {
+    out.byte(quote);
+    write(out, bytes, start, end);
+    out.byte(quote);
+  };
+}
+
 function stringWriter({ collation }: MappedColumn): ValueWriter {
   const readText = textReaderOf(collation);
   if (readText === null) return writeBase64;
+  const mayBePlain = extendsAscii(collation);
   return (out, bytes, start, end) => {
-    if (readText !== readUtf8 || !out.quotedIfPlain(bytes, start, end))
+    if (!mayBePlain || !out.quotedIfPlain(bytes, start, end))
       out.text(JSON.stringify(readText(bytes, start, end)));
   };
 }

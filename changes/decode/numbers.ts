@@ -1,7 +1,12 @@
+import type { JsonBytes } from '../json-bytes.ts';
+
 // Numbers as text. MySQL's source has the formats: `decimal2bin` and `my_gcvt`.
 
 /** Bytes for a group of 0 to 9 digits. */
 const groupBytes: readonly number[] = [0, 1, 1, 2, 2, 3, 3, 4, 4, 4];
+
+const minus = 0x2d;
+const decimalPoint = 0x2e;
 
 export interface DecimalShape {
   readonly precision: number;
@@ -18,31 +23,34 @@ export function decimalBytes({ precision, scale }: DecimalShape): number {
  * Groups of nine digits, big-endian, with the shorter groups outermost. The first bit is set for a
  * positive number, and a negative number has all of its bits inverted.
  */
-export function decimalText(bytes: Buffer, start: number, shape: DecimalShape): string {
+export function writeDecimal(
+  out: JsonBytes,
+  bytes: Buffer,
+  start: number,
+  { precision, scale }: DecimalShape,
+): void {
   const inverted = (bytes[start] ?? 0) & 0x80 ? 0 : 0xff;
+  if (inverted !== 0) out.byte(minus);
   let at = start;
   const group = (digits: number): number => {
     let value = 0;
     for (const end = at + (groupBytes[digits] ?? 0); at < end; at += 1)
-      value = value * 256 + ((bytes[at] ?? 0) ^ inverted ^ (at === start ? 0x80 : 0));
+      value = (value << 8) | ((bytes[at] ?? 0) ^ inverted ^ (at === start ? 0x80 : 0));
     return value;
   };
-  const wholeDigits = shape.precision - shape.scale;
-  let text = String(group(wholeDigits % 9));
-  for (let left = wholeDigits; left >= 9; left -= 9)
-    text = text === '0' ? String(group(9)) : text + String(group(9)).padStart(9, '0');
-  if (shape.scale > 0) text += '.';
-  for (let left = shape.scale; left > 0; left -= 9) {
-    const digits = Math.min(left, 9);
-    text += String(group(digits)).padStart(digits, '0');
-  }
-  return inverted === 0 ? text : `-${text}`;
+  let left = precision - scale;
+  let first = group(left % 9);
+  for (; first === 0 && left >= 9; left -= 9) first = group(9);
+  out.integer(first);
+  for (; left >= 9; left -= 9) out.digits(group(9), 9);
+  if (scale > 0) out.byte(decimalPoint);
+  for (left = scale; left > 0; left -= 9) out.digits(group(Math.min(left, 9)), Math.min(left, 9));
 }
 
 /** Most values fit into 32 bits, which need no BigInt. */
-export function bigintText(bytes: Buffer, at: number, isUnsigned: boolean): string {
-  if (bytes.readUInt32LE(at + 4) === 0) return String(bytes.readUInt32LE(at));
-  return String(isUnsigned ? bytes.readBigUInt64LE(at) : bytes.readBigInt64LE(at));
+export function writeBigint(out: JsonBytes, bytes: Buffer, at: number, isUnsigned: boolean): void {
+  if (bytes.readUInt32LE(at + 4) === 0) out.integer(bytes.readUInt32LE(at));
+  else out.ascii(String(isUnsigned ? bytes.readBigUInt64LE(at) : bytes.readBigInt64LE(at)));
 }
 
 /** The shortest JSON number that reads back as this DOUBLE. */
