@@ -22,6 +22,8 @@ export interface ConsumerRequest {
   readonly endsWhenCaughtUp: boolean;
   /** The largest JSON text of one event. */
   readonly eventBytesMax: number;
+  /** Whether rows that follow each other share an event. */
+  readonly isGrouped: boolean;
 }
 
 export interface ClusterAccess extends TurnOptions {
@@ -35,12 +37,12 @@ export async function* streamChanges(
   request: ConsumerRequest,
   cluster: ClusterAccess,
 ): AsyncGenerator<ChangeBatch, void> {
-  const { name, eventBytesMax } = request;
+  const { name, eventBytesMax, isGrouped } = request;
   if (name !== '' && !isConsumerName(name)) {
     const message = `the name ${JSON.stringify(name.slice(0, 80))} must be 1 to 64 letters, digits, dots, dashes and underscores`;
     throw new ChangesError('CHANGES_BAD_REQUEST', message);
   }
-  const wanted = { tables: new TableChoice(request.tables), eventBytesMax };
+  const wanted = { tables: new TableChoice(request.tables), eventBytesMax, isGrouped };
   const access = { ...cluster, name };
   let after: GtidSet;
   if (request.cursor !== '') after = parseCursor(request.cursor);

@@ -11,8 +11,18 @@ export interface EventOrigin {
 
 export type RowOp = 'c' | 'u' | 'd' | 'r';
 
+/** The rows that are to be written. An update has two images for each row, the old one first. */
+export interface Images {
+  readonly hasMore: boolean;
+  /** Writes the next image as a JSON object. */
+  write(out: JsonBytes): void;
+}
+
 const eventEnd = '}\n';
+const pairStart = Buffer.from('{"before":');
 const betweenImages = Buffer.from(',"after":');
+/** A group takes no more rows when it has this size. */
+const groupBytesMax = 32 * 1024;
 
 /** The part of `source` that is the same for all events of a table. */
 export function tableFields(schema: string, table: string | null, key?: readonly string[]): string {
@@ -22,30 +32,51 @@ export function tableFields(schema: string, table: string | null, key?: readonly
 /** What the events of one operation on one table in one transaction have in common. */
 export class RowEnvelope {
   readonly #hasTwoImages: boolean;
+  readonly #isGrouped: boolean;
   readonly #head: Buffer;
   readonly #source: Buffer;
   readonly #tail: Buffer;
 
-  constructor(op: RowOp, table: string, origin: EventOrigin) {
+  /** `isGrouped`: an event has several rows, in `rows`. */
+  constructor(op: RowOp, table: string, origin: EventOrigin, isGrouped: boolean) {
     const noBefore = op === 'c' || op === 'r' ? 'null,"after":' : '';
     const noAfter = op === 'd' ? ',"after":null' : '';
     this.#hasTwoImages = op === 'u';
-    this.#head = Buffer.from(`{"op":"${op}","before":${noBefore}`);
-    this.#source = Buffer.from(`${noAfter},${sourceHead(table, origin)}`);
+    this.#isGrouped = isGrouped;
+    this.#head = Buffer.from(`{"op":"${op}",${isGrouped ? '"rows":[' : `"before":${noBefore}`}`);
+    this.#source = Buffer.from(`${isGrouped ? ']' : noAfter},${sourceHead(table, origin)}`);
     this.#tail = Buffer.from(sourceTail(origin));
   }
 
-  /** `images.write` writes the next image of the row: for an update, the old one comes first. */
-  write(out: JsonBytes, row: number, images: { write(out: JsonBytes): void }): void {
+  /** Writes one event, whose first row has this number. Returns how many rows it has. */
+  write(out: JsonBytes, row: number, images: Images): number {
+    let count = 1;
     out.bytes(this.#head);
-    images.write(out);
-    if (this.#hasTwoImages) {
-      out.bytes(betweenImages);
-      images.write(out);
-    }
+    if (this.#isGrouped) count = this.#writeGroup(out, images);
+    else this.#writeRow(out, images);
     out.bytes(this.#source);
     out.integer(row);
     out.bytes(this.#tail);
+    return count;
+  }
+
+  #writeGroup(out: JsonBytes, images: Images): number {
+    const limit = out.length + groupBytesMax;
+    let count = 0;
+    for (; images.hasMore && out.length < limit; count += 1) {
+      if (count > 0) out.ascii(',');
+      if (this.#hasTwoImages) out.bytes(pairStart);
+      this.#writeRow(out, images);
+      if (this.#hasTwoImages) out.ascii('}');
+    }
+    return count;
+  }
+
+  #writeRow(out: JsonBytes, images: Images): void {
+    images.write(out);
+    if (!this.#hasTwoImages) return;
+    out.bytes(betweenImages);
+    images.write(out);
   }
 }
 

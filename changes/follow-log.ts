@@ -31,8 +31,7 @@ export async function committedNow(access: LogAccess): Promise<GtidSet> {
   const turns = new NodeTurns(access.binlog, access);
   return await turns.untilDone(async (endpoint) => {
     await using client = await openDump(endpoint, access);
-    const stop = after(access.clock, loginTimeoutMs, () => void client.close());
-    return GtidSet.parse(await client.committedGtids().finally(stop));
+    return GtidSet.parse(await answerOf(client, client.committedGtids(), access));
   });
 }
 
@@ -51,8 +50,9 @@ export async function* followLog(
     try {
       await using client = await openDump(endpoint, access);
       using _closer = closeOnAbort(client, access.signal);
+      const hasLowerCaseNames = await answerOf(client, client.hasLowerCaseNames(), access);
+      decoder.restart({ hasLowerCaseNames });
       const events = new BinlogEvents(client, decoder.seen, access.clock);
-      decoder.restart();
       return yield* readDump({ events, decoder, turns }, range.until, access);
     } catch (thrown) {
       // Transactions that ended before the failure are sound.
@@ -115,6 +115,15 @@ function openDump(endpoint: NodeEndpoint, { binlog, name, clock }: LogAccess): P
     loginTimeoutMs,
     clock,
   });
+}
+
+/** Closing the connection makes a question fail that a node does not answer. */
+function answerOf<Answer>(
+  client: DumpClient,
+  question: Promise<Answer>,
+  { clock }: LogAccess,
+): Promise<Answer> {
+  return question.finally(after(clock, loginTimeoutMs, () => void client.close()));
 }
 
 function closeOnAbort(client: DumpClient, signal: AbortSignal): Disposable {

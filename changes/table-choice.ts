@@ -14,9 +14,10 @@ const namesMax = 1000;
 export class TableChoice {
   /** Each is `schema` or `schema.table`. None means all tables. */
   readonly names: readonly string[];
+  readonly #isLowerCase: boolean;
 
-  /** Throws CHANGES_BAD_REQUEST. */
-  constructor(names: readonly string[]) {
+  /** `isLowerCase`: the server has `lower_case_table_names`. Throws CHANGES_BAD_REQUEST. */
+  constructor(names: readonly string[], isLowerCase = false) {
     if (names.length > namesMax)
       throw badRequest(`${names.length} tables are named, and at most ${namesMax} may be`);
     for (const name of names) {
@@ -25,7 +26,15 @@ export class TableChoice {
       if (/^$|^\.|\.\*?$/.test(name))
         throw badRequest(`${JSON.stringify(name)} is not a name: write schema.table, or schema`);
     }
-    this.names = names;
+    this.#isLowerCase = isLowerCase;
+    this.names = names.map((name) => this.stored(name));
+  }
+
+  /** The name of a table or schema as the server stores it, which is how row events spell it. */
+  stored(name: string): string {
+    if (!this.#isLowerCase) return name;
+    // MySQL converts each character by itself, and into one character.
+    return Array.from(name, (character) => character.toLowerCase().charAt(0)).join('');
   }
 
   has(schema: string, table: string): boolean {

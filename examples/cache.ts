@@ -24,7 +24,8 @@ interface ChangeEvent {
 }
 
 interface Batch {
-  readonly events: readonly string[];
+  /** A JSON array. */
+  readonly events: string;
   readonly cursor: string;
 }
 
@@ -79,7 +80,7 @@ async function followNode(address: string): Promise<void> {
 async function applyBatches(batches: AsyncIterable<Batch>): Promise<void> {
   let pending: ChangeEvent[] = [];
   for await (const batch of batches) {
-    for (const event of batch.events) pending.push(JSON.parse(event));
+    for (const event of JSON.parse(batch.events)) pending.push(event);
     // Without a cursor, a transaction or the copy is not complete. Readers must not see half of it.
     if (batch.cursor === '') continue;
     if (pending.some(({ op }) => op === undefined)) return;

@@ -58,7 +58,7 @@ def follow(address):
     with grpc.secure_channel(address, tls, [("grpc.keepalive_time_ms", 10_000)]) as channel:
         metadata = [("authorization", f"Basic {login}")]
         for batch in services.ChangesStub(channel).Follow(request, metadata=metadata):
-            for event in map(json.loads, batch.events):
+            for event in json.loads(batch.events):
                 if event.get("op") == "c":
                     source = event["source"]
                     send_receipt(event["after"], f"{source['gtid']}/{source['row']}")

@@ -3,12 +3,12 @@ import { messageOf } from '../../base/errors.ts';
 import { GtidSet } from '../../mysql-bridge/binlog/gtid-set.ts';
 import { type ChangeBatch, ChangeBatcher } from '../batcher.ts';
 import { cursorText } from '../cursor.ts';
-import { hasStatementEvent, RowEnvelope } from '../envelope.ts';
+import { hasStatementEvent, type Images, RowEnvelope } from '../envelope.ts';
 import { ChangesError } from '../errors.ts';
 import { type FollowedRange, followLog, type LogAccess } from '../follow-log.ts';
 import { type NodeEndpoint, type NodePorts, NodeTurns } from '../node-turns.ts';
 import { type CopiedTable, listTables } from './copied-table.ts';
-import { CopySession } from './copy-session.ts';
+import { CopySession, type RawRow } from './copy-session.ts';
 import { beginSnapshot } from './snapshot-point.ts';
 
 export interface CopyAccess extends LogAccess {
@@ -16,7 +16,7 @@ export interface CopyAccess extends LogAccess {
   readonly primary: NodePorts;
 }
 
-type CopyRequest = Pick<FollowedRange, 'tables' | 'eventBytesMax'>;
+type CopyRequest = Pick<FollowedRange, 'tables' | 'eventBytesMax' | 'isGrouped'>;
 
 /** A snapshot in which the definitions of the chosen tables cannot change. */
 interface OpenCopy extends Disposable {
@@ -44,12 +44,11 @@ export async function* copyTables(
   let count = 0;
   try {
     for (const { selectSql, fields, imageOf } of copy.tables) {
-      const envelope = new RowEnvelope('r', fields, origin);
+      const envelope = new RowEnvelope('r', fields, origin, request.isGrouped);
       for await (const rows of copy.session.rows(selectSql)) {
-        for (const row of rows) {
-          envelope.write(batcher.out, count, { write: (out) => out.text(imageOf(row)) });
+        for (const images = imagesOf(rows, imageOf); images.hasMore; ) {
+          count += envelope.write(batcher.out, count, images);
           batcher.endEvent();
-          count += 1;
         }
         yield* batcher.takeReady();
       }
@@ -64,6 +63,16 @@ export async function* copyTables(
   batcher.flush();
   yield* batcher.takeReady();
   return copy.point;
+}
+
+function imagesOf(rows: readonly RawRow[], imageOf: CopiedTable['imageOf']): Images {
+  let at = 0;
+  return {
+    get hasMore(): boolean {
+      return at < rows.length;
+    },
+    write: (out) => out.text(imageOf(rows[at++] ?? [])),
+  };
 }
 
 async function openCopy(

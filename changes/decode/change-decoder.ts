@@ -17,7 +17,7 @@ import { type ChangeBatch, ChangeBatcher } from '../batcher.ts';
 import { cursorText } from '../cursor.ts';
 import { RowEnvelope, statementEvent, tableFields } from '../envelope.ts';
 import { ChangesError, notDecodable } from '../errors.ts';
-import type { TableChoice } from '../table-choice.ts';
+import { TableChoice } from '../table-choice.ts';
 import { type ImageColumn, imageColumnsOf, RowImages } from './row-images.ts';
 import { schemaChangeOf } from './statements.ts';
 import { parseTableMap } from './table-map.ts';
@@ -28,6 +28,8 @@ export interface ChangeDecoderOptions {
   readonly tables: TableChoice;
   /** The largest JSON text of one event. */
   readonly eventBytesMax: number;
+  /** Whether rows that follow each other share an event. */
+  readonly isGrouped: boolean;
 }
 
 interface DecodedTable {
@@ -69,14 +71,16 @@ const cachedTablesMax = 1000;
 export class ChangeDecoder {
   /** All transactions that have ended, including those that the consumer had. */
   readonly seen: GtidSet;
-  readonly #options: ChangeDecoderOptions;
   readonly #batcher: ChangeBatcher;
   readonly #tables = new Map<number, DecodedTable>();
+  readonly #isGrouped: boolean;
+  #choice: TableChoice;
   #boundaries = new TransactionBoundaries();
   #transaction: OpenTransaction | null = null;
 
   constructor(options: ChangeDecoderOptions) {
-    this.#options = options;
+    this.#isGrouped = options.isGrouped;
+    this.#choice = options.tables;
     this.#batcher = new ChangeBatcher(options.eventBytesMax);
     this.seen = options.after.clone();
   }
@@ -88,7 +92,8 @@ export class ChangeDecoder {
   }
 
   /** The next events come from a new dump, which sends an unfinished transaction again. */
-  restart(): void {
+  restart({ hasLowerCaseNames }: { readonly hasLowerCaseNames: boolean }): void {
+    this.#choice = new TableChoice(this.#choice.names, hasLowerCaseNames);
     this.#boundaries = new TransactionBoundaries();
   }
 
@@ -144,15 +149,16 @@ export class ChangeDecoder {
     const op = operations.get(type) ?? 'c';
     const { columns, fields } = this.#tableOf(body);
     const images = new RowImages(body, columns, op === 'u' ? 2 : 1);
-    const envelope = fields === null ? null : new RowEnvelope(op, fields, transaction);
+    while (images.hasMore && (fields === null || transaction.row < transaction.firstNew)) {
+      images.write(null);
+      if (op === 'u') images.write(null);
+      transaction.row += 1;
+    }
+    if (fields === null) return;
+    const envelope = new RowEnvelope(op, fields, transaction, this.#isGrouped);
     const batcher = this.#batcher;
-    for (; images.hasMore; transaction.row += 1) {
-      if (envelope === null || transaction.row < transaction.firstNew) {
-        images.write(null);
-        if (op === 'u') images.write(null);
-        continue;
-      }
-      envelope.write(batcher.out, transaction.row, images);
+    while (images.hasMore) {
+      transaction.row += envelope.write(batcher.out, transaction.row, images);
       batcher.endEvent();
       if (batcher.hasReady) yield* batcher.takeReady();
     }
@@ -187,7 +193,7 @@ export class ChangeDecoder {
     const body = Buffer.from(event);
     const table = parseTableMap(body);
     const name = `${table.schema}.${table.name}`;
-    const isChosen = this.#options.tables.has(table.schema, table.name);
+    const isChosen = this.#choice.has(table.schema, table.name);
     if (isChosen && table.columns.some((column) => column.name === null)) {
       throw notDecodable(
         `the binlog has no column names for ${name}, because the primary ran with binlog_row_metadata=MINIMAL or was of a version before 0.2.0. Correct that on all nodes, and start with a new initial copy`,
@@ -205,7 +211,7 @@ export class ChangeDecoder {
     // MySQL logs a rollback only after a change to a table that is not InnoDB.
     if (/^(?:ROLLBACK|XA )/.test(head))
       throw notDecodable('it has a rollback or is an XA transaction, so its rows may not be final');
-    const change = schemaChangeOf(query, this.#options.tables);
+    const change = schemaChangeOf(query, this.#choice);
     if (change !== null && transaction.row >= transaction.firstNew) {
       const fields = tableFields(change.target.schema, change.target.table);
       this.#batcher.out.text(statementEvent(change, fields, transaction));

@@ -40,12 +40,18 @@ const kinds: readonly string[] = [
 const SqlMode = { ansiQuotes: 1n << 2n, noBackslashEscapes: 1n << 20n } as const;
 
 /** Null for a statement that is not DDL, or that names none of the chosen tables. */
-export function schemaChangeOf(query: QueryEvent, tables: TableChoice): SchemaChange | null {
+export function schemaChangeOf(
+  query: Pick<QueryEvent, 'statement' | 'schema' | 'statusVariables'>,
+  tables: TableChoice,
+): SchemaChange | null {
   const { sqlMode, clientCollation } = readQueryStatus(query.statusVariables);
   const bytes = Buffer.from(query.statement);
   const readText = (clientCollation === 0 ? null : textReaderOf(clientCollation)) ?? readUtf8;
   const ddl = readText(bytes, 0, bytes.length);
-  const tokens = tokensOf(ddl, sqlMode);
+  const tokens = tokensOf(ddl, sqlMode).map((token) => ({
+    ...token,
+    name: token.name && tables.stored(token.name),
+  }));
   if (!verbs.includes(tokens[0]?.word ?? '')) return null;
   // The name of a definer follows `=`, and its host follows `@`.
   const kindAt = tokens.findIndex(
@@ -53,7 +59,7 @@ export function schemaChangeOf(query: QueryEvent, tables: TableChoice): SchemaCh
   );
   const kind = tokens[kindAt]?.word;
   if (kind === undefined || accountKinds.includes(kind)) return null;
-  const schema = Buffer.from(query.schema).toString();
+  const schema = tables.stored(Buffer.from(query.schema).toString());
   const isTruncate = kind === 'truncate';
   // MySQL logs such a statement with the schema that it is about.
   if (schemaKinds.includes(kind))

@@ -17,6 +17,7 @@ export interface FollowRequest {
   readonly name: string;
   readonly endWhenCaughtUp: boolean;
   readonly maxMessageBytes: number;
+  readonly groupRows: boolean;
 }
 
 export const statusOfError: Readonly<Record<ChangesErrorCode, status>> = {

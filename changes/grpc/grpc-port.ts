@@ -24,6 +24,15 @@ export interface GrpcPortOptions {
 const pendingMax = 256;
 /** A service that has died is not started again sooner. */
 const restartMs = 1000;
+/**
+ * The service has a small heap, and passes many buffers through it. With V8's own limits it would
+ * collect the whole heap after every few megabytes, which takes a third of its time.
+ */
+const heapOptions: readonly string[] = [
+  '--max-semi-space-size=8',
+  '--initial-old-space-size=64',
+  '--no-memory-reducer',
+];
 
 /**
  * A node's gRPC port. It only accepts connections, and hands them to a process of its own, which it
@@ -103,7 +112,7 @@ export class GrpcPort {
       return null;
     };
     try {
-      const service = spawn(process.execPath, ['--max-semi-space-size=8', program], {
+      const service = spawn(process.execPath, [...heapOptions, program], {
         stdio: ['ignore', 'ignore', 'inherit', 'ipc'],
       });
       const isCurrent = (): boolean => this.#service === service;
@@ -137,10 +146,10 @@ export class GrpcPort {
         this.#unwatch();
         break;
       case 'ask-status':
-        peers.status().then(
-          (status) => this.#send({ kind: 'status', status }),
-          (thrown: unknown) => this.#logFailure(messageOf(thrown)),
-        );
+        void peers
+          .status()
+          .catch((thrown: unknown) => this.#logFailure(messageOf(thrown)))
+          .then((status) => this.#send({ kind: 'status', status: status ?? null }));
         break;
       case 'wrong-password':
         logger.warn('wrong-password', { address: message.address });

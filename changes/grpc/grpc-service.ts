@@ -143,7 +143,8 @@ export class GrpcService {
     this.#consumers += 1;
     try {
       const batches = streamChanges(requestOf(call.request), this.#accessFor(account, signal));
-      for await (const batch of batches) await send(call, batch, signal);
+      const send = senderOf(call, signal);
+      for await (const batch of batches) await send(batch);
     } finally {
       this.#consumers -= 1;
     }
@@ -170,6 +171,8 @@ export class GrpcService {
   async #status(call: IncomingCall): Promise<object> {
     const isAdministrator = this.#admit(call) === this.#settings.administrator;
     const cluster = await this.#node.status();
+    if (cluster === null)
+      throw new ChangesError('CHANGES_UNAVAILABLE', 'this node has no status; use another node');
     const nowMs = this.#clock.wallMs();
     const whole = { ...cluster, summary: summarize(cluster, nowMs) };
     return {
@@ -182,6 +185,7 @@ export class GrpcService {
   async #watch(call: ServerWritableStream<object, object>, signal: AbortSignal): Promise<void> {
     this.#admit(call);
     if (this.#node.watcherCount >= watchersMax) throw tooMany(`${watchersMax} watchers`);
+    const send = senderOf(call, signal);
     const unsent: Topology[] = [];
     let news = Promise.withResolvers<void>();
     using _cancel = addAbortListener(signal, () => news.resolve());
@@ -192,7 +196,7 @@ export class GrpcService {
     while (!signal.aborted) {
       await news.promise;
       news = Promise.withResolvers();
-      for (const topology of unsent.splice(0)) await send(call, topology, signal);
+      for (const topology of unsent.splice(0)) await send(topology);
     }
   }
 
@@ -218,19 +222,27 @@ function requestOf(request: FollowRequest): ConsumerRequest {
     name: request.name,
     endsWhenCaughtUp: request.endWhenCaughtUp,
     eventBytesMax: bytesMax - cursorBytesMax,
+    isGrouped: request.groupRows,
   };
 }
 
-/** Settles when HTTP/2 has sent the message, so a client that does not read holds its stream up. */
-async function send<Request>(
+/**
+ * Returns a function that sends one message at a time. It settles when HTTP/2 has sent the message,
+ * so a client that does not read holds its stream up.
+ */
+function senderOf<Request>(
   call: ServerWritableStream<Request, object>,
-  message: object,
   signal: AbortSignal,
-): Promise<void> {
-  const { promise, resolve, reject } = Promise.withResolvers<void>();
-  using _cancel = addAbortListener(signal, () => reject(signal.reason));
-  call.write(message, () => resolve());
-  await promise;
+): (message: object) => Promise<void> {
+  let sent = Promise.withResolvers<void>();
+  signal.addEventListener('abort', () => sent.resolve(), { once: true });
+  return async (message) => {
+    signal.throwIfAborted();
+    sent = Promise.withResolvers();
+    call.write(message, () => sent.resolve());
+    await sent.promise;
+    signal.throwIfAborted();
+  };
 }
 
 function tooMany(what: string): ChangesError {

@@ -7,7 +7,7 @@ export class NodeLink {
   readonly send: (message: FromService) => void;
   readonly #watchers = new Set<(topology: Topology) => void>();
   #topology: Topology | null = null;
-  #status: PromiseWithResolvers<ClusterStatus> | null = null;
+  #status: PromiseWithResolvers<ClusterStatus | null> | null = null;
 
   constructor(send: (message: FromService) => void) {
     this.send = send;
@@ -17,7 +17,8 @@ export class NodeLink {
     return this.#watchers.size;
   }
 
-  status(): Promise<ClusterStatus> {
+  /** Null if the node failed to collect it. */
+  status(): Promise<ClusterStatus | null> {
     if (this.#status === null) this.send({ kind: 'ask-status' });
     this.#status ??= Promise.withResolvers();
     return this.#status.promise;

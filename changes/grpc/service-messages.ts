@@ -23,7 +23,8 @@ export type ToService =
   /** A client's socket comes with it. */
   | { readonly kind: 'connection' }
   | { readonly kind: 'topology'; readonly topology: Topology }
-  | { readonly kind: 'status'; readonly status: ClusterStatus };
+  /** Null if the node failed to collect it. */
+  | { readonly kind: 'status'; readonly status: ClusterStatus | null };
 
 export type FromService =
   | { readonly kind: 'watch' | 'unwatch' | 'ask-status' }

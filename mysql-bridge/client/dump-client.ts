@@ -1,4 +1,4 @@
-import type { Clock } from '../../base/clock.ts';
+import { after, type Clock } from '../../base/clock.ts';
 import type { BinlogPosition } from '../binlog/position.ts';
 import { BinlogDumpFlag, firstBinlogOffset } from '../protocol/commands.ts';
 import { ResponseHeader } from '../protocol/constants.ts';
@@ -66,6 +66,11 @@ export class DumpClient implements AsyncDisposable {
    */
   static async open(options: DumpOptions): Promise<DumpClient> {
     const connection = await MySqlConnection.open(options);
+    // A consumer can turn to another node, so it does not wait for one that has fallen silent.
+    const stopTimer =
+      options.consumer === undefined
+        ? null
+        : after(options.clock, options.loginTimeoutMs, () => void connection.close());
     try {
       await connection.query(sessionVariables(options));
       await connection.command({
@@ -80,6 +85,8 @@ export class DumpClient implements AsyncDisposable {
     } catch (thrown) {
       await connection.close();
       throw thrown;
+    } finally {
+      stopTimer?.();
     }
   }
 
@@ -105,6 +112,12 @@ export class DumpClient implements AsyncDisposable {
     const value = answer.kind === 'rows' ? answer.rows[0]?.[4] : undefined;
     if (typeof value !== 'string') throw new MalformedPacketError('no status of the binary log');
     return value;
+  }
+
+  /** Whether the server has `lower_case_table_names`; only before `start`. */
+  async hasLowerCaseNames(): Promise<boolean> {
+    const answer = await this.#connection.query('SELECT @@lower_case_table_names');
+    return answer.kind === 'rows' && answer.rows[0]?.[0] !== '0';
   }
 
   /** Asks for every transaction that is not in `exclude`, a GTID set in its binary encoding. */

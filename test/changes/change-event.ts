@@ -5,6 +5,8 @@ export interface ChangeEvent {
   readonly op?: 'c' | 'u' | 'd' | 'r' | 't';
   readonly before?: EventRow | null;
   readonly after?: EventRow | null;
+  /** In place of `before` and `after`, if rows are grouped. */
+  readonly rows?: readonly object[];
   readonly ddl?: string;
   readonly source: {
     readonly db: string;

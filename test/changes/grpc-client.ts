@@ -10,9 +10,10 @@ import {
 } from '../../changes/grpc/contract.ts';
 import type { Topology } from '../../cluster/topology.ts';
 import { basicAuthorization } from '../../tools/client/administrator.ts';
+import type { ChangeEvent } from './change-event.ts';
 
 export interface GrpcBatch {
-  readonly events: readonly string[];
+  readonly events: readonly ChangeEvent[];
   readonly cursor: string;
 }
 
@@ -35,8 +36,13 @@ export class GrpcClient implements Disposable {
     this.#metadata.set('authorization', basicAuthorization(user, password));
   }
 
-  follow(request: Partial<FollowRequest>): AsyncIterableIterator<GrpcBatch> {
-    return this.#stream(changesService, 'Follow', request);
+  async *follow(request: Partial<FollowRequest>): AsyncGenerator<GrpcBatch> {
+    const batches = this.#stream<Record<keyof GrpcBatch, string>>(
+      changesService,
+      'Follow',
+      request,
+    );
+    for await (const { events, cursor } of batches) yield { events: JSON.parse(events), cursor };
   }
 
   watch(): AsyncIterableIterator<Topology> {

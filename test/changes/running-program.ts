@@ -1,6 +1,6 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { createInterface } from 'node:readline';
+import { createInterface, type Interface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import { eventually } from '../support/eventually.ts';
 
@@ -11,13 +11,15 @@ export class RunningProgram implements Disposable {
   readonly lines: string[] = [];
   /** Settles with the exit status, after the last line. */
   readonly ended: Promise<number | null>;
+  /** While it is paused, the program cannot print. */
+  readonly output: Interface;
   errors = '';
   readonly #child: ChildProcess;
 
   constructor([program = '', ...args]: readonly string[], cwd?: string) {
     const child = spawn(program, args, { cwd, stdio: ['ignore', 'pipe', 'pipe'] });
     this.#child = child;
-    createInterface(child.stdout).on('line', (line) => this.lines.push(line));
+    this.output = createInterface(child.stdout).on('line', (line) => this.lines.push(line));
     child.stderr.on('data', (chunk) => {
       this.errors += chunk;
     });

@@ -1,4 +1,5 @@
 import { execFile, spawnSync } from 'node:child_process';
+import { once } from 'node:events';
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -18,7 +19,7 @@ import { connectApp, runAsApp } from '../support/app-connection.ts';
 import { BinraftCluster } from '../support/binraft-cluster.ts';
 import { basePortOf } from '../support/cluster-ports.ts';
 import { eventually } from '../support/eventually.ts';
-import { kill } from '../support/processes.ts';
+import { kill, pause } from '../support/processes.ts';
 import { Workload } from '../support/workload.ts';
 
 // The change stream and the watch of a real cluster, as the command, gRPC clients and the examples
@@ -68,8 +69,7 @@ test('copies under load, the cache and the watch go on through the death of the 
   while (copies.length < 5) {
     const request = { tables: ['shop.orders'], copy: true, endWhenCaughtUp: true };
     const batches = await Array.fromAsync(client.follow(request));
-    const parsed = batches.flatMap((batch) => batch.events.map(parseEvent));
-    copies.push(parsed.filter(({ op }) => op === 'r'));
+    copies.push(batches.flatMap((batch) => batch.events).filter(({ op }) => op === 'r'));
   }
   await cache.until(() => cache.lines.length > 0, 'the cache is filled');
 
@@ -185,9 +185,47 @@ test('gRPC refuses with a status and a code, and shows details only to the admin
   expect(tooMany).toEqual([status.RESOURCE_EXHAUSTED, 'CHANGES_TOO_MANY']);
 });
 
-test('a copy that nobody reads gives way to a schema change', async () => {
-  const rows = Array.from({ length: 300 }, (_, at) => `(${10 + at}, REPEAT('x', 100000))`);
+test('when a node falls silent in a transaction, its service and the command go on at another', async () => {
+  const leader = await cluster.leader();
+  const { id, adminPort } =
+    cluster.nodes.find((one) => one.id !== leader.node) ?? cluster.node('n1');
+  using client = new GrpcClient(cluster.directory, grpcPortOf(id));
+  const stream = client.follow({ tables: ['shop.notes'] });
+  const { cursor: after } = (await stream.next()).value;
+  const ids = Array.from({ length: 300 }, (_, at) => 10 + at);
+  const rows = ids.map((one) => `(${one}, REPEAT('x', 100000))`);
   await runAsApp(cluster, [`REPLACE INTO shop.notes VALUES ${rows}`]);
+  using command = RunningProgram.changes([
+    'shop.notes',
+    '--after',
+    after,
+    '--admin',
+    `${adminPort}`,
+  ]);
+  await once(command.output, 'line');
+  command.output.pause();
+  const events: ChangeEvent[] = [];
+  while (events.length === 0) events.push(...(await stream.next()).value.events);
+
+  // Neither consumer has read more than its buffers hold. The last row never reaches their node.
+  const { pid } = await cluster.nodeStatus(id);
+  await pause(pid);
+  try {
+    await using session = await connectApp(cluster, leader.ports.readWrite);
+    await session.query("INSERT INTO shop.notes VALUES (9, 'last')");
+    command.output.resume();
+    while (events.at(-1)?.after?.['id'] !== 9) events.push(...(await stream.next()).value.events);
+    await command.until(() => command.lines.at(-1)?.includes('"last"') === true, 'it has all rows');
+  } finally {
+    kill(pid, 'SIGCONT');
+  }
+  for (const received of [events, command.lines.map(parseEvent)])
+    expect(received.map((event) => event.after?.['id'])).toEqual([...ids, 9]);
+  expect(command.errors).toContain('the node has fallen silent; trying again');
+  await cluster.settled();
+});
+
+test('a copy that nobody reads gives way to a schema change', async () => {
   using client = new GrpcClient(cluster.directory, grpcPortOf('n1'));
   const copy = client.follow({ tables: ['shop.notes'], copy: true, endWhenCaughtUp: true });
   await copy.next();

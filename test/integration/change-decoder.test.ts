@@ -1,3 +1,5 @@
+import { once } from 'node:events';
+import { type AddressInfo, connect, createServer } from 'node:net';
 import fc from 'fast-check';
 import type { RowDataPacket } from 'mysql2/promise';
 import { afterAll, beforeAll, expect, test } from 'vitest';
@@ -139,6 +141,59 @@ test('a change has the same number whichever tables are chosen, and rolled-back 
   expect(await eventsOf({ cursor, tables: ['shop.b'] })).toEqual(all.slice(2));
 });
 
+test('wherever connections break, each event comes once and is the same', async () => {
+  const cursor = await now();
+  const rows = Array.from({ length: 200 }, (_, at) => `(${at}, REPEAT('x', 2000))`);
+  await run(`CREATE TABLE parts (id INT, body TEXT); INSERT INTO a VALUES (3);
+    BEGIN; INSERT INTO parts VALUES ${rows}; INSERT INTO b VALUES (8); UPDATE parts SET id = -id; COMMIT;
+    CREATE TABLE more_parts SELECT * FROM parts; INSERT INTO a VALUES (4)`);
+  const request = { cursor, tables: ['shop.a', 'shop.parts', 'shop.more_parts'] };
+  const whole = await eventsOf(request);
+  expect(whole).toHaveLength(603);
+  // The bytes that the server may send on each connection. Later connections do not break.
+  let allowances: number[] = [];
+  await using relay = createServer((client) => {
+    const server = connect(mysql.server.port, '127.0.0.1');
+    let left = allowances.shift() ?? Number.POSITIVE_INFINITY;
+    client.on('error', () => undefined).on('close', () => server.destroy());
+    client.pipe(server.on('error', () => undefined));
+    server.on('data', (chunk) => {
+      if (left > chunk.length) client.write(chunk);
+      else if (left > 0) client.end(chunk.subarray(0, left));
+      left -= chunk.length;
+    });
+  });
+  await once(relay.listen(0, '127.0.0.1'), 'listening');
+  const allowance = fc.noBias(fc.integer({ min: 1, max: 1_700_000 }));
+  const four = fc.array(allowance, { minLength: 4, maxLength: 4 });
+  const property = fc.asyncProperty(four, fc.boolean(), async (all, isGrouped) => {
+    allowances = [...all];
+    const { port } = relay.address() as AddressInfo;
+    expect((await eventsOf({ ...request, isGrouped }, port)).flatMap(ungrouped)).toEqual(whole);
+  });
+  await fc.assert(property, { numRuns: Math.ceil(runs / 4), endOnFailure: true });
+});
+
+test('grouped events have the same rows, also in the initial copy', async () => {
+  const cursor = await now();
+  await run('DELETE FROM more_parts WHERE id < -100');
+  for (const request of [{ cursor }, { wantsCopy: true, tables: ['shop.more_parts'] }]) {
+    const withoutTime = ({ source, op, before, after, cursor: end }: ChangeEvent): unknown => [
+      source.row,
+      op,
+      before,
+      after,
+      end,
+    ];
+    const [single, grouped] = [
+      await eventsOf(request),
+      await eventsOf({ ...request, isGrouped: true }),
+    ];
+    expect(grouped.length).toBeLessThan(single.length / 2);
+    expect(grouped.flatMap(ungrouped).map(withoutTime)).toEqual(single.map(withoutTime));
+  }
+});
+
 test('a large transaction comes in parts, and an oversize row is refused with a way past it', async () => {
   await run('CREATE TABLE large (id INT, body LONGBLOB)');
   const cursor = await now();
@@ -233,6 +288,23 @@ function imagesOf({ before, after }: ChangeEvent, columns: readonly FilledColumn
   return [before, after].map((row) => row && Object.fromEntries(Object.entries(row).map(read)));
 }
 
+/** The events that a consumer without grouping gets for this one. */
+function ungrouped(event: ChangeEvent): readonly ChangeEvent[] {
+  const { rows, cursor, source, ...rest } = event;
+  if (rows === undefined) return [event];
+  return rows.map((row, at) => {
+    const image = row as EventRow;
+    const images =
+      rest.op === 'd' ? { before: image, after: null } : { before: null, after: image };
+    return {
+      ...rest,
+      ...(rest.op === 'u' ? row : images),
+      source: { ...source, row: source.row + at },
+      ...(at === rows.length - 1 && cursor !== undefined && { cursor }),
+    };
+  });
+}
+
 async function run(sql: string): Promise<void> {
   await mysql.session.query(sql);
 }
@@ -242,19 +314,26 @@ async function now(): Promise<string> {
   return String(rows[0]?.['gtids']);
 }
 
-async function eventsOf(request: Partial<ConsumerRequest>): Promise<ChangeEvent[]> {
-  return (await batchesOf(request)).flatMap(({ lines }) =>
+async function eventsOf(request: Partial<ConsumerRequest>, port?: number): Promise<ChangeEvent[]> {
+  return (await batchesOf(request, port)).flatMap(({ lines }) =>
     String(lines).split('\n').slice(0, -1).map(parseEvent),
   );
 }
 
-function batchesOf(request: Partial<ConsumerRequest>): Promise<ChangeBatch[]> {
-  const endpoint = { kind: 'tcp', host: '127.0.0.1', port: mysql.server.port } as const;
-  const ports = { account: mysql.account, endpoints: () => Promise.resolve([endpoint]) };
+function batchesOf(
+  request: Partial<ConsumerRequest>,
+  port = mysql.server.port,
+): Promise<ChangeBatch[]> {
+  // A stream pauses only after it has tried all nodes.
+  const nodes = Array.from(
+    { length: 5 },
+    () => ({ kind: 'tcp', host: '127.0.0.1', port }) as const,
+  );
+  const ports = { account: mysql.account, endpoints: () => Promise.resolve(nodes) };
   const usual = { cursor: '', wantsCopy: false, tables: [], name: '', endsWhenCaughtUp: true };
   return Array.fromAsync(
     streamChanges(
-      { ...usual, eventBytesMax: 2 ** 30, ...request },
+      { ...usual, eventBytesMax: 2 ** 30, isGrouped: false, ...request },
       {
         binlog: ports,
         primary: ports,

@@ -12,7 +12,9 @@ import { findPorts, type PortSearch } from './find-ports.ts';
 /** After Ctrl-C the reader gets this long to take the current batch, so that it is not repeated. */
 const graceMs = 5000;
 
-export interface PrintOrder extends Omit<ConsumerRequest, 'eventBytesMax'>, PortSearch {
+export interface PrintOrder
+  extends Omit<ConsumerRequest, 'eventBytesMax' | 'isGrouped'>,
+    PortSearch {
   readonly cursorFile: string | null;
 }
 
@@ -33,7 +35,7 @@ export async function printChanges(order: PrintOrder, shell: PrintShell): Promis
   const file = order.cursorFile === null ? null : new CursorFile(order.cursorFile, clock);
   const cursor = order.cursor || ((await file?.read()) ?? '');
   const batches = streamChanges(
-    { ...order, cursor, eventBytesMax: Number.POSITIVE_INFINITY },
+    { ...order, cursor, eventBytesMax: Number.POSITIVE_INFINITY, isGrouped: false },
     {
       ...(await findPorts(order)),
       clock,
