@@ -11,7 +11,7 @@ import { type Query, type SqlEndpoint, withSql } from '../sql.ts';
 import { prepareTables, runLoad } from '../sysbench.ts';
 import { startCluster } from '../systems/binraft.ts';
 import { PlainServer } from '../systems/plain-server.ts';
-import { Consumer, type ConsumerSource } from './consumer.ts';
+import { Consumer, type ConsumerOrder, type ConsumerSource } from './consumer.ts';
 
 const database = 'sbtest';
 const rowsPerTransaction = 1000;
@@ -19,19 +19,29 @@ const backlogRows = 200_000;
 /** The pause between two single inserts. */
 const pauseMs = 4;
 const warmUpSeconds = 4;
+const warmUpRows = 500;
 
-/** A consumer reads the gRPC port of a follower in a cluster of three. */
+/** A consumer reads the gRPC port of a follower in a cluster of three, and then the leader's. */
 export async function binraftChangesTurn(turn: Turn, seconds: number): Promise<void> {
   turn.doing('start');
   await using cluster = await startCluster(turn, { nodes: 3, reads: 'read-index' });
   const leader = await unlessAborted(turn.signal, cluster.leader());
-  const follower = cluster.nodes.findIndex(({ id }) => id !== leader.node);
-  const { grpc: port } = localPorts(cluster.basePort, follower + 1);
-  const source = { kind: 'binraft', directory: cluster.directory, port } as const;
+  const sourceAt = (isLeader: boolean, groupRows = false): ConsumerSource => {
+    const at = cluster.nodes.findIndex(({ id }) => (id === leader.node) === isLeader);
+    const { grpc: port } = localPorts(cluster.basePort, at + 1);
+    return { kind: 'binraft', directory: cluster.directory, port, groupRows };
+  };
+  const source = sourceAt(false);
   const primary = { user: 'app', password: cluster.appPassword, port: leader.ports.readWrite };
   const settle = (): Promise<unknown> => unlessAborted(turn.signal, cluster.settled());
-  await measureReading(turn, { primary, source, seconds, settle });
+  const after = await withSql(primary, turn.clock, (query) => writeBacklog(turn, query));
+  await settle();
+  await measureReading(turn, { ...source, after }, changesMeasures.envelopes);
+  await measureReading(turn, { ...sourceAt(false, true), after }, changesMeasures.backlog);
   await measureCost(turn, { primary, source, seconds, settle });
+  await measureDelay(turn, { primary, source, seconds, settle }, changesMeasures.delay);
+  const atLeader = { primary, source: sourceAt(true), seconds, settle };
+  await measureDelay(turn, atLeader, changesMeasures.leaderDelay);
 }
 
 export async function zongjiChangesTurn(turn: Turn, seconds: number): Promise<void> {
@@ -39,7 +49,10 @@ export async function zongjiChangesTurn(turn: Turn, seconds: number): Promise<vo
   await using server = await PlainServer.start(turn, { number: 1 });
   const source = { kind: 'zongji', endpoint: server.endpoint } as const;
   const settle = (): Promise<unknown> => Promise.resolve();
-  await measureReading(turn, { primary: server.endpoint, source, seconds, settle });
+  const setup = { primary: server.endpoint, source, seconds, settle };
+  const after = await withSql(server.endpoint, turn.clock, (query) => writeBacklog(turn, query));
+  await measureReading(turn, { ...source, after }, changesMeasures.backlog);
+  await measureDelay(turn, setup, changesMeasures.delay);
 }
 
 interface ChangesSetup {
@@ -50,36 +63,45 @@ interface ChangesSetup {
   settle(): Promise<unknown>;
 }
 
-function measureReading(turn: Turn, setup: ChangesSetup): Promise<void> {
-  const { clock, signal } = turn;
-  return withSql(setup.primary, clock, async (query) => {
-    turn.doing('write a backlog');
-    const after = await writeBacklog(query);
-    await setup.settle();
-    turn.doing('read the backlog');
-    await using consumer = new Consumer({ ...setup.source, after });
-    const { elapsedMs } = await consumer.untilRows(backlogRows, signal);
+/** A first consumer warms up the serving side, and a second one is measured. */
+async function measureReading(turn: Turn, order: ConsumerOrder, measure: string): Promise<void> {
+  turn.doing('read the backlog');
+  for (const isMeasured of [false, true]) {
+    await using consumer = new Consumer(order);
+    const { elapsedMs } = await consumer.untilRows(backlogRows, turn.signal);
     const decoders = [consumer.pid, ...descendantsOf(process.pid).filter(isGrpcService)];
     const metrics = {
       throughput: (backlogRows / elapsedMs) * 1000,
       memoryMiB: Math.max(...decoders.map(peakMiB)),
     };
-    turn.record({ measure: changesMeasures.backlog, x: 1, metrics, distribution: [] });
+    if (isMeasured) turn.record({ measure, x: 1, metrics, distribution: [] });
+  }
+}
 
+function measureDelay(turn: Turn, setup: ChangesSetup, measure: string): Promise<void> {
+  const { clock, signal } = turn;
+  return withSql(setup.primary, clock, async (query) => {
     turn.doing('delay');
-    let rows = backlogRows;
+    await query(`USE ${database}`);
+    await using consumer = new Consumer({ ...setup.source, after: await executedGtids(query) });
+    // These rows have no time, and warm the consumer up.
+    for (let count = 0; count < warmUpRows; count += 1) await query('INSERT INTO orders VALUES ()');
+    await consumer.untilRows(warmUpRows, signal);
+    await setup.settle();
+    let rows = warmUpRows;
     for (const endMs = clock.monotonicMs() + 2000 * setup.seconds; clock.monotonicMs() < endMs; ) {
       await query(`INSERT INTO orders (sent_ms) VALUES (${clock.monotonicMs()})`);
       rows += 1;
       await clock.delay(pauseMs, { signal });
     }
     const { delays } = await consumer.untilRows(rows, signal);
-    turn.record({ measure: changesMeasures.delay, x: 1, metrics: {}, distribution: delays });
+    turn.record({ measure, x: 1, metrics: {}, distribution: delays });
   });
 }
 
 /** Returns the GTID set before the backlog. */
-async function writeBacklog(query: Query): Promise<string> {
+async function writeBacklog(turn: Turn, query: Query): Promise<string> {
+  turn.doing('write a backlog');
   await query(`CREATE DATABASE ${database}`);
   await query(`USE ${database}`);
   await query(`CREATE TABLE orders (id BIGINT AUTO_INCREMENT PRIMARY KEY, customer INT,
@@ -106,17 +128,19 @@ async function measureCost(turn: Turn, setup: ChangesSetup): Promise<void> {
     const report = await runLoad(turn, target, load);
     return { ...report, ...(await work.per(report.transactions)) };
   };
-  const insertFollowed = async (length: number): ReturnType<typeof insert> => {
+  const insertFollowed = async (): ReturnType<typeof insert> => {
     const after = await withSql(primary, turn.clock, executedGtids);
     await using consumer = new Consumer({ ...source, after });
     await consumer.untilRows(0, turn.signal);
-    const report = await insert(length);
-    await consumer.untilRows(report.transactions, turn.signal);
+    // The processor time includes the consumer's, which is high while its code is being compiled.
+    const warmUp = await insert(warmUpSeconds);
+    const report = await insert(seconds);
+    await consumer.untilRows(warmUp.transactions + report.transactions, turn.signal);
     return report;
   };
-  await insertFollowed(warmUpSeconds);
+  await insertFollowed();
   const before = await insert(seconds);
-  const followed = await insertFollowed(seconds);
+  const followed = await insertFollowed();
   for (const [x, runs] of [[before, await insert(seconds)], [followed]].entries()) {
     const mean = (name: 'cpuMicroseconds' | 'transactionsPerSecond'): number =>
       runs.reduce((sum, run) => sum + run[name], 0) / runs.length;

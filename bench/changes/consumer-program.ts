@@ -36,6 +36,7 @@ function reportIfDue(): void {
 async function followGrpc({
   directory,
   port,
+  groupRows,
   after,
 }: Extract<ConsumerOrder, { readonly kind: 'binraft' }>): Promise<void> {
   const { GrpcClient } = await import('../../test/changes/grpc-client.ts');
@@ -43,8 +44,8 @@ async function followGrpc({
   // The node starts its service at the first call.
   await client.status();
   begunMs = clock.monotonicMs();
-  for await (const { events } of client.follow({ after })) {
-    for (const event of events) take(JSON.parse(event).after);
+  for await (const { events } of client.follow({ after, groupRows })) {
+    for (const event of events) for (const row of event.rows ?? [event.after ?? {}]) take(row);
     reportIfDue();
   }
 }

@@ -7,7 +7,12 @@ import type { SqlEndpoint } from '../sql.ts';
 
 export type ConsumerSource =
   /** The gRPC port of a node of the cluster in this directory. */
-  | { readonly kind: 'binraft'; readonly directory: string; readonly port: number }
+  | {
+      readonly kind: 'binraft';
+      readonly directory: string;
+      readonly port: number;
+      readonly groupRows: boolean;
+    }
   | { readonly kind: 'zongji'; readonly endpoint: SqlEndpoint };
 
 /** `after` is a GTID set. */

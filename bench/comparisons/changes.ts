@@ -16,7 +16,7 @@ export function changesComparison({ seconds }: ComparisonOptions): Comparison {
         name: 'binraft',
         title: 'gRPC with TLS, from a follower of three nodes',
         isOurs: true,
-        turnSeconds: 22 + 5 * seconds,
+        turnSeconds: 33 + 8 * seconds,
         run: (turn) => binraftChangesTurn(turn, seconds),
       },
       {
