@@ -11,6 +11,6 @@ export interface SessionHoldings {
 export interface ServerHoldings {
   /** By connection id. A session that the server does not report on is missing. */
   readonly sessions: ReadonlyMap<number, SessionHoldings>;
-  /** The global value of each variable that sessions have too. */
+  /** Each variable that sessions have, with the value that a new session gets. */
   readonly defaults: ReadonlyMap<string, string>;
 }

@@ -2,10 +2,12 @@ import type { ServerHoldings, SessionHoldings } from '../protocol/holdings.ts';
 import { textOf } from './server-facts.ts';
 import type { SqlRow } from './sql-session.ts';
 
-// Temporary tables are all InnoDB, because the other engines are disabled.
+// Temporary tables are all InnoDB, because the other engines are disabled. A server that does not
+// show the locks of this very statement has been told to hide locks, and reports no session.
 const sessionsSql = `
   SELECT PROCESSLIST_ID AS id, 'session' AS kind, '' AS name
-    FROM performance_schema.threads WHERE TYPE = 'FOREGROUND'
+    FROM performance_schema.threads WHERE TYPE = 'FOREGROUND' AND EXISTS (
+      SELECT 1 FROM performance_schema.metadata_locks WHERE OWNER_THREAD_ID = PS_CURRENT_THREAD_ID())
   UNION ALL SELECT PROCESSLIST_ID, 'variable', VARIABLE_NAME
     FROM performance_schema.user_variables_by_thread JOIN performance_schema.threads USING (THREAD_ID)
   UNION ALL SELECT PROCESSLIST_ID, IF(LOCK_DURATION = 'EXPLICIT'
@@ -17,9 +19,10 @@ const sessionsSql = `
     WHERE PURPOSE = 'USER' AND STATE = 'ACTIVE'`;
 
 const defaultsSql = `
-  SELECT VARIABLE_NAME AS name, COALESCE(VARIABLE_VALUE, '') AS value
-  FROM performance_schema.global_variables
-  WHERE VARIABLE_NAME IN (
+  SELECT VARIABLE_NAME AS name, COALESCE(server.VARIABLE_VALUE, own.VARIABLE_VALUE, '') AS value
+  FROM performance_schema.session_variables AS own
+  LEFT JOIN performance_schema.global_variables AS server USING (VARIABLE_NAME)
+  WHERE server.VARIABLE_NAME IS NULL OR VARIABLE_NAME IN (
     SELECT VARIABLE_NAME FROM performance_schema.variables_by_thread
     WHERE THREAD_ID = PS_CURRENT_THREAD_ID())`;
 

@@ -1,4 +1,4 @@
-import { bytesEqual } from '../../base/bytes.ts';
+import { bytesEqual, fromLatin1 } from '../../base/bytes.ts';
 import {
   Capability,
   CommandCode,
@@ -25,9 +25,11 @@ const keptBytesMax = 4 * 1024 * 1024;
 const contextVariables: ReadonlySet<string> = new Set([
   'character_set_client',
   'character_set_connection',
-  'session_track_schema',
   'sql_mode',
 ]);
+/** The server reports no collation, and a session may turn the reports of variables off. */
+const contextSetting = /\b(?:names|charset|character|collation_connection|sql_mode)/i;
+const schemaUnreported = /session_track_schema\W{1,8}(?:0|off|false)\b/i;
 
 /** Its SQLSTATE makes pools drop the connection, with the statement that they may have cached. */
 const spoiled: ToldError = {
@@ -42,6 +44,8 @@ interface Prepared {
   readonly packet: Uint8Array | null;
   readonly parameters: number;
   readonly context: string;
+  /** The node of the server rewrites it, or runs statements of its own with it. */
+  readonly isScripted: boolean;
   serverId: number;
   /** As the client last sent them; null before it has. */
   types: Uint8Array | 'unreadable' | null;
@@ -69,6 +73,7 @@ export class PreparedStatements {
   readonly #statements = new Map<number, Prepared>();
   readonly #contextValues = new Map<string, string>();
   #context = '';
+  #isSchemaUnreported = false;
   #hasAttributes = false;
   #keptBytes = 0;
   #hasForgotten = false;
@@ -76,6 +81,7 @@ export class PreparedStatements {
   /** Added to the ids that the server gives out, so that they differ from all earlier ones. */
   #idOffset = 0;
   #preparing: StatementKind | null = null;
+  #isScripted = false;
   #named: Prepared | undefined;
 
   /** Why the statements cannot be prepared again on another server; null if they can. */
@@ -87,7 +93,11 @@ export class PreparedStatements {
       return 'its prepared statements are too large';
     if (statements.some(({ hasCursor, hasLongData }) => hasCursor || hasLongData))
       return 'a prepared statement has an open cursor, or half of its parameters';
-    const isOtherContext = statements.some(({ context }) => context !== this.#context);
+    if (statements.some(({ isScripted }) => isScripted))
+      return 'it has prepared a statement that binraft rewrites';
+    const isOtherContext = statements.some(
+      ({ context }) => context !== this.#context || this.#isSchemaUnreported,
+    );
     return isOtherContext
       ? 'it has prepared statements under another schema, SQL mode or character set'
       : null;
@@ -105,16 +115,27 @@ export class PreparedStatements {
   }
 
   report(change: StateChange): void {
-    if (change.kind === 'schema') this.#contextValues.set('schema', change.name);
-    else if (contextVariables.has(change.name)) this.#contextValues.set(change.name, change.value);
-    else return;
-    this.#context = JSON.stringify([...this.#contextValues]);
+    if (change.kind === 'schema') this.#setContext('schema', change.name);
+    else if (contextVariables.has(change.name)) this.#setContext(change.name, change.value);
+  }
+
+  /** The session has run this SET statement. */
+  noteSet(text: Uint8Array): void {
+    const sql = fromLatin1(text);
+    if (contextSetting.test(sql)) this.#setContext('statement', sql);
+    this.#isSchemaUnreported ||= schemaUnreported.test(sql);
+  }
+
+  /** The command that has just begun does not reach the server as the client sent it. */
+  noteScripted(): void {
+    this.#isScripted = true;
   }
 
   /** Returns the kind of the statement that the command runs. `text` is its SQL, if it has any. */
   begin(run: Run, text: Uint8Array | null): StatementKind {
     const kind = text === null ? 'none' : kindOf(text, run.isLast);
     this.#preparing = run.code === CommandCode.stmtPrepare ? kind : null;
+    this.#isScripted = false;
     this.#named = namesStatement(run.code) ? this.#statements.get(statementIdOf(run)) : undefined;
     if (run.code === CommandCode.resetConnection) this.#clear();
     if (run.code === CommandCode.stmtExecute) return this.#named?.kind ?? 'other';
@@ -183,6 +204,7 @@ export class PreparedStatements {
       packet: kept,
       parameters: parameterCount,
       context: this.#context,
+      isScripted: this.#isScripted,
       serverId: preparedId - this.#idOffset,
       types: null,
       lacksTypes: false,
@@ -232,7 +254,15 @@ export class PreparedStatements {
     return sent;
   }
 
+  #setContext(name: string, value: string): void {
+    this.#contextValues.set(name, value);
+    this.#context = JSON.stringify([...this.#contextValues]);
+  }
+
   #clear(): void {
+    this.#contextValues.clear();
+    this.#context = '';
+    this.#isSchemaUnreported = false;
     this.#statements.clear();
     this.#keptBytes = 0;
     this.#hasForgotten = false;

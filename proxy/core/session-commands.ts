@@ -75,10 +75,12 @@ export class SessionCommands {
 
   /** `packet` returns a copy of the whole command, or null if it was too large to keep. */
   answered(response: ResponseStream, packet: () => Uint8Array | null): void {
-    const command = { code: this.#code, kind: this.latest.kind, text: this.#text, packet };
+    const text = this.#text ?? this.prepared.namedPacket;
+    const command = { code: this.#code, kind: this.latest.kind, text, packet };
+    if (command.kind === 'set' && text !== null) this.prepared.noteSet(text);
     this.prepared.answered(response, packet);
     this.steps.answered(response);
-    if (!response.hasFailed) this.carried.answered(command, response.inTransaction);
+    this.carried.answered(command, response);
     if (command.kind !== 'none' || command.code === CommandCode.resetConnection)
       this.#hasJustMoved = false;
     this.#code = -1;

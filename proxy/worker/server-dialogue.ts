@@ -10,7 +10,8 @@ import {
   PacketFramer,
 } from '../../mysql-bridge/protocol/packet-framer.ts';
 import { encodePacket } from '../../mysql-bridge/protocol/packet-writer.ts';
-import { type OwnAnswer, payloadsOf, queryPacket, readOwnAnswer } from '../core/own-statements.ts';
+import type { Dialogue } from '../core/move/system-variables.ts';
+import { payloadsOf, queryPacket, readOwnAnswer } from '../core/own-statements.ts';
 import { judgeCommand, type ResponseShape } from '../core/wire/command-table.ts';
 import { ResponseStream } from '../core/wire/response-stream.ts';
 import type { Backend, BackendEvents } from './backend.ts';
@@ -88,12 +89,19 @@ export class ServerDialogue implements BackendEvents {
     return readGreeting(packets[0]?.payload ?? new Uint8Array()).connectionId;
   }
 
-  /** Runs the statements that a script yields, and gives it their rows. */
-  async run<Result>(script: Generator<string, Result, OwnAnswer['rows']>): Promise<Result> {
+  /** As the server said in its latest answer. */
+  get inTransaction(): boolean {
+    return this.#response.inTransaction;
+  }
+
+  /** Runs the statements that a script yields, and gives it their rows or their errors. */
+  async run<Result>(script: Dialogue<Result>): Promise<Result> {
     let step = script.next();
     while (step.done !== true) {
-      const chunks = await this.#ask(queryPacket(step.value, this.#capabilities), 'results');
-      step = script.next(readOwnAnswer(chunks, this.#capabilities).rows);
+      step = await this.#ask(queryPacket(step.value, this.#capabilities), 'results').then(
+        (chunks) => script.next(readOwnAnswer(chunks, this.#capabilities).rows),
+        (thrown: unknown) => script.throw(thrown),
+      );
     }
     return step.value;
   }

@@ -83,7 +83,8 @@ export class SessionMove {
       readState(holdings.sessions.get(connectionId), holdings.defaults),
     );
     this.#hangUp();
-    return state;
+    // An error has no status, so it can hide a transaction that a procedure has begun.
+    return dialogue.inTransaction ? 'it has an open transaction' : state;
   }
 
   async #arrive(state: SessionState): Promise<MoveResult> {

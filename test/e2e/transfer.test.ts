@@ -6,9 +6,11 @@ import { connectApp } from '../support/app-connection.ts';
 import { BinraftCluster } from '../support/binraft-cluster.ts';
 import { basePortOf } from '../support/cluster-ports.ts';
 import { eventually } from '../support/eventually.ts';
+import { connectRoot } from '../support/root-connection.ts';
 import { mustSucceed } from '../support/run-command.ts';
 import { verify } from '../support/verify.ts';
 import { Workload } from '../support/workload.ts';
+import { answersTo, sessionStateCases, sessionStateSchema } from './session-states.ts';
 
 let cluster: BinraftCluster;
 
@@ -130,6 +132,54 @@ test('sessions at every node keep their schema, variables and prepared statement
     sessions.map((each) => rowOf(each, 'SELECT COUNT(*) n FROM kept')),
   );
   expect(counts).toEqual([{ n: 9 }, { n: 9 }, { n: 9 }]);
+});
+
+test('a session answers after switchovers as it would without them, or it ends', async () => {
+  await using stack = new AsyncDisposableStack();
+  const port = cluster.nodes[0]?.readWritePort ?? 0;
+  const owner = stack.use(await connectApp(cluster, port));
+  for (const sql of sessionStateSchema) await owner.query(sql);
+  const expected = new Map<string, unknown>();
+  for (const { name, setUp, probe } of sessionStateCases) {
+    if (probe === undefined) continue;
+    await using unmoved = await connectApp(cluster, port);
+    await answersTo(unmoved, ['USE moves', ...setUp]);
+    expected.set(name, await answersTo(unmoved, probe));
+  }
+  const trials = [];
+  for (const trial of sessionStateCases) {
+    const sessions = await connectAll(stack);
+    for (const session of sessions) await answersTo(session, ['USE moves', ...trial.setUp]);
+    trials.push({ ...trial, sessions });
+  }
+
+  await switchOver();
+  await owner.ping();
+  await switchOver();
+
+  const ended = [expect.stringMatching(/closed|PROXY_NOT_EXECUTED/)];
+  for (const { name, probe = ['DO 0'], sessions } of trials)
+    for (const session of sessions)
+      expect.soft(await answersTo(session, probe), name).toEqual(expected.get(name) ?? ended);
+});
+
+test('sessions keep a value that is the default only on the former primary', async () => {
+  await using stack = new AsyncDisposableStack();
+  const { node } = await cluster.leader();
+  const roots = [];
+  for (const each of cluster.nodes.filter(({ id }) => id !== node))
+    roots.push(stack.use(await connectRoot(each)));
+  // The second one needs a privilege, and must not keep a session from moving.
+  for (const root of roots)
+    await root.query("SET GLOBAL lc_time_names = 'de_DE', sql_log_off = ON");
+  const sessions = await connectAll(stack);
+
+  await switchOver();
+
+  for (const session of sessions)
+    expect(await rowOf(session, 'SELECT @@lc_time_names AS names')).toEqual({ names: 'en_US' });
+  for (const root of roots)
+    await root.query('SET GLOBAL lc_time_names = DEFAULT, sql_log_off = OFF');
 });
 
 test('a dry run names the sessions that cannot move, and the switchover ends those', async () => {

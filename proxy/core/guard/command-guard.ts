@@ -57,6 +57,11 @@ export class CommandGuard {
     return this.#code !== CommandCode.query || this.#statements.statementCount <= 1;
   }
 
+  /** The node of the server runs a script for the latest text, or for its executions. */
+  get needsScript(): boolean {
+    return this.#statements.keyChange !== null || this.#statements.rewrites.length > 0;
+  }
+
   /** A login or a change of user has begun. */
   logIn(login: LoginFacts): void {
     this.#capabilities = login.capabilities;
