@@ -181,6 +181,10 @@ async function readyStatus({ adminPort }: TestNode, query: string): Promise<numb
   return (await fetch(`http://127.0.0.1:${adminPort}/ready?${query}`)).status;
 }
 
+async function metricsOf({ adminPort }: TestNode): Promise<string> {
+  return await (await fetch(`http://127.0.0.1:${adminPort}/metrics`)).text();
+}
+
 test('with staleMs 0, a read on any read-only port sees the write before it', async () => {
   await configure('fresh', { staleMs: 0, waitMs: 120_000 });
   await using writer = await connectApp(cluster, (await cluster.leader()).ports.readWrite);
@@ -211,6 +215,7 @@ test('a replica that lags says so, refuses fresh reads, gets no new sessions, an
   expect(await answerTo(reader, 'SELECT 1')).toMatch(/^PROXY_REPLICA_BEHIND: .*not executed/);
   await untilServedBy(lagging.readOnlyPort, [other]);
   expect((await cluster.nodeStatus(lagging.id)).mysql.lagSeconds).toBeGreaterThanOrEqual(2);
+  expect(await metricsOf(lagging)).toMatch(/^binraft_mysql_lag_seconds\S* [1-9]/m);
   const queries = ['', 'role=replica', 'role=primary', 'staleMs=1000', 'staleMs=soon'];
   const codes = await Promise.all(queries.map((query) => readyStatus(lagging, query)));
   expect(codes).toEqual([200, 200, 503, 503, 400]);
@@ -246,8 +251,9 @@ test('an account keeps to its limit over all ports and workers, and refusals kee
   await using late = await connectAs('limited', leader.readWritePort);
   expect(await answerTo(late, 'DELETE FROM ro.t')).toMatch(/^PROXY_BUSY: .*not executed/);
   await untilProblem(leader, 'account-settings');
-  const metrics = await (await fetch(`http://127.0.0.1:${leader.adminPort}/metrics`)).text();
-  expect(metrics).toContain('binraft_account_refused_total{user="limited",reason="busy"} 1\n');
+  expect(await metricsOf(leader)).toContain(
+    'binraft_account_refused_total{user="limited",reason="busy"} 1\n',
+  );
   await configure('limited', { running: null, wait: null });
   const isServed = async (): Promise<true | null> =>
     (await answerTo(late, 'SELECT COUNT(*) FROM ro.t')) === '1' || null;
@@ -264,6 +270,7 @@ test('statements that run too long are ended, and open the breaker of their acco
     expect(await answerTo(session, endless)).toBe('Query execution was interrupted');
 
   await untilProblem(leader, 'breaker-open');
+  expect(await metricsOf(leader)).toContain('binraft_account_breaker_open{user="slow"} 1\n');
   expect(await answerTo(session, endless)).toMatch(/^PROXY_BREAKER_OPEN: .*not executed/);
   await using app = await connectApp(cluster, leader.readWritePort);
   expect(await answerTo(app, 'SELECT value FROM ro.t')).toBe('7');
