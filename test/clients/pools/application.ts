@@ -4,34 +4,44 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import type { Client } from '../clients.ts';
 
+export interface PoolClient extends Client {
+  /** Its pool checks a connection before each use. */
+  readonly checksConnections?: true;
+}
+
 /**
  * Each program runs requests on three threads, through a pool with its default settings, until its
- * input ends. It prints `ok ID` or `error ID MESSAGE` for each. PORT, PASSWORD and NAME follow.
+ * input ends. PORT, PASSWORD and NAME follow. It prints `ok ID` for each request, or else
+ * `before-commit ID MESSAGE` or `in-commit ID MESSAGE`.
  */
-export function poolClients(npmFolder: string): readonly Client[] {
+export function poolClients(npmFolder: string): readonly PoolClient[] {
   const here = import.meta.dirname;
   const node = [process.execPath, join(here, 'node-pool.ts'), npmFolder];
+  const python = ['/usr/bin/python3', join(here, 'sqlalchemy-pool.py')];
+  const debian = ['python3-sqlalchemy', 'python3-mysqldb'];
   const jars = ['HikariCP', 'mariadb-java-client', 'slf4j-api', 'slf4j-nop'];
   const classPath = jars.map((name) => `/usr/share/java/${name}.jar`).join(':');
   return [
     { name: 'mysql2', npm: { name: 'mysql2' }, command: [...node, 'mysql2/promise'] },
     { name: 'mariadb', npm: { name: 'mariadb' }, command: [...node, 'mariadb'] },
-    {
-      name: 'SQLAlchemy',
-      debian: ['python3-sqlalchemy', 'python3-mysqldb'],
-      command: ['/usr/bin/python3', join(here, 'sqlalchemy-pool.py')],
-    },
+    { name: 'SQLAlchemy', debian, command: [...python, 'no-check'] },
     {
       name: 'HikariCP',
       debian: ['libhikaricp-java', 'libmariadb-java', 'default-jdk-headless'],
       command: ['java', '-cp', classPath, join(here, 'hikari-pool.java')],
+    },
+    {
+      name: 'SQLAlchemy with `pool_pre_ping`',
+      debian,
+      command: [...python, 'check'],
+      checksConnections: true,
     },
   ];
 }
 
 export interface Request {
   readonly id: string;
-  /** `retry`: it was certainly not committed. `lost`: the connection ended without a word. */
+  /** `retry`: an error says that it was not committed. `lost`: it did not get to its COMMIT. */
   readonly told: 'ok' | 'retry' | 'unknown' | 'lost';
   readonly message: string;
 }
@@ -46,13 +56,13 @@ export class Application implements AsyncDisposable {
   constructor({ name, command }: Client, port: number, password: string) {
     const [program = '', ...words] = command;
     this.name = name;
-    this.#child = spawn(program, [...words, String(port), password, name]);
+    this.#child = spawn(program, [...words, String(port), password, name.replaceAll(/\W+/g, '-')]);
     this.#closed = once(this.#child, 'close');
     this.#child.stderr.pipe(process.stderr);
     createInterface({ input: this.#child.stdout }).on('line', (line) => {
-      const [word, id = '', ...rest] = line.split(' ');
+      const [word = '', id = '', ...rest] = line.split(' ');
       const message = rest.join(' ');
-      this.requests.push({ id, told: word === 'ok' ? 'ok' : toldBy(message), message });
+      this.requests.push({ id, told: toldBy(word, message), message });
     });
   }
 
@@ -62,7 +72,9 @@ export class Application implements AsyncDisposable {
   }
 }
 
-function toldBy(message: string): Request['told'] {
+function toldBy(word: string, message: string): Request['told'] {
+  if (word === 'ok') return 'ok';
   if (message.includes('PROXY_OUTCOME_UNKNOWN')) return 'unknown';
-  return message.includes('PROXY_') ? 'retry' : 'lost';
+  if (message.includes('PROXY_')) return 'retry';
+  return word === 'before-commit' ? 'lost' : 'unknown';
 }

@@ -1,7 +1,7 @@
 import com.zaxxer.hikari.HikariDataSource;
 import java.sql.*;
 
-/** hikari-pool.java PORT PASSWORD NAME. See run.ts for the output. */
+/** hikari-pool.java PORT PASSWORD NAME. application.ts has the output. */
 class HikariPool {
   static volatile boolean isStopped = false;
 
@@ -24,24 +24,23 @@ class HikariPool {
 
   static void work(HikariDataSource pool, String name) {
     for (int number = 0; !isStopped; number++) {
-      String id = name + "-" + number;
-      try {
-        request(pool, id);
-        System.out.println("ok " + id);
-      } catch (SQLException error) {
-        System.out.println("error " + id + " " + String.valueOf(error.getMessage()).replace('\n', ' '));
-      }
+      System.out.println(request(pool, name + "-" + number));
       java.util.concurrent.locks.LockSupport.parkNanos(50_000_000);
     }
   }
 
-  static void request(HikariDataSource pool, String id) throws SQLException {
+  static String request(HikariDataSource pool, String id) {
+    String step = "before-commit";
     try (Connection connection = pool.getConnection()) {
       run(connection, "SELECT id FROM t WHERE id = ?", id);
       connection.setAutoCommit(false);
       run(connection, "INSERT INTO t VALUES (?)", id);
+      step = "in-commit";
       connection.commit();
+    } catch (SQLException error) {
+      return step + " " + id + " " + String.valueOf(error.getMessage()).replace('\n', ' ');
     }
+    return "ok " + id;
   }
 
   static void run(Connection connection, String sql, String id) throws SQLException {

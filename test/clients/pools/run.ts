@@ -1,27 +1,27 @@
-import { mkdtempSync } from 'node:fs';
-import { homedir, tmpdir } from 'node:os';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { createConnection, type RowDataPacket } from 'mysql2/promise';
 import { assert } from '../../../base/assert.ts';
+import { replaceSection } from '../../../bench/core/page-section.ts';
+import { markdownTable } from '../../../bench/core/report.ts';
 import { defaultCacheDirectory } from '../../../tools/install/find-mysql.ts';
 import { renderTable } from '../../../tools/text/table.ts';
 import { allPlayRoles } from '../../faults/nemesis/everyone-back.ts';
-import { statuses } from '../../faults/nemesis/serving-leader.ts';
-import { forgetRun, noteRun } from '../../faults/site/leftovers.ts';
-import { ownIdentity } from '../../faults/site/run-identity.ts';
-import { type RunningSite, startSite } from '../../faults/site/start-site.ts';
+import { cutOff, primaryOf, startPlainSite } from '../../faults/site/plain-site.ts';
+import type { RunningSite } from '../../faults/site/start-site.ts';
 import { balancerMs, startBalancer } from '../../support/balancer.ts';
-import { eventually, until } from '../../support/eventually.ts';
+import { until } from '../../support/eventually.ts';
 import { kill } from '../../support/processes.ts';
 import { mustSucceed } from '../../support/run-command.ts';
 import { installClients } from '../install.ts';
-import { Application, poolClients, type Request } from './application.ts';
+import { Application, type PoolClient, poolClients, type Request } from './application.ts';
 
 // What the connection pools of four drivers see behind HAProxy, in planned work and in failures.
-// Exits with status 1 if a switchover gives an error, or the table contradicts an answer.
-// `npm run test:pools -- [--switchovers 20] [--no-install] [--only-install] [--messages]`
+// Writes what they saw into the manual, or exits with status 1 if a promise of the manual is
+// broken. `npm run test:pools -- [--switchovers 20] [--no-install] [--only-install] [--messages]`
 
 const { values } = parseArgs({
   allowNegative: true,
@@ -35,15 +35,37 @@ const { values } = parseArgs({
 });
 const port = Number(values['base-port']);
 const partitionMs = 8000;
+const page = new URL('../../../docs/developing/drivers.md', import.meta.url);
 const print = (line: string): void => void process.stdout.write(`${line}\n`);
-const words = { retry: 'safe to retry', unknown: 'unknown', lost: 'lost connection' } as const;
+const words = { retry: 'not executed', lost: 'disconnected', unknown: 'unknown' } as const;
 
-const events: readonly (readonly [name: string, act: (site: RunningSite) => Promise<void>])[] = [
-  [`${values.switchovers} switchovers`, switchOver],
-  ['rolling restart', restartAll],
-  ["primary's MySQL killed", async (site) => signal((await primaryOf(site)).mysql.pid, 'SIGKILL')],
-  ["primary's node killed", async (site) => kill((await primaryOf(site)).pid, 'SIGKILL')],
-  ['primary cut off', cutOff],
+interface ClusterEvent {
+  readonly name: string;
+  act(site: RunningSite): Promise<void>;
+  /** Whether an application may see this error. Without the rule, it may see any. */
+  allows?(told: Request['told'], client: PoolClient): boolean;
+}
+
+const events: readonly ClusterEvent[] = [
+  { name: `${values.switchovers} switchovers`, act: switchOver, allows: () => false },
+  {
+    name: 'rolling restart',
+    act: restartAll,
+    allows: (told, { checksConnections }) => told !== 'unknown' && checksConnections !== true,
+  },
+  {
+    name: "the primary's MySQL is killed",
+    act: async (site) => signal((await primaryOf(site)).mysql.pid, 'SIGKILL'),
+    allows: (told) => told !== 'unknown',
+  },
+  {
+    name: "the primary's node is killed",
+    act: async (site) => kill((await primaryOf(site)).pid, 'SIGKILL'),
+  },
+  {
+    name: `the primary is cut off for ${partitionMs / 1000} s`,
+    act: async (site) => cutOff(site, (await primaryOf(site)).node, partitionMs),
+  },
 ];
 
 const { XDG_CACHE_HOME: xdgCacheHome } = process.env;
@@ -54,23 +76,16 @@ const applications: Application[] = [];
 if (!values['only-install']) process.exitCode = await main();
 
 async function main(): Promise<number> {
-  const run = ownIdentity();
-  const directory = mkdtempSync(join(tmpdir(), 'binraft-pools-'));
-  noteRun(run, { folders: [directory], temporary: directory });
   await using stack = new AsyncDisposableStack();
-  stack.defer(() => forgetRun(run, { hasVerdict: false }));
-  const plain = { withSpare: false, withDisks: false, withClocks: false, confirmsOnce: false };
-  const place = { run, directory, basePort: port, network: 'link-proxies' } as const;
-  const options = { ...plain, ...place, nodeCount: 3, tickMs: null, onLine: () => undefined };
-  const site = stack.use(await startSite(options, new AbortController().signal));
-  await query(site, 'CREATE DATABASE pools; CREATE TABLE pools.t (id VARCHAR(40) PRIMARY KEY)');
+  const { site, directory } = await startPlainSite(stack, port);
+  await query(site, 'CREATE DATABASE pools; CREATE TABLE pools.t (id VARCHAR(80) PRIMARY KEY)');
   stack.use(startBalancer({ directory, port }, site.nodes));
   for (const client of clients)
     applications.push(stack.use(new Application(client, port, site.appPassword)));
   await progress();
 
   const seen: (readonly Request[])[][] = [];
-  for (const [name, act] of events) {
+  for (const { name, act } of events) {
     print(name);
     const from = applications.map(({ requests }) => requests.length);
     await act(site);
@@ -80,15 +95,34 @@ async function main(): Promise<number> {
     await progress();
     seen.push(applications.map(({ requests }, at) => requests.slice(from[at])));
   }
-  const all = applications.flatMap(({ requests }) => requests);
   const stored = new Set((await query(site, 'SELECT id FROM pools.t')).map((row) => row['id']));
-  const wrong = all.filter(({ id, told }) => told === (stored.has(id) ? 'retry' : 'ok'));
-  const rows = seen.map((row, at) => [events[at]?.[0] ?? '', ...row.map(summaryOf)]);
-  print(`\n${renderTable(['', ...clients.map(({ name }) => name)], rows, { colours: false })}`);
-  print(`\n${all.length} requests, ${wrong.length} answers that the table contradicts`);
-  const errors = all.filter(({ told }) => told !== 'ok');
-  for (const { id, message } of values.messages ? errors : wrong) print(`${id} ${message}`);
-  return wrong.length === 0 && seen[0]?.flat().every(({ told }) => told === 'ok') ? 0 : 1;
+  return report(seen, stored);
+}
+
+/** `seen` has the requests of each event and application, `stored` the ids in the database. */
+function report(seen: readonly (readonly Request[])[][], stored: ReadonlySet<string>): number {
+  const all = seen.flat(2);
+  const wrong = all.filter(
+    ({ id, told }) => told !== 'unknown' && (told === 'ok') !== stored.has(id),
+  );
+  const forbidden = events.flatMap(({ allows }, row) =>
+    clients.flatMap((client, column) =>
+      (seen[row]?.[column] ?? []).filter(
+        ({ told }) => told !== 'ok' && allows?.(told, client) === false,
+      ),
+    ),
+  );
+  const headers = ['', ...clients.map(({ name }) => name)];
+  const rows = events.map(({ name }, row) => [name, ...(seen[row] ?? []).map(summaryOf)]);
+  const total = `Of ${all.length.toLocaleString('en')} requests, ${wrong.length} got an answer that the database contradicts.`;
+  print(`\n${renderTable(headers, rows, { colours: false })}\n\n${total}`);
+  const faults = [...wrong, ...forbidden];
+  const errors = values.messages ? all.filter(({ told }) => told !== 'ok') : [];
+  for (const { id, told, message } of [...errors, ...faults]) print(`${id} ${told} ${message}`);
+  if (faults.length > 0) return 1;
+  const section = `${markdownTable({ headers, rows })}\n\n${total}`;
+  writeFileSync(page, replaceSection(readFileSync(page, 'utf8'), 'pools', section));
+  return 0;
 }
 
 function summaryOf(requests: readonly Request[]): string {
@@ -129,28 +163,9 @@ async function restartAll(site: RunningSite): Promise<void> {
   }
 }
 
-async function cutOff(site: RunningSite): Promise<void> {
-  const { node } = await primaryOf(site);
-  const cut = { traffic: 'everything', lostPermille: 1000, delayMs: 0 } as const;
-  const others = site.nodes.filter(({ id }) => id !== node);
-  await site.network.apply(
-    others.flatMap(({ id }) => [
-      { ...cut, from: node, to: id },
-      { ...cut, from: id, to: node },
-    ]),
-  );
-  await delay(partitionMs);
-  await site.network.apply([]);
-}
-
 function signal(pid: number | null, name: NodeJS.Signals): void {
   assert(pid !== null, 'the process runs');
   kill(pid, name);
-}
-
-function primaryOf(site: RunningSite): Promise<Awaited<ReturnType<typeof statuses>>[number]> {
-  const find = async () => (await statuses(site)).find(({ proxy }) => proxy.isGateOpen) ?? null;
-  return eventually(find, 'a primary serves');
 }
 
 async function query(site: RunningSite, sql: string): Promise<RowDataPacket[]> {

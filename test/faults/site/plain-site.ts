@@ -1,0 +1,60 @@
+import { mkdtempSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { setTimeout as delay } from 'node:timers/promises';
+import type { NodeStatus } from '../../../cluster/status/node-status.ts';
+import { eventually } from '../../support/eventually.ts';
+import { statuses } from '../nemesis/serving-leader.ts';
+import { forgetRun, noteRun } from './leftovers.ts';
+import { ownIdentity } from './run-identity.ts';
+import { type RunningSite, startSite } from './start-site.ts';
+
+// For programs that need three nodes and a partition, and none of the other faults.
+
+/** The nodes and their temporary directory end with `stack`. */
+export async function startPlainSite(
+  stack: AsyncDisposableStack,
+  basePort: number,
+): Promise<{ readonly site: RunningSite; readonly directory: string }> {
+  const run = ownIdentity();
+  const directory = mkdtempSync(join(tmpdir(), 'binraft-site-'));
+  noteRun(run, { folders: [directory], temporary: directory });
+  stack.defer(() => forgetRun(run, { hasVerdict: false }));
+  const site = await startSite(
+    {
+      run,
+      directory,
+      basePort,
+      network: 'link-proxies',
+      nodeCount: 3,
+      tickMs: null,
+      confirmsOnce: false,
+      withSpare: false,
+      withDisks: false,
+      withClocks: false,
+      onLine: () => undefined,
+    },
+    new AbortController().signal,
+  );
+  return { site: stack.use(site), directory };
+}
+
+export function primaryOf(site: RunningSite): Promise<NodeStatus> {
+  const find = async (): Promise<NodeStatus | null> =>
+    (await statuses(site)).find(({ proxy }) => proxy.isGateOpen) ?? null;
+  return eventually(find, 'a primary serves');
+}
+
+/** Drops everything between one node and the others. Clients still reach all nodes. */
+export async function cutOff(site: RunningSite, node: string, forMs: number): Promise<void> {
+  const cut = { traffic: 'everything', lostPermille: 1000, delayMs: 0 } as const;
+  const others = site.nodes.filter(({ id }) => id !== node);
+  await site.network.apply(
+    others.flatMap(({ id }) => [
+      { ...cut, from: node, to: id },
+      { ...cut, from: id, to: node },
+    ]),
+  );
+  await delay(forMs);
+  await site.network.apply([]);
+}
