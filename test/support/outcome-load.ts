@@ -1,8 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { type Connection, createConnection, type RowDataPacket } from 'mysql2/promise';
 import { messageOf } from '../../base/errors.ts';
-import { connectApp, runAsApp } from './app-connection.ts';
-import type { BinraftCluster } from './binraft-cluster.ts';
 import { eventually } from './eventually.ts';
 
 // Sessions that write down what they were told about each command, to be held against the table.
@@ -12,6 +10,12 @@ export type CommandKind = (typeof commandKinds)[number];
 
 /** `lost`: the connection ended without a word, because the client's own node died. */
 export type Told = 'OK' | 'committed' | 'not kept' | 'unknown' | 'lost';
+
+/** The nodes that the sessions connect to. */
+export interface OutcomeCluster {
+  readonly nodes: readonly { readonly readWritePort: number }[];
+  readonly appPassword: string;
+}
 
 interface Operation {
   readonly id: number;
@@ -39,7 +43,7 @@ const restMs = 100;
 
 export class OutcomeLoad implements AsyncDisposable {
   static readonly kinds: readonly CommandKind[] = commandKinds;
-  readonly #cluster: BinraftCluster;
+  readonly #cluster: OutcomeCluster;
   readonly #schema: string;
   readonly #operations: Operation[] = [];
   readonly #sessions: Promise<void>[];
@@ -47,16 +51,16 @@ export class OutcomeLoad implements AsyncDisposable {
   #hastyUntilMs = 0;
   #isStopped = false;
 
-  static async start(cluster: BinraftCluster, schema: string): Promise<OutcomeLoad> {
-    await runAsApp(cluster, [
-      `CREATE DATABASE ${schema}`,
-      `CREATE TABLE ${schema}.t (id INT PRIMARY KEY)`,
-      `CREATE PROCEDURE ${schema}.p (n INT) BEGIN INSERT INTO t VALUES (n); INSERT INTO t VALUES (-n); END`,
+  static async start(cluster: OutcomeCluster, schema: string): Promise<OutcomeLoad> {
+    await runOnPrimary(cluster, [
+      `CREATE DATABASE IF NOT EXISTS ${schema}`,
+      `CREATE TABLE IF NOT EXISTS ${schema}.t (id INT PRIMARY KEY)`,
+      `CREATE PROCEDURE IF NOT EXISTS ${schema}.p (n INT) BEGIN INSERT INTO t VALUES (n); INSERT INTO t VALUES (-n); END`,
     ]);
     return new OutcomeLoad(cluster, schema);
   }
 
-  private constructor(cluster: BinraftCluster, schema: string) {
+  private constructor(cluster: OutcomeCluster, schema: string) {
     this.#cluster = cluster;
     this.#schema = schema;
     this.#sessions = cluster.nodes.flatMap(({ readWritePort }) =>
@@ -76,11 +80,7 @@ export class OutcomeLoad implements AsyncDisposable {
 
   async finish(): Promise<OutcomeReport> {
     await this[Symbol.asyncDispose]();
-    await using app = await connectApp(
-      this.#cluster,
-      (await this.#cluster.leader()).ports.readWrite,
-    );
-    const [rows] = await app.query<RowDataPacket[]>(`SELECT id FROM ${this.#schema}.t`);
+    const rows = await runOnPrimary(this.#cluster, [`SELECT id FROM ${this.#schema}.t`]);
     const kept = new Set(rows.map((row) => Number(row['id'])));
     const operations = this.#operations;
     return {
@@ -119,6 +119,27 @@ export class OutcomeLoad implements AsyncDisposable {
     connection?.on('error', () => undefined);
     return connection;
   }
+}
+
+/** Returns the rows of the last statement. The statements are repeated after an error. */
+function runOnPrimary(
+  { nodes, appPassword }: OutcomeCluster,
+  statements: readonly string[],
+): Promise<RowDataPacket[]> {
+  const port = nodes[0]?.readWritePort ?? 0;
+  return eventually(async () => {
+    const connection = await createConnection({
+      host: '127.0.0.1',
+      port,
+      user: 'app',
+      password: appPassword,
+    });
+    connection.on('error', () => undefined);
+    using _ = { [Symbol.dispose]: () => connection.destroy() };
+    let rows: RowDataPacket[] = [];
+    for (const sql of statements) [rows] = await connection.query<RowDataPacket[]>(sql);
+    return rows;
+  }, `a primary ran ${statements[0]}`);
 }
 
 async function attempt(connection: Connection, kind: CommandKind, id: number): Promise<void> {
