@@ -85,6 +85,18 @@ test('a journal that wraps around loses nothing, with batches of any size', asyn
   }
 });
 
+test('a large batch is written once: to the engine, and not to the journal', async () => {
+  await using site = await Site.create(2 * largeJournalBytes);
+  await site.store.write(batch({ entries: entries(1, 1) }));
+  const journal = await readFile(join(site.path, 'journal'));
+
+  await site.store.write(batch({ entries: [entry(2, 1, new Uint8Array(256 * 1024))] }));
+
+  expect((await readFile(join(site.path, 'journal'))).equals(journal)).toBe(true);
+  await using store = await openLevelLogStore(levelOptions(await site.copy()));
+  expect(store.opened.lastIndex).toBe(2);
+});
+
 test('while the engine hangs, writes go on until the journal is full, and nothing is overwritten', async () => {
   await using site = await Site.create(smallJournalBytes);
   const disk = Promise.withResolvers<void>();

@@ -1,11 +1,16 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { type Connection, createConnection } from 'mysql2/promise';
 import type { Random } from '../../../base/random.ts';
+import { until } from '../../support/eventually.ts';
+
+const writers = 4;
+const counters = 64;
 
 export const schema: readonly string[] = [
   'CREATE DATABASE power',
   'CREATE TABLE power.writes (id INT PRIMARY KEY)',
   'CREATE TABLE power.counters (id INT PRIMARY KEY, n INT NOT NULL, filler BLOB NOT NULL)',
+  `INSERT INTO power.counters VALUES ${Array.from({ length: counters }, (_, id) => `(${id}, 0, RANDOM_BYTES(500))`)}`,
 ];
 
 export interface Login {
@@ -58,7 +63,6 @@ const lives: Readonly<Record<string, Life>> = {
   },
 };
 
-const writers = 4;
 const objectsKept = 3;
 
 /** Sessions that write rows, run DDL and change accounts, and remember what was acknowledged. */
@@ -67,10 +71,15 @@ export class Clients {
   readonly rows: number[] = [];
   /** Whether each object must exist. An object whose last statement got no answer is left out. */
   readonly objects: Map<string, boolean> = new Map();
+  /** DDL and account statements that were acknowledged, and those that wait for an answer. */
   statements = 0;
+  statementsInFlight = 0;
+  /** Transactions whose COMMIT got no OK, and which may be committed all the same. */
+  unanswered = 0;
   readonly #random: Random;
   readonly #toDrop = new Map<string, string[]>();
   #next = 0;
+  #held: Promise<void> = Promise.resolve();
 
   constructor(random: Random) {
     this.#random = random;
@@ -94,25 +103,44 @@ export class Clients {
     );
   }
 
+  /** Keeps the next DDL and account statements back until the returned function is called. */
+  holdStatements(): () => void {
+    const { promise, resolve } = Promise.withResolvers<void>();
+    this.#held = promise;
+    return resolve;
+  }
+
+  /** Waits until so many more transactions are acknowledged. */
+  async untilWritten(transactions: number): Promise<void> {
+    const goal = this.rows.length + transactions;
+    await until(() => this.rows.length >= goal, 'clients write');
+  }
+
   async #write(connection: Connection): Promise<void> {
+    // More transactions would prove no more, and the servers need the processor for their restarts.
+    await delay(this.#random.below(0, 20));
     const id = this.#number();
     await connection.query('BEGIN');
     await connection.query('INSERT INTO power.writes VALUES (?)', [id]);
-    await connection.query(
-      'INSERT INTO power.counters VALUES (?, 1, RANDOM_BYTES(1000)) ON DUPLICATE KEY UPDATE n = n + 1',
-      [id % 64],
-    );
+    await connection.query('UPDATE power.counters SET n = n + 1 WHERE id = ?', [id % counters]);
+    this.unanswered += 1;
     await connection.query('COMMIT');
+    this.unanswered -= 1;
     this.rows.push(id);
   }
 
   async #live(connection: Connection, kind: string, life: Life): Promise<void> {
     const run = async (sql: string): Promise<void> => {
-      await connection.query(sql);
-      this.statements += 1;
+      await this.#held;
+      this.statementsInFlight += 1;
+      try {
+        await connection.query(sql);
+        this.statements += 1;
+      } finally {
+        this.statementsInFlight -= 1;
+      }
     };
-    // DDL syncs the redo log. Without pauses a power cut would find little to lose.
-    await delay(this.#random.below(0, 1000));
+    await delay(this.#random.below(0, 500));
     const name = `${kind}_${this.#number()}`;
     const toDrop = this.#toDrop.get(kind) ?? [];
     this.#toDrop.set(kind, [...toDrop.slice(-objectsKept), name]);

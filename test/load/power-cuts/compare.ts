@@ -30,6 +30,15 @@ export async function findFaults(hosts: readonly Host[], clients: Clients): Prom
   );
 }
 
+/** How many transactions of the writers a server has run since its start. Each updates one row. */
+export async function transactionsRunBy({ node }: Host): Promise<number> {
+  await using root = await connectRoot(node);
+  const sql =
+    "SELECT variable_value FROM performance_schema.global_status WHERE variable_name = 'Innodb_rows_updated'";
+  const [applied] = await ask(root, sql);
+  return Number(applied);
+}
+
 async function contentOf({ node }: Host): Promise<Content> {
   await using root = await connectRoot(node);
   const content = new Map<string, ReadonlySet<string>>();

@@ -1,18 +1,28 @@
 import { type ChildProcess, spawn } from 'node:child_process';
+import { on } from 'node:events';
 import * as fs from 'node:fs';
 import { dirname, join } from 'node:path';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
+import { crc32 } from 'node:zlib';
 import type { Random } from '../../../base/random.ts';
 import type { NodeStatus } from '../../../cluster/status/node-status.ts';
 import type { SiteNode } from '../../faults/site/cluster-files.ts';
 import { descendantsOf, kill, killAndAwait, pause } from '../../support/processes.ts';
 import type { Volume } from './volume.ts';
 
-const main = fileURLToPath(new URL('../../../cli/main.ts', import.meta.url));
-/** Node writes its compile cache at the exit, which a node that loses power never reaches. */
+const waitingNode = fileURLToPath(new URL('waiting-node.ts', import.meta.url));
+/** Each thread writes its compile cache at the exit, which a node that loses power never reaches. */
 const keepCompiled =
-  'data:text/javascript,import { flushCompileCache } from "node:module"; setTimeout(flushCompileCache, 5000).unref()';
+  'data:text/javascript,import { flushCompileCache } from "node:module"; setInterval(flushCompileCache, 3000).unref()';
 const pageBytes = 4096;
+const binlogName = /^binlog\.\d+$/;
+
+/** Which files had bytes before a power cut that they do not have after it. */
+export interface Loss {
+  readonly binlog: boolean;
+  readonly redoLog: boolean;
+}
 
 /** A machine with one node, whose whole data directory is on a volume of its own. */
 export class Host {
@@ -22,6 +32,8 @@ export class Host {
   readonly #logPath: string;
   readonly #data: string;
   #child: ChildProcess | null = null;
+  /** The process for the next start, which loads its code meanwhile. */
+  #next: ChildProcess | null = null;
   #frozen: readonly number[] = [];
 
   constructor(node: SiteNode, volume: Volume) {
@@ -32,22 +44,9 @@ export class Host {
   }
 
   start(): void {
-    const log = fs.openSync(this.#logPath, 'a');
-    const command = [
-      process.execPath,
-      '--import',
-      keepCompiled,
-      main,
-      'node',
-      '--config',
-      this.node.configPath,
-    ];
-    this.#child = spawn('setpriv', ['--pdeathsig', 'KILL', ...command], {
-      stdio: ['ignore', log, log],
-      // Most of a start would otherwise go into stripping types.
-      env: { NODE_COMPILE_CACHE: join(dirname(this.#logPath), 'compiled'), ...process.env },
-    });
-    fs.closeSync(log);
+    this.#child = this.#next ?? this.#spawn();
+    this.#child.stdin?.end('\n');
+    this.#next = this.#spawn();
   }
 
   async status(): Promise<NodeStatus> {
@@ -65,39 +64,87 @@ export class Host {
   /** The moment of the cut: the node and its MySQL do nothing more. */
   async freeze(): Promise<void> {
     const pid = this.#child?.pid;
-    if (pid === undefined) return;
+    if (pid === undefined || !fs.existsSync(`/proc/${pid}`)) return;
     kill(pid, 'SIGSTOP');
+    // MySQL syncs in the background, so it must not run on while all processes are searched.
+    const children = fs.readFileSync(`/proc/${pid}/task/${pid}/children`, 'utf8');
+    for (const child of children.match(/\d+/g) ?? []) kill(Number(child), 'SIGSTOP');
+    await nextTurn();
     this.#frozen = [pid, ...descendantsOf(pid)];
     await Promise.all(this.#frozen.map(pause));
   }
 
+  /** Stops MySQL as soon as it creates its next binlog file, in the middle of the rotation. */
+  async freezeInRotation(): Promise<void> {
+    const { pid } = (await this.status()).mysql;
+    const before = this.newestBinlog();
+    const watcher = fs.watch(this.#data);
+    try {
+      for await (const [, name] of on(watcher, 'change', { signal: AbortSignal.timeout(240_000) }))
+        if (binlogName.test(name) && name > before) break;
+      if (pid !== null) kill(pid, 'SIGSTOP');
+    } finally {
+      watcher.close();
+    }
+  }
+
   /**
    * Ends the frozen processes and loses what they had not synced. The kernel may have written the
-   * binlog or the redo log by itself, so chance decides for each. Answers the lost binlog bytes.
+   * binlog or the redo log by itself, so chance decides for each.
    */
-  async losePower(random: Random): Promise<number> {
-    const binlog = this.#newestBinlog();
-    const before = sizeOf(binlog);
-    const redo = join(this.#data, '#innodb_redo');
-    if (random.below(0, 2) === 0 && before > 0) sync(binlog);
-    if (random.below(0, 3) === 0) for (const name of fs.readdirSync(redo)) sync(join(redo, name));
+  async losePower(random: Random): Promise<Loss> {
+    const binlog = join(this.#data, this.newestBinlog());
+    const binlogBytes = sizeOf(binlog);
+    const redoLog = this.#redoChecksum();
+    if (random.below(0, 2) === 0 && binlogBytes > 0) sync(binlog);
+    if (random.below(0, 4) === 0) for (const path of this.#redoFiles()) sync(path);
     await this.#volume.losePower();
     await Promise.all(this.#frozen.map(killAndAwait));
     await this.#volume.unmount();
     await this.#volume.mount();
-    if (random.below(0, 3) === 0) blankPage(this.#newestBinlog(), random);
-    return before - sizeOf(binlog);
+    const loss = {
+      binlog: sizeOf(binlog) < binlogBytes,
+      redoLog: this.#redoChecksum() !== redoLog,
+    };
+    if (random.below(0, 3) === 0) blankPage(join(this.#data, this.newestBinlog()), random);
+    return loss;
   }
 
   async remove(): Promise<void> {
+    this.#next?.kill('SIGKILL');
     await this.freeze();
     await Promise.all(this.#frozen.map(killAndAwait));
     await this.#volume.unmount();
   }
 
-  #newestBinlog(): string {
-    const names = fs.readdirSync(this.#data).filter((name) => /^binlog\.\d+$/.test(name));
-    return join(this.#data, names.sort().at(-1) ?? 'binlog.000001');
+  newestBinlog(): string {
+    const names = fs.readdirSync(this.#data).filter((name) => binlogName.test(name));
+    return names.sort().at(-1) ?? 'binlog.000001';
+  }
+
+  #spawn(): ChildProcess {
+    const log = fs.openSync(this.#logPath, 'a');
+    const command = [process.execPath, '--import', keepCompiled, waitingNode, this.node.configPath];
+    const child = spawn('setpriv', ['--pdeathsig', 'KILL', ...command], {
+      stdio: ['pipe', log, log],
+      // In a session of its own, as `binraft up` starts a node.
+      detached: true,
+      // Most of the loading would otherwise go into stripping types.
+      env: { NODE_COMPILE_CACHE: join(dirname(this.#logPath), 'compiled'), ...process.env },
+    });
+    fs.closeSync(log);
+    return child;
+  }
+
+  /** Without the spare files, whose names end in `_tmp`. */
+  #redoFiles(): string[] {
+    const folder = join(this.#data, '#innodb_redo');
+    const names = fs.readdirSync(folder).filter((name) => /\d$/.test(name));
+    return names.sort().map((name) => join(folder, name));
+  }
+
+  #redoChecksum(): number {
+    return this.#redoFiles().reduce((sum, path) => crc32(fs.readFileSync(path), sum), 0);
   }
 }
 

@@ -1,4 +1,3 @@
-import { spawnSync } from 'node:child_process';
 import { randomInt } from 'node:crypto';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -18,53 +17,77 @@ import { eventually, until } from '../../support/eventually.ts';
 import { prepareServers } from '../../support/prepare-servers.ts';
 import { connectRoot } from '../../support/root-connection.ts';
 import { Clients, connectAdministrator, schema } from './clients.ts';
-import { findFaults } from './compare.ts';
+import { findFaults, transactionsRunBy } from './compare.ts';
 import { Host } from './host.ts';
-import { Volume } from './volume.ts';
+import { restartWithOwnMounts, Volume } from './volume.ts';
 
 // Cuts the power of nodes under load, so that they really lose what they had not synced. After each
 // cut every server must have all that was acknowledged and equal the others, and none may have been
 // rebuilt. Needs root, ext4 and Perl.
-// `node test/load/power-cuts/run.ts [--cuts 100] [--seed N]`
+// `node test/load/power-cuts/run.ts [--cuts 100] [--minutes N] [--seed N]`
 
 const { values } = parseArgs({
   options: {
     cuts: { type: 'string', default: '100' },
+    /** Ends the run earlier. */
+    minutes: { type: 'string', default: 'Infinity' },
     seed: { type: 'string', default: String(randomInt(1_000_000)) },
     'base-port': { type: 'string', default: '16000' },
     inside: { type: 'boolean', default: false },
   },
 });
 
-if (!values.inside) {
-  // The mounts of a namespace go with its last process, however this program ends.
-  const command = [process.execPath, ...process.execArgv, ...process.argv.slice(1), '--inside'];
-  const { status } = spawnSync('unshare', ['--mount', ...command], { stdio: 'inherit' });
-  process.exit(status ?? 1);
-}
+if (!values.inside) restartWithOwnMounts();
 
 const kinds = [
   'primary',
   'all',
-  'primary',
+  'primary, in a rotation',
   'former primary',
-  'all',
-  'primary, again in its recovery',
   'primary',
+  'primary, again in its recovery',
   'all',
+  'primary, in a rotation',
   'replica',
   'primary',
+  'all, in a rotation',
+  'primary, after a compaction',
 ] as const;
-/** Waits for a snapshot, which takes too long for every round. */
-const afterCompaction = { kind: 'primary, after a compaction', first: 3, every: 25 } as const;
-type Kind = (typeof kinds)[number] | typeof afterCompaction.kind;
+type Kind = (typeof kinds)[number];
+
+/** What a cut can meet, as its line and the totals name it. */
+const circumstances = {
+  binlog: 'cuts that lost unsynced writes to a binlog',
+  redo: 'cuts that lost unsynced writes to a redo log',
+  commits: 'cuts that took acknowledged transactions from the engine of the primary',
+  ddl: 'cuts with DDL or account statements in flight',
+  rotation: 'cuts in or shortly after a binlog rotation',
+  compaction: 'cuts shortly after a log compaction',
+} as const;
+type Circumstance = keyof typeof circumstances;
+
 const compacted = /"event":"log-compacted"/;
-const settings = { mysql: { options: { max_binlog_size: 128 * 1024 } } };
+const settings = {
+  mysql: {
+    options: {
+      max_binlog_size: 96 * 1024,
+      // Each start fills the redo log files with zeros, and a small redo log makes that quick.
+      innodb_redo_log_capacity: 16 * 1024 * 1024,
+      // With a sync in each second, a cut on a slow machine would find little to lose.
+      innodb_log_writer_threads: 'ON',
+      innodb_flush_log_at_timeout: 10,
+    },
+  },
+  // A snapshot after each MiB of log is enough.
+  snapshots: { everyHours: 24 },
+};
 const ids = ['n1', 'n2', 'n3'];
 const random = new SeededRandom(Number(values.seed));
 const clients = new Clients(random);
 const directory = mkdtempSync(join(tmpdir(), 'binraft-power-'));
-const totals = { cuts: 0, machines: 0, withLostBinlog: 0 };
+/** One set for each cut so far. */
+const cuts: ReadonlySet<Circumstance>[] = [];
+const totals = { machines: 0, cutsOfAll: 0, reapplied: 0 };
 const hosts = await createHosts();
 const password = readFileSync(join(directory, 'administrator.password'), 'utf8').trim();
 const begunMs = performance.now();
@@ -85,63 +108,97 @@ async function run(): Promise<void> {
   const setup = await eventually(() => connectAdministrator({ port, password }), 'a login');
   for (const sql of schema) await setup.query(sql);
   setup.destroy();
-  while (totals.cuts < Number(values.cuts)) {
-    const kind = kindOf(totals.cuts);
+  while (cuts.length < Number(values.cuts) && Number(seconds()) < 60 * Number(values.minutes)) {
+    const kind = kinds[cuts.length % kinds.length] ?? 'primary';
+    const before = { primary, unanswered: clients.unanswered };
     await untilUnsynced(primary);
-    await cutUnderLoad(kind, primary);
+    const met = await cutUnderLoad(kind, primary);
     primary = await settled();
     const faults = await findFaults(hosts, clients);
     if (logged(/"event":"server-condemned"/) > 0) faults.push('a server was condemned');
-    totals.cuts += 1;
-    if (faults.length > 0) throw new Error(`cut ${totals.cuts} (${kind}):\n${faults.join('\n')}`);
-    print(`${String(totals.cuts).padStart(4)}  ${seconds().padStart(4)} s  equal after: ${kind}`);
+    cuts.push(met);
+    if (faults.length > 0) throw new Error(`cut ${cuts.length} (${kind}):\n${faults.join('\n')}`);
+    // What a primary applies after its start and had acknowledged, its engine had lost.
+    const applied = /^(?:primary|all)/.test(kind) ? await transactionsRunBy(before.primary) : 0;
+    const reapplied = Math.max(0, applied - (clients.unanswered - before.unanswered));
+    if (reapplied > 0) met.add('commits');
+    totals.reapplied += reapplied;
+    const progress = `${String(cuts.length).padStart(4)}  ${seconds().padStart(4)} s`;
+    print(`${progress}  equal after: ${kind.padEnd(32)}${[...met].join(' ')}`.trimEnd());
   }
   report();
 }
 
-function kindOf(cut: number): Kind {
-  if (cut % afterCompaction.every === afterCompaction.first - 1) return afterCompaction.kind;
-  return kinds[cut % kinds.length] ?? 'primary';
+async function cutUnderLoad(kind: Kind, primary: Host): Promise<Set<Circumstance>> {
+  const stop = new AbortController();
+  const replicas = hosts.filter((host) => host !== primary);
+  const isOfAll = kind.startsWith('all');
+  const victims = isOfAll
+    ? [primary, ...replicas]
+    : kind === 'replica'
+      ? replicas.slice(0, 1)
+      : [primary];
+  const binlog = primary.newestBinlog();
+  const compactions = logged(compacted, victims);
+  const working = clients.run({ port: primary.node.readWritePort, password }, stop.signal);
+  await clients.untilWritten(4);
+  await leadUpTo(kind, primary);
+  const release = await leaveWritesUnsynced(kind !== 'former primary');
+  if (kind.endsWith('in a rotation')) await primary.freezeInRotation();
+  if (random.below(0, 2) === 0) release();
+  // In `all`, the primary lasts a moment longer, and writes what no majority has.
+  const early = kind === 'all' ? replicas.map((host) => host.freeze()) : [];
+  await delay(random.below(0, 40));
+  const met = new Set<Circumstance>();
+  if (clients.statementsInFlight > 0) met.add('ddl');
+  if (victims.includes(primary) && primary.newestBinlog() !== binlog) met.add('rotation');
+  stop.abort();
+  await Promise.all([...early, cutPower(victims, met)]);
+  release();
+  if (logged(compacted, victims) > compactions) met.add('compaction');
+  if (isOfAll) totals.cutsOfAll += 1;
+  if (kind === 'primary, again in its recovery') {
+    await eventually(async () => (await primary.status()).mysql.pid, 'its MySQL starts');
+    await delay(random.below(0, 1200));
+    await cutPower(victims, met);
+  }
+  await working;
+  return met;
 }
 
-async function cutUnderLoad(kind: Kind, primary: Host): Promise<void> {
-  const stop = new AbortController();
-  const before = clients.rows.length;
-  const working = clients.run({ port: primary.node.readWritePort, password }, stop.signal);
-  await until(() => clients.rows.length >= before + 20, 'clients write');
-  await delay(random.below(200, 1400));
+/**
+ * DDL syncs the redo log, so a cut in the middle of it finds little to lose. Before most cuts,
+ * DDL therefore pauses for some transactions. Answers the function that ends the pause.
+ */
+async function leaveWritesUnsynced(isWriting: boolean): Promise<() => void> {
+  if (!isWriting || random.below(0, 4) === 0) return () => undefined;
+  const release = clients.holdStatements();
+  await until(() => clients.statementsInFlight === 0, 'no DDL is in flight');
+  await clients.untilWritten(random.below(6, 20));
+  return release;
+}
+
+/** What happens under load before this kind of cut. */
+async function leadUpTo(kind: Kind, primary: Host): Promise<void> {
+  await delay(random.below(100, 1000));
   const admin = { host: primary.node.host, port: primary.node.adminPort };
   if (kind === 'former primary') await requestTransfer(admin, null);
-  if (kind === afterCompaction.kind) {
+  if (kind === 'primary, after a compaction') {
     const compactions = primary.count(compacted);
     const terminal = { hasColours: false, line: () => undefined, progress: () => undefined };
     // Refused while a node takes one by itself, which does as well.
     await runSnapshot(admin, null, { terminal, clock: new SystemClock() }).catch(() => undefined);
     await until(() => primary.count(compacted) > compactions, 'the primary compacts its log');
   }
-  const replicas = hosts.filter((host) => host !== primary);
-  const victims = { all: hosts, replica: replicas.slice(0, 1) }[kind as string] ?? [primary];
-  if (kind === 'all') {
-    // The primary lasts a moment longer, and writes what no majority has.
-    await Promise.all(replicas.map((host) => host.freeze()));
-    await delay(random.below(0, 30));
-  }
-  await cutPower(victims);
-  stop.abort();
-  if (kind === 'primary, again in its recovery') {
-    await eventually(async () => (await primary.status()).mysql.pid, 'its MySQL starts');
-    await delay(random.below(0, 1200));
-    await cutPower(victims);
-  }
-  await working;
 }
 
-async function cutPower(victims: readonly Host[]): Promise<void> {
+async function cutPower(victims: readonly Host[], met: Set<Circumstance>): Promise<void> {
   await Promise.all(victims.map((host) => host.freeze()));
-  const lostBytes = await Promise.all(victims.map((host) => host.losePower(random)));
+  const losses = await Promise.all(victims.map((host) => host.losePower(random)));
   for (const host of victims) host.start();
   totals.machines += victims.length;
-  if (lostBytes.some((bytes) => bytes > 0)) totals.withLostBinlog += 1;
+  if (losses.some((loss) => loss.binlog)) met.add('binlog');
+  if (losses.some((loss) => loss.redoLog)) met.add('redo');
 }
 
 /** Waits until every server has applied the whole log, and answers the primary. */
@@ -171,7 +228,8 @@ async function createHosts(): Promise<readonly Host[]> {
     nodeCount: ids.length,
     spareCount: 0,
     basePort: Number(values['base-port']),
-    tickMs: null,
+    // On a busy machine, the default would cause elections between the cuts.
+    tickMs: 60,
     confirmsOnce: false,
     hosts: () => ({ host: '127.0.0.1', peerHost: '127.0.0.1' }),
   });
@@ -187,9 +245,16 @@ async function createHosts(): Promise<readonly Host[]> {
 
 function report(): void {
   const rows = {
-    'power cuts': totals.cuts,
+    'power cuts': cuts.length,
+    'cuts of all nodes at once': totals.cutsOfAll,
+    ...Object.fromEntries(
+      Object.entries(circumstances).map(([name, text]) => [
+        text,
+        cuts.filter((met) => met.has(name as Circumstance)).length,
+      ]),
+    ),
     'machines that lost power': totals.machines,
-    'cuts that lost a part of a binlog': totals.withLostBinlog,
+    'acknowledged transactions that a primary lost, and applied again': totals.reapplied,
     'starts that removed uncommitted transactions': logged(/"event":"binlog-cut"/),
     'starts that restored GTIDs': logged(/"event":"gtids-restored"/),
     'log compactions': logged(compacted),
@@ -201,8 +266,8 @@ function report(): void {
   print('Nothing acknowledged was lost, all servers were equal, and none was rebuilt.');
 }
 
-function logged(pattern: RegExp): number {
-  return hosts.reduce((sum, host) => sum + host.count(pattern), 0);
+function logged(pattern: RegExp, by: readonly Host[] = hosts): number {
+  return by.reduce((sum, host) => sum + host.count(pattern), 0);
 }
 
 function seconds(): string {

@@ -1,3 +1,4 @@
+import { spawnSync } from 'node:child_process';
 import { mkdirSync, rmdirSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { needTool, runTool } from '../../faults/site/run-tool.ts';
@@ -8,6 +9,16 @@ const volumeBytes = 4 * 1024 ** 3;
 /** EXT4_IOC_SHUTDOWN with EXT4_GOING_FLAGS_NOLOGFLUSH, as the kernel's own crash tests use it. */
 const shutDown =
   'open(my $folder, "<", $ARGV[0]) or die $!; my $flags = pack("L", 2); ioctl($folder, 0x8004587D, $flags) or die $!';
+
+/**
+ * Runs this program again, with `--inside`, and exits with it. The mounts of its namespace go with
+ * its last process, however it ends.
+ */
+export function restartWithOwnMounts(): never {
+  const command = [process.execPath, ...process.execArgv, ...process.argv.slice(1), '--inside'];
+  const { status } = spawnSync('unshare', ['--mount', ...command], { stdio: 'inherit' });
+  process.exit(status ?? 1);
+}
 
 /** An ext4 file system in a file, which can lose everything that was not synced. Needs root. */
 export class Volume {
@@ -38,6 +49,12 @@ export class Volume {
   /** From now on nothing reaches the disk: no cached data, and no open journal transaction. */
   async losePower(): Promise<void> {
     await needTool('perl', ['-e', shutDown, this.#folder]);
+  }
+
+  /** Blocks every write for this time. Another process ends it, because this one may block too. */
+  async hang(seconds: number): Promise<void> {
+    const script = 'fsfreeze --freeze "$0" && sleep "$1" && fsfreeze --unfreeze "$0"';
+    await needTool('sh', ['-c', script, this.#folder, String(seconds)]);
   }
 
   /** Drops the page cache of the volume. Waits for the last process that uses it. */
