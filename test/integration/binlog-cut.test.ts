@@ -118,6 +118,63 @@ class Replica implements AsyncDisposable {
   }
 }
 
+const changingStatements: readonly string[] = [
+  'CREATE DATABASE kinds',
+  'ALTER DATABASE kinds CHARACTER SET latin1',
+  'CREATE TABLE kinds.t (id INT PRIMARY KEY, v INT)',
+  'INSERT INTO kinds.t VALUES (1, 1), (2, 2)',
+  'UPDATE kinds.t SET v = 3',
+  'DELETE FROM kinds.t WHERE id = 2',
+  'BEGIN; INSERT INTO kinds.t VALUES (3, 3); SAVEPOINT s; DELETE FROM kinds.t; ROLLBACK TO s; COMMIT',
+  'CREATE TABLE kinds.liked LIKE kinds.t',
+  'CREATE TABLE kinds.selected SELECT * FROM kinds.t',
+  'CREATE TABLE kinds.bare SELECT * FROM kinds.t WHERE FALSE',
+  'ALTER TABLE kinds.t ADD instant TEXT, ALGORITHM = INSTANT',
+  'ALTER TABLE kinds.t ADD INDEX (v), ALGORITHM = INPLACE',
+  'ALTER TABLE kinds.t MODIFY v BIGINT, ALGORITHM = COPY',
+  'ALTER TABLE kinds.t ADD FULLTEXT (instant)',
+  "ALTER TABLE kinds.t COMMENT = 'changed'",
+  'ALTER TABLE kinds.bare RENAME TO kinds.renamed',
+  'RENAME TABLE kinds.renamed TO kinds.bare',
+  'TRUNCATE TABLE kinds.selected',
+  'DROP TABLE IF EXISTS kinds.selected, kinds.never, kinds.bare',
+  'CREATE TABLE kinds.p (id INT PRIMARY KEY, v INT) PARTITION BY LIST (id) (PARTITION a VALUES IN (1))',
+  'ALTER TABLE kinds.p ADD PARTITION (PARTITION b VALUES IN (2, 3))',
+  'ALTER TABLE kinds.p REORGANIZE PARTITION b INTO (PARTITION b VALUES IN (2), PARTITION c VALUES IN (3))',
+  'ALTER TABLE kinds.p EXCHANGE PARTITION a WITH TABLE kinds.liked',
+  'ALTER TABLE kinds.p TRUNCATE PARTITION b',
+  'ALTER TABLE kinds.p DROP PARTITION c',
+  'CREATE VIEW kinds.v AS SELECT id FROM kinds.t',
+  'ALTER VIEW kinds.v AS SELECT v FROM kinds.t',
+  'RENAME TABLE kinds.v TO kinds.w',
+  'DROP VIEW kinds.w',
+  'CREATE TRIGGER kinds.g BEFORE INSERT ON kinds.t FOR EACH ROW SET NEW.v = 1',
+  'DROP TRIGGER kinds.g',
+  'CREATE PROCEDURE kinds.r () SELECT 1',
+  "ALTER PROCEDURE kinds.r COMMENT 'changed'",
+  'DROP PROCEDURE kinds.r',
+  'CREATE FUNCTION kinds.f () RETURNS INT RETURN 1',
+  'DROP FUNCTION kinds.f',
+  'CREATE EVENT kinds.e ON SCHEDULE EVERY 1 DAY DO SELECT 1',
+  'ALTER EVENT kinds.e RENAME TO kinds.d',
+  'DROP EVENT kinds.d',
+  'CREATE TABLESPACE space',
+  'ALTER TABLESPACE space RENAME TO room',
+  'DROP TABLESPACE room',
+  'CREATE ROLE reader',
+  'CREATE USER person',
+  'GRANT SELECT ON kinds.* TO reader',
+  'GRANT reader TO person',
+  'SET DEFAULT ROLE reader TO person',
+  "ALTER USER person IDENTIFIED BY 'only-for-tests'",
+  "SET PASSWORD FOR person = 'only-for-tests-too'",
+  'RENAME USER person TO somebody',
+  'REVOKE SELECT ON kinds.* FROM reader',
+  'DROP ROLE reader',
+  'DROP USER somebody',
+  'DROP DATABASE kinds',
+];
+
 describe('a mysqld killed while a statement waits for its ack', () => {
   let mysql: TestMySql;
   const acked = new GtidSet();
@@ -256,6 +313,33 @@ describe('a mysqld killed while a statement waits for its ack', () => {
     const missing = acked.subtract(GtidSet.parse(await executedGtids(connection)));
     // Now and then a background thread of MySQL stores the GTID of the idle statement, too.
     expect(missing.subtract(idle).toString()).toBe(lost.toString());
+  });
+
+  // Otherwise a server would apply such a statement a second time, on top of its own effect.
+  test('has the GTID of every kind of statement that changes something, without a binlog (H37)', async () => {
+    const log = new Received();
+    const gtids = new Map<string, GtidSet>();
+    const written = new GtidSet();
+    {
+      await using replica = await Replica.attach(mysql, log);
+      await using connection = await root(mysql);
+      await makeWritable(connection);
+      for (const sql of changingStatements) {
+        await connection.query(sql);
+        gtids.set(sql, replica.acked.subtract(written));
+        written.addAll(replica.acked);
+      }
+      // The last DDL has synced the redo log. FLUSH ENGINE LOGS would store every GTID.
+      await mysql.server.kill();
+    }
+
+    await cut(mysql, written, log);
+    await mysql.server.start();
+
+    await using connection = await root(mysql);
+    const executed = GtidSet.parse(await executedGtids(connection));
+    const missing = [...gtids].filter(([, own]) => own.isEmpty || !own.subtract(executed).isEmpty);
+    expect(missing.map(([sql]) => sql)).toEqual([]);
   });
 });
 

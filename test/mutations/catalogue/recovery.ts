@@ -1,6 +1,7 @@
 import type { Mutation } from '../mutation.ts';
 
 const roleTasks = 'mysql-bridge/role/role-tasks.ts';
+const mysqlAdmin = 'mysql-bridge/server/mysql-admin.ts';
 
 /** Clients are busy, so that a power cut finds writes that are not on disk. */
 const losingWrites: Pick<Mutation, 'scenario' | 'emphasis'> = {
@@ -9,6 +10,16 @@ const losingWrites: Pick<Mutation, 'scenario' | 'emphasis'> = {
     nodeCount: 3,
     knobs: { thinkMs: 30, binlogBytesMax: 1_073_741_824 },
     faults: { kinds: ['power-cut', 'power-cut-all'], everyMs: 5000 },
+  },
+};
+
+/** The log is compacted every second or two. */
+const compacting: Pick<Mutation, 'scenario' | 'emphasis'> = {
+  scenario: 'cluster',
+  emphasis: {
+    nodeCount: 3,
+    knobs: { snapshotEveryBytes: 1, snapshotsKept: 1, heldLogBytes: 1, thinkMs: 30 },
+    faults: { kinds: ['transfer'], everyMs: 8000 },
   },
 };
 
@@ -28,6 +39,21 @@ export const recoveryMutations: readonly Mutation[] = [
       },
     ],
     ...losingWrites,
+  },
+  {
+    id: 'older-binlogs-left',
+    rule: 'G8, H36',
+    breaks: 'Only the newest binlog file is emptied, and its head names all earlier transactions.',
+    edits: [
+      {
+        file: 'test/simulation/node/binlog-access.ts',
+        find: 'disk().binlog.clear();',
+        replace:
+          'const { newest } = disk().binlog; newest?.truncate(newest.chunks[0]?.length ?? 0);',
+      },
+    ],
+    scenario: 'cluster',
+    emphasis: { ...losingWrites.emphasis, knobs: { thinkMs: 30, binlogBytesMax: 4096 } },
   },
   {
     id: 'unrecorded-statements-run-again',
@@ -67,11 +93,20 @@ export const recoveryMutations: readonly Mutation[] = [
         replace: '',
       },
     ],
-    scenario: 'cluster',
-    emphasis: {
-      nodeCount: 3,
-      knobs: { snapshotEveryBytes: 1, snapshotsKept: 1, heldLogBytes: 1, thinkMs: 30 },
-      faults: { kinds: ['transfer'], everyMs: 8000 },
-    },
+    ...compacting,
+  },
+  {
+    id: 'compacted-without-a-rotation',
+    rule: 'G10, H38',
+    breaks: 'The log is compacted past statements whose GTIDs only the binlog has.',
+    edits: [{ file: mysqlAdmin, find: "['BINARY', 'ENGINE']", replace: "['ENGINE']" }],
+    ...compacting,
+  },
+  {
+    id: 'compacted-without-a-redo-sync',
+    rule: 'G10, H38',
+    breaks: 'A server rotates its binlog before the log is compacted, but syncs no redo log.',
+    edits: [{ file: mysqlAdmin, find: "['BINARY', 'ENGINE']", replace: "['BINARY']" }],
+    ...compacting,
   },
 ];

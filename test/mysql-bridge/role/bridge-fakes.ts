@@ -294,6 +294,8 @@ class FakeLedger implements Ledger {
   indexOfApplied: Ledger['indexOfApplied'] = () => Promise.resolve(logIndex(0));
   missing: MissingTransaction | null = null;
   gaps: Gaps = { unrecorded: new GtidSet(), unexplained: null };
+  /** Whose statements each search for gaps allowed to be unrecorded. */
+  readonly writers: (string | null)[] = [];
 
   hasTransaction(gtid: Gtid): boolean {
     return this.committed.has(gtid);
@@ -307,7 +309,8 @@ class FakeLedger implements Ledger {
   missingIn(): Promise<MissingTransaction | null> {
     return Promise.resolve(this.missing);
   }
-  gapsIn(): Promise<Gaps> {
+  gapsIn(_executed: GtidSet, writer: string | null): Promise<Gaps> {
+    this.writers.push(writer);
     return Promise.resolve(this.gaps);
   }
   errantOf(executed: GtidSet): GtidSet {

@@ -51,7 +51,7 @@ async function rebuilt(executed: string, committed = '') {
   }
   const { state } = bridge;
   await bridge.close();
-  return { state, built, asked, distrusted };
+  return { state, built, asked, distrusted, writers: world.ledger.writers };
 }
 
 test('a server with an errant transaction is rebuilt from a snapshot', async () => {
@@ -63,6 +63,12 @@ test('a server with an errant transaction is rebuilt from a snapshot', async () 
   ]);
   expect(distrusted).toEqual([]);
   expect(state.kind).toBe('replica');
+});
+
+test('only data that has just come from a snapshot may lack the statements of another server (H37)', async () => {
+  const { writers } = await rebuilt(`${uuid}:1-5`, `${uuid}:1-5`);
+
+  expect(writers).toEqual([expect.any(String), null]);
 });
 
 test('a copy that does not know all transactions of its place is given up for the whole log', async () => {

@@ -50,6 +50,11 @@ export function recover(disk: SimMysqlDisk): RecoveredGtids | null {
   return { executed: engine.gtids.clone(), logged, committed };
 }
 
+/** The whole transactions of a file, up to any damage. */
+export function gtidsIn(file: BinlogFile): readonly Gtid[] {
+  return readFile(file)?.gtids ?? [];
+}
+
 function commitPrepared(
   { engine }: SimMysqlDisk,
   { xids }: FileContents,

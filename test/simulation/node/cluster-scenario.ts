@@ -1,3 +1,4 @@
+import { checkCutDecided } from '../checkers/cut-decided.ts';
 import { checkEngines } from '../checkers/engines.ts';
 import { GateChecker } from '../checkers/gates.ts';
 import { judgeHistories } from '../checkers/histories.ts';
@@ -25,6 +26,7 @@ import { folderCounts, folderFaultKinds } from './folder-faults.ts';
 import type { Machine } from './machine.ts';
 import { memberFaultKinds } from './member-faults.ts';
 import { SimCluster } from './sim-cluster.ts';
+import type { SimNode } from './sim-node.ts';
 import { snapshotFaultKinds } from './snapshot-faults.ts';
 
 /**
@@ -368,6 +370,7 @@ class ClusterRun {
         onGate: (node) => this.#gates.look(node),
         onRole: (node, state) => {
           if (state.kind === 'joining') this.#visibility.trusted(node.id);
+          if (state.kind === 'cutting') this.#cuts(node);
           this.#rebuilds.changed(node.id, state, node.bridge?.status.reason ?? '');
         },
       },
@@ -375,6 +378,13 @@ class ClusterRun {
     });
     cluster.network.setConditions(networkOf(plan));
     return cluster;
+  }
+
+  #cuts({ id, raft }: SimNode): void {
+    const disk = this.#cluster.machines.find((machine) => machine.id === id)?.mysqld.program?.disk;
+    if (disk === undefined || raft === null) return;
+    const { commitIndex } = raft.status;
+    checkCutDecided(this.#simulation, this.#log, { id, commitIndex, disk });
   }
 
   #count(what: string): void {
