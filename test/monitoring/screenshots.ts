@@ -60,7 +60,7 @@ await shoot(page, 'page-fault', null);
 kill((await cluster.nodeStatus(second)).pid, 'SIGSTOP');
 await page.emulateMedia({ colorScheme: 'light' });
 await page.setViewportSize({ width: 390, height: 800 });
-await headlineIs(page, 'No writes are possible');
+await page.locator('#problems').getByText('no-majority').waitFor({ timeout: 120_000 });
 await shoot(page, 'page-phone', 'Nodes');
 
 /** Takes the page from its top down to the section `endsBefore`, or all of it. */

@@ -6,17 +6,31 @@ interface LoadTarget {
   readonly appPassword: string;
 }
 
+export const loadTable = 'shop.orders';
+
+export interface SteadyLoad extends Disposable {
+  /** The longest time without a commit since the last call. */
+  takeLongestPauseMs(): number;
+}
+
 /** Starts one session on each node that inserts rows at a varying pace, and reconnects. */
-export function steadyLoad({ nodes, appPassword }: LoadTarget, pauseMs: number): Disposable {
+export function steadyLoad({ nodes, appPassword }: LoadTarget, pauseMs: number): SteadyLoad {
   let isRunning = true;
+  let lastCommitMs = performance.now();
+  let longestPauseMs = 0;
+  const notePause = (): void => {
+    longestPauseMs = Math.max(longestPauseMs, performance.now() - lastCommitMs);
+    lastCommitMs = performance.now();
+  };
   const write = async (host: string, port: number): Promise<void> => {
     const session = await createConnection({ host, port, user: 'app', password: appPassword });
     session.on('error', () => undefined);
     try {
       await session.query('CREATE DATABASE IF NOT EXISTS shop');
-      await session.query('CREATE TABLE IF NOT EXISTS shop.orders (id SERIAL, cents INT)');
+      await session.query(`CREATE TABLE IF NOT EXISTS ${loadTable} (id SERIAL, cents INT)`);
       while (isRunning) {
-        await session.query('INSERT INTO shop.orders (cents) VALUES (1999)');
+        await session.query(`INSERT INTO ${loadTable} (cents) VALUES (1999)`);
+        notePause();
         await delay(pauseMs * (1 + 0.3 * Math.sin(Date.now() / 9000)));
       }
     } finally {
@@ -29,6 +43,12 @@ export function steadyLoad({ nodes, appPassword }: LoadTarget, pauseMs: number):
     })();
   }
   return {
+    takeLongestPauseMs() {
+      notePause();
+      const taken = longestPauseMs;
+      longestPauseMs = 0;
+      return taken;
+    },
     [Symbol.dispose]: () => {
       isRunning = false;
     },

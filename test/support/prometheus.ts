@@ -23,14 +23,15 @@ export interface AlertRule {
   readonly alert: string;
   readonly expr: string;
   readonly for?: string;
+  readonly labels: { readonly severity: string };
   readonly annotations: { readonly manual: string };
 }
 
-/** The shipped rules. With a `speed` above 1, each of their durations is so many times shorter. */
-export function alertRules(speed = 1): AlertRule[] {
+/** The shipped rules. Each duration in them is cut to `secondsMax`. */
+export function alertRules(secondsMax = Infinity): AlertRule[] {
   const text = readFileSync(alertRulesPath, 'utf8').replaceAll(
     /(?<=for: |\[|m:)(\d+)([ms])\b/g,
-    (_, count, unit) => `${Math.ceil((Number(count) * (unit === 'm' ? 60 : 1)) / speed)}s`,
+    (_, count, unit) => `${Math.min(Number(count) * (unit === 'm' ? 60 : 1), secondsMax)}s`,
   );
   return parse(text).groups[0].rules;
 }
@@ -52,8 +53,8 @@ export class Prometheus implements AsyncDisposable {
   readonly #address: string;
   readonly #child: ChildProcess;
 
-  static async start(targets: readonly string[], speed: number): Promise<Prometheus> {
-    const prometheus = new Prometheus(await lowPort(), targets, speed);
+  static async start(targets: readonly string[], secondsMax = Infinity): Promise<Prometheus> {
+    const prometheus = new Prometheus(await lowPort(), targets, secondsMax);
     await eventually(async () => {
       const scraped = await prometheus.query('up == 1');
       return scraped.length === targets.length || null;
@@ -61,13 +62,13 @@ export class Prometheus implements AsyncDisposable {
     return prometheus;
   }
 
-  private constructor(port: number, targets: readonly string[], speed: number) {
+  private constructor(port: number, targets: readonly string[], secondsMax: number) {
     const config = {
       global: { scrape_interval: '1s', evaluation_interval: '1s' },
       rule_files: ['rules.yaml'],
       scrape_configs: [{ job_name: 'binraft', static_configs: [{ targets }] }],
     };
-    const groups = [{ name: 'binraft', rules: alertRules(speed) }];
+    const groups = [{ name: 'binraft', rules: alertRules(secondsMax) }];
     writeFileSync(join(this.#folder, 'prometheus.yml'), stringify(config));
     writeFileSync(join(this.#folder, 'rules.yaml'), stringify({ groups }));
     this.#address = `127.0.0.1:${port}`;

@@ -1,18 +1,17 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
-import { createConnection } from 'mysql2/promise';
+import { type Connection, createConnection } from 'mysql2/promise';
 import { assert } from '../../../base/assert.ts';
+import { messageOf } from '../../../base/errors.ts';
 import type { ProblemCode } from '../../../cluster/status/problems.ts';
+import { loadTable } from '../../monitoring/steady-load.ts';
 import { eventually } from '../../support/eventually.ts';
 import { completeUntilMs, followWithBackup } from '../../support/following-backup.ts';
 import { kill } from '../../support/processes.ts';
 import { emptyDataFolder } from '../site/cluster-files.ts';
 import type { RunningSite } from '../site/start-site.ts';
 import type { LinkFault } from '../site.ts';
-
-/** The table that a client writes to throughout the run. */
-export const writesTable = 'diagnosis.writes';
 
 /** A healthy cluster, just before a fault. */
 export interface Scene {
@@ -26,150 +25,243 @@ export interface Scene {
 /** A fault that is in effect. */
 export interface MadeFault {
   readonly detail: string;
-  /** Does what the advice asks for in words, which no command of binraft can do. */
-  repair(): Promise<unknown>;
+  /** Resolves with what the cluster did by itself, and rejects if it should have done more. */
+  readonly reaction?: Promise<string>;
+  /** A command in front of the suggested one, so that it suffers from the fault too. */
+  readonly launcher?: readonly string[];
+  /** Removes a cause that no command can remove, such as a firewall rule. */
+  readonly removeCause?: () => Promise<unknown>;
 }
 
 export interface NamedFault {
-  /** `binraft status` must report one of these. Empty: the node recovers before that is due. */
-  readonly codes: readonly ProblemCode[];
-  /** What the text of that problem must match. */
-  readonly says?: RegExp;
-  /** The node that was hit must stop leading while the fault lasts. */
-  readonly movesLeader?: true;
+  /** The problem whose command is run; null if the cluster needs no help. */
+  readonly code: ProblemCode | null;
+  /** What `binraft status` and the page must say on every node that runs. */
+  readonly says: RegExp;
+  /** These alerts must fire. */
+  readonly alerts: readonly string[];
+  /** What the suggested command must print, if it only shows the cause. */
+  readonly commandShows?: RegExp;
+  readonly stopsNodes?: true;
+  readonly stopsWrites?: true;
   make(scene: Scene): Promise<MadeFault>;
 }
 
+const handOverMsMax = 30_000;
+const sessionErrorMsMax = 15_000;
+const syncs = 'fsync,fdatasync';
+
 export const namedFaults: Readonly<Record<string, NamedFault>> = {
   'dead-node': {
-    codes: ['unreachable'],
-    async make({ site, follower }) {
-      const pid = site.sidecarPid(follower);
-      // The stop keeps its supervisor from starting it again.
-      const stopped = site.stop(follower);
-      if (pid !== null) kill(pid, 'SIGKILL');
-      await stopped;
-      return { detail: `${follower} is killed`, repair: async () => site.revive(follower) };
+    code: 'unreachable',
+    says: /does not answer: connect ECONNREFUSED/,
+    alerts: ['BinraftNodeDown', 'BinraftNoFailureToSpare'],
+    stopsNodes: true,
+    async make({ site, leader }) {
+      await killNode(site, leader);
+      return { detail: `the leader ${leader} is killed` };
     },
   },
   'hung-mysqld': {
-    codes: [],
+    code: null,
+    says: /MySQL failed \d+ s ago.{0,60}: mysqld did not answer/,
+    alerts: ['BinraftMySQLCrashed'],
     async make({ site, leader }) {
-      const pid = await serverPid(site, leader);
-      kill(pid, 'SIGSTOP');
-      const hasNoticed = async (): Promise<true | null> =>
-        (await site.status(leader))?.mysql.role === 'primary' ? null : true;
-      await eventually(hasNoticed, `${leader} gives up its MySQL`);
-      const detail = `the MySQL of the leader ${leader} is frozen`;
-      return { detail, repair: async () => kill(pid, 'SIGCONT') };
+      kill(await serverPid(site, leader), 'SIGSTOP');
+      return {
+        detail: `the MySQL of the leader ${leader} is frozen`,
+        reaction: move(site, leader),
+      };
     },
   },
   'cut-link': {
-    codes: ['link-cut'],
-    make: ({ site, leader, follower }) =>
-      cut(site, [lost(leader, follower), lost(follower, leader)]),
+    code: 'link-cut',
+    says: /cannot connect to each other, in either direction/,
+    alerts: ['BinraftNoFailureToSpare', 'BinraftProblem'],
+    commandShows: /to n\d +failed +silent/,
+    make: (scene) =>
+      cut(scene, [lost(scene.leader, scene.follower), lost(scene.follower, scene.leader)]),
   },
   'one-way-cut': {
-    codes: ['link-cut'],
-    says: /^packets from/,
-    make: ({ site, leader, follower }) => cut(site, [lost(leader, follower)]),
+    code: 'link-cut',
+    says: /packets from n\d do not reach n\d; packets in the other direction arrive/i,
+    alerts: ['BinraftNoFailureToSpare', 'BinraftProblem'],
+    commandShows: /to n\d +failed +silent/,
+    make: (scene) => cut(scene, [lost(scene.leader, scene.follower)]),
   },
   'slow-disk': {
-    codes: ['slow-disk'],
-    movesLeader: true,
+    code: 'slow-disk',
+    says: /disk is slow: a sync takes \d{3} ms, compared with/,
+    alerts: ['BinraftLogDiskSlow', 'BinraftProblem'],
+    commandShows: /disk sync +(?:warning|failed) +3\d\d/,
     async make({ site, leader }) {
-      const pids = [site.sidecarPid(leader), await serverPid(site, leader)];
-      const delays = [
-        '-e',
-        'trace=fsync,fdatasync',
-        '-e',
-        'inject=fsync,fdatasync:delay_exit=300000',
-      ];
-      const attach = pids.flatMap((pid) => ['-p', String(pid)]);
-      const tracer = spawn('strace', ['-f', ...delays, ...attach], { stdio: 'ignore' });
-      await once(tracer, 'spawn');
-      const detail = `each sync on the leader ${leader} takes 300 ms`;
-      return { detail, repair: async () => tracer.kill('SIGTERM') };
+      // The node writes its journal with O_DSYNC, so each of these writes is a sync too.
+      const tracers = [
+        [...delaying(`${syncs},pwrite64`), '-p', String(site.sidecarPid(leader))],
+        [...delaying(syncs), '-p', String(await serverPid(site, leader))],
+      ].map((args) => spawn('strace', args, { stdio: 'ignore' }));
+      await Promise.all(tracers.map((tracer) => once(tracer, 'spawn')));
+      return {
+        detail: `each sync on the leader ${leader} takes 300 ms`,
+        reaction: move(site, leader),
+        launcher: ['strace', '--seccomp-bpf', ...delaying(syncs)],
+        async removeCause() {
+          const role = (await site.status(leader))?.raft.role;
+          for (const tracer of tracers) tracer.kill('SIGTERM');
+          assert(role === 'follower', `${leader} does not lead again while it is slow`);
+        },
+      };
     },
   },
   'full-disk': {
-    codes: ['disk-full'],
+    code: 'disk-full',
+    says: /the disk is full/,
+    alerts: ['BinraftMySQLDown', 'BinraftDiskSpaceLow'],
+    commandShows: /100% \S+\/mysql$/m,
     async make({ site: { disks }, follower }) {
       assert((await disks?.fill(follower, 'mysql')) === true, 'the disk is full');
       const detail = `the disk under the MySQL of ${follower} is full`;
-      return { detail, repair: async () => await disks?.free(follower, 'mysql') };
+      return { detail, removeCause: async () => await disks?.free(follower, 'mysql') };
     },
   },
   'deleted-directory': {
-    codes: ['unreachable'],
+    code: 'unreachable',
+    says: /exited with DATA_MISSING/,
+    alerts: ['BinraftNodeDown', 'BinraftNoFailureToSpare'],
+    stopsNodes: true,
     async make({ site, follower }) {
       // The node writes new files until it has noticed.
       await eventually(async () => emptyDataFolder(site.node(follower)) ?? true, 'it is empty');
-      const hasExited = async (): Promise<true | null> => site.givenUp.includes(follower) || null;
-      await eventually(hasExited, `${follower} exits`);
-      const repair = async (): Promise<void> => {
-        await site.stop(follower);
-        emptyDataFolder(site.node(follower));
-        site.revive(follower);
-      };
-      return { detail: `the data directory of ${follower} is deleted while it runs`, repair };
+      return { detail: `the data directory of ${follower} is deleted while it runs` };
     },
   },
   'wrong-clock': {
-    codes: ['wrong-clock'],
+    code: 'wrong-clock',
+    says: /clock is 24 h ahead of the clock of n\d/,
+    alerts: ['BinraftProblem'],
     async make({ site: { clocks }, follower }) {
       const isSet = await clocks?.set(follower, { offsetSeconds: 86_400, rate: 1 });
       assert(isSet === true, 'the clock is wrong');
       const detail = `the clock of ${follower} is a day ahead`;
-      return { detail, repair: async () => await clocks?.reset(follower) };
+      return { detail, removeCause: async () => await clocks?.reset(follower) };
     },
   },
   'lagging-replica': {
-    codes: ['applier-waits', 'behind'],
+    code: 'behind',
+    says: /s behind the primary: a session of app \(connection \d+\) holds/,
+    alerts: ['BinraftReplicaLag'],
+    commandShows: /read-only +app/,
     async make({ site, follower }) {
-      const { host, readOnlyPort: port } = site.node(follower);
-      const account = { user: site.appUser, password: site.appPassword };
-      const reader = await createConnection({ host, port, ...account });
-      reader.on('error', () => undefined);
-      await reader.query(`LOCK TABLES ${writesTable} READ`);
-      const detail = `a reader at the read-only port of ${follower} locks a table that is written to`;
-      return { detail, repair: async () => reader.destroy() };
+      const reader = await connect(site, follower, 'readOnlyPort');
+      await reader.query(`LOCK TABLES ${loadTable} READ`);
+      const detail = `a session at the read-only port of ${follower} locks a table that is written to`;
+      return { detail, removeCause: async () => reader.destroy() };
     },
   },
   'dead-backup': {
-    codes: ['backup-late'],
+    code: 'backup-late',
+    says: /s behind: its process on \S+ has stopped/,
+    alerts: ['BinraftBackupLate'],
     async make({ site, leader, out }) {
       const archive = join(out, 'backup');
-      const followUntilCurrent = async (signal: NodeJS.Signals): Promise<void> => {
-        const begunMs = Date.now();
-        const backup = followWithBackup(archive, site.asking(leader));
-        const isCurrent = async (): Promise<true | null> =>
-          (await completeUntilMs(archive)) > begunMs || null;
-        await eventually(isCurrent, 'the backup is current').finally(() => backup.kill(signal));
-        await once(backup, 'exit');
-      };
-      await followUntilCurrent('SIGKILL');
-      const detail = '`binraft backup --follow` is killed';
-      return { detail, repair: () => followUntilCurrent('SIGINT') };
+      const begunMs = Date.now();
+      const backup = followWithBackup(archive, site.asking(leader));
+      const isCurrent = async (): Promise<true | null> =>
+        (await completeUntilMs(archive)) > begunMs || null;
+      await eventually(isCurrent, 'the backup is current').finally(() => backup.kill('SIGKILL'));
+      return { detail: '`binraft backup --follow` is killed' };
+    },
+  },
+  'lost-majority': {
+    code: 'unreachable',
+    says: /only 1 of 3 voting nodes answers.*recover \S+ --plan/,
+    alerts: ['BinraftWritesDown', 'BinraftNodeDown'],
+    stopsNodes: true,
+    stopsWrites: true,
+    async make({ site, leader, follower }) {
+      await Promise.all([leader, follower].map((id) => killNode(site, id)));
+      return { detail: `the leader ${leader} and ${follower} are killed` };
     },
   },
 };
 
+/** The options of strace that make each of these system calls take 300 ms. */
+function delaying(calls: string): string[] {
+  return [
+    '-f',
+    '-o',
+    '/dev/null',
+    '-e',
+    `trace=${calls}`,
+    '-e',
+    `inject=${calls}:delay_exit=300000`,
+  ];
+}
+
+async function killNode(site: RunningSite, id: string): Promise<void> {
+  const pid = site.sidecarPid(id);
+  if (pid !== null) kill(pid, 'SIGKILL');
+  // This keeps its supervisor from starting it again.
+  await site.stop(id);
+}
+
 async function serverPid(site: RunningSite, id: string): Promise<number> {
   return await eventually(async () => (await site.status(id))?.mysql.pid ?? null, `${id} runs`);
+}
+
+async function connect(
+  site: RunningSite,
+  id: string,
+  port: 'readOnlyPort' | 'readWritePort',
+): Promise<Connection> {
+  const node = site.node(id);
+  const account = { user: site.appUser, password: site.appPassword };
+  const session = await createConnection({ host: node.host, port: node[port], ...account });
+  session.on('error', () => undefined);
+  return session;
+}
+
+async function move(site: RunningSite, former: string): Promise<string> {
+  const begunMs = performance.now();
+  const others = site.nodes.filter(({ id }) => id !== former);
+  const primary = await eventually(
+    async () => {
+      const statuses = await Promise.all(others.map(({ id }) => site.status(id)));
+      return statuses.find((status) => status?.proxy.isGateOpen)?.node ?? null;
+    },
+    'another node is the primary',
+    handOverMsMax,
+  );
+  return `${primary} is the primary after ${secondsSince(begunMs)}`;
 }
 
 function lost(from: string, to: string): LinkFault {
   return { from, to, traffic: 'everything', lostPermille: 1000, delayMs: 0 };
 }
 
-async function cut({ network }: RunningSite, links: readonly LinkFault[]): Promise<MadeFault> {
-  await network.apply(links);
-  const proofs = await network.prove();
-  assert(
-    proofs.every(({ confirmed }) => confirmed),
-    'the link is cut',
-  );
-  const detail = `packets are lost ${links.map(({ from, to }) => `from ${from} to ${to}`).join(' and ')}`;
-  return { detail, repair: () => network.apply([]) };
+async function cut({ site, follower }: Scene, links: readonly LinkFault[]): Promise<MadeFault> {
+  const session = await connect(site, follower, 'readWritePort');
+  await site.network.apply(links);
+  const directions = links.map(({ from, to }) => `from ${from} to ${to}`).join(' and ');
+  return {
+    detail: `packets are lost ${directions}`,
+    reaction: errorOf(session, follower),
+    removeCause: () => site.network.apply([]),
+  };
+}
+
+/** A session at a node that has lost the leader must not hang. */
+async function errorOf(session: Connection, id: string): Promise<string> {
+  const begunMs = performance.now();
+  const error = await session
+    .query({ sql: 'SELECT 1', timeout: sessionErrorMsMax })
+    .then(() => 'no error', messageOf)
+    .finally(() => session.destroy());
+  const [code] = /PROXY_\w+/.exec(error) ?? [];
+  assert(code !== undefined, `a session at ${id} gets an error that says why, not: ${error}`);
+  return `a session at ${id} gets ${code} after ${secondsSince(begunMs)}`;
+}
+
+export function secondsSince(monotonicMs: number): string {
+  return `${Math.round((performance.now() - monotonicMs) / 1000)} s`;
 }

@@ -1,79 +1,106 @@
-import type { Browser } from 'playwright-core';
+import { join } from 'node:path';
+import { setTimeout as delay } from 'node:timers/promises';
+import type { Browser, Page } from 'playwright-core';
 import { type ClusterSummary, summarize } from '../../../cluster/status/cluster-summary.ts';
+import { type NodeStatus, reachedOf } from '../../../cluster/status/node-status.ts';
 import { fetchCluster } from '../../../tools/client/admin-client.ts';
-import { chromiumPath, launchBrowser, noChromium } from '../../support/browser.ts';
-import { hasPrometheus, noPrometheus, Prometheus } from '../../support/prometheus.ts';
 import { runCommand } from '../../support/run-command.ts';
 import type { FaultNode } from '../site.ts';
 
-/** The alert rules wait this many times less than they do as shipped. */
-export const alertSpeed = 20;
-const pageTimeoutMs = 30_000;
+// The places where an operator looks: `binraft status` and the web page, on every node.
 
-/** The three places where an operator looks: `binraft status`, the web page and the alerts. */
-export class Observers implements AsyncDisposable {
-  readonly #prometheus: Prometheus | null;
-  readonly #browser: Browser | null;
+const pageTimeoutMs = 60_000;
+const pollMs = 1000;
 
-  private constructor(prometheus: Prometheus | null, browser: Browser | null) {
-    this.#prometheus = prometheus;
-    this.#browser = browser;
-  }
+export function adminOf({ host, adminPort }: FaultNode): string {
+  return `${host}:${adminPort}`;
+}
 
-  /** Leaves out what is not installed, and tells `print` why. */
-  static async start(
-    nodes: readonly FaultNode[],
-    print: (line: string) => void,
-  ): Promise<Observers> {
-    if (!hasPrometheus) print(`Alerts are not shown: ${noPrometheus}`);
-    if (chromiumPath === null) print(`The page is not shown: ${noChromium}`);
-    const browser = chromiumPath === null ? null : await launchBrowser();
-    const targets = nodes.map(adminOf);
-    return new Observers(
-      hasPrometheus ? await Prometheus.start(targets, alertSpeed) : null,
-      browser,
-    );
-  }
-
-  /** Null if the node does not answer. */
-  async summary({ host, adminPort: port }: FaultNode): Promise<ClusterSummary | null> {
-    const cluster = await fetchCluster({ host, port }).catch(() => null);
-    return cluster && summarize(cluster, Date.now());
-  }
-
-  /** What the command prints, without the table of disk usage. */
-  async status(node: FaultNode): Promise<string> {
-    const { output } = await runCommand(['status', '--admin', adminOf(node)]);
-    const paragraphs = output.trim().split('\n\n');
-    return paragraphs.filter((paragraph) => !/^node +data /.test(paragraph)).join('\n\n');
-  }
-
-  /** The page's headline and the codes of its problems, in one line. */
-  async page(node: FaultNode): Promise<string> {
-    if (this.#browser === null) return 'not shown';
-    await using page = await this.#browser.newPage();
-    page.setDefaultTimeout(pageTimeoutMs);
-    try {
-      await page.goto(`http://${adminOf(node)}/`);
-      await page.getByRole('heading', { level: 1, name: /writes|lead/i }).waitFor();
-    } catch {
-      return 'it does not load';
-    }
-    const texts = await page.locator('#headline, li.card h3 code').allInnerTexts();
-    return texts.map((text) => text.replaceAll(/\s*\n\s*/g, ' | ')).join(' | ');
-  }
-
-  /** Null without Prometheus. */
-  async alerts(): Promise<readonly string[] | null> {
-    return (await this.#prometheus?.firing()) ?? null;
-  }
-
-  async [Symbol.asyncDispose](): Promise<void> {
-    await this.#browser?.close();
-    await this.#prometheus?.[Symbol.asyncDispose]();
+/** Asks once a second, because each question makes all nodes work. Null if time runs out. */
+export async function within<Answer>(
+  ms: number,
+  ask: () => Promise<Answer | null>,
+): Promise<Answer | null> {
+  const endMs = performance.now() + ms;
+  for (;;) {
+    const answer = await ask();
+    if (answer !== null || performance.now() > endMs) return answer;
+    await delay(pollMs);
   }
 }
 
-function adminOf({ host, adminPort }: FaultNode): string {
-  return `${host}:${adminPort}`;
+export interface NodeView extends ClusterSummary {
+  readonly statuses: readonly NodeStatus[];
+}
+
+/** The cluster as each node that answers sees it. */
+export async function viewsOf(nodes: readonly FaultNode[]): Promise<NodeView[]> {
+  const clusters = await Promise.all(
+    nodes.map(({ host, adminPort: port }) => fetchCluster({ host, port }).catch(() => null)),
+  );
+  return clusters.flatMap((cluster) =>
+    cluster === null ? [] : { ...summarize(cluster, Date.now()), statuses: reachedOf(cluster) },
+  );
+}
+
+/** The primary, if every node sees all servers serve, no problem, and a node to spare. */
+export async function healthyPrimary(nodes: readonly FaultNode[]): Promise<string | null> {
+  const healthy = (await viewsOf(nodes)).filter(
+    ({ problems, failuresSurvived, statuses }) =>
+      problems.length === 0 &&
+      failuresSurvived > 0 &&
+      statuses.every(({ mysql }) => mysql.health === 'ok'),
+  );
+  return healthy.length === nodes.length ? (healthy[0]?.primary ?? null) : null;
+}
+
+/** What `binraft status` prints, without the table of disk usage; null if the node is down. */
+export async function statusText(node: FaultNode): Promise<string | null> {
+  const { status, output } = await runCommand(['status', '--admin', adminOf(node)]);
+  if (status === 1) return null;
+  const paragraphs = output.trim().split('\n\n');
+  return paragraphs.filter((paragraph) => !/^node +data /.test(paragraph)).join('\n\n');
+}
+
+/** The web page of each node, open in a real browser. */
+export class OpenPages implements AsyncDisposable {
+  readonly #browser: Browser;
+  readonly #pages = new Map<string, Page>();
+
+  constructor(browser: Browser) {
+    this.#browser = browser;
+  }
+
+  async open(node: FaultNode): Promise<Page> {
+    const known = this.#pages.get(node.id);
+    if (known !== undefined) return known;
+    const page = await this.#browser.newPage({ viewport: { width: 1120, height: 800 } });
+    this.#pages.set(node.id, page);
+    page.setDefaultTimeout(pageTimeoutMs);
+    await page.goto(`http://${adminOf(node)}/`);
+    await page.locator('#nodes').waitFor();
+    return page;
+  }
+
+  /** The headline, the problems and the notices in one line, as soon as they match. */
+  async text(node: FaultNode, expected: readonly RegExp[]): Promise<string> {
+    const page = await this.open(node);
+    let text = '';
+    await within(pageTimeoutMs, async () => {
+      const parts = await page.locator('#headline, #problems li, .notice').allInnerTexts();
+      text = parts.join(' | ').replaceAll(/\s+/g, ' ');
+      return expected.every((pattern) => pattern.test(text)) || null;
+    });
+    return text;
+  }
+
+  async takePictures(directory: string, name: string): Promise<void> {
+    for (const [id, page] of this.#pages)
+      await page.screenshot({ path: join(directory, `${name}-${id}.png`), fullPage: true });
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    for (const page of this.#pages.values()) await page.close();
+    this.#pages.clear();
+  }
 }

@@ -2,32 +2,45 @@ import { mkdtempSync, realpathSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { createConnection } from 'mysql2/promise';
 import { renderTable } from '../../../tools/text/table.ts';
+import { steadyLoad } from '../../monitoring/steady-load.ts';
+import { chromiumPath, launchBrowser, noChromium } from '../../support/browser.ts';
 import { prepareServers } from '../../support/prepare-servers.ts';
-import { Workload } from '../../support/workload.ts';
+import {
+  dashboardQueries,
+  hasPrometheus,
+  noPrometheus,
+  Prometheus,
+} from '../../support/prometheus.ts';
+import { mustSucceed } from '../../support/run-command.ts';
 import { startGuard } from '../site/guard.ts';
 import { noteRun } from '../site/leftovers.ts';
 import { ownIdentity } from '../site/run-identity.ts';
-import { type RunningSite, startSite } from '../site/start-site.ts';
-import { namedFaults, writesTable } from './faults.ts';
-import { alertSpeed, Observers } from './observers.ts';
-import { tryFault } from './trial.ts';
+import { startSite } from '../site/start-site.ts';
+import { namedFaults } from './faults.ts';
+import { adminOf, healthyPrimary, within } from './observers.ts';
+import { tryRollingRestart } from './rolling-restart.ts';
+import { healedMsMax, Trial, type TrialSetting } from './trial.ts';
 
-// Makes ten faults on a real cluster, one after the other. For each it prints what `binraft status`
-// and the page say on every node, which alerts fire, and what repairs it. It needs root,
-// strace, and the programs that the other fault tests need. Exits with status 1 if a fault is not
-// named or not repaired. `node test/faults/diagnosis/run.ts [FAULT…]`
+// `npm run test:alerts -- [--pictures DIRECTORY] [FAULT…]` makes faults on a real cluster, one
+// after the other. For each it checks what `binraft status` and the page say on every node, which
+// alerts fire, and whether the suggested command helps. It needs root, Prometheus, Chromium,
+// strace, and the programs of the other fault tests.
 
-const { positionals } = parseArgs({ allowPositionals: true });
-const chosen = Object.entries(namedFaults).filter(
-  ([name]) => positionals.length === 0 || positionals.includes(name),
-);
-if (positionals.some((name) => !Object.hasOwn(namedFaults, name))) {
-  print(`The faults are: ${Object.keys(namedFaults).join(', ')}`);
-  process.exit(2);
-}
-const isChosen = (wanted: string): boolean => chosen.some(([name]) => name === wanted);
+/** No duration in an alert rule is longer than this during the faults. */
+const ruleSecondsMax = 30;
+const allNames = ['rolling-restart', ...Object.keys(namedFaults)];
+
+const { positionals, values } = parseArgs({
+  allowPositionals: true,
+  options: { pictures: { type: 'string' } },
+});
+const names = positionals.length === 0 ? allNames : positionals;
+if (!names.every((name) => allNames.includes(name)))
+  refuse(`The faults are: ${allNames.join(', ')}`);
+if (process.getuid?.() !== 0) refuse('Only root can make these faults.');
+if (!hasPrometheus) refuse(noPrometheus);
+if (chromiumPath === null) refuse(noChromium);
 
 const run = ownIdentity();
 const out = realpathSync(mkdtempSync(join(tmpdir(), 'diagnosis-')));
@@ -37,8 +50,9 @@ noteRun(run, { folders: [directory, join(out, 'backup')], temporary: out });
 startGuard(run);
 
 print('Starting three nodes.');
+const withDisks = names.includes('full-disk');
 // Disks of their own would hide the prepared directories.
-if (!isChosen('full-disk')) await prepareServers(directory, ['n1', 'n2', 'n3']);
+if (!withDisks) await prepareServers(directory, ['n1', 'n2', 'n3']);
 await using site = await startSite(
   {
     run,
@@ -48,60 +62,68 @@ await using site = await startSite(
     basePort: 7000,
     tickMs: null,
     confirmsOnce: false,
+    // By default, a node ends a reader that blocks replication before the lag fires an alert.
+    settings: { snapshots: {}, mysql: { readerHoldMs: 600_000 } },
     network: 'namespaces',
-    withDisks: isChosen('full-disk'),
-    withClocks: isChosen('wrong-clock'),
+    withDisks,
+    withClocks: names.includes('wrong-clock'),
     onLine: () => undefined,
   },
   new AbortController().signal,
 );
-await using _writer = await startWriter(site);
-await using observers = await Observers.start(site.nodes, print);
-print(`Alert rules wait ${alertSpeed} times less than they do as shipped.`);
+using load = steadyLoad(site, 500);
+await using prometheus = await Prometheus.start(site.nodes.map(adminOf), ruleSecondsMax);
+await using browser = await launchBrowser();
+const setting: TrialSetting = {
+  site,
+  load,
+  prometheus,
+  browser,
+  out,
+  pictures: values.pictures,
+  print,
+};
 
 const rows: string[][] = [];
-for (const [name, fault] of chosen) {
+for (const name of names) {
+  const leader = await within(healedMsMax, () => healthyPrimary(site.nodes));
+  if (leader === null) break;
   print(`\n## ${name}\n`);
-  const { named, alerts, repairedBy, isSound } = await tryFault(fault, {
-    site,
-    observers,
-    out,
-    print,
-  });
-  rows.push([name, named, repairedBy, isSound ? 'ok' : 'FAILED', alerts]);
-  if (!isSound) process.exitCode = 1;
-  if (repairedBy === 'nothing') break;
+  const fault = namedFaults[name];
+  const { named, alerts, repair, failures } = await (fault === undefined
+    ? tryRollingRestart(setting)
+    : new Trial(name, fault, setting).run(leader));
+  const fired = alerts.join(', ').replaceAll('Binraft', '') || 'none';
+  rows.push([name, failures.length === 0 ? 'ok' : 'FAILED', named, repair, fired]);
+  if (failures.length > 0) process.exitCode = 1;
 }
-const header = ['fault', 'status says', 'repaired by', 'verdict', 'alerts'];
-print(`\n${renderTable(header, rows, { colours: false })}`);
+if (rows.length < names.length) fail('The other faults were not made: the cluster is not healthy.');
+if (allNames.every((name) => names.includes(name))) await checkDashboard();
+print(
+  `\n$ binraft history\n${await mustSucceed(['history', '--last', '2000', ...site.asking('n1')])}`,
+);
+print(renderTable(['fault', 'verdict', 'named as', 'repair', 'alerts'], rows, { colours: false }));
+
+/** After all these faults, every panel of the dashboard has something to show. */
+async function checkDashboard(): Promise<void> {
+  const queries = dashboardQueries();
+  for (const query of queries) {
+    const series = await prometheus.query(`last_over_time((${query})[1h:10s])`);
+    if (series.length === 0) fail(`A query of the dashboard has no data: ${query}`);
+  }
+  print(`\nThe ${queries.length} queries of the dashboard were run.`);
+}
 
 function print(line: string): void {
   process.stdout.write(`${line}\n`);
 }
 
-async function startWriter({
-  nodes,
-  appUser: user,
-  appPassword: password,
-}: RunningSite): Promise<Workload> {
-  const hosts = nodes.map(({ host }) => host);
-  const ports = nodes.map(({ readWritePort }) => readWritePort);
-  const session = await createConnection({
-    host: hosts[0] ?? '',
-    port: ports[0] ?? 0,
-    user,
-    password,
-  });
-  await session.query(`CREATE DATABASE ${writesTable.split('.')[0]}`);
-  await session.query(`CREATE TABLE ${writesTable} (id VARCHAR(40) PRIMARY KEY, writer_note TEXT)`);
-  await session.end();
-  return new Workload({
-    hosts,
-    ports,
-    user,
-    password,
-    writers: 1,
-    table: writesTable,
-    restMs: 500,
-  });
+function fail(line: string): void {
+  print(line);
+  process.exitCode = 1;
+}
+
+function refuse(line: string): never {
+  print(line);
+  process.exit(2);
 }

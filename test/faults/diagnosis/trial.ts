@@ -1,151 +1,173 @@
-import { fileURLToPath } from 'node:url';
-import { quoteForShell } from '../../../base/shell-quote.ts';
+import type { Browser } from 'playwright-core';
+import { messageOf } from '../../../base/errors.ts';
 import type { Problem } from '../../../cluster/status/problems.ts';
-import { eventually } from '../../support/eventually.ts';
-import { runTool } from '../site/run-tool.ts';
+import type { SteadyLoad } from '../../monitoring/steady-load.ts';
+import { alertRules, type Prometheus } from '../../support/prometheus.ts';
 import type { RunningSite } from '../site/start-site.ts';
-import type { NamedFault } from './faults.ts';
-import type { Observers } from './observers.ts';
+import { type MadeFault, type NamedFault, secondsSince } from './faults.ts';
+import {
+  healthyPrimary,
+  type NodeView,
+  OpenPages,
+  statusText,
+  viewsOf,
+  within,
+} from './observers.ts';
+import { typeCommand } from './suggested-command.ts';
 
-const main = fileURLToPath(new URL('../../../cli/main.ts', import.meta.url));
-/** A dead backup is reported after a minute. */
-const namedMsMax = 120_000;
-const alertMsMax = 60_000;
-const healedMsMax = 240_000;
+/** A dead backup is reported after a minute, and disk space is measured once a minute. */
+const noticedMsMax = 120_000;
+export const healedMsMax = 180_000;
 
 export interface TrialSetting {
   readonly site: RunningSite;
-  readonly observers: Observers;
+  readonly load: SteadyLoad;
+  readonly prometheus: Prometheus;
+  readonly browser: Browser;
   readonly out: string;
+  /** Where to put a screenshot of each page. */
+  readonly pictures: string | undefined;
   print(line: string): void;
 }
 
+/** A row of the final table. */
 export interface TrialResult {
-  /** The code that all nodes which answer report, and after how long. */
   readonly named: string;
-  readonly alerts: string;
-  readonly repairedBy: string;
-  readonly isSound: boolean;
+  readonly alerts: readonly string[];
+  readonly repair: string;
+  /** What did not go as it should. */
+  readonly failures: readonly string[];
 }
 
 /** Makes one fault, prints what an operator sees, and repairs it as the operator is told to. */
-export async function tryFault(fault: NamedFault, setting: TrialSetting): Promise<TrialResult> {
-  const { site, observers, out, print } = setting;
-  const leader = await eventually(() => healthyLeader(setting), 'it is healthy', healedMsMax);
-  await within(alertMsMax, async () => ((await observers.alerts())?.length ? null : true));
-  const follower = site.nodes.find(({ id }) => id !== leader)?.id ?? '';
-  const made = await fault.make({ site, leader, follower, out });
-  const begunMs = performance.now();
-  const elapsed = (): string => `${Math.round((performance.now() - begunMs) / 1000)} s`;
-  print(`Fault: ${made.detail}.`);
+export class Trial {
+  readonly #name: string;
+  readonly #fault: NamedFault;
+  readonly #setting: TrialSetting;
+  readonly #failures: string[] = [];
 
-  const isExpected = fault.codes.length > 0;
-  const problem = isExpected ? await within(namedMsMax, () => namedByAll(fault, setting)) : null;
-  const named = problem === null ? 'no problem' : `${problem.code} after ${elapsed()}`;
-  const hasMoved =
-    fault.movesLeader && (await within(namedMsMax, () => otherPrimary(leader, setting)));
-  if (fault.movesLeader)
-    print(`The primary ${hasMoved ? 'moved' : 'DID NOT move'} within ${elapsed()}.`);
-  await printViews(setting);
-  const alerts = await within(isExpected ? alertMsMax : 0, async () => {
-    const firing = await observers.alerts();
-    return firing?.length === 0 ? null : (firing?.join(', ') ?? 'not shown');
-  });
-  print(`Alerts: ${alerts ?? 'none'}`);
-
-  const repairedBy = await repair(problem, made.repair, setting);
-  print(`Repaired by: ${repairedBy ?? 'NOTHING'}`);
-  const isSound = repairedBy !== null && isExpected === (problem !== null) && hasMoved !== null;
-  return { named, alerts: alerts ?? 'none', repairedBy: repairedBy ?? 'nothing', isSound };
-}
-
-async function printViews({ site, observers, print }: TrialSetting): Promise<void> {
-  const texts = await Promise.all(site.nodes.map((node) => observers.status(node)));
-  for (const [at, node] of site.nodes.entries()) {
-    print(`\n$ binraft status    # on ${node.id}\n${indented(texts[at] ?? '')}`);
-    print(`  The page of ${node.id}: ${await observers.page(node)}`);
+  constructor(name: string, fault: NamedFault, setting: TrialSetting) {
+    this.#name = name;
+    this.#fault = fault;
+    this.#setting = setting;
   }
-  print('');
-}
 
-/** Tries the suggested command, then the advice. Returns what made the cluster healthy. */
-async function repair(
-  problem: Problem | null,
-  followAdvice: () => Promise<unknown>,
-  setting: TrialSetting,
-): Promise<string | null> {
-  const isHealedIn = async (ms: number): Promise<boolean> =>
-    (await within(ms, () => healthyLeader(setting))) !== null;
-  const canRepair = problem !== null && (await runSuggested(problem, setting));
-  if (await isHealedIn(canRepair || problem === null ? healedMsMax : 0)) {
-    if (!canRepair) await followAdvice();
-    return canRepair ? 'the command' : 'itself';
+  /** `leader` is the primary of the healthy cluster. */
+  async run(leader: string): Promise<TrialResult> {
+    const { site, load, prometheus, browser, out, print } = this.#setting;
+    await within(noticedMsMax, async () => (await prometheus.firing()).length === 0 || null);
+    const pages = new OpenPages(browser);
+    // The page of a node that is down cannot be loaded, but one that is open must say so.
+    if (this.#fault.stopsNodes) for (const node of site.nodes) await pages.open(node);
+    const follower = site.nodes.find(({ id }) => id !== leader)?.id ?? '';
+    load.takeLongestPauseMs();
+    const made = await this.#fault.make({ site, leader, follower, out });
+    const begunMs = performance.now();
+    print(`Fault: ${made.detail}.`);
+    const reaction = made.reaction?.catch((thrown) => this.#fail(messageOf(thrown)));
+
+    const named = await this.#awaitDiagnosis(begunMs);
+    print(`Named as: ${named}.`);
+    if (reaction !== undefined) print(`Reaction: ${await reaction}.`);
+    await this.#readEveryNode(pages).finally(() => pages[Symbol.asyncDispose]());
+    await this.#awaitAlerts(begunMs);
+    const repair = await this.#repair(made);
+    const alerts = await this.#firedSince(begunMs);
+    this.#judgeAlerts(alerts);
+    print(`Repair: ${repair}.\nAlerts: ${alerts.join(', ')}`);
+    print(`Longest pause between commits: ${(load.takeLongestPauseMs() / 1000).toFixed(1)} s`);
+    return { named, alerts, repair, failures: this.#failures };
   }
-  await followAdvice();
-  return (await isHealedIn(healedMsMax)) ? 'the advice' : null;
-}
 
-/** Runs the command on the node's host. Returns false for a command that only shows something. */
-async function runSuggested(problem: Problem, { site, print }: TrialSetting): Promise<boolean> {
-  const { command, nodes } = problem;
-  const [id = ''] = nodes;
-  print(`$ ${command}    # on ${id}`);
-  if (command.startsWith('binraft node ')) {
-    site.revive(id);
-    return true;
+  #fail(what: string): string {
+    this.#failures.push(what);
+    this.#setting.print(`FAILED: ${what}`);
+    return 'FAILED';
   }
-  // It would set the clock of this machine, not the simulated clock of the node.
-  if (command.startsWith('sudo timedatectl ')) {
-    await site.clocks?.reset(id);
-    print('  (The simulated clock is reset in its place.)');
-    return true;
+
+  async #awaitDiagnosis(begunMs: number): Promise<string> {
+    const { says, code, stopsWrites = false } = this.#fault;
+    const namesIt = ({ problems, notices = [], areWritesPossible }: NodeView): boolean => {
+      const texts = [
+        ...problems.map(({ text, command }) => `${text} ${command}`),
+        ...notices.map(({ text }) => text),
+      ];
+      return areWritesPossible !== stopsWrites && texts.some((text) => says.test(text));
+    };
+    const isNamed = await within(noticedMsMax, async () => {
+      const views = await viewsOf(this.#setting.site.nodes);
+      return (views.length > 0 && views.every(namesIt)) || null;
+    });
+    if (isNamed === null) return this.#fail('not every node names the fault');
+    return `${code ?? 'a note'} after ${secondsSince(begunMs)}`;
   }
-  const line = command.replace(
-    /^binraft /,
-    `${quoteForShell(process.execPath)} ${quoteForShell(main)} `,
-  );
-  const onHost = ['--net', '--target', String(site.sidecarPid(id))];
-  const { output, errors } = await runTool('nsenter', [...onHost, 'sh', '-c', line]);
-  print(indented(`${output}${errors}`.trim()));
-  return false;
-}
 
-/** The problem, once every node that answers reports it. */
-async function namedByAll(
-  { codes, says = /./ }: NamedFault,
-  { site, observers }: TrialSetting,
-): Promise<Problem | null> {
-  const summaries = await Promise.all(site.nodes.map((node) => observers.summary(node)));
-  const isIt = ({ code, text }: Problem): boolean => codes.includes(code) && says.test(text);
-  const found = summaries.flatMap((summary) =>
-    summary === null ? [] : [summary.problems.find(isIt) ?? null],
-  );
-  return found.includes(null) ? null : (found[0] ?? null);
-}
+  async #readEveryNode(pages: OpenPages): Promise<void> {
+    const { site, pictures, print } = this.#setting;
+    const { says, stopsWrites, stopsNodes } = this.#fault;
+    const truth = [stopsWrites ? /^No writes/ : /^Writes are possible/, says];
+    for (const node of site.nodes) {
+      const status = await statusText(node);
+      print(`\n$ binraft status    # on ${node.id}\n${indented(status ?? 'The node is down.')}`);
+      const line = status?.replaceAll(/(?: \\)?\s+/g, ' ');
+      if (line === undefined ? !stopsNodes : !truth.every((pattern) => pattern.test(line)))
+        this.#fail(`the status on ${node.id} is wrong`);
+      const expected = status === null ? [/^No contact with/] : truth;
+      const page = await pages.text(node, expected).catch(messageOf);
+      print(`  The page of ${node.id}: ${page}`);
+      if (!expected.every((pattern) => pattern.test(page)))
+        this.#fail(`the page of ${node.id} is wrong`);
+    }
+    if (pictures !== undefined) await pages.takePictures(pictures, this.#name);
+    print('');
+  }
 
-/** The primary, if no node reports a problem and one node may fail. */
-async function healthyLeader({ site, observers }: TrialSetting): Promise<string | null> {
-  const summaries = await Promise.all(site.nodes.map((node) => observers.summary(node)));
-  const isHealthy = summaries.every(
-    (summary) => summary?.problems.length === 0 && summary.failuresSurvived > 0,
-  );
-  return isHealthy ? (summaries[0]?.primary ?? null) : null;
-}
+  #firedSince(monotonicMs: number): Promise<string[]> {
+    return this.#setting.prometheus.firing(Math.ceil((performance.now() - monotonicMs) / 1000));
+  }
 
-async function otherPrimary(former: string, { site }: TrialSetting): Promise<true | null> {
-  const others = site.nodes.filter(({ id }) => id !== former);
-  const statuses = await Promise.all(others.map(({ id }) => site.status(id)));
-  return statuses.some((status) => status?.proxy.isGateOpen) || null;
-}
+  async #awaitAlerts(begunMs: number): Promise<void> {
+    await within(noticedMsMax, async () => {
+      const fired = await this.#firedSince(begunMs);
+      return this.#fault.alerts.every((alert) => fired.includes(alert)) || null;
+    });
+  }
 
-/** Asks at least once. Null if there is no answer in time. */
-async function within<Answer>(
-  ms: number,
-  ask: () => Promise<Answer | null>,
-): Promise<Answer | null> {
-  return (
-    (await ask()) ?? (ms === 0 ? null : await eventually(ask, 'it is so', ms).catch(() => null))
-  );
+  /** Other warnings may fire, but nobody must be woken up for a wrong reason. */
+  #judgeAlerts(fired: readonly string[]): void {
+    const { alerts: expected, stopsWrites } = this.#fault;
+    for (const { alert, labels } of alertRules()) {
+      const isExpected = expected.includes(alert);
+      if (isExpected && !fired.includes(alert)) this.#fail(`${alert} did not fire`);
+      // The nodes of a lost majority come back one after the other.
+      const isTrue = isExpected || (stopsWrites === true && alert === 'BinraftNoFailureToSpare');
+      if (!isTrue && labels.severity === 'critical' && fired.includes(alert))
+        this.#fail(`${alert} fired`);
+    }
+  }
+
+  async #repair({ launcher, removeCause }: MadeFault): Promise<string> {
+    const { site, print } = this.#setting;
+    const { code, commandShows } = this.#fault;
+    const [view] = await viewsOf(site.nodes);
+    const problems: readonly Problem[] = view?.problems.filter((one) => one.code === code) ?? [];
+    if (code !== null && problems.length === 0) this.#fail(`${code} is gone before the repair`);
+    await using commands = new AsyncDisposableStack();
+    for (const problem of problems) {
+      print(`$ ${problem.command}    # on ${problem.nodes[0]}`);
+      const { output } = commands.use(await typeCommand(problem, site, launcher));
+      print(indented(output));
+      if (commandShows?.test(output) === false) this.#fail('the command does not show the cause');
+    }
+    await removeCause?.().catch((thrown) => this.#fail(messageOf(thrown)));
+    const begunMs = performance.now();
+    if ((await within(healedMsMax, () => healthyPrimary(site.nodes))) === null)
+      return this.#fail('the cluster is not healthy again');
+    const healed = `healthy after ${secondsSince(begunMs)}`;
+    if (code === null) return 'none needed';
+    if (removeCause === undefined) return `the command; ${healed}`;
+    return `${commandShows ? 'the command shows the cause' : 'by hand'}; ${healed}`;
+  }
 }
 
 function indented(text: string): string {

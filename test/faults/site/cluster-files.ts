@@ -27,6 +27,12 @@ export interface SiteNode extends LocalNode, FaultNode {
   readonly peerHost: string;
 }
 
+/** Sections of `node.yaml` that differ from those of a usual fault run. */
+export interface NodeSettings {
+  readonly mysql?: Readonly<Record<string, number>>;
+  readonly snapshots?: Readonly<Record<string, number>>;
+}
+
 export interface ClusterFilesOptions {
   readonly directory: string;
   readonly nodeCount: number;
@@ -35,6 +41,7 @@ export interface ClusterFilesOptions {
   readonly basePort: number;
   readonly tickMs: number | null;
   readonly confirmsOnce: boolean;
+  readonly settings?: NodeSettings;
   hosts(id: string): { readonly host: string; readonly peerHost: string };
 }
 
@@ -87,11 +94,12 @@ interface WrittenConfig {
   readonly listen: { readonly host: string };
   readonly mysql: { readonly timeZones: boolean };
   readonly admin: { readonly openReads: string };
+  readonly snapshots?: Readonly<Record<string, number>>;
 }
 
 function writeHosts(
   { id, configPath }: LocalNode,
-  { confirmsOnce, hosts }: ClusterFilesOptions,
+  { confirmsOnce, hosts, settings }: ClusterFilesOptions,
 ): void {
   // What was written a moment ago.
   const config = parse(readFileSync(configPath, 'utf8')) as WrittenConfig;
@@ -100,10 +108,10 @@ function writeHosts(
     members: config.members.map((member) => ({ ...member, host: hosts(member.id).peerHost })),
     listen: { ...config.listen, host: hosts(id).host },
     // Each rebuild would apply them again.
-    mysql: { ...config.mysql, timeZones: false },
+    mysql: { ...config.mysql, ...settings?.mysql, timeZones: false },
     // Whoever watches is on another host than the nodes.
     admin: { openReads: 'everywhere' },
-    ...{ snapshots: usualSnapshots },
+    snapshots: settings?.snapshots ?? usualSnapshots,
     ...(confirmsOnce && { proxy: { confirmOnce: 'all' } }),
   };
   writePrivateFile(configPath, stringify(placed));

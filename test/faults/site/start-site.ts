@@ -16,6 +16,7 @@ import type { FaultDisks, FaultNetwork, FaultSite } from '../site.ts';
 import { Clocks } from './clocks.ts';
 import {
   emptyDataFolder,
+  type NodeSettings,
   type SiteNode,
   writeClusterFiles,
   writeNewcomer,
@@ -37,6 +38,7 @@ export interface SiteOptions {
   /** Null: as nodes come. */
   readonly tickMs: number | null;
   readonly confirmsOnce: boolean;
+  readonly settings?: NodeSettings;
   readonly network: FaultNetwork['kind'];
   /** Log and MySQL server of each node get disks of their own. */
   readonly withDisks: boolean;
@@ -73,6 +75,7 @@ export async function startSite(options: SiteOptions, signal: AbortSignal): Prom
       basePort,
       tickMs,
       confirmsOnce,
+      settings: options.settings ?? {},
       hosts: (id) => placeOf(id, ids, namespaces),
     });
     const disks = options.withDisks ? await Volumes.create(machines, signal) : null;
