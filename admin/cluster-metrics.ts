@@ -1,4 +1,5 @@
 import { Counter, Gauge, type Registry } from 'prom-client';
+import type { LocalMember } from '../cluster/local-member.ts';
 import type { ClusterSummary } from '../cluster/status/cluster-summary.ts';
 import { problemCodes } from '../cluster/status/problems.ts';
 
@@ -37,6 +38,23 @@ const gauges: readonly {
   },
 ];
 
+const counters: readonly {
+  readonly name: string;
+  readonly help: string;
+  readonly read: (local: Pick<LocalMember, 'latency' | 'status'>) => number;
+}[] = [
+  {
+    name: 'binraft_commits_total',
+    help: 'Transactions that this node has committed as the primary.',
+    read: (local) => local.latency().stages['propose-to-quorum'].count,
+  },
+  {
+    name: 'binraft_mysql_crashes_total',
+    help: 'Times that the running MySQL of this node has crashed or hung.',
+    read: (local) => local.status().mysql.lastCrash?.count ?? 0,
+  },
+];
+
 /** `summary` reads the result of the last poll of all members, so a scrape asks no other node. */
 export function registerClusterMetrics(
   registry: Registry,
@@ -51,21 +69,28 @@ export function registerClusterMetrics(
       collect: () => {
         const known = summary();
         gauge.reset();
+        // A gauge without labels is 0 after a reset, which would turn "unknown" into "no writes".
+        gauge.remove({});
         for (const [labels, value] of known === null ? [] : read(known)) gauge.set(labels, value);
       },
     });
   }
 }
 
-/** `count` reads how many transactions this node has committed as the primary. */
-export function registerCommitCounter(registry: Registry, count: () => number): void {
-  const counter: Counter = new Counter({
-    name: 'binraft_commits_total',
-    help: 'Transactions that this node has committed as the primary.',
-    registers: [registry],
-    collect: () => {
-      counter.reset();
-      counter.inc(count());
-    },
-  });
+/** Registers the counters that other parts keep, and that are read at scrape time. */
+export function registerCounters(
+  registry: Registry,
+  local: Pick<LocalMember, 'latency' | 'status'>,
+): void {
+  for (const { name, help, read } of counters) {
+    const counter: Counter = new Counter({
+      name,
+      help,
+      registers: [registry],
+      collect: () => {
+        counter.reset();
+        counter.inc(read(local));
+      },
+    });
+  }
 }

@@ -5,7 +5,7 @@ import type { Peers } from '../cluster/peers.ts';
 import { summarize } from '../cluster/status/cluster-summary.ts';
 import type { ClusterMonitor } from '../cluster/timeline/monitor.ts';
 import { registerAccountMetrics } from './account-metrics.ts';
-import { registerClusterMetrics, registerCommitCounter } from './cluster-metrics.ts';
+import { registerClusterMetrics, registerCounters } from './cluster-metrics.ts';
 import { registerLatencyMetrics } from './latency-metrics.ts';
 import { registerMetrics } from './metrics.ts';
 import type { Handler } from './route.ts';
@@ -29,7 +29,7 @@ export function metricsRoute(local: LocalMember, monitor: ClusterMonitor | undef
   registerMetrics(registry, () => local.status());
   registerAccountMetrics(registry, () => local.status().accounts ?? []);
   registerLatencyMetrics(registry, () => local.latency());
-  registerCommitCounter(registry, () => local.latency().stages['propose-to-quorum'].count);
+  registerCounters(registry, local);
   registerClusterMetrics(registry, () => monitor?.summary ?? null);
   return async (_request, reply) => reply.type(registry.contentType).send(await registry.metrics());
 }

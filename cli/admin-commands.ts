@@ -4,7 +4,7 @@ import { summarize } from '../cluster/status/cluster-summary.ts';
 import { type AdminAddress, fetchCluster } from '../tools/client/admin-client.ts';
 import { requestTransfer } from '../tools/client/request-transfer.ts';
 import { renderStatus } from '../tools/text/status-table.ts';
-import { renderHeadline, renderProblems } from '../tools/text/status-text.ts';
+import { renderHeadline, renderNotices, renderProblems } from '../tools/text/status-text.ts';
 import { renderStorage } from '../tools/text/storage-text.ts';
 import type { Terminal } from '../tools/text/terminal.ts';
 
@@ -30,6 +30,7 @@ export async function runStatus(
     const storage = renderStorage(cluster, look);
     if (storage !== '') terminal.line(`\n${storage}`);
     if (summary.problems.length > 0) terminal.line(`\n${renderProblems(summary.problems, look)}`);
+    if (summary.notices) terminal.line(`\n${renderNotices(summary.notices)}`);
   }
   return summary.areWritesPossible && summary.leaders.length === 1 ? 0 : exitNoWrites;
 }

@@ -69,8 +69,17 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "The MySQL of the node at {{ $labels.instance }} does not serve"
+          summary: "The MySQL of the node at {{ $labels.instance }} is down or does not replicate"
           manual: docs/operating/alerts.md#binraftmysqldown
+
+      # The node restarts its MySQL within seconds, so no other rule notices a crash.
+      - alert: BinraftMySQLCrashed
+        expr: increase(binraft_mysql_crashes_total[15m]) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: "The MySQL of the node at {{ $labels.instance }} crashed or hung"
+          manual: docs/operating/alerts.md#binraftmysqlcrashed
 
       # A rolling restart changes the leader a few times. The highest term is used because a node
       # with an empty data directory starts at term 0.

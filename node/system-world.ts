@@ -46,7 +46,7 @@ export function systemWorld(clock: Clock): World {
     findHalfOpenCallers,
     directoryFormat: { read: formatOf, raise: raiseFormat },
     diskUse: async (directory) => ({
-      freeBytes: await freeBytesOf(directory),
+      freeBytes: await leastFreeBytes(directory),
       logBytes: await bytesBelow(dataPath(directory, 'log')),
       mysqlBytes: await bytesBelow(dataPath(directory, 'mysql')),
       snapshotBytes: await bytesBelow(dataPath(directory, 'snapshots')),
@@ -109,4 +109,10 @@ function shellWorld(clock: Clock, keepAuthority: typeof writeAuthority | null): 
     nodeCredentials: ({ node, clusterId }, secrets) =>
       makeNodeCredentials({ node, clusterId, ...secrets, nowMs: clock.wallMs() }),
   };
+}
+
+/** The log and MySQL may have disks of their own. A witness has no MySQL. */
+async function leastFreeBytes(directory: string): Promise<number> {
+  const parts = [dataPath(directory, 'log'), dataPath(directory, 'mysql')].filter(existsSync);
+  return Math.min(...(await Promise.all([directory, ...parts].map(freeBytesOf))));
 }

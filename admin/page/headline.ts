@@ -35,7 +35,10 @@ function verdictOf(cluster: SummarizedCluster, nowMs: number): Verdict {
     const detail = `${leaders.join(' and ')} claim to lead. If this lasts, it is split brain.`;
     return { tone: 'error', title: `${leaders.length} nodes lead`, detail };
   }
-  const lasted = since === null ? '' : ` for ${durationText(nowMs - Date.parse(since))}`;
+  // The primary has noted `since` on its own clock, and the clock of this node may be wrong.
+  const member = cluster.nodes.find(({ id }) => id === primary);
+  const clockMs = (member?.kind === 'reached' ? member.status.clockMs : null) ?? nowMs;
+  const lasted = since === null ? '' : ` for ${durationText(clockMs - Date.parse(since))}`;
   if (!areWritesPossible) {
     const why = sentence(reason ?? 'the reason is unknown');
     const detail = lasted === '' ? why : `${why} Writes have been down${lasted}.`;
@@ -107,7 +110,7 @@ export function problemList(
       h(
         'div',
         null,
-        h('h3', null, nodes.join(', '), h('code', null, code)),
+        h('h3', null, nodes.join(', '), ' ', h('code', null, code)),
         h('p', null, sentence(text)),
         h('p', { class: 'note' }, advice),
         h(Command, { line: command }),

@@ -1,7 +1,7 @@
 import { type ComponentChildren, h } from 'preact';
 import type { MemberStatus, NodeStatus } from '../../cluster/status/node-status.ts';
 import { drainAction, type PageAction, transferAction, undrainAction } from './actions.ts';
-import { bytesText, durationText, figureText, sentence } from './format.ts';
+import { bytesText, durationText, figureText, printable, sentence } from './format.ts';
 import { badge, section, type Tone } from './parts.ts';
 import type { PageStore, SummarizedCluster } from './store.ts';
 
@@ -27,6 +27,7 @@ function nodeCard(
   const last = store.lastStatus.get(id);
   const isPrimary = summary.primary === id;
   const hasProblem = summary.problems.some(({ nodes }) => nodes.includes(id));
+  const notices = summary.notices?.filter(({ node }) => node === id) ?? [];
   const [tone, state] = stateOf(member, hasProblem);
   const buttons = actionsOf(member).map((action) =>
     h(
@@ -46,6 +47,7 @@ function nodeCard(
       member.kind === 'reached' ? remarkOn(member.status) : (age ?? sentence(member.reason)),
     ),
     last && facts(last.value),
+    notices.map(({ text }) => h('p', { class: 'notice' }, sentence(printable(text)))),
     buttons.length > 0 && h('div', { class: 'buttons' }, buttons),
   );
 }
@@ -61,6 +63,8 @@ function stateOf(member: MemberStatus, hasProblem: boolean): readonly [Tone, str
 }
 
 function remarkOn({ raft, mysql, zone }: NodeStatus): string {
+  if (mysql.health === 'degraded')
+    return raft.leaderId === null ? 'It has no contact with a leader.' : 'Its MySQL has a problem.';
   if (mysql.health !== 'ok') return sentence(mysql.reason);
   const role = raft.role === 'follower' && raft.memberKind === 'learner' ? 'learner' : raft.role;
   return `Raft ${role} in term ${raft.term}${zone ? ` · zone ${zone}` : ''}`;

@@ -1,6 +1,7 @@
+import { quoteForShell } from '../../base/shell-quote.ts';
 import type { WatchedBackup } from './backup-report.ts';
 import type { NodeStatus } from './node-status.ts';
-import { type Problem, problemOf } from './problems.ts';
+import { type Problem, type ProblemCode, problemOf } from './problems.ts';
 import { placeOf } from './status-place.ts';
 
 /** A backup that follows is a second or two behind, and a takeover takes some 15 seconds. */
@@ -31,29 +32,56 @@ export function newestBackups(
 export function backupProblems(statuses: readonly NodeStatus[]): Problem[] {
   return newestBackups(statuses).flatMap((backup) => {
     const { target, report, seenBy } = backup;
-    const found = [
-      ['backup-late', isLate(backup) ? lateText(backup) : null],
-      ['backup-gap', report?.gap && `has a gap: ${report.gap}`],
-      ['backup-proof', report?.proofFailure && `failed its proof: ${report.proofFailure}`],
-    ] as const;
-    const status = statuses.find(({ node }) => node === report?.runsOn) ?? seenBy;
-    return found.flatMap(([code, text]) =>
-      text
-        ? problemOf(
-            { code, nodes: [status.node], text: `the backup ${target} ${text}` },
-            placeOf(status),
-          )
-        : [],
-    );
+    // Which node has the newest report changes by chance, and the history would record each change.
+    const status =
+      statuses.find(({ node }) => node === report?.runsOn) ??
+      statuses.find(({ backups }) => backups?.some((one) => one.target === target)) ??
+      seenBy;
+    const problem = (code: ProblemCode, text: string): Problem =>
+      problemOf(
+        { code, nodes: [status.node], text: `the backup ${target} ${text}` },
+        placeOf(status),
+      );
+    const problems: Problem[] = [];
+    if (isLate(backup))
+      problems.push({
+        ...problem('backup-late', lateText(backup)),
+        ...restartRemedy(backup, seenBy),
+      });
+    if (report?.gap) problems.push(problem('backup-gap', `has a gap: ${report.gap}`));
+    if (report?.proofFailure)
+      problems.push(problem('backup-proof', `failed its proof: ${report.proofFailure}`));
+    return problems;
   });
 }
 
-function lateText({ report, silentMs, lagMs }: WatchedBackup): string {
+/** A node restarts its own backup process, but nothing restarts a `binraft backup --follow`. */
+function restartRemedy(
+  backup: WatchedBackup,
+  { node, raft }: NodeStatus,
+): Pick<Problem, 'advice' | 'command'> | null {
+  if (backup.report === null || !hasStopped(backup)) return null;
+  const { target, runsOn } = backup.report;
+  const place = target.startsWith(`${runsOn}:`) ? target.slice(runsOn.length + 1) : target;
+  const isMember = runsOn === node || raft.peers.some(({ id }) => id === runsOn);
+  if (isMember && place === target) return null;
+  return {
+    advice: `Newer commits are not backed up. Start the backup again on ${runsOn}, with the options that it had:`,
+    command: `binraft backup ${quoteForShell(place)} --follow`,
+  };
+}
+
+function hasStopped({ report, silentMs }: WatchedBackup): boolean {
+  return report?.state === 'stopped' || silentMs > lagMsMax / 2;
+}
+
+function lateText(backup: WatchedBackup): string {
+  const { report, lagMs } = backup;
   const late = `is ${Math.round((lagMs ?? 0) / 1000)} s behind`;
   if (report === null) return `${late}: no node has been able to start it`;
-  const { runsOn, failure, state } = report;
+  const { runsOn, failure } = report;
   if (failure !== null) return `${late} on ${runsOn}: ${failure}`;
-  return state === 'stopped' || silentMs > lagMsMax / 2
+  return hasStopped(backup)
     ? `${late}: its process on ${runsOn} has stopped`
     : `${late}, and is catching up on ${runsOn}`;
 }

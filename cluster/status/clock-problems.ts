@@ -1,5 +1,6 @@
 import type { ClusterStatus } from './node-status.ts';
 import { type Problem, problemOf } from './problems.ts';
+import { spanText } from './span-text.ts';
 import { placeOf } from './status-place.ts';
 
 /** Clocks that NTP keeps differ by far less. */
@@ -26,10 +27,4 @@ export function clockProblems({ nodes }: Pick<ClusterStatus, 'nodes'>): Problem[
     const text = `its clock is ${spanText(Math.abs(differenceMs))} ${direction} the clock of ${middle.status.node}`;
     return [problemOf({ code: 'wrong-clock', nodes: [status.node], text }, placeOf(status))];
   });
-}
-
-function spanText(ms: number): string {
-  const seconds = Math.round(ms / 1000);
-  if (seconds < 120) return `${seconds} s`;
-  return seconds < 7200 ? `${Math.round(seconds / 60)} min` : `${Math.round(seconds / 3600)} h`;
 }

@@ -5,6 +5,7 @@ import { ClusterView, hasWorkingServer } from './cluster-view.ts';
 import { slowDiskProblems } from './disk-speed.ts';
 import { linkProblems } from './link-problems.ts';
 import type { ClusterStatus, NodeStatus } from './node-status.ts';
+import { crashNotice, type Notice } from './notices.ts';
 import { optionProblems } from './option-problems.ts';
 import { type Problem, problemOf } from './problems.ts';
 import { secretProblems } from './secret-problems.ts';
@@ -39,6 +40,8 @@ export interface ClusterSummary {
    */
   readonly criticalZones?: readonly string[];
   readonly problems: readonly Problem[];
+  /** Absent if there are none. */
+  readonly notices?: readonly Notice[];
 }
 
 /** A transient state counts as a problem once it has lasted this long. */
@@ -56,6 +59,7 @@ export function summarize(cluster: ClusterStatus, nowMs: number): ClusterSummary
     .filter((one) => one !== leader && one.raft.memberKind === 'voter' && hasWorkingServer(one))
     .map(({ mysql }) => mysql.takeOverSeconds ?? 0);
   const zones = areWritesPossible ? criticalZones(view) : null;
+  const notices = view.reached.flatMap((status) => crashNotice(status, nowMs));
   return {
     areWritesPossible,
     since: areWritesPossible ? primary.mysql.since : lostSince(view.reached),
@@ -82,6 +86,7 @@ export function summarize(cluster: ClusterStatus, nowMs: number): ClusterSummary
       ...evenVotersProblem(view),
       ...upgradeProblems(view.reached),
     ],
+    ...(notices.length > 0 && { notices }),
   };
 }
 

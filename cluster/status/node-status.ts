@@ -211,6 +211,11 @@ export interface MySqlStatus {
   readonly takeOverSeconds?: number;
   /** Describes the session that blocks the applier; null if there is none. */
   readonly heldBy?: string | null;
+  /**
+   * When and why this server last crashed or hung, and how often that has happened since the node
+   * started. Absent if it has not.
+   */
+  readonly lastCrash?: { readonly at: string; readonly reason: string; readonly count: number };
 }
 
 /** Every member, asked by the node that was asked. `GET /cluster` answers this with a `summary`. */

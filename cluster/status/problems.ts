@@ -92,6 +92,11 @@ const readServerLog = ({ files }: Place): string =>
   `tail -n 20 ${quoteForShell(files?.mysqldLog ?? 'mysql/log/mysqld.log')}`;
 const runDoctor = ({ files }: Place): string =>
   `binraft doctor --config ${quoteForShell(files?.config ?? 'node.yaml')}`;
+/** The log and MySQL may have disks of their own. */
+const showFreeSpace = ({ files }: Place): string => {
+  const data = quoteForShell(files?.data ?? '.');
+  return `df -h ${data} ${data}/*/`;
+};
 const startAgain = 'stop the node; systemd or `binraft up` restarts it';
 
 /** The advice and the next command for each problem. */
@@ -156,15 +161,15 @@ const remedies: Readonly<Record<ProblemCode, Remedy>> = {
   },
   'disk-full': {
     advice: 'Free or add disk space; the node then recovers. To see the free space:',
-    command: ({ files }) => `df -h ${quoteForShell(files?.data ?? '.')}`,
+    command: showFreeSpace,
   },
   'disk-fault': {
     advice: 'Check the disk; the node recovers once writes succeed. To see the free space:',
-    command: ({ files }) => `df -h ${quoteForShell(files?.data ?? '.')}`,
+    command: showFreeSpace,
   },
   'disk-fills': {
     advice: 'Add disk space, or see above what retains the log. To see the free space:',
-    command: ({ files }) => `df -h ${quoteForShell(files?.data ?? '.')}`,
+    command: showFreeSpace,
   },
   'port-taken': {
     advice: 'Stop the process that uses the port; the node then recovers. To find it:',
@@ -180,7 +185,7 @@ const remedies: Readonly<Record<ProblemCode, Remedy>> = {
   },
   behind: {
     advice:
-      'Look for a large transaction, a long ALTER TABLE, or a reader that holds a lock. To list the sessions:',
+      'It catches up when the cause is gone: a reader that holds a lock, a large transaction or a long ALTER TABLE. To see which client a connection belongs to:',
     command: ask('sessions'),
   },
   'nodes-differ': {
@@ -235,8 +240,8 @@ const remedies: Readonly<Record<ProblemCode, Remedy>> = {
   },
   'backup-late': {
     advice:
-      'Newer commits are not backed up. Look for backup-failed in the log of the node, or start the backup command again. Then check again:',
-    command: ask('status'),
+      'Newer commits are not backed up. Correct the cause; the backup then continues by itself. To see its failures:',
+    command: ask('history'),
   },
   'backup-gap': {
     advice:
@@ -277,8 +282,9 @@ export function problemOf(
 }
 
 /** Replaces the advice to start an unreachable node, for one that may be running. */
-export function withRemedyForSilence(problem: Problem, place: Place): Problem {
-  const advice =
-    'Its host may be down, its process frozen, or the network broken. To check all three on its host:';
+export function withRemedyForSilence(problem: Problem, place: Place, isAlive: boolean): Problem {
+  const advice = isAlive
+    ? 'Do not start it a second time. To check its process and the network on its host:'
+    : 'Its host may be down, its process frozen, or the network broken. To check all three on its host:';
   return { ...problem, advice, command: runDoctor(place) };
 }

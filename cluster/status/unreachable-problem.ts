@@ -24,14 +24,15 @@ export function unreachableProblem(
   }
   if (lastWords !== undefined) {
     const text = `it exited with ${lastWords.code}: ${lastWords.message}`;
-    return problemOf({ code: 'unreachable', nodes, text }, place);
+    const advice = 'Correct the cause. Then start the node, unless it has restarted by itself:';
+    return { ...problemOf({ code: 'unreachable', nodes, text }, place), advice };
   }
   const where = reason.includes(address) ? '' : ` at ${address}`;
   const sign = signOfLife(id, reached);
   const text = `it does not answer${where}: ${reason}${sign === null ? '' : `. ${sign}`}`;
   const problem = problemOf({ code: 'unreachable', nodes, text }, place);
   const hasExited = sign === null && reason.includes('ECONNREFUSED');
-  return hasExited ? problem : withRemedyForSilence(problem, place);
+  return hasExited ? problem : withRemedyForSilence(problem, place, sign !== null);
 }
 
 function signOfLife(id: string, reached: readonly NodeStatus[]): string | null {

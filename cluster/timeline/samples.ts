@@ -9,7 +9,7 @@ import type { CommitRate, NodeStatus } from '../status/node-status.ts';
 export interface ClusterSample {
   /** Milliseconds since 1970, on the clock of the node that took the sample. */
   readonly atMs: number;
-  /** The commits of the primary; null if no primary answered. */
+  /** The commits of the cluster; null if there were none, and no primary answered. */
   readonly commits: CommitRate | null;
   /** The nodes that answered. A figure is null if the node does not know it. */
   readonly nodes: readonly {
@@ -58,7 +58,7 @@ export class Sampler {
     }
     this.#samples.push({
       atMs: now.wallMs,
-      commits: statuses.find(({ proxy }) => proxy.isGateOpen)?.recentCommits ?? null,
+      commits: commitsOf(statuses),
       nodes: statuses.map((status) => ({
         id: status.node,
         lagSeconds: status.mysql.lagSeconds ?? null,
@@ -71,6 +71,18 @@ export class Sampler {
   after(atMs: number): readonly ClusterSample[] {
     return this.#samples.filter((sample) => sample.atMs > atMs);
   }
+}
+
+/** Around a switchover, both the old and the new primary have recent commits. */
+function commitsOf(statuses: readonly NodeStatus[]): CommitRate | null {
+  const rates = statuses
+    .flatMap(({ proxy, recentCommits: rate }) =>
+      rate !== undefined && (proxy.isGateOpen || rate.perSecond > 0) ? [rate] : [],
+    )
+    .toSorted((left, right) => right.perSecond - left.perSecond);
+  const [busiest] = rates;
+  if (busiest === undefined) return null;
+  return { ...busiest, perSecond: rates.reduce((sum, { perSecond }) => sum + perSecond, 0) };
 }
 
 function rateOf(recent: HistogramSnapshot, elapsedMs: number): CommitRate {

@@ -17,6 +17,15 @@ export interface ServerFailure {
   readonly sinceMs: number;
 }
 
+/** A running server exited by itself, or stopped answering. */
+export interface ServerCrash {
+  readonly reason: string;
+  /** On the wall clock. */
+  readonly atMs: number;
+  /** The number of crashes since the node started, including this one. */
+  readonly count: number;
+}
+
 export interface BridgeStatus {
   readonly state: RoleState;
   readonly reason: string;
@@ -26,6 +35,7 @@ export interface BridgeStatus {
   readonly diskFault: string | null;
   /** Why the server does not serve, from its first failure until it does; null while it serves. */
   readonly failure: ServerFailure | null;
+  readonly lastCrash: ServerCrash | null;
   /** What this server cannot apply; null while everything passes. */
   readonly standstill: Standstill | null;
   readonly rebuild: RebuildStage;

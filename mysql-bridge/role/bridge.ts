@@ -7,7 +7,7 @@ import type { ServerHoldings } from '../protocol/holdings.ts';
 import type { AccountRow } from '../server/account-rows.ts';
 import { AppAccountKeeper, type KeptAccounts } from './app-account-keeper.ts';
 import type { BridgeOptions, BridgeParts, ServerAdmin } from './bridge-parts.ts';
-import type { BridgeStatus, ServerFailure, TransferOutcome } from './bridge-status.ts';
+import type { BridgeStatus, ServerCrash, ServerFailure, TransferOutcome } from './bridge-status.ts';
 import { ConnectedServer } from './connected-server.ts';
 import type { Standstill } from './core/applier-policy.ts';
 import { leadershipView } from './core/leadership-view.ts';
@@ -61,6 +61,7 @@ export class Bridge {
   #reason = 'just started';
   #sinceMs: number;
   #failure: ServerFailure | null = null;
+  #lastCrash: ServerCrash | null = null;
   readonly #appAccount: AppAccountKeeper;
 
   constructor(parts: BridgeParts, options: BridgeOptions) {
@@ -114,6 +115,7 @@ export class Bridge {
       complaints: this.#watch.complaints,
       diskFault: this.#watch.diskFault,
       failure: this.#failure,
+      lastCrash: this.#lastCrash,
       standstill: this.#watch.standstill,
       rebuild: this.#rebuilds.stage,
       gtidExecuted: this.#server.executed.toString(),
@@ -318,6 +320,7 @@ export class Bridge {
     this.#isStepping = true;
     try {
       for (let next = this.#inputs.shift(); next !== undefined; next = this.#inputs.shift()) {
+        this.#noteCrash(next);
         for (const effect of this.#machine.step(next)) this.#carryOut(effect);
       }
     } finally {
@@ -409,6 +412,13 @@ export class Bridge {
           this.#feed({ kind: 'task-failed', taskId, code, reason });
         },
       );
+  }
+
+  #noteCrash(input: RoleInput): void {
+    if (input.kind !== 'server-exited' && input.kind !== 'server-unresponsive') return;
+    if (!isServerUp(this.state.kind)) return;
+    const count = (this.#lastCrash?.count ?? 0) + 1;
+    this.#lastCrash = { reason: input.reason, atMs: this.#parts.clock.wallMs(), count };
   }
 
   #failed(code: string | null, reason: string): void {

@@ -61,6 +61,8 @@ export interface MySqlAdminOptions {
 const connectTimeoutMs = 5_000;
 /** Statements that wait for nothing but the server itself. */
 const statementTimeoutMs = 5_000;
+/** Setting up replication syncs many times, and must succeed on a slow disk too. */
+const followTimeoutMs = 30_000;
 /** Stopping the applier waits for the transaction it is in. */
 const stopTimeoutMs = 60_000;
 /** Beyond the server's own deadline, for its answer to arrive. */
@@ -176,7 +178,7 @@ export class MySqlAdmin implements ServerAdmin, AsyncDisposable {
     await this.stopFollowing();
     const takes = mayTakeRowsOnly(this.#version) ? 'rows' : 'everything';
     for (const sql of channelStatements(source, takes))
-      await this.#control.query(sql, { timeoutMs: statementTimeoutMs });
+      await this.#control.query(sql, { timeoutMs: followTimeoutMs });
     this.#source = source;
   }
 

@@ -124,6 +124,7 @@ function mysqlStatus(facts: StatusFacts): MySqlStatus {
   const { bridge, ledger, server, raft, version } = facts;
   const { lagMs } = facts.freshness;
   const status = bridge.status;
+  const crash = status.lastCrash;
   const complaints = [...status.complaints];
   const missing = missingAccount(status);
   if (missing !== null) complaints.push(missing);
@@ -149,6 +150,13 @@ function mysqlStatus(facts: StatusFacts): MySqlStatus {
     unackedTransactions: status.unackedTransactions,
     takeOverSeconds: Math.round(status.takeOverMs / 100) / 10,
     heldBy: status.heldBy,
+    ...(crash && {
+      lastCrash: {
+        at: new Date(crash.atMs).toISOString(),
+        reason: crash.reason,
+        count: crash.count,
+      },
+    }),
   };
 }
 

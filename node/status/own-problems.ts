@@ -31,6 +31,8 @@ type Facts = Pick<BridgeStatus, 'complaints' | 'diskFault' | 'failure' | 'stands
   readonly lostAccounts: string | null;
   /** See `Freshness.overdueMs`. */
   readonly overdueMs?: number;
+  /** See `BridgeStatus.heldBy`. */
+  readonly heldBy?: string | null;
   /** Why a changed cluster secret is not taken. */
   readonly secretProblem: string | null;
   /** See `AccountFiles.faults`. */
@@ -73,9 +75,11 @@ export function ownProblems(facts: Facts, nowMs: number): readonly OwnProblem[] 
 }
 
 /** A complaint about replication already says more than the lag does. */
-function lagProblem({ overdueMs = 0, complaints, standstill }: Facts): readonly OwnProblem[] {
+function lagProblem(facts: Facts): readonly OwnProblem[] {
+  const { overdueMs = 0, complaints, standstill, heldBy } = facts;
   if (overdueMs < overdueMsMax || complaints.length > 0 || standstill !== null) return [];
-  const text = `its MySQL is ${Math.floor(overdueMs / 1000)} s behind the primary`;
+  const cause = heldBy ? `: ${heldBy}` : '';
+  const text = `its MySQL is ${Math.floor(overdueMs / 1000)} s behind the primary${cause}`;
   return [{ code: 'behind', text }];
 }
 

@@ -214,6 +214,8 @@ test('metrics are Prometheus text with the values of the moment', async () => {
   expect(lines).toContain('binraft_mysql_is_healthy 1');
   expect(lines).toContain('binraft_mysql_unacked_transactions 42');
   expect(lines).toContain('binraft_proxy_held_responses 7');
+  // This node has not polled the cluster, and 0 would mean that no writes are possible.
+  expect(lines.filter((line) => line.startsWith('binraft_cluster_'))).toEqual([]);
 });
 
 test('a transfer asked of any node is carried out by the leader', async () => {

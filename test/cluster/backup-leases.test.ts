@@ -112,3 +112,20 @@ test('a backup that is late or has a gap shows in the metrics', async () => {
 
   expect(await alarms()).toEqual(['binraft_backup_is_late', 'binraft_backup_has_gap']);
 });
+
+test.each([
+  [{}, 'binraft backup s3://backups/shop --follow'],
+  [{ target: 'host-a:/srv/my backup' }, "binraft backup '/srv/my backup' --follow"],
+  [{ runsOn: 'n2' }, 'binraft history'],
+])(
+  'a dead backup with %j gets a command that starts it, unless a node does so',
+  (change, command) => {
+    const clock = new FakeClock();
+    const leases = new BackupLeases(clock, null);
+    leases.take(report('a', change));
+    clock.advance(61_000);
+    expect(backupProblems([{ ...nodeStatus(), backups: leases.status() }])).toMatchObject([
+      { command },
+    ]);
+  },
+);

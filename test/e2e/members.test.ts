@@ -4,7 +4,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { basePortOf } from '../support/cluster-ports.ts';
 import { eventually } from '../support/eventually.ts';
 import { LoneNodes } from '../support/lone-nodes.ts';
-import { type Ended, mustSucceed, runCommand } from '../support/run-command.ts';
+import { answerAtTerminal, type Ended, mustSucceed, runCommand } from '../support/run-command.ts';
 import { Workload } from '../support/workload.ts';
 
 // What people do to the list of members and to folders: who belongs to the cluster is in its log,
@@ -185,6 +185,28 @@ test('a drained leader hands over, and takes no clients after a restart until it
   await expect(createConnection(login)).rejects.toMatchObject({ code: 'ECONNREFUSED' });
   await mustSucceed(['undrain', drained, ...admin]);
   expect(await count(drained)).toBe(rows);
+});
+
+test('--dry-run and a question at a terminal say what would be lost, and change nothing', async () => {
+  const leader = await settled();
+  const admin = ['--admin', nodes.adminAddress(leader)];
+  const before = await nodes.status(leader);
+  const warning = `Warning: without ${leader}, the number of nodes that may fail drops from 1 to 0.`;
+
+  const removal = await mustSucceed(['remove', leader, '--dry-run', ...admin]);
+  const drain = await mustSucceed(['drain', leader, '--dry-run', ...admin]);
+  const restart = await mustSucceed(['restart', '--dry-run', ...admin]);
+  const asked = await answerAtTerminal(['remove', leader, ...admin], '[y/N]', 'n');
+
+  expect(removal).toBe(`${warning}\nNothing was changed.\n`);
+  expect(drain).toMatch(/moves the primary to another node.*Nothing was changed/s);
+  expect(restart).toMatch(new RegExp(`^Would restart .*, then ${leader}\\.`));
+  expect(asked).toEqual({ status: 1, output: expect.stringContaining(warning) });
+  expect(await nodes.status(leader)).toMatchObject({
+    raft: { membershipIndex: before.raft.membershipIndex },
+    mysql: { pid: before.mysql.pid },
+    drain: 'none',
+  });
 });
 
 test('a leader that is removed hands over first, and can come back as a read replica', async () => {

@@ -136,7 +136,7 @@ test('a real Prometheus finds every metric that the rules and the dashboard name
 }) => {
   if (!hasPrometheus) skip(noPrometheus);
   const targets = cluster.nodes.map(({ adminPort }) => `127.0.0.1:${adminPort}`);
-  const started = await Prometheus.start(targets, 300);
+  const started = await Prometheus.start(targets, 2);
   prometheus = started;
   const queries = [...dashboardQueries(), ...alertRules().map(({ expr }) => expr)];
   for (const query of queries) await started.query(query);

@@ -309,7 +309,10 @@ test('binraft restart gives every node a new server with its changed options, th
   const file = join(cluster.node(first).directory, 'node.yaml');
   const config = parse(readFileSync(file, 'utf8'));
   const setOptions = (options: object): void =>
-    writeFileSync(file, stringify({ ...config, mysql: { ...config.mysql, options } }));
+    writeFileSync(
+      file,
+      stringify({ ...config, priority: 2, zone: 'east', mysql: { ...config.mysql, options } }),
+    );
 
   setOptions({ binlog_format: 'STATEMENT' });
   expect(await runCommand(restart)).toEqual({
@@ -322,6 +325,8 @@ test('binraft restart gives every node a new server with its changed options, th
   expect([status, output]).toEqual([0, expect.stringContaining(`then ${primary}.`)]);
   const oldPids = before.map(({ mysql }) => mysql.pid);
   for (const { mysql } of await cluster.settled()) expect(oldPids).not.toContain(mysql.pid);
+  // The primary has handed over to the node with the highest priority.
+  expect(await cluster.leader()).toMatchObject({ node: first, priority: 2, zone: 'east' });
   await using root = await connectRoot(cluster.node(first));
   expect(await globalsOf(root, ['max_connect_errors'])).toEqual(['77']);
   await untilAllHave({ long_query_time: '0.500000', wait_timeout: '28800' });

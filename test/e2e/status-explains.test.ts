@@ -14,9 +14,11 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { createConnection } from 'mysql2/promise';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { assert } from '../../base/assert.ts';
 import type { ClusterSummary } from '../../cluster/status/cluster-summary.ts';
 import type { ClusterStatus } from '../../cluster/status/node-status.ts';
 import { type ProblemCode, problemCodes, problemOf } from '../../cluster/status/problems.ts';
+import { placeOf } from '../../cluster/status/status-place.ts';
 import { asTyped } from '../../tools/text/own-command.ts';
 import { columnsMax } from '../../tools/text/status-text.ts';
 import { connectApp, runAsApp } from '../support/app-connection.ts';
@@ -24,11 +26,11 @@ import { BinraftCluster, type TestNode } from '../support/binraft-cluster.ts';
 import { basePortOf } from '../support/cluster-ports.ts';
 import { eventually } from '../support/eventually.ts';
 import { kill } from '../support/processes.ts';
-import { type Ended, runCommand } from '../support/run-command.ts';
+import { type Ended, mustSucceed, runCommand, whileRunning } from '../support/run-command.ts';
 
 // What a person reads when something is wrong, and whether it helps: each command that is shown is
-// run. One cluster for all; each test leaves it as it was. As root it has a disk of its own, which
-// can be made smaller and larger.
+// run. One cluster for all; each test but the last leaves it as it was. As root it has a disk of
+// its own, which can be made smaller and larger.
 
 const isRoot = process.getuid?.() === 0;
 const checkout = fileURLToPath(new URL('../..', import.meta.url));
@@ -92,6 +94,26 @@ test('a password that was set by SQL stays through a change of leader', async ()
   const next = await createConnection({ ...account, password: 'set by SQL' });
   await next.query('ALTER USER USER() IDENTIFIED BY ?', [appPassword]);
   next.destroy();
+});
+
+test('a MySQL that crashed is restarted, and the status and a metric still say so afterwards', async () => {
+  const node = anotherThan((await cluster.leader()).node);
+  const { pid } = (await cluster.nodeStatus(node.id)).mysql;
+  assert(pid !== null, 'its MySQL runs');
+  kill(pid, 'SIGKILL');
+  await eventually(async () => {
+    const { mysql } = await cluster.nodeStatus(node.id);
+    return (mysql.pid !== pid && mysql.health === 'ok') || null;
+  }, 'its MySQL serves again');
+
+  const { output } = await statusFrom(anotherThan(node.id));
+  const metrics = await fetch(`http://127.0.0.1:${node.adminPort}/metrics`);
+
+  expect(output.replaceAll(/\s+/g, ' ')).toMatch(
+    new RegExp(`Note on ${node.id}: its MySQL failed .* ago, and was restarted: .*SIGKILL`),
+  );
+  expect(await metrics.text()).toContain('\nbinraft_mysql_crashes_total 1\n');
+  await cluster.settled();
 });
 
 test('a node with another cluster secret says so everywhere, and the command shown brings it back', async () => {
@@ -172,19 +194,38 @@ test('a node that is down for good is named with the command that starts it, whi
 
 test('the commands that are shown for anything else work as they are', async () => {
   const { node } = await cluster.leader();
-  const { pid, admin = null, files = null } = await cluster.nodeStatus(node);
-  const commands = new Set(
-    problemCodes.map(
-      (code) => problemOf({ code, nodes: [node], text: '' }, { pid, admin, files }).command,
-    ),
-  );
-  // Ending and starting a node is done above. The rest would change this machine, or needs other
-  // hosts or a stopped cluster.
-  const notHere = /^kill | node --config |^sudo |^binraft (?:doctor|invite|recover|undrain) /;
-  const others = [...commands].filter((command) => !notHere.test(command));
+  const ownTests: readonly ProblemCode[] = ['drained', 'even-voters', 'no-majority'];
+  const codes = problemCodes.filter((code) => !ownTests.includes(code));
+  const commands = new Set(await Promise.all(codes.map((code) => commandFor(code, node))));
+  // Ending and starting a node is done above, and `sudo timedatectl` would change this machine.
+  const others = [...commands].filter((command) => !/^kill | node --config |^sudo /.test(command));
   expect(others.length).toBeGreaterThan(4);
   for (const command of others) run('sh', ['-c', asTyped(command)]);
   await cluster.settled();
+});
+
+test('a drained node is named with the command that puts it back', async () => {
+  const { id, adminPort } = anotherThan((await cluster.leader()).node);
+  await mustSucceed(['drain', id, '--admin', String(adminPort)]);
+
+  const { command } = await problemSeen('drained', id);
+  run('sh', ['-c', command]);
+
+  expect((await cluster.nodeStatus(id)).drain).toBe('none');
+});
+
+test('the command for an even number of voters invites a witness, once its blanks are filled in', async () => {
+  const command = await commandFor('even-voters', 'n1');
+  const [, ...args] = command.replace('NAME', 'n4').replace('HOST', '127.0.0.2').split(' ');
+  const config = join(cluster.node('n1').directory, 'node.yaml');
+
+  const { output } = await whileRunning(
+    [...args, '--config', config],
+    /join \S+/,
+    async () => undefined,
+  );
+
+  expect(output).toMatch(/binraft.* join \S+/);
 });
 
 test.skipIf(!isRoot)(
@@ -221,6 +262,17 @@ test.skipIf(!isRoot)(
     });
   },
 );
+
+test('the command for a lost majority shows a plan once the node is stopped', async () => {
+  const command = asTyped(await commandFor('no-majority', 'n1'));
+  await cluster.stop();
+
+  expect(run('sh', ['-c', command])).toMatch(/--apply \w+/);
+});
+
+async function commandFor(code: ProblemCode, id: string): Promise<string> {
+  return problemOf({ code, nodes: [id], text: '' }, placeOf(await cluster.nodeStatus(id))).command;
+}
 
 /**
  * The status from another node once this problem is in it, and the command that it shows for it.
@@ -270,6 +322,6 @@ function resize(mebibytes: number): void {
   run('mount', ['-o', `remount,size=${mebibytes}m`, folder]);
 }
 
-function run(program: string, args: readonly string[]): void {
-  execFileSync(program, args, { cwd: checkout, stdio: 'pipe' });
+function run(program: string, args: readonly string[]): string {
+  return execFileSync(program, args, { cwd: checkout, stdio: 'pipe', encoding: 'utf8' });
 }

@@ -7,7 +7,7 @@ import { alertRules, alertRulesPath, hasPrometheus } from '../support/prometheus
 import { temporaryFolder } from '../support/temporary-folder.ts';
 
 // The rules with their real durations, on made-up series with one sample a minute. e2e/page.test.ts
-// and alerts-trial.ts run them against real nodes.
+// and faults/diagnosis/ run them against real nodes.
 
 type Series = Readonly<Record<string, string>>;
 
@@ -19,6 +19,7 @@ const healthy: Series = {
   'binraft_cluster_writes_possible{': '1x20',
   'binraft_cluster_failures_survived{': '1x20',
   'binraft_mysql_is_healthy{': '1x20',
+  'binraft_mysql_crashes_total{': '3x20',
   'binraft_raft_term{': '40x20',
   'binraft_mysql_lag_seconds{': '0x20',
   'binraft_disk_free_bytes{': '50e9x20',
@@ -42,6 +43,7 @@ const rollingRestart = [1, 5, 9].map((minute, index): Series => {
   return {
     'up{': during('1', '0 0'),
     'binraft_mysql_is_healthy{': during('1', 'stale _ 0'),
+    'binraft_mysql_crashes_total{': `3x${minute} stale _ 0x20`,
     'binraft_mysql_lag_seconds{': during('0', 'stale _ 120'),
     'binraft_cluster_failures_survived{': '1 1 0 0 0 1 0 0 0 1 0 0 0 1x10',
     'binraft_cluster_writes_possible{': '1x8 0 1x20',
@@ -61,6 +63,7 @@ const cases: readonly (readonly [nodes: readonly Series[], ...alerts: string[]])
   [[problem('nodes-differ')], 'BinraftDataDiffers'],
   [everywhere({ 'binraft_cluster_failures_survived{': '0x20' }), 'BinraftNoFailureToSpare'],
   [[{ 'binraft_mysql_is_healthy{': '0x20' }], 'BinraftMySQLDown'],
+  [[{ 'binraft_mysql_crashes_total{': '0x9 1x10' }], 'BinraftMySQLCrashed'],
   [everywhere({ 'binraft_raft_term{': '40+1x20' }), 'BinraftFrequentElections'],
   [[{ [`${commits}le="0.01",`]: '0x20' }], 'BinraftCommitsSlow'],
   [[{ 'binraft_log_write_seconds_sum{': '0+300x20' }], 'BinraftLogDiskSlow'],

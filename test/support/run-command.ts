@@ -1,6 +1,7 @@
 import { spawn } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { assert } from '../../base/assert.ts';
+import { quoteForShell } from '../../base/shell-quote.ts';
 
 const main = fileURLToPath(new URL('../../cli/main.ts', import.meta.url));
 
@@ -63,4 +64,25 @@ export async function whileRunning(
     child.kill('SIGINT');
   }
   return { status: await closed, output };
+}
+
+/** `binraft` with arguments in a terminal, where a person types `answer` to `question`. */
+export async function answerAtTerminal(
+  args: readonly string[],
+  question: string,
+  answer: string,
+): Promise<Ended> {
+  const command = [process.execPath, main, ...args].map(quoteForShell).join(' ');
+  const child = spawn('script', ['--quiet', '--return', '--command', command, '/dev/null'], {
+    stdio: ['pipe', 'pipe', 'inherit'],
+    timeout: lastResortMs,
+  });
+  let output = '';
+  child.stdout.on('data', (chunk: Buffer) => {
+    const wasAsked = output.includes(question);
+    output += chunk.toString();
+    if (!wasAsked && output.includes(question)) child.stdin.write(`${answer}\n`);
+  });
+  const status = await new Promise<number | null>((resolve) => child.once('close', resolve));
+  return { status, output };
 }

@@ -1,5 +1,6 @@
 import { styleText } from 'node:util';
 import type { ClusterSummary } from '../../cluster/status/cluster-summary.ts';
+import type { Notice } from '../../cluster/status/notices.ts';
 import type { Problem } from '../../cluster/status/problems.ts';
 import { asTyped } from './own-command.ts';
 import { duration } from './status-table.ts';
@@ -24,6 +25,12 @@ export function renderHeadline(summary: ClusterSummary, look: RenderOptions): st
 /** Each problem with what to do about it. Empty when there is none. */
 export function renderProblems(problems: readonly Problem[], look: RenderOptions): string {
   return problems.map((problem) => renderProblem(problem, look)).join('\n\n');
+}
+
+export function renderNotices(notices: readonly Notice[]): string {
+  return notices
+    .flatMap(({ node, text }) => wrap(`Note on ${node}: ${oneLine(text)}.`, '  '))
+    .join('\n');
 }
 
 function headline(summary: ClusterSummary, nowMs: number): string {

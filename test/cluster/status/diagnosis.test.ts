@@ -63,6 +63,22 @@ test.each<[string, Nodes, readonly string[]]>([
   );
 });
 
+test.each([
+  [40_000, 1, 'its MySQL failed 40 s ago, and was restarted: why'],
+  [
+    600_000,
+    3,
+    'its MySQL failed 10 min ago (3 times since the node started), and was restarted: why',
+  ],
+  [3_601_000, 1, undefined],
+])('a crash of MySQL %i ms ago is a notice for an hour, and no problem', (clockMs, count, text) => {
+  const lastCrash = { at: new Date(0).toISOString(), reason: 'why', count };
+  const { problems, notices } = summaryOf({}, { clockMs, mysql: { lastCrash } }, {});
+
+  expect(problems).toEqual([]);
+  expect(notices).toEqual(text && [{ node: 'n2', text }]);
+});
+
 test('a follower that cannot answer the leader does not count as a spare node', () => {
   expect(summaryOf({}, { cutFrom: ['n1'] }, {})).toMatchObject({
     areWritesPossible: true,

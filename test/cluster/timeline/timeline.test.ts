@@ -130,6 +130,16 @@ test('the commit rate and latency are those since the sample before', () => {
   expect(sampler.after(0).map(({ atMs }) => atMs)).toEqual([5000]);
 });
 
+test('the commits of a sample do not drop to zero when the primary changes', () => {
+  const sampler = new Sampler();
+  const former = { ...nodeStatus(), recentCommits: { perSecond: 30, p50Ms: 2, p99Ms: 8 } };
+  const proxy = { ...former.proxy, isGateOpen: true };
+  const primary = { ...former, proxy, recentCommits: { perSecond: 5, p50Ms: 1, p99Ms: 3 } };
+  const none = { count: 0, sumUs: 0, buckets: [] };
+  sampler.look([primary, former], () => none, { monotonicMs: 1, wallMs: 1 });
+  expect(sampler.after(0)).toMatchObject([{ commits: { perSecond: 35, p50Ms: 2, p99Ms: 8 } }]);
+});
+
 test('the file keeps the newest events over a restart, despite a torn line, and stays bounded', async () => {
   using folder = temporaryFolder();
   const path = join(folder.path, 'history.jsonl');

@@ -57,6 +57,11 @@ test.each([
     { complaints: ['applier: 1146'], standstill: { ...standstill, kind: 'data' as const } },
     ['stands-still applier: 1146'],
   ],
+  [
+    'a replica that a reader holds up',
+    { overdueMs: 12_000, heldBy: 'a session of app holds t' },
+    ['behind its MySQL is 12 s behind the primary: a session of app holds t'],
+  ],
   ['a password file', { passwordFaults: ['empty'] }, ['password-file empty']],
   ['no account', { missingAccount: 'none' }, ['no-app-account none']],
   ['an account for nobody', { lostAccounts: 'some' }, ['account-hosts some']],

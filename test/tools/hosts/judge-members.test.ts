@@ -104,3 +104,8 @@ test('the own name must lead to this machine, and others must be able to follow 
       .verdict,
   ).toBe('failed');
 });
+
+test('a witness has no MySQL, which is no difference of versions', () => {
+  expect(verdicts({ said: { ...words, mysqlVersion: '' } }).at(-1)).toMatch(/^version of n2: ok/);
+  expect(verdicts({}, { mysqlVersion: '' }).at(-1)).toMatch(/^version of n2: ok/);
+});
