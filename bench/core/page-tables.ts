@@ -216,19 +216,21 @@ function entrySizes(samples: Samples): Table {
 }
 
 function changeStreams(samples: Samples): Table {
-  const labels: Labels = { binraft: '**binraft**, gRPC', zongji: 'zongji, one MySQL' };
+  const { backlog, envelopes, delay, leaderDelay } = changesMeasures;
+  const reading = (contender: string, measure: string): readonly string[] => [
+    `${medianText(samples, { contender, measure, x: 1 }, 'throughput')}/s`,
+    `${medianText(samples, { contender, measure, x: 1 }, 'memoryMiB')} MiB`,
+  ];
+  const delays = (contender: string, measure: string): readonly string[] =>
+    [0.5, 0.99].map((share) => `${quantileText(samples, { contender, measure, x: 1 }, share)} ms`);
   return {
     headers: ['', 'rows of a backlog', 'memory', 'delay, median', 'delay, 99th percentile'],
-    rows: Object.entries(labels).map(([contender, label]) => {
-      const backlog = { contender, measure: changesMeasures.backlog, x: 1 };
-      const delay = { ...backlog, measure: changesMeasures.delay };
-      return [
-        label,
-        `${medianText(samples, backlog, 'throughput')}/s`,
-        `${medianText(samples, backlog, 'memoryMiB')} MiB`,
-        ...[0.5, 0.99].map((share) => `${quantileText(samples, delay, share)} ms`),
-      ];
-    }),
+    rows: [
+      ['**binraft**, follower, grouped rows', ...reading('binraft', backlog), '', ''],
+      ['**binraft**, follower', ...reading('binraft', envelopes), ...delays('binraft', delay)],
+      ['**binraft**, leader', '', '', ...delays('binraft', leaderDelay)],
+      ['zongji, one MySQL', ...reading('zongji', backlog), ...delays('zongji', delay)],
+    ],
   };
 }
 

@@ -12,7 +12,9 @@ import { descendantsOf, kill, killAndAwait, pause } from '../../support/processe
 import type { Volume } from './volume.ts';
 
 const waitingNode = fileURLToPath(new URL('waiting-node.ts', import.meta.url));
-/** Each thread writes its compile cache at the exit, which a node that loses power never reaches. */
+/**
+ * Each thread writes its compile cache at the exit, which a node that loses power never reaches.
+ */
 const keepCompiled =
   'data:text/javascript,import { flushCompileCache } from "node:module"; setInterval(flushCompileCache, 3000).unref()';
 const pageBytes = 4096;
