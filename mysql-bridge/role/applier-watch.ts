@@ -45,7 +45,7 @@ export class ApplierWatch {
     const [hold] = this.#holds.all;
     if (hold === undefined) return null;
     const seconds = Math.round((this.#options.clock.monotonicMs() - hold.sinceMs) / 1000);
-    return `a session of ${hold.user} (connection ${hold.connectionId}) holds ${hold.object}, for ${seconds} s`;
+    return `a session of ${hold.user} (connection ${hold.connectionId}) holds ${hold.object}, and has blocked replication for ${seconds} s`;
   }
 
   /** Asked of a replica several times a second. */

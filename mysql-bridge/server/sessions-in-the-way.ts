@@ -44,7 +44,9 @@ export async function readSessionsInTheWay(
   const { timeoutMs, ownUser } = options;
   const locks = await connection.query(metadataLocksSql, { timeoutMs });
   const inTheWay = connectionsInTheWay(locks.map(lockOf));
-  const holdsObject = locks.filter((row) => inTheWay.has(Number(textOf(row, 'id'))));
+  const holdsObject = locks
+    .filter((row) => inTheWay.has(Number(textOf(row, 'id'))))
+    .map((row) => ({ ...row, object: `a lock (${textOf(row, 'object').replace('.', ' ')})` }));
   const holdsRows = await connection.query(rowLocksSql, { timeoutMs });
   const sessions = new Map<number, SessionInTheWay>();
   for (const row of [...holdsObject, ...holdsRows]) {

@@ -234,7 +234,7 @@ test('a transfer that names nobody is left to the leader', async () => {
 
 test('a transfer to a node that a reader holds up is refused with the account, and changes nothing', async () => {
   const { n1, n2, ports } = await pair();
-  const heldBy = 'a session of app (connection 7) holds TABLE.shop.orders, for 3 s';
+  const heldBy = 'a session of app (connection 7) holds rows of shop.orders';
   n2.current = nodeStatus({ node: 'n2', mysql: { heldBy } });
   const report = await requestTransfer({ host, port: ports.n1 }, 'n2');
   expect(report).toMatchObject({ outcome: 'refused', reason: expect.stringContaining(heldBy) });

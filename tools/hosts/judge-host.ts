@@ -141,7 +141,7 @@ function judgeSyncs(syncsMs: readonly number[] | string, { diskTimeoutMs }: Host
     return { check, verdict: 'failed', found, advice };
   }
   if (median <= syncMsAdvised) return ok(check, found);
-  const advice = `every commit waits for at least two consecutive syncs. Use a disk that syncs within ${syncMsAdvised} ms, such as an SSD`;
+  const advice = `every commit waits for a sync on a majority of the nodes. Use a disk that syncs within ${syncMsAdvised} ms, such as an SSD`;
   return { check, verdict: 'warning', found, advice };
 }
 

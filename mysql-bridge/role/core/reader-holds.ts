@@ -2,7 +2,7 @@
 export interface SessionInTheWay {
   readonly connectionId: number;
   readonly user: string;
-  /** What it holds, in words: `TABLE.shop.orders`. */
+  /** What it holds, in words: `a lock (TABLE shop.orders)`. */
   readonly object: string;
 }
 

@@ -13,7 +13,7 @@ function choose(nodes: readonly MemberStatus[], target: string | null = null) {
   return chooseSuccessor(nodes, { self: 'n1', target, takeOverMsMax: 1000 });
 }
 
-const held = { heldBy: 'a session of app (connection 7) holds TABLE.shop.orders, for 3 s' };
+const held = { heldBy: 'a session of app (connection 7) holds rows of shop.orders' };
 
 test('with every follower ready, the choice is left to Raft', () => {
   expect(choose([member('n1'), member('n2'), member('n3')])).toEqual({
