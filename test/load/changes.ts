@@ -8,6 +8,7 @@ import { connectApp } from '../support/app-connection.ts';
 import { BinraftCluster } from '../support/binraft-cluster.ts';
 import { eventually } from '../support/eventually.ts';
 import { descendantsOf } from '../support/processes.ts';
+import { mustSucceed } from '../support/run-command.ts';
 
 // One very large transaction, on one node, for a consumer that stalls in the middle of it. It
 // checks that all rows arrive, that the gRPC service stays below 256 MiB, that compaction keeps the
@@ -46,6 +47,8 @@ await app.query(`SET cte_max_recursion_depth = ${rows}; INSERT INTO notes
   SELECT n, REPEAT(SHA2(n, 256), 64) FROM numbers`);
 print(`committed ${rows} rows of 4 KiB in one transaction`);
 
+// A node takes no snapshot by itself while its tables are larger than its log.
+await mustSucceed(['snapshot', '--admin', String(ports.admin)]);
 await eventually(async () => {
   const { raft, snapshots } = await cluster.nodeStatus('n1');
   return (snapshots?.logHold?.by === 'consumer large' && raft.firstIndex > 1) || null;
