@@ -82,10 +82,12 @@ export class Freshness {
     return Math.max(0, this.#options.clock.monotonicMs() - this.#currentAtMs - probeMs);
   }
 
-  /** For how long the server has certainly lacked a commit; 0 if it is not known to lack one. */
+  /** For how long the replica has certainly lacked a commit; 0 if it is not known to lack one. */
   get overdueMs(): number {
     const [oldest] = this.#marks;
-    return oldest === undefined ? 0 : this.#options.clock.monotonicMs() - oldest.atMs;
+    // The answer to a probe can arrive after this node has become the leader.
+    if (oldest === undefined || this.#role !== 'replica') return 0;
+    return this.#options.clock.monotonicMs() - oldest.atMs;
   }
 
   /** Calls back whenever the lag has shrunk, and periodically while it grows. */

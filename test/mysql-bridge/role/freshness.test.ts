@@ -2,7 +2,7 @@ import { setImmediate as settle } from 'node:timers/promises';
 import { expect, test } from 'vitest';
 import { GtidSet } from '../../../mysql-bridge/binlog/gtid-set.ts';
 import { Freshness } from '../../../mysql-bridge/role/freshness.ts';
-import { logIndex } from '../../../raft/core/types.ts';
+import { logIndex, term } from '../../../raft/core/types.ts';
 import { FakeClock } from '../../support/fake-clock.ts';
 
 /** A replica whose leader and server answer as the test says. The clock begins at 1000. */
@@ -94,6 +94,18 @@ test('the lag grows while no leader answers, though no commit is known to be mis
   await replica.pass(4000);
 
   expect([replica.freshness.lagMs, replica.freshness.overdueMs]).toEqual([3500, 0]);
+});
+
+test('a server that becomes the primary while a probe is under way is not behind', async () => {
+  const replica = new Replica();
+  await replica.pass(200);
+  replica.commitIndex = 6;
+
+  replica.freshness.refresh();
+  replica.freshness.roleChanged({ kind: 'primary', term: term(2) });
+  await replica.pass(15_000);
+
+  expect([replica.freshness.lagMs, replica.freshness.overdueMs]).toEqual([0, 0]);
 });
 
 test('a reader gets the moment of its request once the server has applied the commits', async () => {
