@@ -3,20 +3,15 @@ import { codeOf, messageOf } from '../base/errors.ts';
 import { environment, readNodeConfig } from '../node/config/config.ts';
 import type { NodeConfig } from '../node/config/config-schema.ts';
 import { adminAddressOf } from '../node/config/own-node.ts';
-import { readSecrets } from '../node/config/secret-files.ts';
 import { tuneHeapForCopying } from '../node/heap-growth.ts';
-import { authoritiesOf, trustedCertificates } from '../node/identity/authorities.ts';
-import { derivePassword } from '../node/identity/secrets.ts';
-import { clusterAuthority } from '../node/identity/tls-identity.ts';
 import { openStore } from '../tools/backup/open-store.ts';
 import { runBackup } from '../tools/backup/run-backup.ts';
-import type { AdminAddress } from '../tools/client/admin-client.ts';
 import { Parent } from '../tools/node-process/parent.ts';
 import { proverOf } from './backup-arguments.ts';
 import { untilStopped } from './until-stopped.ts';
 
 // The program that a node runs for the `backup` setting of its node.yaml: `binraft backup --follow`
-// with the node's credentials. It is a process of its own so that compressing, encrypting and
+// with the cluster secret. It is a process of its own so that compressing, encrypting and
 // proving never delay the node. Its arguments are the path of node.yaml and the setting as JSON.
 
 tuneHeapForCopying();
@@ -36,7 +31,7 @@ try {
     const mysqld = config.mysql.mysqld || (environment.mysqld ?? '');
     const options = {
       store: await openStore(target, keyFile === null ? {} : { keyFile }),
-      admin: await adminAsNode(config),
+      admin: adminAddressOf(config),
       node: config.node,
       isFollowed: true,
       keepDays: keepDays ?? undefined,
@@ -51,17 +46,4 @@ try {
   process.exitCode = 1;
 } finally {
   parent.close();
-}
-
-/** Other hosts get the password only over TLS, after they have shown the cluster's certificate. */
-async function adminAsNode(config: NodeConfig): Promise<AdminAddress> {
-  const secrets = readSecrets(config.accounts.clusterSecretFile);
-  const authorities = await authoritiesOf(secrets, (one) =>
-    clusterAuthority(one, config.clusterId),
-  );
-  return {
-    ...adminAddressOf(config),
-    authorization: `Bearer ${derivePassword(secrets.secret, 'admin')}`,
-    authority: trustedCertificates(authorities).join(''),
-  };
 }

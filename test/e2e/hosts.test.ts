@@ -134,6 +134,18 @@ test('on every host the other two are found well, and no command needs an addres
   });
 });
 
+// Otherwise a backup that dies with its host would be forgotten, and no alert would fire.
+test('a backup on one host needs no password, and reports to the nodes on all hosts', async () => {
+  const [first = '', second = ''] = addresses;
+  const backup = await typedToEnd(first, 'binraft backup archive');
+  expect(backup.status, backup.output).toBe(0);
+
+  const { nodes } = JSON.parse((await typedToEnd(second, 'binraft status --json')).output);
+
+  const knowing = { status: { backups: [{ report: { state: 'stopped', failure: null } }] } };
+  expect(nodes).toMatchObject([knowing, knowing, knowing]);
+});
+
 test('a load balancer and Prometheus on another host need no password', async () => {
   const [first = '', second = ''] = addresses;
   const paths = ['/health', '/ready', '/metrics', '/status'];

@@ -13,7 +13,7 @@ import type {
 } from '../../mysql-bridge/snapshot/core/snapshot-status.ts';
 import type { SnapshotCopy } from '../../mysql-bridge/snapshot/snapshot-files.ts';
 import type { AdminAddress } from '../client/admin-client.ts';
-import { answerOf, askNode, fetchCluster, refusalOf } from '../client/admin-client.ts';
+import { answerOf, askNode, fetchCluster, localNodeAt, refusalOf } from '../client/admin-client.ts';
 
 /** A node says each second that it is there, and that it still hears of a leader. */
 const silenceMs = 5000;
@@ -53,23 +53,36 @@ export async function findLogNodes(known: Map<string, AdminAddress>): Promise<re
       !raft.isRemoved,
   );
   const settings = settingsOf(statuses.find(({ raft }) => raft.role === 'leader'));
-  const nodes = statuses.toSorted(byEase).map((status) => {
-    // Who was asked is reached as it was; its own name for itself may mean nothing here.
-    const address = status.node === cluster.askedNode ? admin : addressOf(status, admin);
-    return {
-      id: status.node,
-      clusterId: status.clusterId,
-      address,
-      isPrimary: status.mysql.role === 'primary',
-      commitIndex: status.raft.commitIndex,
-      executed: status.mysql.gtidExecuted,
-      firstIndex: status.raft.firstIndex,
-      snapshots: status.snapshots,
-      settings,
-    };
-  });
+  // Who was asked is reached as it was; its own name for itself may mean nothing here.
+  const placeOf = (status: NodeStatus): AdminAddress =>
+    status.node === cluster.askedNode ? admin : addressOf(status, admin);
+  const secret = await localSecret(admin, reachedOf(cluster).map(placeOf));
+  const nodes = statuses.toSorted(byEase).map((status) => ({
+    id: status.node,
+    clusterId: status.clusterId,
+    address: { ...placeOf(status), ...secret },
+    isPrimary: status.mysql.role === 'primary',
+    commitIndex: status.raft.commitIndex,
+    executed: status.mysql.gtidExecuted,
+    firstIndex: status.raft.firstIndex,
+    snapshots: status.snapshots,
+    settings,
+  }));
   for (const { address } of nodes) known.set(`${address.host} ${address.port}`, address);
   return nodes;
+}
+
+/** Without a password, the secret of this host's node lets a backup in at all the others. */
+async function localSecret(
+  { authorization }: AdminAddress,
+  addresses: readonly AdminAddress[],
+): Promise<Pick<AdminAddress, 'localNode'>> {
+  if (authorization !== undefined) return {};
+  for (const address of addresses) {
+    const localNode = await localNodeAt(address).catch(() => null);
+    if (localNode !== null) return { localNode };
+  }
+  return {};
 }
 
 function settingsOf(leader: NodeStatus | undefined): ServerSettings | null {
@@ -119,18 +132,9 @@ export async function* readNodeLog(
   }
 }
 
-/** The node with the newest snapshot, of those that let in whom `admitting` has let in. */
-export function newestSnapshotNode(
-  nodes: readonly LogNode[],
-  admitting: LogNode | null,
-): LogNode | undefined {
-  const own = nodes.find(({ id }) => id === admitting?.id);
-  // Without a password, only the nodes of this host let a backup in.
-  const open = nodes.filter(
-    ({ address }) => address.authorization !== undefined || address.host === own?.address.host,
-  );
+export function newestSnapshotNode(nodes: readonly LogNode[]): LogNode | undefined {
   const newest = ({ snapshots }: LogNode): number => snapshots?.held.at(-1)?.index ?? 0;
-  return open.toSorted((one, other) => newest(other) - newest(one))[0];
+  return nodes.toSorted((one, other) => newest(other) - newest(one))[0];
 }
 
 /** A snapshot that the node holds. */

@@ -197,7 +197,7 @@ export class LogCopy {
   }
 
   async #tend(signal: AbortSignal): Promise<void> {
-    const node = newestSnapshotNode(await this.#findNodes(), this.#node);
+    const node = newestSnapshotNode(await this.#findNodes());
     const subject: ProofSubject = {
       findPrimary: async () => (await this.#findNodes()).find(({ isPrimary }) => isPrimary),
       archiveUpTo: (index, stop) => this.#archiveUpTo(index, stop),
@@ -213,7 +213,7 @@ export class LogCopy {
     const copy = async (): Promise<void> => {
       await Promise.race([this.#taking, aborted(signal)]);
       try {
-        const node = newestSnapshotNode(await this.#findNodes(), this.#node);
+        const node = newestSnapshotNode(await this.#findNodes());
         if (node !== undefined && !signal.aborted) await care.copySnapshot(node, signal);
       } catch (thrown) {
         endOnAssertion(thrown);
@@ -270,7 +270,6 @@ export class LogCopy {
 
   /** Says why nothing is copied. Throws when there is no point in waiting any longer. */
   #noteFailures(failures: readonly unknown[]): undefined {
-    // Without a password only the nodes of this host can be read, and one is enough.
     const isStranger = failures.every((each) => codeOf(each) === 'ADMIN_UNAUTHORIZED');
     const failure = failures.find((each) => codeOf(each) !== 'ADMIN_UNAUTHORIZED') ?? failures[0];
     if (!this.#wasLetIn && failures.length > 0 && isStranger) throw failure;

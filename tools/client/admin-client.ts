@@ -1,9 +1,15 @@
-import { fetchHttp, tlsOfClient } from '../../admin/client/http-request.ts';
+import { fetchHttp, type HttpRequest, tlsOfClient } from '../../admin/client/http-request.ts';
 import { messageOf, OperationalError } from '../../base/errors.ts';
 import { addressText } from '../../base/host.ts';
 import type { ClusterLatency } from '../../cluster/status/latency-report.ts';
 import type { ClusterStatus, NodeStatus } from '../../cluster/status/node-status.ts';
-import { isThisMachine, secretAuthorization, UnauthorizedError } from './administrator.ts';
+import {
+  isThisMachine,
+  type LocalNode,
+  secretLogin,
+  UnauthorizedError,
+  verifyNode,
+} from './administrator.ts';
 
 /** The address of an admin port, and the credentials to use there. */
 export interface AdminAddress {
@@ -16,8 +22,14 @@ export interface AdminAddress {
   readonly authorization?: string;
   /** PEM: who has signed the certificates of its nodes. Absent: any certificate will do. */
   readonly authority?: string;
+  /** The node of this host. With its cluster secret, nodes on other hosts need no password. */
+  readonly localNode?: LocalNode;
 }
 
+/** The headers of a request, and its TLS. */
+type Login = Pick<HttpRequest, 'headers' | 'tls'>;
+
+const anonymous: Login = { tls: null };
 const statusTimeoutMs = 5000;
 
 /** No admin port answered where one was expected. */
@@ -70,32 +82,42 @@ export async function askNode(
   path: string,
   question: AdminQuestion,
 ): Promise<Response> {
-  const response = await send(address, path, question, {});
+  const response = await send(address, path, question, anonymous);
   if (response.status !== 401) return response;
   await response.body?.cancel();
-  const authorization = address.authorization ?? (await authorizationOfHere(address));
-  const again = await send(address, path, question, { authorization });
+  const again = await send(address, path, question, await loginAt(address));
   if (again.status === 401) throw new UnauthorizedError('the node does not know this password');
   return again;
 }
 
-async function authorizationOfHere(address: AdminAddress): Promise<string> {
-  if (await isThisMachine(address.host)) {
-    const response = await send(address, '/status', { timeoutMs: statusTimeoutMs }, {});
-    const status = response.ok ? ((await response.json()) as NodeStatus) : null;
-    if (status?.files !== undefined) return await secretAuthorization(address, status);
-  }
-  throw new UnauthorizedError('this needs an administrator');
+/** The node at this address if it runs on this machine, and otherwise null. */
+export async function localNodeAt(address: AdminAddress): Promise<LocalNode | null> {
+  if (!(await isThisMachine(address.host))) return null;
+  const response = await send(address, '/status', { timeoutMs: statusTimeoutMs }, anonymous);
+  if (!response.ok) return null;
+  const { node, clusterId, files } = (await response.json()) as NodeStatus;
+  return files === undefined ? null : { node, clusterId, files };
+}
+
+async function loginAt(address: AdminAddress): Promise<Login> {
+  const { authority, authorization, host } = address;
+  const isHere = await isThisMachine(host);
+  if (authorization !== undefined)
+    return { headers: { authorization }, tls: isHere ? null : tlsOfClient(authority) };
+  const localNode = isHere ? await localNodeAt(address) : (address.localNode ?? null);
+  if (localNode === null) throw new UnauthorizedError('this needs an administrator');
+  const login = await secretLogin(localNode);
+  if (isHere) await verifyNode(address, login);
+  return { headers: { authorization: login.authorization }, tls: isHere ? null : login.tls };
 }
 
 async function send(
-  { authority, host, port }: AdminAddress,
+  { host, port }: AdminAddress,
   path: string,
   { body, timeoutMs, signal }: AdminQuestion,
-  headers: Readonly<Record<string, string>>,
+  { headers, tls }: Login,
 ): Promise<Response> {
   try {
-    const needsTls = headers['authorization'] !== undefined && !(await isThisMachine(host));
     return await fetchHttp({
       host,
       port,
@@ -103,7 +125,7 @@ async function send(
       body,
       headers,
       signal: timeoutMs === undefined ? signal : AbortSignal.timeout(timeoutMs),
-      tls: needsTls ? tlsOfClient(authority) : null,
+      tls,
     });
   } catch (cause) {
     throw new AdminUnreachableError(addressText(host, port), cause);

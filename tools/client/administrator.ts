@@ -1,6 +1,6 @@
 import { lookup } from 'node:dns/promises';
 import { once } from 'node:events';
-import { connect } from 'node:tls';
+import { type ConnectionOptions, connect } from 'node:tls';
 import { nodesServerName } from '../../admin/admin-tls.ts';
 import { messageOf, OperationalError } from '../../base/errors.ts';
 import { allOwnAddresses } from '../../base/own-addresses.ts';
@@ -24,27 +24,43 @@ export function basicAuthorization(user: string, password: string): string {
   return `Basic ${Buffer.from(`${user}:${password}`, 'utf8').toString('base64')}`;
 }
 
-/**
- * Whoever may read the cluster secret is an administrator, and has nothing to type. What comes of
- * the secret is shown to nobody but a node that has it, too: another program may have the port.
- */
-export async function secretAuthorization(
-  { host, port }: { readonly host: string; readonly port: number },
-  { node, clusterId, files }: Pick<NodeStatus, 'node' | 'clusterId' | 'files'>,
-): Promise<string> {
+/** The node of this host, which says where the cluster secret is. */
+export type LocalNode = Pick<NodeStatus, 'node' | 'clusterId' | 'files'>;
+
+/** What makes a holder of the cluster secret an administrator at every node. */
+export interface SecretLogin {
+  readonly authorization: string;
+  /** Only a node that has the secret too passes these options, whatever clients are shown. */
+  readonly tls: ConnectionOptions;
+}
+
+/** Reads the secret each time, because it may change while a command runs. */
+export async function secretLogin({ node, clusterId, files }: LocalNode): Promise<SecretLogin> {
   try {
     const { secret, oldSecret } = readSecrets(files?.clusterSecret ?? '');
     const credentials = await credentialsFor({ secret, oldSecret, clusterId, node });
-    const options = { host, port, ...dialOptions(credentials, node), servername: nodesServerName };
-    const socket = connect(options);
-    try {
-      await once(socket, 'secureConnect', { signal: AbortSignal.timeout(proofTimeoutMs) });
-    } finally {
-      socket.on('error', () => undefined).destroy();
-    }
-    return `Bearer ${derivePassword(secret, 'admin')}`;
+    const anyNode = { servername: nodesServerName, checkServerIdentity: () => undefined };
+    return {
+      authorization: `Bearer ${derivePassword(secret, 'admin')}`,
+      tls: { ...dialOptions(credentials, node), ...anyNode },
+    };
   } catch (thrown) {
     throw new UnauthorizedError(messageOf(thrown));
+  }
+}
+
+/** Rejects unless a node answers at this address: another program may have the port. */
+export async function verifyNode(
+  { host, port }: { readonly host: string; readonly port: number },
+  { tls }: SecretLogin,
+): Promise<void> {
+  const socket = connect({ host, port, ...tls });
+  try {
+    await once(socket, 'secureConnect', { signal: AbortSignal.timeout(proofTimeoutMs) });
+  } catch (thrown) {
+    throw new UnauthorizedError(messageOf(thrown));
+  } finally {
+    socket.on('error', () => undefined).destroy();
   }
 }
 
