@@ -5,7 +5,7 @@ import { ClusterView, hasWorkingServer } from './cluster-view.ts';
 import { slowDiskProblems } from './disk-speed.ts';
 import { linkProblems } from './link-problems.ts';
 import type { ClusterStatus, NodeStatus } from './node-status.ts';
-import { crashNotice, type Notice } from './notices.ts';
+import { crashNotice, type NodeNotice } from './notices.ts';
 import { optionProblems } from './option-problems.ts';
 import { type Problem, problemOf } from './problems.ts';
 import { secretProblems } from './secret-problems.ts';
@@ -41,7 +41,7 @@ export interface ClusterSummary {
   readonly criticalZones?: readonly string[];
   readonly problems: readonly Problem[];
   /** Absent if there are none. */
-  readonly notices?: readonly Notice[];
+  readonly notices?: readonly NodeNotice[];
 }
 
 /** A transient state counts as a problem once it has lasted this long. */

@@ -2,7 +2,7 @@ import type { NodeStatus } from './node-status.ts';
 import { spanText } from './span-text.ts';
 
 /** Something recent that an operator should know, although the cluster repairs it by itself. */
-export interface Notice {
+export interface NodeNotice {
   readonly node: string;
   /** It does not name the node. */
   readonly text: string;
@@ -14,7 +14,7 @@ const noticeMsMax = 3_600_000;
  * Reports a crash of the node's MySQL for an hour. The restart takes only seconds, so whoever looks
  * afterwards would otherwise find a healthy cluster and no explanation. Pure.
  */
-export function crashNotice({ node, mysql, clockMs }: NodeStatus, nowMs: number): Notice[] {
+export function crashNotice({ node, mysql, clockMs }: NodeStatus, nowMs: number): NodeNotice[] {
   if (mysql.lastCrash === undefined) return [];
   const { at, reason, count } = mysql.lastCrash;
   const agoMs = Math.max(0, (clockMs ?? nowMs) - Date.parse(at));

@@ -5,7 +5,7 @@ import type { ClusterLatency } from '../../cluster/status/latency-report.ts';
 import type { ClusterStatus, NodeStatus } from '../../cluster/status/node-status.ts';
 import {
   isThisMachine,
-  type LocalNode,
+  type NodeOfThisHost,
   secretLogin,
   UnauthorizedError,
   verifyNode,
@@ -23,7 +23,7 @@ export interface AdminAddress {
   /** PEM: who has signed the certificates of its nodes. Absent: any certificate will do. */
   readonly authority?: string;
   /** The node of this host. With its cluster secret, nodes on other hosts need no password. */
-  readonly localNode?: LocalNode;
+  readonly localNode?: NodeOfThisHost;
 }
 
 /** The headers of a request, and its TLS. */
@@ -91,7 +91,7 @@ export async function askNode(
 }
 
 /** The node at this address if it runs on this machine, and otherwise null. */
-export async function localNodeAt(address: AdminAddress): Promise<LocalNode | null> {
+export async function localNodeAt(address: AdminAddress): Promise<NodeOfThisHost | null> {
   if (!(await isThisMachine(address.host))) return null;
   const response = await send(address, '/status', { timeoutMs: statusTimeoutMs }, anonymous);
   if (!response.ok) return null;

@@ -25,7 +25,7 @@ export function basicAuthorization(user: string, password: string): string {
 }
 
 /** The node of this host, which says where the cluster secret is. */
-export type LocalNode = Pick<NodeStatus, 'node' | 'clusterId' | 'files'>;
+export type NodeOfThisHost = Pick<NodeStatus, 'node' | 'clusterId' | 'files'>;
 
 /** What makes a holder of the cluster secret an administrator at every node. */
 export interface SecretLogin {
@@ -35,7 +35,11 @@ export interface SecretLogin {
 }
 
 /** Reads the secret each time, because it may change while a command runs. */
-export async function secretLogin({ node, clusterId, files }: LocalNode): Promise<SecretLogin> {
+export async function secretLogin({
+  node,
+  clusterId,
+  files,
+}: NodeOfThisHost): Promise<SecretLogin> {
   try {
     const { secret, oldSecret } = readSecrets(files?.clusterSecret ?? '');
     const credentials = await credentialsFor({ secret, oldSecret, clusterId, node });

@@ -1,6 +1,6 @@
 import { styleText } from 'node:util';
 import type { ClusterSummary } from '../../cluster/status/cluster-summary.ts';
-import type { Notice } from '../../cluster/status/notices.ts';
+import type { NodeNotice } from '../../cluster/status/notices.ts';
 import type { Problem } from '../../cluster/status/problems.ts';
 import { asTyped } from './own-command.ts';
 import { duration } from './status-table.ts';
@@ -27,7 +27,7 @@ export function renderProblems(problems: readonly Problem[], look: RenderOptions
   return problems.map((problem) => renderProblem(problem, look)).join('\n\n');
 }
 
-export function renderNotices(notices: readonly Notice[]): string {
+export function renderNotices(notices: readonly NodeNotice[]): string {
   return notices
     .flatMap(({ node, text }) => wrap(`Note on ${node}: ${oneLine(text)}.`, '  '))
     .join('\n');
