@@ -65,10 +65,10 @@ export class ServerMonitor {
     // The server may be killed or replaced while a question is under way: an answer about an old
     // one means nothing.
     const isCurrent = (): boolean => admin() === connected && !this.#stop.signal.aborted;
+    const askedMs = this.#clock.monotonicMs();
     const asked = connected.bypasses();
     if (!(await this.#isAnsweredSoon(asked)) && !(await this.#answers(connected))) {
-      if (isCurrent())
-        this.#events.onUnresponsive(`mysqld did not answer for ${this.#probeTimeoutMs} ms`);
+      if (isCurrent()) this.#events.onUnresponsive(this.#silenceText(askedMs));
       return;
     }
     try {
@@ -81,6 +81,13 @@ export class ServerMonitor {
       endOnAssertion(thrown);
       if (isCurrent()) this.#events.onReplicaFaults([`monitoring failed: ${messageOf(thrown)}`]);
     }
+  }
+
+  /** A probe fails at once when the server has died, which can be before its exit is reported. */
+  #silenceText(askedMs: number): string {
+    return this.#clock.monotonicMs() - askedMs < this.#probeTimeoutMs
+      ? 'mysqld closed its connections, as when it crashes or is killed'
+      : `mysqld did not answer for ${this.#probeTimeoutMs} ms`;
   }
 
   /** False when the answer is an error, or not there yet. */

@@ -109,8 +109,10 @@ test('a MySQL that crashed is restarted, and the status and a metric still say s
   const { output } = await statusFrom(anotherThan(node.id));
   const metrics = await fetch(`http://127.0.0.1:${node.adminPort}/metrics`);
 
+  // The node learns of the death from the exit of the process, or first from its connections.
+  const cause = 'mysqld (?:ended with signal SIGKILL|closed its connections)';
   expect(output.replaceAll(/\s+/g, ' ')).toMatch(
-    new RegExp(`Note on ${node.id}: its MySQL failed .* ago, and was restarted: .*SIGKILL`),
+    new RegExp(`Note on ${node.id}: its MySQL failed .* ago, and was restarted: ${cause}`),
   );
   expect(await metrics.text()).toContain('\nbinraft_mysql_crashes_total 1\n');
   await cluster.settled();

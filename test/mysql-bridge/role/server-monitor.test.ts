@@ -7,11 +7,24 @@ import { Calls, FakeAdmin, settle } from './bridge-fakes.ts';
 test('a server that answers neither a question nor its probe is reported', async () => {
   await using watch = new Watch();
   watch.admin.bypasses = never;
+  const probe = Promise.withResolvers<boolean>();
+  watch.admin.probe = () => probe.promise;
+
+  await watch.polls(30);
+  probe.resolve(false);
+  await settle();
+
+  expect(watch.said).toEqual(['unresponsive: mysqld did not answer for 3000 ms']);
+});
+
+test('a server whose probe fails at once is not said to have hung', async () => {
+  await using watch = new Watch();
+  watch.admin.bypasses = never;
   watch.admin.probes = [false];
 
   await watch.polls(1);
 
-  expect(watch.said).toEqual(['unresponsive: mysqld did not answer for 3000 ms']);
+  expect(watch.said).toEqual([expect.stringContaining('unresponsive: mysqld closed')]);
 });
 
 test('a server that answers is not probed, and one that takes its time is heard all the same', async () => {
