@@ -20,6 +20,8 @@ import { type Check, simpleCheck } from './check.ts';
 // also find its row, so an event that is lost or repeated shows even if the row changes again.
 
 const main = fileURLToPath(new URL('../../../cli/main.ts', import.meta.url));
+/** The workload `ddl` alters one of the copied tables all the time. */
+const copiesMax = 20;
 
 /** BLOBs are compared by their hash. */
 interface ComparedColumn {
@@ -37,6 +39,8 @@ export class ChangesTrial implements Disposable {
   readonly #consumer: ChildProcess;
   #events = 0;
   #turns = 0;
+  #hasGivenWay = false;
+  #hasClosed = false;
 
   private constructor(site: RunningSite, out: string, tables: ComparedTables) {
     this.#site = site;
@@ -57,18 +61,25 @@ export class ChangesTrial implements Disposable {
     createInterface(consumer.stdout).on('line', (line) => this.#take(line));
     createInterface(consumer.stderr).on('line', (line) => {
       if (line.endsWith('trying again')) this.#turns += 1;
+      if (/CHANGES_COPY_FAILED.*gave way/.test(line)) this.#hasGivenWay = true;
       appendFileSync(join(out, 'changes.log'), `${new Date().toISOString()} ${line}\n`);
+    });
+    consumer.once('close', () => {
+      this.#hasClosed = true;
     });
     this.#consumer = consumer;
   }
 
-  /** Settles when the initial copy is complete. */
+  /** Settles when the initial copy is complete. A copy that gave way to DDL is started again. */
   static async start(site: RunningSite, out: string): Promise<ChangesTrial> {
-    const trial = new ChangesTrial(site, out, await comparedTables(site));
-    const isOver = (): boolean =>
-      existsSync(join(out, 'changes.cursor')) || trial.#consumer.exitCode !== null;
-    await eventually(() => Promise.resolve(isOver() || null), 'the initial copy is printed');
-    return trial;
+    const tables = await comparedTables(site);
+    for (let attempt = 1; ; attempt += 1) {
+      const trial = new ChangesTrial(site, out, tables);
+      const isCopied = (): boolean => existsSync(join(out, 'changes.cursor'));
+      const isOver = (): boolean => isCopied() || trial.#hasClosed;
+      await eventually(() => Promise.resolve(isOver() || null), 'the initial copy is printed');
+      if (isCopied() || !trial.#hasGivenWay || attempt === copiesMax) return trial;
+    }
   }
 
   /** The cluster must be at rest. */
