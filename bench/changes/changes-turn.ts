@@ -128,19 +128,19 @@ async function measureCost(turn: Turn, setup: ChangesSetup): Promise<void> {
     const report = await runLoad(turn, target, load);
     return { ...report, ...(await work.per(report.transactions)) };
   };
-  const insertFollowed = async (): ReturnType<typeof insert> => {
+  const insertFollowed = async (length: number): ReturnType<typeof insert> => {
     const after = await withSql(primary, turn.clock, executedGtids);
     await using consumer = new Consumer({ ...source, after });
     await consumer.untilRows(0, turn.signal);
     // The processor time includes the consumer's, which is high while its code is being compiled.
     const warmUp = await insert(warmUpSeconds);
-    const report = await insert(seconds);
+    const report = await insert(length);
     await consumer.untilRows(warmUp.transactions + report.transactions, turn.signal);
     return report;
   };
-  await insertFollowed();
+  await insertFollowed(1);
   const before = await insert(seconds);
-  const followed = await insertFollowed();
+  const followed = await insertFollowed(seconds);
   for (const [x, runs] of [[before, await insert(seconds)], [followed]].entries()) {
     const mean = (name: 'cpuMicroseconds' | 'transactionsPerSecond'): number =>
       runs.reduce((sum, run) => sum + run[name], 0) / runs.length;

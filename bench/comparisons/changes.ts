@@ -16,7 +16,7 @@ export function changesComparison({ seconds }: ComparisonOptions): Comparison {
         name: 'binraft',
         title: 'gRPC with TLS, from a follower of three nodes',
         isOurs: true,
-        turnSeconds: 33 + 8 * seconds,
+        turnSeconds: 34 + 7 * seconds,
         run: (turn) => binraftChangesTurn(turn, seconds),
       },
       {
