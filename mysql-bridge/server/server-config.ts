@@ -121,6 +121,9 @@ function defaults(options: ServerConfigOptions): readonly Option[] {
     // A table without a key is read whole for each event of changed rows: a replica would need the
     // square of the time.
     ['binlog_row_event_max_size', 16 * 1024 * 1024],
+    // With more threads, an ALTER TABLE that adds AUTO_INCREMENT numbers the rows in the order in
+    // which the threads happen to read them, so each server would give them other numbers.
+    ['innodb_parallel_read_threads', 1],
     // Each change then names its columns, so that a consumer needs no history of the schema.
     ['binlog_row_metadata', 'FULL'],
     [strictMode, 'OFF'],

@@ -70,6 +70,17 @@ const rows: readonly Row[] = [
     gives: sorted,
   })),
   {
+    name: 'the rows of a table of many pages are numbered in their sort order',
+    sql: [
+      'CREATE TABLE t (v INT, note CHAR(200))',
+      `INSERT INTO t WITH RECURSIVE n (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 70)
+       SELECT 70 * (a.i - 1) + b.i, '' FROM n AS a, n AS b`,
+      addId,
+      'SELECT COUNT(*), COUNT(NULLIF(id, v)) FROM t',
+    ],
+    gives: [[4900, 0]],
+  },
+  {
     name: 'a syntax error in such a statement leaves the transaction open',
     sql: [
       keyless,
