@@ -46,6 +46,9 @@ const model: Model = {
   plants: new Set(),
 };
 
+/** The real intake proposes nothing while so many entries wait for their commit. */
+const gatheringFrom = 4;
+
 class IntakePair {
   readonly #real: IntakeNode;
   readonly #step: NodeStep;
@@ -96,7 +99,8 @@ class IntakePair {
   get modelled(): unknown {
     const { node, unacked } = this.#step;
     const { acked, isJudging } = node;
-    return { proposed: node.log.length, acked, unacked, isErrant: isJudging };
+    const gathered = node.intake === 'propose' ? node.binlog.length - node.received : 0;
+    return { proposed: node.log.length, acked, unacked: unacked + gathered, isErrant: isJudging };
   }
 
   get real(): unknown {
@@ -110,14 +114,22 @@ class IntakePair {
     const number = this.#ends.length + 1;
     const { node } = this.#step;
     node.binlog = [...node.binlog, transactionOf(number, 0, number)];
-    this.#step.receiveNext();
+    this.#receive();
     this.#ends.push(this.#real.commitTransaction(BigInt(number)));
   }
 
   #commit(index: number): void {
     this.#step.node.commitIndex = index;
     this.#step.tellRaft();
+    this.#receive();
     this.#real.raft.commit(index);
+  }
+
+  /** The model may receive at any later moment. The real intake waits while it is gathering. */
+  #receive(): void {
+    const { node } = this.#step;
+    if (node.intake === 'propose' && node.log.length - node.commitIndex >= gatheringFrom) return;
+    while (node.received < node.binlog.length) this.#step.receiveNext();
   }
 
   #lead(inTerm: number): void {
