@@ -23,10 +23,10 @@ const main = fileURLToPath(new URL('../../../cli/main.ts', import.meta.url));
 /** The workload `ddl` alters one of the copied tables all the time. */
 const copiesMax = 20;
 
-/** BLOBs are compared by their hash. */
+/** Binary values are compared by their hash. */
 interface ComparedColumn {
   readonly name: string;
-  readonly isBlob: boolean;
+  readonly isBinary: boolean;
 }
 
 /** By `schema.table`. Columns that the load adds and drops change without row events. */
@@ -109,8 +109,8 @@ export class ChangesTrial implements Disposable {
       if (hasEnded()) return ['the consumer has ended: see changes.log'];
       const violations: string[] = [];
       for (const [table, columns] of this.#tables) {
-        const list = columns.map(({ name, isBlob }) =>
-          isBlob ? `SHA2(\`${name}\`, 256)` : `CAST(\`${name}\` AS CHAR) AS \`${name}\``,
+        const list = columns.map(({ name, isBinary }) =>
+          isBinary ? `SHA2(\`${name}\`, 256)` : `CAST(\`${name}\` AS CHAR) AS \`${name}\``,
         );
         const [rows] = await app.query<RowDataPacket[]>(`SELECT ${list} FROM ${table}`);
         const [wanted, built] = [rows.map(rowText).sort(), this.#replica.rowsOf(table)];
@@ -135,9 +135,9 @@ export class ChangesTrial implements Disposable {
   }
 }
 
-function comparedValue(row: EventRow, { name, isBlob }: ComparedColumn): EventRow[string] {
+function comparedValue(row: EventRow, { name, isBinary }: ComparedColumn): EventRow[string] {
   const value = row[name] ?? null;
-  return isBlob && value !== null ? hash('sha256', Buffer.from(String(value), 'base64')) : value;
+  return isBinary && value !== null ? hash('sha256', Buffer.from(String(value), 'base64')) : value;
 }
 
 /** The workload `ddl` creates and drops tables named t_…, and columns named c_…. */
@@ -154,7 +154,10 @@ async function comparedTables(site: RunningSite): Promise<ComparedTables> {
     return new Map(
       [...byTable].map(([table, columns]) => [
         table,
-        columns.map(({ name, type }) => ({ name: String(name), isBlob: type.endsWith('blob') })),
+        columns.map(({ name, type }) => ({
+          name: String(name),
+          isBinary: /blob|binary/.test(type),
+        })),
       ]),
     );
   } finally {
