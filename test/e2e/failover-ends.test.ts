@@ -12,7 +12,12 @@ import { connectRoot } from '../support/root-connection.ts';
 
 let cluster: BinraftCluster;
 beforeAll(async () => {
-  cluster = await BinraftCluster.start({ basePort: basePortOf('failover-ends'), isPatient: true });
+  cluster = await BinraftCluster.start({
+    basePort: basePortOf('failover-ends'),
+    isPatient: true,
+    // The election of a patient cluster alone can take 8 of the default 10 seconds.
+    settings: 'proxy: { failoverWaitMs: 60000 }',
+  });
   await using app = await connectApp(cluster, (await cluster.leader()).ports.readWrite);
   await app.query('CREATE DATABASE ends; CREATE TABLE ends.t (id INT PRIMARY KEY, v INT)');
   await app.query('INSERT INTO ends.t VALUES (1, 1), (2, 2)');
@@ -81,6 +86,7 @@ test('a reader in front of a schema change is seen, refuses a transfer to its no
 
 test('readers, locks and backups on the followers do not hold up the next leader', async () => {
   const leader = await cluster.leader();
+  const loggedBefore = new Map(cluster.nodes.map(({ id }) => [id, cluster.logOf(id).length]));
   await using held = new AsyncDisposableStack();
   for (const node of await followers()) held.use(await occupy(node));
   await using app = await connectApp(cluster, leader.ports.readWrite);
@@ -92,7 +98,13 @@ test('readers, locks and backups on the followers do not hold up the next leader
   const survivor = cluster.nodes.find(({ id }) => id !== leader.node);
   await using next = await connectApp(cluster, survivor?.readWritePort ?? 0);
   await expect(next.query('INSERT INTO ends.t (id) VALUES (3)')).resolves.toBeDefined();
-}, 120_000);
+  // The promotion has ended the sessions, and did not wait until their time was over.
+  const { node } = await cluster.leader();
+  const logged = cluster.logOf(node).slice(loggedBefore.get(node));
+  const event = 'sessions-in-the-way-ended';
+  expect(logged).toContainEqual(expect.objectContaining({ event, why: 'promotion' }));
+  expect(logged).not.toContainEqual(expect.objectContaining({ event, why: 'readerHoldMs' }));
+}, 180_000);
 
 /** A node reports its server as the primary until it has noticed the server's death. */
 function leaderAfter(deadPid: number | null): Promise<ServingNode> {

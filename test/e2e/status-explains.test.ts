@@ -265,9 +265,10 @@ test.skipIf(!isRoot)(
   },
 );
 
-test('the command for a lost majority shows a plan once the node is stopped', async () => {
+test('the command for a lost majority shows a plan once all nodes are stopped', async () => {
   const command = asTyped(await commandFor('no-majority', 'n1'));
-  await cluster.stop();
+  // An earlier test has started one node by hand, and `binraft up` does not stop that one.
+  await cluster.killEverything();
 
   expect(run('sh', ['-c', command])).toMatch(/--apply \w+/);
 });
