@@ -19,6 +19,7 @@ import type { Intake } from '../role/bridge-parts.ts';
 import { AckQueue } from '../semisync/ack-queue.ts';
 import type { InternalAccount } from '../server/mysql-server.ts';
 import type { IntakeTimings } from './commit-timings.ts';
+import { Gathering } from './gathering.ts';
 import { ProposalOutbox, type ProposedTransaction } from './proposal-outbox.ts';
 import { UnackedTransactions } from './unacked-transactions.ts';
 
@@ -57,11 +58,8 @@ export type Dump = Pick<
 
 /** What is received beyond this waits in the server. */
 const outboxBytesMax = 8 * 1024 * 1024;
-/**
- * While this many entries wait for their commit, new ones are gathered up to so many bytes. See
- * "Gathering" in DESIGN.md.
- */
-const gathering = { uncommittedEntries: 4, bytesMax: 64 * 1024 } as const;
+/** A proposal of this size gains nothing by waiting for more transactions. */
+const gatheredBytesMax = 64 * 1024;
 const heartbeatPeriodMs = 1000;
 const loginTimeoutMs = 5000;
 
@@ -101,6 +99,7 @@ export class BinlogIntake implements Intake {
   readonly #proposedGtids = new GtidSet();
   #receivedEnd: BinlogPosition | null = null;
   readonly #unacked = new UnackedTransactions();
+  readonly #gathering = new Gathering();
   #isHoldingAcks = false;
   /** May be sent, and was not, as acks are held. It covers those before it. */
   #heldAck: BinlogPosition | null = null;
@@ -325,9 +324,7 @@ export class BinlogIntake implements Intake {
   }
 
   #isGathering(outbox: ProposalOutbox): boolean {
-    const { commitIndex, lastIndex } = this.#options.raft.status;
-    const isCrowded = lastIndex - commitIndex >= gathering.uncommittedEntries;
-    return isCrowded && outbox.bytes < gathering.bytesMax;
+    return this.#gathering.shouldWait(this.#options.raft.status) && outbox.bytes < gatheredBytesMax;
   }
 
   #proposed(acks: AckQueue, proposed: ProposedTransaction): void {

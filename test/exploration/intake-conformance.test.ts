@@ -1,5 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { Gathering } from '../../mysql-bridge/intake/gathering.ts';
 import { term as termOf } from '../../raft/core/types.ts';
 import { attached, type IntakeNode } from '../mysql-bridge/intake/intake-node.ts';
 import { createAckQueueAutomaton, createRoleAutomaton, loadTrustRules } from './cores.ts';
@@ -46,13 +47,11 @@ const model: Model = {
   plants: new Set(),
 };
 
-/** The real intake proposes nothing while so many entries wait for their commit. */
-const gatheringFrom = 4;
-
 class IntakePair {
   readonly #real: IntakeNode;
   readonly #step: NodeStep;
   readonly #ends: bigint[] = [];
+  readonly #gathering = new Gathering();
 
   constructor(real: IntakeNode) {
     this.#real = real;
@@ -128,8 +127,13 @@ class IntakePair {
   /** The model may receive at any later moment. The real intake waits while it is gathering. */
   #receive(): void {
     const { node } = this.#step;
-    if (node.intake === 'propose' && node.log.length - node.commitIndex >= gatheringFrom) return;
+    const shouldWait = (): boolean =>
+      node.intake === 'propose' &&
+      this.#gathering.shouldWait({ lastIndex: node.log.length, commitIndex: node.commitIndex });
+    if (shouldWait()) return;
     while (node.received < node.binlog.length) this.#step.receiveNext();
+    // Raft tells the real intake of the longer log.
+    shouldWait();
   }
 
   #lead(inTerm: number): void {

@@ -82,6 +82,21 @@ test('behind four uncommitted entries, transactions are gathered and proposed wh
   expect(node.acks).toEqual([ends[3], ends[5]]);
 });
 
+test('after a burst one proposal is in flight, until two writers have been alone for a while', async () => {
+  const node = await leading(2);
+  let number = 0n;
+  const proposedAtOnce = (writers: number) => {
+    for (let writer = 0; writer < writers; writer += 1) node.commitTransaction(++number);
+    const { lastIndex, commitIndex } = node.raft.status;
+    while (node.intake.unackedCount > 0) node.raft.commit();
+    return lastIndex - commitIndex;
+  };
+
+  const inFlight = [2, 3, 5, 2, 2, 2, 2, 2, 2, 2, 2, 2].map(proposedAtOnce);
+
+  expect(inFlight).toEqual([2, 3, 4, 1, 1, 1, 1, 1, 1, 1, 2, 2]);
+});
+
 test('what the server executed though no ack covered it is named, for as long as none does (G2, H11)', async () => {
   const node = await leading(2);
   const executed = GtidSet.parse(`${serverUuid}:1-2`);
