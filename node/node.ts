@@ -97,7 +97,7 @@ function followChanges({ shell, storage }: NodeFoundation, parts: NodeParts): ()
     clock,
     logger,
   });
-  // A leader's status changes several times in each commit.
+  // The status changes several times in each commit.
   let before = raft.status;
   raft.onChange((now) => {
     if (!isOnlyProgress(before, now)) publishView();

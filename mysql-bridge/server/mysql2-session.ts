@@ -12,6 +12,8 @@ export const openMysql2Session: OpenSqlSession = async (target, { timeoutMs, onE
     supportBigNumbers: true,
     bigNumberStrings: true,
     dateStrings: true,
+    // Otherwise the driver captures a stack for every statement, and the monitor sends many.
+    trace: false,
     ...(endpoint.kind === 'socket'
       ? { socketPath: endpoint.path }
       : { host: '127.0.0.1', port: endpoint.port }),

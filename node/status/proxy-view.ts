@@ -87,12 +87,14 @@ function replicasOf(facts: Facts): readonly ReplicaTarget[] {
   return replicas;
 }
 
-/** Whether a leader's status differs only in the progress of the log, which no view depends on. */
+/** Whether the status differs only in the progress of the log, which no view depends on. */
 export function isOnlyProgress(before: RaftStatus, now: RaftStatus): boolean {
   return (
-    before.role === 'leader' &&
-    now.role === 'leader' &&
+    before.role === now.role &&
+    before.leaderId === now.leaderId &&
+    before.isRemoved === now.isRemoved &&
     before.term === now.term &&
+    before.membership === now.membership &&
     before.membershipIndex === now.membershipIndex &&
     before.commitIndex >= before.membershipIndex &&
     before.peers.length === now.peers.length &&

@@ -132,3 +132,13 @@ test.each<[string, Partial<RaftStatus>, boolean]>([
 
   expect(isOnlyProgress(before, { ...before, ...change })).toBe(isSame);
 });
+
+test.each<[string, Partial<RaftStatus>, boolean]>([
+  ['a commit', { commitIndex: logIndex(10) }, true],
+  ['a lost leader', { leaderId: null }, false],
+  ['its removal', { isRemoved: true }, false],
+])('%s leaves the view of a follower as it is, or may change it', (_, change, isSame) => {
+  const before = raftStatus({ role: 'follower', leaderId: nodeId('n1'), commitIndex: logIndex(9) });
+
+  expect(isOnlyProgress(before, { ...before, ...change })).toBe(isSame);
+});
