@@ -18,7 +18,7 @@ export interface CopyAccess extends LogAccess {
 
 type CopyRequest = Pick<FollowedRange, 'tables' | 'eventBytesMax' | 'isGrouped'>;
 
-/** A snapshot in which the definitions of the chosen tables cannot change. */
+/** A snapshot in which the definition of a chosen table cannot change until it is copied. */
 interface OpenCopy extends Disposable {
   readonly session: CopySession;
   readonly tables: readonly CopiedTable[];
@@ -43,7 +43,7 @@ export async function* copyTables(
   const origin = { gtid: null, timeMs: access.clock.wallMs() };
   let count = 0;
   try {
-    for (const { selectSql, fields, imageOf } of copy.tables) {
+    for (const [place, { selectSql, fields, imageOf }] of copy.tables.entries()) {
       const envelope = new RowEnvelope('r', fields, origin, request.isGrouped);
       for await (const rows of copy.session.rows(selectSql)) {
         for (const images = imagesOf(rows, imageOf); images.hasMore; ) {
@@ -52,6 +52,7 @@ export async function* copyTables(
         }
         yield* batcher.takeReady();
       }
+      await copy.session.query(`ROLLBACK TO SAVEPOINT ${savepointBefore(place)}`);
     }
   } catch (thrown) {
     if (!(thrown instanceof ChangesError && thrown.retryable)) throw thrown;
@@ -89,11 +90,7 @@ async function openCopy(
   void yieldToSchemaChanges({ session, watcher, id }, access);
   const point = await beginSnapshot(session, clock);
   const tables = await listTables(session, request.tables);
-  // A table that a transaction has read keeps its definition until the transaction ends.
-  for (let at = 0; at < tables.length; at += tablesPerCommand) {
-    const some = tables.slice(at, at + tablesPerCommand);
-    await session.query(some.map(({ name }) => `SELECT 1 FROM ${name} LIMIT 0`).join(';'));
-  }
+  await lockDefinitions(session, tables);
   const [locked = ''] = (await session.query('SELECT @@GLOBAL.gtid_executed')).flat();
   const range = { ...request, after: point, until: GtidSet.parse(locked) };
   // This also makes the nodes keep the log for a named consumer during its copy.
@@ -103,6 +100,25 @@ async function openCopy(
   }
   const owned = stack.move();
   return { session, tables, point, [Symbol.dispose]: () => owned.dispose() };
+}
+
+/**
+ * A table that a transaction has read keeps its definition until the transaction rolls back to an
+ * earlier savepoint. The last table is locked first, so that each is released once it is copied.
+ */
+async function lockDefinitions(
+  session: CopySession,
+  tables: readonly CopiedTable[],
+): Promise<void> {
+  const statements = tables
+    .map(({ name }, place) => `SAVEPOINT ${savepointBefore(place)}; SELECT 1 FROM ${name} LIMIT 0`)
+    .toReversed();
+  for (let at = 0; at < statements.length; at += tablesPerCommand)
+    await session.query(statements.slice(at, at + tablesPerCommand).join(';'));
+}
+
+function savepointBefore(tablePlace: number): string {
+  return `before_table_${tablePlace}`;
 }
 
 /**

@@ -225,6 +225,35 @@ test('when a node falls silent in a transaction, its service and the command go 
   await cluster.settled();
 });
 
+test('a table that has been copied can be altered, and the others keep their snapshot', async () => {
+  await runAsApp(cluster, [
+    'CREATE TABLE IF NOT EXISTS shop.brands (id INT PRIMARY KEY)',
+    'CREATE TABLE IF NOT EXISTS shop.vendors (id INT PRIMARY KEY)',
+    'REPLACE INTO shop.brands VALUES (1)',
+    'REPLACE INTO shop.vendors VALUES (1)',
+  ]);
+  using client = new GrpcClient(cluster.directory, grpcPortOf('n1'));
+  const tables = ['shop.brands', 'shop.notes', 'shop.vendors'];
+  const copy = client.follow({ tables, copy: true, endWhenCaughtUp: true });
+  const events: ChangeEvent[] = [];
+  while (events.at(-1)?.source.table !== 'notes') events.push(...(await copy.next()).value.events);
+
+  await runAsApp(cluster, [
+    'ALTER TABLE shop.brands ADD label INT',
+    'INSERT INTO shop.brands VALUES (2, 7)',
+    'INSERT INTO shop.vendors VALUES (2)',
+  ]);
+  for await (const batch of copy) events.push(...batch.events);
+
+  const rows = events.filter(({ after, source }) => after && source.table !== 'notes');
+  expect(rows.map(({ op, source, after }) => [op, source.table, after])).toEqual([
+    ['r', 'brands', { id: 1 }],
+    ['r', 'vendors', { id: 1 }],
+    ['c', 'brands', { id: 2, label: 7 }],
+    ['c', 'vendors', { id: 2 }],
+  ]);
+});
+
 test('a copy that nobody reads gives way to a schema change', async () => {
   using client = new GrpcClient(cluster.directory, grpcPortOf('n1'));
   const copy = client.follow({ tables: ['shop.notes'], copy: true, endWhenCaughtUp: true });
