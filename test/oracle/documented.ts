@@ -1,4 +1,5 @@
 import type { Catalog, Column } from './catalog.ts';
+import type { Contents } from './contents.ts';
 import type { Answer } from './sessions.ts';
 import { quoteName, type Statement } from './statement.ts';
 
@@ -61,6 +62,28 @@ export function withoutRepeatedWarnings(statement: Statement, answer: Answer): A
   if (parameters === undefined || !replacesColumn) return answer;
   const { warnings: _count, summary: _withCount, ...aspects } = answer.aspects;
   return { ...answer, aspects };
+}
+
+/**
+ * Before an ALTER TABLE that numbers rows behind other statements, the proxy runs one of its own,
+ * in which MySQL writes the strings of CHECK constraints with another character set. That shows if
+ * the client's statement then fails. This returns what can still be compared.
+ */
+export function withoutRewrittenChecks(
+  session: { readonly statements: readonly Statement[]; readonly answers: readonly Answer[] },
+  contents: Contents,
+): Contents {
+  const hasFailed = session.statements.some(
+    ({ numbers, sql }, at) =>
+      numbers !== undefined &&
+      sql.includes('; ALTER TABLE') &&
+      session.answers[at]?.aspects['message'] !== undefined,
+  );
+  return contents.map((section) =>
+    hasFailed && section.topic === 'checks'
+      ? { ...section, lines: section.lines.map((line) => line.replace(/\b_\w+(?=\\+')/g, '')) }
+      : section,
+  );
 }
 
 /** The cluster looks up no host names. */

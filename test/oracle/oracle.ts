@@ -2,7 +2,12 @@ import { isDeepStrictEqual } from 'node:util';
 import type { TestClusterOptions } from '../support/binraft-cluster.ts';
 import { ClusterSide, type Outcome } from './cluster-side.ts';
 import { type Contents, firstMismatch } from './contents.ts';
-import { isDocumentedRefusal, namesEngineInString, withoutRepeatedWarnings } from './documented.ts';
+import {
+  isDocumentedRefusal,
+  namesEngineInString,
+  withoutRepeatedWarnings,
+  withoutRewrittenChecks,
+} from './documented.ts';
 import { answerFind, contentsFind, type Find } from './finds.ts';
 import type { Step } from './generator/choices.ts';
 import { type Expectation, PlainSide } from './plain-side.ts';
@@ -139,7 +144,7 @@ function compareAnswers(
 
 function compareContents(expected: Expectation, actual: Contents): readonly Find[] {
   const comparable = (contents: Contents): Contents =>
-    contents.filter(({ topic }) => topic !== 'passwords');
+    withoutRewrittenChecks(expected, contents).filter(({ topic }) => topic !== 'passwords');
   const mismatch = firstMismatch(comparable(expected.contents), comparable(actual));
   if (mismatch === null) return [];
   const sides = ['the plain server', 'the cluster'] as const;
