@@ -303,7 +303,9 @@ async function problemSeen(
 /** As a person sees it, in a terminal of 80 columns. */
 async function statusFrom(node: TestNode): Promise<Ended> {
   const ended = await runCommand(['status', '--admin', `127.0.0.1:${node.adminPort}`]);
-  for (const line of ended.output.split('\n')) expect(line.length).toBeLessThanOrEqual(columnsMax);
+  // A long path stays whole on a line of its own, so that it can be copied.
+  const wrapped = ended.output.split('\n').filter((line) => !/^ *\S*\/\S*$/.test(line));
+  expect(wrapped.filter((line) => line.length > columnsMax)).toEqual([]);
   return ended;
 }
 
