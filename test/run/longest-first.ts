@@ -3,19 +3,21 @@ import { BaseSequencer, type TestSpecification } from 'vitest/node';
 /** The e2e files that take about two minutes or more, the longest first. */
 const longest: readonly string[] = [
   'backup',
-  'errant',
+  'check',
   'snapshots',
-  'import',
   'status-explains',
-  'applier-stops',
-  'upgrade',
+  'errant',
   'members',
-  'failover-ends',
   'large-transactions',
-  'kill-leader',
-  'faults-interrupted',
-  'up',
+  'upgrade',
   'installed',
+  'kill-leader',
+  'import',
+  'applier-stops',
+  'faults-interrupted',
+  'hosts',
+  'failover-ends',
+  'up',
 ];
 
 /**
