@@ -6,15 +6,16 @@ import { assert } from '../../base/assert.ts';
 import { renderTable } from '../../tools/text/table.ts';
 import { connectApp } from '../support/app-connection.ts';
 import { BinraftCluster } from '../support/binraft-cluster.ts';
+import { eventually } from '../support/eventually.ts';
 import { runMySqlClient } from '../support/mysql-client.ts';
-import { type Ended, runCommand } from '../support/run-command.ts';
+import { type Ended, mustSucceed, runCommand } from '../support/run-command.ts';
 import { StockMySql } from '../support/stock-mysql.ts';
 import { temporaryFolder } from '../support/temporary-folder.ts';
 
 // Backs up and restores the same rows with binraft, cp and mysqldump, each up to the disk, and then
-// with binraft again from many tables. This is binraft's worst case: its time includes taking the
-// snapshot, and it copies the rows twice, in the snapshot and in the log. One node, because this
-// needs eight times their size.
+// with binraft again from many tables. binraft's time includes taking the snapshot. While the log
+// has never been compacted, binraft copies the rows twice, in the snapshot and in the log. One
+// node, because this needs eight times their size.
 // `node test/load/backup-speed.ts [--mebibytes 1024] [--tables 2000] [--no-restore]`
 
 const { values } = parseArgs({
@@ -70,6 +71,11 @@ const rows: string[][] = [];
   });
 }
 {
+  await using cluster = await filledCluster(1, Math.ceil(mebibytes / 4));
+  await compactLog(cluster);
+  await measureBinraft('binraft, 1 table, compacted log');
+}
+{
   await using _cluster = await filledCluster(Number(values.tables));
   await measureBinraft(`binraft, ${values.tables} tables`);
 }
@@ -83,11 +89,11 @@ const headers = [
 ];
 process.stdout.write(`${renderTable(headers, rows, { colours: false })}\n`);
 
-async function filledCluster(tables: number): Promise<BinraftCluster> {
+async function filledCluster(tables: number, everyLogMiB = 100_000): Promise<BinraftCluster> {
   const cluster = await BinraftCluster.start({
     basePort,
     nodeCount: 1,
-    settings: 'snapshots: { everyLogMiB: 100000, kept: 1, mebibytesPerSecond: 2000 }',
+    settings: `snapshots: { everyLogMiB: ${everyLogMiB}, kept: 1, mebibytesPerSecond: 2000 }`,
   });
   const names = Array.from({ length: tables }, (_, table) => `speed.t${table}`);
   await runAll(cluster, ['CREATE DATABASE speed']);
@@ -97,6 +103,17 @@ async function filledCluster(tables: number): Promise<BinraftCluster> {
   );
   await runAll(cluster, inserts(names));
   return cluster;
+}
+
+/** Leaves the cluster as after some time in service, with a change since its newest snapshot. */
+async function compactLog(cluster: BinraftCluster): Promise<void> {
+  // The node refuses while it takes a snapshot by itself.
+  await eventually(() => mustSucceed(['snapshot', ...admin]), 'a snapshot holds all rows');
+  await eventually(
+    async () => (await cluster.nodeStatus('n1')).raft.firstIndex > 1 || null,
+    'the log is compacted',
+  );
+  await runAll(cluster, ["INSERT INTO speed.t0 VALUES (0, 'new')"]);
 }
 
 /** Rows of 1 KiB. The first table gets those for which the others have no room. */
