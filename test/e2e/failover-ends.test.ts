@@ -102,7 +102,9 @@ test('readers, locks and backups on the followers do not hold up the next leader
   const { node } = await cluster.leader();
   const logged = cluster.logOf(node).slice(loggedBefore.get(node));
   const event = 'sessions-in-the-way-ended';
-  expect(logged).toContainEqual(expect.objectContaining({ event, why: 'promotion' }));
+  // The killed node restarts and may win the election. It has no such sessions.
+  if (node !== leader.node)
+    expect(logged).toContainEqual(expect.objectContaining({ event, why: 'promotion' }));
   expect(logged).not.toContainEqual(expect.objectContaining({ event, why: 'readerHoldMs' }));
 }, 180_000);
 
