@@ -62,6 +62,8 @@ export class Bridge {
   #sinceMs: number;
   #failure: ServerFailure | null = null;
   #lastCrash: ServerCrash | null = null;
+  /** The current server process has come up, and no crash of it has been counted. */
+  #mayCountCrash = false;
   readonly #appAccount: AppAccountKeeper;
 
   constructor(parts: BridgeParts, options: BridgeOptions) {
@@ -135,10 +137,11 @@ export class Bridge {
   async open(): Promise<void> {
     const { server, raft, clock } = this.#parts;
     server.onExit((exit) => {
-      if (exit.wanted) return;
       const how = exit.signal === null ? `status ${exit.status}` : `signal ${exit.signal}`;
       const reason = [`mysqld ended with ${how}`, ...exit.lastErrors.slice(-1)].join(': ');
-      this.#feed({ kind: 'server-exited', reason });
+      if (!exit.wanted) this.#feed({ kind: 'server-exited', reason });
+      // A lost connection can make the node fence a server before its death is reported.
+      else if (exit.isSudden === true) this.#noteCrash(reason);
     });
     await server.prepare();
     await this.#rebuilds.open();
@@ -320,7 +323,8 @@ export class Bridge {
     this.#isStepping = true;
     try {
       for (let next = this.#inputs.shift(); next !== undefined; next = this.#inputs.shift()) {
-        this.#noteCrash(next);
+        if (next.kind === 'server-exited' || next.kind === 'server-unresponsive')
+          this.#noteCrash(next.reason);
         for (const effect of this.#machine.step(next)) this.#carryOut(effect);
       }
     } finally {
@@ -414,11 +418,11 @@ export class Bridge {
       );
   }
 
-  #noteCrash(input: RoleInput): void {
-    if (input.kind !== 'server-exited' && input.kind !== 'server-unresponsive') return;
-    if (!isServerUp(this.state.kind)) return;
+  #noteCrash(reason: string): void {
+    if (!this.#mayCountCrash) return;
+    this.#mayCountCrash = false;
     const count = (this.#lastCrash?.count ?? 0) + 1;
-    this.#lastCrash = { reason: input.reason, atMs: this.#parts.clock.wallMs(), count };
+    this.#lastCrash = { reason, atMs: this.#parts.clock.wallMs(), count };
   }
 
   #failed(code: string | null, reason: string): void {
@@ -437,6 +441,7 @@ export class Bridge {
     if (state.kind === 'replica' || state.kind === 'primary') this.#failure = null;
     else if (state.kind === 'fencing' && reason !== this.#failure?.reason)
       this.#failed(null, reason);
+    if (state.kind !== 'fencing') this.#mayCountCrash = isServerUp(state.kind);
     logger.info('role', { ...state, reason });
     this.#reason = reason;
     this.#sinceMs = clock.wallMs();
