@@ -19,14 +19,16 @@ draw();
 
 function draw(): void {
   const cluster = store.failure?.kind === 'unauthorized' ? undefined : store.cluster?.value;
-  const onClose = (): void => setDialog(null);
+  const shown = dialog;
+  // The browser reports the closing of a dialog late, when the next one may be open already.
+  const onClose = (): void => setDialog(dialog === shown ? null : dialog);
   document.title = cluster === undefined ? 'binraft' : `${cluster.askedNode} · binraft`;
   const page = h(
     Fragment,
     null,
     header(cluster),
     h('main', null, headline(store, signIn), cluster && sections(cluster)),
-    dialog && h(Dialog, { store, action: dialog.action, onClose }),
+    dialog && h(Dialog, { key: dialog, store, action: dialog.action, onClose }),
   );
   render(page, document.body);
 }

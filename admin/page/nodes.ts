@@ -32,7 +32,12 @@ function nodeCard(
   const buttons = actionsOf(member).map((action) =>
     h(
       'button',
-      { type: 'button', disabled: staleNote !== null, onClick: () => begin(action) },
+      {
+        key: action.label,
+        type: 'button',
+        disabled: staleNote !== null,
+        onClick: () => begin(action),
+      },
       action.label,
     ),
   );
@@ -94,6 +99,7 @@ function actionsOf(member: MemberStatus): PageAction[] {
   if (drain === 'drained') return [undrainAction(id)];
   if (drain === 'stopping' || raft.isRemoved) return [];
   const canLead = mysql.role === 'replica' && raft.memberKind === 'voter';
-  // An earlier version reports no `drain`, and cannot be drained.
-  return [...(canLead ? [transferAction(id)] : []), ...(drain === 'none' ? [drainAction(id)] : [])];
+  // An earlier version reports no `drain`, and cannot be drained. The button that comes and goes with
+  // the role is the last, so that it never takes the place of the other.
+  return [...(drain === 'none' ? [drainAction(id)] : []), ...(canLead ? [transferAction(id)] : [])];
 }

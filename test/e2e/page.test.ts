@@ -8,7 +8,14 @@ import type { TimelineEvent } from '../../cluster/timeline/timeline-event.ts';
 import { requestHistory } from '../../tools/client/request-history.ts';
 import { runAsApp } from '../support/app-connection.ts';
 import { BinraftCluster } from '../support/binraft-cluster.ts';
-import { chromiumPath, headlineIs, launchBrowser, noChromium, signIn } from '../support/browser.ts';
+import {
+  chromiumPath,
+  headlineIs,
+  launchBrowser,
+  noChromium,
+  openDialog,
+  signIn,
+} from '../support/browser.ts';
 import { basePortOf } from '../support/cluster-ports.ts';
 import { eventually } from '../support/eventually.ts';
 import { kill } from '../support/processes.ts';
@@ -87,7 +94,7 @@ test('the page shows names as text, and an administrator switches over by keyboa
   await page.locator('#activity canvas').nth(3).waitFor();
 
   const button = page.locator(`[data-node=${first}]`).getByRole('button', { name: 'Make primary' });
-  await button.press('Enter');
+  await openDialog(button);
   await page.getByLabel('Password').fill('a wrong password');
   await page.keyboard.press('Enter');
   await page.getByText('The user name or the password is wrong.').waitFor();
@@ -102,7 +109,7 @@ test('the page shows names as text, and an administrator switches over by keyboa
     await page.getByRole('cell', { name: markup }).waitFor();
     expect(await page.locator('main img').count()).toBe(0);
   }
-  await button.press('Enter');
+  await openDialog(button);
   await page.getByText(`binraft transfer ${first}`).waitFor();
   await page.keyboard.press('Tab');
   await page.keyboard.press('Enter');
@@ -119,7 +126,9 @@ test('an administrator drains a node from the page, and puts it back', async ({ 
     ['Drain', `${first} is drained.`, 'drained'],
     ['Undrain', `${first} is back in service.`, 'none'],
   ] as const) {
-    await page.locator(`[data-node=${first}]`).getByRole('button', { name, exact: true }).click();
+    await openDialog(
+      page.locator(`[data-node=${first}]`).getByRole('button', { name, exact: true }),
+    );
     await page.getByRole('dialog').getByRole('button', { name, exact: true }).click();
     await page.getByRole('status').getByText(result).waitFor();
     await page.getByRole('button', { name: 'Close' }).click();
@@ -129,6 +138,23 @@ test('an administrator drains a node from the page, and puts it back', async ({ 
     .locator('#history')
     .getByText(`Drain of ${first} requested by administrator`)
     .waitFor();
+});
+
+test('a dialog stays open when the closing of the previous one is reported late', async ({
+  skip,
+}) => {
+  if (chromiumPath === null) skip(noChromium);
+  await openDialog(page.locator(`[data-node=${first}]`).getByRole('button', { name: 'Drain' }));
+  await page.evaluate(`new Promise((resolve) => {
+    const previous = document.querySelector('dialog');
+    const next = document.querySelector('[data-node=${third}] button');
+    previous.addEventListener('close', () => resolve());
+    previous.close();
+    next.disabled = false;
+    next.click();
+  })`);
+  expect(await page.getByRole('dialog', { name: `Drain ${third}?` }).isVisible()).toBe(true);
+  await page.keyboard.press('Escape');
 });
 
 test('a real Prometheus finds every metric that the rules and the dashboard name', async ({

@@ -1,6 +1,7 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { type Browser, chromium, type Page } from 'playwright-core';
+import { type Browser, chromium, type Locator, type Page } from 'playwright-core';
+import { eventually } from './eventually.ts';
 
 /** The Chromium on PATH; null if there is none. */
 export const chromiumPath: string | null =
@@ -30,4 +31,16 @@ export async function signIn(page: Page, password: string): Promise<void> {
   await page.keyboard.type(password);
   await page.keyboard.press('Enter');
   await page.getByRole('button', { name: 'Sign out' }).waitFor();
+  await page.getByRole('dialog').waitFor({ state: 'hidden' });
+}
+
+/**
+ * Opens a dialog with the keyboard. The page disables its buttons whenever its data is not current,
+ * so the key is pressed until the button has taken it.
+ */
+export async function openDialog(button: Locator): Promise<void> {
+  await eventually(async () => {
+    if (await button.isEnabled()) await button.press('Enter');
+    return (await button.page().getByRole('dialog').isVisible()) || null;
+  }, 'the button has opened a dialog');
 }
