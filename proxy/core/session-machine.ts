@@ -95,6 +95,11 @@ export class SessionMachine {
     return this.#isLoggedIn && (this.#phase === 'turn' || this.inTransaction);
   }
 
+  /** No byte of a command waits to be taken. */
+  get isClientSilent(): boolean {
+    return this.#client.isSilent;
+  }
+
   /** Its client would notice the end of the session now, and take it for no error. */
   get mayPart(): boolean {
     const isIdle = this.#phase === 'idle' && this.#client.isSilent;

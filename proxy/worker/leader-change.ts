@@ -82,6 +82,7 @@ export class LeaderChange {
 
   /** The machine has taken an input. A session that waited only for an answer ends with it. */
   stepped(): void {
+    this.#move?.reconsider();
     const isAnswered = this.isHolding && this.#session.machine.phase === 'idle';
     if (isAnswered && this.#move === null && !this.#mayMove) this.#end();
   }
@@ -178,7 +179,9 @@ export class LeaderChange {
     const { client, isForwarded, machine } = this.#session;
     this.#session.detach({ isKept: from === this.#session.server() });
     this.#session.tell({ kind: 'left' });
-    const move = new SessionMove({ client, isForwarded, record: machine.record }, this.#host);
+    const isClientWaiting = (): boolean => !machine.isClientSilent;
+    const { record } = machine;
+    const move = new SessionMove({ client, isForwarded, isClientWaiting, record }, this.#host);
     this.#move = move;
     this.#dueMs = this.#host.nowMs + this.#host.limits.failoverWaitMs;
     void move.run(from).then((result) => {

@@ -2,6 +2,7 @@ import type { LogEvent } from '../../base/log-events.ts';
 import type { ServerHoldings } from '../../mysql-bridge/protocol/holdings.ts';
 import type { ClientErrorCode } from '../core/client-error.ts';
 import type { DrainStage } from '../core/drain-rule.ts';
+import type { MoveQueue } from '../core/move/move-queue.ts';
 import type { SessionMachineOptions } from '../core/session-types.ts';
 import type { Suspects } from '../core/suspects.ts';
 import type { Confirming } from '../core/transaction-steps.ts';
@@ -21,6 +22,9 @@ export interface SessionHost {
   readonly world: SessionWorld;
   readonly main: MainRequests;
   readonly movedIds: SharedMovedIds;
+  /** The sessions that leave the former primary after a switchover, and that enter the new one. */
+  readonly departures: MoveQueue;
+  readonly arrivals: MoveQueue;
   readonly limits: ProxyLimits;
   readonly usesLease: boolean;
   readonly reservedUsers: readonly string[];

@@ -1,13 +1,22 @@
 import { codeOf, messageOf } from '../../base/errors.ts';
 import { MySqlConnectionError } from '../../mysql-bridge/client/errors.ts';
 import { movedAnswer } from '../core/login/moved-login.ts';
-import { readState, restoreState, type SessionState } from '../core/move/session-state.ts';
+import type { MoveQueue, QueuedMove } from '../core/move/move-queue.ts';
+import {
+  holdingsObstacle,
+  readState,
+  restoreState,
+  type SessionState,
+} from '../core/move/session-state.ts';
 import type { SessionRecord } from '../core/session-types.ts';
 import { Backend } from './backend.ts';
 import { type Binding, toldTls } from './binding.ts';
 import { ServerDialogue } from './server-dialogue.ts';
 import type { SessionClient } from './session-client.ts';
 import type { SessionHost } from './session-host.ts';
+
+/** An idle session lets others go first for at most this long, or a quarter of `failoverWaitMs`. */
+const queuedMsMax = 2000;
 
 export type MoveResult =
   /** The session is ready on the new primary. */
@@ -25,15 +34,17 @@ export interface MovingSession {
   readonly client: SessionClient;
   readonly record: SessionRecord;
   readonly isForwarded: boolean;
+  readonly isClientWaiting: () => boolean;
 }
 
 /**
  * Takes one session from the former primary to the new one after a switchover. The node of the
  * former primary reads the session's state, and the client's own node restores it.
  */
-export class SessionMove {
+export class SessionMove implements QueuedMove {
   readonly #session: MovingSession;
   readonly #host: SessionHost;
+  readonly #urgentAtMs: number;
   /** The conversation under way with the former or the new server. */
   #current: { readonly server: Backend; readonly dialogue: ServerDialogue } | null = null;
   #isEntering = false;
@@ -43,6 +54,13 @@ export class SessionMove {
   constructor(session: MovingSession, host: SessionHost) {
     this.#session = session;
     this.#host = host;
+    this.#urgentAtMs = host.nowMs + Math.min(queuedMsMax, host.limits.failoverWaitMs / 4);
+  }
+
+  get isUrgent(): boolean {
+    return (
+      this.#isCancelled || this.#host.nowMs >= this.#urgentAtMs || this.#session.isClientWaiting()
+    );
   }
 
   /** `from` is the connection to the former primary, or the state that its node has read there. */
@@ -50,7 +68,8 @@ export class SessionMove {
     try {
       const state = from instanceof Backend ? await this.#leave(from) : from;
       if (typeof state === 'string') return { kind: 'failed', reason: state };
-      return this.#session.isForwarded ? { kind: 'read', state } : await this.#arrive(state);
+      if (this.#session.isForwarded) return { kind: 'read', state };
+      return await this.#inTurn(this.#host.arrivals, () => this.#arrive(state));
     } catch (thrown) {
       return { kind: 'failed', reason: messageOf(thrown) };
     } finally {
@@ -58,7 +77,7 @@ export class SessionMove {
     }
   }
 
-  /** Time has passed, or the view or a permission has changed. */
+  /** Time has passed, the client has spoken, or the view or a permission has changed. */
   reconsider(): void {
     const server = this.#isEntering ? this.#current?.server : undefined;
     if (server !== undefined) {
@@ -74,13 +93,24 @@ export class SessionMove {
     this.#wake?.();
   }
 
+  async #inTurn<Result>(queue: MoveQueue, work: () => Promise<Result>): Promise<Result> {
+    try {
+      while (!queue.admits(this)) await this.#nextLook();
+      return await work();
+    } finally {
+      queue.remove(this);
+    }
+  }
+
   async #leave(server: Backend): Promise<SessionState | string> {
     const dialogue = this.#talkTo(server);
     const holdings = await this.#host.holdings();
     if (holdings === null) return 'MySQL does not report what the session holds';
-    const { connectionId } = this.#session.record;
-    const state = await dialogue.run(
-      readState(holdings.sessions.get(connectionId), holdings.defaults),
+    const own = holdings.sessions.get(this.#session.record.connectionId);
+    // A session with a lock ends without waiting, because the lock could hold up replication.
+    if (own?.locks !== 'none') return holdingsObstacle(own) ?? 'it holds a lock';
+    const state = await this.#inTurn(this.#host.departures, () =>
+      dialogue.run(readState(own, holdings.defaults)),
     );
     this.#hangUp();
     // An error has no status, so it can hide a transaction that a procedure has begun.

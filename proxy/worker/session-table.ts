@@ -6,6 +6,7 @@ import type { ClientErrorCode } from '../core/client-error.ts';
 import type { DrainStage } from '../core/drain-rule.ts';
 import type { ClientOrigin } from '../core/login/proxy-header.ts';
 import { Lull } from '../core/lull.ts';
+import { MoveQueue } from '../core/move/move-queue.ts';
 import { ReplicaChoice } from '../core/replica-choice.ts';
 import { Suspects } from '../core/suspects.ts';
 import { encodeClientError } from '../mysql-errors.ts';
@@ -57,6 +58,8 @@ export class SessionTable implements SessionHost {
   readonly main: MainRequests;
   readonly admission: WorkerAdmission;
   readonly movedIds: SharedMovedIds;
+  readonly departures: MoveQueue = new MoveQueue();
+  readonly arrivals: MoveQueue = new MoveQueue();
   readonly #settings: WorkerSettings;
   readonly #post: (message: FromWorker) => void;
   readonly #sessions = new Set<Session>();

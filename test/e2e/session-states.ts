@@ -13,6 +13,7 @@ export interface SessionStateCase {
 }
 
 export const sessionStateSchema: readonly string[] = [
+  'CREATE DATABASE `züge`',
   'CREATE TABLE moves.one (id INT PRIMARY KEY)',
   'INSERT INTO moves.one VALUES (1)',
   "CREATE PROCEDURE moves.begins() BEGIN START TRANSACTION; SIGNAL SQLSTATE '45000'; END",
@@ -108,6 +109,11 @@ export const sessionStateCases: readonly SessionStateCase[] = [
     name: 'state that a procedure has set',
     setUp: ['CALL sets()', 'DO LAST_INSERT_ID(18446744073709551615)'],
     probe: ['SELECT @@time_zone, @inside, CAST(LAST_INSERT_ID() AS CHAR)'],
+  },
+  {
+    name: 'a schema whose name is not ASCII',
+    setUp: ['USE `züge`', 'SET NAMES latin1'],
+    probe: ['SELECT HEX(DATABASE())'],
   },
   {
     name: 'no autocommit',

@@ -2,6 +2,7 @@ import { quoteName } from '../../../base/quote-name.ts';
 import type { SessionHoldings } from '../../../mysql-bridge/protocol/holdings.ts';
 import {
   type Dialogue,
+  hasAutocommit,
   readValues,
   restoreVariables,
   type SystemVariables,
@@ -17,6 +18,10 @@ import { userAssignment, userValueBytesMax, userVariablesMax } from './user-vari
 export interface SessionState {
   /** `CURRENT_USER()`, which must be the same on the new server. */
   readonly account: string;
+  /** `CURRENT_ROLE()` and `LAST_INSERT_ID()`. */
+  readonly roles: string;
+  readonly insertId: string;
+  /** They choose the schema and set the user variables, in UTF-8. */
   readonly statements: readonly string[];
   /** They are set last, because they change how statements are read. */
   readonly variables: SystemVariables;
@@ -32,16 +37,15 @@ export function holdingsObstacle(holdings: SessionHoldings | undefined): string 
 }
 
 /**
- * Returns the state of an idle session, or why it cannot move. The script leaves the session
- * changed. `defaults` are those of `ServerHoldings`.
+ * Returns the state of an idle session without locks, or why it cannot move. The script leaves the
+ * session changed. `defaults` are those of `ServerHoldings`.
  */
 export function* readState(
-  holdings: SessionHoldings | undefined,
+  holdings: SessionHoldings,
   defaults: ReadonlyMap<string, string>,
 ): Dialogue<SessionState | string> {
   const obstacle = holdingsObstacle(holdings);
-  if (holdings === undefined || obstacle !== null || holdings.locks !== 'none')
-    return obstacle ?? 'it holds a lock';
+  if (obstacle !== null) return obstacle;
   const values = yield* readValues();
   const variables = variablesToCarry(values, defaults);
   if (typeof variables === 'string') return `the value of ${variables} cannot be carried over`;
@@ -55,24 +59,30 @@ export function* readState(
   const [[, prepares] = []] = yield "SHOW SESSION STATUS LIKE 'Com_prepare_sql'";
   if (prepares !== '0') return 'it has used PREPARE';
 
-  const statements = ['SET NAMES utf8mb4', `SET ROLE ${roles}`, `DO LAST_INSERT_ID(${insertId})`];
-  if (schema !== '') statements.push(`USE ${quoteName(schema)}`);
+  const statements = schema === '' ? [] : [`USE ${quoteName(schema)}`];
   for (const name of holdings.variables) {
     const assignment = yield* userAssignment(name);
     if (assignment === null) return `a user variable has more than ${userValueBytesMax} bytes`;
     statements.push(assignment);
   }
-  return { account, statements, variables };
+  return { account, roles, insertId, statements, variables };
 }
 
-/** Gives a new session this state. Returns why it cannot, or null. */
+/**
+ * Gives a new session this state. Returns why it cannot, or null. Each statement costs the waiting
+ * client a quorum round, so those that would change nothing are left out.
+ */
 export function* restoreState(state: SessionState): Dialogue<string | null> {
-  const [[account] = []] = yield 'SELECT CAST(CURRENT_USER() AS BINARY)';
+  const [[account, roles] = []] = yield `SELECT CAST(CURRENT_USER() AS BINARY),
+    CAST(CURRENT_ROLE() AS BINARY), LAST_INSERT_ID(${state.insertId})`;
   if (account !== state.account) return 'the new primary would give it another account';
-  for (const statement of state.statements) yield statement;
+  const setRoles = roles === state.roles ? [] : [`SET ROLE ${state.roles}`];
+  const statements = [...setRoles, ...state.statements];
+  if (!statements.every((statement) => /^USE `\w+`$/.test(statement))) yield 'SET NAMES utf8mb4';
+  for (const statement of statements) yield statement;
   const refused = yield* restoreVariables(state.variables);
   if (refused !== null) return `the new primary does not take its value of ${refused}`;
   // Without autocommit, the session would keep its lock on the table of variables.
-  yield 'ROLLBACK AND NO CHAIN NO RELEASE';
+  if (!hasAutocommit(state.variables)) yield 'ROLLBACK AND NO CHAIN NO RELEASE';
   return null;
 }

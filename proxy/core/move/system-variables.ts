@@ -66,6 +66,10 @@ export function variablesToCarry(values: Values, defaults: Values): SystemVariab
   return { changed, defaults: own.filter(isDefault) };
 }
 
+export function hasAutocommit({ changed, defaults }: SystemVariables): boolean {
+  return [...changed, ...defaults].some(([name, value]) => name === 'autocommit' && value === 'ON');
+}
+
 /** Returns the name of a changed variable that has another value afterwards; null if none has. */
 export function* restoreVariables({ changed, defaults }: SystemVariables): Dialogue<string | null> {
   for (let attempt = 0; ; attempt += 1) {

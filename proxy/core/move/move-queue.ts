@@ -1,0 +1,33 @@
+export interface QueuedMove {
+  /** An urgent move does not wait for others. */
+  readonly isUrgent: boolean;
+  /** Its turn may have come. */
+  reconsider(): void;
+}
+
+/**
+ * Lets the sessions whose clients wait move first, and the idle ones after them, one at a time.
+ * Otherwise each idle connection of a pool would lengthen the pause of a switchover.
+ */
+export class MoveQueue {
+  readonly #running = new Set<QueuedMove>();
+  readonly #waiting = new Set<QueuedMove>();
+
+  /** Whether the move may begin now. Either way, it stays in the queue until `remove`. */
+  admits(move: QueuedMove): boolean {
+    if (!move.isUrgent && this.#running.size > 0) {
+      this.#waiting.add(move);
+      return false;
+    }
+    this.#waiting.delete(move);
+    this.#running.add(move);
+    return true;
+  }
+
+  remove(move: QueuedMove): void {
+    this.#waiting.delete(move);
+    this.#running.delete(move);
+    const [next] = this.#waiting;
+    if (this.#running.size === 0) next?.reconsider();
+  }
+}

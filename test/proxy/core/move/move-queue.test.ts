@@ -1,0 +1,44 @@
+import { expect, test } from 'vitest';
+import { MoveQueue } from '../../../../proxy/core/move/move-queue.ts';
+
+function queueUnderTest() {
+  const queue = new MoveQueue();
+  const begun: string[] = [];
+  const add = (name: string, { isUrgent = false } = {}) => {
+    const move = {
+      isUrgent,
+      reconsider: (): void => {
+        if (queue.admits(move)) begun.push(name);
+      },
+    };
+    move.reconsider();
+    return move;
+  };
+  return { queue, begun, add };
+}
+
+test('urgent moves begin at once, and idle ones after them, one at a time', () => {
+  const { queue, begun, add } = queueUnderTest();
+  const first = add('urgent 1', { isUrgent: true });
+  const idle = add('idle 1');
+  add('idle 2');
+  const second = add('urgent 2', { isUrgent: true });
+
+  queue.remove(first);
+  expect(begun.splice(0)).toEqual(['urgent 1', 'urgent 2']);
+  queue.remove(second);
+  expect(begun.splice(0)).toEqual(['idle 1']);
+  queue.remove(idle);
+  expect(begun).toEqual(['idle 2']);
+});
+
+test('a waiting move that becomes urgent overtakes the others, and begins only once', () => {
+  const { queue, begun, add } = queueUnderTest();
+  const [running, waiting, woken] = [add('running'), add('waiting'), add('woken')];
+
+  woken.isUrgent = true;
+  woken.reconsider();
+  for (const move of [running, woken, waiting]) queue.remove(move);
+
+  expect(begun).toEqual(['running', 'woken', 'waiting']);
+});
