@@ -19,7 +19,7 @@ const schema = 'Köln `shop`';
 let cluster: BinraftCluster;
 
 beforeAll(async () => {
-  cluster = await BinraftCluster.start({ basePort });
+  cluster = await BinraftCluster.start({ basePort, isPatient: true });
   await using app = await connectApp(cluster, basePort + 101);
   await app.query('CREATE DATABASE ??; CREATE TABLE ??.work (n INT PRIMARY KEY)', [schema, schema]);
 });

@@ -28,7 +28,7 @@ let cluster: BinraftCluster;
 beforeAll(async () => {
   [source, cluster] = await Promise.all([
     StockMySql.start(),
-    BinraftCluster.start({ basePort: basePortOf('import') }),
+    BinraftCluster.start({ basePort: basePortOf('import'), isPatient: true }),
   ]);
   writeFileSync(passwordFile, password);
   old = await source.connect();
