@@ -20,13 +20,16 @@ const faults: Readonly<Record<FailoverMeasure, LeaderFault | null>> = {
   'planned transfer': 'transfer',
   'follower killed': null,
 };
-export const failoverMeasures = [
-  'leader killed',
-  'mysqld killed',
-  'planned transfer',
-  'follower killed',
-] as const;
-export type FailoverMeasure = (typeof failoverMeasures)[number];
+export const leaderMeasures = ['leader killed', 'mysqld killed', 'planned transfer'] as const;
+export type FailoverMeasure = (typeof leaderMeasures)[number] | 'follower killed';
+export const failoverMeasures: readonly FailoverMeasure[] = [...leaderMeasures, 'follower killed'];
+
+export interface FailoverTurnOptions {
+  readonly measures: readonly FailoverMeasure[];
+  readonly times: number;
+  /** The `main.ts` of another version of binraft. */
+  readonly main?: string;
+}
 
 const busySessions = 4;
 const idleSessions = 32;
@@ -45,11 +48,12 @@ const followerTimesMax = 5;
 /**
  * Does each of the faults `times` times while sessions write, and records how long nobody could.
  */
-export async function failoverTurn(turn: Turn, times: number): Promise<void> {
+export async function failoverTurn(turn: Turn, options: FailoverTurnOptions): Promise<void> {
+  const { measures, times, ...program } = options;
   turn.doing('start');
-  await using cluster = await startCluster(turn, { nodes: 3, reads: 'read-index' });
+  await using cluster = await startCluster(turn, { nodes: 3, reads: 'read-index', ...program });
   await unlessAborted(turn.signal, cluster.settled());
-  for (const measure of failoverMeasures) {
+  for (const measure of measures) {
     const work = runMeasure(turn, cluster, { measure, times });
     await unlessAborted(turn.signal, work);
   }

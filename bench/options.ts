@@ -59,7 +59,7 @@ How much:
   --seconds 2             length of each load
   --warm-up 20            seconds for which binraft works in commit before it is measured
   --rounds 3              turns of each contender
-  --faults 50             how often each kind of failover is measured, over all rounds
+  --faults 15             how often each kind of failover is measured, over all rounds
 
 Where:
   --out FOLDER            results (default: bench/results, which also updates the manual;
@@ -199,7 +199,7 @@ function parse(args: readonly string[]): RawOptions {
       seconds: { type: 'string' },
       'warm-up': { type: 'string', default: '20' },
       rounds: { type: 'string' },
-      faults: { type: 'string', default: '50' },
+      faults: { type: 'string', default: '15' },
       peers: { type: 'string' },
       limits: { type: 'boolean', default: false },
       out: { type: 'string' },

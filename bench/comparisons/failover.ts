@@ -1,9 +1,16 @@
+import { ReleasedProgram } from '../../test/support/released-program.ts';
 import type { Bar } from '../core/bars.ts';
 import { p50 } from '../core/sample.ts';
-import { type FailoverMeasure, failoverMeasures, failoverTurn } from '../failover-turn.ts';
+import {
+  type FailoverMeasure,
+  failoverMeasures,
+  failoverTurn,
+  leaderMeasures,
+} from '../failover-turn.ts';
 import type { Comparison, ComparisonOptions } from './comparison.ts';
 
 const ours = 'binraft';
+const release = { name: 'last-release', version: '0.1.0b', commit: 'fe9e15c' } as const;
 const startSeconds = 12;
 /**
  * One fault of each kind, with the return of the node that was hit; the loss of a follower takes
@@ -25,32 +32,43 @@ export function failoverComparison(options: ComparisonOptions): Comparison {
         title: 'binraft, 3 nodes; 4 sessions write, 32 more are idle during planned transfers',
         isOurs: true,
         turnSeconds: startSeconds + times * secondsPerFault + followerSeconds,
-        run: (turn) => failoverTurn(turn, times),
+        run: (turn) => failoverTurn(turn, { times, measures: failoverMeasures }),
+      },
+      {
+        name: release.name,
+        title: `binraft ${release.version}, from the history of this checkout, under the same load`,
+        isOurs: false,
+        turnSeconds: startSeconds + times * secondsPerFault,
+        run: async (turn) => {
+          using program = new ReleasedProgram(release.commit);
+          await failoverTurn(turn, { times, measures: leaderMeasures, main: program.main });
+        },
       },
     ],
-    // The medians of version 0.1.0 on two cores: failover must not become slower.
-    bars: [
-      gapBar('leader killed', 683),
-      gapBar('mysqld killed', 111),
-      gapBar('planned transfer', 69),
-    ],
+    bars: leaderMeasures.map(gapBar),
     charts: [
       {
         kind: 'distribution',
         name: 'write-gap',
         title: 'write gaps',
-        curves: failoverMeasures.map((measure) => ({ measure, x: 0 })),
+        curves: leaderMeasures.map((measure) => ({ measure, x: 0 })),
       },
     ],
     table: { x: '', distribution: 'write gap', ratioOf: p50 },
   };
 }
 
-function gapBar(measure: FailoverMeasure, medianMs: number): Bar {
+/** Failover must not become slower. */
+function gapBar(measure: FailoverMeasure): Bar {
   return {
-    title: `${measure}: write gap p50`,
-    subject: { kind: 'pooled', share: 0.5, ours: { contender: ours, measure, x: 0 } },
-    limit: { kind: 'at most', value: medianMs },
-    unit: 'ms',
+    title: `${measure}: write gap p50, against the last release`,
+    subject: {
+      kind: 'ratio',
+      statistic: p50,
+      ours: { contender: ours, measure, x: 0 },
+      theirs: { contender: release.name, measure, x: 0 },
+    },
+    limit: { kind: 'at most', value: 1 },
+    unit: '',
   };
 }

@@ -1,11 +1,4 @@
-import { nearestRank } from '../../base/nearest-rank.ts';
-import {
-  pooledDistribution,
-  roundValues,
-  type Series,
-  type Statistic,
-  type TurnSample,
-} from './sample.ts';
+import { roundValues, type Series, type Statistic, type TurnSample } from './sample.ts';
 import { pairByRound, type Spread, spreadOf } from './statistics.ts';
 
 /** What one number must be, in words and as a rule. */
@@ -22,8 +15,7 @@ export interface Bar {
 
 /**
  * What a bar is about. `ratio` compares two contenders round by round, and the median of the rounds
- * counts. `pooled` takes a quantile over the values of all rounds, for what is rare in each.
- * `worst` takes the worst round.
+ * counts. `worst` takes the worst round.
  */
 export type BarSubject =
   | {
@@ -32,7 +24,6 @@ export type BarSubject =
       readonly ours: Series;
       readonly theirs: Series;
     }
-  | { readonly kind: 'pooled'; readonly share: number; readonly ours: Series }
   | { readonly kind: 'worst'; readonly statistic: Statistic; readonly ours: Series };
 
 export interface Verdict {
@@ -40,7 +31,7 @@ export interface Verdict {
   readonly outcome: 'met' | 'missed' | 'not measured';
   /** Null when not measured. */
   readonly value: Spread | null;
-  /** Over how many rounds, or values. */
+  /** Over how many rounds. */
   readonly count: number;
 }
 
@@ -55,8 +46,7 @@ export function judge(bars: readonly Bar[], samples: readonly TurnSample[]): rea
     if (value === null) return { bar, outcome: 'not measured', value, count: 0 };
     const deciding = bar.subject.kind === 'worst' ? worst(bar, value) : value.median;
     const isMet = isWithin(deciding, bar.limit);
-    const count =
-      bar.subject.kind === 'pooled' ? pooledCount(bar.subject.ours, samples) : values.length;
+    const count = values.length;
     return { bar, outcome: isMet ? 'met' : 'missed', value: { ...value, median: deciding }, count };
   });
 }
@@ -68,17 +58,9 @@ function valuesOf(subject: BarSubject, samples: readonly TurnSample[]): readonly
       const theirs = roundValues(samples, subject.theirs, subject.statistic);
       return pairByRound(ours, theirs, (our, their) => our / their);
     }
-    case 'pooled': {
-      const value = nearestRank(pooledDistribution(samples, subject.ours), subject.share);
-      return value === null ? [] : [value];
-    }
     case 'worst':
       return roundValues(samples, subject.ours, subject.statistic).map(({ value }) => value);
   }
-}
-
-function pooledCount(series: Series, samples: readonly TurnSample[]): number {
-  return pooledDistribution(samples, series).reduce((sum, [, count]) => sum + count, 0);
 }
 
 function worst(bar: Bar, value: Spread): number {

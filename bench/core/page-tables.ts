@@ -157,12 +157,13 @@ function leaderCpu(samples: Samples): Table {
 
 function writeGaps(samples: Samples): Table {
   return {
-    headers: ['event', 'median', '99th percentile', 'times measured'],
+    headers: ['event', 'median', 'longest', 'median of version 0.1.0b', 'times measured'],
     rows: Object.entries(faults).map(([measure, label]) => {
       const series = { contender: 'binraft', measure, x: 0 };
       const times = pooledDistribution(samples, series).reduce((sum, [, count]) => sum + count, 0);
-      const gaps = [0.5, 0.99].map((share) => `${quantileText(samples, series, share)} ms`);
-      return [label, ...gaps, String(times)];
+      const gaps = [0.5, 1].map((share) => `${quantileText(samples, series, share)} ms`);
+      const before = quantileText(samples, { ...series, contender: 'last-release' }, 0.5);
+      return [label, ...gaps, `${before} ms`, String(times)];
     }),
   };
 }

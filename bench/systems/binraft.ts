@@ -64,7 +64,7 @@ export async function startBinraft(turn: Turn, options: BinraftOptions): Promise
 /** The processes alone; their folder goes with the turn. */
 export async function startCluster(
   turn: Turn,
-  options: Pick<BinraftOptions, 'nodes' | 'reads'>,
+  options: Pick<BinraftOptions, 'nodes' | 'reads'> & { readonly main?: string },
 ): Promise<BinraftCluster> {
   try {
     return await BinraftCluster.start({
@@ -74,6 +74,7 @@ export async function startCluster(
       launcher: turn.launcher,
       signal: turn.signal,
       args: ['--reads', options.reads],
+      ...(options.main !== undefined && { main: options.main }),
     });
   } catch (cause) {
     turn.signal.throwIfAborted();

@@ -57,23 +57,6 @@ test('samples of another measure or another number of threads do not count', () 
   ]);
 });
 
-test('a pooled quantile is over the values of all rounds, not a median of rounds', () => {
-  const subject: BarSubject = { kind: 'pooled', share: 0.99, ours };
-  const samples = [
-    sample('ours', 1, { distribution: [[100, 60]] }),
-    sample('ours', 2, {
-      distribution: [
-        [100, 38],
-        [900, 2],
-      ],
-    }),
-  ];
-
-  expect(judge([bar(subject, { kind: 'at most', value: 899 })], samples)).toMatchObject([
-    { outcome: 'missed', value: { median: 900 }, count: 100 },
-  ]);
-});
-
 test('where the worst round counts, one bad round is enough to miss', () => {
   const subject: BarSubject = { kind: 'worst', statistic: metric('throughput'), ours };
   const samples = throughput('ours', 10, 10, 50);
