@@ -173,27 +173,6 @@ test('a node whose port is taken has told the others by whom, and comes back whe
   await cluster.settled();
 });
 
-test('a node that is down for good is named with the command that starts it, while writes go on', async () => {
-  const node = anotherThan((await cluster.leader()).node);
-  const config = join(node.directory, 'node.yaml');
-  const right = readFileSync(config, 'utf8');
-  writeFileSync(config, 'nothing: right\n');
-  kill((await cluster.nodeStatus(node.id)).pid, 'SIGKILL');
-  await eventually(
-    async () =>
-      cluster.output.includes(`${node.id}  stopped, and will not be restarted`) ? true : null,
-    'the node is given up',
-  );
-
-  const { command, output, status } = await problemSeen('unreachable', node.id);
-
-  expect(status).toBe(0);
-  expect(output).toContain('No further node may fail.');
-  writeFileSync(config, right);
-  spawn('sh', ['-c', command], { cwd: checkout, stdio: 'ignore', detached: true }).unref();
-  await cluster.settled();
-});
-
 test('the commands that are shown for anything else work as they are', async () => {
   const { node } = await cluster.leader();
   const ownTests: readonly ProblemCode[] = ['drained', 'even-voters', 'no-majority'];
@@ -264,6 +243,28 @@ test.skipIf(!isRoot)(
     });
   },
 );
+
+// This test comes after the full disk, which can end a node: nothing restarts one started by hand.
+test('a node that is down for good is named with the command that starts it, while writes go on', async () => {
+  const node = anotherThan((await cluster.leader()).node);
+  const config = join(node.directory, 'node.yaml');
+  const right = readFileSync(config, 'utf8');
+  writeFileSync(config, 'nothing: right\n');
+  kill((await cluster.nodeStatus(node.id)).pid, 'SIGKILL');
+  await eventually(
+    async () =>
+      cluster.output.includes(`${node.id}  stopped, and will not be restarted`) ? true : null,
+    'the node is given up',
+  );
+
+  const { command, output, status } = await problemSeen('unreachable', node.id);
+
+  expect(status).toBe(0);
+  expect(output).toContain('No further node may fail.');
+  writeFileSync(config, right);
+  spawn('sh', ['-c', command], { cwd: checkout, stdio: 'ignore', detached: true }).unref();
+  await cluster.settled();
+});
 
 test('the command for a lost majority shows a plan once all nodes are stopped', async () => {
   const command = asTyped(await commandFor('no-majority', 'n1'));
