@@ -1,9 +1,13 @@
+import { isDeepStrictEqual } from 'node:util';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { allCases } from '../simulation/mysql/cases/all-cases.ts';
+import type { ModelCase } from '../simulation/mysql/cases/mysql-under-test.ts';
 import { RealDriver } from '../simulation/mysql/real-driver.ts';
 
 // What the simulated mysqld says of MySQL, asked of a real one: the same cases must come to the
 // same lines. Where they differ the model is wrong.
+
+const setUpsMax = 10;
 
 let mysql: RealDriver;
 
@@ -14,9 +18,18 @@ afterAll(async () => {
   await mysql[Symbol.asyncDispose]();
 });
 
-test.each(allCases.map((one) => [one.name, one] as const))('%s', async (_, one) => {
+async function linesOf(one: ModelCase): Promise<readonly string[]> {
   const lines: string[] = [];
   await mysql.prepare({ beginsEmpty: one.beginsEmpty ?? false });
   await one.run(mysql, (line) => lines.push(line));
+  return lines;
+}
+
+test.each(allCases.map((one) => [one.name, one] as const))('%s', async (_, one) => {
+  let lines = await linesOf(one);
+  for (let setUps = 1; setUps < setUpsMax; setUps += 1) {
+    if (!isDeepStrictEqual(lines, one.ifFlushedFirst)) break;
+    lines = await linesOf(one);
+  }
   expect(lines).toEqual(one.expected);
 });

@@ -22,10 +22,7 @@ import { Upstream } from './upstream.ts';
 
 const clock = new SystemClock();
 const serverId = 1;
-/**
- * The redo log is written by commits alone, so that what a kill leaves of it does not depend on the
- * moment.
- */
+/** Stops the redo log's flush per second. Checkpoints and page flushes still write it at times. */
 const quietRedo = 'SET GLOBAL innodb_flush_log_at_timeout = 2700';
 const pollMs = 5;
 /**

@@ -93,6 +93,7 @@ export const crashCases: readonly ModelCase[] = [
   {
     name: 'the commit in the engine is in no file before the next flush: killed right behind it, a cut takes even that back',
     expected: ['seen: rows', 'executed: own+1', 'next: own+2'],
+    ifFlushedFirst: ['seen: rows a=1', 'executed: own+1-2', 'next: own+3'],
     async run(mysql, note) {
       await prepareTable(mysql, 't');
       await mysql.connect('writer');

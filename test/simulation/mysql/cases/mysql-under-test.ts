@@ -113,6 +113,11 @@ export interface ModelCase {
    */
   readonly beginsEmpty?: boolean;
   readonly expected: readonly string[];
+  /**
+   * For a case that must kill the server before its next write of the redo log: the lines if a
+   * background thread of a real server writes first. Such a run shows nothing, and is set up again.
+   */
+  readonly ifFlushedFirst?: readonly string[];
   readonly run: (mysql: MysqlUnderTest, note: (line: string) => void) => Promise<void>;
 }
 
