@@ -9,6 +9,7 @@ import { checkRaftConfig, type RaftConfig } from './config.ts';
 import type { Effect } from './effects.ts';
 import {
   countOwnVote,
+  leaderDisconnected,
   receivePreVoteResponse,
   receiveTimeoutNow,
   receiveVoteResponse,
@@ -138,6 +139,9 @@ function receive(state: RaftState, input: Input): void {
       introduceTo(state, input.peer);
       break;
     case 'peer-unreachable':
+      if (input.peer === state.leaderId) leaderDisconnected(state);
+      else receiveUnreachable(state, input.peer);
+      break;
     case 'send-failed':
       receiveUnreachable(state, input.peer);
       break;
