@@ -8,6 +8,8 @@ import type { ProblemCode } from './status/problems.ts';
 
 const pauseMs = 5000;
 const pauseWithoutWritesMs = 1000;
+/** An election that succeeds takes less. Polls in its middle would only slow it down. */
+const electionMs = 200;
 /** MySQL's error messages end at 512 bytes. */
 const reasonLengthMax = 300;
 /** Problems that add nothing to the reason why writes are not possible. */
@@ -70,11 +72,14 @@ export class ClusterWatch {
     this.#periodic.push({ listener, everyMs, dueMs: this.#options.clock.monotonicMs() + everyMs });
   }
 
-  /** Polls at once if the leader is not the one noted before. */
+  /** Polls at once if there is a new leader, and soon if there is none any more. */
   noteLeader(leaderId: string | null): void {
     if (leaderId === this.#leaderId) return;
     this.#leaderId = leaderId;
-    this.#pause.abort();
+    const pause = this.#pause;
+    const poll = (): void => pause.abort();
+    if (leaderId !== null) poll();
+    else this.#options.clock.delay(electionMs, { signal: pause.signal }).then(poll, poll);
   }
 
   /** The result of a poll in progress is discarded. */

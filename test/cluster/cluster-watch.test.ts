@@ -55,6 +55,33 @@ test('it asks more often without writes, at once when the leader is another, and
   expect(looks).toHaveLength(3);
 });
 
+test('an election causes one poll at its end, or an earlier one if it takes long', async () => {
+  const clock = new FakeClock();
+  let polls = 0;
+  const peers = { status: () => Promise.resolve(clusterOf(true)) };
+  const watch = new ClusterWatch({ peers, clock, logger: silentLogger });
+  watch.subscribe(() => {
+    polls += 1;
+  });
+  watch.noteLeader('n1');
+  const running = watch.run();
+  await pass(clock, 0);
+
+  watch.noteLeader(null);
+  await pass(clock, 100);
+  expect(polls).toBe(1);
+  watch.noteLeader('n2');
+  await pass(clock, 0);
+  await pass(clock, 1000);
+  expect(polls).toBe(2);
+  watch.noteLeader(null);
+  await pass(clock, 200);
+  expect(polls).toBe(3);
+
+  watch.close();
+  await running;
+});
+
 test('periodic subscribers share the polls, and are not called more often when polls are', async () => {
   const clock = new FakeClock();
   let isServing = true;
