@@ -3,7 +3,7 @@ import type { Clock } from '../../base/clock.ts';
 import { codeOf, messageOf } from '../../base/errors.ts';
 import type { Logger } from '../../base/logger.ts';
 import { withinDeadline } from '../../base/within-deadline.ts';
-import type { LogIndex } from '../../raft/core/types.ts';
+import { type LogIndex, logIndex } from '../../raft/core/types.ts';
 import { readQueryStatus } from '../binlog/query-status.ts';
 import type { QueryEvent } from '../binlog/statement-events.ts';
 import type { ReadableLog } from '../ledger/log-reader.ts';
@@ -41,7 +41,7 @@ export class EventKeeper {
   readonly #catalog: EventCatalog;
   readonly #stopped = new AbortController();
   /** The log's end before this primary wrote anything. */
-  readonly #lastIndex: LogIndex;
+  #lastIndex: LogIndex = logIndex(0);
   /** The status of events that the server refused to alter, by `keyOf`, for the next primary. */
   readonly #owed = new Map<string, EventStatus>();
   #isResumed = false;
@@ -50,7 +50,11 @@ export class EventKeeper {
   constructor(parts: EventKeeperParts) {
     this.#parts = parts;
     this.#catalog = new EventCatalog(parts.connect());
-    this.#lastIndex = parts.log.status.commitIndex;
+  }
+
+  /** Opens the connection, and makes the server load its view of the events. */
+  async prepare(): Promise<void> {
+    await this.#catalog.events().catch(() => undefined);
   }
 
   /**
@@ -58,6 +62,7 @@ export class EventKeeper {
    * Never rejects: what fails is logged and tried again.
    */
   async start(): Promise<void> {
+    this.#lastIndex = this.#parts.log.status.commitIndex;
     const resumed = this.#attempt(() => this.#resume());
     void resumed.then(() => this.#poll());
     await withinDeadline(resumed, resumeDeadlineMs, this.#parts.clock);

@@ -211,6 +211,8 @@ export type RebuildStart =
 
 /** Keeps the status of scheduled events during one period as a writable primary. */
 export interface ScheduledEvents {
+  /** Connects while the server is still a replica, which shortens `start`. Never rejects. */
+  prepare(): Promise<void>;
   /** Settles when events have the status that they had on the former primary. Never rejects. */
   start(): Promise<void>;
   stop(): void;

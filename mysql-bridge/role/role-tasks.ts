@@ -257,6 +257,7 @@ export class RoleTasks {
 
   async #follow(): Promise<void> {
     const admin = this.#server.running;
+    void this.#newEventKeeper()?.prepare();
     await admin.setFlush('replica');
     await admin.setEventScheduler(false);
     await admin.follow(this.#options.source);
@@ -314,14 +315,14 @@ export class RoleTasks {
       throw new RoleTaskError('MYSQL_FENCED', 'its server wrote, or the dump was lost, first');
     }
     await admin.setWritable(true, { timeoutMs: writableTimeoutMs });
-    if (!signal.aborted) await this.#keepEvents();
+    if (!signal.aborted) await this.#eventKeeper?.start();
     await admin.setEventScheduler(true);
   }
 
-  async #keepEvents(): Promise<void> {
+  #newEventKeeper(): ScheduledEvents | undefined {
     this.#eventKeeper?.stop();
     this.#eventKeeper = this.#parts.createEventKeeper?.();
-    await this.#eventKeeper?.start();
+    return this.#eventKeeper;
   }
 
   async #quiesce(deadlineMs: number, signal: AbortSignal): Promise<void> {
@@ -368,7 +369,7 @@ export class RoleTasks {
     const admin = this.#server.running;
     await admin.setWritable(true, { timeoutMs: writableTimeoutMs });
     signal.throwIfAborted();
-    await this.#keepEvents();
+    await this.#newEventKeeper()?.start();
     await admin.setEventScheduler(true);
   }
 
