@@ -1,5 +1,6 @@
 import { ReleasedProgram } from '../../test/support/released-program.ts';
 import type { Bar } from '../core/bars.ts';
+import { lastRelease } from '../core/last-release.ts';
 import { p50 } from '../core/sample.ts';
 import {
   type FailoverMeasure,
@@ -10,7 +11,6 @@ import {
 import type { Comparison, ComparisonOptions } from './comparison.ts';
 
 const ours = 'binraft';
-const release = { name: 'last-release', version: '0.1.0b', commit: 'fe9e15c' } as const;
 const startSeconds = 12;
 /**
  * One fault of each kind, with the return of the node that was hit; the loss of a follower takes
@@ -35,12 +35,12 @@ export function failoverComparison(options: ComparisonOptions): Comparison {
         run: (turn) => failoverTurn(turn, { times, measures: failoverMeasures }),
       },
       {
-        name: release.name,
-        title: `binraft ${release.version}, from the history of this checkout, under the same load`,
+        name: lastRelease.name,
+        title: `binraft ${lastRelease.version}, from the history of this checkout, under the same load`,
         isOurs: false,
         turnSeconds: startSeconds + times * secondsPerFault,
         run: async (turn) => {
-          using program = new ReleasedProgram(release.commit);
+          using program = new ReleasedProgram(lastRelease.commit);
           await failoverTurn(turn, { times, measures: leaderMeasures, main: program.main });
         },
       },
@@ -66,7 +66,7 @@ function gapBar(measure: FailoverMeasure): Bar {
       kind: 'ratio',
       statistic: p50,
       ours: { contender: ours, measure, x: 0 },
-      theirs: { contender: release.name, measure, x: 0 },
+      theirs: { contender: lastRelease.name, measure, x: 0 },
     },
     limit: { kind: 'at most', value: 1 },
     unit: '',

@@ -1,5 +1,6 @@
 import { nearestRank } from '../../base/nearest-rank.ts';
 import { changesMeasures } from './changes-measures.ts';
+import { lastRelease } from './last-release.ts';
 import {
   far,
   loopback,
@@ -157,12 +158,18 @@ function leaderCpu(samples: Samples): Table {
 
 function writeGaps(samples: Samples): Table {
   return {
-    headers: ['event', 'median', 'longest', 'median of version 0.1.0b', 'times measured'],
+    headers: [
+      'event',
+      'median',
+      'longest',
+      `median of version ${lastRelease.version}`,
+      'times measured',
+    ],
     rows: Object.entries(faults).map(([measure, label]) => {
       const series = { contender: 'binraft', measure, x: 0 };
       const times = pooledDistribution(samples, series).reduce((sum, [, count]) => sum + count, 0);
       const gaps = [0.5, 1].map((share) => `${quantileText(samples, series, share)} ms`);
-      const before = quantileText(samples, { ...series, contender: 'last-release' }, 0.5);
+      const before = quantileText(samples, { ...series, contender: lastRelease.name }, 0.5);
       return [label, ...gaps, `${before} ms`, String(times)];
     }),
   };
