@@ -20,7 +20,7 @@ const expiryMs = 10_000;
 export interface StatementWatchOptions {
   readonly clock: Clock;
   readonly logger: Logger;
-  readonly server: Pick<MySqlServer, 'onExit'>;
+  readonly server: Pick<MySqlServer, 'onCrash'>;
   /** Its sessions watch and refuse statements. */
   readonly proxy: Pick<NodeProxy, 'setSuspects' | 'sessions'>;
   /** Tells all other nodes: the statement may come to any of them next. */
@@ -50,10 +50,7 @@ export class StatementWatch {
   constructor(options: StatementWatchOptions) {
     this.#options = options;
     this.#stops = [
-      options.server.onExit((exit) => {
-        // Who asks a server to end, by SHUTDOWN say, did no harm to it.
-        if (exit.isSudden === true && exit.status !== 0) void this.#serverDied();
-      }, 'at-once'),
+      options.server.onCrash(() => void this.#serverDied()),
       // A refusal ends without anybody saying so.
       options.clock.every(expiryMs, () => {
         if (this.#deadly.all.length > 0) this.#merge([]);

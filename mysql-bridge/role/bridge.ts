@@ -140,8 +140,12 @@ export class Bridge {
       const how = exit.signal === null ? `status ${exit.status}` : `signal ${exit.signal}`;
       const reason = [`mysqld ended with ${how}`, ...exit.lastErrors.slice(-1)].join(': ');
       if (!exit.wanted) this.#feed({ kind: 'server-exited', reason });
-      // A lost connection can make the node fence a server before its death is reported.
+      // The node may have fenced a crashed server before its exit is reported.
       else if (exit.isSudden === true) this.#noteCrash(reason);
+    });
+    server.onCrash(() => {
+      if (writableTerm(this.state) !== null)
+        this.#feed({ kind: 'server-unsafe', reason: 'mysqld has crashed or was killed' });
     });
     await server.prepare();
     await this.#rebuilds.open();
@@ -446,6 +450,7 @@ export class Bridge {
     this.#reason = reason;
     this.#sinceMs = clock.wallMs();
     this.#watch.roleChanged();
+    this.#parts.server.watchForCrash(writableTerm(state) !== null);
     this.#tellRaft();
     if (state.kind === 'primary') this.#ensureAccounts();
     for (const listener of this.#stateListeners) listener(state);

@@ -127,9 +127,16 @@ export interface MySqlServer {
    * Says in the data folder that it has had all that was noted: from now on it is worth keeping.
    */
   markComplete(): Promise<void>;
-  onExit(
-    listener: (exit: MySqlExit) => void,
-    /** Before its error log is read and its files are removed, which wait for the disk. */
-    when?: 'at-once',
-  ): () => void;
+  /** Calls back when the process is gone, its error log is read, and its socket is removed. */
+  onExit(listener: (exit: MySqlExit) => void): () => void;
+  /**
+   * Calls back once, before `onExit`, when the process is known to end by a signal or with an error
+   * status that nobody here asked for.
+   */
+  onCrash(listener: () => void): () => void;
+  /**
+   * While this is on, `onCrash` does not wait until the kernel has freed the server's memory, which
+   * takes longer the larger the buffer pool is. It costs a poll, so it is for primaries.
+   */
+  watchForCrash(isOn: boolean): void;
 }

@@ -27,7 +27,7 @@ import { MySqlServerError } from './errors.ts';
 import { endedWhileStarting, startFailureOf } from './explain-failure.ts';
 import { writeIdentity } from './identity-file.ts';
 import { noteInitialOptions } from './initial-options.ts';
-import { isEnding } from './is-ending.ts';
+import { isCrashing, isEnding } from './is-ending.ts';
 import { deathLauncher } from './launcher.ts';
 import { dataDirectoryArgument, killLeftBehind, removeApplierFiles } from './left-behind.ts';
 import { runAs } from './machine.ts';
@@ -70,6 +70,7 @@ export interface MysqldOptions {
 }
 
 const readyPollMs = 20;
+const crashPollMs = 20;
 const trimEveryMs = 60_000;
 const repairStopMs = 60_000;
 
@@ -84,7 +85,8 @@ export class MysqldProcess implements MySqlServer {
   /** What mysqld says; the logs of runs before are beside it. */
   readonly errorLogPath: string;
   readonly #temporaryDirectory: string;
-  readonly #listeners = new Map<(exit: MySqlExit) => void, boolean>();
+  readonly #exitListeners = new Set<(exit: MySqlExit) => void>();
+  readonly #crashListeners = new Set<() => void>();
   readonly #disk: DataDisk;
   readonly #probe: StartProbe;
   #launcher: readonly string[] = [];
@@ -232,9 +234,32 @@ export class MysqldProcess implements MySqlServer {
     await markComplete(this.dataDirectory);
   }
 
-  onExit(listener: (exit: MySqlExit) => void, when?: 'at-once'): () => void {
-    this.#listeners.set(listener, when === 'at-once');
-    return () => this.#listeners.delete(listener);
+  onExit(listener: (exit: MySqlExit) => void): () => void {
+    this.#exitListeners.add(listener);
+    return () => this.#exitListeners.delete(listener);
+  }
+
+  onCrash(listener: () => void): () => void {
+    this.#crashListeners.add(listener);
+    return () => this.#crashListeners.delete(listener);
+  }
+
+  watchForCrash(isOn: boolean): void {
+    const run = this.#run;
+    if (run === null || run.isOver) return;
+    run.stopCrashPolls?.();
+    const { pid } = run.child;
+    if (!isOn || pid === undefined) return;
+    run.stopCrashPolls = this.#options.clock.every(crashPollMs, () => {
+      if (!run.isEndWanted && isCrashing(pid)) this.#reportCrash(run);
+    });
+  }
+
+  #reportCrash(run: Run): void {
+    if (run.isCrashReported) return;
+    run.isCrashReported = true;
+    run.isSudden = true;
+    for (const listener of this.#crashListeners) listener();
   }
 
   async #createDataFolder(): Promise<void> {
@@ -311,9 +336,11 @@ export class MysqldProcess implements MySqlServer {
       const run: Run = {
         child,
         stopTrimming,
+        stopCrashPolls: null,
         exited,
         isEndWanted: false,
         isSudden: false,
+        isCrashReported: false,
         isOver: false,
       };
       this.#run = run;
@@ -331,18 +358,18 @@ export class MysqldProcess implements MySqlServer {
     if (run.isOver) return;
     run.isOver = true;
     run.stopTrimming();
+    run.stopCrashPolls?.();
     const { exitCode: status, signalCode: signal } = run.child;
     const isSudden = run.isSudden || !run.isEndWanted;
-    const early = { status, signal, wanted: run.isEndWanted, isSudden, lastErrors: words };
-    for (const [listener, isEarly] of this.#listeners) if (isEarly) listener(early);
+    if (isSudden && status !== 0) this.#reportCrash(run);
     const lastErrors = [...(await lastErrorsOf(this.errorLogPath).catch(() => [])), ...words];
     await removeSocketFiles(this.socketPath).catch(() => undefined);
     // Only now, or the next start could lose its new socket to this clean-up.
     this.#run = null;
     this.#isReady = false;
-    const exit = { ...early, wanted: run.isEndWanted, lastErrors };
+    const exit = { status, signal, wanted: run.isEndWanted, isSudden, lastErrors };
     run.exited.resolve(exit);
-    for (const [listener, isEarly] of this.#listeners) if (!isEarly) listener(exit);
+    for (const listener of this.#exitListeners) listener(exit);
   }
 
   async #end(signal: 'SIGKILL' | 'SIGTERM', deadlineMs: number | null): Promise<void> {
@@ -410,8 +437,10 @@ interface Run {
   readonly child: ChildProcess;
   readonly stopTrimming: () => void;
   readonly exited: PromiseWithResolvers<MySqlExit>;
+  stopCrashPolls: (() => void) | null;
   isEndWanted: boolean;
   /** It ended by itself, whatever was wanted later. */
   isSudden: boolean;
+  isCrashReported: boolean;
   isOver: boolean;
 }

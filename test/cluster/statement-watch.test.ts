@@ -3,20 +3,12 @@ import { silentLogger } from '../../base/logger.ts';
 import type { Peers } from '../../cluster/peers.ts';
 import { StatementWatch } from '../../cluster/statement-watch.ts';
 import type { StatementRequest } from '../../cluster/status/statement-news.ts';
-import type { MySqlExit } from '../../mysql-bridge/server/mysql-server.ts';
 import type { Suspect } from '../../proxy/core/suspects.ts';
 import { nodeId } from '../../raft/core/types.ts';
 import { settle } from '../mysql-bridge/role/bridge-fakes.ts';
 import { FakeClock } from '../support/fake-clock.ts';
 
 const digest = 'select deadly ( ? )';
-const crash: MySqlExit = {
-  status: null,
-  signal: 'SIGSEGV',
-  wanted: true,
-  isSudden: true,
-  lastErrors: [],
-};
 
 /** A node whose sessions and neighbours are played by the test. */
 function node(suspectsOf: Peers['suspectsOf'] = () => Promise.resolve([])) {
@@ -24,13 +16,13 @@ function node(suspectsOf: Peers['suspectsOf'] = () => Promise.resolve([])) {
   const clock = new FakeClock();
   const told: StatementRequest[] = [];
   const published: (readonly Suspect[])[] = [];
-  let exited: (exit: MySqlExit) => void = () => undefined;
+  let crashed: () => void = () => undefined;
   const watch = new StatementWatch({
     clock,
     logger: silentLogger,
     server: {
-      onExit: (listener) => {
-        exited = listener;
+      onCrash: (listener) => {
+        crashed = listener;
         return () => undefined;
       },
     },
@@ -41,37 +33,28 @@ function node(suspectsOf: Peers['suspectsOf'] = () => Promise.resolve([])) {
     isFencing: () => local.isFencing,
     peers: { tellStatements: (news) => void told.push(news), suspectsOf },
   });
-  const die = async (exit: MySqlExit): Promise<void> => {
+  const die = async (): Promise<void> => {
     watch.hear({ kind: 'cut', digest });
-    exited(exit);
+    crashed();
     clock.advance(1000);
     await settle();
   };
-  return { watch, die, told, published, clock, local, exit: () => exited(crash) };
+  return { watch, die, told, published, clock, local, exit: () => crashed() };
 }
 
 test('what ran when two servers died is refused here, and the other nodes are told each time', async () => {
   const { die, told, published, watch } = node();
-  await die(crash);
+  await die();
   expect(published.at(-1)).toEqual([{ digest, isRefused: false }]);
-  await die(crash);
+  await die();
   expect(published.at(-1)).toEqual([{ digest, isRefused: true }]);
   expect(watch.refused).toMatchObject([{ digest, deaths: 2 }]);
   expect(told).toMatchObject([{ suspects: [{ deaths: 1 }] }, { suspects: [{ deaths: 2 }] }]);
 });
 
-test.each([
-  ['the node itself ended', { ...crash, isSudden: false }],
-  ['was told to shut down', { ...crash, status: 0, signal: null }],
-])('a server that %s says nothing about what ran', async (_what, exit) => {
-  const { die, told, published } = node();
-  await die(exit);
-  expect([told, published]).toEqual([[], []]);
-});
-
 test('a suspect that any server has lived through is cleared on all nodes', async () => {
   const { die, told, published, watch } = node();
-  await die(crash);
+  await die();
   watch.hear({ kind: 'ended', digest });
   expect(published.at(-1)).toEqual([]);
   expect(told.at(-1)).toEqual({ kind: 'allow', digest });
@@ -90,7 +73,7 @@ test('a session that tells only after the death is passed on before another node
 
 test('a successor learns of a death that the old leader counts only after the hand-over', async () => {
   const old = node();
-  await old.die(crash);
+  await old.die();
   const successor = node(() => old.watch.suspects());
   const workers = Promise.withResolvers<void>();
   Object.assign(old.local, { isFencing: true, workersAnswer: workers.promise });

@@ -148,6 +148,27 @@ test('a server that is killed by someone else is reported as unwanted', async ()
   expect(mysql.server.state).toBe('stopped');
 });
 
+test('a crash is reported once and before the exit, and no other end counts as one', async () => {
+  await using mysql = await startTestMySql({ isStarted: false });
+  const { server } = mysql;
+  const reports: string[] = [];
+  server.onCrash(() => reports.push('crash'));
+  server.onExit(() => reports.push('exit'));
+  const ends = [
+    { end: () => kill(server.pid ?? 0, 'SIGKILL'), isWatched: false, expected: ['crash', 'exit'] },
+    { end: () => kill(server.pid ?? 0, 'SIGKILL'), isWatched: true, expected: ['crash', 'exit'] },
+    { end: () => kill(server.pid ?? 0, 'SIGTERM'), isWatched: true, expected: ['exit'] },
+    { end: () => server.kill(), isWatched: true, expected: ['exit'] },
+  ];
+
+  for (const { end, isWatched, expected } of ends) {
+    await server.start();
+    server.watchForCrash(isWatched);
+    await Promise.all([exitOf(server), end()]);
+    expect(reports.splice(0)).toEqual(expected);
+  }
+});
+
 test('a polite stop ends with status 0, one that takes too long with SIGKILL', async () => {
   await using mysql = await startTestMySql();
   const { server } = mysql;

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { settle } from './bridge-fakes.ts';
-import { replica } from './test-bridge.ts';
+import { primary, replica } from './test-bridge.ts';
 
 const killed = { status: null, signal: 'SIGKILL', lastErrors: [] };
 const crash = { reason: 'mysqld ended with signal SIGKILL', count: 1 };
@@ -13,6 +13,18 @@ test.each([
 
   node.world.intake.lost('the server closed the connection');
   node.world.server.exit({ ...killed, ...exit });
+
+  expect(node.bridge.status.lastCrash).toMatchObject(crash);
+});
+
+test('a primary is fenced as soon as it crashes, and its exit gives the reason', async () => {
+  await using node = await primary();
+  const { server } = node.world;
+  expect(server.isWatched).toBe(true);
+
+  server.crash();
+  expect([node.bridge.state.kind, server.isWatched]).toEqual(['fencing', false]);
+  server.exit({ ...killed, wanted: true, isSudden: true });
 
   expect(node.bridge.status.lastCrash).toMatchObject(crash);
 });

@@ -228,6 +228,8 @@ class FakeServer implements MySqlServer {
   roomFault: string | null = null;
   note: string | null = null;
   isComplete = false;
+  isWatched = false;
+  crash: () => void = () => undefined;
   exit: (exit: MySqlExit) => void = () => undefined;
   readonly #calls: Calls;
 
@@ -279,6 +281,13 @@ class FakeServer implements MySqlServer {
     await this.#calls.make('rebuild');
     this.isComplete = false;
     this.mark = null;
+  }
+  watchForCrash(isOn: boolean): void {
+    this.isWatched = isOn;
+  }
+  onCrash(listener: () => void): () => void {
+    this.crash = listener;
+    return () => undefined;
   }
   onExit(listener: (exit: MySqlExit) => void): () => void {
     this.exit = listener;

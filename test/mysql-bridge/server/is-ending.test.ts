@@ -1,7 +1,8 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
+import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { isEnding } from '../../../mysql-bridge/server/is-ending.ts';
+import { isCrashing, isEnding } from '../../../mysql-bridge/server/is-ending.ts';
 
 test('a child that was killed is seen to end before its parent hears of it; one that runs is not', async () => {
   const child = spawn('sleep', ['600']);
@@ -20,4 +21,17 @@ test('a child that was killed is seen to end before its parent hears of it; one 
   expect(hasExited).toBe(false);
   await once(child, 'exit');
   expect(isEnding(pid)).toBe(false);
+});
+
+test.each([
+  ['kill -KILL $$', true],
+  ['exit 2', true],
+  ['exit 0', false],
+])('whether a child that runs `%s` crashes is known before its exit event', async (end, is) => {
+  const child = spawn('sh', ['-c', end]);
+  const { pid = 0 } = child;
+  while (!readFileSync(`/proc/${pid}/stat`, 'utf8').includes(') Z '));
+
+  expect(isCrashing(pid)).toBe(is);
+  await once(child, 'exit');
 });

@@ -183,6 +183,15 @@ export class SimServer implements MySqlServer {
     return () => this.#listeners.delete(listener);
   }
 
+  /** A simulated server frees no memory, and no statement kills it: its exit says everything. */
+  onCrash(): () => void {
+    return () => undefined;
+  }
+
+  watchForCrash(): void {
+    // See `onCrash`.
+  }
+
   #diskStep(): Promise<void> {
     const { simulation, host } = this.#process;
     const us = simulation.random(`condemned mark ${host.name}`).below(20, markStepUsMax);
