@@ -45,6 +45,12 @@ export class AppAccountKeeper {
     this.#accounts = listOf(accounts);
   }
 
+  /** Does the slow part of `ensure` on a replica. Never rejects: `ensure` reports what fails. */
+  async preview(replica: ServerAdmin | null): Promise<void> {
+    for (const account of this.#accounts)
+      await replica?.previewAppAccount(account).catch(() => undefined);
+  }
+
   /** `primary` answers its connections while that server is the primary, else null. */
   ensure(primary: () => ServerAdmin | null): void {
     const admin = primary();

@@ -80,6 +80,8 @@ export interface ServerAdmin {
   /** Ends the statement that this connection runs, if any. */
   killQuery(connectionId: number): Promise<void>;
   ensureAppAccount(account: AppAccount): Promise<void>;
+  /** Changes nothing on the server, and makes a later `ensureAppAccount` quicker. */
+  previewAppAccount(account: AppAccount): Promise<void>;
   /** The accounts of these users, and those without a name. */
   readAccounts(users: readonly string[]): Promise<readonly AccountRow[]>;
   /** What the sessions of the server hold. Sessions do not move if this is left out. */

@@ -453,6 +453,7 @@ export class Bridge {
     this.#parts.server.watchForCrash(writableTerm(state) !== null);
     this.#tellRaft();
     if (state.kind === 'primary') this.#ensureAccounts();
+    if (state.kind === 'replica') void this.#appAccount.preview(this.#server.admin);
     for (const listener of this.#stateListeners) listener(state);
   }
 

@@ -1,5 +1,5 @@
 import { randomBytes, scrypt, timingSafeEqual } from 'node:crypto';
-import { promisify } from 'node:util';
+import { isDeepStrictEqual, promisify } from 'node:util';
 import { escape as quote } from 'mysql2';
 import type { Clock } from '../../base/clock.ts';
 import { killRole } from '../protocol/kill-role.ts';
@@ -87,9 +87,16 @@ const loginLocked = 3118;
 /** Each statement waits for a quorum. */
 const statementTimeoutMs = 30_000;
 
+export interface MatchedMark {
+  readonly mark: string;
+  readonly password: string;
+}
+
 interface EnsureOptions {
   readonly account: AppAccount;
   readonly control: SqlConnection;
+  /** For each user, the last mark that was found to be that of a password. */
+  readonly matches: Map<string, MatchedMark>;
   readonly socketPath: string;
   readonly clock: Clock;
   readonly openSession?: OpenSqlSession;
@@ -142,12 +149,18 @@ export async function ensureAppAccount(options: EnsureOptions): Promise<void> {
     await run(`ALTER USER ${name} ${identified} ACCOUNT UNLOCK ${await noteOf(account)}`);
     return;
   }
-  if (found.mark !== null && (await isMarkOf(found.mark, account.password))) return;
+  if (found.mark !== null && (await isMarkOf(found.mark, options))) return;
   if (found.mark !== null || (await isFileNews(found, options))) {
     await run(`ALTER USER ${name} ${identified} ${await noteOf(account)}`);
     return;
   }
   await run(`ALTER USER ${name} ${await noteOf(account)}`);
+}
+
+/** Only reads. It computes the slow digest that `ensureAppAccount` would need in a failover. */
+export async function previewAppAccount(options: EnsureOptions): Promise<void> {
+  const mark = (await findAccount(options))?.mark ?? null;
+  if (mark !== null) await isMarkOf(mark, options);
 }
 
 async function administrativeGrant({ control }: EnsureOptions, name: string): Promise<string> {
@@ -209,11 +222,15 @@ async function noteOf({ password }: AppAccount): Promise<string> {
   return `ATTRIBUTE ${quote(JSON.stringify({ binraft: { applied } }))}`;
 }
 
-async function isMarkOf(mark: string, password: string): Promise<boolean> {
+async function isMarkOf(mark: string, { account, matches }: EnsureOptions): Promise<boolean> {
+  const { user, password } = account;
+  if (isDeepStrictEqual(matches.get(user), { mark, password })) return true;
   const [salt = '', noted = ''] = mark.split('.');
   const digest = await digestOf(password, Buffer.from(salt, 'base64url'), digestBytes);
   const expected = Buffer.from(noted, 'base64url');
-  return expected.length === digestBytes && timingSafeEqual(expected, digest);
+  const isMatch = expected.length === digestBytes && timingSafeEqual(expected, digest);
+  if (isMatch) matches.set(user, { mark, password });
+  return isMatch;
 }
 
 async function canLogIn(options: EnsureOptions): Promise<boolean> {

@@ -14,7 +14,12 @@ import {
   readAttributes,
   readOpenAccounts,
 } from './account-rows.ts';
-import { type AppAccount, ensureAppAccount } from './app-account.ts';
+import {
+  type AppAccount,
+  ensureAppAccount,
+  type MatchedMark,
+  previewAppAccount,
+} from './app-account.ts';
 import { MySqlServerError } from './errors.ts';
 import type { InternalAccount } from './mysql-server.ts';
 import { type MySqlVersion, parseVersion } from './mysql-version.ts';
@@ -92,6 +97,7 @@ export class MySqlAdmin implements ServerAdmin, AsyncDisposable {
   /** For `syncToDisk`, which waits for commits. Opened by its first call. */
   readonly #flushes: SqlConnection;
   readonly #traces: StatementTraces;
+  readonly #matches = new Map<string, MatchedMark>();
   #role: CheckedRole | 'changing' = 'replica';
   /** Whom the server follows. */
   #source: SourceAddress | null = null;
@@ -328,7 +334,13 @@ export class MySqlAdmin implements ServerAdmin, AsyncDisposable {
   }
 
   async ensureAppAccount(account: AppAccount): Promise<void> {
-    await ensureAppAccount({ ...this.#options, account, control: this.#control });
+    const matches = this.#matches;
+    await ensureAppAccount({ ...this.#options, account, matches, control: this.#control });
+  }
+
+  async previewAppAccount(account: AppAccount): Promise<void> {
+    const matches = this.#matches;
+    await previewAppAccount({ ...this.#options, account, matches, control: this.#accounts });
   }
 
   async readAccounts(users: readonly string[]): Promise<readonly AccountRow[]> {

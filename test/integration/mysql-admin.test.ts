@@ -316,7 +316,9 @@ test('the app account may do anything to data and nothing to the server', async 
 
   await admin.ensureAppAccount(first);
   const afterFirst = await admin.executedGtids();
+  await admin.previewAppAccount(first);
   await admin.ensureAppAccount(first);
+  await admin.previewAppAccount(second);
   expect(await admin.executedGtids()).toBe(afterFirst);
   await admin.ensureAppAccount(second);
   expect(await admin.executedGtids()).not.toBe(afterFirst);

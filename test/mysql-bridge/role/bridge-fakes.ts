@@ -156,6 +156,9 @@ export class FakeAdmin implements ServerAdmin {
     });
     return this.#calls.make(`kill-${connectionIds.join('-')}`);
   }
+  previewAppAccount(): Promise<void> {
+    return Promise.resolve();
+  }
   ensureAppAccount(): Promise<void> {
     return this.#calls.make('app-account');
   }
