@@ -56,7 +56,11 @@ test('a planned transfer under load loses nothing and restarts no server', async
 
   const verdict = await verify(cluster, 'moves.writes', [history]);
   expect(verdict.violations).toEqual([]);
-  expect(verdict).toMatchObject({ failed: 0, unknown: 0 });
+  const notMoved = cluster.nodes
+    .flatMap(({ directory }) => readFileSync(join(directory, 'node.log'), 'utf8').split('\n'))
+    .filter((line) => line.includes('session-not-moved'));
+  const reasons = [...history.errors.keys(), ...notMoved].join('\n');
+  expect(verdict, reasons).toMatchObject({ failed: 0, unknown: 0 });
   expect((await cluster.settled()).map((status) => status.mysql.pid)).toEqual(pidsBefore);
 });
 

@@ -1,6 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { type Connection, createConnection } from 'mysql2/promise';
-import { codeOf } from '../../base/errors.ts';
+import { messageOf } from '../../base/errors.ts';
 import { runAsApp } from './app-connection.ts';
 import type { BinraftCluster } from './binraft-cluster.ts';
 
@@ -28,6 +28,7 @@ export class WriteHistory {
   readonly outcomes: Map<string, Outcome> = new Map();
   /** Monotonic times of acknowledged writes, ascending by writer only. */
   readonly ackTimesMs: number[] = [];
+  /** How often each error message came. */
   readonly errors: Map<string, number> = new Map();
 
   record(id: string, outcome: Outcome): void {
@@ -36,8 +37,8 @@ export class WriteHistory {
   }
 
   recordError(thrown: unknown): void {
-    const name = codeOf(thrown) ?? 'UNKNOWN';
-    this.errors.set(name, (this.errors.get(name) ?? 0) + 1);
+    const message = messageOf(thrown);
+    this.errors.set(message, (this.errors.get(message) ?? 0) + 1);
   }
 
   count(outcome: Outcome): number {
