@@ -239,8 +239,9 @@ test('an account keeps to its limit over all ports and workers, and refusals kee
       sessions.use(await connectAs('limited', readWritePort)),
     ),
   );
-  const running = `SELECT COUNT(*) + SLEEP(0.02) FROM information_schema.processlist
-    WHERE user = 'limited' AND info LIKE 'SELECT COUNT%'`;
+  // The process list would not do: it still shows a statement just after its answer was sent.
+  const running = `SELECT CASE WHEN GET_LOCK('first', 0) THEN 1 WHEN GET_LOCK('second', 0) THEN 2
+    ELSE 3 END, SLEEP(0.02), RELEASE_ALL_LOCKS()`;
 
   const seen = await Promise.all(
     all.flatMap((session) => Array.from({ length: 5 }, () => answerTo(session, running))),
