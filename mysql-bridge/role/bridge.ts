@@ -272,7 +272,7 @@ export class Bridge {
     this.#server.stopAcks();
     for (const cancel of this.#cancels.values()) cancel.abort();
     // The server's own shutdown waits for our dump and our connections, if they are still there.
-    this.#server.disconnect();
+    this.#tasks.disconnect();
     if (canStopPolitely) await this.#parts.server.stop({ deadlineMs: stopDeadlineMs });
     await this.#tasks.run({ kind: 'kill-server' }, AbortSignal.abort());
     await this.#watching;

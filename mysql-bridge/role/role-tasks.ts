@@ -78,6 +78,12 @@ export class RoleTasks {
     }
   }
 
+  /** Closes every connection that the tasks have opened to the server. */
+  disconnect(): void {
+    this.#eventKeeper?.stop();
+    this.#server.disconnect();
+  }
+
   async #cutBinlog(): Promise<void> {
     const { ledger, raft, logger, cutBinlog } = this.#parts;
     await ledger.caughtUpTo(raft.status.commitIndex);
@@ -374,8 +380,7 @@ export class RoleTasks {
   }
 
   async #killServer(): Promise<void> {
-    this.#eventKeeper?.stop();
-    this.#server.disconnect();
+    this.disconnect();
     await this.#parts.server.kill();
   }
 }

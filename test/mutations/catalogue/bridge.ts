@@ -157,9 +157,9 @@ export const bridgeMutations: readonly Mutation[] = [
     edits: [
       {
         file: roleTasks,
-        find: '    this.#server.disconnect();\n    await this.#parts.server.kill();',
+        find: '    this.disconnect();\n    await this.#parts.server.kill();',
         replace:
-          '    this.#server.disconnect();\n    await this.#parts.server.stop({ deadlineMs: 10_000 });',
+          '    this.disconnect();\n    await this.#parts.server.stop({ deadlineMs: 10_000 });',
       },
     ],
     scenario: 'cluster',
@@ -205,9 +205,9 @@ export const bridgeMutations: readonly Mutation[] = [
     edits: [
       {
         file: roleTasks,
-        find: '    this.#server.disconnect();\n    await this.#parts.server.kill();',
+        find: '    this.disconnect();\n    await this.#parts.server.kill();',
         replace:
-          '    await this.#parts.clock.delay(2000);\n    this.#server.disconnect();\n    await this.#parts.server.kill();',
+          '    await this.#parts.clock.delay(2000);\n    this.disconnect();\n    await this.#parts.server.kill();',
       },
       {
         file: roleMachine,
