@@ -1,6 +1,6 @@
 import type { SessionState } from '../core/move/session-state.ts';
 import type { SessionMachine } from '../core/session-machine.ts';
-import type { SessionInput } from '../core/session-types.ts';
+import type { Hold, SessionInput } from '../core/session-types.ts';
 import type { LinkNotice } from '../core/wire/link-frames.ts';
 import type { Backend } from './backend.ts';
 import type { Frontend } from './frontend.ts';
@@ -50,9 +50,11 @@ export class LeaderChange {
     this.#host = host;
   }
 
-  /** No new statement may begin, because the session is about to leave its server, or has left. */
-  get isHolding(): boolean {
-    return this.#dueMs !== null;
+  /** What may not begin now, because the session is about to leave its server, or has left. */
+  get hold(): Hold {
+    if (!this.#isOnPrimary) return this.#dueMs === null ? 'nothing' : 'statements';
+    // The main thread may close the gate and lift its hold just after the session found it open.
+    return this.#host.isHandingOver ? 'statements' : this.#host.gate.hold;
   }
 
   /** Why a switchover would end the session; null if this node knows of no reason. */
@@ -71,6 +73,7 @@ export class LeaderChange {
   }
 
   loggedIn(): void {
+    this.#announceSwitchover();
     const { connectionId, greetedId } = this.#session.machine.login;
     if (connectionId === null || greetedId === null || greetedId === connectionId) return;
     if (this.#isOnPrimary) this.#forgetMovedId = this.#host.movedIds.add(greetedId, connectionId);
@@ -83,7 +86,7 @@ export class LeaderChange {
   /** The machine has taken an input. A session that waited only for an answer ends with it. */
   stepped(): void {
     this.#move?.reconsider();
-    const isAnswered = this.isHolding && this.#session.machine.phase === 'idle';
+    const isAnswered = this.#dueMs !== null && this.#session.machine.phase === 'idle';
     if (isAnswered && this.#move === null && !this.#mayMove) this.#end();
   }
 
@@ -93,10 +96,10 @@ export class LeaderChange {
    * because the switchover may still be given up.
    */
   part(look: 'first' | 'next' | 'last'): void {
-    const { frontend, machine } = this.#session;
+    const { machine } = this.#session;
     if (look === 'first') this.#latest = 'nothing';
     if (!this.#isOnPrimary) return;
-    if (look === 'last' && this.#mayMove) frontend.notify({ kind: 'switchover' });
+    if (look === 'last') this.#announceSwitchover();
     if (!machine.mayPart || this.#mayMove) return;
     if (look === 'last' || this.#latest === 'pause') this.#end();
     else if (this.#latest === 'command') this.#latest = 'pause';
@@ -172,6 +175,12 @@ export class LeaderChange {
   get #mayMove(): boolean {
     const isServed = this.#isOnPrimary || this.#session.server()?.isFramed === true;
     return isServed && this.#session.machine.isAtMovablePoint && this.obstacle === null;
+  }
+
+  /** Makes the node that has forwarded the session wait for its state. */
+  #announceSwitchover(): void {
+    if (this.#host.isHandingOver && this.#mayMove)
+      this.#session.frontend.notify({ kind: 'switchover' });
   }
 
   /** `from` is the local server, or the state that another node has read from its own. */

@@ -52,6 +52,11 @@ export class ServerDialogue implements BackendEvents {
     this.#wake?.();
   }
 
+  /** The new primary hands over in its turn, so the move must begin again. */
+  onNotice(): void {
+    this.onLost();
+  }
+
   onLost(): void {
     this.#isLost = true;
     this.#wake?.();

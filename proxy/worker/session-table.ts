@@ -412,7 +412,10 @@ export class SessionTable implements SessionHost {
     const look = this.#lull.begin(this.#monotonicMs());
     if (look === null) return;
     this.#forEach((session) => session.part(look));
-    if (this.#lull.look(this.#turnsEver, this.#isBusyOnPrimary)) this.#post({ kind: 'lull' });
+    const isBusy = this.#sessions
+      .values()
+      .some((session) => session.isBusyOnPrimary || session.isLoggingInOnPrimary);
+    if (this.#lull.look(this.#turnsEver, isBusy)) this.#post({ kind: 'lull' });
   }
 
   #monotonicMs(): number {
@@ -444,6 +447,7 @@ export class SessionTable implements SessionHost {
 
   #endHold(isHandedOver: boolean): void {
     this.#mustTellQuiet = false;
+    this.#isHandingOver &&= isHandedOver;
     this.#lull = new Lull();
     this.#forEach((session) => {
       const isOnPrimary = session.binding?.permission?.kind === 'gate';

@@ -89,6 +89,10 @@ export class Session {
     return this.#isOnPrimary && this.#state === 'open' && this.#machine.isBusy;
   }
 
+  get isLoggingInOnPrimary(): boolean {
+    return this.#isOnPrimary && !this.#machine.isLoggedIn;
+  }
+
   /** The id of its connection to the local server, if that is a replica. */
   get readerConnectionId(): number | null {
     const isReader = this.#server?.isLocalReplica === true;
@@ -279,8 +283,8 @@ export class Session {
     this.#activeAtMs = this.#host.nowMs;
     if (this.#state === 'parted' && this.#client.answerWithoutServer(bytes)) this.#close();
     if (this.#state !== 'open') return;
-    this.#leaderChange.leavesLocalPrimary();
-    if (this.#hasPermission()) this.#step({ kind: 'client-bytes', bytes }, this.#view());
+    const goesOn = this.#hasPermission() || this.#leaderChange.leavesLocalPrimary();
+    if (goesOn) this.#step({ kind: 'client-bytes', bytes }, this.#view());
     // A command among them is answered: it was not executed.
     else this.#step({ kind: 'end', cause: 'moved', unread: bytes }, strictView);
   }
@@ -355,9 +359,7 @@ export class Session {
 
   #view(): GateView {
     const mayLeave = !this.#isOnPrimary || this.#machine.isReleased || this.#confirmation.isGiven;
-    const elsewhere = this.#leaderChange.isHolding ? 'statements' : 'nothing';
-    const hold = this.#isOnPrimary ? this.#host.gate.hold : elsewhere;
-    return gateView(hold, mayLeave);
+    return gateView(this.#leaderChange.hold, mayLeave);
   }
 
   #step(input: SessionInput, view: GateView): void {

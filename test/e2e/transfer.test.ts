@@ -57,7 +57,7 @@ test('a planned transfer under load loses nothing and restarts no server', async
   const verdict = await verify(cluster, 'moves.writes', [history]);
   expect(verdict.violations).toEqual([]);
   const notMoved = cluster.nodes
-    .flatMap(({ directory }) => readFileSync(join(directory, 'node.log'), 'utf8').split('\n'))
+    .flatMap(({ id }) => cluster.logOf(id).map((event) => JSON.stringify(event)))
     .filter((line) => line.includes('session-not-moved'));
   const reasons = [...history.errors.keys(), ...notMoved].join('\n');
   expect(verdict, reasons).toMatchObject({ failed: 0, unknown: 0 });

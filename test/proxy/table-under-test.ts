@@ -88,7 +88,7 @@ export class TableUnderTest {
       tls: null,
       serverTrust: null,
       nodeCredentials: null,
-      passwords: new Map<string, string>(),
+      passwords: new Map([['mover', 'secret']]),
       balancers: [],
       confirmedOnce: ['careful'],
       limits: defaultProxyLimits,
@@ -130,7 +130,7 @@ export class TableUnderTest {
 
   connect(port: PortName = 'readWrite'): FakeSocket {
     const client = new FakeSocket();
-    this.table.accept(client, port, null);
+    this.table.accept(client, port, null, true);
     return client;
   }
 

@@ -92,7 +92,7 @@ export const proxyMutations: readonly Mutation[] = [
       },
       {
         file: sessionFile,
-        find: "if (this.#hasPermission()) this.#step({ kind: 'client-bytes'",
+        find: "if (goesOn) this.#step({ kind: 'client-bytes'",
         replace: "if (this.#server !== undefined) this.#step({ kind: 'client-bytes'",
       },
       {
