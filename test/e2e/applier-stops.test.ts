@@ -99,13 +99,15 @@ test('followers whose data differs from the log are rebuilt once, one after the 
   await app.query('UPDATE shop.stock SET pieces = 11 WHERE id = 1');
 
   const rebuilt = new Set<string>();
+  let mostDown = 0;
   await eventually(async () => {
     const statuses = await Promise.all(others.map((id) => cluster.nodeStatus(id)));
     const down = statuses.filter(({ mysql }) => mysql.pid === null).map(({ node }) => node);
     for (const id of down) rebuilt.add(id);
-    if (down.length > 1) throw new Error('both are down');
+    mostDown = Math.max(mostDown, down.length);
     return rebuilt.size === others.length && down.length === 0 ? true : null;
   }, 'both were rebuilt');
+  expect(mostDown).toBe(1);
   await expectEqualNodes();
   expect(nodesSetAside()).toEqual(others);
   expect(await onEach('SELECT pieces FROM shop.stock ORDER BY id')).toEqual(
