@@ -30,7 +30,7 @@ let cluster: BinraftCluster;
 let following: ChildProcess | null = null;
 
 beforeAll(async () => {
-  cluster = await BinraftCluster.start({ basePort, settings });
+  cluster = await BinraftCluster.start({ basePort, settings, isPatient: true });
 });
 
 afterAll(async () => {
@@ -207,7 +207,13 @@ test('all nodes are destroyed: the backup becomes a new cluster, which grows, an
   const directory = join(folder, 'new');
   const restored = await succeeds('restore', archive, '--cluster', '--into', directory, ...port);
   expect(restored).toMatch(/all that was acknowledged until 2.*copying the snapshot/s);
-  cluster = await BinraftCluster.start({ basePort, directory, isFirstStart: true, nodeCount: 5 });
+  cluster = await BinraftCluster.start({
+    basePort,
+    directory,
+    isFirstStart: true,
+    nodeCount: 5,
+    isPatient: true,
+  });
 
   const { raft, sharedOptions } = await cluster.leader();
   expect(sharedOptions).toEqual({ default_week_format: '3', div_precision_increment: '8' });

@@ -114,11 +114,18 @@ test('what an import without binlog wrote on a follower is found, and the node r
   const before = await mysqldOf(follower);
   {
     await using root = await connectRoot(follower);
-    await root.query('SET GLOBAL read_only = 0').catch(() => undefined);
-    // As mysqldump writes it.
-    await root.query('SET @MYSQLDUMP_TEMP_LOG_BIN = @@SESSION.SQL_LOG_BIN').catch(() => undefined);
-    await root.query('SET @@SESSION.SQL_LOG_BIN= 0').catch(() => undefined);
-    await insertMark(root, 'imported').catch(() => undefined);
+    const sidecar = (await cluster.nodeStatus(follower.id)).pid;
+    // Otherwise the node may restart its server for the first statement alone.
+    await pause(sidecar);
+    try {
+      await root.query('SET GLOBAL read_only = 0');
+      // As mysqldump writes it.
+      await root.query('SET @MYSQLDUMP_TEMP_LOG_BIN = @@SESSION.SQL_LOG_BIN');
+      await root.query('SET @@SESSION.SQL_LOG_BIN= 0');
+      await insertMark(root, 'imported');
+    } finally {
+      kill(sidecar, 'SIGCONT');
+    }
   }
 
   await replaced(follower, before);

@@ -51,6 +51,10 @@ test('status sees every node, and a follower passes a transfer on', async () => 
   expect(status).toMatchObject({ status: 0 });
   expect(status.output).not.toContain('Invalid URL');
 
+  await eventually(
+    async () => (await nodes.status(follower)).mysql.role === 'replica' || null,
+    `${follower} is a replica`,
+  );
   const transfer = await runCommand(['transfer', follower, ...admin]);
   expect(transfer).toMatchObject({
     status: 0,

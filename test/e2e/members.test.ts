@@ -16,7 +16,9 @@ let rows = 0;
 
 beforeAll(async () => {
   nodes = await LoneNodes.prepared(basePortOf('members'));
-  for (const id of three) nodes.configure(id, { drain: { noticeMs: 0, deadlineMs: 600_000 } });
+  // The long tick keeps the leader in place while its only follower waits for the processor.
+  const settings = { drain: { noticeMs: 0, deadlineMs: 600_000 }, timings: { tickMs: 75 } };
+  for (const id of [...three, 'n4', 'n5']) nodes.configure(id, settings);
   for (const id of three) nodes.start(id);
   await using app = await nodes.connect('n1');
   await app.query('CREATE DATABASE people');
@@ -96,7 +98,7 @@ test('an emptied follower helps nobody to lead who lacks what was acknowledged',
   // Long enough for some campaigns: both are there, and would be a majority by their names.
   await eventually(async () => {
     const { raft, uptimeMs } = await nodes.status(behind);
-    return raft.role !== 'leader' && uptimeMs > 5000 ? true : null;
+    return raft.role !== 'leader' && uptimeMs > 15_000 ? true : null;
   }, 'the node that lacks a row has campaigned in vain');
   expect(await nodes.primaries()).toEqual([]);
   await eventually(async () => {

@@ -48,7 +48,7 @@ test('latency shows where the time of commits went: a sample per commit and stag
     await session.query(`INSERT INTO stops.timed VALUES (${id})`);
     waitedMs.push(performance.now() - begunMs);
   }
-  const after = await latencyOf(leader.ports.admin, before);
+  const after = await latencyOf(leader.ports.admin, before, timedInserts + 1);
 
   const medianMs = (stage: CommitStage): number => {
     const counted = countedBetween(before.stages[stage], after.stages[stage]);
@@ -226,7 +226,11 @@ async function insertBatch({ ports }: NodeStatus, at: number): Promise<void> {
  * Once what a quorum of others held first is on the leader's own disk too. With `since`: once every
  * insert behind that report is counted, which happens just after its answer has left.
  */
-async function latencyOf(adminPort: number, since?: LatencyReport): Promise<LatencyReport> {
+async function latencyOf(
+  adminPort: number,
+  since?: LatencyReport,
+  commits = timedInserts,
+): Promise<LatencyReport> {
   return await eventually(async () => {
     const response = await fetch(`http://127.0.0.1:${adminPort}/latency`);
     const report = (await response.json()) as LatencyReport;
@@ -235,6 +239,6 @@ async function latencyOf(adminPort: number, since?: LatencyReport): Promise<Late
     const isSettled =
       stages['propose-to-durable'].count === received && stages['quorum-to-ack'].count === received;
     const answered = stages['ack-to-client'].count - (since?.stages['ack-to-client'].count ?? 0);
-    return isSettled && (since === undefined || answered >= timedInserts) ? report : null;
+    return isSettled && (since === undefined || answered >= commits) ? report : null;
   }, 'every commit received is on disk and acked');
 }

@@ -132,13 +132,15 @@ test('a node with another cluster secret says so everywhere, and the command sho
   expect(output.replaceAll(/\s+/g, ' ')).toContain(
     `${node.id}: it has another cluster secret than the other nodes`,
   );
-  expect(cluster.logOf(node.id)).toContainEqual(
-    expect.objectContaining({
-      event: 'peer-refused',
-      reason: 'certificate',
-      detail: expect.stringContaining('give all nodes the same cluster secret'),
-    }),
-  );
+  await expect
+    .poll(() => cluster.logOf(node.id), { timeout: 240_000 })
+    .toContainEqual(
+      expect.objectContaining({
+        event: 'peer-refused',
+        reason: 'certificate',
+        detail: expect.stringContaining('give all nodes the same cluster secret'),
+      }),
+    );
   // Its process is known to itself alone.
   expect(command).toBe('kill PID');
   writeFileSync(config, right);

@@ -238,9 +238,12 @@ test("a driver's KILL QUERY finds its session after a move, by the id of the fir
   const sessions = await connectAll(stack);
   await switchOver();
   await using killer = await connectApp(cluster, cluster.nodes[0]?.readWritePort ?? 0);
-  for (const session of sessions) {
-    const sleeping = rowOf(session, 'SELECT SLEEP(200) AS interrupted');
-    const running = "SELECT 1 FROM performance_schema.processlist WHERE INFO LIKE 'SELECT SLEEP%'";
+  for (const [place, session] of sessions.entries()) {
+    // The process list may still show the previous statement, so each has its own text.
+    const sql = `SELECT SLEEP(${200 + place}) AS interrupted`;
+    const sleeping = rowOf(session, sql);
+    const running = `SELECT 1 FROM information_schema.processlist
+      WHERE INFO = '${sql}' AND STATE = 'User sleep'`;
     await eventually(async () => (await rowOf(killer, running)) ?? null, 'the statement runs');
     await killer.query(`KILL QUERY ${session.threadId}`);
     expect(await sleeping).toEqual({ interrupted: 1 });

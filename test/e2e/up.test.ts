@@ -136,6 +136,8 @@ test('a cluster is used, refused to others, stopped, and starts again with its d
     expect(statSync(join(directory, secret)).mode & 0o777).toBe(0o600);
   }
 
+  // The read-only port of the leader takes the replicas in turn, so both must have caught up.
+  await cluster.settled();
   await expectPrintedCommand(cluster);
 
   const before = readFileSync(join(directory, 'n1', 'node.yaml'), 'utf8');

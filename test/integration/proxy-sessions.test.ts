@@ -76,7 +76,9 @@ test('a statement of a read-only session does not outlive a promotion (S4, H32)'
 
   await refusal;
   expect(killed.length).toBeGreaterThan(0);
-  expect(await scalarOf(admin, running('SLEEP'))).toBe(0);
+  // A killed thread starts no statement, but stays in the list until it gets the processor.
+  expect(await scalarOf(admin, `${running('SLEEP')} AND command <> 'Killed'`)).toBe(0);
+  await until(async () => (await scalarOf(admin, running('SLEEP'))) === 0);
   expect(await scalarOf(admin, 'SELECT COUNT(*) FROM app.t')).toBe(0);
 });
 

@@ -94,6 +94,7 @@ test(`a node killed ${kills} times while it gets a snapshot has the state of the
     away = back;
     const last = leader.report?.lastIndex ?? 0;
     await until('the state of the others', () => back.report?.applied === last);
+    await until('the reset of its log', () => (back.report?.firstIndex ?? 0) > last);
     expect(back.report?.sum).toBe(leader.report?.sum);
     expect(back.report?.firstIndex).toBe(last + 1);
   } finally {

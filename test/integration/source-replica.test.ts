@@ -87,7 +87,9 @@ test('a replica with four workers applies everything across a change of primary 
   await c.server.kill();
   await appended;
   await c.server.start();
-  await (await c.connect()).query('START REPLICA');
+  // As a node does: a kill can leave the relay log in a state that START REPLICA refuses.
+  await (await c.connect()).query('RESET REPLICA ALL');
+  await follow(c, source.port);
   await applied(b, source);
   const promoted = await b.connect();
   await promoted.query('STOP REPLICA; RESET REPLICA ALL');

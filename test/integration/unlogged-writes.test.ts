@@ -91,6 +91,8 @@ test('a statement prepared through the protocol leaves a trace, too (H10)', asyn
 test('a session that is gone, with all that was in the history, is told from its form alone (H10)', async () => {
   const connection = await session();
   await connection.query('SET sql_log_bin = 0');
+  // MySQL records a statement after its answer, and before it reads the next command.
+  await connection.ping();
   await connection.end();
   await keeper.query('TRUNCATE TABLE performance_schema.events_statements_history_long');
 

@@ -8,9 +8,9 @@ const clock = new SystemClock();
 
 /** A process that ignores polite signals and carries `argument` on its command line. */
 async function stubborn(argument: string): Promise<ChildProcess> {
-  const script = 'trap "" TERM; echo ready; while :; do sleep 0.05; done';
+  const script = 'trap "" TERM; echo ready; read line';
   const child = spawn('sh', ['-c', script, 'mysqld', argument], {
-    stdio: ['ignore', 'pipe', 'ignore'],
+    stdio: ['pipe', 'pipe', 'ignore'],
   });
   if (child.stdout !== null) await once(child.stdout, 'data');
   return child;

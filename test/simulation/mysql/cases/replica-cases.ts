@@ -190,6 +190,8 @@ export const replicaCases: readonly ModelCase[] = [
       await mysql.upstream(say.insert('t', 'other'));
       await mysql.upstream(say.insert('t', 'n', 'right'));
       await mysql.applierWaits();
+      // The applier shows as waiting from the start of its commit, before the row is visible.
+      while (words(await mysql.ask('admin', say.scan('t'))) === 'rows') await mysql.pass();
       note(`meanwhile: ${words(await mysql.ask('admin', say.scan('t')))}`);
       note(`executed: ${await mysql.executed()}`);
       await mysql.stillWaits(errant);

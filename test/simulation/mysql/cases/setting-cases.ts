@@ -351,6 +351,8 @@ export const settingCases: readonly ModelCase[] = [
       note(`within a transaction: ${await statusOf(mysql, 'was_log_bin_off')}`);
       await mysql.ask('unlogged', { kind: 'rollback' });
       await mysql.ask('unlogged', { kind: 'set-log-bin', isOn: false });
+      // MySQL records a statement after its answer, and before it reads the next one.
+      await mysql.ask('unlogged', { kind: 'gtid-executed' });
       note(`after: ${await statusOf(mysql, 'was_log_bin_off')}`);
       await mysql.disconnect('unlogged');
       note(`its session is gone: ${await statusOf(mysql, 'was_log_bin_off')}`);
