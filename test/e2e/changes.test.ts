@@ -19,7 +19,7 @@ import { connectApp, runAsApp } from '../support/app-connection.ts';
 import { BinraftCluster } from '../support/binraft-cluster.ts';
 import { basePortOf } from '../support/cluster-ports.ts';
 import { eventually } from '../support/eventually.ts';
-import { kill, pause } from '../support/processes.ts';
+import { kill, whilePaused } from '../support/processes.ts';
 import { Workload } from '../support/workload.ts';
 
 // The change stream and the watch of a real cluster, as the command, gRPC clients and the examples
@@ -209,16 +209,13 @@ test('when a node falls silent in a transaction, its service and the command go 
 
   // Neither consumer has read more than its buffers hold. The last row never reaches their node.
   const { pid } = await cluster.nodeStatus(id);
-  await pause(pid);
-  try {
+  await whilePaused(pid, async () => {
     await using session = await connectApp(cluster, leader.ports.readWrite);
     await session.query("INSERT INTO shop.notes VALUES (9, 'last')");
     command.output.resume();
     while (events.at(-1)?.after?.['id'] !== 9) events.push(...(await stream.next()).value.events);
     await command.until(() => command.lines.at(-1)?.includes('"last"') === true, 'it has all rows');
-  } finally {
-    kill(pid, 'SIGCONT');
-  }
+  });
   for (const received of [events, command.lines.map(parseEvent)])
     expect(received.map((event) => event.after?.['id'])).toEqual([...ids, 9]);
   expect(command.errors).toContain('the node has fallen silent; trying again');

@@ -10,7 +10,7 @@ import { connectApp } from '../support/app-connection.ts';
 import { BinraftCluster, type TestNode } from '../support/binraft-cluster.ts';
 import { basePortOf } from '../support/cluster-ports.ts';
 import { eventually } from '../support/eventually.ts';
-import { kill, killAndAwait, pause } from '../support/processes.ts';
+import { kill, killAndAwait, pause, whilePaused } from '../support/processes.ts';
 import { connectRoot } from '../support/root-connection.ts';
 import { verify } from '../support/verify.ts';
 import { Workload, type WriteHistory } from '../support/workload.ts';
@@ -88,16 +88,13 @@ test('an errant write let through while the sidecar was stopped is found, and th
   const sidecar = (await cluster.nodeStatus(follower.id)).pid;
   {
     await using root = await connectRoot(follower);
-    await pause(sidecar);
-    try {
+    await whilePaused(sidecar, async () => {
       await root.query('SET GLOBAL rpl_semi_sync_source_enabled = 0');
       await root.query('SET GLOBAL super_read_only = 0');
       await root.query('SET GLOBAL read_only = 0');
       await insertMark(root, 'passed');
       expect(await nodesHolding('passed')).toEqual([follower.id]);
-    } finally {
-      kill(sidecar, 'SIGCONT');
-    }
+    });
   }
 
   await replaced(follower, before);
@@ -116,16 +113,13 @@ test('what an import without binlog wrote on a follower is found, and the node r
     await using root = await connectRoot(follower);
     const sidecar = (await cluster.nodeStatus(follower.id)).pid;
     // Otherwise the node may restart its server for the first statement alone.
-    await pause(sidecar);
-    try {
+    await whilePaused(sidecar, async () => {
       await root.query('SET GLOBAL read_only = 0');
       // As mysqldump writes it.
       await root.query('SET @MYSQLDUMP_TEMP_LOG_BIN = @@SESSION.SQL_LOG_BIN');
       await root.query('SET @@SESSION.SQL_LOG_BIN= 0');
       await insertMark(root, 'imported');
-    } finally {
-      kill(sidecar, 'SIGCONT');
-    }
+    });
   }
 
   await replaced(follower, before);

@@ -1,6 +1,6 @@
 import type { NodeStatus } from '../../cluster/status/node-status.ts';
 import type { TestNode } from './binraft-cluster.ts';
-import { kill, pause } from './processes.ts';
+import { whilePaused } from './processes.ts';
 import { connectRoot } from './root-connection.ts';
 
 /** What a server remembers of statements; see `StatementTraces`. */
@@ -17,15 +17,12 @@ export async function writeHidden(
 ): Promise<void> {
   await using root = await connectRoot(node);
   const isReplica = status.mysql.role === 'replica';
-  await pause(status.pid);
-  try {
+  await whilePaused(status.pid, async () => {
     if (isReplica) await root.query('SET GLOBAL read_only = OFF');
     await root.query('SET SESSION sql_log_bin = 0');
     for (const sql of statements) await root.query(sql);
     await root.query('SET SESSION sql_log_bin = 1');
     if (isReplica) await root.query('SET GLOBAL super_read_only = ON');
     for (const name of memories) await root.query(`TRUNCATE TABLE performance_schema.${name}`);
-  } finally {
-    kill(status.pid, 'SIGCONT');
-  }
+  });
 }

@@ -61,6 +61,16 @@ export async function pause(pid: number): Promise<void> {
   await eventually(async () => (standsStill(pid) ? true : null), `${pid} stands still`);
 }
 
+/** The process continues afterwards, even if the work fails. */
+export async function whilePaused(pid: number, work: () => Promise<void>): Promise<void> {
+  await pause(pid);
+  try {
+    await work();
+  } finally {
+    kill(pid, 'SIGCONT');
+  }
+}
+
 /** None of its threads runs; so it is too of one that is gone. */
 export function standsStill(pid: number): boolean {
   return threadStates(pid).every((state) => 'TtZX'.includes(state));
