@@ -1,6 +1,4 @@
-import { randomInt } from 'node:crypto';
 import { parseArgs } from 'node:util';
-import { printFinding } from '../run/finding.ts';
 import { type Catch, type HuntLimits, hunt } from './hunt.ts';
 import type { Mutation } from './mutation.ts';
 import { mutationOf, mutations } from './mutations.ts';
@@ -10,7 +8,6 @@ import { tableText } from './table.ts';
 
 const usage = `npm run test:mutations -- [options]
   --only ID,…         these mutations only (default: all)
-  --sample N          so many of them, drawn at random; one that is not found is listed, and is no failure
   --seeds N           give a mutation up after so many seeds (default 2000)
   --cpu-seconds T     … or after so much CPU time (default 1200)
   --survivor-seeds N  seeds for those that are known not to be found (default 100)
@@ -25,7 +22,6 @@ interface Settings {
   readonly survivorSeeds: number;
   readonly jobs: number;
   readonly isListing: boolean;
-  readonly isSample: boolean;
 }
 
 process.exitCode = await main();
@@ -53,7 +49,6 @@ function readSettings(): Settings | null {
   const { values } = parseArgs({
     options: {
       only: { type: 'string' },
-      sample: { type: 'string' },
       seeds: { type: 'string', default: '2000' },
       'cpu-seconds': { type: 'string', default: '1200' },
       'survivor-seeds': { type: 'string', default: '100' },
@@ -63,11 +58,8 @@ function readSettings(): Settings | null {
     },
   });
   if (values.help) return null;
-  const named = values.only === undefined ? mutations : values.only.split(',').map(mutationOf);
-  const { sample } = values;
   return {
-    chosen: sample === undefined ? named : sampleOf(named, wholeNumber('sample', sample)),
-    isSample: sample !== undefined,
+    chosen: values.only === undefined ? mutations : values.only.split(',').map(mutationOf),
     limits: {
       seedsMax: wholeNumber('seeds', values.seeds),
       cpuSecondsMax: wholeNumber('cpu-seconds', values['cpu-seconds']),
@@ -76,16 +68,6 @@ function readSettings(): Settings | null {
     jobs: wholeNumber('jobs', values.jobs),
     isListing: values.list,
   };
-}
-
-/** Each run draws anew, so that over time every mutation that can be found gets its turn. */
-function sampleOf(all: readonly Mutation[], count: number): readonly Mutation[] {
-  const left = all.filter(({ survives }) => survives === undefined);
-  const drawn: Mutation[] = [];
-  while (drawn.length < count && left.length > 0) {
-    drawn.push(...left.splice(randomInt(left.length), 1));
-  }
-  return drawn;
 }
 
 function wholeNumber(name: string, text: string): number {
@@ -117,14 +99,6 @@ async function huntAll(settings: Settings): Promise<number> {
   const wrong = ordered.filter(
     ({ mutation, caughtBy }) => (caughtBy === null) !== (mutation.survives !== undefined),
   );
-  if (settings.isSample) {
-    // A sample has little time, and some mutations take hundreds of seeds.
-    for (const missed of wrong) {
-      const command = `npm run test:mutations -- --only ${missed.mutation.id}`;
-      printFinding(`mutation ${sentenceOf(missed)}; to search longer: ${command}`);
-    }
-    return 0;
-  }
   print(`${ordered.length} mutations, ${wrong.length} did not end as they should`);
   for (const { mutation } of wrong) print(`  ${mutation.id}: ${mutation.survives ?? 'not found'}`);
   return wrong.length === 0 ? 0 : 1;
