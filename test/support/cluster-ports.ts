@@ -36,7 +36,7 @@ const users = [
   'node',
   'oracle',
   'own-transactions',
-  'power-cut',
+  'kill-everything',
   'read-only-port',
   'same-on-all-nodes',
   'snapshots',
@@ -49,6 +49,11 @@ const users = [
   'server-features',
   'page',
   'changes',
+  'main-job',
+  'power-cuts',
+  'released-backups',
+  'released-data',
+  'released-upgrade',
 ] as const;
 
 export type ClusterUser = (typeof users)[number];
