@@ -1,10 +1,11 @@
 import { createServer as createHttpServer, type RequestListener, type Server } from 'node:http';
 import { createServer as createHttpsServer } from 'node:https';
 import { createServer, type Server as Listener, type Socket } from 'node:net';
+import { scaledDeadline } from '../base/deadline.ts';
 import { beginsTls } from '../base/tls-acceptor.ts';
 import { type AdminTls, nodesServerName } from './admin-tls.ts';
 
-const greetingTimeoutMs = 10_000;
+const greetingTimeoutMs = scaledDeadline(10_000);
 
 /** One port for HTTP with and without TLS: the first byte of a connection tells which it is. */
 export class AdminListener {

@@ -1,3 +1,4 @@
+import { scaledDeadline } from '../base/deadline.ts';
 import { messageOf } from '../base/errors.ts';
 import type { AdminPeer } from '../cluster/cluster-link.ts';
 import {
@@ -14,8 +15,8 @@ import { type PeerAccess, type PeerAnswer, requestPeer } from './client/peer-req
  * Reading a range, or all definitions of a large schema, takes seconds; a server that hangs must
  * not be waited for.
  */
-const answerTimeoutMs = 60_000;
-const endTimeoutMs = 2_000;
+const answerTimeoutMs = scaledDeadline(60_000);
+const endTimeoutMs = scaledDeadline(2_000);
 
 /** Another node, asked over its admin port. What it answers is taken at its word. */
 export function comparedPeer(

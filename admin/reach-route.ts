@@ -1,3 +1,4 @@
+import { scaledDeadline } from '../base/deadline.ts';
 import { dialPort, type PortAnswer } from '../base/dial-port.ts';
 import type { AdminPeer } from '../cluster/cluster-link.ts';
 import type { Handler } from './route.ts';
@@ -17,7 +18,7 @@ export interface ReachReport {
   readonly members: readonly { readonly id: string; readonly ports: readonly PortAnswer[] }[];
 }
 
-const dialTimeoutMs = 1500;
+const dialTimeoutMs = scaledDeadline(1500);
 
 /** Who asks while the ports are dialled gets the same answer: no request has them dialled more. */
 export function reachRoute({

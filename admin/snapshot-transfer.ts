@@ -4,6 +4,7 @@ import { z } from 'zod';
 import { concatBytes } from '../base/bytes.ts';
 import type { Clock } from '../base/clock.ts';
 import { after } from '../base/clock.ts';
+import { scaledDeadline } from '../base/deadline.ts';
 import { messageOf, OperationalError } from '../base/errors.ts';
 import type { SnapshotLabel } from '../mysql-bridge/snapshot/core/snapshot-status.ts';
 import type { SnapshotCopy } from '../mysql-bridge/snapshot/snapshot-files.ts';
@@ -24,7 +25,7 @@ const path = '/snapshot';
 /** Each reads from the disk that commits wait for. */
 const streamsMax = 4;
 /** A transfer of which nothing comes for so long is cut, and taken up again. */
-const silenceMs = 15_000;
+const silenceMs = scaledDeadline(15_000);
 /** A backup may pause while it uploads what it has. */
 const unreadMsMax = 300_000;
 /** Files up to this size are fetched together, so that speed depends on bytes and not on files. */

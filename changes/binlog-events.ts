@@ -1,4 +1,5 @@
 import { after, type Clock } from '../base/clock.ts';
+import { scaledDeadline } from '../base/deadline.ts';
 import { BinlogError } from '../mysql-bridge/binlog/binlog-error.ts';
 import { isChecksumRight } from '../mysql-bridge/binlog/checksum.ts';
 import { decodeEventHeader, eventHeaderBytes } from '../mysql-bridge/binlog/event-header.ts';
@@ -17,7 +18,7 @@ const headBytes = 128 * 1024;
 /** The socket is not read while this much waits to be decoded. */
 const queuedBytesMax = 1024 * 1024;
 /** A node sends a heartbeat every second, but only after it has found where to begin. */
-const silenceMsMax = { first: 15_000, later: 5000 } as const;
+const silenceMsMax = { first: scaledDeadline(15_000), later: scaledDeadline(5000) } as const;
 
 /** The events of one dump, whole and verified, as fast as the caller takes them. */
 export class BinlogEvents {

@@ -1,6 +1,7 @@
 import { hash, randomUUID } from 'node:crypto';
 import { addAbortListener } from 'node:events';
 import { after } from '../base/clock.ts';
+import { scaledDeadline } from '../base/deadline.ts';
 import { GtidSet } from '../mysql-bridge/binlog/gtid-set.ts';
 import { decodeServerUuid } from '../mysql-bridge/binlog/server-uuid.ts';
 import { DumpClient } from '../mysql-bridge/client/dump-client.ts';
@@ -22,7 +23,7 @@ export interface FollowedRange extends ChangeDecoderOptions {
 }
 
 const heartbeatPeriodMs = 1000;
-const loginTimeoutMs = 5000;
+const loginTimeoutMs = scaledDeadline(5000);
 /** A consumer gets its cursor this often when none of its tables changes. */
 const progressMs = 5000;
 

@@ -1,4 +1,5 @@
 import type { Clock } from '../base/clock.ts';
+import { scaledDeadline } from '../base/deadline.ts';
 import { codeOf, messageOf, OperationalError } from '../base/errors.ts';
 import { addressText } from '../base/host.ts';
 import { MySqlConnectionError } from '../mysql-bridge/client/errors.ts';
@@ -26,9 +27,9 @@ export interface TurnOptions {
 }
 
 const pauseMs = 250;
-const patienceMs = 20_000;
+const patienceMs = scaledDeadline(20_000);
 /** A leader that was just replaced may not know the newest cursor, but only for a moment. */
-const unknownCursorMs = 3000;
+const unknownCursorMs = scaledDeadline(3000);
 
 /** Tries the nodes in turn, and decides when to give up. */
 export class NodeTurns {

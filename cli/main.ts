@@ -3,6 +3,7 @@
 import { resolve } from 'node:path';
 import { Command, CommanderError, InvalidArgumentError, Option } from 'commander';
 import { SystemClock } from '../base/clock.ts';
+import { checkDeadlineScale } from '../base/deadline.ts';
 import { codeOf, messageOf, OperationalError } from '../base/errors.ts';
 import { FatalError } from '../base/fatal.ts';
 import { modelNames } from '../history/models/registry.ts';
@@ -88,6 +89,7 @@ async function main(argv: readonly string[]): Promise<number> {
   addRestore(program, { terminal, clock });
   arrangeHelp(program);
   try {
+    checkDeadlineScale();
     await program.parseAsync(argv);
     return exitStatus;
   } catch (thrown) {

@@ -1,10 +1,11 @@
+import { scaledDeadline } from '../base/deadline.ts';
 import { OperationalError } from '../base/errors.ts';
 import type { RequireTlsReport } from '../raft/index.ts';
 import type { AdminAddress } from '../tools/client/admin-client.ts';
 import { answerOf, askNode } from '../tools/client/admin-client.ts';
 import type { Terminal } from '../tools/text/terminal.ts';
 
-const timeoutMs = 30_000;
+const timeoutMs = scaledDeadline(30_000);
 
 /**
  * `binraft require-tls`: has all nodes refuse links without TLS, for ever. ADMIN_TLS_NOT_REQUIRED

@@ -1,3 +1,4 @@
+import { scaledDeadline } from '../base/deadline.ts';
 import type { ClusterSessions, MemberSessions } from '../cluster/status/session-report.ts';
 import type { AdminAddress } from '../tools/client/admin-client.ts';
 import { answerOf, askNode } from '../tools/client/admin-client.ts';
@@ -5,7 +6,7 @@ import { duration } from '../tools/text/status-table.ts';
 import { renderTable } from '../tools/text/table.ts';
 import type { Terminal } from '../tools/text/terminal.ts';
 
-const timeoutMs = 5000;
+const timeoutMs = scaledDeadline(5000);
 const headers = ['node', 'port', 'account', 'client', 'TLS', 'since', 'id'];
 
 /** `binraft sessions`: who is connected from where, on every node. */

@@ -1,4 +1,5 @@
 import type { Clock } from '../base/clock.ts';
+import { scaledDeadline } from '../base/deadline.ts';
 import { OperationalError } from '../base/errors.ts';
 import { sizeText } from '../base/size-text.ts';
 import type { SnapshotReport } from '../cluster/local-member.ts';
@@ -7,7 +8,7 @@ import type { AdminAddress } from '../tools/client/admin-client.ts';
 import { answerOf, askNode, fetchCluster } from '../tools/client/admin-client.ts';
 import type { Terminal } from '../tools/text/terminal.ts';
 
-const orderTimeoutMs = 15_000;
+const orderTimeoutMs = scaledDeadline(15_000);
 const pollMs = 200;
 
 /**

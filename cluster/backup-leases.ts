@@ -1,8 +1,9 @@
 import type { Clock } from '../base/clock.ts';
+import { scaledDeadline } from '../base/deadline.ts';
 import type { BackupReport, WatchedBackup } from './status/backup-report.ts';
 
 /** A lease ends when its holder has not reported for so long. */
-export const backupLeaseMs = 10_000;
+export const backupLeaseMs: number = scaledDeadline(10_000);
 /** A target that `node.yaml` does not name is forgotten after so long without a report. */
 const memoryMs = 7 * 24 * 3_600_000;
 const targetsMax = 32;

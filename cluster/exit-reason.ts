@@ -1,9 +1,10 @@
+import { scaledDeadline } from '../base/deadline.ts';
 import type { AdminPeer, ClusterLink } from './cluster-link.ts';
 import type { LastWords } from './status/node-status.ts';
 
 // A node that exits with an error tells the other members why, so that their status can show it.
 
-const timeoutMs = 1000;
+const timeoutMs = scaledDeadline(1000);
 const codePattern = /^[A-Z][A-Z_]{0,63}$/;
 const messageLengthMax = 1000;
 

@@ -1,4 +1,5 @@
 import type { Clock } from '../base/clock.ts';
+import { scaledDeadline } from '../base/deadline.ts';
 import { messageOf } from '../base/errors.ts';
 import { allMembers } from '../raft/core/membership.ts';
 import type { RequireTlsReport } from '../raft/index.ts';
@@ -26,7 +27,7 @@ export interface FinishParts {
 }
 
 /** Time for each member to poll the cluster several times. */
-const followMsMax = 30_000;
+const followMsMax = scaledDeadline(30_000);
 const pauseMs = 500;
 
 /**

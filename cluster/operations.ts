@@ -1,3 +1,4 @@
+import { scaledDeadline } from '../base/deadline.ts';
 import type { RequireTlsReport } from '../raft/index.ts';
 import type { AdminPeer, NodeAnswers, NodeRequest } from './cluster-link.ts';
 import type { DrainReport } from './drain.ts';
@@ -23,12 +24,12 @@ type Forwarded<Report> =
   | { readonly outcome: 'answered'; readonly report: Report }
   | { readonly outcome: 'refused' | 'unknown'; readonly reason: string };
 
-const forwardTimeoutMs = 60_000;
+const forwardTimeoutMs = scaledDeadline(60_000);
 /** Longer than a drain takes with the largest settings that `node.yaml` is likely to have. */
 const drainTimeoutMs = 1_200_000;
 /** A node tries changed options on a temporary server before it answers. */
-const restartTimeoutMs = 120_000;
-const snapshotTimeoutMs = 5000;
+const restartTimeoutMs = scaledDeadline(120_000);
+const snapshotTimeoutMs = scaledDeadline(5000);
 
 /**
  * What an operator can ask of the cluster. Any node accepts a request, and forwards it to the node

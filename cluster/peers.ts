@@ -1,4 +1,5 @@
 import type { Clock } from '../base/clock.ts';
+import { scaledDeadline } from '../base/deadline.ts';
 import { addressText } from '../base/host.ts';
 import type { Logger } from '../base/logger.ts';
 import type { Donation } from '../mysql-bridge/snapshot/core/donor-choice.ts';
@@ -43,10 +44,10 @@ type MemberAnswer<Kind extends QueryKind> =
   | { readonly kind: 'reached'; readonly id: string; readonly report: NodeAnswers[Kind] }
   | UnreachableMember;
 
-const queryTimeoutMs = 1500;
+const queryTimeoutMs = scaledDeadline(1500);
 /** Shorter than a query, because the node that asked for the relay is waiting. */
-const relayTimeoutMs = 1000;
-const newsTimeoutMs = 60_000;
+const relayTimeoutMs = scaledDeadline(1000);
+const newsTimeoutMs = scaledDeadline(60_000);
 
 /** The members as this node reaches them: queries to all, news for all, and their snapshots. */
 export class Peers {

@@ -1,4 +1,5 @@
 import type { Clock } from '../base/clock.ts';
+import { scaledDeadline } from '../base/deadline.ts';
 import type { Logger } from '../base/logger.ts';
 import type { Bridge } from '../mysql-bridge/role/bridge.ts';
 import type { TransferReport } from './local-member.ts';
@@ -28,7 +29,7 @@ const settleMs = 60_000;
  * that is slow only under a primary's load would make leadership go round in circles.
  */
 const slowMemoryMs = 300_000;
-const takeOverMsMax = 2000;
+const takeOverMsMax = scaledDeadline(2000);
 
 export interface RankWatchParts {
   readonly bridge: Pick<Bridge, 'letOthersGoFirst' | 'state'>;

@@ -1,4 +1,5 @@
 import type { Clock } from '../base/clock.ts';
+import { scaledDeadline } from '../base/deadline.ts';
 import type { LocalMember, TransferReport } from './local-member.ts';
 import type { Peers } from './peers.ts';
 import { type NodeStatus, reachedOf } from './status/node-status.ts';
@@ -6,12 +7,12 @@ import { chooseSuccessor, type Successor } from './status/successor.ts';
 
 const pollMs = 50;
 /** How long to wait for a follower that has just joined, or that lags for a moment. */
-const readyWaitMs = 3000;
+const readyWaitMs = scaledDeadline(3000);
 /** The most time that a successor may need to apply its backlog before it can serve. */
-const takeOverMsMax = 2000;
+const takeOverMsMax = scaledDeadline(2000);
 /** How long to wait for the latest DDL and account statements to be verified. */
-const verifyWaitMs = 8000;
-const servingWaitMs = 15_000;
+const verifyWaitMs = scaledDeadline(8000);
+const servingWaitMs = scaledDeadline(15_000);
 
 export interface TransferOptions {
   readonly self: string;

@@ -1,10 +1,11 @@
+import { scaledDeadline } from '../base/deadline.ts';
 import type { Logger } from '../base/logger.ts';
 import { chooseSuccessor } from '../cluster/status/successor.ts';
 import type { NodeParts } from './parts.ts';
 
 /** How long a primary that is stopping waits for its last statements to be verified. */
-const verifyMsMax = 3000;
-const takeOverMsMax = 2000;
+const verifyMsMax = scaledDeadline(3000);
+const takeOverMsMax = scaledDeadline(2000);
 
 /** A switchover for `binraft drain`. Returns why this node still leads; null if it does not. */
 export async function handOverForDrain({ control }: NodeParts): Promise<string | null> {

@@ -4,6 +4,7 @@ import type { PeerAccess } from '../admin/client/peer-request.ts';
 import { requestPeer } from '../admin/client/peer-request.ts';
 import type { RetireOrder } from '../admin/retire-route.ts';
 import type { Clock } from '../base/clock.ts';
+import { scaledDeadline } from '../base/deadline.ts';
 import { dialPort } from '../base/dial-port.ts';
 import { messageOf } from '../base/errors.ts';
 import type { Logger } from '../base/logger.ts';
@@ -17,8 +18,8 @@ import { makeNodeCredentials } from './identity/node-credentials.ts';
 const pauseMs = 500;
 /** Where another program has the port, such as a node of the new cluster. */
 const strangerPauseMs = 5000;
-const dialTimeoutMs = 1000;
-const orderTimeoutMs = 5000;
+const dialTimeoutMs = scaledDeadline(1000);
+const orderTimeoutMs = scaledDeadline(5000);
 /** An old cluster that had a leader this recently may only be restarting a node or electing. */
 const servingMemoryMs = 60_000;
 

@@ -1,10 +1,11 @@
 import type { Clock } from '../base/clock.ts';
+import { scaledDeadline } from '../base/deadline.ts';
 import { type DrainStage, drainIdleMs } from './core/drain-rule.ts';
 import type { SharedGate } from './shared-gate.ts';
 import type { ToWorker } from './worker/worker-messages.ts';
 
 const pollMs = 20;
-const leavingMs = 5000;
+const leavingMs = scaledDeadline(5000);
 /** After the deadline, the sessions that are left get this long to be told that they end. */
 export const drainTailMs: number = drainIdleMs + 1000;
 

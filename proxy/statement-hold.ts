@@ -1,4 +1,5 @@
 import { after, type Clock } from '../base/clock.ts';
+import { scaledDeadline } from '../base/deadline.ts';
 import { lookMs } from './core/lull.ts';
 import type { BlockingSession, HoldOutcome } from './proxy-api.ts';
 import type { SharedGate } from './shared-gate.ts';
@@ -8,7 +9,7 @@ import type { ToWorker } from './worker/worker-messages.ts';
  * A hold that nobody ends is over this long after its deadline: clients must not wait for a node
  * that has forgotten them.
  */
-const forgottenMs = 10_000;
+const forgottenMs = scaledDeadline(10_000);
 /**
  * Requests of applications that have begun get so long to end before their statements are held,
  * too: most web pages need less. New sessions wait that long, so there is no more of it.

@@ -1,5 +1,6 @@
 import { type IncomingMessage, request as requestHttp } from 'node:http';
 import { type RequestOptions, request as requestHttps } from 'node:https';
+import { scaledDeadline } from '../../base/deadline.ts';
 
 /** One request to an admin port, from a node or from a tool. */
 export interface HttpRequest {
@@ -14,7 +15,7 @@ export interface HttpRequest {
   readonly tls: RequestOptions | null;
 }
 
-const connectTimeoutMs = 10_000;
+const connectTimeoutMs = scaledDeadline(10_000);
 /** The limit for requests that have no deadline of their own, such as streams. */
 const idleTimeoutMs = 300_000;
 

@@ -1,6 +1,7 @@
 import { connect, type Socket } from 'node:net';
 import { type Connection, createConnection, type QueryError } from 'mysql2';
 import { after, type Clock } from '../../base/clock.ts';
+import { scaledDeadline } from '../../base/deadline.ts';
 import { codeOf, messageOf } from '../../base/errors.ts';
 import type { InternalAccount } from '../../mysql-bridge/server/mysql-server.ts';
 import { ownSessionSettings } from '../../mysql-bridge/server/session-settings.ts';
@@ -10,7 +11,7 @@ import type { NodeEndpoint } from '../node-turns.ts';
 /** The values of a row as the server sent them. */
 export type RawRow = readonly (Buffer | null)[];
 
-const connectTimeoutMs = 15_000;
+const connectTimeoutMs = scaledDeadline(15_000);
 /** A server that has said nothing for this long counts as lost. */
 const silenceMsMax = 120_000;
 /** A consumer may stop reading for this long. Meanwhile the server keeps old versions of rows. */

@@ -1,4 +1,5 @@
 import type { Clock } from '../../base/clock.ts';
+import { scaledDeadline } from '../../base/deadline.ts';
 import { GtidSet } from '../../mysql-bridge/binlog/gtid-set.ts';
 import { ChangesError } from '../errors.ts';
 import type { CopySession } from './copy-session.ts';
@@ -13,7 +14,7 @@ const attemptSql = `SELECT @@GLOBAL.gtid_executed;
   SELECT @@GLOBAL.gtid_owned = '' OR EXISTS (
     SELECT 1 FROM information_schema.PROCESSLIST WHERE STATE LIKE 'Waiting for semi-sync ACK%');
   SELECT @@GLOBAL.gtid_executed`;
-const attemptsMsMax = 15_000;
+const attemptsMsMax = scaledDeadline(15_000);
 
 /**
  * Begins a transaction, and returns exactly the transactions that it sees. It takes no lock, so it

@@ -1,3 +1,4 @@
+import { scaledDeadline } from '../../base/deadline.ts';
 import type { AdminPeer } from '../cluster-link.ts';
 import type { ClusterOptions } from '../peers.ts';
 import type { NodeStatus } from '../status/node-status.ts';
@@ -6,7 +7,7 @@ import { type ClusterTimeline, isTimelineEvent } from './timeline-event.ts';
 
 export type ExchangeOptions = Pick<ClusterOptions, 'hasLeft' | 'link' | 'members' | 'self'>;
 
-const timeoutMs = 1500;
+const timeoutMs = scaledDeadline(1500);
 
 /**
  * Copies the events of the other members into this node's timeline. They pass on what they have

@@ -1,4 +1,5 @@
 import type { Clock } from '../../base/clock.ts';
+import { scaledDeadline } from '../../base/deadline.ts';
 import { codeOf, messageOf } from '../../base/errors.ts';
 import { GtidSet } from '../binlog/gtid-set.ts';
 import { MySqlServerError } from '../server/errors.ts';
@@ -22,10 +23,10 @@ import { definitionSettingsSql, readDefinitions } from './definitions.ts';
 import { checksumOf, type TableChecksum } from './table-checksum.ts';
 import { readTableShape } from './table-shape.ts';
 
-const timeoutMs = 10_000;
-const definitionTimeoutMs = 30_000;
+const timeoutMs = scaledDeadline(10_000);
+const definitionTimeoutMs = scaledDeadline(30_000);
 /** The longest that one statement may read, and the undo log be kept for it. */
-const readMsMax = 20_000;
+const readMsMax = scaledDeadline(20_000);
 /**
  * How long a statement of ours may stand in the way of a change of its table before it is asked
  * after.

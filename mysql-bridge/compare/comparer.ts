@@ -1,4 +1,5 @@
 import { after, type Clock } from '../../base/clock.ts';
+import { scaledDeadline } from '../../base/deadline.ts';
 import type { LogIndex } from '../../raft/core/types.ts';
 import { GtidSet } from '../binlog/gtid-set.ts';
 import type { RoleState } from '../role/core/role-types.ts';
@@ -45,9 +46,9 @@ export interface ComparerParts {
 }
 
 /** Whoever compares asks more often, and nobody's view must outlive him. */
-const idleMsMax = 30_000;
+const idleMsMax = scaledDeadline(30_000);
 /** For an applier to come to where it is wanted. */
-const applyMsMax = 4_000;
+const applyMsMax = scaledDeadline(4_000);
 /**
  * Commits wait so long at most for a view of the primary, and are left alone for a moment when that
  * was not enough.

@@ -1,4 +1,5 @@
 import { after, type Clock } from '../../base/clock.ts';
+import { scaledDeadline } from '../../base/deadline.ts';
 import type { LogIndex } from '../../raft/core/types.ts';
 import { logIndex } from '../../raft/core/types.ts';
 import type { RaftStatus } from '../../raft/raft-api.ts';
@@ -6,7 +7,7 @@ import type { GtidSet } from '../binlog/gtid-set.ts';
 import type { DumpLedger } from '../source/dump-stream.ts';
 
 /** Whoever held it may be gone, and a server must not fall behind for it. */
-const holdMsMax = 5_000;
+const holdMsMax = scaledDeadline(5_000);
 
 /**
  * What this node's own server is fed from the log. Held at an index it gets nothing behind that

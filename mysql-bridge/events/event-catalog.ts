@@ -1,4 +1,5 @@
 import { escapeId, escape as quote } from 'mysql2';
+import { scaledDeadline } from '../../base/deadline.ts';
 import { MySqlServerError } from '../server/errors.ts';
 import { textOf } from '../server/server-facts.ts';
 import { ownSessionSettings } from '../server/session-settings.ts';
@@ -8,7 +9,7 @@ import type { EventStatus } from './event-statement.ts';
 import type { RecordedEvent, ScheduledEvent } from './former-status.ts';
 
 /** A write waits for a quorum. */
-const timeoutMs = 30_000;
+const timeoutMs = scaledDeadline(30_000);
 const noSuchTable = 1146;
 
 const eventsSql = `

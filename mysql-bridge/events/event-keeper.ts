@@ -1,5 +1,6 @@
 import { fromUtf8 } from '../../base/bytes.ts';
 import type { Clock } from '../../base/clock.ts';
+import { scaledDeadline } from '../../base/deadline.ts';
 import { codeOf, messageOf } from '../../base/errors.ts';
 import type { Logger } from '../../base/logger.ts';
 import { withinDeadline } from '../../base/within-deadline.ts';
@@ -28,7 +29,7 @@ export interface EventKeeperParts {
 
 const pollMs = 1000;
 /** Clients wait this long at most for the events to be resumed; the rest is done beside them. */
-const resumeDeadlineMs = 5000;
+const resumeDeadlineMs = scaledDeadline(5000);
 
 const reasons = {
   unknown: 'it is not known whether it was enabled on the former primary',

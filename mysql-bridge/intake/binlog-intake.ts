@@ -1,5 +1,6 @@
 import { assert } from '../../base/assert.ts';
 import type { Clock } from '../../base/clock.ts';
+import { scaledDeadline } from '../../base/deadline.ts';
 import { messageOf } from '../../base/errors.ts';
 import type { Logger } from '../../base/logger.ts';
 import { type LogIndex, type Term, term as termOf } from '../../raft/core/types.ts';
@@ -61,7 +62,7 @@ const outboxBytesMax = 8 * 1024 * 1024;
 /** A proposal of this size gains nothing by waiting for more transactions. */
 const gatheredBytesMax = 64 * 1024;
 const heartbeatPeriodMs = 1000;
-const loginTimeoutMs = 5000;
+const loginTimeoutMs = scaledDeadline(5000);
 
 type Mode =
   /** The server is a replica: what arrives is an errant write, which gets no ack. */

@@ -1,4 +1,5 @@
 import type { Clock } from '../../base/clock.ts';
+import { scaledDeadline } from '../../base/deadline.ts';
 import { logIndex } from '../../raft/core/types.ts';
 import type { Raft } from '../../raft/raft-api.ts';
 import { type CommitQuestion, CommitSearch, type CommitVerdict } from './commit-search.ts';
@@ -9,7 +10,7 @@ const lookMs = 20;
  * A leader whose server has died steps down within this time. If it still leads afterwards, only
  * the session's connection broke, and its command may still be running.
  */
-const stepDownMs = 750;
+const stepDownMs = scaledDeadline(750);
 /** The most that one search reads. */
 const searchBytesMax = 256 * 1024 * 1024;
 

@@ -1,4 +1,5 @@
 import { assertNever } from '../../base/assert.ts';
+import { scaledDeadline } from '../../base/deadline.ts';
 import { codeOf, messageOf } from '../../base/errors.ts';
 import { endOnAssertion } from '../../base/fatal.ts';
 import type { LogIndex } from '../../raft/core/types.ts';
@@ -29,8 +30,8 @@ import { ServerWatch } from './server-watch.ts';
 export type { BridgeStatus, ServerFailure, TransferOutcome } from './bridge-status.ts';
 
 const tickMs = 100;
-const stopDeadlineMs = 4000;
-const quiesceForStopMs = 1500;
+const stopDeadlineMs = scaledDeadline(4000);
+const quiesceForStopMs = scaledDeadline(1500);
 
 /**
  * The shell around the role machine: tells it facts, carries out its orders, owns the server's

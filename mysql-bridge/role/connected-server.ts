@@ -1,3 +1,4 @@
+import { scaledDeadline } from '../../base/deadline.ts';
 import { messageOf, OperationalError } from '../../base/errors.ts';
 import { type LogIndex, logIndex } from '../../raft/core/types.ts';
 import type { Gtid } from '../binlog/gtid.ts';
@@ -8,7 +9,7 @@ import type { BridgeOptions, BridgeParts, Intake, ServerAdmin } from './bridge-p
 import { ExecutedMemory } from './core/executed-memory.ts';
 
 export const unackedPollMs = 5;
-const drainMsMax = 1000;
+const drainMsMax = scaledDeadline(1000);
 
 /** A task that cannot go on; the role machine decides what follows. */
 export class RoleTaskError extends OperationalError {

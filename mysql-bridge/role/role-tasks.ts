@@ -1,4 +1,5 @@
 import { assertNever } from '../../base/assert.ts';
+import { scaledDeadline } from '../../base/deadline.ts';
 import { codeOf, messageOf } from '../../base/errors.ts';
 import type { LogIndex } from '../../raft/core/types.ts';
 import { formatGtid, type Gtid } from '../binlog/gtid.ts';
@@ -18,7 +19,7 @@ import {
 
 /** How long a promotion waits for the applier before it looks whether it is still wanted. */
 const catchUpSliceMs = 250;
-const writableTimeoutMs = 5000;
+const writableTimeoutMs = scaledDeadline(5000);
 const leaderPollMs = 50;
 
 /** Facts that a task finds besides its own end. */
@@ -146,7 +147,8 @@ export class RoleTasks {
       await this.#parts.server.start();
     } catch (thrown) {
       if (codeOf(thrown) === 'MYSQL_SERVER_CONDEMNED') {
-        this.feedCondemned({ reason: messageOf(thrown), gtids: '' });
+        const reason = messageOf(thrown);
+        this.#events.feed({ kind: 'condemned', reason, gtids: '', isFound: true });
       }
       throw thrown;
     }

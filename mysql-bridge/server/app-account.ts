@@ -2,6 +2,7 @@ import { randomBytes, scrypt, timingSafeEqual } from 'node:crypto';
 import { isDeepStrictEqual, promisify } from 'node:util';
 import { escape as quote } from 'mysql2';
 import type { Clock } from '../../base/clock.ts';
+import { scaledDeadline } from '../../base/deadline.ts';
 import { killRole } from '../protocol/kill-role.ts';
 import { MySqlServerError } from './errors.ts';
 import { SqlConnection } from './sql-connection.ts';
@@ -85,7 +86,7 @@ const timeZoneTables = [
 const loginRefused = 1045;
 const loginLocked = 3118;
 /** Each statement waits for a quorum. */
-const statementTimeoutMs = 30_000;
+const statementTimeoutMs = scaledDeadline(30_000);
 
 export interface MatchedMark {
   readonly mark: string;

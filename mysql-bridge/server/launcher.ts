@@ -1,6 +1,7 @@
+import { scaledDeadline } from '../../base/deadline.ts';
 import { runProgram } from './run-program.ts';
 
-const askTimeoutMs = 5_000;
+const askTimeoutMs = scaledDeadline(5_000);
 
 /**
  * What stands in front of a server's command so that the operating system kills it when this

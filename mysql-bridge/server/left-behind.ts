@@ -1,11 +1,12 @@
 import { glob, readdir, readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Clock } from '../../base/clock.ts';
+import { scaledDeadline } from '../../base/deadline.ts';
 import { codeOf } from '../../base/errors.ts';
 import { pathExists } from './machine.ts';
 import { runProgram } from './run-program.ts';
 
-const goneTimeoutMs = 30_000;
+const goneTimeoutMs = scaledDeadline(30_000);
 const pollMs = 20;
 
 /** The argument by which a server of ours is known among all processes of a machine. */

@@ -1,5 +1,6 @@
 import { assert } from '../../base/assert.ts';
 import type { Clock } from '../../base/clock.ts';
+import { scaledDeadline } from '../../base/deadline.ts';
 import { messageOf } from '../../base/errors.ts';
 import type { NewFormats } from '../../base/new-formats.ts';
 import type { BinlogPosition } from '../binlog/position.ts';
@@ -63,15 +64,15 @@ export interface MySqlAdminOptions {
   readonly openSession?: OpenSqlSession;
 }
 
-const connectTimeoutMs = 5_000;
+const connectTimeoutMs = scaledDeadline(5_000);
 /** Statements that wait for nothing but the server itself. */
-const statementTimeoutMs = 5_000;
+const statementTimeoutMs = scaledDeadline(5_000);
 /** Setting up replication syncs many times, and must succeed on a slow disk too. */
-const followTimeoutMs = 30_000;
+const followTimeoutMs = scaledDeadline(30_000);
 /** Stopping the applier waits for the transaction it is in. */
-const stopTimeoutMs = 60_000;
+const stopTimeoutMs = scaledDeadline(60_000);
 /** Beyond the server's own deadline, for its answer to arrive. */
-const answerGraceMs = 1_000;
+const answerGraceMs = scaledDeadline(1_000);
 const queryInterrupted = 1317;
 const unknownThread = 1094;
 

@@ -4,6 +4,7 @@ import { type AddressInfo, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { isAbsolute, join } from 'node:path';
 import type { Clock } from '../../base/clock.ts';
+import { scaledDeadline } from '../../base/deadline.ts';
 import { messageOf } from '../../base/errors.ts';
 import { silentLogger } from '../../base/logger.ts';
 import { pathExists } from './machine.ts';
@@ -14,7 +15,7 @@ import { defaultTuning } from './server-config.ts';
 
 type Options = Readonly<Record<string, string>>;
 
-const startTimeoutMs = 120_000;
+const startTimeoutMs = scaledDeadline(120_000);
 const smallBufferPoolBytes = 32 * 1024 * 1024;
 
 /**

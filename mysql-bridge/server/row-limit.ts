@@ -1,3 +1,4 @@
+import { scaledDeadline } from '../../base/deadline.ts';
 import { messageOf } from '../../base/errors.ts';
 import type { Logger } from '../../base/logger.ts';
 import { eventBytesMax } from '../binlog/event-header.ts';
@@ -17,7 +18,7 @@ export const rowBytesMax: number = eventBytesMax - 4096;
 /** Old and new values of one row, on their way to the binlog. */
 const rowMemory = 'memory/sql/Row_data_memory::memory';
 const ownLimits: readonly string[] = ['connection_memory_limit', 'global_connection_memory_limit'];
-const timeoutMs = 5_000;
+const timeoutMs = scaledDeadline(5_000);
 
 /**
  * From now on a new session that changes a larger row ends with error 4082, and is rolled back. Not

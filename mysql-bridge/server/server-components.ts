@@ -1,6 +1,7 @@
 import { readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { z } from 'zod';
+import { scaledDeadline } from '../../base/deadline.ts';
 import { allowedComponents } from './server-extras.ts';
 import { textOf } from './server-facts.ts';
 import type { SqlConnection } from './sql-connection.ts';
@@ -10,7 +11,7 @@ import type { SqlConnection } from './sql-connection.ts';
 // what is there: so it must be known what is.
 
 const noteSchema = z.array(z.string());
-const timeoutMs = 5_000;
+const timeoutMs = scaledDeadline(5_000);
 
 /** In the data folder, as the components themselves are: new data has neither. */
 function notePath(dataDirectory: string): string {

@@ -1,6 +1,7 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Clock } from '../../base/clock.ts';
+import { scaledDeadline } from '../../base/deadline.ts';
 import { messageOf } from '../../base/errors.ts';
 import { FatalError } from '../../base/fatal.ts';
 import { judgeAccount } from './account-mark.ts';
@@ -25,7 +26,7 @@ export interface StartProbeOptions {
   readonly clock: Clock;
 }
 
-const connectTimeoutMs = 5_000;
+const connectTimeoutMs = scaledDeadline(5_000);
 
 /** mysqld runs, but this node's accounts are missing or lack privileges. */
 export class AccountsLostError extends Error {

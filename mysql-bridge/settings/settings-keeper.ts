@@ -1,6 +1,7 @@
 import { escape as quote } from 'mysql2';
 import { z } from 'zod';
 import type { Clock } from '../../base/clock.ts';
+import { scaledDeadline } from '../../base/deadline.ts';
 import { codeOf, messageOf } from '../../base/errors.ts';
 import type { Logger } from '../../base/logger.ts';
 import { poll } from '../../base/poll.ts';
@@ -13,7 +14,7 @@ import type { InternalAccount, MySqlServer } from '../server/mysql-server.ts';
 import { SqlConnection } from '../server/sql-connection.ts';
 
 const periodMs = 500;
-const timeoutMs = 5000;
+const timeoutMs = scaledDeadline(5000);
 
 /** An administrator can write any attribute, so nothing in it is trusted. */
 const texts = z.record(z.string(), z.coerce.string()).catch({});

@@ -1,10 +1,11 @@
 import { escape as quote } from 'mysql2';
+import { scaledDeadline } from '../../base/deadline.ts';
 import { messageOf } from '../../base/errors.ts';
 import type { SqlConnection } from '../server/sql-connection.ts';
 
-const statementTimeoutMs = 5000;
+const statementTimeoutMs = scaledDeadline(5000);
 /** A killed copy removes what it has written first. */
-const endTimeoutMs = 60_000;
+const endTimeoutMs = scaledDeadline(60_000);
 
 /**
  * Has a server copy itself to `place`, which must not exist. When the signal aborts, the copy is

@@ -1,5 +1,6 @@
 import { assert } from '../../base/assert.ts';
 import type { Clock } from '../../base/clock.ts';
+import { scaledDeadline } from '../../base/deadline.ts';
 import { codeOf } from '../../base/errors.ts';
 import type { Entry } from '../../raft/core/entry.ts';
 import { EntryKind } from '../../raft/core/entry.ts';
@@ -66,7 +67,7 @@ const writeBytesMax = 64 * 1024;
 const errantTextMax = 300;
 const heartbeatCheckMsMin = 10;
 /** A consumer can turn to another node, so it is not kept waiting by one that may be cut off. */
-const consumerWaitMsMax = 2000;
+const consumerWaitMsMax = scaledDeadline(2000);
 /** A consumer does not wait for the ledger's pause, unless it was written to within this time. */
 const consumerGapMs = 3;
 

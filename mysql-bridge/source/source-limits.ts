@@ -1,4 +1,5 @@
 import { assert } from '../../base/assert.ts';
+import { scaledDeadline } from '../../base/deadline.ts';
 
 /** The maxima of the binlog port (HAZARDS S6, H31). */
 export interface SourceLimits {
@@ -20,11 +21,11 @@ export interface SourceLimits {
 
 export const defaultSourceLimits: SourceLimits = {
   sessionsMax: 64,
-  loginTimeoutMs: 10_000,
+  loginTimeoutMs: scaledDeadline(10_000),
   loginBytesMax: 64 * 1024,
   commandBytesMax: 4 * 1024 * 1024,
   idleTimeoutMs: 600_000,
-  unknownGtidWaitMs: 10_000,
+  unknownGtidWaitMs: scaledDeadline(10_000),
 };
 
 export function checkSourceLimits(limits: SourceLimits): SourceLimits {

@@ -1,3 +1,4 @@
+import { scaledDeadline } from '../../base/deadline.ts';
 import { messageOf } from '../../base/errors.ts';
 import { isCuredByCopy } from '../role/core/applier-errors.ts';
 import type { Standstill } from '../role/core/applier-policy.ts';
@@ -6,7 +7,7 @@ import type { VerificationParts } from './verification-parts.ts';
 import type { ReseedWish, VerifiedPeer } from './verification-status.ts';
 
 /** A primary that crashed has this long to come back before a replica that differs may lead. */
-const leadPatienceMs = 15_000;
+const leadPatienceMs = scaledDeadline(15_000);
 const askEveryMs = 1000;
 const rolesWithoutData = ['backing-off', 'condemning', 'rebuilding'];
 

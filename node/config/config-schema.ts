@@ -1,5 +1,6 @@
 import { availableParallelism } from 'node:os';
 import { z } from 'zod';
+import { scaledDeadline } from '../../base/deadline.ts';
 import { isHost } from '../../base/host.ts';
 import { defaultPriority } from '../../cluster/status/rank.ts';
 import { isNetwork } from '../../proxy/worker/networks.ts';
@@ -47,7 +48,7 @@ export type MemberConfig = z.output<typeof memberSchema>;
 const timingsSchema = z
   .strictObject({
     /** Length of a Raft tick. */
-    tickMs: z.int().min(tickMsMin).max(tickMsMax).default(25),
+    tickMs: z.int().min(tickMsMin).max(tickMsMax).default(scaledDeadline(25)),
     heartbeatTicks: z.int().min(1).max(100).default(4),
     electionTicksMin: z.int().min(3).max(1000).default(20),
     electionTicksMax: z.int().min(4).max(2000).default(40),
@@ -135,8 +136,8 @@ export const nodeSchema = z
           .readonly()
           .default({}),
         /** A mysqld that does not answer `SELECT 1` for this long is given up. */
-        probeTimeoutMs: z.int().min(200).max(60_000).default(3000),
-        diskTimeoutMs: z.int().min(1000).max(600_000).default(5000),
+        probeTimeoutMs: z.int().min(200).max(60_000).default(scaledDeadline(3000)),
+        diskTimeoutMs: z.int().min(1000).max(600_000).default(scaledDeadline(5000)),
         /** For so long a session on a replica may keep it from applying the log. */
         readerHoldMs: z.int().min(0).max(86_400_000).default(30_000),
       })
@@ -201,7 +202,7 @@ export const nodeSchema = z
         workers: z.int().min(1).max(64).default(proxyWorkersOf(availableParallelism())),
         sessionsMax: z.int().min(1).max(65_536).default(1000),
         /** A new connection waits this long for a primary before it gets an error. */
-        failoverWaitMs: z.int().min(0).max(600_000).default(10_000),
+        failoverWaitMs: z.int().min(0).max(600_000).default(scaledDeadline(10_000)),
         loginTimeoutMs: z.int().min(100).max(600_000).default(9000),
         /** 0: idle sessions are left to mysqld's `wait_timeout`. */
         idleTimeoutMs: z.int().min(0).default(0),
@@ -217,14 +218,14 @@ export const nodeSchema = z
       .readonly()
       .prefault({}),
     /** A transfer holds statements and waits for open transactions at most this long. */
-    transferDeadlineMs: z.int().min(100).max(600_000).default(5000),
+    transferDeadlineMs: z.int().min(100).max(600_000).default(scaledDeadline(5000)),
     /** How this node ends its sessions when it is drained or stopped. */
     drain: z
       .strictObject({
         /** It serves as usual for this long after `/ready` has begun to fail. */
         noticeMs: z.int().min(0).max(120_000).default(4000),
         /** Then open transactions get this long to finish. */
-        deadlineMs: z.int().min(0).max(600_000).default(10_000),
+        deadlineMs: z.int().min(0).max(600_000).default(scaledDeadline(10_000)),
       })
       .readonly()
       .prefault({}),

@@ -1,3 +1,4 @@
+import { scaledDeadline } from '../../base/deadline.ts';
 import type { SessionState } from '../core/move/session-state.ts';
 import type { SessionMachine } from '../core/session-machine.ts';
 import type { Hold, SessionInput } from '../core/session-types.ts';
@@ -9,7 +10,7 @@ import type { SessionHost } from './session-host.ts';
 import { type MoveResult, SessionMove } from './session-move.ts';
 
 /** A former leader has so long to say what became of a command that was forwarded to it. */
-const lastWordMs = 300;
+const lastWordMs = scaledDeadline(300);
 
 /** What `LeaderChange` needs of its session. */
 export interface LeaderChangeSession {

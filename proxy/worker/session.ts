@@ -1,4 +1,5 @@
 import { assertNever } from '../../base/assert.ts';
+import { scaledDeadline } from '../../base/deadline.ts';
 import { ResponseHeader, wireHeaderBytes } from '../../mysql-bridge/protocol/constants.ts';
 import type { ClientErrorCode } from '../core/client-error.ts';
 import { type DrainVerdict, drainVerdict } from '../core/drain-rule.ts';
@@ -24,11 +25,11 @@ const lingerMs = 2_000;
  * A client that sees the end of its session only by its next command has so long to send one that
  * is answered. Then the end is as quiet as that of any idle session.
  */
-const partedMs = 2_000;
+const partedMs = scaledDeadline(2_000);
 /** The pause between two attempts to reach a server for a session that waits. */
 const retryMs = 100;
 /** A replica that has not greeted after this long is given up if there is another. */
-const greetingMs = 1_000;
+const greetingMs = scaledDeadline(1_000);
 
 type State = 'opening' | 'open' | 'parted' | 'closing' | 'closed';
 

@@ -1,6 +1,7 @@
 import type { Socket } from 'node:net';
 import { utf8 } from '../../base/bytes.ts';
 import { after, type Clock } from '../../base/clock.ts';
+import { scaledDeadline } from '../../base/deadline.ts';
 import { codeOf, messageOf } from '../../base/errors.ts';
 import { FrameKind, FrameReader, frameHeader, frameOf } from './frame-reader.ts';
 
@@ -91,9 +92,11 @@ export class FrameConnection {
    */
   keepAlive(keepaliveMs: number): void {
     this.#stopTimer();
-    this.#stopTimer = this.#options.clock.every(keepaliveMs / pingsPerKeepalive, () => {
+    const intervalMs = keepaliveMs / pingsPerKeepalive;
+    const silenceMsMax = scaledDeadline(silentIntervalsMax * intervalMs);
+    this.#stopTimer = this.#options.clock.every(intervalMs, () => {
       this.#silentIntervals = this.#wasHeard ? 0 : this.#silentIntervals + 1;
-      if (this.#silentIntervals >= silentIntervalsMax) {
+      if (this.#silentIntervals * intervalMs >= silenceMsMax) {
         this.destroy('the peer is not heard');
         return;
       }

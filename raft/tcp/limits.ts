@@ -1,3 +1,5 @@
+import { scaledDeadline } from '../../base/deadline.ts';
+
 /**
  * Maxima of the transport. Defaults fit the core's defaults; every queue refuses what is past its
  * maximum.
@@ -35,7 +37,7 @@ export const defaultTransportLimits: TransportLimits = {
   batchBytesMax: 1024 * 1024,
   queueMessagesMax: 4096,
   queueBytesMax: 64 * 1024 * 1024,
-  handshakeTimeoutMs: 2000,
+  handshakeTimeoutMs: scaledDeadline(2000),
   reconnectMsMin: 50,
   reconnectMsMax: 1000,
   keepaliveMs: 2000,

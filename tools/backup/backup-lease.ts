@@ -5,6 +5,7 @@ import { endOf, spanOf, stretchesOf } from '../../backup/archive-plan.ts';
 import type { Archive } from '../../backup/archive-state.ts';
 import { writerOf } from '../../backup/archive-writer.ts';
 import { atStore, type ObjectStore } from '../../backup/store/object-store.ts';
+import { scaledDeadline } from '../../base/deadline.ts';
 import { codeOf } from '../../base/errors.ts';
 import { makeFolder } from '../../base/make-folder.ts';
 import type { LeaseAnswer } from '../../cluster/backup-leases.ts';
@@ -14,7 +15,7 @@ import { answerOf, askNode } from '../client/admin-client.ts';
 import type { LogNode } from './cluster-log.ts';
 import { isUrl } from './open-store.ts';
 
-const answerTimeoutMs = 3000;
+const answerTimeoutMs = scaledDeadline(3000);
 const textLengthMax = 400;
 /** Times that were lost to compaction cannot be brought back, so their alarm ends. */
 const gapAlarmMs = 24 * 3_600_000;

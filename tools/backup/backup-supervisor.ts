@@ -2,6 +2,7 @@ import { spawn } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import type { Clock } from '../../base/clock.ts';
 import { after } from '../../base/clock.ts';
+import { scaledDeadline } from '../../base/deadline.ts';
 import type { Logger } from '../../base/logger.ts';
 import { RestartDelay } from '../../base/restart-delay.ts';
 import type { NodeConfig } from '../../node/config/config-schema.ts';
@@ -9,7 +10,7 @@ import { isWitness } from '../../node/wiring/raft-wiring.ts';
 import type { ChildMessage } from '../local/node-child.ts';
 
 /** A backup that is killed loses nothing, but its lease must then run out. */
-const stopDeadlineMs = 5000;
+const stopDeadlineMs = scaledDeadline(5000);
 
 interface SupervisorOptions {
   readonly config: NodeConfig;

@@ -1,6 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { answerOf as compareAnswerOf } from '../../admin/compare-peer.ts';
 import type { Clock } from '../../base/clock.ts';
+import { scaledDeadline } from '../../base/deadline.ts';
 import { messageOf } from '../../base/errors.ts';
 import type {
   CompareAnswers,
@@ -46,7 +47,7 @@ export interface ChecksumShell {
 
 /** MySQL keeps old row versions while a view is open. */
 const viewMsMax = 60_000;
-const answerTimeoutMs = 120_000;
+const answerTimeoutMs = scaledDeadline(120_000);
 /** A change of a table's definition may have to wait while a range is read. */
 const rangeMs = 500;
 const rowsMin = 100;

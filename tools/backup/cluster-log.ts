@@ -2,6 +2,7 @@ import { openRemoteCopy } from '../../admin/snapshot-transfer.ts';
 import { FrameCutter, type LogFrame } from '../../backup/log-frames.ts';
 import { type ServerSettings, seriesOf } from '../../backup/server-settings.ts';
 import { after, type Clock } from '../../base/clock.ts';
+import { scaledDeadline } from '../../base/deadline.ts';
 import { readAddress } from '../../base/host.ts';
 import { waitingRole, witnessRole } from '../../cluster/status/cluster-summary.ts';
 import type { NodeStatus } from '../../cluster/status/node-status.ts';
@@ -16,7 +17,7 @@ import type { AdminAddress } from '../client/admin-client.ts';
 import { answerOf, askNode, fetchCluster, localNodeAt, refusalOf } from '../client/admin-client.ts';
 
 /** A node says each second that it is there, and that it still hears of a leader. */
-const silenceMs = 5000;
+const silenceMs = scaledDeadline(5000);
 
 /** A node whose log can be copied. */
 export interface LogNode {

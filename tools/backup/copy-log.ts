@@ -7,6 +7,7 @@ import { aborted } from '../../base/aborted.ts';
 import { AssertionFailure } from '../../base/assert.ts';
 import type { Clock } from '../../base/clock.ts';
 import { crc32 } from '../../base/crc32.ts';
+import { scaledDeadline } from '../../base/deadline.ts';
 import { codeOf, messageOf } from '../../base/errors.ts';
 import { endOnAssertion } from '../../base/fatal.ts';
 import type { BackupReport } from '../../cluster/status/backup-report.ts';
@@ -27,7 +28,7 @@ import {
 import { isUrl } from './open-store.ts';
 
 /** Without `--follow`: so long without anything new, and the copy is given up. */
-const patienceMs = 60_000;
+const patienceMs = scaledDeadline(60_000);
 const retryMs = 500;
 /** The archive is written so often. */
 const saveMs = 1000;

@@ -1,4 +1,5 @@
 import { fetchHttp, type HttpRequest, tlsOfClient } from '../../admin/client/http-request.ts';
+import { scaledDeadline } from '../../base/deadline.ts';
 import { messageOf, OperationalError } from '../../base/errors.ts';
 import { addressText } from '../../base/host.ts';
 import type { ClusterLatency } from '../../cluster/status/latency-report.ts';
@@ -30,7 +31,7 @@ export interface AdminAddress {
 type Login = Pick<HttpRequest, 'headers' | 'tls'>;
 
 const anonymous: Login = { tls: null };
-const statusTimeoutMs = 5000;
+const statusTimeoutMs = scaledDeadline(5000);
 
 /** No admin port answered where one was expected. */
 export class AdminUnreachableError extends OperationalError {

@@ -2,6 +2,7 @@ import { lookup } from 'node:dns/promises';
 import { once } from 'node:events';
 import { type ConnectionOptions, connect } from 'node:tls';
 import { nodesServerName } from '../../admin/admin-tls.ts';
+import { scaledDeadline } from '../../base/deadline.ts';
 import { messageOf, OperationalError } from '../../base/errors.ts';
 import { allOwnAddresses } from '../../base/own-addresses.ts';
 import type { NodeStatus } from '../../cluster/status/node-status.ts';
@@ -13,7 +14,7 @@ import {
 } from '../../node/identity/node-credentials.ts';
 import { derivePassword } from '../../node/identity/secrets.ts';
 
-const proofTimeoutMs = 5000;
+const proofTimeoutMs = scaledDeadline(5000);
 /** More than a cluster has nodes. */
 const rememberedMax = 32;
 const rememberedMs = 3_600_000;

@@ -1,8 +1,9 @@
+import { scaledDeadline } from '../../base/deadline.ts';
 import { OperationalError } from '../../base/errors.ts';
 import type { ClusterTimeline } from '../../cluster/timeline/timeline-event.ts';
 import { type AdminAddress, answerOf, askNode } from './admin-client.ts';
 
-const timeoutMs = 5000;
+const timeoutMs = scaledDeadline(5000);
 
 /** The events of all nodes; with a cursor, only those that the node has learnt of since. */
 export async function requestHistory(admin: AdminAddress, cursor = ''): Promise<ClusterTimeline> {

@@ -1,8 +1,9 @@
+import { scaledDeadline } from '../../base/deadline.ts';
 import type { TransferReport } from '../../cluster/local-member.ts';
 import type { AdminAddress } from './admin-client.ts';
 import { answerOf, askNode } from './admin-client.ts';
 
-const timeoutMs = 90_000;
+const timeoutMs = scaledDeadline(90_000);
 
 /** Any node passes the request on to the leader. */
 export async function requestTransfer(

@@ -1,11 +1,12 @@
 import { once } from 'node:events';
 import { connect, createServer, type Server } from 'node:net';
+import { scaledDeadline } from '../../base/deadline.ts';
 import { dialPort, type PortAnswer } from '../../base/dial-port.ts';
 
 // A host without a node answers on the node's ports, so that another host can test that it reaches
 // them.
 
-const dialTimeoutMs = 3000;
+const dialTimeoutMs = scaledDeadline(3000);
 const greetingLengthMax = 100;
 
 /** Says one line to whoever connects to one of these ports, until it is closed. */

@@ -4,6 +4,7 @@ import type { Socket } from 'node:net';
 import { createServer, type Server } from 'node:tls';
 import type { z } from 'zod';
 import { peerPorts } from '../../admin/reach-route.ts';
+import { scaledDeadline } from '../../base/deadline.ts';
 import { messageOf } from '../../base/errors.ts';
 import { authorityCertificate, newAuthority, pemOf } from '../../base/x509.ts';
 import type { MemberConfig } from '../../node/config/config-schema.ts';
@@ -34,9 +35,9 @@ export interface InvitationOptions {
 }
 
 /** A connection without the token may occupy a slot only this long. */
-const keyTimeoutMs = 10_000;
+const keyTimeoutMs = scaledDeadline(10_000);
 /** Long enough for a guest to check its host between two messages. */
-const messageTimeoutMs = 120_000;
+const messageTimeoutMs = scaledDeadline(120_000);
 const connectionsMax = 16;
 
 /**

@@ -2,6 +2,7 @@ import { readFileSync } from 'node:fs';
 import { peerPorts } from '../../admin/reach-route.ts';
 import { aborted } from '../../base/aborted.ts';
 import type { Clock } from '../../base/clock.ts';
+import { scaledDeadline } from '../../base/deadline.ts';
 import { OperationalError } from '../../base/errors.ts';
 import { FatalError } from '../../base/fatal.ts';
 import { addressText } from '../../base/host.ts';
@@ -25,7 +26,7 @@ import {
 import { Invitation } from './invitation.ts';
 
 const lifeMs = 60 * 60 * 1000;
-const healthTimeoutMs = 1500;
+const healthTimeoutMs = scaledDeadline(1500);
 
 /**
  * `binraft invite`: prints the token that other hosts join with, and waits for them. Ends when all

@@ -4,6 +4,7 @@ import { connect, type TLSSocket } from 'node:tls';
 import type { z } from 'zod';
 import { dialPeer, peerPorts } from '../../admin/reach-route.ts';
 import type { Clock } from '../../base/clock.ts';
+import { scaledDeadline } from '../../base/deadline.ts';
 import { messageOf, OperationalError } from '../../base/errors.ts';
 import { addressText } from '../../base/host.ts';
 import { allOwnAddresses } from '../../base/own-addresses.ts';
@@ -42,9 +43,9 @@ export interface JoinOptions {
   readonly node: string | null;
 }
 
-const connectTimeoutMs = 10_000;
+const connectTimeoutMs = scaledDeadline(10_000);
 /** The other side dials the ports of this host meanwhile. */
-const messageTimeoutMs = 60_000;
+const messageTimeoutMs = scaledDeadline(60_000);
 
 /**
  * `binraft join`: gets the files of this host's node from the host that invites. Nothing is written

@@ -2,6 +2,7 @@ import { lookup } from 'node:dns/promises';
 import { type PeerAccess, requestPeer } from '../../admin/client/peer-request.ts';
 import { dialPeer, type ReachReport } from '../../admin/reach-route.ts';
 import type { Clock } from '../../base/clock.ts';
+import { scaledDeadline } from '../../base/deadline.ts';
 import { messageOf } from '../../base/errors.ts';
 import { ownAddress } from '../../base/host.ts';
 import type { AdminPeer } from '../../cluster/cluster-link.ts';
@@ -11,7 +12,7 @@ import { ownMember } from '../../node/wiring/raft-wiring.ts';
 import type { MemberFacts, MemberWords, ResolvedHost } from './judge-members.ts';
 
 /** Long enough for the asked node to time out on ports that do not answer. */
-const answerTimeoutMs = 5000;
+const answerTimeoutMs = scaledDeadline(5000);
 
 /** Never rejects. */
 export async function resolveHost(host: string): Promise<ResolvedHost> {

@@ -1,4 +1,5 @@
 import { type Connection, createConnection, type RowDataPacket } from 'mysql2/promise';
+import { scaledDeadline } from '../../base/deadline.ts';
 import { messageOf } from '../../base/errors.ts';
 import { quoteName } from '../../base/quote-name.ts';
 import { neutralSchema } from './core/planner.ts';
@@ -19,7 +20,7 @@ export interface ServerWarning {
   readonly message: string;
 }
 
-const connectTimeoutMs = 30_000;
+const connectTimeoutMs = scaledDeadline(30_000);
 const unknownSchema = 1049;
 const serverShutdown = 1053;
 /** The warning that a BLOB in a dump is not valid text says nothing about the stored value. */

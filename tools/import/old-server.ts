@@ -4,6 +4,7 @@ import {
   createConnection,
   escape as quote,
 } from 'mysql2/promise';
+import { scaledDeadline } from '../../base/deadline.ts';
 import { messageOf } from '../../base/errors.ts';
 import { addressText } from '../../base/host.ts';
 import { compareVersions, parseVersion } from '../../mysql-bridge/server/mysql-version.ts';
@@ -32,7 +33,7 @@ export interface SourceTable extends InputTable {
   readonly isWritten: boolean;
 }
 
-const connectTimeoutMs = 20_000;
+const connectTimeoutMs = scaledDeadline(20_000);
 const systemSchemas = "'mysql', 'sys', 'information_schema', 'performance_schema', 'ndbinfo'";
 
 /** `user@host`, `user@host:port`, `user@[::1]:port` or `user@/path/of/socket`; null: a file. */

@@ -1,5 +1,6 @@
 import { readdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { scaledDeadline } from '../../base/deadline.ts';
 import type { MySqlInstallation } from '../../mysql-bridge/server/mysql-server.ts';
 import { compareVersions, parseVersion } from '../../mysql-bridge/server/mysql-version.ts';
 import { runProgram } from '../../mysql-bridge/server/run-program.ts';
@@ -13,7 +14,7 @@ export interface TreeManifest {
   readonly packages: readonly string[];
 }
 
-const askTimeoutMs = 20_000;
+const askTimeoutMs = scaledDeadline(20_000);
 const manifestName = 'binraft-tree.json';
 
 /** The folder below a cache folder that holds fetched trees, each in one folder of its own. */

@@ -1,6 +1,7 @@
 import { readFile, realpath } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import type { Clock } from '../../base/clock.ts';
+import { scaledDeadline } from '../../base/deadline.ts';
 import { messageOf } from '../../base/errors.ts';
 import { FatalError } from '../../base/fatal.ts';
 import type { Logger } from '../../base/logger.ts';
@@ -40,7 +41,7 @@ export interface FindMySqlOptions {
  * look.
  */
 const usualFolders = ['/usr/sbin', '/usr/libexec', '/usr/local/mysql/bin', '/usr/local/sbin'];
-const askTimeoutMs = 20_000;
+const askTimeoutMs = scaledDeadline(20_000);
 const mariaDbReason =
   'MariaDB lets a commit through when the session that waits for it is killed, and a table change of it ' +
   'cannot be undone by cutting the binlog: acknowledged writes could be lost';

@@ -1,6 +1,7 @@
 import { mkdir, mkdtemp, readdir, rm, stat, statfs, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Clock } from '../../base/clock.ts';
+import { scaledDeadline } from '../../base/deadline.ts';
 import { FatalError } from '../../base/fatal.ts';
 import type { Logger } from '../../base/logger.ts';
 import { makeFolder } from '../../base/make-folder.ts';
@@ -49,7 +50,7 @@ const keyrings = [
 ];
 const defaultMirror = 'http://deb.debian.org/debian';
 const aptTimeoutMs = 20 * 60 * 1000;
-const shortTimeoutMs = 60 * 1000;
+const shortTimeoutMs = scaledDeadline(60 * 1000);
 const progressEveryMs = 200;
 /** Unpacked, the packages are about six and a half times what is downloaded. */
 const unpackFactor = 8;

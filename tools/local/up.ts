@@ -1,5 +1,6 @@
 import { aborted } from '../../base/aborted.ts';
 import type { Clock } from '../../base/clock.ts';
+import { scaledDeadline } from '../../base/deadline.ts';
 import { FatalError } from '../../base/fatal.ts';
 import { quoteForShell } from '../../base/shell-quote.ts';
 import { witnessRole } from '../../cluster/status/cluster-summary.ts';
@@ -41,10 +42,10 @@ export interface UpOptions extends LocalClusterOptions {
 }
 
 const loopback = '127.0.0.1';
-const stopDeadlineMs = 8000;
+const stopDeadlineMs = scaledDeadline(8000);
 /** Longer than a node waits for its mysqld, which may have to recover from a crash first. */
 const readyTimeoutMs = 12 * 60 * 1000;
-const startMsMax = 60_000;
+const startMsMax = scaledDeadline(60_000);
 const pollMs = 100;
 
 /**

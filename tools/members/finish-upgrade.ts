@@ -1,3 +1,4 @@
+import { scaledDeadline } from '../../base/deadline.ts';
 import { OperationalError } from '../../base/errors.ts';
 import type { FinishReport } from '../../cluster/finish-upgrade.ts';
 import { reachedOf } from '../../cluster/status/node-status.ts';
@@ -5,7 +6,7 @@ import { releaseOf } from '../../cluster/status/release.ts';
 import { type AdminAddress, answerOf, askNode, fetchCluster } from '../client/admin-client.ts';
 import type { Terminal } from '../text/terminal.ts';
 
-const timeoutMs = 120_000;
+const timeoutMs = scaledDeadline(120_000);
 
 /**
  * `binraft upgrade --finish`: switches all nodes to the formats of this release, for good. Rejects

@@ -1,4 +1,5 @@
 import type { Clock } from '../../base/clock.ts';
+import { scaledDeadline } from '../../base/deadline.ts';
 import { OperationalError } from '../../base/errors.ts';
 import {
   bodyOfRequest,
@@ -10,7 +11,7 @@ import type { Terminal } from '../text/terminal.ts';
 
 // What the commands that change the membership share.
 
-export const requestTimeoutMs = 60_000;
+export const requestTimeoutMs: number = scaledDeadline(60_000);
 
 export interface MemberShell {
   readonly terminal: Terminal;

@@ -1,4 +1,5 @@
 import type { Clock } from '../../base/clock.ts';
+import { scaledDeadline } from '../../base/deadline.ts';
 import { codeOf, OperationalError } from '../../base/errors.ts';
 import type { RestartReport } from '../../cluster/local-member.ts';
 import { summarize } from '../../cluster/status/cluster-summary.ts';
@@ -24,7 +25,7 @@ export interface RestartOptions {
   readonly clock: Clock;
 }
 
-const requestTimeoutMs = 150_000;
+const requestTimeoutMs = scaledDeadline(150_000);
 const pauseMs = 500;
 
 /**

@@ -3,6 +3,7 @@ import { dirname } from 'node:path';
 import { HttpClusterLink } from '../../admin/client/http-cluster-link.ts';
 import { aborted } from '../../base/aborted.ts';
 import type { Clock } from '../../base/clock.ts';
+import { scaledDeadline } from '../../base/deadline.ts';
 import { codeOf, messageOf, OperationalError } from '../../base/errors.ts';
 import type { Logger } from '../../base/logger.ts';
 import { RestartDelay } from '../../base/restart-delay.ts';
@@ -57,9 +58,9 @@ export interface RunNodeOptions {
 }
 
 /** A node that hangs while it stops is killed after this time, plus the time for its drain. */
-const closeDeadlineMs = 15_000;
-const killDeadlineMs = 2000;
-const timelineDeadlineMs = 1000;
+const closeDeadlineMs = scaledDeadline(15_000);
+const killDeadlineMs = scaledDeadline(2000);
+const timelineDeadlineMs = scaledDeadline(1000);
 const spacePollMs = 1000;
 
 /**

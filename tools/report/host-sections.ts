@@ -4,6 +4,7 @@ import { open } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { stringify } from 'yaml';
+import { scaledDeadline } from '../../base/deadline.ts';
 import type { NodeConfig } from '../../node/config/config-schema.ts';
 import { dataPath } from '../../node/directory/layout.ts';
 import { redactNodeLog, redactServerLog, redactValue } from './redact.ts';
@@ -17,7 +18,7 @@ export interface ReportSection {
 
 const linesMax = 2000;
 const tailBytesMax = 1024 * 1024;
-const systemLogTimeoutMs = 10_000;
+const systemLogTimeoutMs = scaledDeadline(10_000);
 
 /** The settings and logs of a node on this host. They can be read while it is down. */
 export function hostSections(config: NodeConfig): ReportSection[] {

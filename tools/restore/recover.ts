@@ -4,6 +4,7 @@ import { noMarks } from '../../backup/piece-record.ts';
 import { commitTimeOf } from '../../backup/read-entry.ts';
 import { seriesOf } from '../../backup/server-settings.ts';
 import { assert } from '../../base/assert.ts';
+import { scaledDeadline } from '../../base/deadline.ts';
 import { dialPort } from '../../base/dial-port.ts';
 import { addressText } from '../../base/host.ts';
 import { quoteForShell } from '../../base/shell-quote.ts';
@@ -37,7 +38,7 @@ import { type RestoreShell, type RestoreSource, seriesText } from './restoration
 import type { MySqlOptions, OptionSources } from './restore-options.ts';
 import { optionSourcesText, withOptionsOf } from './restore-options.ts';
 
-const dialTimeoutMs = 2000;
+const dialTimeoutMs = scaledDeadline(2000);
 
 export interface RecoverOptions {
   /** Data folders of the nodes that are left. */

@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { optionsText } from '../../backup/server-settings.ts';
 import { aborted } from '../../base/aborted.ts';
 import type { Clock } from '../../base/clock.ts';
+import { scaledDeadline } from '../../base/deadline.ts';
 import { FatalError } from '../../base/fatal.ts';
 import { quoteForShell } from '../../base/shell-quote.ts';
 import { GtidSet } from '../../mysql-bridge/binlog/gtid-set.ts';
@@ -23,8 +24,8 @@ import { shortPath } from '../text/shell-words.ts';
 import type { Terminal } from '../text/terminal.ts';
 import { checkServerPorts } from './restored-server.ts';
 
-const statementTimeoutMs = 10_000;
-const stopDeadlineMs = 60_000;
+const statementTimeoutMs = scaledDeadline(10_000);
+const stopDeadlineMs = scaledDeadline(60_000);
 
 export interface RescueOptions {
   readonly configFile: string;
