@@ -45,8 +45,6 @@ afterAll(async () => {
 function editSettings(id: string): void {
   const path = join(nodes.folder(id), 'node.yaml');
   const config = parse(readFileSync(path, 'utf8'));
-  // Nobody but a test changes the leader, however long a process gets no CPU.
-  config.timings = { tickMs: 200 };
   config.accounts.administrator = {
     user: 'administrator',
     passwordFile: '../administrator.password',

@@ -15,8 +15,6 @@ beforeAll(async () => {
   cluster = await BinraftCluster.start({
     basePort: basePortOf('failover-ends'),
     isPatient: true,
-    // The election of a patient cluster alone can take 8 of the default 10 seconds.
-    settings: 'proxy: { failoverWaitMs: 60000 }',
   });
   await using app = await connectApp(cluster, (await cluster.leader()).ports.readWrite);
   await app.query('CREATE DATABASE ends; CREATE TABLE ends.t (id INT PRIMARY KEY, v INT)');

@@ -16,8 +16,7 @@ let rows = 0;
 
 beforeAll(async () => {
   nodes = await LoneNodes.prepared(basePortOf('members'));
-  // The long tick keeps the leader in place while its only follower waits for the processor.
-  const settings = { drain: { noticeMs: 0, deadlineMs: 600_000 }, timings: { tickMs: 75 } };
+  const settings = { drain: { noticeMs: 0, deadlineMs: 600_000 } };
   for (const id of [...three, 'n4', 'n5']) nodes.configure(id, settings);
   for (const id of three) nodes.start(id);
   await using app = await nodes.connect('n1');

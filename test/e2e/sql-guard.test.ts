@@ -10,10 +10,10 @@ import { readSecret } from '../../node/config/secret-files.ts';
 import { connectApp } from '../support/app-connection.ts';
 import { BinraftCluster, type TestNode } from '../support/binraft-cluster.ts';
 import { basePortOf } from '../support/cluster-ports.ts';
-import { eventually } from '../support/eventually.ts';
 import { runMySqlClient } from '../support/mysql-client.ts';
 import { connectRoot } from '../support/root-connection.ts';
 import { runCommand } from '../support/run-command.ts';
+import { waitFor } from '../support/wait-for.ts';
 
 // An account with every privilege does what people do with one, through the ports of applications.
 // Goal: what works on one server works here, and what would take the cluster apart is refused at
@@ -263,10 +263,10 @@ async function globalsOf(session: Connection, names: readonly string[]): Promise
 async function untilAllHave(wanted: Readonly<Record<string, string>>): Promise<void> {
   for (const node of cluster.nodes) {
     await using root = await connectRoot(node);
-    await eventually(async () => {
-      expect(await globalsOf(root, Object.keys(wanted))).toEqual(Object.values(wanted));
-      return true;
-    }, `${node.id} has the settings`);
+    // Each node applies the settings a moment after their commit.
+    await waitFor(async () => {
+      expect(await globalsOf(root, Object.keys(wanted)), node.id).toEqual(Object.values(wanted));
+    });
   }
 }
 

@@ -18,7 +18,6 @@ beforeAll(async () => {
   cluster = await BinraftCluster.start({
     basePort: basePortOf('transfer'),
     isPatient: true,
-    settings: 'proxy: { failoverWaitMs: 120000 }\n',
   });
   await using session = await connectApp(cluster, cluster.nodes[0]?.readWritePort ?? 0);
   await session.query('CREATE DATABASE moves');

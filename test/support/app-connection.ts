@@ -10,7 +10,7 @@ const connectTimeoutMs = 120_000;
  * next statement.
  */
 export async function connectApp(
-  cluster: BinraftCluster,
+  cluster: Pick<BinraftCluster, 'appPassword'>,
   port: number,
 ): Promise<Connection & AsyncDisposable> {
   const connection = await createConnection({

@@ -10,6 +10,8 @@ import { basicAuthorization } from '../../tools/client/administrator.ts';
 import { requestTransfer } from '../../tools/client/request-transfer.ts';
 import { joined } from '../../tools/local/kept-settings.ts';
 import { localPorts } from '../../tools/local/local-cluster.ts';
+import { reportOn } from './cluster-report.ts';
+import { defaultDeadlines, patientDeadlines, patientTickMs } from './deadline-scale.ts';
 import { eventually, until } from './eventually.ts';
 import { prepareServers } from './prepare-servers.ts';
 import { isDead, kill, lifeOf, processesNaming } from './processes.ts';
@@ -44,7 +46,8 @@ export interface TestClusterOptions {
   /** Ends `binraft up` when it aborts; a start under way rejects then. */
   readonly signal?: AbortSignal;
   /**
-   * For tests in which nobody but they may change the leader, however long a process gets no CPU.
+   * Scales all deadlines, for tests that need a steady leader. A test without it must accept any
+   * leader and any number of elections.
    */
   readonly isPatient?: boolean;
   /**
@@ -55,9 +58,6 @@ export interface TestClusterOptions {
   /** What somebody has written into each `node.yaml`, as YAML. */
   readonly settings?: string;
 }
-
-/** Of a patient cluster: nobody campaigns before a leader was silent for four seconds. */
-const patientTickMs = 200;
 
 /**
  * A whole cluster as a user starts it: `binraft up` and its processes, in a folder of its own.
@@ -70,6 +70,13 @@ export class BinraftCluster implements AsyncDisposable {
   readonly #options: TestClusterOptions;
   readonly #isTemporary: boolean;
   #up: ChildProcess | null = null;
+  readonly #endReports = reportOn(() =>
+    this.nodes.map(({ id }) => ({
+      id,
+      status: () => this.nodeStatus(id),
+      log: () => this.#logText(id),
+    })),
+  );
   output = '';
 
   private constructor(options: TestClusterOptions) {
@@ -152,6 +159,7 @@ export class BinraftCluster implements AsyncDisposable {
       ],
       {
         stdio: ['ignore', 'pipe', 'pipe'],
+        env: { ...process.env, ...(this.#options.isPatient ? patientDeadlines : defaultDeadlines) },
         killSignal: 'SIGKILL',
         ...(this.#options.signal !== undefined && { signal: this.#options.signal }),
       },
@@ -238,10 +246,14 @@ export class BinraftCluster implements AsyncDisposable {
 
   /** What a node wrote to its log in all its lives, oldest first. */
   logOf(id: string): readonly unknown[] {
-    const text = readFileSync(join(this.node(id).directory, 'node.log'), 'utf8');
+    const text = this.#logText(id);
     // What node itself prints is no event, and the last line may not be complete.
     const lines = text.split('\n').filter((line) => line.startsWith('{') && line.endsWith('}'));
     return lines.map((line): unknown => JSON.parse(line));
+  }
+
+  #logText(id: string): string {
+    return readFileSync(join(this.node(id).directory, 'node.log'), 'utf8');
   }
 
   /** The node whose primary serves; waits for one. Its server runs, unless it died a moment ago. */
@@ -282,6 +294,7 @@ export class BinraftCluster implements AsyncDisposable {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
+    await this.#endReports();
     await this.killEverything();
     // Kept for a look at its logs when asked for.
     if (this.#isTemporary && process.env['BINRAFT_TEST_KEEP'] === undefined)

@@ -1,15 +1,25 @@
 import { setTimeout as delay } from 'node:timers/promises';
+import { messageOf } from '../../base/errors.ts';
+import { deadlineScale } from './deadline-scale.ts';
 
 const pauseMsMin = 50;
 const pauseMsMax = 300;
-/**
- * For what cannot be seen to have failed. Long enough for a machine that has something else to do.
- */
-const lastResortMs = 240_000;
+/** After this time a wait prints what it is for, so that a run that hangs explains itself. */
+const noticeMs = 20_000;
+/** The longest wait. Programs outside vitest get more time, because they move gigabytes. */
+const lastResortMs = (process.env['VITEST'] === undefined ? 60_000 : 40_000) * deadlineScale;
+
+class WaitTimeout extends Error {
+  override readonly name = 'WaitTimeout';
+}
+
+/** A failed assertion of vitest, Node or binraft, or an inner wait that timed out. */
+const finalErrors: readonly string[] = ['AssertionError', 'AssertionFailure', 'WaitTimeout'];
 
 /**
- * Asks until the answer is not null; rejections count as "not yet". It pauses for a tenth of the
- * time that it has waited so far, so that questions to a cluster do not keep a core busy.
+ * Asks until the answer is not null. A failed assertion ends the wait at once, and any other
+ * rejection counts as "not yet". It pauses for a tenth of the time that it has waited so far, so
+ * that requests to a cluster do not keep a core busy.
  */
 export async function eventually<Answer>(
   ask: () => Promise<Answer | null>,
@@ -39,13 +49,17 @@ async function poll<Answer>(
 ): Promise<Answer> {
   const startedMs = performance.now();
   let last: unknown = null;
+  const awaited = (): string => (last === null ? what : `${what} (last error: ${messageOf(last)})`);
+  const printNotice = (): boolean => process.stderr.write(`still waiting until ${awaited()}\n`);
+  using _notice = setTimeout(printNotice, noticeMs).unref();
   while (performance.now() - startedMs < timeoutMs) {
     const answer = await ask().catch((thrown: unknown) => {
+      if (thrown instanceof Error && finalErrors.includes(thrown.name)) throw thrown;
       last = thrown;
       return null;
     });
     if (answer !== null) return answer;
     await delay(pauseMsAfter(performance.now() - startedMs));
   }
-  throw new Error(`waited ${timeoutMs} ms in vain until ${what}`, { cause: last });
+  throw new WaitTimeout(`waited ${timeoutMs} ms in vain until ${awaited()}`, { cause: last });
 }

@@ -14,6 +14,8 @@ import {
   planLocalCluster,
   writeLocalCluster,
 } from '../../tools/local/local-cluster.ts';
+import { reportOn } from './cluster-report.ts';
+import { patientDeadlines, patientTickMs } from './deadline-scale.ts';
 import { eventually } from './eventually.ts';
 import { prepareServers } from './prepare-servers.ts';
 import { isDead, kill, lifeOf, processesNaming } from './processes.ts';
@@ -23,12 +25,20 @@ const main = fileURLToPath(new URL('../../cli/main.ts', import.meta.url));
 /**
  * Nodes as on hosts of their own: each is `binraft node` with a `node.yaml` that a person may edit,
  * and nobody starts it again. Five are laid out; the files of the first three name these alone.
+ * Their deadlines are those of a patient cluster.
  */
 export class LoneNodes implements AsyncDisposable {
   readonly directory: string = mkdtempSync(join(tmpdir(), 'binraft-nodes-'));
   readonly #basePort: number;
   readonly #hostOf: (id: string) => string;
   readonly #processes = new Map<string, { readonly child: ChildProcess; output: string }>();
+  readonly #endReports = reportOn(() =>
+    [...this.#processes.keys()].map((id) => ({
+      id,
+      status: () => this.status(id),
+      log: () => this.outputOf(id),
+    })),
+  );
 
   /** `hostOf`: where each is known to the others, an address of this machine's loopback. */
   constructor(basePort: number, hostOf: (id: string) => string = () => '127.0.0.1') {
@@ -41,7 +51,7 @@ export class LoneNodes implements AsyncDisposable {
       appPassword: 'secret',
       mysqld: '',
       reads: 'read-index',
-      tickMs: null,
+      tickMs: patientTickMs,
     };
     writeLocalCluster(planLocalCluster(options), options);
     for (const id of ['n1', 'n2', 'n3']) this.editMembers(id, ['n1', 'n2', 'n3']);
@@ -110,6 +120,7 @@ export class LoneNodes implements AsyncDisposable {
     const config = join(this.folder(id), 'node.yaml');
     const child = spawn(process.execPath, [program, 'node', '--config', config], {
       stdio: ['ignore', 'pipe', 'pipe'],
+      env: { ...process.env, ...patientDeadlines },
     });
     const started = { child, output: '' };
     for (const stream of [child.stdout, child.stderr])
@@ -175,6 +186,7 @@ export class LoneNodes implements AsyncDisposable {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
+    await this.#endReports();
     await Promise.all([...this.#processes.keys()].map((id) => this.stop(id, 'SIGKILL')));
     rmSync(this.directory, { recursive: true, force: true });
   }

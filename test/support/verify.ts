@@ -1,4 +1,6 @@
 import { createConnection, type RowDataPacket } from 'mysql2/promise';
+import { assert } from '../../base/assert.ts';
+import { codeOf } from '../../base/errors.ts';
 import type { NodeStatus } from '../../cluster/status/node-status.ts';
 import { eventually } from './eventually.ts';
 import type { WriteHistory } from './workload.ts';
@@ -38,30 +40,34 @@ export async function verify(
     const rows = await Promise.all(settled.map((status) => rowsOf(cluster, status, table)));
     return { statuses: settled, contents: rows };
   }, 'all nodes can be read');
-  const [first = new Set<string>()] = contents;
+  const verdict = verifyRows(contents[0] ?? new Set(), histories);
+  return { ...verdict, violations: [...verdict.violations, ...differences(statuses, contents)] };
+}
+
+/** Compares the ids in one server's table with what the writers were told. */
+export function verifyRows(ids: ReadonlySet<string>, histories: readonly WriteHistory[]): Verdict {
   const outcomes = new Map(histories.flatMap((history) => [...history.outcomes]));
   const acked = [...outcomes].filter(([, outcome]) => outcome === 'acked').map(([id]) => id);
   const failed = [...outcomes].filter(([, outcome]) => outcome === 'failed').map(([id]) => id);
   const violations = [
     ...complaint(
       'acknowledged writes are missing',
-      acked.filter((id) => !first.has(id)),
+      acked.filter((id) => !ids.has(id)),
     ),
     ...complaint(
       'rows are there that nobody sent',
-      [...first].filter((id) => !outcomes.has(id)),
+      [...ids].filter((id) => !outcomes.has(id)),
     ),
     ...complaint(
       'rows are there whose insert definitely failed',
-      failed.filter((id) => first.has(id)),
+      failed.filter((id) => ids.has(id)),
     ),
-    ...differences(statuses, contents),
   ];
   return {
     acked: acked.length,
     failed: failed.length,
     unknown: outcomes.size - acked.length - failed.length,
-    rows: first.size,
+    rows: ids.size,
     violations,
   };
 }
@@ -119,6 +125,11 @@ async function rowsOf(
   try {
     const [rows] = await connection.query<RowDataPacket[]>(`SELECT id FROM ${table}`);
     return new Set(rows.map((row) => String(row['id'])));
+  } catch (thrown) {
+    // A missing table is a difference, and must not be read again until it appears.
+    const isMissing = ['ER_NO_SUCH_TABLE', 'ER_BAD_DB_ERROR'].includes(codeOf(thrown) ?? '');
+    assert(!isMissing, `${status.node} has applied the log, but lacks ${table}`);
+    throw thrown;
   } finally {
     connection.destroy();
   }

@@ -3,6 +3,7 @@ import { type Connection, createConnection } from 'mysql2/promise';
 import { messageOf } from '../../base/errors.ts';
 import { runAsApp } from './app-connection.ts';
 import type { BinraftCluster } from './binraft-cluster.ts';
+import { until } from './eventually.ts';
 
 /** What became of one insert, as its client was told. */
 export type Outcome = 'acked' | 'failed' | 'unknown';
@@ -86,8 +87,6 @@ const hasteMs = 1_000;
  * and those that are rebuilt not ever more to apply.
  */
 const usualRestMs = 50;
-/** Writes that flow need a small part of it, on any machine. */
-const lastResortMs = 240_000;
 
 /**
  * Writers that insert unique rows through the read-write ports until stopped, and write down what
@@ -118,16 +117,11 @@ export class Workload implements AsyncDisposable {
   /** Waits until this many more writes were acknowledged. */
   async progress(writes: number): Promise<void> {
     const wanted = this.history.ackTimesMs.length + writes;
-    const deadline = performance.now() + lastResortMs;
-    while (this.history.ackTimesMs.length < wanted) {
+    await until(() => {
+      if (this.history.ackTimesMs.length >= wanted) return true;
       this.#hastyUntilMs = performance.now() + hasteMs;
-      if (performance.now() > deadline) {
-        throw new Error(
-          `only ${this.history.ackTimesMs.length} of ${wanted} writes after ${lastResortMs} ms`,
-        );
-      }
-      await delay(retryPauseMs);
-    }
+      return false;
+    }, `${writes} more writes are acknowledged`);
   }
 
   async #write(writer: number): Promise<void> {

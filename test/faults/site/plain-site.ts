@@ -3,8 +3,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { NodeStatus } from '../../../cluster/status/node-status.ts';
+import { reportOn } from '../../support/cluster-report.ts';
 import { eventually } from '../../support/eventually.ts';
 import { statuses } from '../nemesis/serving-leader.ts';
+import type { NodeSettings } from './cluster-files.ts';
 import { forgetRun, noteRun } from './leftovers.ts';
 import { ownIdentity } from './run-identity.ts';
 import { type RunningSite, startSite } from './start-site.ts';
@@ -15,6 +17,7 @@ import { type RunningSite, startSite } from './start-site.ts';
 export async function startPlainSite(
   stack: AsyncDisposableStack,
   basePort: number,
+  settings: NodeSettings = {},
 ): Promise<{ readonly site: RunningSite; readonly directory: string }> {
   const run = ownIdentity();
   const directory = mkdtempSync(join(tmpdir(), 'binraft-site-'));
@@ -25,6 +28,7 @@ export async function startPlainSite(
       run,
       directory,
       basePort,
+      settings,
       network: 'link-proxies',
       nodeCount: 3,
       tickMs: null,
@@ -36,7 +40,14 @@ export async function startPlainSite(
     },
     new AbortController().signal,
   );
-  return { site: stack.use(site), directory };
+  stack.use(site);
+  const reported = site.nodes.map(({ id }) => ({
+    id,
+    status: () => site.status(id),
+    log: () => site.logOf(id),
+  }));
+  stack.defer(reportOn(() => reported));
+  return { site, directory };
 }
 
 export function primaryOf(site: RunningSite): Promise<NodeStatus> {
@@ -46,7 +57,7 @@ export function primaryOf(site: RunningSite): Promise<NodeStatus> {
 }
 
 /** Drops everything between one node and the others. Clients still reach all nodes. */
-export async function cutOff(site: RunningSite, node: string, forMs: number): Promise<void> {
+export async function isolate(site: RunningSite, node: string): Promise<void> {
   const cut = { traffic: 'everything', lostPermille: 1000, delayMs: 0 } as const;
   const others = site.nodes.filter(({ id }) => id !== node);
   await site.network.apply(
@@ -55,6 +66,11 @@ export async function cutOff(site: RunningSite, node: string, forMs: number): Pr
       { ...cut, from: id, to: node },
     ]),
   );
+}
+
+/** Isolates a node for a time. */
+export async function cutOff(site: RunningSite, node: string, forMs: number): Promise<void> {
+  await isolate(site, node);
   await delay(forMs);
   await site.network.apply([]);
 }
