@@ -82,17 +82,15 @@ function order(at: string, ...args: readonly string[]): Promise<Ended> {
   return runCommand([...args, '--admin', nodes.adminAddress(at)]);
 }
 
-/** Answers an index that the newest snapshot of each replica has. */
+/** Returns an index that the newest snapshot of each replica has. */
 async function growAndSnapshot(mebibytes: number): Promise<number> {
-  return await eventually(async () => {
-    const [primary = '', ...replicas] = await healthy();
-    await using app = await nodes.connect(primary);
-    await fillLog(app, mebibytes);
-    const { commitIndex } = (await nodes.status(primary)).raft;
-    for (const ended of await Promise.all(replicas.map((id) => order(primary, 'snapshot', id))))
-      expect(ended.status, ended.output).toBe(0);
-    return commitIndex;
-  }, 'the replicas have snapshots');
+  const [primary = '', ...replicas] = await healthy();
+  await using app = await nodes.connect(primary);
+  await fillLog(app, mebibytes);
+  const { commitIndex } = (await nodes.status(primary)).raft;
+  for (const ended of await Promise.all(replicas.map((id) => order(primary, 'snapshot', id))))
+    expect(ended.status, ended.output).toBe(0);
+  return commitIndex;
 }
 
 test('every node compacts its log behind a snapshot, the primary behind one of a replica', async () => {

@@ -78,12 +78,14 @@ test('a local file is loaded only when the client offers it', async () => {
   ).rejects.toMatchObject({ errno: expect.any(Number) });
 });
 
-test('the mysql client works, by the fast and by the full authentication, with TLS preferred', async () => {
+test('the mysql client works, by the fast and by the full authentication, with TLS preferred', async ({
+  skip,
+}) => {
   await using server = await startAppServer(1);
   await using proxy = await startProxy();
   serve(proxy, server);
   const { mysqlCommand } = await testInstallation();
-  if (mysqlCommand === null) return;
+  if (mysqlCommand === null) return skip('this MySQL has no client program');
   const [program = '', ...args] = mysqlCommand;
 
   const run = async (sql: string): Promise<string> => {

@@ -10,7 +10,7 @@ import { Workload, type WriteHistory } from '../support/workload.ts';
 // twice, the second time into the recovery of the first (N3).
 
 test('after kill -9 of every process at once the next start has everything acknowledged (G3)', async () => {
-  await using cluster = await BinraftCluster.start({ basePort: basePortOf('power-cut') });
+  await using cluster = await BinraftCluster.start({ basePort: basePortOf('kill-everything') });
   await runAsApp(cluster, [
     'CREATE DATABASE IF NOT EXISTS power',
     'CREATE TABLE IF NOT EXISTS power.cuts (id VARCHAR(40) PRIMARY KEY, writer_note VARCHAR(80))',
