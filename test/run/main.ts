@@ -1,29 +1,53 @@
-import { appendFileSync, mkdirSync } from 'node:fs';
-import { constants } from 'node:os';
-import { join, resolve } from 'node:path';
+import { mkdirSync } from 'node:fs';
+import { resolve } from 'node:path';
+import { messageOf } from '../../base/errors.ts';
+import { testInstallation } from '../support/mysql-server.ts';
+import { type RunOptions, tierCommand } from './options.ts';
+import { mysqldOfSeries } from './other-mysql.ts';
 import { runTestPlan } from './run-plan.ts';
-import { plans } from './stages.ts';
 import { summaryText } from './summary.ts';
+import { nameOf, type Part, partsAbout, partsOfShard, stagesOf, tiers } from './tiers.ts';
 
-// `npm test`, `npm run test:quick` and `npm run test:long`.
+// `npm test`, `npm run test:full` and `npm run test:long`. The first argument names the script.
 
-const [name = '', ...surplus] = process.argv.slice(2);
-const plan = plans[name];
-if (plan === undefined || surplus.length > 0) {
-  process.stderr.write('This command takes no arguments. To run one file: npx vitest run FILE\n');
-  process.exit(2);
+const [script = '', ...args] = process.argv.slice(2);
+const command = tierCommand(`npm run ${script} --`).parse(args, { from: 'user' });
+const options = command.opts<RunOptions>();
+const parts = selectParts(tiers[script] ?? command.error(`error: there is no tier '${script}'`));
+
+if (options.list) {
+  for (const part of parts) process.stdout.write(`${nameOf(part)}\n`);
+} else {
+  if (options.deadlineScale) process.env['BINRAFT_TEST_DEADLINE_SCALE'] = options.deadlineScale;
+  if (options.mysql !== undefined) await useMysql(options.mysql);
+  const directory = resolve('test-results');
+  mkdirSync(directory, { recursive: true });
+  const result = await runTestPlan(stagesOf(parts), {
+    directory,
+    isCi: process.env['CI'] === 'true',
+  });
+  process.stdout.write(summaryText(result));
+  process.exitCode = result.stages.some(({ failed }) => failed.length > 0) ? 1 : 0;
 }
 
-// An exit, unlike death by a signal, also ends the stage that runs in the background.
-for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
-  process.once(signal, () => process.exit(128 + constants.signals[signal]));
+function selectParts(all: readonly Part[]): readonly Part[] {
+  const named = command.args.flatMap((subject) => {
+    const found = partsAbout(all, subject);
+    if (found.length === 0) command.error(`error: no part is about '${subject}'; see --list`);
+    return found;
+  });
+  const wanted = named.length === 0 ? all : all.filter((part) => named.includes(part));
+  const selected = options.shard === undefined ? wanted : partsOfShard(wanted, options.shard);
+  if (selected.length === 0) command.error('error: this shard is empty; use fewer shards');
+  return selected;
 }
 
-const directory = resolve('test-results');
-mkdirSync(directory, { recursive: true });
-const result = await runTestPlan(plan, directory);
-for (const finding of result.stages.flatMap((stage) => stage.findings)) {
-  appendFileSync(join(directory, 'findings.log'), `${new Date().toISOString()} ${finding}\n`);
+async function useMysql(which: string): Promise<void> {
+  try {
+    const isSeries = /^\d+(?:\.\d+)+$/.test(which);
+    process.env['BINRAFT_MYSQLD'] = isSeries ? mysqldOfSeries(which) : resolve(which);
+    process.stdout.write(`Testing with MySQL ${(await testInstallation()).version}\n`);
+  } catch (thrown) {
+    command.error(`error: --mysql ${which}: ${messageOf(thrown)}`);
+  }
 }
-process.stdout.write(summaryText(result));
-process.exitCode = result.stages.some(({ failed }) => failed > 0) ? 1 : 0;

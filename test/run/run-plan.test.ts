@@ -1,44 +1,42 @@
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { expect, test, vi } from 'vitest';
 import { temporaryFolder } from '../support/temporary-folder.ts';
 import { runTestPlan } from './run-plan.ts';
-import type { Plan, Stage } from './stages.ts';
+import type { Stage } from './stage.ts';
 import { summaryText } from './summary.ts';
 
 function shell(name: string, script: string): Stage {
   return { name, command: { program: ['sh', '-c', script] } };
 }
 
-async function summaryOf(plan: Plan): Promise<string> {
+async function summaryOf(plan: readonly Stage[], isCi = false): Promise<string> {
   using directory = temporaryFolder();
   // What these stages print would pass for output of the real run.
   using _silenced = vi.spyOn(process.stdout, 'write').mockReturnValue(true);
-  return summaryText(await runTestPlan(plan, directory.path));
+  return summaryText(await runTestPlan(plan, { directory: directory.path, isCi, stdio: 'ignore' }));
 }
 
-test('a failure in a cheap stage ends the run, and the summary names what was left out', async () => {
-  const summary = await summaryOf({
-    first: [shell('good', 'true'), shell('bad', 'false'), shell('third', 'true')],
-    main: [shell('servers', 'true')],
-    background: [shell('search', 'true')],
-  });
+test('a failed prerequisite ends the run, and the summary names what was left out', async () => {
+  const bad = { ...shell('bad', 'false'), isPrerequisite: true };
+  const summary = await summaryOf([shell('good', 'true'), bad, shell('servers', 'true')]);
 
-  expect(summary).toContain('an earlier stage failed\n  third\n  servers\n  search\n');
+  expect(summary).toContain('an earlier stage failed\n  servers\n');
   expect(summary).toMatch(/\n1 passed, 1 failed\n$/);
 });
 
-test('later stages all run, and one that is killed has failed, also in the background', async () => {
-  const summary = await summaryOf({
-    first: [],
-    main: [shell('bad', 'false'), { ...shell('good', 'true'), after: 'killed' }],
-    background: [shell('killed', 'kill -9 $$'), shell('search', 'true')],
-  });
+test('other stages all run, and one that is killed has failed', async () => {
+  const plan = [shell('bad', 'false'), shell('killed', 'kill -9 $$'), shell('good', 'true')];
 
-  expect(summary).toMatch(/\n2 passed, 2 failed\n$/);
+  expect(await summaryOf(plan)).toMatch(/Failed\n {2}bad\n {2}killed\n\n1 passed, 2 failed\n$/);
 });
 
-test('a finding is listed and does not fail the run', async () => {
-  const search = shell('search', 'echo 80 seeds; echo finding: an example');
-  const summary = await summaryOf({ first: [], main: [], background: [search] });
+test('a skipped test is named, and fails the run only in CI', async () => {
+  using root = temporaryFolder();
+  const tests = "test('runs', () => {}); test('needs a tool', ({ skip }) => skip());";
+  writeFileSync(join(root.path, 'example.test.js'), tests);
+  const plan = [{ name: 'example', command: { vitest: ['--globals', '--root', root.path] } }];
 
-  expect(summary).toMatch(/do not fail this run\)\n {2}an example\n\n1 passed, 0 failed\n$/);
+  expect(await summaryOf(plan)).toMatch(/Skipped\n.*: needs a tool\n\n1 passed, 0 failed\n$/);
+  expect(await summaryOf(plan, true)).toMatch(/in CI: .*: needs a tool\n\n1 passed, 1 failed\n$/);
 });

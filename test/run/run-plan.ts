@@ -1,31 +1,39 @@
-import { runStage } from './run-stage.ts';
-import type { Plan, Stage } from './stages.ts';
+import { runStage, type StageOptions } from './run-stage.ts';
+import type { Stage } from './stage.ts';
 import type { RunResult, StageResult } from './summary.ts';
 
-/** `directory` takes the reports of vitest. */
-export async function runTestPlan(plan: Plan, directory: string): Promise<RunResult> {
-  const startedMs = performance.now();
-  const ends = new Map(plan.background.map(({ name }) => [name, Promise.withResolvers<void>()]));
-  const runEach = async (list: readonly Stage[], isBackground: boolean): Promise<StageResult[]> => {
-    const results: StageResult[] = [];
-    for (const stage of list) {
-      if (stage.after !== undefined) await ends.get(stage.after)?.promise;
-      results.push(await runStage(stage, { directory, isBackground }));
-      if (isBackground) ends.get(stage.name)?.resolve();
-    }
-    return results;
-  };
+export interface PlanOptions extends StageOptions {
+  /** CI installs every tool, so a skipped test counts as failed there. */
+  readonly isCi: boolean;
+}
 
+/** No run can be both root and an ordinary user, so these titles may be skipped in CI. */
+const expectedSkips: readonly string[] =
+  process.getuid?.() === 0
+    ? ['a folder without write access is refused']
+    : ['root writes for whoever the folder belongs to'];
+
+export async function runTestPlan(
+  plan: readonly Stage[],
+  options: PlanOptions,
+): Promise<RunResult> {
+  const startedMs = performance.now();
   const stages: StageResult[] = [];
-  const hasFailed = (): boolean => stages.some(({ failed }) => failed > 0);
-  for (const stage of plan.first) {
-    if (!hasFailed()) stages.push(await runStage(stage, { directory, isBackground: false }));
+  for (const stage of plan) {
+    const result = await runStage(stage, options);
+    stages.push(options.isCi ? withSkipsFailed(result) : result);
+    if (stage.isPrerequisite && result.failed.length > 0) break;
   }
-  if (!hasFailed()) {
-    const lanes = await Promise.all([runEach(plan.main, false), runEach(plan.background, true)]);
-    stages.push(...lanes.flat());
-  }
-  const all = [...plan.first, ...plan.main, ...plan.background];
-  const notRun = all.slice(stages.length).map(({ name }) => name);
+  const notRun = plan.slice(stages.length).map(({ name }) => name);
   return { stages, notRun, wallMs: performance.now() - startedMs };
+}
+
+function withSkipsFailed(result: StageResult): StageResult {
+  const isExpected = (name: string): boolean => expectedSkips.some((title) => name.endsWith(title));
+  const unexpected = result.skipped.filter((name) => !isExpected(name));
+  return {
+    ...result,
+    failed: [...result.failed, ...unexpected.map((name) => `skipped in CI: ${name}`)],
+    skipped: result.skipped.filter(isExpected),
+  };
 }

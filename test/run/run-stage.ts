@@ -1,126 +1,93 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { cpus, setPriority } from 'node:os';
+import { existsSync, readFileSync, rmSync } from 'node:fs';
+import { cpus } from 'node:os';
 import { join, relative } from 'node:path';
-import { text } from 'node:stream/consumers';
-import { findingsIn } from './finding.ts';
-import type { Stage } from './stages.ts';
-import type { StageResult } from './summary.ts';
+import { messageOf } from '../../base/errors.ts';
+import { mysqldOfSeries } from './other-mysql.ts';
+import type { Stage } from './stage.ts';
+import type { StageOutcome, StageResult } from './summary.ts';
 
 export interface StageOptions {
   /** Where the reports of vitest are kept. */
   readonly directory: string;
-  /** The stage runs at the lowest priority, and its output is printed when it has ended. */
-  readonly isBackground: boolean;
+  /** Whether the output of a stage goes to the terminal, as it does by default. */
+  readonly stdio?: 'inherit' | 'ignore';
 }
 
 /** The parts of vitest's JSON report that are used. */
 interface VitestReport {
   readonly numPassedTests: number;
-  readonly numFailedTests: number;
-  readonly numPendingTests: number;
   readonly testResults: readonly {
     readonly name: string;
     readonly status: string;
     readonly startTime: number;
     readonly endTime: number;
+    readonly assertionResults: readonly { readonly fullName: string; readonly status: string }[];
   }[];
 }
 
-const lowestPriority = 19;
+const nothingRan: StageOutcome = { passed: 0, failed: [], skipped: [], files: [] };
 
 export async function runStage(stage: Stage, options: StageOptions): Promise<StageResult> {
-  const reportPath = join(options.directory, `${stage.name}.json`);
-  rmSync(reportPath, { force: true });
-  const reporters = ['--reporter=default', '--reporter=json', `--outputFile.json=${reportPath}`];
-  const command =
-    'vitest' in stage.command
-      ? ['vitest', 'run', ...reporters, ...stage.command.vitest]
-      : stage.command.program;
-
+  process.stdout.write(`\n━━ ${stage.name} ━━\n`);
   const startedMs = performance.now();
   const before = processorTimes();
-  const run = options.isBackground ? runInBackground : runInForeground;
-  const { isSuccess, output } = await run(stage.name, command);
+  const outcome = await runCommandOf(stage, options);
   const after = processorTimes();
-
-  const report: VitestReport | null = existsSync(reportPath)
-    ? JSON.parse(readFileSync(reportPath, 'utf8'))
-    : null;
   return {
+    ...outcome,
     name: stage.name,
-    isBackground: options.isBackground,
     wallMs: performance.now() - startedMs,
     busyShare: 1 - (after.idleMs - before.idleMs) / Math.max(1, after.totalMs - before.totalMs),
-    // A program counts as one test.
-    passed: report?.numPassedTests ?? Number(isSuccess),
-    // A file that cannot be loaded, or a run that dies, fails without a failed test.
-    failed: Math.max(report?.numFailedTests ?? 0, Number(!isSuccess)),
-    skipped: report?.numPendingTests ?? 0,
-    files: (report?.testResults ?? []).map((file) => ({
-      path: relative(process.cwd(), file.name),
-      wallMs: file.endTime - file.startTime,
-      hasFailed: file.status === 'failed',
-    })),
-    findings: findingsIn(output),
   };
 }
 
-interface Ended {
-  readonly isSuccess: boolean;
-  /** Empty when it went straight to the terminal. */
-  readonly output: string;
-}
-
-async function runInForeground(
-  name: string,
-  [program = '', ...args]: readonly string[],
-): Promise<Ended> {
-  process.stdout.write(heading(name));
-  const [status] = await once(spawn(program, args, { stdio: 'inherit' }), 'close');
-  return { isSuccess: status === 0, output: '' };
-}
-
-async function runInBackground(
-  name: string,
-  [program = '', ...args]: readonly string[],
-): Promise<Ended> {
-  const child = spawn(program, args, { stdio: ['ignore', 'pipe', 'pipe'], detached: true });
-  await once(child, 'spawn');
-  const { pid = 0 } = child;
-  lowerPriority(pid);
-  // It has a session of its own, which Ctrl-C does not reach.
-  const end = (): boolean => process.kill(-pid, 'SIGTERM');
-  process.once('exit', end);
-  child.once('exit', () => process.off('exit', end));
-  const [output, errors, [status]] = await Promise.all([
-    text(child.stdout),
-    text(child.stderr),
-    once(child, 'close'),
-  ]);
-  process.stdout.write(heading(`${name} (ran in the background)`) + output + errors);
-  return { isSuccess: status === 0, output };
-}
-
-/**
- * Linux may share the processors among sessions first (sched(7), "The autogroup feature"). Every
- * node and every mysqld has a session of its own, so the whole session must step back.
- */
-function lowerPriority(pid: number): void {
-  setPriority(pid, lowestPriority);
+async function runCommandOf(
+  { name, command, mysqlSeries }: Stage,
+  { directory, stdio = 'inherit' }: StageOptions,
+): Promise<StageOutcome> {
+  const env = { ...process.env };
   try {
-    writeFileSync(`/proc/${pid}/autogroup`, String(lowestPriority));
-  } catch {
-    // Without autogroups the priority of the process is enough.
+    if (mysqlSeries !== undefined) env['BINRAFT_MYSQLD'] = mysqldOfSeries(mysqlSeries);
+  } catch (thrown) {
+    return { ...nothingRan, skipped: [`${name}: ${messageOf(thrown)}`] };
   }
+  const reportPath = join(directory, `${name}.json`);
+  rmSync(reportPath, { force: true });
+  const reporters = ['--reporter=default', '--reporter=json', `--outputFile.json=${reportPath}`];
+  const [program = '', ...args] =
+    'vitest' in command ? ['vitest', 'run', ...reporters, ...command.vitest] : command.program;
+
+  const [status] = await once(spawn(program, args, { stdio, env }), 'close');
+
+  // A program counts as one test.
+  const outcome = existsSync(reportPath)
+    ? outcomeOf(JSON.parse(readFileSync(reportPath, 'utf8')))
+    : { ...nothingRan, passed: Number(status === 0) };
+  return status === 0 || outcome.failed.length > 0 ? outcome : { ...outcome, failed: [name] };
 }
 
-function heading(name: string): string {
-  return `\n━━ ${name} ━━\n`;
+function outcomeOf({ numPassedTests, testResults }: VitestReport): StageOutcome {
+  const files = testResults.map(({ name, status, startTime, endTime, assertionResults }) => {
+    const path = relative(process.cwd(), name);
+    const failed: string[] = [];
+    const skipped: string[] = [];
+    for (const test of assertionResults.filter((each) => each.status !== 'passed'))
+      (test.status === 'failed' ? failed : skipped).push(`${path}: ${test.fullName}`);
+    // A file that cannot be loaded, or whose cluster does not start, has no failed test.
+    if (status === 'failed' && failed.length === 0) failed.push(path);
+    return { path, wallMs: endTime - startTime, failed, skipped };
+  });
+  return {
+    passed: numPassedTests,
+    failed: files.flatMap((file) => file.failed),
+    skipped: files.flatMap((file) => file.skipped),
+    files,
+  };
 }
 
-/** Of the whole machine, because killed servers are missing from the times of their parents. */
+/** Measures the whole machine, because killed servers are missing from their parents' times. */
 function processorTimes(): { readonly idleMs: number; readonly totalMs: number } {
   let idleMs = 0;
   let totalMs = 0;

@@ -2,20 +2,21 @@ export interface FileResult {
   readonly path: string;
   /** From the start of its first test to the end of its last. */
   readonly wallMs: number;
-  readonly hasFailed: boolean;
 }
 
-export interface StageResult {
+export interface StageOutcome {
+  readonly passed: number;
+  /** The names of the failed tests. */
+  readonly failed: readonly string[];
+  readonly skipped: readonly string[];
+  readonly files: readonly FileResult[];
+}
+
+export interface StageResult extends StageOutcome {
   readonly name: string;
-  readonly isBackground: boolean;
   readonly wallMs: number;
   /** How busy the processors of the machine were meanwhile, from 0 to 1. */
   readonly busyShare: number;
-  readonly passed: number;
-  readonly failed: number;
-  readonly skipped: number;
-  readonly files: readonly FileResult[];
-  readonly findings: readonly string[];
 }
 
 export interface RunResult {
@@ -25,14 +26,15 @@ export interface RunResult {
   readonly wallMs: number;
 }
 
-const slowestShown = 15;
+const slowestShown = 10;
 
 /** What a run prints at its end. The last line is `N passed, N failed`. */
 export function summaryText({ stages, notRun, wallMs }: RunResult): string {
   const files = stages.flatMap((stage) => stage.files);
   const slowest = files.toSorted((one, other) => other.wallMs - one.wallMs).slice(0, slowestShown);
-  const total = (count: 'passed' | 'failed'): number =>
-    stages.reduce((sum, stage) => sum + stage[count], 0);
+  const passed = stages.reduce((sum, stage) => sum + stage.passed, 0);
+  const failed = stages.flatMap((stage) => stage.failed);
+  const skipped = stages.flatMap((stage) => stage.skipped);
   return [
     section(
       'Slowest files',
@@ -40,15 +42,9 @@ export function summaryText({ stages, notRun, wallMs }: RunResult): string {
     ),
     section('Stages', stageTable(stages, wallMs)),
     section('Not run, because an earlier stage failed', notRun),
-    section(
-      'Findings of random searches (follow them up; they do not fail this run)',
-      stages.flatMap((stage) => stage.findings),
-    ),
-    section(
-      'Failed files',
-      files.filter((file) => file.hasFailed).map((file) => file.path),
-    ),
-    `\n${total('passed')} passed, ${total('failed')} failed\n`,
+    section('Skipped', skipped),
+    section('Failed', failed),
+    `\n${passed} passed, ${failed.length} failed\n`,
   ].join('');
 }
 
@@ -56,10 +52,10 @@ function stageTable(stages: readonly StageResult[], wallMs: number): readonly st
   const rows = [
     ['', 'time', 'CPU busy', 'passed', 'failed', 'skipped'],
     ...stages.map((stage) => [
-      stage.isBackground ? `${stage.name} (background)` : stage.name,
+      stage.name,
       clockText(stage.wallMs),
       `${Math.round(stage.busyShare * 100)}%`,
-      ...[stage.passed, stage.failed, stage.skipped].map(String),
+      ...[stage.passed, stage.failed.length, stage.skipped.length].map(String),
     ]),
     ['whole run', clockText(wallMs)],
   ];

@@ -1,0 +1,57 @@
+import { globSync } from 'node:fs';
+
+// The test files that need more than Node, and their tiers.
+
+const root = new URL('../../', import.meta.url).pathname;
+
+export const mainJobFile = 'test/e2e/main-job.test.ts';
+
+/** What binraft relies on in one real MySQL. These are part of `npm test`. */
+export const oneServerFiles: readonly string[] = [
+  'mysql-model',
+  'binlog-cut',
+  'binlog-intake',
+  'proxy-commands',
+].map((name) => `test/integration/${name}.test.ts`);
+
+/** Tests without a MySQL server that need a program which `npm ci` does not install. */
+export const toolFiles: readonly string[] = [
+  'test/bench/slowdown.test.ts',
+  'test/deploy.test.ts',
+  'test/monitoring/alert-rules.test.ts',
+  'test/run/workflow.test.ts',
+];
+
+/** The e2e files that take about two minutes or more, the longest first. */
+const longest: readonly string[] = [
+  'backup',
+  'check',
+  'snapshots',
+  'status-explains',
+  'errant',
+  'members',
+  'large-transactions',
+  'upgrade',
+  'installed',
+  'kill-leader',
+  'import',
+  'applier-stops',
+  'faults-interrupted',
+  'hosts',
+  'failover-ends',
+  'up',
+];
+
+/** Sorts long files before short ones. */
+export function durationRank(path: string): number {
+  const rank = longest.findIndex((name) => path.endsWith(`test/e2e/${name}.test.ts`));
+  return rank === -1 ? longest.length : rank;
+}
+
+/** The files of `test:full`, the longest first. */
+export function fullTierFiles(): readonly string[] {
+  const withServers = globSync('test/{e2e,integration}/**/*.test.ts', { cwd: root }).sort();
+  return [...withServers, ...toolFiles]
+    .filter((path) => path !== mainJobFile && !oneServerFiles.includes(path))
+    .sort((one, other) => durationRank(one) - durationRank(other));
+}

@@ -1,0 +1,29 @@
+import { globSync } from 'node:fs';
+import { expect, test } from 'vitest';
+import { toolFiles } from './test-files.ts';
+import { nameOf, partsAbout, partsOfShard, stagesOf, tiers } from './tiers.ts';
+
+const { test: first = [], 'test:full': full = [] } = tiers;
+
+test('every file with servers or tools runs in exactly one tier', () => {
+  const files = stagesOf([...first, ...full])
+    .filter(({ mysqlSeries }) => mysqlSeries === undefined)
+    .flatMap(({ command }) => ('vitest' in command ? command.vitest : []))
+    .filter((argument) => !argument.startsWith('--'));
+
+  const present = globSync(['test/{e2e,integration}/**/*.test.ts', ...toolFiles]);
+  expect(files.sort()).toEqual(present.sort());
+});
+
+test('the shards together run every part once', () => {
+  const shards = [1, 2, 3, 4, 5, 6].map((number) => partsOfShard(full, { number, count: 6 }));
+
+  expect(shards.flat().map(nameOf).sort()).toEqual(full.map(nameOf).sort());
+});
+
+test('a subject selects by a piece of the name, unless it is a whole name', () => {
+  const parts = ['faults', 'faults-with-backup', 'backup-stores'];
+
+  expect(partsAbout(parts, 'backup')).toEqual(['faults-with-backup', 'backup-stores']);
+  expect(partsAbout(parts, 'faults')).toEqual(['faults']);
+});
