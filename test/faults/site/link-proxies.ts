@@ -128,15 +128,14 @@ export class LinkProxies implements FaultNetwork, AsyncDisposable {
       new Lane(upstream, client, () => this.#faultOn({ from: () => node.id, to: from, traffic })),
     ];
     for (const lane of lanes) this.#lanes.add(lane);
-    for (const socket of [client, upstream]) {
+    for (const [at, socket] of [client, upstream].entries()) {
       this.#sockets.add(socket);
       socket.setNoDelay(true);
       socket.on('error', () => undefined);
       socket.once('close', () => {
         this.#sockets.delete(socket);
         for (const lane of lanes) this.#lanes.delete(lane);
-        client.destroy();
-        upstream.destroy();
+        lanes[at]?.close();
       });
     }
   }
@@ -164,7 +163,8 @@ export class LinkProxies implements FaultNetwork, AsyncDisposable {
 
   /** Null: no node of this cluster. */
   #whoConnects(localPort: number, remotePort: number): string | null {
-    const inode = connectionInode(localPort, remotePort);
+    // The kernel's table can skip a connection if it changes while it is read.
+    const inode = connectionInode(localPort, remotePort) ?? connectionInode(localPort, remotePort);
     if (inode === null) return null;
     const owner = this.#nodes.find(({ id }) => {
       const pid = this.#pidOf(id);
@@ -203,6 +203,16 @@ class Lane {
 
   get isWaiting(): boolean {
     return this.#queue.length > 0;
+  }
+
+  /** The source has closed. A link without a fault still delivers what it had sent. */
+  close(): void {
+    if (this.#faultNow() !== null) {
+      this.#sink.destroy();
+      return;
+    }
+    for (const { chunk } of this.#queue.splice(0)) this.#sink.write(chunk);
+    this.#sink.destroySoon();
   }
 
   #arrive(chunk: Buffer): void {
@@ -255,6 +265,8 @@ function connectionInode(localPort: number, remotePort: number): string | null {
   const hex = (port: number): string => port.toString(16).toUpperCase().padStart(4, '0');
   for (const line of readFileSync('/proc/net/tcp', 'utf8').split('\n')) {
     const [, local = '', remote = '', , , , , , , inode = ''] = line.trim().split(/\s+/);
+    // A closed connection with the same ports has no inode.
+    if (inode === '0') continue;
     if (local.endsWith(`:${hex(localPort)}`) && remote.endsWith(`:${hex(remotePort)}`))
       return inode;
   }
