@@ -42,7 +42,12 @@ test.each(mutations)(
   },
 );
 
-test.each([...plantedBugs, ...redundantRules])(
+const editingSource = [...plantedBugs, ...redundantRules].filter(
+  ({ roleEdits = [], ackQueueEdits = [], trustEdits = [] }) =>
+    roleEdits.length + ackQueueEdits.length + trustEdits.length > 0,
+);
+
+test.each(editingSource)(
   'each text that the exploration takes out stands once in its file: $name',
   ({ roleEdits = [], ackQueueEdits = [], trustEdits = [] }) => {
     if (roleEdits.length > 0) expectPlantable(roleMachineFile, roleEdits);
