@@ -113,7 +113,7 @@ export const snapshotMutations: readonly Mutation[] = [
         replace: '[]',
       },
     ],
-    // Its harm is the loss of the last copy, which faults would spare.
-    ...compacting(['long-absence', 'empty-folder'], { hasWitness: 1, isCopyUnguarded: 1 }),
+    // A witness also keeps what a server's log has, which hides this until that server's disk fills.
+    ...compacting(['lone-server-lost'], { hasWitness: 1, isCopyUnguarded: 1 }),
   },
 ];

@@ -10,7 +10,7 @@ import { editMembers, strikeFolder } from './folder-faults.ts';
 import type { Machine } from './machine.ts';
 import { changeMembers } from './member-faults.ts';
 import type { SimCluster } from './sim-cluster.ts';
-import { strikeSnapshots } from './snapshot-faults.ts';
+import { loseLoneServer, strikeSnapshots } from './snapshot-faults.ts';
 import { switchover } from './switchover.ts';
 
 /**
@@ -126,6 +126,7 @@ const stagedByKind: Readonly<Record<string, Fault>> = {
   switchover: (faults, { random }) => faults.switchover(random),
   /** Needs a server that leads in its first life, after another leader. */
   'reset-and-replay': (faults, { machine }) => faults.resetAndReplay(machine),
+  'lone-server-lost': (faults) => loseLoneServer(faults.cluster),
 };
 
 export const stagedKinds: readonly string[] = Object.keys(stagedByKind);

@@ -21,6 +21,8 @@ export class ShelfDisk {
   damaged: readonly SnapshotNote[] = [];
   /** Somebody removed or damaged snapshots here. */
   wasTampered = false;
+  /** The disk reports no free space. Writes still succeed. */
+  isFull = false;
 
   copy(): ShelfDisk {
     return Object.assign(new ShelfDisk(), this);
@@ -145,7 +147,7 @@ export class SimShelf implements SnapshotShelf {
   }
 
   freeBytes(): Promise<number> {
-    return Promise.resolve(Number.MAX_SAFE_INTEGER);
+    return Promise.resolve(this.#disk.isFull ? 0 : Number.MAX_SAFE_INTEGER);
   }
 
   remember(text: string): Promise<void> {

@@ -30,3 +30,33 @@ export const snapshotFaultKinds: readonly string[] = Object.keys(faultsByKind);
 export function strikeSnapshots(kind: string, context: SnapshotFaultContext): boolean {
   return strikeOf(faultsByKind, kind, context);
 }
+
+/** Long enough for commits, and a snapshot that has them. */
+const aloneUs = 8_000_000;
+/** Long enough for a server to compact its log, and for a witness to follow it. */
+const fullDiskUs = 5_000_000;
+
+/**
+ * One of two servers is away, and the other commits with the witness. It keeps its log for the
+ * absent one until its disk fills up. Then it loses its folder, so that only the witness has those
+ * commits. `LastCopy` does not count a witness, so the plan needs `isCopyUnguarded`.
+ */
+export function loseLoneServer(cluster: SimCluster): void {
+  const { machines, primary, simulation } = cluster;
+  const absent = machines.find(({ node }) => node?.bridge?.state.kind === 'replica');
+  if (primary === null || absent === undefined || !cluster.mayRuin(primary)) return;
+  const { shelf } = primary;
+  cluster.hold(absent, 'its machine is off');
+  simulation.after(aloneUs, () => {
+    shelf.isFull = true;
+  });
+  simulation.after(aloneUs + fullDiskUs, () => {
+    shelf.isFull = false;
+    if (!cluster.isHealed && cluster.mayRuin(primary)) {
+      cluster.hold(primary, 'its folder is emptied');
+      primary.emptyFolder();
+      cluster.release(primary);
+    }
+    cluster.release(absent);
+  });
+}
