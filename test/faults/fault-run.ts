@@ -3,10 +3,10 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { unlessAborted } from '../support/unless-aborted.ts';
-import { conduct } from './conduct.ts';
+import { type ConductOptions, conduct } from './conduct.ts';
 import { BackupTrial } from './judge/backup-trial.ts';
 import { ChangesTrial } from './judge/changes-trial.ts';
-import { isSound } from './judge/check.ts';
+import { type Check, isSound } from './judge/check.ts';
 import type { ControlRun } from './judge/control-run.ts';
 import { judgeRun, type RunRecord } from './judge/judge-run.ts';
 import { minimaFor } from './judge/minima.ts';
@@ -15,7 +15,7 @@ import { startLoad } from './load/start-load.ts';
 import { type WorkloadName, workloadNames } from './load/workload.ts';
 import type { Family } from './nemesis/catalogue.ts';
 import { commandLine, type FaultOptions } from './options.ts';
-import { type PlannedFault, planFaults } from './plan.ts';
+import { type PlannedFault, planFaults, plannedMsOf, planRounds } from './plan.ts';
 import { ProgressLine } from './progress-line.ts';
 import { verdictTable } from './report/verdict-table.ts';
 import { writeReport } from './report/write-report.ts';
@@ -27,6 +27,7 @@ import { type Possible, possibleHere } from './site/possible-here.ts';
 import { ownIdentity, type RunIdentity } from './site/run-identity.ts';
 import { type RunningSite, startSite } from './site/start-site.ts';
 import type { FaultEvent } from './site.ts';
+import { WriteMeter } from './write-meter.ts';
 
 // One run from its beginning to its verdict. What it makes outside its folder is gone when it ends,
 // however that is.
@@ -77,8 +78,14 @@ async function runIn(place: RunPlace, given: FaultOptions, controls: RunControls
   for (const name of await removeDeadRuns()) print(`removed what ${name} left behind`);
   const possible = await possibleHere(given, { run, probeFolder: join(out, 'probe') });
   for (const why of possible.missing) print(why);
+  const isShortened = possible.nemeses.length < given.nemeses.length;
+  if (isShortened && given.rounds !== null && process.env['CI'] === 'true') {
+    throw new Error(
+      'CI=true allows no fault to be left out; provide what is missing, or choose others with --nemesis',
+    );
+  }
   const names = given.nemeses.map(({ name }) => name);
-  print(`${given.nodes} nodes, ${given.minutes} minutes, ${names.join(' ') || 'no faults'}`);
+  print(`${given.nodes} nodes, ${lengthText(given)}, ${names.join(' ') || 'no faults'}`);
   print(`again: ${commandLine(given)}`);
   print(`out: ${out}`);
   const { signal } = controls;
@@ -87,8 +94,11 @@ async function runIn(place: RunPlace, given: FaultOptions, controls: RunControls
   if (control !== null) {
     print(`one plain server shows ${control.anomalies.join(', ') || 'no anomaly'}`);
   }
-  const { seed, minutes } = given;
-  const plan = planFaults({ seed, durationMs: minutes * 60_000, nemeses: possible.nemeses });
+  const drawn = { seed: given.seed, nemeses: possible.nemeses };
+  const plan =
+    given.rounds === null
+      ? planFaults({ ...drawn, durationMs: given.minutes * 60_000 })
+      : planRounds(drawn, given.rounds);
   const record = await observe(place, { given, possible, plan, control }, signal);
   const remains = await remainsOf(run);
   if (remains.length > 0) print(`left behind: ${remains.join(', ')}`);
@@ -139,7 +149,8 @@ async function strikeAndRecord(
   { given, plan, control }: Asked,
   { out, signal }: { readonly out: string; readonly signal: AbortSignal },
 ): Promise<RunRecord> {
-  const durationMs = given.minutes * 60_000;
+  const isTimed = given.rounds === null;
+  const durationMs = isTimed ? given.minutes * 60_000 : plannedMsOf(plan);
   writeFileSync(join(out, 'plan.json'), `${JSON.stringify(plan, null, 2)}\n`);
   const workloads = workloadsOf(given);
   const { ratePerSecond, seed } = given;
@@ -168,24 +179,29 @@ async function strikeAndRecord(
     events.push(event);
     progress.line(eventLine(event, originMs));
   };
-  const meter = new ServiceMeter(() => load.counts(), minimaFor(ratePerSecond).service);
-  const served = (until: AbortSignal): Promise<void> => meter.served(until);
-  const conducted = conduct({ site, plan, originMs, durationMs, onEvent, served }, signal);
-  const leftOut = await unlessAborted(signal, conducted);
-  if (plan.length > 0) await unlessAborted(signal, meter.served(signal));
+  const course = { site, plan, originMs, onEvent };
+  const conducted = isTimed
+    ? conductTimed(
+        { ...course, durationMs },
+        new ServiceMeter(() => load.counts(), minimaFor(ratePerSecond).service),
+        signal,
+      )
+    : conductToEnd(course, new WriteMeter(() => load.counts()), signal);
+  const { leftOut, checks } = await unlessAborted(signal, conducted);
   // Nodes that took long to come back leave no time after the last fault, and what was not seen
   // then proves nothing.
-  const endMs = Math.max(originMs + durationMs, performance.now() + quietMs);
+  const endMs = Math.max(isTimed ? originMs + durationMs : 0, performance.now() + quietMs);
   await delay(Math.max(0, endMs - performance.now()), undefined, { signal });
   progress[Symbol.dispose]();
-  const concluded = await unlessAborted(signal, concludeLoad({ site, load, events }));
+  const concluded = await unlessAborted(signal, concludeLoad({ site, load, events, isTimed }));
   const leaders = [...watch.sightings];
   // Before the backup's trial, which destroys the cluster.
   const rebuilt = changes === null ? [] : [await unlessAborted(signal, changes.conclude())];
   const restored = backup === null ? [] : [await unlessAborted(signal, backup.conclude())];
   return {
     ...concluded,
-    others: [...concluded.others, ...rebuilt, ...restored],
+    others: [...concluded.others, ...rebuilt, ...restored, ...checks],
+    isTimed,
     events,
     control,
     ratePerSecond,
@@ -193,6 +209,35 @@ async function strikeAndRecord(
     leaders,
     schedule: given.nemeses.length === 0 ? null : { planned: plan.length, leftOut },
   };
+}
+
+interface Conducted {
+  readonly leftOut: number;
+  readonly checks: readonly Check[];
+}
+
+async function conductTimed(
+  course: Omit<ConductOptions, 'served'>,
+  meter: ServiceMeter,
+  signal: AbortSignal,
+): Promise<Conducted> {
+  const leftOut = await conduct({ ...course, served: (until) => meter.served(until) }, signal);
+  if (course.plan.length > 0) await meter.served(signal);
+  return { leftOut, checks: [] };
+}
+
+async function conductToEnd(
+  course: Omit<ConductOptions, 'served' | 'durationMs'>,
+  meter: WriteMeter,
+  signal: AbortSignal,
+): Promise<Conducted> {
+  await meter.served(signal);
+  const leftOut = await conduct(
+    { ...course, durationMs: Infinity, served: (until) => meter.served(until) },
+    AbortSignal.any([signal, meter.standstill]),
+  );
+  await meter.served(signal);
+  return { leftOut, checks: [meter.check()] };
 }
 
 async function judge(
@@ -206,10 +251,15 @@ async function judge(
   const { out, given, control } = run;
   const judged = await judgeRun(record);
   print(verdictTable(judged, { colours: process.stdout.isTTY === true }));
-  const title = `${given.nodes} nodes, ${given.minutes} minutes, ${given.workloads.join(' ')}, ${given.ratePerSecond} ops/s, seed ${given.seed}`;
+  const title = `${given.nodes} nodes, ${lengthText(given)}, ${given.workloads.join(' ')}, ${given.ratePerSecond} ops/s, seed ${given.seed}`;
   const { page } = await writeReport(judged, { out, title, about: { options: given, control } });
   print(page);
   return isSound(judged.checks);
+}
+
+function lengthText({ minutes, rounds }: FaultOptions): string {
+  if (rounds === null) return `${minutes} minutes`;
+  return rounds === 1 ? '1 round' : `${rounds} rounds`;
 }
 
 function workloadsOf(asked: FaultOptions): readonly WorkloadName[] {

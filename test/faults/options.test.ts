@@ -45,6 +45,10 @@ test('everything that is wrong is said at once', () => {
   ]);
 });
 
+test('a run has minutes or rounds, not both', () => {
+  expect(() => parsed('--minutes', '3', '--rounds', '1')).toThrow('not both');
+});
+
 test('an unknown option is refused', () => {
   expect(parseOptions(['--rats', '3'], ['set'])).toEqual([expect.stringContaining('--rats')]);
 });
@@ -56,6 +60,7 @@ test('the command to repeat a run asks for the same', () => {
     ['--nemesis', 'none'],
     ['--nemesis', 'kills'],
     asked,
+    ['--rounds', '2'],
     ['--nodes', '5', '--workload', 'bank', '--tick-ms', '100'],
   ]) {
     const options = parseOptions(args, workloadNames);

@@ -6,7 +6,13 @@ import { catalogue, killNemeses, type NemesisEntry } from './nemesis/catalogue.t
 /** What `npm run test:faults` was asked for. */
 export interface FaultOptions {
   readonly nodes: 3 | 5;
+  /** Of a timed run. Ignored if there are `rounds`. */
   readonly minutes: number;
+  /**
+   * How often the list of nemeses is run to its end, however long that takes. Such a run judges no
+   * rates or durations. Null: a timed run.
+   */
+  readonly rounds: number | null;
   readonly workloads: readonly string[];
   readonly nemeses: readonly NemesisEntry[];
   readonly ratePerSecond: number;
@@ -29,12 +35,14 @@ export interface FaultOptions {
   readonly network: 'namespaces' | 'link-proxies' | null;
 }
 
-export const usage: string = `usage: npm run test:faults -- [--nodes 3|5] [--minutes M] [--workload W,…|all] [--nemesis N,…|all|kills|none]
+export const usage: string = `usage: npm run test:faults -- [--nodes 3|5] [--minutes M | --rounds N] [--workload W,…|all] [--nemesis N,…|all|kills|none]
        [--rate R] [--seed S] [--out DIR] [--base-port P] [--network namespaces|link-proxies] [--tick-ms T]
        [--confirm-once] [--backup] [--changes]
+--minutes ends on time and also judges rates; --rounds runs every nemesis N times and judges no speed
 nemeses: ${catalogue.map(({ name }) => name).join(', ')}; one variant alone: partition:ring`;
 
 const minutesMax = 24 * 60;
+const roundsMax = 100;
 const rateMax = 10_000;
 const basePortMax = 31_000;
 
@@ -56,20 +64,29 @@ export function parseOptions(
     faults.push(`--${name} is ${text}; allowed: ${low} to ${high}`);
     return low;
   };
+  const optional = (
+    name: 'rounds' | 'tick-ms',
+    range: readonly [number, number],
+  ): number | null => {
+    const text = values[name];
+    return text === undefined ? null : Math.floor(number(name, text, range));
+  };
   const workloads = values.workload === 'all' ? knownWorkloads : values.workload.split(',');
-  for (const name of workloads) {
-    if (!knownWorkloads.includes(name)) {
-      faults.push(`--workload has ${name}; allowed: ${knownWorkloads.join(', ')}, all`);
-    }
+  for (const name of workloads.filter((each) => !knownWorkloads.includes(each))) {
+    faults.push(`--workload has ${name}; allowed: ${knownWorkloads.join(', ')}, all`);
   }
   if (values.nodes !== '3' && values.nodes !== '5') {
     faults.push(`--nodes is ${values.nodes}; allowed: 3, 5`);
   }
   const network = networkNamed(values.network, faults);
   const nemeses = nemesesNamed(values.nemesis, faults);
+  if (values.rounds !== undefined && values.minutes !== undefined) {
+    faults.push('give either --minutes or --rounds, not both');
+  }
   const options: FaultOptions = {
     nodes: values.nodes === '5' ? 5 : 3,
-    minutes: number('minutes', values.minutes, [0.5, minutesMax]),
+    minutes: number('minutes', values.minutes ?? '3', [0.5, minutesMax]),
+    rounds: optional('rounds', [1, roundsMax]),
     workloads,
     nemeses,
     ratePerSecond: number('rate', values.rate, [1, rateMax]),
@@ -80,10 +97,7 @@ export function parseOptions(
     withBackup: values.backup,
     withChanges: values.changes,
     basePort: Math.floor(number('base-port', values['base-port'], [1024, basePortMax])),
-    tickMs:
-      values['tick-ms'] === undefined
-        ? null
-        : Math.floor(number('tick-ms', values['tick-ms'], [tickMsMin, tickMsMax])),
+    tickMs: optional('tick-ms', [tickMsMin, tickMsMax]),
   };
   return faults.length > 0 ? faults : options;
 }
@@ -96,9 +110,10 @@ export function commandLine(options: FaultOptions): string {
     return known?.variants.length === variants.length ? name : `${name}:${variants.join()}`;
   });
   const isAll = nemeses.length === catalogue.length && named.every((name) => !name.includes(':'));
+  const length = options.rounds === null ? `--minutes ${minutes}` : `--rounds ${options.rounds}`;
   return [
     'npm run test:faults --',
-    `--nodes ${nodes} --minutes ${minutes} --rate ${ratePerSecond} --seed ${seed}`,
+    `--nodes ${nodes} ${length} --rate ${ratePerSecond} --seed ${seed}`,
     `--workload ${workloads.length === workloadNames.length ? 'all' : workloads.join()}`,
     `--nemesis ${isAll ? 'all' : named.join() || 'none'}`,
     ...(network === null ? [] : [`--network ${network}`]),
@@ -111,7 +126,8 @@ export function commandLine(options: FaultOptions): string {
 
 function readArgs(args: readonly string[]): {
   readonly nodes: string;
-  readonly minutes: string;
+  readonly minutes?: string;
+  readonly rounds?: string;
   readonly workload: string;
   readonly nemesis: string;
   readonly rate: string;
@@ -128,7 +144,8 @@ function readArgs(args: readonly string[]): {
     args: [...args],
     options: {
       nodes: { type: 'string', default: '3' },
-      minutes: { type: 'string', default: '3' },
+      minutes: { type: 'string' },
+      rounds: { type: 'string' },
       workload: { type: 'string', default: 'all' },
       nemesis: { type: 'string', default: 'all' },
       rate: { type: 'string', default: '200' },

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { catalogue } from './nemesis/catalogue.ts';
-import { type PlannedFault, planFaults } from './plan.ts';
+import { type PlannedFault, planFaults, planRounds } from './plan.ts';
 
 const hourMs = 3_600_000;
 
@@ -84,4 +84,12 @@ test('one nemesis alone goes through all its variants before one comes again', (
 
   expect(new Set(first).size).toBe(entry?.variants.length);
   expect(planned.every(({ overlaps }) => !overlaps)).toBe(true);
+});
+
+test('a plan in rounds has every nemesis in every round, whatever the seed', () => {
+  for (let seed = 1; seed <= 50; seed += 1) {
+    const plan = planRounds({ seed, nemeses: catalogue }, 2);
+    const byName = Map.groupBy(plan, ({ nemesis }) => nemesis);
+    for (const { name } of catalogue) expect(byName.get(name)?.length).toBeGreaterThanOrEqual(2);
+  }
 });

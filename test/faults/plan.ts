@@ -45,7 +45,27 @@ const longMs = 60_000;
  * Every nemesis in turn, in an order of its own each round, and every variant of it before any
  * comes again. Between faults there is a rest; now and then a fault of another family joins one.
  */
-export function planFaults({ seed, durationMs, nemeses }: PlanOptions): readonly PlannedFault[] {
+export function planFaults(options: PlanOptions): readonly PlannedFault[] {
+  return planTurns(options, Infinity);
+}
+
+/** Like `planFaults`, but the plan ends when every nemesis has had `rounds` turns. */
+export function planRounds(
+  options: Omit<PlanOptions, 'durationMs'>,
+  rounds: number,
+): readonly PlannedFault[] {
+  return planTurns({ ...options, durationMs: Infinity }, rounds * options.nemeses.length);
+}
+
+/** How long a plan takes if nothing is late. */
+export function plannedMsOf(plan: readonly PlannedFault[]): number {
+  return Math.max(leadMs, ...plan.map(({ endMs }) => endMs)) + tailMs;
+}
+
+function planTurns(
+  { seed, durationMs, nemeses }: PlanOptions,
+  turns: number,
+): readonly PlannedFault[] {
   if (nemeses.length === 0) return [];
   const random = new SeededRandom(seed);
   const between = ([low, high]: readonly [number, number]): number => random.below(low, high);
@@ -66,7 +86,7 @@ export function planFaults({ seed, durationMs, nemeses }: PlanOptions): readonly
       overlaps,
     });
   };
-  for (let beginMs = leadMs; ; ) {
+  for (let turn = 0, beginMs = leadMs; turn < turns; turn += 1) {
     const first = draw.next();
     const endMs = beginMs + between(first.entry.lastsMs);
     if (endMs > durationMs - tailMs) return planned;
@@ -78,6 +98,7 @@ export function planFaults({ seed, durationMs, nemeses }: PlanOptions): readonly
     if (isJoined) add(joined, joinMs, joinEndMs, true);
     beginMs = Math.max(endMs, isJoined ? joinEndMs : 0) + between(restMs);
   }
+  return planned;
 }
 
 interface Drawn {

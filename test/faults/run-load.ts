@@ -2,13 +2,14 @@ import { join } from 'node:path';
 import { type Check, simpleCheck } from './judge/check.ts';
 import { type ControlRun, runControl } from './judge/control-run.ts';
 import { checkConvergence } from './judge/convergence.ts';
+import { lastResortMs } from './judge/minima.ts';
 import { checkComparison } from './judge/node-comparison.ts';
 import { controlledStream } from './judge/stream-checks.ts';
 import type { RecordedLoad, RunningLoad, WorkloadName } from './load/workload.ts';
 import type { RunningSite } from './site/start-site.ts';
 import type { FaultEvent } from './site.ts';
 
-/** Healed, all nodes agree within this time. */
+/** In a timed run, all nodes must agree this soon after the healing. */
 const settleMsMax = 60_000;
 const controlRoundMs = 15_000;
 const controlRatePerSecond = 200;
@@ -36,13 +37,14 @@ export async function concludeLoad(run: {
   readonly site: RunningSite;
   readonly load: RunningLoad;
   readonly events: readonly FaultEvent[];
+  readonly isTimed: boolean;
 }): Promise<{ readonly load: RecordedLoad; readonly others: readonly Check[] }> {
   const { site, load, events } = run;
   await load.quiesce();
   const convergence = await checkConvergence({
     nodes: site.nodes,
     ask: (id) => site.status(id),
-    withinMs: settleMsMax,
+    withinMs: run.isTimed ? settleMsMax : lastResortMs,
   });
   const [asked] = site.nodes;
   const compared =

@@ -12,7 +12,13 @@ import { faultsOf, type SeenFault } from './faults.ts';
 import { minimaFor } from './minima.ts';
 import { type EndedOperation, endedOperations } from './operation-times.ts';
 import { checkStream, readStream } from './stream-checks.ts';
-import { type FaultSchedule, type JudgedWindow, judgedWindows, vacuityChecks } from './vacuity.ts';
+import {
+  completenessChecks,
+  type FaultSchedule,
+  type JudgedWindow,
+  judgedWindows,
+  vacuityChecks,
+} from './vacuity.ts';
 
 export interface RunRecord {
   readonly load: RecordedLoad;
@@ -24,6 +30,8 @@ export interface RunRecord {
   /** What the runner found out by itself, convergence among it. */
   readonly others: readonly Check[];
   readonly ratePerSecond: number;
+  /** False for a run in rounds, whose rates are not judged. */
+  readonly isTimed: boolean;
   readonly workloads: readonly WorkloadName[];
 }
 
@@ -65,7 +73,11 @@ export async function judgeRun(record: RunRecord): Promise<JudgedRun> {
   const minima = minimaFor(record.ratePerSecond);
   const windows = judgedWindows({ operations, faults, stoppedMs, minima });
   const vacuity = { operations, faults, stoppedMs, schedule, workloadRates, minima };
-  checks.push(...record.others, clientsCheck(load), ...vacuityChecks(vacuity, windows));
+  checks.push(
+    ...record.others,
+    clientsCheck(load),
+    ...(record.isTimed ? vacuityChecks(vacuity, windows) : completenessChecks(vacuity)),
+  );
   const leaders = record.leaders.map((sample) => ({
     ...sample,
     atMs: sample.atMs - load.originMs,

@@ -3,7 +3,7 @@ import type { FaultEvent } from '../site.ts';
 import { faultsOf } from './faults.ts';
 import type { Minima } from './minima.ts';
 import type { EndedOperation } from './operation-times.ts';
-import { type VacuityInput, vacuityChecks } from './vacuity.ts';
+import { completenessChecks, type VacuityInput, vacuityChecks } from './vacuity.ts';
 
 // Each run here is vacuous in one way, and is refused for that one alone (HAZARDS C11).
 
@@ -54,8 +54,11 @@ function steady(
   });
 }
 
-function violations(change: Partial<VacuityInput> = {}): readonly string[] {
-  return vacuityChecks({
+function violations(
+  change: Partial<VacuityInput> = {},
+  checksOf = vacuityChecks,
+): readonly string[] {
+  return checksOf({
     operations: steady(),
     faults: faultsOf(partition(), originMs),
     stoppedMs: 120_000,
@@ -208,4 +211,17 @@ test('a run that was over before a rate could be told is refused', () => {
   const operations = steady().filter(({ endMs }) => endMs < 2_000);
   const short = { operations, stoppedMs: 2_000, faults: [], schedule: null };
   expect(violations(short)).toEqual(['only 2.0 s without a fault: too short for a rate']);
+});
+
+test('a run in rounds may be slow, but needs every workload and every fault', () => {
+  const slow = { operations: steady().slice(0, 2) };
+  const judged = (change: Partial<VacuityInput>): readonly string[] =>
+    violations({ ...slow, ...change }, completenessChecks);
+
+  expect(judged({})).toEqual([]);
+  expect(judged({ operations: [] })).toEqual(['no operation of set succeeded']);
+  expect(judged({ schedule: { planned: 2, leftOut: 1 } })).toEqual([
+    expect.stringContaining('1 of 2 faults'),
+  ]);
+  expect(judged({ faults: faultsOf(partition({ confirmed: false }), originMs) })).toHaveLength(2);
 });

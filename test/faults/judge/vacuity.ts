@@ -48,7 +48,23 @@ export function vacuityChecks(
     workloadCheck(input),
     calmCheck(input, windows),
     ...(hasFaults ? serviceKinds.map((kind) => serviceCheck(input, windows, kind)) : []),
-    confirmationCheck(input),
+    confirmationCheck(input, input.minima.faultShare),
+  ];
+}
+
+/** For a run in rounds: every workload got something done, and every planned fault happened. */
+export function completenessChecks(input: VacuityInput): readonly Check[] {
+  const byWorkload = Map.groupBy(input.operations, ({ workload }) => workload);
+  const names = [...input.workloadRates.keys()];
+  const idle = names.filter((name) => countOk(byWorkload.get(name) ?? []) === 0);
+  return [
+    simpleCheck({
+      group: 'non-vacuity',
+      name: 'each workload',
+      summary: `${names.length - idle.length} of ${names.length} had successful operations; needed: all`,
+      violations: idle.map((name) => `no operation of ${name} succeeded`),
+    }),
+    confirmationCheck(input, 1),
   ];
 }
 
@@ -171,7 +187,7 @@ function serviceCheck(
   });
 }
 
-function confirmationCheck({ faults, schedule, minima }: VacuityInput): Check {
+function confirmationCheck({ faults, schedule }: VacuityInput, faultShare: number): Check {
   const violations = faults.flatMap((fault) => {
     const place = `${fault.name} at ${seconds(fault.beginMs)}`;
     return [
@@ -179,7 +195,7 @@ function confirmationCheck({ faults, schedule, minima }: VacuityInput): Check {
       ...(fault.endMs === null ? [`${place} was not seen to end`] : []),
     ];
   });
-  violations.unshift(...missingFaults(faults.length, schedule, minima));
+  violations.unshift(...missingFaults(faults.length, schedule, faultShare));
   const leftOut = schedule?.leftOut ?? 0;
   const late = leftOut === 0 ? '' : `; ${leftOut} more were left out, as the time was over`;
   return simpleCheck({
@@ -197,7 +213,7 @@ function confirmationCheck({ faults, schedule, minima }: VacuityInput): Check {
 function missingFaults(
   happened: number,
   schedule: FaultSchedule | null,
-  { faultShare }: Minima,
+  faultShare: number,
 ): readonly string[] {
   if (schedule === null) return [];
   const { planned, leftOut } = schedule;

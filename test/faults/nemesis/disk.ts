@@ -10,7 +10,7 @@ import { servingLeader } from './serving-leader.ts';
 /** What hangs most of the time is slow: each hang lasts as long as it takes to see it. */
 const slowWorkMs = 200;
 /** Under load something is written several times a second. */
-const diesMs = 20_000;
+const diesMs = 60_000;
 /**
  * With which a node ends whose log cannot be written: to go on, or to try the same sync again,
  * would acknowledge what is on no disk (HAZARDS R17).

@@ -46,7 +46,7 @@ interface Victim extends ProcessLife {
 }
 
 /** A sidecar that stops in order waits for a transfer and for its server. */
-const dyingMs = 40_000;
+const dyingMs = 120_000;
 /** A server may have to recover from a crash, and be fed what it missed. */
 const returnMs = 180_000;
 

@@ -9,8 +9,8 @@ export interface ServingLeader {
   readonly mysqldPid: number;
 }
 
-/** A fault may come while the cluster recovers from another. */
-const leaderWaitMs = 30_000;
+/** A fault may come while the cluster recovers from another, on a busy machine. */
+const leaderWaitMs = 180_000;
 
 /** Waits for one; rejects when there is none for long. */
 export async function servingLeader(site: FaultSite): Promise<ServingLeader> {

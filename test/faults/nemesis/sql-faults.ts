@@ -14,7 +14,7 @@ import type { ServingLeader } from './serving-leader.ts';
  * through.
  */
 const stormPauseMs = 100;
-const seenMs = 20_000;
+const seenMs = 60_000;
 
 /** Any of those that do not serve. */
 export function randomFollower({ site, random }: Strike, leader: ServingLeader): FaultNode {

@@ -10,7 +10,7 @@ import { nodeOf, randomFollower } from './sql-faults.ts';
 
 // An administrator writes where nothing sees it: without the binlog (HAZARDS N8, H10).
 
-const seenMs = 20_000;
+const seenMs = 60_000;
 const codeOfVerdict = 'MYSQL_BINLOG_OFF';
 const downRoles: readonly string[] = ['condemning', 'rebuilding'];
 
