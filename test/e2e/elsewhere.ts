@@ -14,6 +14,7 @@ import {
   writeLocalCluster,
 } from '../../tools/local/local-cluster.ts';
 import { eventually } from '../support/eventually.ts';
+import { chosenMysqld } from '../support/mysql-server.ts';
 import { makeOtherHost } from '../support/other-host.ts';
 import { prepareServers } from '../support/prepare-servers.ts';
 
@@ -33,7 +34,7 @@ const options: LocalClusterOptions = {
   basePort: defaultBasePort,
   nodeCount: 1,
   appPassword: 'secret',
-  mysqld: '',
+  mysqld: chosenMysqld,
   reads: 'read-index',
   tickMs: null,
 };

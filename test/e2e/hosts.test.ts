@@ -6,7 +6,7 @@ import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { eventually, until } from '../support/eventually.ts';
 import { HostNetwork } from '../support/host-network.ts';
-import { testInstallation } from '../support/mysql-server.ts';
+import { chosenMysqld, testInstallation } from '../support/mysql-server.ts';
 
 // Three hosts as an operator sets them up: by the commands of the README, each typed on its host,
 // in a folder there, at a terminal. Only the network of the hosts is made for this test.
@@ -52,7 +52,8 @@ class Typed {
       ...network.launcher(address),
       ...['script', '--quiet', '--return', '--flush', '--command', command, '/dev/null'],
     ];
-    const PATH = [join(folder, 'bin'), dirname(process.execPath), process.env['PATH']].join(':');
+    const programs = [process.execPath, chosenMysqld].filter((path) => path !== '').map(dirname);
+    const PATH = [join(folder, 'bin'), ...programs, process.env['PATH']].join(':');
     const child = spawn(program, args, {
       cwd: join(folder, address),
       env: { ...process.env, PATH, NO_COLOR: '1' },

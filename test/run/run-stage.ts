@@ -77,7 +77,8 @@ function outcomeOf({ numPassedTests, testResults }: VitestReport): StageOutcome 
       (test.status === 'failed' ? failed : skipped).push(`${path}: ${test.fullName}`);
     // A file that cannot be loaded, or whose cluster does not start, has no failed test.
     if (status === 'failed' && failed.length === 0) failed.push(path);
-    return { path, wallMs: endTime - startTime, failed, skipped };
+    // The tests after a failure are skipped because of it, and are not listed.
+    return { path, wallMs: endTime - startTime, failed, skipped: failed.length > 0 ? [] : skipped };
   });
   return {
     passed: numPassedTests,

@@ -17,6 +17,7 @@ import {
 import { reportOn } from './cluster-report.ts';
 import { patientDeadlines, patientTickMs } from './deadline-scale.ts';
 import { eventually } from './eventually.ts';
+import { chosenMysqld } from './mysql-server.ts';
 import { prepareServers } from './prepare-servers.ts';
 import { isDead, kill, lifeOf, processesNaming } from './processes.ts';
 
@@ -49,7 +50,7 @@ export class LoneNodes implements AsyncDisposable {
       basePort,
       nodeCount: 5,
       appPassword: 'secret',
-      mysqld: '',
+      mysqld: chosenMysqld,
       reads: 'read-index',
       tickMs: patientTickMs,
     };

@@ -58,6 +58,9 @@ export const testAccount: InternalAccount = {
 /** Of every server that tests start. */
 export const testServerIdentity: ServerIdentity = makeServerIdentity();
 
+/** What `--mysql` chose, or empty. `binraft node` takes it only from `node.yaml`. */
+export const chosenMysqld: string = process.env['BINRAFT_MYSQLD'] ?? '';
+
 const clock = new SystemClock();
 const portAttemptsMax = 5;
 let installationOnce: Promise<MySqlInstallation> | null = null;
@@ -65,7 +68,7 @@ let installationOnce: Promise<MySqlInstallation> | null = null;
 /** The server program that tests run, found or fetched as `npm start` would. */
 export function testInstallation(): Promise<MySqlInstallation> {
   installationOnce ??= findMySql({
-    mysqld: process.env['BINRAFT_MYSQLD'] ?? null,
+    mysqld: chosenMysqld || null,
     searchPath: process.env['PATH'] ?? '',
     cacheDirectory: defaultCacheDirectory({
       xdgCacheHome: process.env['XDG_CACHE_HOME'],

@@ -14,6 +14,7 @@ import {
   writeClusterAuthority,
   writeLocalCluster,
 } from '../../../tools/local/local-cluster.ts';
+import { chosenMysqld } from '../../support/mysql-server.ts';
 import type { FaultNode } from '../site.ts';
 
 /** A minute of a run is a day in the life of a cluster. */
@@ -59,7 +60,7 @@ export async function writeClusterFiles(options: ClusterFilesOptions): Promise<{
     nodeCount: options.nodeCount,
     appPassword: null,
     basePort: options.basePort,
-    mysqld: '',
+    mysqld: chosenMysqld,
     reads: 'read-index',
     tickMs: options.tickMs,
   };

@@ -5,11 +5,10 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { SystemClock } from '../../../base/clock.ts';
 import { FatalReason } from '../../../base/fatal.ts';
-import { silentLogger } from '../../../base/logger.ts';
 import type { NodeStatus } from '../../../cluster/status/node-status.ts';
-import { locateMySql } from '../../../tools/install/locate-mysql.ts';
 import { NodeChild } from '../../../tools/local/node-child.ts';
 import { eventually, until } from '../../support/eventually.ts';
+import { testInstallation } from '../../support/mysql-server.ts';
 import { kill, processesNaming } from '../../support/processes.ts';
 import { unlessAborted } from '../../support/unless-aborted.ts';
 import type { FaultDisks, FaultNetwork, FaultSite } from '../site.ts';
@@ -62,7 +61,7 @@ export async function startSite(options: SiteOptions, signal: AbortSignal): Prom
   const { run, directory, nodeCount, basePort, tickMs, confirmsOnce } = options;
   try {
     // Fetched now if there is none: nodes in namespaces reach nobody but each other.
-    await unlessAborted(signal, locateMySql('', { logger: silentLogger, terminal: null }));
+    await unlessAborted(signal, testInstallation());
     const spareCount = Number(options.withSpare);
     const ids = Array.from({ length: nodeCount + spareCount }, (_, index) => `n${index + 1}`);
     const namespaces =
