@@ -361,7 +361,9 @@ export class RoleMachine {
     this.#keepDown(found.reason);
   }
 
-  #condemned({ reason, gtids }: Condemnation): void {
+  #condemned({ reason, gtids, isFound }: Extract<RoleInput, { kind: 'condemned' }>): void {
+    // The rebuild waits for a write that is under way, which could otherwise mark the new folder.
+    if (isFound === true && this.#mark === 'writing') return;
     this.#mark = 'durable';
     const isNews = this.#errant === null;
     this.#errant ??= { reason, gtids };

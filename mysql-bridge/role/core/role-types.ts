@@ -137,9 +137,9 @@ export type RoleInput =
   | ({ readonly kind: 'errant-found' } & Condemnation)
   /**
    * The mark of a condemned server is durable: it was just written, or an earlier life of this node
-   * left it.
+   * left it. `isFound`: a start of the server came upon it, so this is no answer to `condemn`.
    */
-  | ({ readonly kind: 'condemned' } & Condemnation)
+  | ({ readonly kind: 'condemned'; readonly isFound?: true } & Condemnation)
   | { readonly kind: 'condemn-failed'; readonly reason: string }
   | {
       readonly kind: 'transfer-requested';

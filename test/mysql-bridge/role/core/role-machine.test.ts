@@ -278,7 +278,7 @@ test('a data folder that comes back with its mark while the node runs is not sta
   node.follow(1);
   node.finish('cut-binlog');
 
-  const found = node.give({ ...errant, kind: 'condemned' });
+  const found = node.give({ ...errant, kind: 'condemned', isFound: true });
   const failed = node.fail('start-server');
   const killed = node.finish('kill-server');
 
@@ -291,6 +291,21 @@ test('a data folder that comes back with its mark while the node runs is not sta
   ]);
   expect(words(failed)).toEqual([]);
   expect(words(killed)).toEqual(['rebuild']);
+});
+
+test('an old mark that is found while a new one is written does not begin the rebuild early', () => {
+  const node = new RoleHarness();
+  node.follow(1);
+  node.finish('cut-binlog');
+  node.give(errant);
+
+  node.give({ ...errant, kind: 'condemned', isFound: true });
+  node.fail('start-server');
+  const killed = node.finish('kill-server');
+  const written = node.condemned();
+
+  expect(words(killed)).toEqual([]);
+  expect(words(written)).toEqual(['rebuild']);
 });
 
 test('a rebuild that fails is tried again, and the server stays condemned', () => {
