@@ -24,7 +24,7 @@ export function statementDigest(
   lexer.hasEscapes = options.hasEscapes;
   lexer.push(text.subarray(0, textBytesMax));
   lexer.end();
-  const [first] = words;
+  const first = words.find((word) => word !== ';');
   if (first === undefined || neverNamed.includes(first)) return null;
   const digest = words.join(' ');
   if (digest.length <= digestLengthMax) return digest;

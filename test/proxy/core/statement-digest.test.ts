@@ -22,7 +22,7 @@ test('other tables, other columns and other words make other statements', () => 
 test.each(['COMMIT', ' /* end */ commit', 'ROLLBACK', 'BEGIN', 'START TRANSACTION', '', ';'])(
   '%s is never named',
   (sql) => {
-    expect(digestOf(sql === ';' ? '' : sql)).toBeNull();
+    expect(digestOf(sql)).toBeNull();
   },
 );
 
