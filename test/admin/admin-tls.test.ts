@@ -211,6 +211,7 @@ test('the port closes at once, whoever is connected and silent', async () => {
   await fetch(`http://${host}:${adminPort}/health`);
   await opened.pop()?.close();
   await Promise.all(ends);
+  expect([silent.bytesRead, halfway.bytesRead]).toEqual([0, 0]);
 });
 
 test('the command finds the secret on the machine of a node, and shows it to no other program', async () => {

@@ -181,12 +181,14 @@ test('a log-in that takes too long is cut (HAZARDS N12)', async () => {
   const clock = new FakeClock();
   await using running = await startServer({ clock, limits: { loginTimeoutMs: 3000 } });
   const socket = connect(running.port, '127.0.0.1');
-  const { closed } = received(socket);
+  const { bytes, closed } = received(socket);
   await new Promise((resolve) => socket.once('data', resolve));
 
   clock.advance(3000);
 
   await closed;
+  const greetingBytes = 4 + bytes().readUIntLE(0, 3);
+  expect(bytes(), 'nothing follows the greeting').toHaveLength(greetingBytes);
 });
 
 test('a session that asks nothing for too long is cut (HAZARDS N12)', async () => {

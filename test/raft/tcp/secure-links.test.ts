@@ -264,4 +264,7 @@ test('garbage that begins like TLS, or says nothing, disturbs nobody (S1, S6)', 
 
   await using two = await openEnd(n2, { peers: addressOf(n1, one) });
   await until(() => two.transport.peers[0]?.isConnected === true);
+  two.transport.send(n1, vote);
+  await until(() => one.heard.length > 0);
+  expect(one.heard).toEqual(['n2 vote-response']);
 });

@@ -176,6 +176,8 @@ test('whoever connects and says nothing is cut off (S6)', async () => {
   socket.resume();
 
   await once(socket, 'close');
+  expect(socket.bytesRead).toBe(0);
+  expect(one.states).toEqual([]);
 });
 
 test('garbage on the port disturbs nobody (S1)', async () => {
@@ -191,6 +193,8 @@ test('garbage on the port disturbs nobody (S1)', async () => {
 
   two.transport.send(n1, vote(3));
   await until(() => one.received.length === 1);
+  expect(one.received).toEqual([vote(3)]);
+  expect(two.states).toEqual(['up']);
 });
 
 test('a peer that does not answer its hello is given up, dialled again, and leaves no connection behind', async () => {
@@ -236,6 +240,8 @@ test('a node that is new answers whom it does not know, at the address of the he
   fresh.transport.send(n1, vote(2));
 
   await until(() => leader.received.length === 1 && fresh.received.length === 1);
+  expect(fresh.received).toEqual([vote(1)]);
+  expect(leader.received).toEqual([vote(2)]);
 });
 
 test('links follow the members: a new one is dialled, one that moved too, one that left is not dialled again', async () => {
