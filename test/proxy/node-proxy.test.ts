@@ -38,7 +38,8 @@ class TestProxy {
       clock: new SystemClock(),
       logger: silentLogger,
       ...options,
-      limits: { ...defaultProxyLimits, ...limits },
+      // A deadline expires only where a test says so.
+      limits: { ...defaultProxyLimits, loginTimeoutMs: 60_000, failoverWaitMs: 60_000, ...limits },
     });
   }
 
@@ -299,11 +300,11 @@ test('when the server is killed, sessions are told the truth about their last st
 
 test('a new session waits for a leader, and is told when there is none for too long', async () => {
   await using server = await startFakeServer();
-  await using proxy = await TestProxy.open({}, { failoverWaitMs: 1_000 });
-  const waiting = proxy.client();
-  expect(errorText(await waiting.packet())).toMatch(/^PROXY_NO_LEADER/);
-  await waitFor(() => expect(proxy.proxy.counts().readWriteSessions).toBe(0));
+  await using hasty = await TestProxy.open({}, { failoverWaitMs: 300 });
+  expect(errorText(await hasty.client().packet())).toMatch(/^PROXY_NO_LEADER/);
+  await waitFor(() => expect(hasty.proxy.counts().readWriteSessions).toBe(0));
 
+  await using proxy = await TestProxy.open();
   const patient = proxy.client();
   await waitFor(() => expect(proxy.proxy.counts().readWriteSessions).toBe(1));
   proxy.serve(server);
@@ -348,7 +349,7 @@ test('a server that does not listen yet is tried again while the session waits',
 test('a forwarded session is served by the other node, under its gate, and goes no further', async () => {
   await using server = await startFakeServer();
   await using leader = await TestProxy.open();
-  await using follower = await TestProxy.open({}, { failoverWaitMs: 300 });
+  await using follower = await TestProxy.open();
   const toLeader = {
     kind: 'remote',
     nodeId: nodeId('n1'),
@@ -363,7 +364,9 @@ test('a forwarded session is served by the other node, under its gate, and goes 
   expect(leader.leader.rounds).toBeGreaterThan(0);
   expect(follower.leader.rounds).toBe(0);
 
-  const twice = follower.client('forwardReadWrite');
+  await using hasty = await TestProxy.open({}, { failoverWaitMs: 300 });
+  hasty.proxy.setView({ readWrite: toLeader, readOnly: null });
+  const twice = hasty.client('forwardReadWrite');
   expect(errorText(await twice.packet())).toMatch(/PROXY_NO_LEADER/);
 
   leader.proxy.closeGate('deposed');
@@ -430,7 +433,7 @@ test('held statements start again when the transfer is given up', async () => {
   await using proxy = await TestProxy.open();
   proxy.serve(server);
   const client = await proxy.login();
-  expect(await proxy.proxy.holdStatements({ deadlineMs: 5_000 })).toEqual({ kind: 'quiet' });
+  expect(await proxy.proxy.holdStatements({ deadlineMs: 60_000 })).toEqual({ kind: 'quiet' });
   const answered = ask(client, 'INSERT …');
   proxy.proxy.releaseStatements('aborted');
   expect((await answered)?.[0]).toBe(0);
@@ -446,7 +449,7 @@ test('held statements were not executed when the transfer is done', async () => 
   proxy.serve(server);
   const client = await proxy.login();
   await ask(client, 'first');
-  await proxy.proxy.holdStatements({ deadlineMs: 5_000 });
+  await proxy.proxy.holdStatements({ deadlineMs: 60_000 });
   const answered = ask(client, 'second');
   const bystander = ask(await proxy.login('readOnly'), 'third');
   expect((await bystander)?.[0]).toBe(0);

@@ -33,7 +33,7 @@ function optionsFor(server: ScriptedServer): MySqlConnectionOptions {
   return {
     endpoint: { kind: 'tcp', host: '127.0.0.1', port: server.port },
     account,
-    loginTimeoutMs: 5000,
+    loginTimeoutMs: 60_000,
     clock: new SystemClock(),
   };
 }
@@ -240,7 +240,7 @@ describe('a log-in', () => {
     await using server = await startScriptedServer(async (peer) => {
       peer.send(greetingPayload(), 0);
       await peer.next();
-      clock.advance(5000);
+      clock.advance(60_000);
       await peer.closed;
     });
 
