@@ -1,10 +1,10 @@
-import { execFileSync } from 'node:child_process';
+import { execFileSync, spawnSync } from 'node:child_process';
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { constants, gzipSync, zstdCompressSync } from 'node:zlib';
-import { afterEach, beforeEach, expect, test } from 'vitest';
+import { afterEach, beforeEach, expect, type TestContext, test } from 'vitest';
 import { fromUtf8 } from '../../../base/bytes.ts';
 import { openInputs } from '../../../tools/import/input/open-inputs.ts';
 import { readFiles } from '../../../tools/import/input/read-statements.ts';
@@ -41,20 +41,28 @@ const by = (program: string) => (input: string) => execFileSync(program, ['-c'],
 const withChecksum = { params: { [constants.ZSTD_c_checksumFlag]: 1 } };
 const skippableFrame = Buffer.from('502a4d180100000007', 'hex');
 
-const compressed: readonly (readonly [string, () => Buffer])[] = [
+/** What a file has, its content, and the program without which it cannot be read. */
+type Sample = readonly [what: string, content: () => Buffer, program?: string];
+
+function skipWithout(program: string | undefined, skip: TestContext['skip']): void {
+  if (program !== undefined && spawnSync(program, ['--help']).error !== undefined)
+    skip(`${program} is not installed`);
+}
+
+const compressed: readonly Sample[] = [
   ['two gzip members', () => inHalves((half) => gzipSync(half))],
   ['two zstd frames', () => inHalves((half) => zstdCompressSync(half, withChecksum))],
   [
     'skippable zstd frames',
     () => inHalves((half) => Buffer.concat([skippableFrame, zstdCompressSync(half)])),
   ],
-  ['two xz streams', () => inHalves(by('xz'))],
-  ['two bzip2 streams', () => inHalves(by('bzip2'))],
+  ['two xz streams', () => inHalves(by('xz')), 'xz'],
+  ['two bzip2 streams', () => inHalves(by('bzip2')), 'bzip2'],
   // It has the two statements as 2.sql and 10.sql, and a README.
   ['a zip archive', () => readFileSync(testdata('two-files.zip'))],
 ];
 
-test.each<readonly [string, () => Buffer]>([
+test.for<Sample>([
   ...compressed,
   ['a byte-order mark', () => Buffer.from(`\uFEFF${text}`)],
   ['Windows line ends', () => Buffer.from(text.replaceAll('\n', '\r\n'))],
@@ -62,14 +70,19 @@ test.each<readonly [string, () => Buffer]>([
   ['UTF-16BE', () => utf16(`\uFEFF${text}`).swap16()],
   ['UTF-16 without a byte-order mark', () => utf16(text)],
   ['UTF-16 that was compressed twice', () => gzipSync(gzipSync(utf16(text)))],
-])('a file with %s is recognised by its content', async (_, content) => {
+])('a file with %s is recognised by its content', async ([, content, program], { skip }) => {
+  skipWithout(program, skip);
   expect(await statementsOf(write('dump.dat', content()))).toEqual(expected);
 });
 
-test.each(compressed)('a file with %s is refused if its end is missing', async (_, content) => {
-  const path = write('dump.dat', content().subarray(0, -3));
-  await expect(statementsOf(path)).rejects.toThrow(/^cannot read .*dump\.dat/);
-});
+test.for(compressed)(
+  'a file with %s is refused if its end is missing',
+  async ([, content, program], { skip }) => {
+    skipWithout(program, skip);
+    const path = write('dump.dat', content().subarray(0, -3));
+    await expect(statementsOf(path)).rejects.toThrow(/^cannot read .*dump\.dat/);
+  },
+);
 
 test('a zstd frame of many blocks is read whole', async () => {
   const long = `DO '${'a'.repeat(400_000)}${Array.from({ length: 90_000 }, (_, n) => n * 7919)}'`;
