@@ -14,6 +14,7 @@ import { readLog } from '../../mysql-bridge/ledger/log-reader.ts';
 import { logIndex } from '../../raft/core/types.ts';
 import { planRestore } from '../../tools/restore/plan-restore.ts';
 import { gtidOf } from '../mysql-bridge/ledger/log-arbitrary.ts';
+import { mustReach } from '../support/must-reach.ts';
 import { entries, snapshotAt } from './numbered-log.ts';
 
 // No single object is fatal: what was archived before it can be restored, and it is named.
@@ -74,6 +75,7 @@ test.each([
   if (version === 1) for (const name of ['archive.copy.json', noteCopy]) intact.delete(name);
   expect([...intact.keys()].filter((name) => /\d\.\d+\.log$/.test(name))).not.toEqual([]);
 
+  const reach = mustReach({ restored: 3 });
   const cases = [...intact.keys()].flatMap((name) => damages.map((how) => ({ name, how })));
   for (const [seed, { name, how }] of cases.entries()) {
     const property = fc.asyncProperty(fc.nat(), async (at) => {
@@ -87,6 +89,7 @@ test.each([
       const last = (firsts.get(name) ?? entries.length + 1) - 1;
       const isOnlyNote = version === 1 && name.startsWith('snapshot.');
       if (name.endsWith('.zst') || isOnlyNote || last === start) return;
+      reach('restored');
       expect(report.restorableTo).toBe(last);
       const gtid = formatGtid(gtidOf(last));
       const plan = await planRestore(archive, { kind: 'to-gtid', gtid }, {});

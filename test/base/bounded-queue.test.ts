@@ -1,6 +1,7 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { BoundedQueue } from '../../base/bounded-queue.ts';
+import { mustReach } from '../support/must-reach.ts';
 
 const step = fc.oneof(
   { weight: 4, arbitrary: fc.nat().map((item) => ({ kind: 'push' as const, item })) },
@@ -9,24 +10,31 @@ const step = fc.oneof(
 );
 
 test('it behaves as an array that refuses to grow past its maximum', () => {
+  const reach = mustReach({ pushed: 50, shifted: 20 });
   fc.assert(
-    fc.property(fc.integer({ min: 1, max: 8 }), fc.array(step), (lengthMax, steps) => {
-      const queue = new BoundedQueue<number>(lengthMax);
-      const naive: number[] = [];
-      for (const action of steps) {
-        if (action.kind === 'push') {
-          const isTaken = naive.length < lengthMax;
-          expect(queue.push(action.item)).toBe(isTaken);
-          if (isTaken) naive.push(action.item);
-        } else if (action.kind === 'shift') {
-          expect(queue.shift()).toBe(naive.shift());
-        } else {
-          queue.clear();
-          naive.length = 0;
+    fc.property(
+      fc.integer({ min: 1, max: 8 }),
+      fc.array(step, { maxLength: 60 }),
+      (lengthMax, steps) => {
+        const queue = new BoundedQueue<number>(lengthMax);
+        const naive: number[] = [];
+        for (const action of steps) {
+          if (action.kind === 'push') {
+            const isTaken = naive.length < lengthMax;
+            expect(queue.push(action.item)).toBe(isTaken);
+            reach('pushed');
+            if (isTaken) naive.push(action.item);
+          } else if (action.kind === 'shift') {
+            expect(queue.shift()).toBe(naive.shift());
+            reach('shifted');
+          } else {
+            queue.clear();
+            naive.length = 0;
+          }
+          expect(queue.length).toBe(naive.length);
         }
-        expect(queue.length).toBe(naive.length);
-      }
-    }),
+      },
+    ),
   );
 });
 

@@ -10,6 +10,7 @@ import {
   lengthEncodedIntegerBytes,
   utf8,
 } from '../../base/bytes.ts';
+import { mustReach } from '../support/must-reach.ts';
 
 test('numbers are little-endian, whatever their width', () => {
   const bytes = new ByteWriter().u16(0x0102).u24(0x030405).u32(0x06070809).u48(0x0a0b0c0d0e0f);
@@ -96,13 +97,16 @@ test('no input makes a read go past its end, hang, or throw anything but BytesEr
     (reader) => reader.lengthEncodedBytes(),
   ];
   const order = fc.array(fc.nat(reads.length - 1), { minLength: 1 });
+  const reach = mustReach({ read: 5, refused: 20 });
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 40 }), order, (bytes, choices) => {
       const reader = new ByteReader(bytes);
       try {
         for (const choice of choices) reads[choice]?.(reader);
+        reach('read');
       } catch (thrown) {
         expect(thrown).toBeInstanceOf(BytesError);
+        reach('refused');
       }
       expect(reader.offset).toBeLessThanOrEqual(bytes.length);
     }),

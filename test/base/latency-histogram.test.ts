@@ -2,6 +2,7 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { countBelow, countedBetween, quantileUs } from '../../base/histogram-snapshot.ts';
 import { LatencyHistogram } from '../../base/latency-histogram.ts';
+import { anyShare } from '../support/any-share.ts';
 
 const hourUs = 3_600_000_000;
 /** Many orders of magnitude, each as likely as the next. */
@@ -19,7 +20,7 @@ test('a quantile is never too small, and too large by at most a sixteenth and th
   fc.assert(
     fc.property(
       fc.array(micros, { minLength: 1, maxLength: 200 }),
-      fc.double({ min: 0, max: 1, noNaN: true }),
+      anyShare,
       (durationsUs, share) => {
         const sorted = durationsUs.toSorted((left, right) => left - right);
         const exact = sorted[Math.max(0, Math.ceil(share * sorted.length) - 1)] ?? 0;

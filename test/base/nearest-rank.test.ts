@@ -1,6 +1,7 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { nearestRank } from '../../base/nearest-rank.ts';
+import { anyShare } from '../support/any-share.ts';
 
 const counts = fc
   .uniqueArray(fc.tuple(fc.integer({ min: 0, max: 50 }), fc.integer({ min: 1, max: 9 })), {
@@ -15,7 +16,7 @@ function once(upTo: number): readonly (readonly [number, number])[] {
 
 test('a quantile is the nearest rank of the sorted values', () => {
   fc.assert(
-    fc.property(counts, fc.double({ min: 0, max: 1, noNaN: true }), (pairs, share) => {
+    fc.property(counts, anyShare, (pairs, share) => {
       const sorted = pairs.flatMap(([value, count]) => Array<number>(count).fill(value));
       const rank = Math.max(1, Math.ceil(share * sorted.length));
       expect(nearestRank(pairs, share)).toBe(sorted[rank - 1]);

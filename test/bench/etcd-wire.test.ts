@@ -1,6 +1,8 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { decodeStatus, encodePut, encodePutAnswer, encodeStatus } from '../../bench/etcd-wire.ts';
+import { anyBytes } from '../support/any-bytes.ts';
+import { mustReach } from '../support/must-reach.ts';
 
 const text = new TextEncoder();
 const uint64 = fc.bigInt({ min: 0n, max: 2n ** 64n - 1n });
@@ -48,11 +50,17 @@ test('fields of a status that are not asked for are skipped, and missing numbers
 });
 
 test('whatever bytes arrive, the answer is a status or null, and a status cut short is not one with a whole header', () => {
+  const valid = fc
+    .record({ memberId: uint64, leaderId: uint64, term: uint64, index: uint64 })
+    .map(encodeStatus);
+  const reach = mustReach({ read: 50, refused: 50 });
   fc.assert(
-    fc.property(fc.uint8Array({ maxLength: 64 }), (bytes) => {
+    fc.property(anyBytes(valid, 64), (bytes) => {
       const status = decodeStatus(bytes);
       expect(status === null || typeof status.memberId === 'bigint').toBe(true);
+      reach(status === null ? 'refused' : 'read');
     }),
+    { numRuns: 500 },
   );
   const whole = encodeStatus({ memberId: 300n, leaderId: 300n, term: 300n, index: 300n });
   expect(decodeStatus(whole.subarray(0, whole.length - 1))).toBeNull();

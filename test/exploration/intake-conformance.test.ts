@@ -3,6 +3,7 @@ import { expect, test } from 'vitest';
 import { Gathering } from '../../mysql-bridge/intake/gathering.ts';
 import { term as termOf } from '../../raft/core/types.ts';
 import { attached, type IntakeNode } from '../mysql-bridge/intake/intake-node.ts';
+import { mustReach } from '../support/must-reach.ts';
 import { createAckQueueAutomaton, createRoleAutomaton, loadTrustRules } from './cores.ts';
 import { blankNode, transactionOf } from './node-state.ts';
 import { type Model, NodeStep } from './node-step.ts';
@@ -149,6 +150,7 @@ class IntakePair {
 }
 
 test('the intake of the model proposes, acks and refuses as the real one', async () => {
+  const reach = mustReach({ compared: 5000 });
   const check = async (facts: readonly Fact[]): Promise<void> => {
     const pair = new IntakePair(await attached());
     let transactions = 0;
@@ -157,6 +159,7 @@ test('the intake of the model proposes, acks and refuses as the real one', async
       if (transactions > 9) return;
       pair.take(fact);
       expect(pair.modelled).toEqual(pair.real);
+      reach('compared');
     }
   };
 

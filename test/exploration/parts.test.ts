@@ -202,15 +202,20 @@ test('a table knows exactly the states that were added, and their parents', () =
   const check = (added: readonly (readonly number[])[]): void => {
     const table = new StateTable({ width: 3, statesMax: 10_000 });
     const known = new Map<string, number>();
-    added.forEach((tuple, parent) => {
+    const ids = new Map<string, number>();
+    const expected = added.map((tuple, parent) => {
       const key = tuple.join();
-      if (!known.has(key)) known.set(key, parent);
-      expect(table.add(tuple, parent)).toBe([...known.keys()].indexOf(key));
+      if (!known.has(key)) {
+        ids.set(key, known.size);
+        known.set(key, parent);
+      }
+      return ids.get(key);
     });
+    expect(added.map((tuple, parent) => table.add(tuple, parent))).toEqual(expected);
     expect(table.size).toBe(known.size);
-    [...known].forEach(([key, parent], id) => {
-      expect([table.at(id).join(), table.parentOf(id)]).toEqual([key, parent]);
-    });
+    expect([...ids.values()].map((id) => [table.at(id).join(), table.parentOf(id)])).toEqual([
+      ...known,
+    ]);
   };
 
   fc.assert(fc.property(tuples, check), { numRuns: 20 });

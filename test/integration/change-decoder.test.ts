@@ -57,7 +57,8 @@ test('events and the initial copy have the values of SELECT, across schema chang
     const named = all.map((one, at) => ({ ...one, name: `c${at}` }));
     const [dropped, ...kept] = named.slice(0, -1);
     const added = named.at(-1);
-    if (dropped === undefined || added === undefined) return;
+    if (dropped === undefined || added === undefined)
+      throw new Error('a generated table has at least two columns');
     const first = [dropped, ...kept];
     const second = [{ ...added, name: 'nä"me' }, ...kept];
     const definitions = first.map(({ name, type }) => `${name} ${type}`);

@@ -16,6 +16,7 @@ import {
 import { decodeRecord, encodeRecord } from '../../log-store/record-codec.ts';
 import { EntryKind } from '../../raft/core/entry.ts';
 import { logIndex, nodeId, term } from '../../raft/core/types.ts';
+import { anyShare } from '../support/any-share.ts';
 
 const integers = fc.nat(Number.MAX_SAFE_INTEGER);
 const indexes = integers.map((value) => logIndex(Math.max(1, value)));
@@ -43,20 +44,15 @@ test('a record gives back its entry and its place in the chain', () => {
 
 test('a record with any bit flipped or any part cut off is damaged, with a reason', () => {
   fc.assert(
-    fc.property(
-      entries,
-      fc.double({ min: 0, max: 0.999, noNaN: true }),
-      fc.nat(7),
-      (entry, share, bit) => {
-        const { bytes } = encodeRecord(entry, 7);
-        const at = Math.floor(share * bytes.length);
-        const flipped = bytes.map((byte, offset) => (offset === at ? byte ^ (1 << bit) : byte));
+    fc.property(entries, anyShare, fc.nat(7), (entry, share, bit) => {
+      const { bytes } = encodeRecord(entry, 7);
+      const at = Math.round(share * (bytes.length - 1));
+      const flipped = bytes.map((byte, offset) => (offset === at ? byte ^ (1 << bit) : byte));
 
-        for (const damaged of [flipped, bytes.subarray(0, at), Uint8Array.of(...bytes, 0)]) {
-          expect(decodeRecord(damaged, entry.index).kind).toBe('damaged');
-        }
-      },
-    ),
+      for (const damaged of [flipped, bytes.subarray(0, at), Uint8Array.of(...bytes, 0)]) {
+        expect(decodeRecord(damaged, entry.index).kind).toBe('damaged');
+      }
+    }),
   );
 });
 

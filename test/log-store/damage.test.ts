@@ -9,6 +9,7 @@ import { entryKey, identityKey, stateKey, termRunKey } from '../../log-store/key
 import { encodeRecord } from '../../log-store/record-codec.ts';
 import type { Entry } from '../../raft/core/entry.ts';
 import { logIndex } from '../../raft/core/types.ts';
+import { mustReach } from '../support/must-reach.ts';
 import {
   batch,
   entries,
@@ -304,6 +305,7 @@ test('any flipped bit in any file is refused, or changes nothing', async () => {
     .chain((file) => fc.tuple(fc.constant(file), fc.nat(file.bytes.length - 1), fc.nat(7)));
   let run = 0;
 
+  const reach = mustReach({ refused: 10 });
   await fc.assert(
     fc.asyncProperty(spots, async ([file, offset, bit]) => {
       run += 1;
@@ -317,6 +319,7 @@ test('any flipped bit in any file is refused, or changes nothing', async () => {
 
       if (typeof found === 'string') expect(found).toBe('LOG_STORE_CORRUPT');
       else expect(found).toEqual(logContent);
+      if (typeof found === 'string') reach('refused');
       await rm(copy, { recursive: true });
     }),
     { numRuns: 60 },

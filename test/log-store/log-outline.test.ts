@@ -3,6 +3,7 @@ import { expect, test } from 'vitest';
 import { AssertionFailure } from '../../base/assert.ts';
 import { emptyOutline, LogOutline } from '../../log-store/log-outline.ts';
 import { logIndex, term } from '../../raft/core/types.ts';
+import { anyShare } from '../support/any-share.ts';
 
 type Step =
   | { readonly kind: 'append'; readonly termStep: number }
@@ -18,9 +19,7 @@ const steps: fc.Arbitrary<Step[]> = fc.array(
     },
     {
       weight: 1,
-      arbitrary: fc
-        .double({ min: 0, max: 1, noNaN: true })
-        .map((share): Step => ({ kind: 'truncate', share })),
+      arbitrary: anyShare.map((share): Step => ({ kind: 'truncate', share })),
     },
   ),
   { maxLength: 80 },

@@ -4,6 +4,8 @@ import { type Entry, EntryKind } from '../../raft/core/entry.ts';
 import type { SnapshotMeta } from '../../raft/core/snapshot.ts';
 import { type HardState, logIndex } from '../../raft/core/types.ts';
 import type { LogBatch, LogStore } from '../../raft/log-store.ts';
+import { anyShare } from '../support/any-share.ts';
+import { mustReach } from '../support/must-reach.ts';
 import type { StorePlace } from './conformance.ts';
 import { batch, entry, hardState, snapshot } from './support.ts';
 
@@ -21,6 +23,7 @@ interface Model {
 }
 
 interface Real {
+  readonly reach: (name: 'read') => void;
   readonly place: StorePlace;
   store: LogStore;
 }
@@ -38,11 +41,14 @@ interface WritePlan {
 }
 
 const writePlans: fc.Arbitrary<WritePlan> = fc.record({
-  truncateShare: fc.option(fc.double({ min: 0, max: 1, noNaN: true }), { freq: 3 }),
+  truncateShare: fc.option(anyShare, { freq: 3 }),
   sizes: fc.array(fc.nat(400), { maxLength: 6 }),
   termStep: fc.constantFrom(0, 0, 0, 1, 3),
   votes: fc.boolean(),
-  snapshotShare: fc.option(fc.double({ min: 0, max: 1.3, noNaN: true }), { freq: 2 }),
+  snapshotShare: fc.option(
+    anyShare.map((share) => share * 1.3),
+    { freq: 2 },
+  ),
 });
 
 class Write implements fc.AsyncCommand<Model, Real> {
@@ -94,6 +100,7 @@ class Read implements fc.AsyncCommand<Model, Real> {
     expect(found).toEqual(
       expectedRead(model.entries.slice(first - 1 - base, last - base), this.bytesMax),
     );
+    real.reach('read');
   }
 
   toString(): string {
@@ -132,19 +139,19 @@ class Reopen implements fc.AsyncCommand<Model, Real> {
 
 /** Runs random sequences of writes, reads and restarts against a store and the array. */
 export async function checkAgainstModel(makePlace: () => Promise<StorePlace>): Promise<void> {
-  const share = fc.double({ min: 0, max: 1, noNaN: true });
   const commands = [
     fc.array(writePlans, { minLength: 1, maxLength: 4 }).map((plans) => new Write(plans)),
     fc
-      .tuple(fc.tuple(share, share), fc.integer({ min: 1, max: 3000 }))
+      .tuple(fc.tuple(anyShare, anyShare), fc.integer({ min: 1, max: 3000 }))
       .map(([shares, bytesMax]) => new Read(shares, bytesMax)),
     fc.constant(new Reopen()),
   ];
+  const reach = mustReach({ read: 10 });
   await fc.assert(
     fc.asyncProperty(fc.commands(commands, { maxCommands: 30 }), async (sequence) => {
       await using place = await makePlace();
       const model: Model = { snapshot: null, entries: [], hardState: hardState(0) };
-      const real: Real = { place, store: await place.open() };
+      const real: Real = { reach, place, store: await place.open() };
       await fc.asyncModelRun(() => ({ model, real }), sequence);
       await new Reopen().run(model, real);
       await real.store.close();

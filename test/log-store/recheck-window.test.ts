@@ -2,6 +2,7 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { RecheckWindow } from '../../log-store/recheck-window.ts';
 import { logIndex } from '../../raft/core/types.ts';
+import { mustReach } from '../support/must-reach.ts';
 
 const segmentBytes = 100;
 
@@ -35,6 +36,7 @@ test('the window covers all that the engine may still hold in its write-ahead lo
     fc.record({ bytes: fc.oneof(fc.nat(40), fc.nat(1000)), overhead: fc.nat(60) }),
     { maxLength: 200 },
   );
+  const reach = mustReach({ moved: 1000 });
   fc.assert(
     fc.property(writes, (sequence) => {
       const window = new RecheckWindow({ from: logIndex(1), segmentBytes });
@@ -44,6 +46,7 @@ test('the window covers all that the engine may still hold in its write-ahead lo
         engine.write(index, bytes + overhead);
         window.add(logIndex(index), bytes);
         expect(window.from).toBeLessThanOrEqual(engine.oldest);
+        if (window.from > 1) reach('moved');
       }
     }),
   );

@@ -10,6 +10,7 @@ import { logIndex, term } from '../../raft/core/types.ts';
 import { EffectRunner, type Notice } from '../../raft/effect-runner.ts';
 import type { RaftObserver } from '../../raft/raft-observer.ts';
 import { FakeClock } from '../support/fake-clock.ts';
+import { mustReach } from '../support/must-reach.ts';
 import { entries, ManualStore, n2, n3, RecordingTransport, settled } from './shell-fakes.ts';
 
 interface Bench {
@@ -169,6 +170,7 @@ test('neighbouring writes of a turn, and all that wait behind a write, are merge
 
 test('nothing that depends on a write leaves before it, whatever the order of effects (I8)', async () => {
   const step = fc.constantFrom('persist', 'finish', 'waiting send', 'free send');
+  const reach = mustReach({ sentAfterWrite: 20 });
   await fc.assert(
     fc.asyncProperty(fc.array(step, { maxLength: 30 }), async (steps) => {
       const made = bench();
@@ -179,6 +181,7 @@ test('nothing that depends on a write leaves before it, whatever the order of ef
         await play(made, run, ioId);
         const durable = newestPersisted(inputs);
         for (const { message } of transport.sent) expect(message.term).toBeLessThanOrEqual(durable);
+        if (transport.sent.some(({ message }) => message.term > 0)) reach('sentAfterWrite');
       }
       while (newestPersisted(inputs) < ioId) await store.finishWrite();
 

@@ -100,7 +100,7 @@ test('whatever it holds is what an array of all entries holds there', () => {
           bytesMax: everything,
         });
         expect(held ?? []).toEqual(model.slice(model.length - cache.length));
-        expect(cache.length).toBeGreaterThanOrEqual(Math.min(model.length - durable, cache.length));
+        expect(cache.length).toBeGreaterThanOrEqual(model.length - durable);
         const firstHeld = cache.firstIndex ?? model.length + 1;
         expect(firstHeld <= durable + 1 || model.length === durable).toBe(true);
       }

@@ -2,6 +2,7 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { Ticker } from '../../raft/ticker.ts';
 import { FakeClock } from '../support/fake-clock.ts';
+import { mustReach } from '../support/must-reach.ts';
 
 const tickMs = 25;
 
@@ -60,6 +61,7 @@ test('a short delay is no stall', () => {
 });
 
 test('any n ticks in a row take at least n - 1.5 intervals, however late timers fire', () => {
+  const reach = mustReach({ span: 1000 });
   fc.assert(
     fc.property(fc.array(fc.integer({ min: 0, max: 90 }), { maxLength: 60 }), (delays) => {
       const { clock, ticks, pending } = startTicker();
@@ -71,6 +73,7 @@ test('any n ticks in a row take at least n - 1.5 intervals, however late timers 
         for (let last = first + 1; last < ticks.length; last += 1) {
           const span = (ticks[last] ?? 0) - (ticks[first] ?? 0);
           expect(span).toBeGreaterThanOrEqual((last - first + 1 - 1.5) * tickMs);
+          reach('span');
         }
       }
     }),

@@ -1,9 +1,10 @@
 import fc from 'fast-check';
 
-// What properties are asked with: the same in every run, so that a run fails for what was changed
-// and for nothing else. Other values are looked for on purpose: PROPERTY_SEED=4711 npm run
-// test:unit.
 fc.configureGlobal({
   ...fc.readConfigureGlobal(),
+  // The same inputs in every run, so that a run fails for what was changed and for nothing else.
+  // To try others: PROPERTY_SEED=4711 npm run test:unit.
   seed: Number(process.env['PROPERTY_SEED'] ?? 1),
+  // Without this, `fc.uint8Array({ maxLength: 200 })` gives at most ten bytes.
+  defaultSizeToMaxWhenMaxSpecified: true,
 });

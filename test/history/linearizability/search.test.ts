@@ -14,6 +14,7 @@ import {
 } from '../../../history/linearizability/unique-values.ts';
 import { VisitedCache } from '../../../history/linearizability/visited-cache.ts';
 import { registerTable } from '../../../history/models/register-table.ts';
+import { mustReach } from '../../support/must-reach.ts';
 import { arbitraryOperations, arbitraryOutcome } from '../support/arbitrary.ts';
 import { limits, operationsOf } from '../support/build.ts';
 
@@ -50,12 +51,12 @@ function rowOf({ f, input, output, callAt, endAt }: Operation): {
 }
 
 test('the order that is found is one that can have happened', () => {
-  const found = { count: 0 };
+  const reach = mustReach({ found: 200 });
   fc.assert(
     fc.property(arbitraryTable, (table) => {
       const result = searchLinearization(table, limits);
       if (result.kind !== 'linearizable') return;
-      found.count += 1;
+      reach('found');
       let state = table.initial;
       for (const [place, row] of result.order.entries()) {
         const need = table.needs[row] ?? 0;
@@ -71,23 +72,21 @@ test('the order that is found is one that can have happened', () => {
     }),
     { numRuns: 2000 },
   );
-  expect(found.count).toBeGreaterThan(200);
 });
 
 test('up to the end that blocks there is an order, and with it there is none', () => {
-  const blocked = { count: 0 };
+  const reach = mustReach({ blocked: 200 });
   fc.assert(
     fc.property(arbitraryTable, (table) => {
       const result = searchLinearization(table, limits);
       if (result.kind !== 'impossible') return;
-      blocked.count += 1;
+      reach('blocked');
       const end = table.endAt[result.blockedRow] ?? 0;
       expect(searchLinearization(upTo(table, end), limits).kind).toBe('impossible');
       expect(searchLinearization(upTo(table, end - 1), limits).kind).toBe('linearizable');
     }),
     { numRuns: 2000 },
   );
-  expect(blocked.count).toBeGreaterThan(200);
 });
 
 /**
@@ -115,7 +114,7 @@ test('with unique values the fast check agrees with the search', () => {
     output: fc.integer({ min: 0, max: 6 }),
     outcome: arbitraryOutcome,
   });
-  const seen = { linearizable: 0, impossible: 0 };
+  const reach = mustReach({ linearizable: 300, impossible: 300 });
   fc.assert(
     fc.property(arbitraryOperations(sketch, { maxLength: 10 }), (operations) => {
       // The place in the history is a value that no other write has.
@@ -131,12 +130,11 @@ test('with unique values the fast check agrees with the search', () => {
       if (orphan !== null) return;
       expect(hasUniqueValues(table)).toBe(true);
       const { kind } = searchLinearization(table, limits);
-      if (kind !== 'undecided') seen[kind] += 1;
+      if (kind !== 'undecided') reach(kind);
       expect(checkUniqueValues(table).kind).toBe(kind);
     }),
     { numRuns: 6000 },
   );
-  expect(Math.min(seen.linearizable, seen.impossible)).toBeGreaterThan(300);
 });
 
 /**

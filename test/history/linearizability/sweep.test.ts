@@ -9,6 +9,7 @@ import {
   type TransitionTable,
   tableOf,
 } from '../../../history/linearizability/transition-table.ts';
+import { mustReach } from '../../support/must-reach.ts';
 import { limits } from '../support/build.ts';
 
 const stateCount = 4;
@@ -61,19 +62,18 @@ for (const { what, operation, move } of [
   },
 ]) {
   test(`of ${what} the sweep says what the search says, and is stopped by the same end`, () => {
-    const seen = { linearizable: 0, impossible: 0 };
+    const reach = mustReach({ linearizable: 300, impossible: 300 });
     fc.assert(
       fc.property(arbitraryTable(operation, move), (table) => {
         const { steps: _, ...expected } = searchLinearization(table, limits);
         const { steps, ...found } = sweep(table, limits);
         if (expected.kind === 'linearizable') expect(found.kind).toBe('linearizable');
         else expect(found).toEqual(expected);
-        if (expected.kind !== 'undecided') seen[expected.kind] += 1;
+        if (expected.kind !== 'undecided') reach(expected.kind);
         expect(steps).toBeLessThan(limits.stepsMax);
       }),
       { numRuns: 4000 },
     );
-    expect(Math.min(seen.linearizable, seen.impossible)).toBeGreaterThan(300);
   });
 }
 

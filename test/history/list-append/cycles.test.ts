@@ -18,6 +18,7 @@ import {
 import { addRealTime } from '../../../history/list-append/real-time.ts';
 import { readTransactions } from '../../../history/list-append/transactions.ts';
 import { findVersions } from '../../../history/list-append/versions.ts';
+import { mustReach } from '../../support/must-reach.ts';
 import { concurrent } from './support.ts';
 
 type Edge = readonly [from: number, to: number, kind: number];
@@ -83,6 +84,7 @@ function dropRealTimeCycles(edges: readonly Edge[]): readonly Edge[] {
 }
 
 test('of each row of kinds the worst there is is found, and the shortest of it', () => {
+  const reach = mustReach({ none: 100, some: 100 });
   fc.assert(
     fc.property(edgesArbitrary.map(dropRealTimeCycles), (edges) => {
       const all = simpleCycles(edges);
@@ -95,6 +97,7 @@ test('of each row of kinds the worst there is is found, and the shortest of it',
         expect(shortest(found, worst)).toBe(shortest(all, worst));
       }
       if (found.length === 0) expect(all).toEqual([]);
+      reach(found.length === 0 ? 'none' : 'some');
     }),
     { numRuns: 2000 },
   );
@@ -125,7 +128,7 @@ test('a node that stands for many edges takes no step', () => {
 
 test('snapshot isolation sees a cycle exactly if there is one without two rw side by side', () => {
   const rules: ConsistencyRules = { antiDependencies: 'apart', stableReads: true, realTime: false };
-  const seen = { none: 0, some: 0 };
+  const reach = mustReach({ none: 100, some: 100 });
   fc.assert(
     fc.property(edgesArbitrary, fc.constantFrom(0, 1_000_000), (edges, stepsMax) => {
       const data = edges.filter(([, , kind]) => kind !== realtime);
@@ -134,19 +137,20 @@ test('snapshot isolation sees a cycle exactly if there is one without two rw sid
       const found = cyclesFound(graphOf(data), rules, stepsMax);
       expect(found.length > 0).toBe(isForbidden);
       expect(found.map(nameOfCycle)).not.toContain('G2-item');
-      seen[isForbidden ? 'some' : 'none'] += 1;
+      reach(isForbidden ? 'some' : 'none');
     }),
     { numRuns: 2000 },
   );
-  expect(Math.min(seen.none, seen.some)).toBeGreaterThan(100);
 });
 
 test('a cycle is shown even if no step of a search is allowed', () => {
+  const reach = mustReach({ cycle: 100 });
   fc.assert(
     fc.property(edgesArbitrary, (edges) => {
       const found = cyclesFound(graphOf(edges), allRules, 0);
       expect(found.length > 0).toBe(simpleCycles(edges).length > 0);
       for (const cycle of found) {
+        reach('cycle');
         for (const [place, step] of cycle.entries()) {
           expect(cycle[(place + 1) % cycle.length]?.from).toBe(step.to);
           expect(edges).toContainEqual([step.from, step.to, step.kind]);

@@ -3,6 +3,7 @@ import { expect, test } from 'vitest';
 import { SeededRandom } from '../../../base/random.ts';
 import type { HistoryValue, Operation, Outcome } from '../../../history/history.ts';
 import { type Consistency, consistencyLevels } from '../../../history/list-append/consistency.ts';
+import { mustReach } from '../../support/must-reach.ts';
 import { hasSerialOrder, hasSnapshotOrder } from './oracle.ts';
 import { runStore } from './store.ts';
 import { check, namesOf } from './support.ts';
@@ -56,11 +57,15 @@ test('what a store with snapshots shows is accepted by snapshot isolation, and i
 });
 
 test('a level accepts what a stronger one accepts', () => {
+  const reach = mustReach({ compared: 100 });
   fc.assert(
     fc.property(tinyHistory(false), (operations) => {
       for (const level of consistencyLevels) {
         if (check(operations, level).kind === 'invalid') continue;
-        for (const other of weaker[level]) expect(namesOf(operations, other)).toEqual([]);
+        for (const other of weaker[level]) {
+          expect(namesOf(operations, other)).toEqual([]);
+          reach('compared');
+        }
       }
     }),
     { numRuns: 400 },
@@ -68,42 +73,39 @@ test('a level accepts what a stronger one accepts', () => {
 });
 
 test('a history is accepted as serializable exactly if some serial order explains it', () => {
-  const seen = { valid: 0, invalid: 0 };
+  const reach = mustReach({ valid: 100, invalid: 100 });
   fc.assert(
     fc.property(tinyHistory(false), (operations) => {
       const isValid = namesOf(operations, 'serializable').length === 0;
       expect(isValid).toBe(hasSerialOrder(operations, false));
-      seen[isValid ? 'valid' : 'invalid'] += 1;
+      reach(isValid ? 'valid' : 'invalid');
     }),
     { numRuns: 1500 },
   );
-  expect(Math.min(seen.valid, seen.invalid)).toBeGreaterThan(100);
 });
 
 test('a history is accepted as strict serializable exactly if a serial order in real time explains it', () => {
-  const seen = { valid: 0, invalid: 0 };
+  const reach = mustReach({ valid: 100, invalid: 100 });
   fc.assert(
     fc.property(tinyHistory(false), (operations) => {
       const isValid = namesOf(operations, 'strict-serializable').length === 0;
       expect(isValid).toBe(hasSerialOrder(operations, true));
-      seen[isValid ? 'valid' : 'invalid'] += 1;
+      reach(isValid ? 'valid' : 'invalid');
     }),
     { numRuns: 1500 },
   );
-  expect(Math.min(seen.valid, seen.invalid)).toBeGreaterThan(100);
 });
 
 test('a history that shows the order of all appends is accepted by snapshot isolation exactly if snapshots explain it', () => {
-  const seen = { valid: 0, invalid: 0 };
+  const reach = mustReach({ valid: 100, invalid: 100 });
   fc.assert(
     fc.property(tinyHistory(true), (operations) => {
       const isValid = namesOf(operations, 'snapshot-isolation').length === 0;
       expect(isValid).toBe(hasSnapshotOrder(operations));
-      seen[isValid ? 'valid' : 'invalid'] += 1;
+      reach(isValid ? 'valid' : 'invalid');
     }),
     { numRuns: 1500 },
   );
-  expect(Math.min(seen.valid, seen.invalid)).toBeGreaterThan(100);
 });
 
 interface TinyStep {

@@ -1,6 +1,7 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { createCounter } from '../../../history/models/counter.ts';
+import { mustReach } from '../../support/must-reach.ts';
 import { arbitraryOperations, arbitraryOutcome } from '../support/arbitrary.ts';
 import { anomalyNames, limits, sequence } from '../support/build.ts';
 import { isLinearizable, type Step } from '../support/oracle.ts';
@@ -22,18 +23,20 @@ const sketch = fc.record({
 });
 
 test('what is linearizable is within the bounds, and a single read out of them is not linearizable', () => {
-  const seen = { valid: 0, invalid: 0 };
+  const reach = mustReach({ linearizable: 100, valid: 100, invalid: 100 });
   fc.assert(
     fc.property(arbitraryOperations(sketch), (operations) => {
       fc.pre(operations.some(({ f, outcome }) => f === 'read' && outcome === 'ok'));
       const { kind } = counter.check(operations, limits);
       const isCorrect = isLinearizable(operations, 0, counterStep);
-      if (isCorrect) expect(kind).toBe('valid');
-      seen[kind === 'valid' ? 'valid' : 'invalid'] += 1;
+      if (isCorrect) {
+        expect(kind).toBe('valid');
+        reach('linearizable');
+      }
+      reach(kind === 'valid' ? 'valid' : 'invalid');
     }),
     { numRuns: 2000 },
   );
-  expect(Math.min(seen.valid, seen.invalid)).toBeGreaterThan(100);
 });
 
 test('with one read and steps of one, the bounds say exactly what is linearizable', () => {

@@ -3,6 +3,7 @@ import { expect, test } from 'vitest';
 import type { HistoryValue, Operation, Outcome } from '../../../history/history.ts';
 import { createLongForkModel } from '../../../history/models/long-fork.ts';
 import type { Verdict } from '../../../history/verdict.ts';
+import { mustReach } from '../../support/must-reach.ts';
 
 const limits = { memoryBytesMax: 2 ** 30, stepsMax: 1_000_000 };
 
@@ -151,7 +152,7 @@ test.each<[why: string, operations: Operation[], message: RegExp]>([
 });
 
 test('reads of one group are accepted exactly if of any two one saw all that the other did', () => {
-  const seen = { valid: 0, forked: 0 };
+  const reach = mustReach({ valid: 50, forked: 50 });
   const keys = [0, 1, 2];
   fc.assert(
     fc.property(
@@ -166,12 +167,11 @@ test('reads of one group are accepted exactly if of any two one saw all that the
         expect(namesOf(operationsOf(...keys.map(write), ...reads))).toEqual(
           isChain ? [] : ['long-fork'],
         );
-        seen[isChain ? 'valid' : 'forked'] += 1;
+        reach(isChain ? 'valid' : 'forked');
       },
     ),
     { numRuns: 500 },
   );
-  expect(Math.min(seen.valid, seen.forked)).toBeGreaterThan(50);
 });
 
 function isWithin(one: readonly number[], other: readonly number[]): boolean {

@@ -3,6 +3,7 @@ import { expect, test } from 'vitest';
 import { SeededRandom } from '../../../base/random.ts';
 import { createCasRegister, createRegister } from '../../../history/models/register.ts';
 import type { Verdict } from '../../../history/verdict.ts';
+import { mustReach } from '../../support/must-reach.ts';
 import { arbitraryOperations, arbitraryOutcome } from '../support/arbitrary.ts';
 import {
   anomalyNames,
@@ -58,19 +59,18 @@ test('what is shown of a history that is not linearizable is not linearizable by
     fc.record({ f: fc.constant('write'), input: value, outcome: arbitraryOutcome }),
     fc.record({ f: fc.constant('read'), output: value, outcome: fc.constant('ok' as const) }),
   );
-  const shrunk = { count: 0 };
+  const reach = mustReach({ shrunk: 20 });
   fc.assert(
     fc.property(arbitraryOperations(sketch, { maxLength: 8 }), (operations) => {
       const verdict = casRegister.check(operations, limits);
       const [anomaly] = verdict.kind === 'invalid' ? verdict.anomalies : [];
       if (anomaly === undefined || anomaly.name === 'unwritten-value') return;
-      if (anomaly.operations.length < operations.length) shrunk.count += 1;
+      if (anomaly.operations.length < operations.length) reach('shrunk');
       const shown = anomaly.operations.filter(({ outcome }) => outcome !== 'fail');
       expect(isLinearizable(shown, null, registerStep)).toBe(false);
     }),
     { numRuns: 2000 },
   );
-  expect(shrunk.count).toBeGreaterThan(20);
 });
 
 const planted: readonly {

@@ -5,6 +5,7 @@ import { OperationalError } from '../../../base/errors.ts';
 import { checkHistory } from '../../../history/check-history.ts';
 import { guessFormat, historyFormats, readHistory } from '../../../history/parse/read-history.ts';
 import { withTextFile } from '../../../history/parse/text-file.ts';
+import { mustReach } from '../../support/must-reach.ts';
 import { parse } from './support.ts';
 
 const testdata = new URL('../testdata/', import.meta.url).pathname;
@@ -151,21 +152,20 @@ const arbitraryText = fc.oneof(
 );
 
 test('whatever the text, it is a history or refused with a code of ours', () => {
-  const outcomes = { read: 0, refused: 0 };
+  const reach = mustReach({ read: 30, refused: 30 });
   fc.assert(
     fc.property(arbitraryText, fc.constantFrom(...historyFormats), (text, format) => {
       try {
         parse(text, { format, pieceLength: 3 });
-        outcomes.read += 1;
+        reach('read');
       } catch (thrown) {
-        outcomes.refused += 1;
+        reach('refused');
         expect(thrown).toBeInstanceOf(OperationalError);
         expect(thrown).toHaveProperty('code', expect.stringMatching(/^HISTORY_/));
       }
     }),
     { numRuns: 4000 },
   );
-  expect(Math.min(outcomes.read, outcomes.refused)).toBeGreaterThan(30);
 });
 
 for (const folder of [testdata, examples]) {

@@ -6,6 +6,7 @@ import { EventFlag } from '../../../mysql-bridge/binlog/event-header.ts';
 import { EventType } from '../../../mysql-bridge/binlog/event-types.ts';
 import { TransactionAssembler } from '../../../mysql-bridge/binlog/transaction-assembler.ts';
 import { encodeSemisyncAck } from '../../../mysql-bridge/semisync/semisync-ack.ts';
+import { mustReach } from '../../support/must-reach.ts';
 import { toHex } from './hex.ts';
 import { packetOf } from './stream-builder.ts';
 
@@ -51,12 +52,14 @@ test('every name that is taken goes back in an ack byte by byte', () => {
     fc.uint8Array({ maxLength: 600 }),
     fc.string({ unit: 'grapheme', maxLength: 200 }).map(bytesOf),
   );
+  const reach = mustReach({ taken: 5 });
   fc.assert(
     fc.property(names, (name) => {
       const effect = rotateTo(name);
 
       expect(effect?.kind).toMatch(/^(rotate|fault)$/);
       if (effect?.kind !== 'rotate') return;
+      reach('taken');
       expect(toHex(encodeSemisyncAck(effect.position).subarray(9))).toBe(toHex(name));
     }),
   );

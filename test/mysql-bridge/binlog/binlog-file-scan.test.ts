@@ -7,6 +7,7 @@ import {
   type ScannedTransaction,
 } from '../../../mysql-bridge/binlog/binlog-file-scan.ts';
 import { EventType } from '../../../mysql-bridge/binlog/event-types.ts';
+import { mustReach } from '../../support/must-reach.ts';
 import { fileBuilder, fileHeadEnd, fileOf } from './binlog-file.ts';
 import { queryBody } from './stream-builder.ts';
 
@@ -113,12 +114,14 @@ test('a transaction whose length is wrong is damage', () => {
 });
 
 test('any bytes behind the head are read without harm', () => {
+  const reach = mustReach({ scanned: 50 });
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 200 }), (noise) => {
       const found = scanOrRefusal(
         Uint8Array.of(...fileOf(fileBuilder().add(2, queryBody('x'))), ...noise),
       );
       expect(found === null || found.transactions.length === 0).toBe(true);
+      if (found !== null) reach('scanned');
     }),
   );
 });

@@ -10,6 +10,7 @@ import {
   entryPayloadHeaderBytesMax,
 } from '../../../mysql-bridge/binlog/entry-payload.ts';
 import { gtidNumberMax } from '../../../mysql-bridge/binlog/gtid.ts';
+import { mustReach } from '../../support/must-reach.ts';
 
 const serverUuid = '83e5dba5-e55d-11f1-b697-02fc00000001';
 
@@ -85,9 +86,11 @@ describe('malformed bytes are refused', () => {
       const bytes = encodeEntryPayload(payload);
       return bytes.with(at % bytes.length, byte);
     });
+    const reach = mustReach({ read: 50, refused: 50 });
     fc.assert(
       fc.property(fc.oneof(flipped, fc.uint8Array({ maxLength: 100 })), (bytes) => {
         const payload = decodeOrNull(bytes);
+        reach(payload === null ? 'refused' : 'read');
         if (payload !== null) expect(encodeEntryPayload(payload)).toEqual(bytes);
       }),
       { numRuns: 500 },

@@ -17,6 +17,7 @@ import { EventFlag } from '../../../mysql-bridge/binlog/event-header.ts';
 import { EventType, eventTypeName } from '../../../mysql-bridge/binlog/event-types.ts';
 import { formatGtid } from '../../../mysql-bridge/binlog/gtid.ts';
 import { GtidSet } from '../../../mysql-bridge/binlog/gtid-set.ts';
+import { mustReach } from '../../support/must-reach.ts';
 import { dumpedEvents } from './fixtures.ts';
 import { toHex } from './hex.ts';
 
@@ -159,14 +160,17 @@ describe('malformed events', () => {
 
   test('a body that is nonsense behind a right checksum is refused, or read without harm', () => {
     const types = fc.constantFrom(...Object.values(EventType));
+    const reach = mustReach({ read: 100, refused: 30 });
     fc.assert(
       fc.property(types, fc.uint8Array({ maxLength: 120 }), (type, bytes) => {
         const header = { timestamp: 0, type, serverId: 1, eventSize: 0, logPos: 0, flags: 0 };
         const event = encodeEvent({ header, body: { kind: 'raw', bytes } });
         try {
           decodeEvent(event);
+          reach('read');
         } catch (thrown) {
           expect(thrown).toBeInstanceOf(BinlogError);
+          reach('refused');
         }
       }),
       { numRuns: 1000 },
@@ -175,6 +179,7 @@ describe('malformed events', () => {
 
   test('a body with one byte changed behind a right checksum is refused, or read without harm', () => {
     const samples = fc.constantFrom(...dumpedEvents);
+    const reach = mustReach({ read: 100, refused: 10 });
     fc.assert(
       fc.property(samples, fc.nat(), fc.nat(255), (event, at, byte) => {
         const { header } = decodeEvent(event);
@@ -183,8 +188,10 @@ describe('malformed events', () => {
         const changed = encodeEvent({ header, body: { kind: 'raw', bytes } });
         try {
           decodeEvent(changed);
+          reach('read');
         } catch (thrown) {
           expect(thrown).toBeInstanceOf(BinlogError);
+          reach('refused');
         }
       }),
       { numRuns: 1000 },

@@ -3,6 +3,7 @@ import { describe, expect, test } from 'vitest';
 import { BinlogError } from '../../../mysql-bridge/binlog/binlog-error.ts';
 import { formatGtid, type Gtid, gtidNumberMax } from '../../../mysql-bridge/binlog/gtid.ts';
 import { GtidSet } from '../../../mysql-bridge/binlog/gtid-set.ts';
+import { mustReach } from '../../support/must-reach.ts';
 import { fromHex, toHex } from './hex.ts';
 
 const first = 'aaaaaaaa-0000-0000-0000-000000000001';
@@ -181,9 +182,11 @@ describe('bytes as MySQL 9.7 writes them', () => {
     const flipped = fc
       .tuple(fc.nat(tagged.length - 1), fc.nat(255))
       .map(([index, byte]) => tagged.with(index, byte));
+    const reach = mustReach({ read: 30, refused: 50 });
     fc.assert(
       fc.property(fc.oneof(flipped, fc.uint8Array({ maxLength: 200 })), (bytes) => {
         const set = decodeOrNull(bytes);
+        reach(set === null ? 'refused' : 'read');
         if (set !== null) expect(GtidSet.decode(set.encode()).equals(set)).toBe(true);
       }),
       { numRuns: 500 },

@@ -4,6 +4,8 @@ import { BinlogError } from '../../../mysql-bridge/binlog/binlog-error.ts';
 import type { EntryPayload } from '../../../mysql-bridge/binlog/entry-payload.ts';
 import { PayloadReader } from '../../../mysql-bridge/binlog/payload-reader.ts';
 import { TransactionAssembler } from '../../../mysql-bridge/binlog/transaction-assembler.ts';
+import { anyBytes } from '../../support/any-bytes.ts';
+import { mustReach } from '../../support/must-reach.ts';
 import { semisyncDump } from './fixtures.ts';
 import { toHex } from './hex.ts';
 import { dumpHead, FileBuilder, headEnd, packetOf, piecesOf } from './stream-builder.ts';
@@ -84,17 +86,22 @@ describe('payloads that do not follow each other are refused', () => {
   });
 
   test('bytes that are no events', () => {
+    const valid = fc.constantFrom(...assembleCapture().map(({ events }) => events));
+    const reach = mustReach({ read: 30, refused: 30 });
     fc.assert(
-      fc.property(fc.uint8Array({ minLength: 1, maxLength: 100 }), (events) => {
+      fc.property(anyBytes(valid, 100), (events) => {
         const gtid = { serverUuid: 'x', tag: '', number: 1n };
         const transactionBytes = BigInt(events.length);
         const payload = { gtid, fragment: 0, isFinal: true, transactionBytes, events };
         try {
           for (const _slice of new PayloadReader().read(payload));
+          reach('read');
         } catch (thrown) {
           expect(thrown).toBeInstanceOf(BinlogError);
+          reach('refused');
         }
       }),
+      { numRuns: 300 },
     );
   });
 });

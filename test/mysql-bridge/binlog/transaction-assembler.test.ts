@@ -14,6 +14,7 @@ import { EventType } from '../../../mysql-bridge/binlog/event-types.ts';
 import { formatGtid } from '../../../mysql-bridge/binlog/gtid.ts';
 import { GtidSet } from '../../../mysql-bridge/binlog/gtid-set.ts';
 import { TransactionAssembler } from '../../../mysql-bridge/binlog/transaction-assembler.ts';
+import { mustReach } from '../../support/must-reach.ts';
 import { readPackets, semisyncDump } from './fixtures.ts';
 import { toHex } from './hex.ts';
 import {
@@ -91,6 +92,7 @@ describe('a dump captured from MySQL 9.7.4', () => {
   });
 
   test('it does not matter where packets are cut, nor how long fragments are', () => {
+    const reach = mustReach({ payload: 25 });
     fc.assert(
       fc.property(
         fc.array(fc.integer({ min: 1, max: 300 }), { minLength: 1, maxLength: 50 }),
@@ -101,6 +103,7 @@ describe('a dump captured from MySQL 9.7.4', () => {
           expect(joined(again)).toEqual(joined(effects));
           for (const { payload } of payloadsOf(again)) {
             expect(payload.events.length).toBeLessThanOrEqual(fragmentBytesMax);
+            reach('payload');
           }
         },
       ),
@@ -337,6 +340,7 @@ describe('a stream that no healthy server sends is a fault, and the last effect'
 
   test('any one byte changed, missing or doubled is found, or is of no event', () => {
     const intact = run(semisyncDump);
+    const reach = mustReach({ found: 200 });
     fc.assert(
       fc.property(
         fc.nat(semisyncDump.length - 1),
@@ -351,6 +355,7 @@ describe('a stream that no healthy server sends is a fault, and the last effect'
 
           // The need-ack flag is the one byte that no checksum covers.
           if (at === 2 && damage === 'flip') return;
+          reach('found');
           const wholeBefore = joined(effects.filter(({ kind }) => kind !== 'fault'));
           expect(effects.at(-1)?.kind).toBe('fault');
           expect(joined(intact).slice(0, wholeBefore.length)).toEqual(wholeBefore);

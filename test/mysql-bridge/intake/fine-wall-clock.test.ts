@@ -1,6 +1,7 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { FineWallClock } from '../../../mysql-bridge/intake/fine-wall-clock.ts';
+import { anyShare } from '../../support/any-share.ts';
 import { FakeClock } from '../../support/fake-clock.ts';
 
 /**
@@ -29,7 +30,7 @@ const step = fc.double({ min: 0.01, max: 50, noNaN: true });
 test('it is never off by more than half a millisecond, and by less with each reading', () => {
   fc.assert(
     fc.property(
-      fc.double({ min: 0, max: 1e6, noNaN: true }),
+      fc.tuple(fc.nat(1e6), anyShare).map(([whole, share]) => whole + share),
       fc.array(step, { minLength: 1, maxLength: 20 }),
       (distanceMs, steps) => {
         const clock = new CutClock();

@@ -11,6 +11,7 @@ import { LogWalk } from '../../../mysql-bridge/ledger/log-walk.ts';
 import { TransactionLedger } from '../../../mysql-bridge/ledger/transaction-ledger.ts';
 import { logIndex } from '../../../raft/core/types.ts';
 import { ArrayRaft } from '../../support/array-raft.ts';
+import { mustReach } from '../../support/must-reach.ts';
 import {
   type BuiltLog,
   buildLog,
@@ -24,6 +25,7 @@ import {
 const markEntries = 3;
 
 test('what is asked for in the order of the log is found, byte by byte, in any log (G9)', async () => {
+  const reach = mustReach({ found: 200 });
   await fc.assert(
     fc.asyncProperty(steps, fc.infiniteStream(fc.boolean()), async (plan, wanted) => {
       const log = buildLog(plan);
@@ -33,6 +35,7 @@ test('what is asked for in the order of the log is found, byte by byte, in any l
       for (const transaction of log.transactions) {
         if (wanted.next().value !== true) continue;
         const found = await walk.find(transaction.gtid);
+        reach('found');
 
         const fragments = log.entries.slice(transaction.firstIndex - 1, transaction.finalIndex);
         expect(await bytesOf(found)).toEqual(

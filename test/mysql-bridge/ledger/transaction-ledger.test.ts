@@ -12,6 +12,7 @@ import { EntryKind } from '../../../raft/core/entry.ts';
 import { logIndex } from '../../../raft/core/types.ts';
 import { ArrayRaft } from '../../support/array-raft.ts';
 import { FakeClock } from '../../support/fake-clock.ts';
+import { mustReach } from '../../support/must-reach.ts';
 import { settle } from '../role/bridge-fakes.ts';
 import {
   type BuiltLog,
@@ -67,6 +68,7 @@ async function withFolder(run: (path: string) => Promise<void>): Promise<void> {
 test('what is committed and how far it is applied agree with a naive reading of any log', async () => {
   // Goal: fragments, abandoned fragments, no-ops, two servers (HAZARDS G9); commit index and
   // executed set at any place.
+  const reach = mustReach({ behind: 30, current: 10, long: 30 });
   await fc.assert(
     fc.asyncProperty(steps, fc.nat(), fc.nat(), async (plan, commitAt, executedAt) => {
       const log = buildLog(plan);
@@ -86,10 +88,12 @@ test('what is committed and how far it is applied agree with a naive reading of 
       expect(ledger.lastTransaction?.gtid).toEqual(committed.at(-1)?.gtid);
       const missing = committed[executedCount];
       const applied = await ledger.indexOfApplied(executed);
+      reach(missing === undefined ? 'current' : 'behind');
       if (missing !== undefined) expect(applied).toBe(missing.firstIndex - 1);
       else expect(applied).toBe(beforeUnfinished(log, commitIndex));
       for (const { firstIndex, finalIndex } of committed) {
         const long = finalIndex > firstIndex ? log.entries.slice(firstIndex - 1, finalIndex) : [];
+        if (long.length > 0) reach('long');
         const behind = (index: number): number => ledger.longBytesBehind(logIndex(index));
         expect(behind(firstIndex - 1) - behind(finalIndex)).toBe(
           long.reduce((sum, { payload }) => sum + payload.length, 0),
@@ -117,6 +121,7 @@ function beforeUnfinished(log: BuiltLog, commitIndex: number): number {
 }
 
 test('holes in the executed set are found wherever they are', async () => {
+  const reach = mustReach({ hole: 30, whole: 1 });
   await fc.assert(
     fc.asyncProperty(steps, fc.infiniteStream(fc.boolean()), async (plan, choices) => {
       const log = buildLog(plan);
@@ -130,6 +135,7 @@ test('holes in the executed set are found wherever they are', async () => {
       const first = await ledger.firstIndexToSend(set);
 
       const missing = log.transactions.find(({ gtid }) => !set.has(gtid));
+      reach(missing === undefined ? 'whole' : 'hole');
       if (missing !== undefined) expect(first).toBe(missing.firstIndex);
       else expect(first).toBeGreaterThan(log.transactions.at(-1)?.finalIndex ?? 0);
       await ledger.close();
@@ -457,6 +463,7 @@ test('a ledger that is closed in a pause reads nothing more', async () => {
 });
 
 test('a ledger knows what its log has lost wherever it is compacted, and after a start too', async () => {
+  const reach = mustReach({ kept: 10, purged: 10 });
   await fc.assert(
     fc.asyncProperty(steps, fc.nat(), async (plan, draw) => {
       const { entries, transactions } = buildLog(plan);
@@ -474,6 +481,8 @@ test('a ledger knows what its log has lost wherever it is compacted, and after a
       for (const { gtid } of transactions.filter(({ finalIndex }) => finalIndex <= wanted))
         purged.add(gtid);
       const next = transactions.find(({ finalIndex }) => finalIndex > wanted);
+      if (next !== undefined) reach('kept');
+      if (!purged.isEmpty) reach('purged');
       for (const one of [ledger, restarted]) {
         expect(one.purged.toString()).toBe(purged.toString());
         if (next !== undefined) expect(await one.firstIndexToSend(purged)).toBe(next.firstIndex);

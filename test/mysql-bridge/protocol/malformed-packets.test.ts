@@ -17,6 +17,9 @@ import {
 } from '../../../mysql-bridge/protocol/handshake.ts';
 import { readOk } from '../../../mysql-bridge/protocol/ok-packet.ts';
 import { QueryAnswerReader, readTextRow } from '../../../mysql-bridge/protocol/result-set.ts';
+import { anyBytes } from '../../support/any-bytes.ts';
+import { anyShare } from '../../support/any-share.ts';
+import { mustReach } from '../../support/must-reach.ts';
 import { capturedNames, capturedPayloads } from './captured.ts';
 
 // Goal: no input makes a decoder fail in another way than by its one error (HAZARDS S1). Method:
@@ -49,32 +52,40 @@ const decoders: readonly [string, (payload: Uint8Array) => unknown][] = [
   ['answer', (payload) => new QueryAnswerReader({ capabilities: modern, rowsMax: 2 }).add(payload)],
 ];
 
-const samples = capturedNames.flatMap(capturedPayloads);
-const damaged = fc
-  .record({
-    sample: fc.constantFrom(...samples),
-    length: fc.double({ min: 0, max: 1, noNaN: true }),
-    flips: fc.array(fc.nat(), { maxLength: 4 }),
-  })
-  .map(({ sample, length, flips }) => {
-    const bytes = new Uint8Array(sample).subarray(0, Math.ceil(length * sample.length));
-    for (const flip of flips) {
-      const at = (flip >>> 3) % Math.max(bytes.length, 1);
-      if (bytes.length > 0) bytes[at] = (bytes[at] ?? 0) ^ (1 << (flip & 7));
-    }
-    return bytes;
-  });
+/** 'a', NULL and 'bc': no captured row has three values. */
+const row = Uint8Array.of(1, 0x61, 0xfb, 2, 0x62, 0x63);
+const samples = [...capturedNames.flatMap(capturedPayloads), row];
+const damaged = (originals: readonly Uint8Array[]): fc.Arbitrary<Uint8Array> =>
+  fc
+    .record({
+      sample: fc.constantFrom(...originals),
+      length: anyShare,
+      flips: fc.array(fc.nat(), { maxLength: 4 }),
+    })
+    .map(({ sample, length, flips }) => {
+      const bytes = new Uint8Array(sample).subarray(0, Math.ceil(length * sample.length));
+      for (const flip of flips) {
+        const at = (flip >>> 3) % Math.max(bytes.length, 1);
+        if (bytes.length > 0) bytes[at] = (bytes[at] ?? 0) ^ (1 << (flip & 7));
+      }
+      return bytes;
+    });
 
 test.each(decoders)('%s: damaged input is read or refused as malformed', (_, decode) => {
-  const input = fc.oneof(damaged, fc.uint8Array({ maxLength: 100 }));
+  const outcomeOf = (payload: Uint8Array): 'read' | 'refused' => {
+    try {
+      decode(payload);
+      return 'read';
+    } catch (thrown) {
+      expect(thrown).toMatchObject({ code: 'MYSQL_PACKET_MALFORMED' });
+      return 'refused';
+    }
+  };
+  const own = samples.filter((sample) => outcomeOf(sample) === 'read');
+  const input = fc.oneof(damaged(samples), damaged(own), anyBytes(fc.constantFrom(...own), 100));
+  const reach = mustReach({ read: 20, refused: 10 });
   fc.assert(
-    fc.property(input, (payload) => {
-      try {
-        decode(payload);
-      } catch (thrown) {
-        expect(thrown).toMatchObject({ code: 'MYSQL_PACKET_MALFORMED' });
-      }
-    }),
-    { numRuns: 300 },
+    fc.property(input, (payload) => reach(outcomeOf(payload))),
+    { numRuns: 600 },
   );
 });

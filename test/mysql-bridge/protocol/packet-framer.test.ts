@@ -8,6 +8,9 @@ import {
 } from '../../../mysql-bridge/protocol/packet-framer.ts';
 import type { PacketPiece } from '../../../mysql-bridge/protocol/packet-piece.ts';
 import { encodePacket, PacketWriter } from '../../../mysql-bridge/protocol/packet-writer.ts';
+import { anyBytes } from '../../support/any-bytes.ts';
+import { anyShare } from '../../support/any-share.ts';
+import { mustReach } from '../../support/must-reach.ts';
 import { capturedNames, capturedPayloads, capturedWire } from './captured.ts';
 
 const split = 0xff_ffff;
@@ -47,7 +50,7 @@ test('captured packets come out the same whole, one byte at a time, and behind e
 
 test('packets cut at random come out as they were written', () => {
   const payloads = fc.array(fc.uint8Array({ maxLength: 300 }), { maxLength: 8 });
-  const cuts = fc.array(fc.double({ min: 0, max: 1, noNaN: true }), { maxLength: 12 });
+  const cuts = fc.array(anyShare, { maxLength: 12 });
   fc.assert(
     fc.property(payloads, fc.nat(255), cuts, (written, firstSequence, places) => {
       const writer = new PacketWriter(firstSequence);
@@ -152,8 +155,10 @@ test('a collector refuses what exceeds its maximum, and starts anew with each pa
 });
 
 test('any bytes at all give pieces or an error, and pieces never hold more than was pushed (HAZARDS S1)', () => {
+  const packet = fc.uint8Array({ maxLength: 60 }).map((payload) => encodePacket(payload, 0));
+  const reach = mustReach({ pieces: 20, refused: 20 });
   fc.assert(
-    fc.property(fc.array(fc.uint8Array({ maxLength: 64 }), { maxLength: 20 }), (chunks) => {
+    fc.property(fc.array(anyBytes(packet, 64), { maxLength: 20 }), (chunks) => {
       const framer = new PacketFramer({ packetBytesMax: 10_000 });
       let pushed = 0;
       let given = 0;
@@ -163,11 +168,13 @@ test('any bytes at all give pieces or an error, and pieces never hold more than 
           for (const piece of framer.push(chunk)) given += piece.bytes.length;
         }
       } catch (thrown) {
+        reach('refused');
         expect(thrown).toMatchObject({
           code: expect.stringMatching(/^MYSQL_PACKET_(MALFORMED|TOO_LARGE)$/),
         });
       }
       expect(given).toBeLessThanOrEqual(pushed);
+      if (given > 0) reach('pieces');
     }),
   );
 });

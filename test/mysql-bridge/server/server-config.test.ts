@@ -12,6 +12,7 @@ import {
   serverConfig,
 } from '../../../mysql-bridge/server/server-config.ts';
 import { checkSettings } from '../../../mysql-bridge/server/settings-check.ts';
+import { mustReach } from '../../support/must-reach.ts';
 
 const newest: MySqlVersion = { major: 9, minor: 7, patch: 4 };
 const oldest: MySqlVersion = { major: 8, minor: 0, patch: 26 };
@@ -145,18 +146,26 @@ test('options that break no promise are passed on, after the defaults so that th
 });
 
 test('no value can add a line or end its quotes', () => {
+  const unit = fc.oneof(
+    fc.string({ unit: 'binary', minLength: 1, maxLength: 1 }),
+    fc.constantFrom(...'"\'\\#;= an\n\r\0'),
+  );
+  const reach = mustReach({ written: 50, refused: 10 });
   fc.assert(
-    fc.property(fc.string({ unit: 'binary' }), (value) => {
+    fc.property(fc.string({ unit }), (value) => {
       let text: string;
       try {
         text = serverConfig(optionsWith({ init_connect: value }));
       } catch (error) {
         expect(codeOf(error)).toBe('MYSQL_SETTING_UNSAFE');
+        reach('refused');
         return;
       }
       expect(parsed(text).get('init_connect')).toBe(value);
+      reach('written');
       expect(text.trimEnd().split('\n').at(-1)).toMatch(/^init_connect = "/);
     }),
+    { numRuns: 500 },
   );
 });
 

@@ -11,6 +11,7 @@ import { indexOfFile, type LogPlace, startOfLog } from '../../../mysql-bridge/so
 import { logIndex } from '../../../raft/core/types.ts';
 import { ArrayRaft } from '../../support/array-raft.ts';
 import { FakeClock } from '../../support/fake-clock.ts';
+import { mustReach } from '../../support/must-reach.ts';
 import { waitFor } from '../../support/wait-for.ts';
 import { buildLog, gtidOf, serverA, serverB, steps } from '../ledger/log-arbitrary.ts';
 import {
@@ -26,6 +27,7 @@ import {
 const oneShot = { flags: BinlogDumpFlag.nonBlock };
 
 test('any log arrives in its order, each missing transaction once and whole (HAZARDS C7, G6, G9)', async () => {
+  const reach = mustReach({ sent: 30 });
   await fc.assert(
     fc.asyncProperty(steps, fc.nat(), fc.infiniteStream(fc.boolean()), async (plan, at, luck) => {
       const log = buildLog(plan, eventPayload);
@@ -44,6 +46,7 @@ test('any log arrives in its order, each missing transaction once and whole (HAZ
       const ending = await end;
 
       const missing = committed.filter(({ gtid }) => !executed.has(gtid));
+      if (missing.length > 1) reach('sent');
       expect(reader.transactions).toEqual(
         missing.map(({ gtid }) => ({
           gtid: formatGtid(gtid),

@@ -17,6 +17,8 @@ import {
 } from '../../../mysql-bridge/protocol/handshake.ts';
 import { isOk } from '../../../mysql-bridge/protocol/ok-packet.ts';
 import { type SourceEffect, SourceSession } from '../../../mysql-bridge/source/source-session.ts';
+import { anyBytes } from '../../support/any-bytes.ts';
+import { mustReach } from '../../support/must-reach.ts';
 
 const sha256: Sha256 = (parts) => {
   const hash = createHash('sha256');
@@ -234,16 +236,20 @@ test('variables are bounded', () => {
 });
 
 test('no bytes at any stage make it throw (HAZARDS S1)', () => {
+  const valid = fc.constantFrom(response(), utf8('\x03SELECT 1'));
+  const packets = fc.array(fc.oneof(anyBytes(valid, 80), valid), { maxLength: 4 });
+  const reach = mustReach({ answered: 100, closed: 30 });
   fc.assert(
-    fc.property(
-      fc.array(fc.oneof(fc.uint8Array({ maxLength: 80 }), fc.constant(utf8('\x03SELECT 1'))), {
-        maxLength: 4,
-      }),
-      fc.boolean(),
-      (payloads, isLoggedIn) => {
-        const session = isLoggedIn ? loggedIn() : newSession();
-        for (const payload of payloads) session.receive({ payload, sequence: 0 }, 0);
-      },
-    ),
+    fc.property(packets, fc.boolean(), (payloads, isLoggedIn) => {
+      const session = isLoggedIn ? loggedIn() : newSession();
+
+      const kinds = payloads
+        .flatMap((payload) => session.receive({ payload, sequence: 0 }, 0))
+        .map(({ kind }) => kind);
+
+      expect(kinds.slice(0, -1), 'nothing follows the end').not.toContain('close');
+      if (kinds.length > 0) reach(kinds.includes('close') ? 'closed' : 'answered');
+    }),
+    { numRuns: 500 },
   );
 });

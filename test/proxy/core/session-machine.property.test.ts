@@ -3,8 +3,10 @@ import { expect, test } from 'vitest';
 import { bytesEqual, concatBytes } from '../../../base/bytes.ts';
 import { CommandCode, ServerStatus } from '../../../mysql-bridge/protocol/constants.ts';
 import { isCheck } from '../../../proxy/core/wire/command-table.ts';
+import { anyBytes } from '../../support/any-bytes.ts';
+import { mustReach } from '../../support/must-reach.ts';
 import { SessionUnderTest } from './session-under-test.ts';
-import { classic, command, modern, query, Response } from './wire.ts';
+import { answer, classic, command, greeting, modern, query, Response } from './wire.ts';
 
 // Goal: whatever the client and the server say and however the stream is cut, the client reads what
 // the server wrote, and nothing leaves that was not confirmed. Method: random dialogues, random
@@ -97,6 +99,7 @@ function wholePackets(bytes: Uint8Array, length: number): number {
 }
 
 test('the client reads what the server wrote, byte for byte, however it is cut and whenever it is confirmed', () => {
+  const reach = mustReach({ confirmedMidway: 50, confirmedAtEnd: 50 });
   fc.assert(
     fc.property(dialogue, fc.nat(5), ({ capabilities, exchanges, clientCut, serverCut }, late) => {
       const session = SessionUnderTest.loggedIn(capabilities, { queuedBytesMax: 1_000_000 });
@@ -107,6 +110,7 @@ test('the client reads what the server wrote, byte for byte, however it is cut a
       for (const { response } of exchanges) {
         if (response.length === 0) continue;
         respond(session, response, { serverCut, late });
+        reach(response.length > (late + 1) * serverCut ? 'confirmedMidway' : 'confirmedAtEnd');
       }
 
       expect(session.toServer).toEqual(commands);
@@ -118,6 +122,7 @@ test('the client reads what the server wrote, byte for byte, however it is cut a
 });
 
 test('once the gate is closed, nothing that says OK follows; a whole error or silence ends the stream (H16)', () => {
+  const reach = mustReach({ unconfirmed: 50, told: 20 });
   fc.assert(
     fc.property(dialogue, fc.nat(), fc.boolean(), (drawn, closeAt, mayLeave) => {
       const { capabilities, exchanges, serverCut } = drawn;
@@ -150,22 +155,40 @@ test('once the gate is closed, nothing that says OK follows; a whole error or si
       expect(session.toClient).toEqual(before);
       expect(session.orders).toHaveLength(ordersAtEnd);
       expect(bytesEqual(before, written.subarray(0, before.length))).toBe(true);
-      if (!mayLeave) expect(before).toHaveLength(0);
+      if (!mayLeave) {
+        expect(before).toHaveLength(0);
+        reach('unconfirmed');
+      }
       expect(['close', 'part', 'abort']).toContain(session.kinds.at(-1));
-      if (isBusy && !mayBeSilent && session.kinds.at(-1) === 'close')
+      if (isBusy && !mayBeSilent && session.kinds.at(-1) === 'close') {
         expect(session.error?.code).toMatch(/^PROXY_/);
+        reach('told');
+      }
     }),
     { numRuns: 300 },
   );
 });
 
 test('any bytes from either side end in a refusal or are passed; never in a throw (S1)', () => {
-  const side = fc.constantFrom<'client-bytes' | 'server-bytes'>('client-bytes', 'server-bytes');
-  const input = fc.tuple(side, fc.uint8Array({ maxLength: 80 }));
+  const from = (kind: 'client-bytes' | 'server-bytes', ...packets: readonly Uint8Array[]) => {
+    const valid = fc.constantFrom(...packets);
+    return fc.tuple(fc.constant(kind), fc.oneof(valid, anyBytes(valid, 80)));
+  };
+  const rows = new Response(modern).columns(1).rows(['a']).end(ServerStatus.autocommit);
+  const input = fc.oneof(
+    from('client-bytes', answer(), query('SELECT 1'), command(CommandCode.ping)),
+    from('server-bytes', greeting(), new Response(modern).ok().bytes, rows.bytes),
+  );
+  const reach = mustReach({ ended: 100, passed: 50 });
   fc.assert(
     fc.property(fc.array(input, { maxLength: 12 }), fc.boolean(), (inputs, isLoggedIn) => {
       const session = isLoggedIn ? SessionUnderTest.loggedIn() : new SessionUnderTest();
       for (const [kind, bytes] of inputs) session.step({ kind, bytes });
+
+      const isEnd = session.kinds.map((kind) => ['close', 'part', 'abort'].includes(kind));
+      expect(isEnd.slice(0, -1), 'no order follows the end').not.toContain(true);
+      if (isEnd.includes(true)) reach('ended');
+      if (session.toServer.length > 0 && session.toClient.length > 0) reach('passed');
     }),
     { numRuns: 1000 },
   );

@@ -4,6 +4,7 @@ import { type Entry, EntryKind } from '../../../raft/core/entry.ts';
 import { entryOverheadBytes } from '../../../raft/core/limits.ts';
 import { RaftLog } from '../../../raft/core/log.ts';
 import { logIndex, term } from '../../../raft/core/types.ts';
+import { mustReach } from '../../support/must-reach.ts';
 
 function entry(entryTerm: number, index: number, bytes = 0): Entry {
   return {
@@ -74,6 +75,7 @@ test('a log is what an array of entries is, through appends, truncations and com
     }),
     { maxLength: 60 },
   );
+  const reach = mustReach({ held: 200 });
   fc.assert(
     fc.property(actions, (script) => {
       const twins = new Twins();
@@ -84,6 +86,7 @@ test('a log is what an array of entries is, through appends, truncations and com
       expect(log.lastIndex).toBe(naive.length);
       expect(log.commitIndex).toBe(committed);
       for (const held of naive) {
+        reach('held');
         expect(log.holds(held)).toBe(true);
         expect(log.costAt(held.index, 99)).toBe(held.payload.length + entryOverheadBytes);
       }

@@ -5,6 +5,7 @@ import { rememberedMembershipsMax } from '../../../raft/core/limits.ts';
 import { emptyMembership, membershipOfVoters } from '../../../raft/core/membership.ts';
 import { MembershipHistory, type MembershipRecord } from '../../../raft/core/membership-history.ts';
 import { logIndex, nodeId } from '../../../raft/core/types.ts';
+import { anyShare } from '../../support/any-share.ts';
 import { entriesOf, id, membershipEntry } from '../lone-node.ts';
 import { configurations } from './membership-arbitraries.ts';
 
@@ -21,7 +22,7 @@ const steps = fc.array(
     fc.record({ kind: fc.constant('append' as const), members: fc.option(configurations) }),
     fc.record({
       kind: fc.constant('cut' as const),
-      share: fc.double({ min: 0, max: 1, noNaN: true }),
+      share: anyShare,
     }),
   ),
   { maxLength: 40 },

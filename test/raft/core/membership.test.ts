@@ -20,6 +20,8 @@ import {
 } from '../../../raft/core/membership-codec.ts';
 import { hasQuorum } from '../../../raft/core/quorum.ts';
 import { nodeId } from '../../../raft/core/types.ts';
+import { anyBytes } from '../../support/any-bytes.ts';
+import { mustReach } from '../../support/must-reach.ts';
 import { doQuorumsMeet, isQuorumOf } from '../quorums.ts';
 import { configurations, memberships } from './membership-arbitraries.ts';
 
@@ -60,12 +62,15 @@ test('a record that is cut, prolonged or of another version is malformed, and no
 });
 
 test('any bytes are decoded to a usable membership or to a reason (S1)', () => {
+  const reach = mustReach({ membership: 20, malformed: 100 });
   fc.assert(
-    fc.property(fc.uint8Array({ maxLength: 200 }), (bytes) => {
+    fc.property(anyBytes(memberships.map(encodeMembership), 200), (bytes) => {
       const decoded = decodeMembership(bytes);
+      reach(decoded.kind);
       if (decoded.kind === 'membership') expect(membershipFault(decoded.membership)).toBeNull();
       else expect(decoded.reason).not.toBe('');
     }),
+    { numRuns: 500 },
   );
   expect(decodeMembership(new Uint8Array(membershipBytesMax + 1)).kind).toBe('malformed');
 });
@@ -101,12 +106,14 @@ test('what no cluster can work in is named', () => {
 });
 
 test('learners are in no set of voters, witnesses are (I11)', () => {
+  const reach = mustReach({ voter: 20, learner: 20, witness: 10 });
   fc.assert(
     fc.property(memberships, (membership) => {
       const sets = voterSetsOf(membership);
       for (const side of ['incoming', 'outgoing'] as const) {
         for (const { id, kind } of membership[side]) {
           expect(sets[side].includes(id)).toBe(kind !== 'learner');
+          reach(kind);
         }
         expect(sets[side].length).toBeLessThanOrEqual(membership[side].length);
       }
@@ -150,17 +157,26 @@ test('a cluster begins with voters alone', () => {
 });
 
 test('any quorum of a configuration meets any quorum of the one before, through the joint one (I11)', () => {
+  const pairs = fc.oneof(
+    { weight: 3, arbitrary: fc.tuple(configurations, configurations) },
+    configurations.map(
+      (all) => [all, all.filter(({ kind }) => kind !== 'learner').toReversed()] as const,
+    ),
+  );
+  const reach = mustReach({ sameVoters: 5 });
   fc.assert(
-    fc.property(configurations, configurations, (before, after) => {
+    fc.property(pairs, ([before, after]) => {
       const old = { incoming: before, outgoing: [] };
       const joint = { incoming: after, outgoing: before };
       const next = { incoming: after, outgoing: [] };
 
       expect(doQuorumsMeet(old, joint)).toBe(true);
       expect(doQuorumsMeet(joint, next)).toBe(true);
-      if (haveSameVoters(before, after)) expect(doQuorumsMeet(old, next)).toBe(true);
+      if (!haveSameVoters(before, after)) return;
+      reach('sameVoters');
+      expect(doQuorumsMeet(old, next)).toBe(true);
     }),
-    { numRuns: 60 },
+    { numRuns: 90 },
   );
 });
 

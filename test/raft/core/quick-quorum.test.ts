@@ -3,6 +3,7 @@ import { expect, test } from 'vitest';
 import { QuickQuorum } from '../../../raft/core/quick-quorum.ts';
 import { hasQuorum, type VoterSets } from '../../../raft/core/quorum.ts';
 import { type NodeId, nodeId } from '../../../raft/core/types.ts';
+import { mustReach } from '../../support/must-reach.ts';
 import { voterIds, voterSets } from './membership-arbitraries.ts';
 
 const [n1, n2, n3] = ['n1', 'n2', 'n3'].map(nodeId) as [NodeId, NodeId, NodeId];
@@ -21,6 +22,7 @@ test('all are asked before anybody has answered', () => {
 });
 
 test('whom it names are voters and make a quorum with the leader, whatever became of the configuration', () => {
+  const reach = mustReach({ named: 15 });
   fc.assert(
     fc.property(voterSets, fc.subarray(voterIds), (sets, answered) => {
       const named = learned(answered.filter((id) => id !== n1)).followersOf(sets, n1);
@@ -29,6 +31,7 @@ test('whom it names are voters and make a quorum with the leader, whatever becam
         hasQuorum(sets, (voter) => voter === n1 || who.includes(voter));
       expect(named !== null).toBe(isQuorum(answered));
       if (named === null) return;
+      reach('named');
       expect(isQuorum(named)).toBe(true);
       expect([...sets.incoming, ...sets.outgoing]).toEqual(expect.arrayContaining([...named]));
     }),

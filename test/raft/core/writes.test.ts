@@ -3,6 +3,7 @@ import { expect, test } from 'vitest';
 import { EntryKind } from '../../../raft/core/entry.ts';
 import { logIndex, nodeId, term } from '../../../raft/core/types.ts';
 import { Writes } from '../../../raft/core/writes.ts';
+import { mustReach } from '../../support/must-reach.ts';
 
 function entry(entryTerm: number, index: number) {
   const payload = new Uint8Array(0);
@@ -104,6 +105,7 @@ test('the persisted index never counts what the disk does not have as the log ha
     }),
     { maxLength: 50 },
   );
+  const reach = mustReach({ allDone: 10 });
   fc.assert(
     fc.property(actions, (script) => {
       const twins = new Twins();
@@ -112,6 +114,7 @@ test('the persisted index never counts what the disk does not have as the log ha
 
         expect(twins.writes.persistedIndex).toBeLessThanOrEqual(twins.equalLength);
         if (twins.isAllDone) expect(twins.writes.persistedIndex).toBe(twins.log.length);
+        if (twins.isAllDone && twins.log.length > 0) reach('allDone');
       }
     }),
   );

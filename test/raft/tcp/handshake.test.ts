@@ -12,6 +12,8 @@ import {
 } from '../../../raft/tcp/handshake.ts';
 import type { Channel } from '../../../raft/tcp/link-security.ts';
 import { plainWireVersion, wireVersion } from '../../../raft/tcp/wire-codec.ts';
+import { anyBytes } from '../../support/any-bytes.ts';
+import { mustReach } from '../../support/must-reach.ts';
 import { n1, n2, n3 } from '../shell-fakes.ts';
 
 const cluster = { clusterId: 'c1', fingerprint: 'f1', initialMembers: 'm1' };
@@ -103,6 +105,26 @@ test('a hello of a later version is refused for the version, whatever else it ho
   expect(judgeHello(pack(['binraft', plainWireVersion + 1, null]), here, plain)).toMatchObject({
     reason: 'wire-version',
   });
+});
+
+test('a damaged hello or answer is accepted or refused, never a throw (S1)', () => {
+  const hellos = anyBytes(fc.constant(encodeHello(hello, 'plain')), 100);
+  const answers = anyBytes(
+    fc.constant(
+      encodeAnswer({ kind: 'refused', reason: 'a reason', detail: 'a detail' }, 'allowed'),
+    ),
+    100,
+  );
+  const reach = mustReach({ accepted: 20, refused: 100 });
+  fc.assert(
+    fc.property(hellos, answers, (said, answered) => {
+      const { kind } = judgeHello(said, here, plain);
+      expect(kind).toMatch(/accepted|refused/);
+      expect(decodeAnswer(answered).kind).toMatch(/accepted|refused/);
+      reach(kind);
+    }),
+    { numRuns: 1000 },
+  );
 });
 
 test('any bytes are judged, never a throw (S1)', () => {

@@ -6,6 +6,8 @@ import type { Message } from '../../../raft/core/messages.ts';
 import { logIndex, term } from '../../../raft/core/types.ts';
 import { decodeFrame, encodeFrame, wireBytes } from '../../../raft/tcp/wire-codec.ts';
 import { packValues, unpackValues, WireFault } from '../../../raft/tcp/wire-values.ts';
+import { anyBytes } from '../../support/any-bytes.ts';
+import { mustReach } from '../../support/must-reach.ts';
 import { message } from './wire-arbitraries.ts';
 
 test('every message comes back as it was sent', () => {
@@ -36,6 +38,7 @@ test('a frame that was cut anywhere is refused', () => {
 
 test('a frame with flipped bits is refused or is another valid frame, never a throw', () => {
   const flip = fc.record({ at: fc.nat(), mask: fc.integer({ min: 1, max: 255 }) });
+  const reach = mustReach({ messages: 30, malformed: 30 });
   fc.assert(
     fc.property(
       fc.array(message, { minLength: 1, maxLength: 3 }),
@@ -46,6 +49,7 @@ test('a frame with flipped bits is refused or is another valid frame, never a th
         frame[place] = (frame[place] ?? 0) ^ mask;
 
         const decoded = decodeFrame(frame);
+        reach(decoded.kind);
 
         if (decoded.kind === 'messages') {
           expect(decodeFrame(encodeFrame(decoded.messages))).toEqual(decoded);
@@ -57,9 +61,13 @@ test('a frame with flipped bits is refused or is another valid frame, never a th
 });
 
 test('any bytes are refused or understood, never a throw (S1)', () => {
+  const frames = message.map((one) => encodeFrame([one]));
+  const reach = mustReach({ messages: 50, malformed: 100 });
   fc.assert(
-    fc.property(fc.uint8Array({ maxLength: 300 }), (bytes) => {
-      expect(['messages', 'malformed']).toContain(decodeFrame(bytes).kind);
+    fc.property(anyBytes(frames, 300), (bytes) => {
+      const { kind } = decodeFrame(bytes);
+      expect(['messages', 'malformed']).toContain(kind);
+      reach(kind);
     }),
     { numRuns: 1000 },
   );

@@ -1,6 +1,7 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { logIndex, nodeId } from '../../../raft/core/types.ts';
+import { mustReach } from '../../support/must-reach.ts';
 import {
   type CompactionFacts,
   type CompactionLimits,
@@ -73,16 +74,19 @@ test('whatever the facts, nothing goes that is not applied, or that somebody nee
     snapshotIndex: index,
     entryBytes: fc.integer({ min: 1, max: 5000 }),
   });
+  const reach = mustReach({ compacted: 50 });
   fc.assert(
     fc.property(drawn, (given) => {
       const found = compactionIndex(facts(given), limits);
 
       if (found === null) return;
+      reach('compacted');
       expect(found).toBeGreaterThanOrEqual(given.firstIndex);
       expect(found).toBeLessThanOrEqual(Math.min(given.applied ?? given.commit, given.commit));
       const isApplied = given.others.every((other) => other !== null && other >= found);
       const isAnywhere = given.applied !== null || given.others.length > 0;
       expect((isApplied && isAnywhere) || found <= given.snapshotIndex).toBe(true);
     }),
+    { numRuns: 1000 },
   );
 });

@@ -2,6 +2,7 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { writableTerm } from '../../../../mysql-bridge/role/core/role-machine.ts';
 import type { RoleEffect } from '../../../../mysql-bridge/role/core/role-types.ts';
+import { mustReach } from '../../../support/must-reach.ts';
 import { RoleHarness, words } from './role-harness.ts';
 
 // Whatever happens in whatever order, the safety rules of the role hold. Goal: no sequence of facts
@@ -67,11 +68,16 @@ const move: fc.Arbitrary<Move> = fc.oneof(
   },
 );
 
+/** How often the condition of each rule must come true. */
+const minima = { rebuild: 20, open: 20, writable: 20, fence: 20, start: 20, promotion: 20 };
+type Reach = (name: keyof typeof minima) => void;
+
 test('no order of facts breaks a rule of the role (G1, G5, G7, H4, H16)', () => {
+  const reach = mustReach(minima);
   fc.assert(
     fc.property(fc.array(move, { maxLength: 120 }), (moves) => {
       const node = new RoleHarness();
-      const rules = new Rules();
+      const rules = new Rules(reach);
       for (const each of moves) rules.check(node, play(node, each));
     }),
     { numRuns: 3000 },
@@ -118,7 +124,7 @@ function play(node: RoleHarness, each: Move): readonly RoleEffect[] {
     case 'mark-failed':
       return node.condemning === null ? [] : node.condemnFailed();
     case 'mark-found':
-      return node.give({ kind: 'condemned', reason: 'found', gtids: '' });
+      return node.give({ kind: 'condemned', reason: 'found', gtids: '', isFound: true });
     default:
       return node.give({ kind: 'transfer-requested', target: null, deadlineMs: 100 });
   }
@@ -128,22 +134,32 @@ class Rules {
   #cutSinceKill = false;
   #isErrant = false;
   readonly #takenOverTerms = new Set<number>();
+  readonly #reach: Reach;
+
+  constructor(reach: Reach) {
+    this.#reach = reach;
+  }
 
   check(node: RoleHarness, effects: readonly RoleEffect[]): void {
     const { state } = node.machine;
     if (words(effects).includes('rebuild')) {
+      this.#reach('rebuild');
       expect(node.isMarked, 'no rebuild before the mark is durable').toBe(true);
     }
     for (const effect of effects) this.#checkEffect(effect);
     if (node.openTerm !== null) {
+      this.#reach('open');
       expect(node.leadership).toMatchObject({ isLeader: true, term: node.openTerm });
       expect(writableTerm(state)).toBe(node.openTerm);
     }
     const writable = writableTerm(state);
-    if (writable !== null)
+    if (writable !== null) {
+      this.#reach('writable');
       expect(node.leadership).toMatchObject({ isLeader: true, term: writable });
+    }
     const said = words(effects);
     if (said.includes('kill-server') && said.includes('close-gate')) {
+      this.#reach('fence');
       expect(said.indexOf('close-gate')).toBeLessThan(said.indexOf('stop-acks'));
       expect(said.indexOf('stop-acks')).toBeLessThan(said.indexOf('kill-server'));
     }
@@ -156,12 +172,15 @@ class Rules {
     if (effect.kind !== 'run-task') return;
     const { task } = effect;
     if (task.kind === 'rebuild') this.#isErrant = false;
-    if (task.kind === 'start-server') expect(this.#isErrant, 'no start on errant data').toBe(false);
     if (task.kind === 'cut-binlog') this.#cutSinceKill = true;
     if (task.kind === 'kill-server') this.#cutSinceKill = false;
-    if (task.kind === 'start-server')
+    if (task.kind === 'start-server') {
+      this.#reach('start');
+      expect(this.#isErrant, 'no start on errant data').toBe(false);
       expect(this.#cutSinceKill, 'no start without a cut').toBe(true);
+    }
     if (task.kind === 'take-over') {
+      this.#reach('promotion');
       expect(this.#takenOverTerms.has(task.term), 'one promotion in a term').toBe(false);
       this.#takenOverTerms.add(task.term);
     }

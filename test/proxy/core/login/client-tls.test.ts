@@ -2,9 +2,12 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { ByteWriter, concatBytes } from '../../../../base/bytes.ts';
 import { wireHeaderBytes } from '../../../../mysql-bridge/protocol/constants.ts';
+import { writeHandshakeResponse } from '../../../../mysql-bridge/protocol/handshake.ts';
 import { encodePacket } from '../../../../mysql-bridge/protocol/packet-writer.ts';
 import { readCertificateNote, withNote } from '../../../../proxy/core/login/client-tls.ts';
 import { readAnswer } from '../../../../proxy/core/login/login.ts';
+import { anyBytes } from '../../../support/any-bytes.ts';
+import { mustReach } from '../../../support/must-reach.ts';
 
 const certificate = { issuer: Uint8Array.of(1, 2), subject: new Uint8Array(300).fill(3) };
 const said = Uint8Array.of(9);
@@ -21,11 +24,27 @@ test('the names in a certificate go ahead of the answer, and without one nothing
 
 test('no client writes a note, whatever it answers to the greeting', () => {
   const flags = fc.oneof(fc.constant(0xffff_ffff), fc.nat(0xffff_ffff));
+  // The fields of an answer behind its capabilities. Its zeros read as two empty names of a note.
+  const fields = writeHandshakeResponse({
+    capabilities: 0xffff_ffff,
+    packetBytesMax: 1 << 24,
+    characterSet: 45,
+    user: 'app',
+    authResponse: said,
+    database: 'shop',
+    authPlugin: 'caching_sha2_password',
+    attributes: [],
+  }).subarray(4);
+  const rests = anyBytes(fc.constant(fields), 200);
+  const reach = mustReach({ forged: 50 });
   fc.assert(
-    fc.property(flags, fc.uint8Array({ maxLength: 200 }), fc.boolean(), (first, rest, tells) => {
+    fc.property(flags, rests, fc.boolean(), (first, rest, tells) => {
       const payload = new ByteWriter().u32(first).bytes(rest).finish();
       const read = readAnswer(payload, tells);
-      if (read.kind === 'answered') expect(readCertificateNote(read.payload)).toBeNull();
+      if (read.kind !== 'answered') return;
+      expect(readCertificateNote(read.payload)).toBeNull();
+      if (readCertificateNote(payload) !== null) reach('forged');
     }),
+    { numRuns: 1000 },
   );
 });

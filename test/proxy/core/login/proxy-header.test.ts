@@ -2,6 +2,7 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { concatBytes, utf8 } from '../../../../base/bytes.ts';
 import { readProxyHeader, writeProxyHeader } from '../../../../proxy/core/login/proxy-header.ts';
+import { mustReach } from '../../../support/must-reach.ts';
 
 // The forms of the PROXY protocol, as its specification has them.
 
@@ -49,12 +50,14 @@ test('what one node says of a client, another reads', () => {
     fc.ipV4(),
     fc.ipV6().map((text) => new URL(`http://[${text}]`).hostname.slice(1, -1)),
   );
+  const reach = mustReach({ ipv4: 20, ipv6: 20 });
   fc.assert(
     fc.property(address, fc.nat(65_535), (text, port) => {
       const written = writeProxyHeader({ address: text, port });
       const read = readProxyHeader(concatBytes([written, utf8('more')]));
       expect(read).toMatchObject({ kind: 'client', bytes: written.length });
       if (read.kind !== 'client' || text.startsWith('::ffff:')) return;
+      reach(text.includes(':') ? 'ipv6' : 'ipv4');
       expect(read.origin).toEqual({ address: text, port });
     }),
   );

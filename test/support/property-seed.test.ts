@@ -1,0 +1,13 @@
+import fc from 'fast-check';
+import { expect, test } from 'vitest';
+
+test.each<[string, fc.Arbitrary<{ readonly length: number }>]>([
+  ['bytes', fc.uint8Array({ maxLength: 200 })],
+  ['arrays', fc.array(fc.boolean(), { maxLength: 200 })],
+  ['strings', fc.string({ maxLength: 200 })],
+  ['matches of a pattern', fc.stringMatching(/^a{0,200}$/)],
+])('generated %s grow to their stated length', (_, generator) => {
+  const lengths = fc.sample(generator, 200).map(({ length }) => length);
+
+  expect(Math.max(...lengths)).toBeGreaterThan(180);
+});
