@@ -1,46 +1,65 @@
-import { execFileSync } from 'node:child_process';
-import { existsSync, readFileSync, rmSync } from 'node:fs';
+import { cpSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
-import type { RowDataPacket } from 'mysql2/promise';
-import { expect, test } from 'vitest';
+import { createConnection } from 'mysql2/promise';
+import { beforeAll, describe, expect, test } from 'vitest';
 import { basePortOf } from '../support/cluster-ports.ts';
-import { connectRoot } from '../support/root-connection.ts';
+import { type Figures, figuresOf, provideData, releases } from '../support/released-data.ts';
 import { mustSucceed, whileRunning } from '../support/run-command.ts';
 import { temporaryFolder } from '../support/temporary-folder.ts';
 
-// Backups that release 0.1.0b wrote. They are kept outside the repository, beside the checkout.
+// This version verifies and restores the backups that each release wrote.
 
-const released = fileURLToPath(new URL('../../../shared/released/fe9e15c', import.meta.url));
-/** Between the ports of the cluster in backup.test.ts. */
-const port = basePortOf('backup') + 80;
+const basePort = basePortOf('released-backups');
+const withBackups = Object.values(releases).filter(({ hasBackups }) => hasBackups);
 
-test.skipIf(!existsSync(released)).each(['plain', 'encrypted'])(
-  'the %s backup of an earlier release verifies and restores',
-  async (name) => {
-    using folder = temporaryFolder();
-    execFileSync('tar', ['-xf', join(released, 'backups.tar.xz'), '-C', folder.path]);
-    const at = (path: string): string => join(folder.path, 'backups', path);
-    const backup = [at(name), ...(name === 'plain' ? [] : ['--key-file', at('backup.key')])];
+describe.each(withBackups)('release $version', (release) => {
+  let directory: string;
+  let expected: Figures;
+
+  beforeAll(() => {
+    const folder = temporaryFolder();
+    directory = folder.path;
+    return folder[Symbol.dispose];
+  });
+
+  beforeAll(async () => {
+    expected = await provideData(release, { kind: 'backups', directory, basePort });
+  });
+
+  test.each(['plain', 'encrypted'])('the %s backup verifies and restores', async (name) => {
+    const key = name === 'plain' ? [] : ['--key-file', join(directory, 'backup.key')];
+    const backup = [join(directory, name), ...key];
+
     expect(await mustSucceed(['backup', 'verify', ...backup])).toContain('The backup is whole');
-    // Such a backup has no copy of its index.
-    if (name === 'plain') rmSync(at('plain/archive.json'));
+    await expectRestore(backup);
+  });
 
-    const restore = ['restore', ...backup, '--into', at('mysql'), '--port', String(port)];
-    const { status, output } = await whileRunning(restore, /Ctrl-C stops it/, async () => {
-      await using root = await connectRoot({ directory: at('') });
-      const [[sums]] = await root.query<RowDataPacket[]>(
-        'SELECT COUNT(*), SUM(total) FROM shop.orders',
-      );
-      const [checksums] = await root.query<RowDataPacket[]>(
-        'CHECKSUM TABLE shop.customers, shop.orders',
-      );
-      const found = [...Object.values(sums ?? {}), ...checksums.map((row) => row['Checksum'])];
-      const expected = JSON.parse(readFileSync(join(released, 'expected.json'), 'utf8'));
-      expect(found.map(String)).toEqual(expected.backups);
+  test('a backup that has lost its index restores', async () => {
+    const damaged = join(directory, 'damaged');
+    cpSync(join(directory, 'plain'), damaged, { recursive: true });
+    rmSync(join(damaged, 'archive.json'));
+
+    await expectRestore([damaged]);
+  });
+
+  async function expectRestore(backup: readonly string[]): Promise<void> {
+    using folder = temporaryFolder();
+    const into = join(folder.path, 'mysql');
+    const restore = ['restore', ...backup, '--into', into, '--port', String(basePort + 50)];
+    const ready = /Ctrl-C stops it/;
+
+    const { status, output } = await whileRunning(restore, ready, async (printed) => {
+      expect(printed).toMatch(ready);
+      const client = readFileSync(join(into, 'client.cnf'), 'utf8');
+      const [, password = '', socketPath = ''] =
+        /password="(.*)"\nsocket="(.*)"/.exec(client) ?? [];
+      await using root = await createConnection({ user: 'root', password, socketPath });
+      expect(await figuresOf(root)).toEqual(expected);
     });
 
     expect(status, output).toBe(0);
-    expect(output).toContain('give each as --mysql-option NAME=VALUE');
-  },
-);
+    // Later releases record the server options in the backup.
+    const asksForOptions = output.includes('give each as --mysql-option NAME=VALUE');
+    expect(asksForOptions, output).toBe(release === releases['0.1.0b']);
+  }
+});

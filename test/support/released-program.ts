@@ -1,8 +1,9 @@
-import { execFileSync } from 'node:child_process';
+import { execFile, execFileSync } from 'node:child_process';
 import { mkdtempSync, rmSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { promisify } from 'node:util';
 
 const root = fileURLToPath(new URL('../../', import.meta.url));
 
@@ -22,6 +23,11 @@ export class ReleasedProgram implements Disposable {
   /** Its `main.ts`. */
   get main(): string {
     return join(this.#directory, 'cli', 'main.ts');
+  }
+
+  /** Runs one of its commands, and rejects if that fails. */
+  async run(args: readonly string[]): Promise<void> {
+    await promisify(execFile)(process.execPath, [this.main, ...args]);
   }
 
   [Symbol.dispose](): void {

@@ -1,0 +1,36 @@
+import { describe, expect, test } from 'vitest';
+import { connectApp } from '../support/app-connection.ts';
+import { BinraftCluster } from '../support/binraft-cluster.ts';
+import { basePortOf } from '../support/cluster-ports.ts';
+import { figuresOf, provideData, releases } from '../support/released-data.ts';
+import { runCommand } from '../support/run-command.ts';
+import { temporaryFolder } from '../support/temporary-folder.ts';
+
+// This version starts on the data directories that each release wrote.
+
+const basePort = basePortOf('released-data');
+
+describe.each(Object.values(releases))('release $version', (release) => {
+  test.each(['stopped', 'killed'] as const)(
+    'every node serves all the data of a cluster that was %s',
+    async (kind) => {
+      using folder = temporaryFolder();
+      const place = { directory: folder.path, basePort };
+      const expected = await provideData(release, { kind, ...place });
+
+      await using cluster = await BinraftCluster.start({
+        ...place,
+        isFirstStart: true,
+        isPatient: true,
+      });
+
+      for (const { node, mysql, ports } of await cluster.settled()) {
+        const ownServer = mysql.role === 'primary' ? ports.readWrite : ports.readOnly;
+        await using app = await connectApp(cluster, ownServer);
+        expect(await figuresOf(app), node).toEqual(expected);
+      }
+      const check = await runCommand(['check', '--admin', String(cluster.node('n1').adminPort)]);
+      expect(check.status, check.output).toBe(0);
+    },
+  );
+});

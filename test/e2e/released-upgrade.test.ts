@@ -1,0 +1,150 @@
+import { rmSync } from 'node:fs';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import type { NodeStatus } from '../../cluster/status/node-status.ts';
+import { isSettled } from '../support/binraft-cluster.ts';
+import { basePortOf } from '../support/cluster-ports.ts';
+import { patientTickMs } from '../support/deadline-scale.ts';
+import { eventually } from '../support/eventually.ts';
+import { LoneNodes } from '../support/lone-nodes.ts';
+import { chosenMysqld } from '../support/mysql-server.ts';
+import {
+  appPassword,
+  type Figures,
+  figuresOf,
+  provideData,
+  releases,
+} from '../support/released-data.ts';
+import { ReleasedProgram } from '../support/released-program.ts';
+import { mustSucceed, runCommand } from '../support/run-command.ts';
+import { verify } from '../support/verify.ts';
+import { Workload } from '../support/workload.ts';
+
+// A cluster of a release is upgraded node by node under load, downgraded, and upgraded for good.
+// `upgrade.test.ts` covers the first release, whose links have no TLS.
+
+const basePort = basePortOf('released-upgrade');
+const ids = ['n1', 'n2', 'n3'];
+let nodes: LoneNodes;
+let expected: Figures;
+
+describe.each([
+  { ...releases['0.1.0b'], hasOlderFormats: true },
+  { ...releases['0.2.0'], hasOlderFormats: false },
+])('release $version', (release) => {
+  let released: ReleasedProgram;
+
+  beforeAll(async () => {
+    released = new ReleasedProgram(release.commit);
+    nodes = new LoneNodes(basePort);
+    const { directory } = nodes;
+    rmSync(directory, { recursive: true });
+    expected = await provideData(release, { kind: 'stopped', directory, basePort });
+    for (const id of ids) {
+      nodes.configure(id, { mysql: { mysqld: chosenMysqld }, timings: { tickMs: patientTickMs } });
+      nodes.start(id, released.main);
+    }
+    await settled();
+  });
+
+  afterAll(async () => {
+    await nodes?.[Symbol.asyncDispose]();
+    released?.[Symbol.dispose]();
+  });
+
+  test('a rolling upgrade loses no write', async () => {
+    await expectNoLoss('up', (load) => restartAll('up', load));
+  });
+
+  test('status reports an unfinished upgrade only if the formats differ', async () => {
+    const output = await mustSucceed(['status', ...admin()]);
+
+    expect(/not\s+finished/.test(output), output).toBe(release.hasOlderFormats);
+  });
+
+  test('the nodes are equal after a table of the release gets its first primary key', async () => {
+    await run('ALTER TABLE shop.visits ADD id INT AUTO_INCREMENT PRIMARY KEY');
+
+    const { status, output } = await runCommand(['check', ...admin()]);
+
+    expect(status, output).toBe(0);
+  });
+
+  test('a rolling downgrade loses no write', async () => {
+    await expectNoLoss('back', (load) => restartAll('back', load, released.main));
+  });
+
+  test('a second upgrade, finished under load, loses no write', async () => {
+    await expectNoLoss('again', async (load) => {
+      await restartAll('again', load);
+      await mustSucceed(['upgrade', '--finish', ...admin()]);
+    });
+  });
+
+  if (release.hasOlderFormats) {
+    test('the release refuses every data directory after the upgrade is finished', async () => {
+      for (const id of ids) {
+        await nodes.stop(id);
+        nodes.start(id, released.main);
+
+        expect((await nodes.ended(id)).output).toContain('DATA_FOREIGN');
+      }
+    });
+  } else {
+    test('a node can still go back after the upgrade is finished', async () => {
+      await expectNoLoss('finished', () => restart('n3', released.main));
+    });
+  }
+});
+
+/** Clients write during `act`. Afterwards every node must have all acknowledged writes. */
+async function expectNoLoss(step: string, act: (load: Workload) => Promise<void>): Promise<void> {
+  const table = `shop.${step}_writes`;
+  await run(`CREATE TABLE ${table} (id VARCHAR(40) PRIMARY KEY, writer_note VARCHAR(80))`);
+  const ports = ids.map((id) => nodes.ports(id).readWrite);
+  await using load = new Workload({ user: 'app', password: appPassword, ports, writers: 4, table });
+
+  await act(load);
+  await load.progress(50);
+
+  const { violations } = await verify({ appPassword, settled }, table, [await load.stop()]);
+  expect(violations).toEqual([]);
+  await using app = await nodes.connect('n2');
+  expect(await figuresOf(app)).toEqual(expected);
+}
+
+/** Each mix of versions also replicates DDL on a table without a key. */
+async function restartAll(step: string, load: Workload, program?: string): Promise<void> {
+  for (const id of ids) {
+    await load.progress(50);
+    await restart(id, program);
+    const table = `shop.${step}_${id}`;
+    await run(`CREATE TABLE ${table} (v INT)`);
+    await run(`INSERT INTO ${table} VALUES (2), (1)`);
+    await run(`ALTER TABLE ${table} ADD PRIMARY KEY (v)`);
+  }
+}
+
+async function restart(id: string, program?: string): Promise<void> {
+  await nodes.stop(id);
+  nodes.start(id, program);
+  await eventually(
+    async () => (await nodes.status(id)).mysql.health === 'ok' || null,
+    `${id} is healthy`,
+  );
+}
+
+async function run(sql: string): Promise<void> {
+  await using app = await nodes.connect('n2');
+  await app.query(sql);
+}
+
+function admin(): readonly string[] {
+  return ['--admin', nodes.adminAddress('n1')];
+}
+
+function settled(): Promise<readonly NodeStatus[]> {
+  return eventually(async () => {
+    const statuses = await Promise.all(ids.map((id) => nodes.status(id)));
+    return isSettled(statuses) ? statuses : null;
+  }, 'all nodes have applied the log');
+}
