@@ -9,7 +9,7 @@ import type { Random } from '../../../base/random.ts';
 import type { NodeStatus } from '../../../cluster/status/node-status.ts';
 import type { SiteNode } from '../../faults/site/cluster-files.ts';
 import { descendantsOf, kill, killAndAwait, pause } from '../../support/processes.ts';
-import type { Volume } from './volume.ts';
+import type { Volume } from '../../support/volume.ts';
 
 const waitingNode = fileURLToPath(new URL('waiting-node.ts', import.meta.url));
 /**
@@ -17,6 +17,7 @@ const waitingNode = fileURLToPath(new URL('waiting-node.ts', import.meta.url));
  */
 const keepCompiled =
   'data:text/javascript,import { flushCompileCache } from "node:module"; setInterval(flushCompileCache, 3000).unref()';
+const logLinesShown = 15;
 const pageBytes = 4096;
 const binlogName = /^binlog\.\d+$/;
 
@@ -61,6 +62,17 @@ export class Host {
   count(pattern: RegExp): number {
     const lines = fs.readFileSync(this.#logPath, 'utf8').split('\n');
     return lines.filter((line) => pattern.test(line)).length;
+  }
+
+  /** The node's state and the end of its log, for the report of a failure. */
+  async describe(): Promise<string> {
+    const state = await this.status().then(
+      ({ raft, mysql }) =>
+        `${raft.role} in term ${raft.term}, MySQL ${mysql.role} (${mysql.health}), applied ${mysql.appliedIndex} of ${raft.commitIndex}`,
+      () => 'does not answer',
+    );
+    const lines = fs.readFileSync(this.#logPath, 'utf8').split('\n').slice(-logLinesShown);
+    return [`${this.node.id}: ${state}`, ...lines].join('\n');
   }
 
   /** The moment of the cut: the node and its MySQL do nothing more. */

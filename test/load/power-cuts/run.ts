@@ -6,6 +6,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { parse, stringify } from 'yaml';
 import { SystemClock } from '../../../base/clock.ts';
+import { scaledDeadline } from '../../../base/deadline.ts';
 import { SeededRandom } from '../../../base/random.ts';
 import { runSnapshot } from '../../../cli/snapshot.ts';
 import { requestTransfer } from '../../../tools/client/request-transfer.ts';
@@ -16,14 +17,15 @@ import { isSettled } from '../../support/binraft-cluster.ts';
 import { eventually, until } from '../../support/eventually.ts';
 import { prepareServers } from '../../support/prepare-servers.ts';
 import { connectRoot } from '../../support/root-connection.ts';
+import { restartWithOwnMounts, Volume } from '../../support/volume.ts';
 import { Clients, connectAdministrator, schema } from './clients.ts';
 import { findFaults, transactionsRunBy } from './compare.ts';
 import { Host } from './host.ts';
-import { restartWithOwnMounts, Volume } from './volume.ts';
+import { type Circumstance, circumstances, type Kind, kindOfCut, requiredLosses } from './kinds.ts';
 
 // Cuts the power of nodes under load, so that they really lose what they had not synced. After each
 // cut every server must have all that was acknowledged and equal the others, and none may have been
-// rebuilt. Needs root, ext4 and Perl.
+// rebuilt. A run also fails if no unsynced write was lost. Needs root, ext4 and Perl.
 // `node test/load/power-cuts/run.ts [--cuts 100] [--minutes N] [--seed N]`
 
 const { values } = parseArgs({
@@ -39,33 +41,8 @@ const { values } = parseArgs({
 
 if (!values.inside) restartWithOwnMounts();
 
-const kinds = [
-  'primary',
-  'all',
-  'primary, in a rotation',
-  'former primary',
-  'primary',
-  'primary, again in its recovery',
-  'all',
-  'primary, in a rotation',
-  'replica',
-  'primary',
-  'all, in a rotation',
-  'primary, after a compaction',
-] as const;
-type Kind = (typeof kinds)[number];
-
-/** What a cut can meet, as its line and the totals name it. */
-const circumstances = {
-  binlog: 'cuts that lost unsynced writes to a binlog',
-  redo: 'cuts that lost unsynced writes to a redo log',
-  commits: 'cuts that took acknowledged transactions from the engine of the primary',
-  ddl: 'cuts with DDL or account statements in flight',
-  rotation: 'cuts in or shortly after a binlog rotation',
-  compaction: 'cuts shortly after a log compaction',
-} as const;
-type Circumstance = keyof typeof circumstances;
-
+/** Chance decides what a cut loses, so a short run may need some more to meet every loss. */
+const extraCutsMax = 20;
 const compacted = /"event":"log-compacted"/;
 const settings = {
   mysql: {
@@ -78,8 +55,8 @@ const settings = {
       innodb_flush_log_at_timeout: 10,
     },
   },
-  // A snapshot after each MiB of log is enough.
-  snapshots: { everyHours: 24 },
+  // On a busy machine, the default would cause elections between the cuts.
+  timings: { tickMs: Math.max(60, scaledDeadline(25)) },
 };
 const ids = ['n1', 'n2', 'n3'];
 const random = new SeededRandom(Number(values.seed));
@@ -95,6 +72,9 @@ print(`seed ${values.seed}; the logs of the nodes are in ${directory}`);
 
 try {
   await run();
+} catch (thrown) {
+  for (const host of hosts) print(await host.describe());
+  throw thrown;
 } finally {
   await Promise.all(hosts.map((host) => host.remove()));
   for (const id of ids) rmSync(join(directory, `${id}.volume`));
@@ -108,8 +88,8 @@ async function run(): Promise<void> {
   const setup = await eventually(() => connectAdministrator({ port, password }), 'a login');
   for (const sql of schema) await setup.query(sql);
   setup.destroy();
-  while (cuts.length < Number(values.cuts) && Number(seconds()) < 60 * Number(values.minutes)) {
-    const kind = kinds[cuts.length % kinds.length] ?? 'primary';
+  while (needsAnotherCut()) {
+    const kind = kindOfCut(cuts.length);
     const before = { primary, unanswered: clients.unanswered };
     await untilUnsynced(primary);
     const met = await cutUnderLoad(kind, primary);
@@ -127,6 +107,17 @@ async function run(): Promise<void> {
     print(`${progress}  equal after: ${kind.padEnd(32)}${[...met].join(' ')}`.trimEnd());
   }
   report();
+  const missing = missingLosses().map((loss) => circumstances[loss]);
+  if (missing.length > 0) throw new Error(`there were no ${missing.join(', and no ')}`);
+}
+
+function needsAnotherCut(): boolean {
+  const cutsMax = Number(values.cuts) + (missingLosses().length > 0 ? extraCutsMax : 0);
+  return cuts.length < cutsMax && Number(seconds()) < 60 * Number(values.minutes);
+}
+
+function missingLosses(): readonly Circumstance[] {
+  return requiredLosses.filter((loss) => !cuts.some((met) => met.has(loss)));
 }
 
 async function cutUnderLoad(kind: Kind, primary: Host): Promise<Set<Circumstance>> {
@@ -228,13 +219,12 @@ async function createHosts(): Promise<readonly Host[]> {
     nodeCount: ids.length,
     spareCount: 0,
     basePort: Number(values['base-port']),
-    // On a busy machine, the default would cause elections between the cuts.
-    tickMs: 60,
+    tickMs: null,
     confirmsOnce: false,
     hosts: () => ({ host: '127.0.0.1', peerHost: '127.0.0.1' }),
   });
   for (const { configPath, directory: folder } of machines) {
-    writeFileSync(configPath, stringify(joined(parse(readFileSync(configPath, 'utf8')), settings)));
+    writeFileSync(configPath, stringify(joined(settings, parse(readFileSync(configPath, 'utf8')))));
     await needTool('sync', ['--file-system', folder]);
   }
   return volumes.flatMap((volume, place) => {

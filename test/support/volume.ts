@@ -1,8 +1,8 @@
 import { spawnSync } from 'node:child_process';
-import { mkdirSync, rmdirSync, truncateSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, rmdirSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { needTool, runTool } from '../../faults/site/run-tool.ts';
-import { eventually } from '../../support/eventually.ts';
+import { needTool, runTool } from '../faults/site/run-tool.ts';
+import { eventually } from './eventually.ts';
 
 const volumeBytes = 4 * 1024 ** 3;
 
@@ -10,13 +10,23 @@ const volumeBytes = 4 * 1024 ** 3;
 const shutDown =
   'open(my $folder, "<", $ARGV[0]) or die $!; my $flags = pack("L", 2); ioctl($folder, 0x8004587D, $flags) or die $!';
 
+/** In a container, even root may be unable to. */
+export function canMountVolumes(): boolean {
+  return existsSync('/dev/loop-control') && spawnSync('unshare', ['--mount', 'true']).status === 0;
+}
+
 /**
  * Runs this program again, with `--inside`, and exits with it. The mounts of its namespace go with
  * its last process, however it ends.
  */
 export function restartWithOwnMounts(): never {
+  if (!canMountVolumes()) {
+    process.stderr.write('This program mounts volumes, so it needs root and loop devices.\n');
+    process.exit(2);
+  }
+  const launcher = ['--pdeathsig', 'KILL', 'unshare', '--mount'];
   const command = [process.execPath, ...process.execArgv, ...process.argv.slice(1), '--inside'];
-  const { status } = spawnSync('unshare', ['--mount', ...command], { stdio: 'inherit' });
+  const { status } = spawnSync('setpriv', [...launcher, ...command], { stdio: 'inherit' });
   process.exit(status ?? 1);
 }
 
