@@ -7,12 +7,12 @@ import { silentLogger } from '../../base/logger.ts';
 import { openLevelLogStore } from '../../log-store/index.ts';
 import { EntryKind } from '../../raft/core/entry.ts';
 import { logIndex, nodeId, term } from '../../raft/core/types.ts';
+import { restartWithOwnMounts, Volume } from '../../test/support/volume.ts';
 import { renderTable } from '../../tools/text/table.ts';
-import { restartWithOwnMounts, Volume } from './power-cuts/volume.ts';
 
 // Freezes the file system under a log store, with and without its journal, and counts how often
 // that stops the main thread, which sends a node's heartbeats. Needs root and ext4.
-// `node test/load/hung-disk.ts [--hangs 10] [--write-every-ms 20]`
+// `node bench/programs/hung-disk.ts [--hangs 10] [--write-every-ms 20]`
 
 const { values } = parseArgs({
   options: {

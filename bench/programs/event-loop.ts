@@ -1,20 +1,20 @@
 import { parseArgs } from 'node:util';
-import { renderTable } from '../../tools/text/table.ts';
-import { connectApp } from '../support/app-connection.ts';
-import { BinraftCluster } from '../support/binraft-cluster.ts';
-import { type EventLoopDelay, fetchMetrics, sampleNode } from '../support/node-metrics.ts';
+import { connectApp } from '../../test/support/app-connection.ts';
+import { BinraftCluster } from '../../test/support/binraft-cluster.ts';
+import { type EventLoopDelay, fetchMetrics, sampleNode } from '../../test/support/node-metrics.ts';
 import {
   findSysbench,
   prepareSysbench,
   runSysbench,
   type SysbenchResult,
   type SysbenchRun,
-} from '../support/sysbench.ts';
+} from '../../test/support/sysbench.ts';
+import { renderTable } from '../../tools/text/table.ts';
 
 // A flood of queries never delays a heartbeat: 64 sessions of sysbench read through the leader's
 // read-write port, each answer held for a quorum round, while the delay of that node's main thread
-// is measured. Its p99 must stay below 20 ms. Some writes are measured for the record. `node
-// test/load/event-loop.ts [--seconds 15] [--base-port 16000]`
+// is measured. Its p99 must stay below 20 ms. Some writes are measured for the record.
+// `node bench/programs/event-loop.ts [--seconds 15] [--base-port 16000]`
 
 const { values } = parseArgs({
   options: {
@@ -36,8 +36,10 @@ const runs: readonly SysbenchRun[] = [
 ];
 
 const program = findSysbench();
-if (program === null) print('skipped: there is no sysbench on PATH');
-else process.exitCode = (await measure(program)) ? 0 : 1;
+if (program === null) {
+  print('There is no sysbench on PATH. Run: apt-get install sysbench');
+  process.exitCode = 2;
+} else process.exitCode = (await measure(program)) ? 0 : 1;
 
 interface Measurement extends SysbenchResult {
   readonly delayMs: EventLoopDelay;

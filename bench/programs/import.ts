@@ -3,15 +3,15 @@ import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { assert } from '../../base/assert.ts';
 import { SeededRandom } from '../../base/random.ts';
+import { BinraftCluster } from '../../test/support/binraft-cluster.ts';
+import { runMySqlClient } from '../../test/support/mysql-client.ts';
+import { runCommand } from '../../test/support/run-command.ts';
+import { StockMySql } from '../../test/support/stock-mysql.ts';
+import { temporaryFolder } from '../../test/support/temporary-folder.ts';
 import { renderTable } from '../../tools/text/table.ts';
-import { BinraftCluster } from '../support/binraft-cluster.ts';
-import { runMySqlClient } from '../support/mysql-client.ts';
-import { runCommand } from '../support/run-command.ts';
-import { StockMySql } from '../support/stock-mysql.ts';
-import { temporaryFolder } from '../support/temporary-folder.ts';
 
 // One dump, in turns: by `mysql` into a plain server, and by `binraft import` into three nodes. Its
-// table is that of sysbench. `node test/load/import.ts [--rows 1000000] [--rounds 3]`
+// table is that of sysbench. `node bench/programs/import.ts [--rows 1000000] [--rounds 3]`
 
 const { values } = parseArgs({
   options: {

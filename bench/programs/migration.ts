@@ -1,20 +1,22 @@
 import { parseArgs } from 'node:util';
-import { connectApp } from '../support/app-connection.ts';
-import { BinraftCluster } from '../support/binraft-cluster.ts';
-import { eventually } from '../support/eventually.ts';
-import { ReleasedProgram } from '../support/released-program.ts';
+import { connectApp } from '../../test/support/app-connection.ts';
+import { BinraftCluster } from '../../test/support/binraft-cluster.ts';
+import { eventually } from '../../test/support/eventually.ts';
+import { ReleasedProgram } from '../../test/support/released-program.ts';
 
 // What the verification after DDL costs a migration of many small statements. Two clusters take
 // turns: one of a release that verifies nothing, and one of this checkout.
-// `node test/load/migration.ts [--statements 500] [--rounds 3]`
+// `node bench/programs/migration.ts [--statements 500] [--rounds 3]`
 
 const { values } = parseArgs({
   options: {
     statements: { type: 'string', default: '500' },
     rounds: { type: 'string', default: '3' },
     release: { type: 'string', default: 'fe9e15c' },
+    'base-port': { type: 'string', default: '16000' },
   },
 });
+const basePort = Number(values['base-port']);
 const ratioMax = 1.2;
 const steps = [
   'CREATE TABLE $ (id INT AUTO_INCREMENT PRIMARY KEY, name VARCHAR(40))',
@@ -25,8 +27,8 @@ const steps = [
 ];
 
 using released = new ReleasedProgram(values.release);
-await using unverified = await BinraftCluster.start({ basePort: 16_000, main: released.main });
-await using verified = await BinraftCluster.start({ basePort: 16_500 });
+await using unverified = await BinraftCluster.start({ basePort, main: released.main });
+await using verified = await BinraftCluster.start({ basePort: basePort + 500 });
 const ratios: number[] = [];
 print('round', 'unverified ms', 'verified ms', 'ratio');
 for (let round = 1; round <= Number(values.rounds); round += 1) {

@@ -1,10 +1,10 @@
 import { parseArgs } from 'node:util';
-import { connectApp } from '../support/app-connection.ts';
-import { BinraftCluster } from '../support/binraft-cluster.ts';
+import { connectApp } from '../../test/support/app-connection.ts';
+import { BinraftCluster } from '../../test/support/binraft-cluster.ts';
 
 // How long the replicas need for a bulk UPDATE of a table without a key, beside the primary. The
 // primary's time is what the client waits; the replicas' time begins when the client has its OK.
-// `node test/load/keyless.ts [--rows 100000]`
+// `node bench/programs/keyless.ts [--rows 100000]`
 
 const { values } = parseArgs({
   options: {

@@ -3,20 +3,20 @@ import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { assert } from '../../base/assert.ts';
+import { connectApp } from '../../test/support/app-connection.ts';
+import { BinraftCluster } from '../../test/support/binraft-cluster.ts';
+import { eventually } from '../../test/support/eventually.ts';
+import { runMySqlClient } from '../../test/support/mysql-client.ts';
+import { type Ended, runCommand } from '../../test/support/run-command.ts';
+import { StockMySql } from '../../test/support/stock-mysql.ts';
+import { temporaryFolder } from '../../test/support/temporary-folder.ts';
 import { renderTable } from '../../tools/text/table.ts';
-import { connectApp } from '../support/app-connection.ts';
-import { BinraftCluster } from '../support/binraft-cluster.ts';
-import { eventually } from '../support/eventually.ts';
-import { runMySqlClient } from '../support/mysql-client.ts';
-import { type Ended, mustSucceed, runCommand } from '../support/run-command.ts';
-import { StockMySql } from '../support/stock-mysql.ts';
-import { temporaryFolder } from '../support/temporary-folder.ts';
 
 // Backs up and restores the same rows with binraft, cp and mysqldump, each up to the disk, and then
 // with binraft again from many tables. binraft's time includes taking the snapshot. While the log
 // has never been compacted, binraft copies the rows twice, in the snapshot and in the log. One
 // node, because this needs eight times their size.
-// `node test/load/backup-speed.ts [--mebibytes 1024] [--tables 2000] [--no-restore]`
+// `node bench/programs/backup-speed.ts [--mebibytes 1024] [--tables 2000] [--no-restore]`
 
 const { values } = parseArgs({
   allowNegative: true,
@@ -108,7 +108,10 @@ async function filledCluster(tables: number, everyLogMiB = 100_000): Promise<Bin
 /** Leaves the cluster as after some time in service, with a change since its newest snapshot. */
 async function compactLog(cluster: BinraftCluster): Promise<void> {
   // The node refuses while it takes a snapshot by itself.
-  await eventually(() => mustSucceed(['snapshot', ...admin]), 'a snapshot holds all rows');
+  await eventually(
+    async () => (await runCommand(['snapshot', ...admin])).status === 0 || null,
+    'a snapshot holds all rows',
+  );
   await eventually(
     async () => (await cluster.nodeStatus('n1')).raft.firstIndex > 1 || null,
     'the log is compacted',

@@ -1,15 +1,16 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import type { Connection } from 'mysql2/promise';
+import { connectApp } from '../../test/support/app-connection.ts';
+import { BinraftCluster } from '../../test/support/binraft-cluster.ts';
+import { eventually } from '../../test/support/eventually.ts';
+import { kill } from '../../test/support/processes.ts';
+import { StockMySql } from '../../test/support/stock-mysql.ts';
 import { renderTable } from '../../tools/text/table.ts';
-import { connectApp } from '../support/app-connection.ts';
-import { BinraftCluster } from '../support/binraft-cluster.ts';
-import { eventually } from '../support/eventually.ts';
-import { kill } from '../support/processes.ts';
-import { StockMySql } from '../support/stock-mysql.ts';
 
 // Small commits beside one large transaction, at a plain server and at three nodes, whose leader
-// then dies. `node test/load/side-by-side.ts [--rows 1000000] [--row-bytes 100] [--rounds 3]`
+// then dies.
+// `node bench/programs/side-by-side.ts [--rows 1000000] [--row-bytes 100] [--rounds 3]`
 
 const { values } = parseArgs({
   options: {

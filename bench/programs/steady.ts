@@ -2,17 +2,17 @@ import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { bytesOfTables } from '../../mysql-bridge/server/data-folder.ts';
+import { connectApp, runAsApp } from '../../test/support/app-connection.ts';
+import { BinraftCluster } from '../../test/support/binraft-cluster.ts';
+import { eventually } from '../../test/support/eventually.ts';
+import { diskUseOf } from '../../test/support/node-metrics.ts';
+import { killAndAwait } from '../../test/support/processes.ts';
 import { renderTable } from '../../tools/text/table.ts';
-import { connectApp, runAsApp } from '../support/app-connection.ts';
-import { BinraftCluster } from '../support/binraft-cluster.ts';
-import { eventually } from '../support/eventually.ts';
-import { diskUseOf } from '../support/node-metrics.ts';
-import { killAndAwait } from '../support/processes.ts';
 
 // Inserts at a steady rate: what grows on disk, what a snapshot costs commits, and how long a node
 // then needs to start. Larger data is copied less often, so the log grows with it; with `--emptied`
 // the table stays small, and all must be flat.
-// `node test/load/steady.ts [--minutes 60] [--rate 1000]`
+// `node bench/programs/steady.ts [--minutes 60] [--rate 1000]`
 
 const { values } = parseArgs({
   options: {
