@@ -27,11 +27,12 @@ such as PHP or migrations; default: all.
   --no-install     use what is installed; otherwise Debian's packages are installed for the whole
                    machine, by root, and those of npm into a folder of their own
   --only-install   install, and try nothing
+  --optional NAME  this client may be missing even with CI=true; may be given several times
   --out FILE       write all answers as JSON
   --base-port N    the cluster's first port (default: 15500)
 
 Exit status: 0 all is as with a plain server, or differs on purpose; 1 something else differs;
-2 wrong usage, or no client to try.`;
+2 wrong usage, no client to try, or with CI=true a client that is not installed.`;
 
 process.exitCode = await main();
 
@@ -99,10 +100,22 @@ async function main(): Promise<number> {
   if (absent.length > 0) terminal.line(`\nnot tried, as not installed: ${absent.join(', ')}`);
   if (options.out !== undefined)
     writeFileSync(options.out, `${JSON.stringify({ serverVersion, tried, absent }, null, 2)}\n`);
-  if (tried.length === 0) return 2;
-  return tried.flatMap((client) => differencesOf(client)).some(({ known }) => known === null)
-    ? 1
-    : 0;
+  const missing = absent.filter((name) => !options.optional.includes(name));
+  return exitStatus(tried, missing, terminal);
+}
+
+function exitStatus(
+  tried: readonly TriedClient[],
+  missing: readonly string[],
+  terminal: Terminal,
+): number {
+  if (tried.flatMap((client) => differencesOf(client)).some(({ known }) => known === null))
+    return 1;
+  if (process.env['CI'] === 'true' && missing.length > 0) {
+    terminal.line(`with CI=true, these must be installed: ${missing.join(', ')}`);
+    return 2;
+  }
+  return tried.length === 0 ? 2 : 0;
 }
 
 /** Whatever can be asked the same on both sites. */
@@ -148,6 +161,7 @@ function readOptions(): {
   readonly names: readonly string[];
   readonly installs: boolean;
   readonly onlyInstalls: boolean;
+  readonly optional: readonly string[];
   readonly out: string | undefined;
   readonly basePort: number;
 } | null {
@@ -157,6 +171,7 @@ function readOptions(): {
       options: {
         'no-install': { type: 'boolean', default: false },
         'only-install': { type: 'boolean', default: false },
+        optional: { type: 'string', multiple: true, default: [] },
         out: { type: 'string' },
         'base-port': { type: 'string', default: '15500' },
         help: { type: 'boolean', default: false },
@@ -167,6 +182,7 @@ function readOptions(): {
       names: positionals,
       installs: !values['no-install'],
       onlyInstalls: values['only-install'],
+      optional: values.optional,
       out: values.out,
       basePort: Number(values['base-port']),
     };

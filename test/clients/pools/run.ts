@@ -1,3 +1,4 @@
+import { spawnSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
@@ -16,12 +17,13 @@ import { balancerMs, startBalancer } from '../../support/balancer.ts';
 import { until } from '../../support/eventually.ts';
 import { kill } from '../../support/processes.ts';
 import { mustSucceed } from '../../support/run-command.ts';
-import { installClients } from '../install.ts';
+import { installClients, versionOf } from '../install.ts';
 import { Application, type PoolClient, poolClients, type Request } from './application.ts';
 
 // What the connection pools of four drivers see behind HAProxy, in planned work and in failures.
-// Writes what they saw into the manual, or exits with status 1 if a promise of the manual is
-// broken. `npm run test:pools -- [--switchovers 20] [--no-install] [--only-install] [--messages]`
+// Exits with status 1 if a promise of the manual is broken, and with 2 if a program is missing.
+// `npm run test:pools -- [--switchovers 20] [--no-install] [--only-install] [--messages]`
+// With `--update-manual`, a run that passes writes its table into `docs/developing/drivers.md`.
 
 const { values } = parseArgs({
   allowNegative: true,
@@ -30,6 +32,7 @@ const { values } = parseArgs({
     install: { type: 'boolean', default: true },
     'only-install': { type: 'boolean', default: false },
     messages: { type: 'boolean', default: false },
+    'update-manual': { type: 'boolean', default: false },
     'base-port': { type: 'string', default: '15500' },
   },
 });
@@ -76,6 +79,11 @@ const applications: Application[] = [];
 if (!values['only-install']) process.exitCode = await main();
 
 async function main(): Promise<number> {
+  const missing = await missingPrograms();
+  if (missing.length > 0) {
+    print(`not installed: ${missing.join(', ')}`);
+    return 2;
+  }
   await using stack = new AsyncDisposableStack();
   const { site, directory } = await startPlainSite(stack, port);
   await query(site, 'CREATE DATABASE pools; CREATE TABLE pools.t (id VARCHAR(80) PRIMARY KEY)');
@@ -99,6 +107,14 @@ async function main(): Promise<number> {
   return report(seen, stored);
 }
 
+async function missingPrograms(): Promise<readonly string[]> {
+  const missing = spawnSync('haproxy', ['-v']).status === 0 ? [] : ['HAProxy'];
+  for (const client of clients)
+    if ((await versionOf(client, { npmFolder, serverVersion: '' })) === null)
+      missing.push(client.name);
+  return missing;
+}
+
 /** `seen` has the requests of each event and application, `stored` the ids in the database. */
 function report(seen: readonly (readonly Request[])[][], stored: ReadonlySet<string>): number {
   const all = seen.flat(2);
@@ -120,6 +136,7 @@ function report(seen: readonly (readonly Request[])[][], stored: ReadonlySet<str
   const errors = values.messages ? all.filter(({ told }) => told !== 'ok') : [];
   for (const { id, told, message } of [...errors, ...faults]) print(`${id} ${told} ${message}`);
   if (faults.length > 0) return 1;
+  if (!values['update-manual']) return 0;
   const section = `${markdownTable({ headers, rows })}\n\n${total}`;
   writeFileSync(page, replaceSection(readFileSync(page, 'utf8'), 'pools', section));
   return 0;
