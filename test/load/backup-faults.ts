@@ -21,12 +21,14 @@ import { verify } from '../support/verify.ts';
 import { createWritesTable, Workload } from '../support/workload.ts';
 
 // A backup follows a cluster through transfers and kills, its own too. Then all nodes are destroyed
-// under load, and what is restored must hold every write but those of the last two seconds.
-// `node test/load/backup-faults.ts [--faults 100]`
+// under load, and what is restored must hold every write up to the time that the backup names.
+// `node test/load/backup-faults.ts [--faults 100] [--timing]`
 
 const { values } = parseArgs({
   options: {
     faults: { type: 'string', default: '100' },
+    /** For an idle machine: the backup may lack only the last two seconds. */
+    timing: { type: 'boolean', default: false },
     'base-port': { type: 'string', default: '16000' },
   },
 });
@@ -62,9 +64,10 @@ for (let done = 0; done < Number(values.faults); done += 1) {
   process.stderr.write(`${done + 1}/${values.faults} ${fault}\n`);
 }
 
+const healedMs = Date.now();
 await eventually(
-  async () => Date.now() - (await completeUntilMs(archive)) < behindMsMax || null,
-  'it follows',
+  async () => (await completeUntilMs(archive)) > healedMs || null,
+  'the backup has all that was written during the faults',
 );
 await delay(10_000 + Math.random() * behindMsMax);
 const destroyedMs = Date.now();
@@ -87,7 +90,8 @@ process.stdout.write(
     `the backup was ${behindMs} ms behind\n`,
 );
 assert(violations.length === 0, violations.join('\n'));
-assert(behindMs <= behindMsMax, `more than ${behindMsMax} ms`);
+assert(acked > 0, 'the backup promises no write');
+if (values.timing) assert(behindMs <= behindMsMax, `the backup lacks more than ${behindMsMax} ms`);
 
 function follow(): ChildProcess {
   return followWithBackup(archive, ['--admin', String(cluster.nodes[0]?.adminPort)], 'inherit');

@@ -16,9 +16,14 @@ import { mustSucceed } from '../support/run-command.ts';
 //
 //   node test/load/changes.ts [--mebibytes 1024]
 
-const { values } = parseArgs({ options: { mebibytes: { type: 'string', default: '1024' } } });
+const { values } = parseArgs({
+  options: {
+    mebibytes: { type: 'string', default: '1024' },
+    'base-port': { type: 'string', default: '16000' },
+  },
+});
 const rows = Number(values.mebibytes) * 256;
-const basePort = 29_000;
+const basePort = Number(values['base-port']);
 const memoryMiBMax = 256;
 const print = (text: string): unknown => process.stdout.write(`${text}\n`);
 

@@ -18,13 +18,15 @@ import {
 } from '../support/large-transactions.ts';
 
 // The long form of `test/e2e/large-transactions.test.ts`: larger ones, and several kills.
-// `node test/load/large.ts [--mebibytes 1024] [--rows 4000000] [--kills 5]`
+// `node test/load/large.ts [--mebibytes 1024] [--rows 4000000] [--kills 5] [--timing]`
 
 const { values } = parseArgs({
   options: {
     mebibytes: { type: 'string', default: '1024' },
     rows: { type: 'string', default: '4000000' },
     kills: { type: 'string', default: '5' },
+    /** For an idle machine: the leader must stay even with the default deadlines. */
+    timing: { type: 'boolean', default: false },
     'base-port': { type: 'string', default: '16500' },
     /** Kept, logs and all; a temporary folder otherwise. */
     'data-dir': { type: 'string' },
@@ -39,6 +41,7 @@ const violations: string[] = [];
 {
   await using cluster = await BinraftCluster.start({
     basePort: Number(values['base-port']),
+    isPatient: !values.timing,
     ...(values['data-dir'] !== undefined && { directory: values['data-dir'] }),
   });
   await prepareLarge(cluster);

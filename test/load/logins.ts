@@ -24,6 +24,8 @@ const ticksPerSecond = 100;
 
 interface Outcome {
   readonly what: string;
+  /** The client got in, or got an error packet. */
+  readonly isAnswered: boolean;
   readonly tookMs: number;
 }
 
@@ -61,8 +63,7 @@ print(
   ['program', 'processor time'],
   [...after].map(([name, ms]) => [name, `${ms - (before.get(name) ?? 0)} ms`]),
 );
-// A client that is told nothing gives up by itself.
-process.exitCode = outcomes.some(({ what }) => what.includes('ETIMEDOUT')) ? 1 : 0;
+process.exitCode = outcomes.every(({ isAnswered }) => isAnswered) ? 0 : 1;
 
 async function logIn(port: number): Promise<Outcome> {
   const took = (): number => performance.now() - startMs;
@@ -79,9 +80,10 @@ async function logIn(port: number): Promise<Outcome> {
     await connection.query('SELECT 1');
     const tookMs = took();
     connection.destroy();
-    return { what: 'in', tookMs };
+    return { what: 'in', isAnswered: true, tookMs };
   } catch (thrown) {
-    return { what: String(thrown), tookMs: took() };
+    const isAnswered = thrown instanceof Error && 'errno' in thrown && Number(thrown.errno) > 0;
+    return { what: String(thrown), isAnswered, tookMs: took() };
   }
 }
 

@@ -16,7 +16,11 @@ const kills = Number(values.kills);
 const faults = ['mysqld', 'both', 'mysqld', 'sidecar'] as const;
 const columns: readonly Told[] = ['OK', 'committed', 'not kept', 'unknown', 'lost'];
 
-await using cluster = await BinraftCluster.start({ basePort: Number(values['base-port']) });
+// An outcome is unknown if no primary comes in time, which a busy machine must not cause.
+await using cluster = await BinraftCluster.start({
+  basePort: Number(values['base-port']),
+  isPatient: true,
+});
 await using load = await OutcomeLoad.start(cluster, 'outcomes');
 for (let kill = 0; kill < kills; kill += 1) {
   await load.progress(100);
@@ -35,6 +39,7 @@ for (const kind of OutcomeLoad.kinds)
   );
 process.stdout.write(`${[`${report.wrong.length} wrong answers`, ...report.wrong].join('\n')}\n`);
 const needless = report.count('unknown') - report.count('unknown', 'CALL');
+process.stdout.write(`${needless} unknown outcomes of commands other than CALL\n`);
 if (report.wrong.length > 0 || needless > 0) process.exitCode = 1;
 
 function print(name: string, cells: readonly string[]): void {

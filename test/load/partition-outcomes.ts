@@ -53,6 +53,7 @@ const wrong = [...majority, ...minority].flatMap((report) => report.wrong);
 const needless = sum(majority.map(({ count }) => count('unknown') - count('unknown', 'CALL')));
 const table = renderTable(["client's node", 'command', ...columns], rows, { colours: false });
 process.stdout.write(`\n${[table, `${wrong.length} wrong answers`, ...wrong].join('\n')}\n`);
+process.stdout.write(`${needless} unknown outcomes in the majority, of commands other than CALL\n`);
 if (wrong.length > 0 || needless > 0) process.exitCode = 1;
 
 function sum(counts: readonly number[]): number {

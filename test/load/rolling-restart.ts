@@ -1,3 +1,4 @@
+import { execFileSync } from 'node:child_process';
 import { setTimeout as delay } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { createPool, type Pool, type PoolConnection, type RowDataPacket } from 'mysql2/promise';
@@ -91,6 +92,8 @@ class Application {
   }
 }
 
+// Without HAProxy, this fails before any node is started.
+execFileSync('haproxy', ['-v']);
 await using nodes = await LoneNodes.prepared(basePort);
 for (const id of ids) nodes.start(id);
 for (const id of ids) await untilReady(id);
@@ -129,7 +132,8 @@ const stored = new Set((await onPrimary('SELECT id FROM rolling.t')).map((row) =
 const results = applications.map((application) => {
   const { name, checksConnections, committed, refused, unknown } = application;
   const wrong = committed.difference(stored).size + refused.intersection(stored).size;
-  const isSound = wrong + unknown.length + (checksConnections ? refused.size : 0) === 0;
+  const findings = wrong + unknown.length + (checksConnections ? refused.size : 0);
+  const isSound = committed.size > 0 && findings === 0;
   const counts = [committed.size, refused.size, unknown.length, wrong];
   return { isSound, row: [name, ...counts.map(String)] };
 });

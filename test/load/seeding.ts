@@ -1,10 +1,11 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { assert } from '../../base/assert.ts';
+import { deadlineScale } from '../support/deadline-scale.ts';
 import { eventually } from '../support/eventually.ts';
 import { LogFlood } from '../support/fill-log.ts';
 import { LoneNodes } from '../support/lone-nodes.ts';
-import { mustSucceed } from '../support/run-command.ts';
+import { mustSucceed, runCommand } from '../support/run-command.ts';
 
 // A new member is seeded more slowly than the log grows, the log is short, the donor is killed, and
 // the member stands still while it catches up. It must become a healthy voter with one snapshot.
@@ -24,7 +25,7 @@ const { values } = parseArgs({
 /** One alone waits for disks more than it writes. */
 const sessions = 4;
 /** Longer than the others take to look for it, and to give up on its answer. */
-const pauseMs = 8000;
+const pauseMs = 5000 + 3000 * deadlineScale;
 const snapshots = { everyLogMiB: 64, heldLogMiB: 32, mebibytesPerSecond: 200 };
 await using nodes = await LoneNodes.prepared(Number(values['base-port']));
 const founders = ['n1', 'n2', 'n3'];
@@ -38,7 +39,10 @@ const admin = ['--admin', nodes.adminAddress(primary)];
 const removed = values['from-two'] ? founders.find((id) => id !== primary) : undefined;
 const members = [...founders.filter((id) => id !== removed), 'n4'];
 if (removed !== undefined) {
-  await eventually(() => mustSucceed(['remove', removed, ...admin]), `${removed} is removed`);
+  await eventually(
+    async () => (await runCommand(['remove', removed, ...admin])).status === 0 || null,
+    `${removed} is removed`,
+  );
   await nodes.stop(removed);
 }
 const flood = new LogFlood(() => nodes.connect(primary), Number(values.written), sessions);

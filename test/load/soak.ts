@@ -2,10 +2,10 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { renderTable } from '../../tools/text/table.ts';
 import { BinraftCluster } from '../support/binraft-cluster.ts';
+import { MixedLoad } from '../support/mixed-load.ts';
 import { diskUseOf, type NodeSample, sampleNode } from '../support/node-metrics.ts';
-import { MixedLoad } from './mixed-load.ts';
 
-// Hours of work in minutes: `npm run test:soak -- [--minutes 10] [--threads 16]`. Memory and open
+// Hours of work in minutes: `node test/load/soak.ts [--minutes 10] [--threads 16]`. Memory and open
 // handles of every sidecar must be flat: the average of the last quarter within ten percent of that
 // of the second; below 3 minutes caches still fill. Prints what grows on disk, too.
 
@@ -47,7 +47,10 @@ let violations: readonly string[] = [];
   print(`\n${load.transactions} transactions, ${load.failures} failed sessions or transactions\n`);
   print(table(samples));
   print(diskTable(cluster, diskBefore));
-  violations = cluster.nodes.flatMap((node) => drifts(node.id));
+  violations = [
+    ...(load.transactions === 0 ? ['no transaction was committed'] : []),
+    ...cluster.nodes.flatMap((node) => drifts(node.id)),
+  ];
 }
 print(violations.length === 0 ? 'memory and handles are flat' : violations.join('\n'));
 process.exitCode = violations.length === 0 ? 0 : 1;
@@ -116,6 +119,9 @@ function diskTable(
 
 /** Only growth is a leak: what shrinks after the start was the start. */
 function drifts(node: string): readonly string[] {
+  const answers = samples.flat().filter((sample) => sample.node === node).length;
+  if (answers < samples.length / 2)
+    return [`${node} answered ${answers} of ${samples.length} times`];
   const grown = (what: string, of: (sample: NodeSample) => number, least: number): string[] => {
     const second = average(quarterOf(node, 1).map(of));
     const last = average(quarterOf(node, 3).map(of));

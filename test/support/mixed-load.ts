@@ -1,8 +1,8 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Connection } from 'mysql2/promise';
 import { SeededRandom } from '../../base/random.ts';
-import { connectApp } from '../support/app-connection.ts';
-import type { BinraftCluster } from '../support/binraft-cluster.ts';
+import { connectApp } from './app-connection.ts';
+import type { BinraftCluster } from './binraft-cluster.ts';
 
 const rowsMax = 10_000;
 const readsPerTransaction = 8;

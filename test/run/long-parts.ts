@@ -1,0 +1,36 @@
+function script(command: string): readonly string[] {
+  const [name = '', ...args] = command.split(' ');
+  return ['npm', 'run', '--silent', name, '--', ...args];
+}
+
+function load(program: string): readonly string[] {
+  return ['node', `test/load/${program}.ts`];
+}
+
+/** The parts of `npm run test:long`. Each command exits with a status other than 0 on a finding. */
+export const longParts: Readonly<Record<string, readonly string[]>> = {
+  'raft-seeds': script('simulate --scenario raft --seeds 5000 --jobs 2'),
+  'cluster-seeds': script('simulate --scenario cluster --seeds 3000 --jobs 2'),
+  mutations: script('test:mutations'),
+  exploration: script('explore'),
+  'generated-sql': script('test:oracle --minutes 20'),
+  faults: script('test:faults --minutes 60'),
+  'faults-backup': script('test:faults --minutes 5 --backup'),
+  'faults-changes': script('test:faults --minutes 5 --changes'),
+  'five-nodes': script('test:faults --minutes 10 --nodes 5'),
+  'leader-kills': script('test:faults --minutes 20 --nemesis kills'),
+  // Debian 12 has no package of these two.
+  clients: script('test:clients --optional gh-ost --optional Connector/Python'),
+  pools: script('test:pools'),
+  alerts: script('test:alerts'),
+  'power-cuts': load('power-cuts/run'),
+  'following-backup': load('backup-faults'),
+  'large-changes': load('changes'),
+  'large-transactions': load('large'),
+  logins: load('logins'),
+  outcomes: load('outcomes'),
+  'partition-outcomes': load('partition-outcomes'),
+  'rolling-restart': load('rolling-restart'),
+  seeding: load('seeding'),
+  soak: load('soak'),
+};
