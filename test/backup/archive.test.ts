@@ -1,4 +1,12 @@
-import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import {
+  existsSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import fc from 'fast-check';
@@ -15,7 +23,9 @@ import { logIndex } from '../../raft/core/types.ts';
 import { buildLog, steps } from '../mysql-bridge/ledger/log-arbitrary.ts';
 import { eventPayload } from '../mysql-bridge/source/dump-fixtures.ts';
 
-const folder = mkdtempSync(join(tmpdir(), 'binraft-archive-'));
+// In memory where possible: these tests sync thousands of small files, and cut no power.
+const parent = process.env['TMPDIR'] ?? (existsSync('/dev/shm') ? '/dev/shm' : tmpdir());
+const folder = mkdtempSync(join(parent, 'binraft-archive-'));
 let folders = 0;
 
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
