@@ -111,7 +111,7 @@ test('a damaged hello or answer is accepted or refused, never a throw (S1)', () 
   const hellos = anyBytes(fc.constant(encodeHello(hello, 'plain')), 100);
   const answers = anyBytes(
     fc.constant(
-      encodeAnswer({ kind: 'refused', reason: 'a reason', detail: 'a detail' }, 'allowed'),
+      encodeAnswer({ kind: 'refused', reason: 'malformed', detail: 'a detail' }, 'allowed'),
     ),
     100,
   );
