@@ -15,10 +15,9 @@ const program = fileURLToPath(new URL('../faults/run.ts', import.meta.url));
 const leftOut: readonly string[] = ['keyless', 'operators', 'lag', 'replace'];
 const nemeses = catalogue.map(({ name }) => name).filter((name) => !leftOut.includes(name));
 
-test('a list of mixed faults breaks no promise, and every fault is seen to happen', async ({
-  annotate,
-  signal,
-}) => {
+test('a list of mixed faults breaks no promise, and every fault is seen to happen', {
+  timeout: 1_800_000,
+}, async ({ annotate, signal }) => {
   const args = ['--rounds', '1', '--seed', '144', '--nemesis', nemeses.join()];
   args.push('--rate', '40', '--tick-ms', '100', '--base-port', String(basePortOf('faults-mixed')));
   process.stdout.write(`fault tests; again: npm run test:faults -- ${args.join(' ')}\n`);

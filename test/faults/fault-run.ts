@@ -164,7 +164,7 @@ async function strikeAndRecord(
     plannedMs: durationMs,
   });
   const backupPlace = { folder: join(out, 'backup'), port: given.basePort + 50 };
-  using backup = given.withBackup ? new BackupTrial(site, backupPlace) : null;
+  using backup = given.withBackup ? new BackupTrial(site, { ...backupPlace, isTimed }) : null;
   using changes = given.withChanges ? await ChangesTrial.start(site, out) : null;
   await using watch = new LeaderWatch(site);
   const events: FaultEvent[] = [];

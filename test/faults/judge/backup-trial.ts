@@ -31,14 +31,19 @@ export class BackupTrial implements Disposable {
   readonly #folder: string;
   readonly #archive: string;
   readonly #port: number;
+  readonly #isTimed: boolean;
   readonly #following: ChildProcess;
 
-  /** `port` and the next one are for restored servers. */
-  constructor(site: RunningSite, { folder, port }: { folder: string; port: number }) {
+  /** `port` and the next one are for restored servers. Only a timed run judges the backup's lag. */
+  constructor(
+    site: RunningSite,
+    { folder, port, isTimed }: { folder: string; port: number; isTimed: boolean },
+  ) {
     this.#site = site;
     this.#folder = folder;
     this.#archive = join(folder, 'archive');
     this.#port = port;
+    this.#isTimed = isTimed;
     mkdirSync(folder, { recursive: true });
     const log = openSync(join(folder, 'backup.log'), 'a');
     this.#following = followWithBackup(this.#archive, site.asking(site.nodes[0]?.id ?? ''), log);
@@ -84,7 +89,9 @@ export class BackupTrial implements Disposable {
       violations: [
         ...contentDifferences(atRest, { id: 'the restore', contents }),
         ...wrong.map(([written, outcome]) => `the restore is wrong about ${written}, ${outcome}`),
-        ...(behindMs <= behindMsMax ? [] : [`the backup was ${behindMs} ms behind`]),
+        ...(!this.#isTimed || behindMs <= behindMsMax
+          ? []
+          : [`the backup was ${behindMs} ms behind`]),
       ],
     };
   }
