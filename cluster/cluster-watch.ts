@@ -138,6 +138,10 @@ export function reasonText({ reason, problems }: ClusterSummary): string {
     ...(reason === null ? [] : [reason]),
     ...problems
       .filter(({ code }) => !asideCodes.includes(code))
+      // The long last message of a dead server would push its cause, such as a full disk, out.
+      .toSorted(
+        (one, other) => Number(one.code === 'server-down') - Number(other.code === 'server-down'),
+      )
       .map(({ nodes, text }) => `${nodes.join(', ')}: ${text}`),
   ]);
   const all = [...texts].join('; ').replaceAll(/\s+/g, ' ');

@@ -106,7 +106,7 @@ test('periodic subscribers share the polls, and are not called more often when p
   await running;
 });
 
-test('the reason for clients fits into an error', () => {
+test('the reason for clients fits into an error, and keeps the cause', () => {
   const problem = { code: 'other', nodes: ['n1'], advice: '', command: '' } as const;
   const summary = {
     areWritesPossible: false,
@@ -120,4 +120,9 @@ test('the reason for clients fits into an error', () => {
     reasonText({ ...summary, problems: [{ ...problem, text: words }] });
   expect(text('the disk\n is full')).toBe('no leader is elected; n1: the disk is full');
   expect(text('word '.repeat(200)).length).toBeLessThanOrEqual(300);
+  const problems = [
+    { ...problem, code: 'server-down', text: 'word '.repeat(200) },
+    { ...problem, code: 'disk-full', text: 'the disk is full' },
+  ] as const;
+  expect(reasonText({ ...summary, problems })).toContain('n1: the disk is full');
 });
