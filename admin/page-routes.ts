@@ -2,6 +2,7 @@ import { createHash } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { stripTypeScriptTypes } from 'node:module';
 import type { FastifyReply } from 'fastify';
+import { scaledDeadline } from '../base/deadline.ts';
 import type { Handler } from './route.ts';
 
 // Serves the files of the web page in `page/`. They hold no data: the page asks the JSON routes.
@@ -50,7 +51,7 @@ const contentTypes: Readonly<Record<string, string>> = {
 
 /** Addresses are relative, so that the page also works below a path of a reverse proxy. */
 const html = `<!doctype html>
-<html lang="en">
+<html lang="en" data-deadline-scale="${scaledDeadline(1)}">
 <head>
 <meta charset="utf-8">
 <meta name="viewport" content="width=device-width, initial-scale=1">

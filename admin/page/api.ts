@@ -1,3 +1,5 @@
+import { scaledDeadline } from './deadline.ts';
+
 // Requests to the admin port that served this page.
 
 /** An administrator's login. It is kept only in memory, and ends with the page. */
@@ -11,9 +13,9 @@ export type PageReply<Answer> =
   | { readonly kind: 'answered'; readonly answer: Answer }
   | { readonly kind: 'failed' | 'refused' | 'unauthorized'; readonly reason: string };
 
-const readTimeoutMs = 5000;
+const readTimeoutMs = scaledDeadline(5000);
 /** Longer than a node waits for the leader to which it forwards a request. */
-const changeTimeoutMs = 70_000;
+const changeTimeoutMs = scaledDeadline(70_000);
 
 /** With a `body`, the request is a POST. Never rejects. */
 export async function ask<Answer>(

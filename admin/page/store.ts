@@ -4,6 +4,7 @@ import type { ClusterSessions } from '../../cluster/status/session-report.ts';
 import type { ClusterSample, SampleList } from '../../cluster/timeline/samples.ts';
 import type { ClusterTimeline, TimelineEvent } from '../../cluster/timeline/timeline-event.ts';
 import { ask, type PageLogin } from './api.ts';
+import { scaledDeadline } from './deadline.ts';
 
 export type SummarizedCluster = ClusterStatus & { readonly summary: ClusterSummary };
 
@@ -15,7 +16,7 @@ export interface Received<Value> {
 
 const pauseMs = 2000;
 /** A pause, and the time for which a node waits for a member that does not answer. */
-const currentMsMax = 7000;
+const currentMsMax = pauseMs + scaledDeadline(5000);
 const eventsMax = 2000;
 const samplesMax = 900;
 

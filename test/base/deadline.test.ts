@@ -34,17 +34,13 @@ test('every constant timeout or deadline below five minutes is scaled', () => {
   const constant = /^(?:export )?const (\w*(?:timeout|deadline)Ms)(?:: number)? = ([\d_ *]+);/gim;
   const msOf = (text: string) =>
     text.split('*').reduce((ms, factor) => ms * Number(factor.replaceAll('_', '')), 1);
-  const unscaled = productFolders
-    .flatMap(sourceFiles)
-    // The web page runs in a browser.
-    .filter((path) => !path.startsWith('admin/page/'))
-    .flatMap((path) =>
-      [...readFileSync(root + path, 'utf8').matchAll(constant)].map(([, name, text = '']) => ({
-        path,
-        name,
-        ms: msOf(text),
-      })),
-    );
+  const unscaled = productFolders.flatMap(sourceFiles).flatMap((path) =>
+    [...readFileSync(root + path, 'utf8').matchAll(constant)].map(([, name, text = '']) => ({
+      path,
+      name,
+      ms: msOf(text),
+    })),
+  );
 
   expect(unscaled).not.toEqual([]);
   expect(unscaled.filter(({ ms }) => ms < 300_000)).toEqual([]);

@@ -17,7 +17,7 @@ import {
   signIn,
 } from '../support/browser.ts';
 import { basePortOf } from '../support/cluster-ports.ts';
-import { eventually } from '../support/eventually.ts';
+import { eventually, lastResortMs } from '../support/eventually.ts';
 import { kill } from '../support/processes.ts';
 import {
   alertRules,
@@ -79,7 +79,7 @@ test('the page shows names as text, and an administrator switches over by keyboa
   expect(cluster.output).toContain(url);
   browser = await launchBrowser();
   page = await browser.newPage();
-  page.setDefaultTimeout(240_000);
+  page.setDefaultTimeout(lastResortMs);
   page.on('pageerror', ({ message }) => browserErrors.push(message));
   page.on('console', (message) => {
     // Requests to a node that is down fail, and so does one with a wrong password.
