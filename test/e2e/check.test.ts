@@ -261,6 +261,9 @@ test('the primary compares by itself, and a follower that differs is rebuilt', a
     const { check: seen } = await cluster.nodeStatus((await cluster.leader()).node);
     return seen?.last?.outcome === 'equal' ? true : null;
   }, 'the next comparison finds all nodes equal');
+  await cluster.settled();
+  await using root = await connectRoot(cluster.node(follower.node));
+  expect((await root.query('SELECT * FROM shop.items'))[0]).toEqual([{ id: 1, note: 'a' }]);
 });
 
 /** Waits until every node has applied and verified everything, and none is being reseeded. */

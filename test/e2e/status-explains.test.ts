@@ -164,7 +164,7 @@ test('a node whose port is taken has told the others by whom, and comes back whe
   }, 'the status of another node says who has the port');
 
   server.close();
-  await cluster.settled();
+  expect((await cluster.settled()).map(({ ports }) => ports.readWrite)).toContain(port);
   writeFileSync(config, right);
   kill((await cluster.nodeStatus(node.id)).pid, 'SIGTERM');
   await eventually(

@@ -184,6 +184,7 @@ test('a cluster is used, refused to others, stopped, and starts again with its d
 test('nodes stop when the up that started them is killed', async () => {
   const directory = data();
   await using cluster = await BinraftCluster.start({ basePort, directory, nodeCount: 1 });
+  expect(cluster.processIds()).toContain((await cluster.leader()).pid);
   cluster.killUp();
   await until(() => cluster.processIds().length === 0, 'no process of the cluster is left');
 });

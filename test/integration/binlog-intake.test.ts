@@ -15,6 +15,7 @@ import type { Raft, RaftStatus } from '../../raft/raft-api.ts';
 import { ArrayRaft } from '../support/array-raft.ts';
 import { collectGarbage } from '../support/live-memory.ts';
 import { startTestMySql, type TestMySql } from '../support/mysql-server.ts';
+import { until } from './source-support.ts';
 
 // The intake on a real mysqld, in front of a log without consensus. HAZARDS G1, G2, G7, G9, H10,
 // H14, H19.
@@ -179,10 +180,6 @@ function watch(promise: Promise<unknown>): Watched {
     },
   );
   return watched;
-}
-
-async function until(condition: () => Promise<boolean> | boolean): Promise<void> {
-  while (!(await condition())) await clock.delay(10);
 }
 
 async function executed(connection: Connection): Promise<string> {

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { type ConnectionOptions, createConnection } from 'mysql2/promise';
 import { beforeAll, expect, test } from 'vitest';
 import { SystemClock } from '../../base/clock.ts';
+import { scaledDeadline } from '../../base/deadline.ts';
 import { silentLogger } from '../../base/logger.ts';
 import type { NodeCredentials } from '../../base/node-tls.ts';
 import type { LocalMember } from '../../cluster/local-member.ts';
@@ -147,7 +148,10 @@ test('the address of a client, and whether it has TLS, count at the other node a
 test('a node that was removed forwards nothing more, and its sessions end', async () => {
   await using server = await startAppServer(1);
   await using leading = await startLeader(server);
-  const limits = { failoverWaitMs: 1000, loginTimeoutMs: 1000 } as ProxyOptions['limits'];
+  const limits = {
+    failoverWaitMs: scaledDeadline(1000),
+    loginTimeoutMs: scaledDeadline(1000),
+  } as ProxyOptions['limits'];
   await using following = await startProxy({ nodeCredentials: followerCredentials, limits });
   serve(leading, server);
   forwardTo(leading, following, false);
@@ -182,7 +186,7 @@ test('a node that has no room for its data still forwards, as a node with a cert
     );
     const login = { host: '127.0.0.1', port: config.listen.readWritePort };
     const session = await createConnection({ ...login, user: 'app', password: 'secret' });
-    await session.query('SELECT 1');
+    expect((await session.query('SELECT @@server_id AS id'))[0]).toEqual([{ id: 1 }]);
     session.destroy();
   } finally {
     await lifetime.close({ skipHandover: true, isBroken: false });
@@ -191,7 +195,10 @@ test('a node that has no room for its data still forwards, as a node with a cert
 
 test('nodes of a release before TLS forward and are forwarded to, as long as there are some', async () => {
   await using server = await startAppServer(1);
-  const limits = { failoverWaitMs: 1000, loginTimeoutMs: 1000 } as ProxyOptions['limits'];
+  const limits = {
+    failoverWaitMs: scaledDeadline(1000),
+    loginTimeoutMs: scaledDeadline(1000),
+  } as ProxyOptions['limits'];
   await using newer = await startLeader(server, { limits });
   await using older = await startLeader(server, { nodeCredentials: null });
   await using followingOlder = await startProxy({ nodeCredentials: null });

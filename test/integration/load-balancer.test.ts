@@ -2,6 +2,7 @@ import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { createConnection } from 'mysql2/promise';
 import { expect, test } from 'vitest';
+import { scaledDeadline } from '../../base/deadline.ts';
 import { defaultProxyLimits } from '../../proxy/options.ts';
 import { accountBy, scalarOf, serve, startAppServer, startProxy } from './proxy-support.ts';
 
@@ -24,7 +25,7 @@ test('a load balancer says for whom it connects, and nobody else may', async () 
   await using proxy = await startProxy({
     readAccounts: server.readAccounts,
     balancers: [`${balancer}/32`],
-    limits: { ...defaultProxyLimits, loginTimeoutMs: 1000 },
+    limits: { ...defaultProxyLimits, loginTimeoutMs: scaledDeadline(1000) },
   });
   serve(proxy, server);
   const root = await server.connect();

@@ -7,6 +7,7 @@ import { MySqlAdmin } from '../../mysql-bridge/server/mysql-admin.ts';
 import { isApplierError } from '../../mysql-bridge/server/replica-status.ts';
 import { startTestMySql, type TestMySql, testAccount } from '../support/mysql-server.ts';
 import { kill, pause } from '../support/processes.ts';
+import { until } from './source-support.ts';
 
 // The sidecar's statements on a real mysqld. HAZARDS G7, H9, H10, H11, H17, H18, H20.
 
@@ -55,10 +56,6 @@ async function replicationAccount(mysql: TestMySql, connection: Connection) {
   const account = { host: '127.0.0.1', port: mysql.server.port, user: 'r', password: 'r' };
   (await createConnection(account)).destroy();
   return account;
-}
-
-async function until(condition: () => Promise<boolean> | boolean): Promise<void> {
-  while (!(await condition())) await clock.delay(10);
 }
 
 test('a replica follows by GTID, is promoted without a restart, and follows again', async () => {

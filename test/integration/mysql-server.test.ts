@@ -15,6 +15,7 @@ import { temporaryFolder } from '../mysql-bridge/server/fixtures.ts';
 import { lowPort } from '../support/low-port.ts';
 import { startTestMySql, testAccount, testInstallation } from '../support/mysql-server.ts';
 import { kill, pause } from '../support/processes.ts';
+import { until } from './source-support.ts';
 
 // The supervisor on a real mysqld. HAZARDS H2, H7, H10, H13, N3.
 
@@ -41,10 +42,6 @@ async function optionsIn(
 
 function exitOf(server: MysqldProcess): Promise<MySqlExit> {
   return new Promise((resolve) => server.onExit(resolve));
-}
-
-async function until(condition: () => Promise<boolean> | boolean): Promise<void> {
-  while (!(await condition())) await clock.delay(10);
 }
 
 function isAlive(pid: number): boolean {

@@ -11,6 +11,7 @@ import type { SourceLimits } from '../../mysql-bridge/source/source-limits.ts';
 import { SourceServer } from '../../mysql-bridge/source/source-server.ts';
 import { term } from '../../raft/core/types.ts';
 import { ArrayRaft } from '../support/array-raft.ts';
+import { lastResortMs } from '../support/eventually.ts';
 import { captureFormatDescription } from '../support/format-description.ts';
 import { startTestMySql, type TestMySql, testAccount } from '../support/mysql-server.ts';
 
@@ -25,11 +26,11 @@ export async function scalar(connection: Connection, sql: string): Promise<strin
 }
 
 /** Waits until the claim holds; there is no other way to learn of what a foreign process does. */
-export async function until(claim: () => Promise<boolean>, timeoutMs = 240_000): Promise<void> {
-  const endMs = clock.monotonicMs() + timeoutMs;
+export async function until(claim: () => Promise<boolean> | boolean): Promise<void> {
+  const endMs = clock.monotonicMs() + lastResortMs;
   while (!(await claim())) {
-    assert(clock.monotonicMs() < endMs, `still not so after ${timeoutMs} ms: ${claim.toString()}`);
-    await clock.delay(50);
+    assert(clock.monotonicMs() < endMs, `waited ${lastResortMs} ms in vain until ${claim}`);
+    await clock.delay(10);
   }
 }
 

@@ -12,8 +12,10 @@ import { codeOf } from '../../base/errors.ts';
 import { Capability } from '../../mysql-bridge/protocol/constants.ts';
 import { clusterAuthority, tlsIdentity, writeAuthority } from '../../node/identity/tls-identity.ts';
 import type { TlsIdentity } from '../../proxy/options.ts';
+import { defaultProxyLimits } from '../../proxy/options.ts';
 import { testInstallation } from '../support/mysql-server.ts';
 import { MemoryWatch } from '../support/process-memory.ts';
+import { waitFor } from '../support/wait-for.ts';
 import { scalarOf, serve, startAppServer, startProxy, type TestProxy } from './proxy-support.ts';
 import { until } from './source-support.ts';
 
@@ -174,14 +176,17 @@ test('clients can verify the node, and all of a session passes through TLS', asy
   });
   const watch = await server.connect();
   const sleepers = "SELECT COUNT(*) FROM information_schema.processlist WHERE state = 'User sleep'";
-  await until(async () => (await scalarOf(watch, sleepers)) === 1, 20_000);
+  await until(async () => (await scalarOf(watch, sleepers)) === 1);
   proxy.proxy.closeGate('a test');
   await sleeping;
 });
 
 test('a client that asks for TLS and then speaks something else is let go at once', async () => {
   await using server = await startAppServer(1);
-  await using proxy = await startProxy({ tls: identity });
+  // Neither login timeout can be what ends the session.
+  await (await server.connect()).query('SET GLOBAL connect_timeout = 3600');
+  const limits = { ...defaultProxyLimits, loginTimeoutMs: 3_600_000 };
+  await using proxy = await startProxy({ tls: identity, limits });
   serve(proxy, server);
   const socket = connect({ host: '127.0.0.1', port: proxy.proxy.ports.readWrite });
   socket.on('error', () => undefined);
@@ -194,7 +199,7 @@ test('a client that asks for TLS and then speaks something else is let go at onc
     .finish();
   socket.write(concatBytes([Uint8Array.of(32, 0, 0, 1), request]));
   await once(socket, 'close');
-  await until(() => Promise.resolve(proxy.proxy.counts().readWriteSessions === 0), 3000);
+  await waitFor(() => expect(proxy.proxy.counts().readWriteSessions).toBe(0));
 });
 
 test('a client with TLS that reads slowly holds its server up, and fills no memory', async () => {
@@ -220,7 +225,7 @@ test('a client with TLS that reads slowly holds its server up, and fills no memo
     rows += 1;
     if (rows === 1) connection.pause();
   });
-  await until(() => Promise.resolve(rows > 0), 20_000);
+  await until(() => Promise.resolve(rows > 0));
 
   // The question itself is answered with less.
   const stillBytes = 100_000;
@@ -230,7 +235,7 @@ test('a client with TLS that reads slowly holds its server up, and fills no memo
     const isStill = now - before < stillBytes;
     before = now;
     return isStill;
-  }, 20_000);
+  });
   const [rise] = memory.rises;
   expect((rise?.peak.privateMiB ?? 0) - (rise?.before.privateMiB ?? 0)).toBeLessThan(150);
   expect(rows).toBeLessThan(100);

@@ -11,7 +11,12 @@ import { requestTransfer } from '../../tools/client/request-transfer.ts';
 import { joined } from '../../tools/local/kept-settings.ts';
 import { localPorts } from '../../tools/local/local-cluster.ts';
 import { reportOn } from './cluster-report.ts';
-import { defaultDeadlines, patientDeadlines, patientTickMs } from './deadline-scale.ts';
+import {
+  deadlineScale,
+  defaultDeadlines,
+  patientDeadlines,
+  patientTickMs,
+} from './deadline-scale.ts';
 import { eventually, until } from './eventually.ts';
 import { prepareServers } from './prepare-servers.ts';
 import { isDead, kill, lifeOf, processesNaming } from './processes.ts';
@@ -239,7 +244,7 @@ export class BinraftCluster implements AsyncDisposable {
 
   async nodeStatus(id: string): Promise<NodeStatus> {
     const response = await fetch(`http://${loopback}:${this.node(id).adminPort}/status`, {
-      signal: AbortSignal.timeout(5000),
+      signal: AbortSignal.timeout(1500 * deadlineScale),
     });
     return (await response.json()) as NodeStatus;
   }

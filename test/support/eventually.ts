@@ -7,7 +7,8 @@ const pauseMsMax = 300;
 /** After this time a wait prints what it is for, so that a run that hangs explains itself. */
 const noticeMs = 20_000;
 /** The longest wait. Programs outside vitest get more time, because they move gigabytes. */
-const lastResortMs = (process.env['VITEST'] === undefined ? 60_000 : 40_000) * deadlineScale;
+export const lastResortMs: number =
+  (process.env['VITEST'] === undefined ? 60_000 : 40_000) * deadlineScale;
 
 class WaitTimeout extends Error {
   override readonly name = 'WaitTimeout';

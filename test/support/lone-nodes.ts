@@ -15,7 +15,7 @@ import {
   writeLocalCluster,
 } from '../../tools/local/local-cluster.ts';
 import { reportOn } from './cluster-report.ts';
-import { patientDeadlines, patientTickMs } from './deadline-scale.ts';
+import { deadlineScale, patientDeadlines, patientTickMs } from './deadline-scale.ts';
 import { eventually } from './eventually.ts';
 import { chosenMysqld } from './mysql-server.ts';
 import { prepareServers } from './prepare-servers.ts';
@@ -158,7 +158,7 @@ export class LoneNodes implements AsyncDisposable {
 
   async status(id: string): Promise<NodeStatus> {
     const response = await fetch(`http://${this.adminAddress(id)}/status`, {
-      signal: AbortSignal.timeout(5000),
+      signal: AbortSignal.timeout(1500 * deadlineScale),
     });
     return (await response.json()) as NodeStatus;
   }

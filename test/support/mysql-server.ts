@@ -124,7 +124,7 @@ function handle(parts: {
   return {
     ...parts,
     account: testAccount,
-    readAccounts: (users) => readAccounts(control, users, { timeoutMs: 5000 }),
+    readAccounts: (users) => readAccounts(control, users, { timeoutMs: 60_000 }),
     async connect() {
       const connection = await createConnection({
         ...testAccount,

@@ -2,11 +2,12 @@ import { spawn } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { assert } from '../../base/assert.ts';
 import { quoteForShell } from '../../base/shell-quote.ts';
+import { deadlineScale } from './deadline-scale.ts';
 
 const main = fileURLToPath(new URL('../../cli/main.ts', import.meta.url));
 
 /** Commands end by themselves. */
-const lastResortMs = 240_000;
+const lastResortMs = 60_000 * deadlineScale;
 
 /** How a command ended, and all it printed on both outputs. */
 export interface Ended {

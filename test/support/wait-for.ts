@@ -1,7 +1,8 @@
 import { vi } from 'vitest';
+import { deadlineScale } from './deadline-scale.ts';
 
 /** Of vitest's own second a busy machine takes all. */
-const lastResortMs = 60_000;
+const lastResortMs = 15_000 * deadlineScale;
 
 /** Asks again and again until what is claimed holds; the last complaint otherwise. */
 export function waitFor<Answer>(claim: () => Answer | Promise<Answer>): Promise<Answer> {
