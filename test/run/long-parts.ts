@@ -3,6 +3,11 @@ function script(command: string): readonly string[] {
   return ['npm', 'run', '--silent', name, '--', ...args];
 }
 
+/** A run by rounds judges no rates or durations, so a slow machine is not a finding. */
+function faults(options: string): readonly string[] {
+  return script(`test:faults --rate 40 --tick-ms 100 ${options}`);
+}
+
 function load(program: string): readonly string[] {
   return ['node', `test/load/${program}.ts`];
 }
@@ -14,11 +19,12 @@ export const longParts: Readonly<Record<string, readonly string[]>> = {
   mutations: script('test:mutations'),
   exploration: script('explore'),
   'generated-sql': script('test:oracle --minutes 20'),
-  faults: script('test:faults --minutes 60'),
-  'faults-backup': script('test:faults --minutes 5 --backup'),
-  'faults-changes': script('test:faults --minutes 5 --changes'),
-  'five-nodes': script('test:faults --minutes 10 --nodes 5'),
-  'leader-kills': script('test:faults --minutes 20 --nemesis kills'),
+  faults: faults('--rounds 5'),
+  'faults-backup-changes': faults(
+    '--rounds 1 --nemesis kill,partition,transfer --backup --changes',
+  ),
+  'five-nodes': faults('--rounds 1 --nodes 5'),
+  'leader-kills': faults('--rounds 4 --nemesis kills'),
   // Debian 12 has no package of these two.
   clients: script('test:clients --optional gh-ost --optional Connector/Python'),
   pools: script('test:pools'),

@@ -20,26 +20,33 @@ export const toolFiles: readonly string[] = [
   'test/deploy.test.ts',
   'test/monitoring/alert-rules.test.ts',
   'test/run/workflow.test.ts',
+  'test/tools/import/input.test.ts',
 ];
 
-/** The e2e files that take about two minutes or more, the longest first. */
+/** The e2e files that take about a minute or more, the longest first. */
 const longest: readonly string[] = [
+  'released-upgrade',
+  'faults-mixed',
+  'power-cuts',
   'backup',
   'check',
   'snapshots',
-  'status-explains',
-  'errant',
   'members',
-  'large-transactions',
-  'upgrade',
-  'installed',
-  'kill-leader',
+  'status-explains',
   'import',
+  'upgrade',
+  'errant',
+  'kill-leader',
+  'installed',
   'applier-stops',
-  'faults-interrupted',
-  'hosts',
-  'failover-ends',
+  'large-transactions',
+  'released-data',
+  'released-backups',
+  'page',
+  'changes',
   'up',
+  'transfer',
+  'failover-ends',
 ];
 
 /** Sorts long files before short ones. */
