@@ -113,7 +113,7 @@ export const snapshotMutations: readonly Mutation[] = [
         replace: '[]',
       },
     ],
-    // A witness also keeps what a server's log has, which hides this until that server's disk fills.
+    // A witness keeps what a server's log has, which hides this until the server's disk fills.
     ...compacting(['lone-server-lost'], { hasWitness: 1, isCopyUnguarded: 1 }),
   },
 ];
