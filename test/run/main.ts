@@ -1,7 +1,7 @@
 import { mkdirSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { messageOf } from '../../base/errors.ts';
-import { testInstallation } from '../support/mysql-server.ts';
+import { lookForMySql } from '../../tools/install/locate-mysql.ts';
 import { type RunOptions, tierCommand } from './options.ts';
 import { mysqldOfSeries } from './other-mysql.ts';
 import { runTestPlan } from './run-plan.ts';
@@ -45,8 +45,9 @@ function selectParts(all: readonly Part[]): readonly Part[] {
 async function useMysql(which: string): Promise<void> {
   try {
     const isSeries = /^\d+(?:\.\d+)+$/.test(which);
-    process.env['BINRAFT_MYSQLD'] = isSeries ? mysqldOfSeries(which) : resolve(which);
-    process.stdout.write(`Testing with MySQL ${(await testInstallation()).version}\n`);
+    const mysqld = isSeries ? mysqldOfSeries(which) : resolve(which);
+    process.stdout.write(`Testing with MySQL ${(await lookForMySql(mysqld))?.version}\n`);
+    process.env['BINRAFT_MYSQLD'] = mysqld;
   } catch (thrown) {
     command.error(`error: --mysql ${which}: ${messageOf(thrown)}`);
   }
