@@ -1,4 +1,4 @@
-import { appendFileSync, existsSync, readFileSync } from 'node:fs';
+import { appendFileSync, existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type Connection, createConnection } from 'mysql2/promise';
 import { afterAll, beforeAll, expect, test } from 'vitest';
@@ -23,7 +23,13 @@ import { Workload } from '../support/workload.ts';
 let cluster: BinraftCluster;
 
 beforeAll(async () => {
-  cluster = await BinraftCluster.start({ basePort: basePortOf('check'), isPatient: true });
+  const holdRebuild = new URL('../support/hold-rebuild.ts', import.meta.url).href;
+  const launcher = ['env', `NODE_OPTIONS=--import=${holdRebuild}`];
+  cluster = await BinraftCluster.start({
+    basePort: basePortOf('check'),
+    isPatient: true,
+    launcher,
+  });
   await using app = await connectApp(cluster, cluster.nodes[0]?.readWritePort ?? 0);
   await app.query('CREATE DATABASE shop');
   await app.query('CREATE TABLE shop.orders (id INT PRIMARY KEY, note VARCHAR(40))');
@@ -213,6 +219,9 @@ test('rows that an ALTER TABLE left different are found by a later primary, on a
   if (away === undefined || next === undefined) throw new Error('there are two replicas');
   await writeHidden(cluster.node(away.node), away, ['UPDATE shop.prices SET net = 7']);
   await pause(away.pid);
+  // A switchover waits for its target, and would succeed if the repair ended meanwhile.
+  const hold = join(cluster.node(away.node).directory, 'mysql', 'hold-rebuild');
+  writeFileSync(hold, '');
 
   await app.query('ALTER TABLE shop.prices ADD gross INT AS (net * 2) STORED');
   await app.query('RENAME TABLE shop.prices TO shop.tariff');
@@ -230,6 +239,7 @@ test('rows that an ALTER TABLE left different are found by a later primary, on a
     return verification?.reseed?.reason.includes('shop.tariff') ? true : null;
   }, `${away.node} is found to differ`);
   expect(await cluster.transfer(away.node)).toMatchObject({ outcome: 'refused' });
+  rmSync(hold);
   await verified();
   expect(await onEach('SELECT gross FROM shop.tariff')).toEqual(
     cluster.nodes.map(() => [{ gross: 200 }]),
