@@ -3,6 +3,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { connectApp } from '../support/app-connection.ts';
 import { BinraftCluster, type ServingNode, type TestNode } from '../support/binraft-cluster.ts';
 import { basePortOf } from '../support/cluster-ports.ts';
+import { deadlineScale } from '../support/deadline-scale.ts';
 import { eventually } from '../support/eventually.ts';
 import { kill } from '../support/processes.ts';
 import { connectRoot } from '../support/root-connection.ts';
@@ -15,6 +16,8 @@ beforeAll(async () => {
   cluster = await BinraftCluster.start({
     basePort: basePortOf('failover-ends'),
     isPatient: true,
+    // A reader must outlast the time for which a switchover waits before it is refused.
+    settings: `mysql: { readerHoldMs: ${15_000 * deadlineScale} }`,
   });
   await using app = await connectApp(cluster, (await cluster.leader()).ports.readWrite);
   await app.query('CREATE DATABASE ends; CREATE TABLE ends.t (id INT PRIMARY KEY, v INT)');
