@@ -54,6 +54,12 @@ const users = [
   'released-backups',
   'released-data',
   'released-upgrade',
+  'repair',
+  'damaged-pages',
+  'mysql-upgrade',
+  'replay',
+  'replay-decisions',
+  'replay-statements',
 ] as const;
 
 export type ClusterUser = (typeof users)[number];
