@@ -4,7 +4,7 @@ import { createServer } from 'node:net';
  * Ports that nothing else of this project uses. Below the range that outgoing connections are
  * given, so that none of them takes one between two lives of its owner.
  */
-const lowest = 8_000;
+const lowest = 4_000;
 const portsPerWorker = 125;
 const workersMax = 16;
 
