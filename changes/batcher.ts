@@ -1,7 +1,7 @@
+import { JsonBytes } from '../base/json-bytes.ts';
 import { sizeText } from '../base/size-text.ts';
 import { appendCursor } from './envelope.ts';
 import { ChangesError } from './errors.ts';
-import { JsonBytes } from './json-bytes.ts';
 
 /** Events for a consumer, in order. */
 export interface ChangeBatch {

@@ -1,4 +1,4 @@
-import type { JsonBytes } from './json-bytes.ts';
+import type { JsonBytes } from '../base/json-bytes.ts';
 
 // Change events in Debezium's envelope. Each is one line of JSON.
 

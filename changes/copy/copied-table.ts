@@ -1,8 +1,8 @@
 import { quoteName } from '../../base/quote-name.ts';
 import { sizeText } from '../../base/size-text.ts';
 import { tableSql } from '../../mysql-bridge/compare/core/table-sql.ts';
+import { doubleText, floatText } from '../../mysql-bridge/rows/numbers.ts';
 import { binlogEventBytesMax } from '../binlog-events.ts';
-import { doubleText, floatText } from '../decode/numbers.ts';
 import { tableFields } from '../envelope.ts';
 import { ChangesError } from '../errors.ts';
 import { hiddenSchemas, type TableChoice } from '../table-choice.ts';

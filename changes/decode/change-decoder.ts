@@ -13,6 +13,7 @@ import {
   headBytesOf,
   TransactionBoundaries,
 } from '../../mysql-bridge/binlog/transaction-boundary.ts';
+import { parseTableMap } from '../../mysql-bridge/rows/table-map.ts';
 import { type ChangeBatch, ChangeBatcher } from '../batcher.ts';
 import { cursorText } from '../cursor.ts';
 import { RowEnvelope, statementEvent, tableFields } from '../envelope.ts';
@@ -20,7 +21,6 @@ import { ChangesError, notDecodable } from '../errors.ts';
 import { TableChoice } from '../table-choice.ts';
 import { type ImageColumn, imageColumnsOf, RowImages } from './row-images.ts';
 import { schemaChangeOf } from './statements.ts';
-import { parseTableMap } from './table-map.ts';
 
 export interface ChangeDecoderOptions {
   /** The transactions that the consumer has. */

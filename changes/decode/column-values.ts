@@ -1,10 +1,20 @@
+import type { JsonBytes } from '../../base/json-bytes.ts';
+import { jsonDocumentText } from '../../mysql-bridge/rows/binary-json.ts';
+import { BinlogType, type MappedColumn } from '../../mysql-bridge/rows/column-types.ts';
+import {
+  doubleText,
+  floatText,
+  writeBigint,
+  writeDecimal,
+} from '../../mysql-bridge/rows/numbers.ts';
+import {
+  writeDate,
+  writeDatetime,
+  writeTime,
+  writeTimestamp,
+} from '../../mysql-bridge/rows/times.ts';
 import { notDecodable } from '../errors.ts';
-import type { JsonBytes } from '../json-bytes.ts';
-import { jsonDocumentText } from './binary-json.ts';
 import { extendsAscii, textReaderOf } from './character-sets.ts';
-import { BinlogType, type MappedColumn } from './column-types.ts';
-import { doubleText, floatText, writeBigint, writeDecimal } from './numbers.ts';
-import { writeDate, writeDatetime, writeTime, writeTimestamp } from './times.ts';
 
 /** Writes the value between two offsets as JSON. */
 export type ValueWriter = (out: JsonBytes, bytes: Buffer, start: number, end: number) => void;

@@ -1,7 +1,7 @@
+import type { JsonBytes } from '../../base/json-bytes.ts';
+import type { TableMap } from '../../mysql-bridge/rows/table-map.ts';
 import { notDecodable } from '../errors.ts';
-import type { JsonBytes } from '../json-bytes.ts';
 import { type ValueWriter, valueWriterOf } from './column-values.ts';
-import type { TableMap } from './table-map.ts';
 
 // Reads the rows of a row event. The layout is that of Rows_event in MySQL's source documentation.
 

@@ -1,5 +1,4 @@
-import { ByteReader } from '../../base/bytes.ts';
-import { notDecodable } from '../errors.ts';
+import { ByteReader, BytesError } from '../../base/bytes.ts';
 import { BinlogType, type MappedColumn } from './column-types.ts';
 import { decimalBytes } from './numbers.ts';
 import { fractionBytes } from './times.ts';
@@ -129,7 +128,7 @@ function storageOf(type: number, sizes: ByteReader): Partial<MappedColumn> {
     case BinlogType.geometry:
       return { lengthBytes: sizes.u8() };
     default:
-      throw notDecodable(`this version of binraft does not know the column type ${type}`);
+      throw new BytesError(`this version of binraft does not know the column type ${type}`);
   }
 }
 

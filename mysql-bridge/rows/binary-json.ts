@@ -1,5 +1,5 @@
-import { notDecodable } from '../errors.ts';
-import { JsonBytes } from '../json-bytes.ts';
+import { BytesError } from '../../base/bytes.ts';
+import { JsonBytes } from '../../base/json-bytes.ts';
 import { BinlogType } from './column-types.ts';
 import { jsonDoubleText, writeDecimal } from './numbers.ts';
 import { writeFraction, writePackedDay, writePackedTime } from './times.ts';
@@ -60,7 +60,7 @@ function valueText(bytes: Buffer, kind: number, at: number): string {
     case Kind.opaque:
       return opaqueText(bytes.readUInt8(at), counted(bytes, at + 1));
     default:
-      throw notDecodable(`a JSON document has a value of the unknown kind ${kind}`);
+      throw new BytesError(`a JSON document has a value of the unknown kind ${kind}`);
   }
 }
 

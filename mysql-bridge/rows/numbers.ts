@@ -1,4 +1,4 @@
-import type { JsonBytes } from '../json-bytes.ts';
+import type { JsonBytes } from '../../base/json-bytes.ts';
 
 // Numbers as text. MySQL's source has the formats: `decimal2bin` and `my_gcvt`.
 

@@ -1,4 +1,4 @@
-import type { JsonBytes } from '../json-bytes.ts';
+import type { JsonBytes } from '../../base/json-bytes.ts';
 
 // Writes dates and times as MySQL prints them, without quotes. The layouts are in its manual of
 // internals, "Date and Time Data Type Representation". `digits` is the number of digits after the

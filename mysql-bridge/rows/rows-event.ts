@@ -1,0 +1,115 @@
+import { ByteReader, BytesError } from '../../base/bytes.ts';
+import type { MappedColumn } from './column-types.ts';
+
+// Finds the rows in a row event. The layout is that of Rows_event in MySQL's source documentation:
+//
+//   0  6  id of the table, as in the table map before it
+//   6  2  flags
+//   8  2  length of the extra data, these two bytes included
+//      n  extra data, number of columns, and for each image of a row a bitmap of its columns
+//         images: a bitmap of the columns that are NULL, then the other values
+
+export const rowsFlagsAt = 6;
+
+export const RowsFlag = {
+  endOfStatement: 1,
+  noForeignKeyChecks: 2,
+  noUniqueChecks: 4,
+  /** The source has logged the rows that foreign keys changed. MySQL does so from 9.6 on. */
+  hasCascadedRows: 16,
+} as const;
+
+/** `body` is a table map or a row event without its header. */
+export function tableIdOf(body: Buffer): number {
+  return body.readUIntLE(0, 6);
+}
+
+/** The values of a row without their lengths, by column; null is NULL. */
+export type RowValues = readonly (Buffer | null)[];
+
+/** The rows of one event. An update has two images for each row: before, and after. */
+export class EventRows {
+  readonly columns: readonly MappedColumn[];
+  readonly imagesPerRow: number;
+  /** The bytes before the first row. */
+  readonly head: Buffer;
+  readonly #body: Buffer;
+  /** Where each image begins, and where the last one ends. */
+  readonly #starts: number[] = [];
+
+  /**
+   * `body` is the event without its header and checksum. Throws `BytesError` or `RangeError` if the
+   * rows do not fit the columns, or lack some of them.
+   */
+  constructor(body: Buffer, columns: readonly MappedColumn[], imagesPerRow: number) {
+    this.columns = columns;
+    this.imagesPerRow = imagesPerRow;
+    this.#body = body;
+    this.head = body.subarray(0, firstRowAt(body, columns.length, imagesPerRow));
+    let at = this.head.length;
+    for (; at < body.length; at = this.#readImage(at, null)) this.#starts.push(at);
+    if (at > body.length || this.#starts.length % imagesPerRow !== 0)
+      throw new BytesError('a row is longer than its event');
+    this.#starts.push(at);
+  }
+
+  get count(): number {
+    return (this.#starts.length - 1) / this.imagesPerRow;
+  }
+
+  /** The rows from `first` up to, but not including, `end`. */
+  bytes(first: number, end: number): Buffer {
+    const [from, to] = [first * this.imagesPerRow, end * this.imagesPerRow];
+    return this.#body.subarray(this.#starts[from], this.#starts[to]);
+  }
+
+  values(row: number, image: number): RowValues {
+    const values: (Buffer | null)[] = [];
+    this.#readImage(this.#starts[row * this.imagesPerRow + image] ?? 0, values);
+    return values;
+  }
+
+  /** Returns the end of the image. */
+  #readImage(start: number, values: (Buffer | null)[] | null): number {
+    const body = this.#body;
+    let at = start + ((this.columns.length + 7) >> 3);
+    let index = 0;
+    for (const { valueBytes, lengthBytes } of this.columns) {
+      if (isBitSet(body, start, index)) values?.push(null);
+      else {
+        const from = at + lengthBytes;
+        at = from + (lengthBytes === 0 ? valueBytes : body.readUIntLE(at, lengthBytes));
+        values?.push(body.subarray(from, at));
+      }
+      index += 1;
+    }
+    return at;
+  }
+}
+
+/** Throws `BytesError` unless each image has all columns. */
+export function firstRowAt(body: Buffer, columnCount: number, imagesPerRow: number): number {
+  const reader = new ByteReader(body, 8 + body.readUInt16LE(8));
+  if (columnCount === 0 || reader.lengthEncodedInteger() !== BigInt(columnCount))
+    throw new BytesError('the rows have other columns than their table');
+  for (let image = 0; image < imagesPerRow; image += 1) {
+    const present = reader.bytes((columnCount + 7) >> 3);
+    for (let column = 0; column < columnCount; column += 1) {
+      if (!isBitSet(present, 0, column))
+        throw new BytesError('a row lacks columns, because binlog_row_image was not FULL');
+    }
+  }
+  return reader.offset;
+}
+
+export function isBitSet(bytes: Uint8Array, bitmapAt: number, bit: number): boolean {
+  return (((bytes[bitmapAt + (bit >> 3)] ?? 0) >> (bit & 7)) & 1) === 1;
+}
+
+/** A text that is equal for two lists of values exactly if their bytes are. */
+export function valuesText(values: RowValues): string {
+  let text = '';
+  for (const value of values)
+    text += value === null ? '-' : `${value.length}:${value.toString('latin1')}`;
+  return text;
+}
