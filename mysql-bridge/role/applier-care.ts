@@ -22,6 +22,8 @@ export interface ApplierCareOptions {
   readonly rebuilds: Rebuilds;
   /** The server that follows or catches up; null when none does. */
   readonly server: () => FollowingServer | null;
+  /** Discards the relay log, and connects to the feed again. */
+  readonly followAgain: (admin: ServerAdmin) => Promise<void>;
   /** Its server cannot go on as it is. If it is to be rebuilt, its turn has come. */
   readonly onJudged: (trust: Trust) => void;
   /**
@@ -84,11 +86,43 @@ export class ApplierCare {
   /**
    * The applier has stopped with an error, and is looked at again every two seconds. Never rejects.
    */
-  async look(): Promise<void> {
+  look(): Promise<void> {
+    return this.#alone(() => this.#look());
+  }
+
+  /**
+   * The server has applied nothing since the last poll, although it is behind. A careful retry
+   * begins from here, without waiting for the next `look`. Never rejects.
+   */
+  async stalled(): Promise<void> {
+    const following = this.#options.server();
+    if (following === null || this.#options.parts.replay === undefined) return;
+    await this.#alone(async () => {
+      const failure = await this.#failureOf(following);
+      if (failure !== null) await this.#retryCarefully(failure, following.admin);
+    });
+  }
+
+  /** False if the feed has no other form of the transaction. */
+  async #retryCarefully(failure: ApplierFailure, admin: ServerAdmin): Promise<boolean> {
+    const { parts, server, followAgain, onJudged } = this.#options;
+    const { kind } = judgeApplierError(failure);
+    if (server()?.admin !== admin || (kind !== 'data' && kind !== 'server')) return false;
+    if (parts.replay?.retry(failure) !== true) return false;
+    try {
+      await followAgain(admin);
+    } catch (thrown) {
+      const reason = `replication could not be restarted: ${messageOf(thrown)}`;
+      if (server()?.admin === admin) onJudged({ kind: 'restart', reason });
+    }
+    return true;
+  }
+
+  async #alone(work: () => Promise<void>): Promise<void> {
     if (this.#isLooking) return;
     this.#isLooking = true;
     try {
-      await this.#look();
+      await work();
     } catch (thrown) {
       endOnAssertion(thrown);
       this.#options.parts.logger.warn('applier-unknown', { reason: messageOf(thrown) });
@@ -103,7 +137,7 @@ export class ApplierCare {
     if (following === null) return;
     const { admin } = following;
     const failure = await this.#failureOf(following);
-    if (failure === null) return;
+    if (failure === null || (await this.#retryCarefully(failure, admin))) return;
     const freeBytes = await parts.server.freeBytes();
     if (server()?.admin !== admin) return;
     const before = this.standstill;

@@ -220,6 +220,12 @@ export interface ScheduledEvents {
   stop(): void;
 }
 
+/** The feed of this node's server, which can send a refused transaction in another form. */
+export interface CarefulReplay {
+  /** True if the transaction will be sent in another form when the server connects again. */
+  retry(failure: ApplierFailure): boolean;
+}
+
 export interface BridgeParts {
   readonly raft: Raft;
   readonly server: MySqlServer;
@@ -242,6 +248,8 @@ export interface BridgeParts {
   readonly beforeServing?: () => Promise<void>;
   /** Absent: servers are built from the whole log alone. */
   readonly snapshots?: SnapshotSupply;
+  /** Absent: a refused transaction is only retried as it is. */
+  readonly replay?: CarefulReplay;
   /** Removes the binlog; answers the GTIDs in it that were not committed. */
   cutBinlog(isCommitted: (gtid: Gtid) => boolean): Promise<readonly string[]>;
 }

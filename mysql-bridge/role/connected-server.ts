@@ -5,7 +5,13 @@ import type { Gtid } from '../binlog/gtid.ts';
 import { GtidSet } from '../binlog/gtid-set.ts';
 import { comparePositions } from '../binlog/position.ts';
 import { ApplierWatch } from './applier-watch.ts';
-import type { BridgeOptions, BridgeParts, Intake, ServerAdmin } from './bridge-parts.ts';
+import type {
+  BridgeOptions,
+  BridgeParts,
+  Intake,
+  ServerAdmin,
+  SourceAddress,
+} from './bridge-parts.ts';
 import { ExecutedMemory } from './core/executed-memory.ts';
 
 export const unackedPollMs = 5;
@@ -41,6 +47,7 @@ export class ConnectedServer {
   #seen: SeenServer = { executed: new GtidSet(), appliedIndex: logIndex(0), admin: null };
   /** No crash takes this life of the server back before this index. */
   #durable: { readonly index: LogIndex; readonly admin: ServerAdmin } | null = null;
+  #channelChange: Promise<unknown> = Promise.resolve();
 
   constructor(parts: BridgeParts, { readerHoldMs }: Pick<BridgeOptions, 'readerHoldMs'>) {
     this.#parts = parts;
@@ -102,6 +109,22 @@ export class ConnectedServer {
     this.#intake = intake;
   }
 
+  /** Discards the relay log, and replicates from what the server has executed. */
+  follow(admin: ServerAdmin, source: SourceAddress): Promise<void> {
+    return this.#changeChannel(() => admin.follow(source));
+  }
+
+  stopFollowing(admin: ServerAdmin): Promise<void> {
+    return this.#changeChannel(() => admin.stopFollowing());
+  }
+
+  /** A change takes several statements, which must not interleave with those of another change. */
+  #changeChannel(change: () => Promise<void>): Promise<void> {
+    const changed = this.#channelChange.then(change);
+    this.#channelChange = changed.catch(() => undefined);
+    return changed;
+  }
+
   /** Takes effect before it returns. */
   stopAcks(): void {
     this.#intake?.stopAcks();
@@ -113,6 +136,7 @@ export class ConnectedServer {
     this.#intake = null;
     this.#admin?.close();
     this.#admin = null;
+    this.#channelChange = Promise.resolve();
     this.applier.forget();
   }
 

@@ -268,7 +268,7 @@ export class RoleTasks {
     void this.#newEventKeeper()?.prepare();
     await admin.setFlush('replica');
     await admin.setEventScheduler(false);
-    await admin.follow(this.#options.source);
+    await this.#server.follow(admin, this.#options.source);
   }
 
   async #catchUp(term: number, signal: AbortSignal): Promise<void> {
@@ -308,7 +308,10 @@ export class RoleTasks {
     const admin = this.#server.running;
     const intake = this.#server.intake;
     if (intake === null) throw new RoleTaskError('MYSQL_NOT_RUNNING', 'no dump is attached');
-    await Promise.all([this.#parts.gate.endLocalReadOnlySessions(), admin.stopFollowing()]);
+    await Promise.all([
+      this.#parts.gate.endLocalReadOnlySessions(),
+      this.#server.stopFollowing(admin),
+    ]);
     const [{ executed, errant }] = await Promise.all([
       this.#server.findErrant(),
       admin.setFlush('primary'),

@@ -50,6 +50,7 @@ export class ServerWatch {
       parts,
       rebuilds,
       server: () => this.#following(),
+      followAgain: (admin) => server.follow(admin, options.source),
       onJudged: feedJudged,
       onChange: onStandstill,
       onStuck: around.onStuck,
@@ -149,7 +150,11 @@ export class ServerWatch {
     }
     this.#applier.executed(executed);
     await this.#around.rebuilds.executed(executed);
+    const appliedBefore = this.#server.appliedIndex;
     await this.#server.reportApplied(executed);
+    const { appliedIndex } = this.#server;
+    const isBehind = appliedIndex < this.#around.parts.raft.status.commitIndex;
+    if (isBehind && appliedIndex === appliedBefore) await this.#applier.stalled();
     await this.#lookForMissing(executed);
     this.#trustedPolls += 1;
   }

@@ -2,6 +2,7 @@ import { readFile } from 'node:fs/promises';
 import { z } from 'zod';
 import { replaceFile } from '../../base/durable-files.ts';
 import { codeOf } from '../../base/errors.ts';
+import type { RetriedRows } from './core/retried-rows.ts';
 import type { ReseedWish } from './verification-status.ts';
 
 const noteSchema = z.object({
@@ -15,12 +16,16 @@ const noteSchema = z.object({
       primary: z.string(),
     })
     .nullable(),
+  retried: z
+    .object({ first: z.number(), last: z.number(), tables: z.array(z.string()).nullable() })
+    .nullish(),
 });
 
 /** What a node must remember of verification across restarts. */
 export class VerificationNote {
   verifiedIndex = 0;
   reseed: ReseedWish | null = null;
+  retried: RetriedRows | null = null;
   readonly #path: string;
   #saved = '';
   #saving: Promise<unknown> = Promise.resolve();
@@ -38,6 +43,7 @@ export class VerificationNote {
       const note = noteSchema.parse(JSON.parse(await readFile(this.#path, 'utf8')));
       this.verifiedIndex = note.verifiedIndex;
       this.reseed = note.reseed;
+      this.retried = note.retried ?? null;
     } catch (thrown) {
       this.verifiedIndex = codeOf(thrown) === 'ENOENT' ? lastIndex : 0;
     }
@@ -46,8 +52,8 @@ export class VerificationNote {
   /** The present values are durable when it settles. */
   save(): Promise<void> {
     const saved = this.#saving.then(async () => {
-      const { verifiedIndex, reseed } = this;
-      const text = `${JSON.stringify({ version: 1, verifiedIndex, reseed })}\n`;
+      const { verifiedIndex, reseed, retried } = this;
+      const text = `${JSON.stringify({ version: 1, verifiedIndex, reseed, retried })}\n`;
       if (text !== this.#saved) await replaceFile(this.#path, text);
       this.#saved = text;
     });

@@ -2,7 +2,9 @@ import { after } from '../../base/clock.ts';
 import { messageOf } from '../../base/errors.ts';
 import { endOnAssertion } from '../../base/fatal.ts';
 import { CompareError, type CompareRequest } from '../compare/compare-protocol.ts';
+import type { TableName } from '../compare/core/table-sql.ts';
 import type { RoleState } from '../role/core/role-types.ts';
+import { joinRetriedRows, retriedRowsOf } from './core/retried-rows.ts';
 import { Reseeder } from './reseeder.ts';
 import { StatementLog } from './statement-log.ts';
 import { VerificationNote } from './verification-note.ts';
@@ -91,6 +93,16 @@ export class Verification {
     await promise;
     this.#urgent.delete(resolve);
     stopTimer();
+  }
+
+  /**
+   * This server applies the transaction at `index` in a careful form. All rows of its tables are
+   * compared with the other nodes as soon as possible; null stands for all tables. The request is
+   * on disk when the promise settles, unless the disk fails. Never rejects.
+   */
+  async compareRetried(index: number, tables: readonly TableName[] | null): Promise<void> {
+    this.#note.retried = joinRetriedRows([this.#note.retried, retriedRowsOf(index, tables)]);
+    await this.#save();
   }
 
   /** The primary has found this server equal to its own. Rejects with CompareError. */

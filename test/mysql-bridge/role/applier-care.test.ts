@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { Bridge } from '../../../mysql-bridge/role/bridge.ts';
 import { logIndex, nodeId } from '../../../raft/core/types.ts';
-import { fakeOptions, settle } from './bridge-fakes.ts';
+import { FakeWorld, fakeOptions, settle } from './bridge-fakes.ts';
 import { replica, type TestNode } from './test-bridge.ts';
 
 // What becomes of a server whose applier stopped with an error. Goal: it keeps its data, and is
@@ -116,4 +116,26 @@ test('a server without room for a second one beside it is not touched', async ()
 
   expect(node.world.calls.list).not.toContain('condemn');
   expect(node.bridge.status.complaints.join()).toContain('waits: no room');
+});
+
+test('a transaction that the feed can send in a careful form is received again within a second', async () => {
+  const world = new FakeWorld();
+  const answers = [true];
+  const replay = { retry: (): boolean => answers.shift() ?? false };
+  const bridge = new Bridge({ ...world.parts, replay }, fakeOptions);
+  await bridge.open();
+  world.follow(2);
+  world.raft.change({ commitIndex: logIndex(1000) });
+  await settle();
+  world.calls.taken();
+  world.admin.failure = { gtid, number: 1032, error: 'why', statement: 'DELETE' };
+
+  for (let passed = 0; passed < 1000; passed += 100) {
+    world.clock.advance(100);
+    await settle();
+  }
+  const calls = world.calls.taken();
+  await bridge.close();
+
+  expect(calls).toEqual(['follow']);
 });
