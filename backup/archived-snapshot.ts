@@ -3,6 +3,7 @@ import { zstdDecompress } from 'node:zlib';
 import { BytesError, fromUtf8, utf8 } from '../base/bytes.ts';
 import { crc32 } from '../base/crc32.ts';
 import { TaskWindow } from '../base/task-window.ts';
+import { PageScanner } from '../mysql-bridge/server/page-check.ts';
 import type { SnapshotLabel } from '../mysql-bridge/snapshot/core/snapshot-status.ts';
 import { labelOf } from '../mysql-bridge/snapshot/core/snapshot-status.ts';
 import type { SnapshotCopy } from '../mysql-bridge/snapshot/snapshot-files.ts';
@@ -43,11 +44,10 @@ export async function archiveSnapshot(
     await writes.add(compress(bytes).then((packed) => store.put(object, packed)));
   }
   await writes.finish();
-  await putNote(store, note);
-  const archived = archivedOf(note);
   // A file that two attempts have brought was checked by neither.
-  if (names.has(`${name}.0.zst`)) await readWhole(await openArchivedSnapshot(store, archived));
-  return archived;
+  if (names.has(`${name}.0.zst`)) await readWhole(storedCopy(store, note));
+  await putNote(store, note);
+  return archivedOf(note);
 }
 
 /** The snapshots that have an intact note among these objects, oldest first. */
@@ -134,11 +134,15 @@ export async function openArchivedSnapshot(
   const { note, lost } = await readNote(store, snapshotName(snapshot));
   if (note === null)
     throw new SnapshotDamagedError(snapshot.index, `${snapshotName(snapshot)}.json`);
+  return { ...storedCopy(store, note), lostNotes: lost };
+}
+
+function storedCopy(store: ObjectStore, note: SnapshotNote): SnapshotCopy {
   const load = async (block: number, length: number): Promise<Uint8Array> => {
-    const name = `${snapshotName(snapshot)}.${block}.zst`;
+    const name = `${snapshotName(note)}.${block}.zst`;
     const packed = (await store.get(name)) ?? new Uint8Array(0);
     return await unpack(packed, length).catch(() => {
-      throw new SnapshotDamagedError(snapshot.index, name);
+      throw new SnapshotDamagedError(note.index, name);
     });
   };
   const total = bytesOf(note);
@@ -156,7 +160,6 @@ export async function openArchivedSnapshot(
   });
   return {
     note,
-    lostNotes: lost,
     async *read(file, from) {
       const place = places[file] ?? { start: 0, end: 0 };
       for (let at = place.start + from; at < place.end; ) {
@@ -173,7 +176,7 @@ export async function openArchivedSnapshot(
   };
 }
 
-/** Rejects with RAFT_SNAPSHOT_DAMAGED unless each file is as the note says. */
+/** Rejects with RAFT_SNAPSHOT_DAMAGED unless each file matches the note and has intact pages. */
 export async function readWhole(
   copy: SnapshotCopy,
   onBytes = (_bytes: number): void => undefined,
@@ -198,7 +201,12 @@ async function* checkedBytes(copy: SnapshotCopy, skipped: number): AsyncGenerato
     start += file.bytes;
     if (from >= file.bytes) continue;
     const sum = { bytes: from, crc32: 0 };
+    // Nodes of release 0.2.0 do not check the pages of their snapshots.
+    const pages = from === 0 ? new PageScanner(file.path) : null;
     for await (const piece of copy.read(at, from)) {
+      const [damaged] = pages?.take(piece) ?? [];
+      if (damaged !== undefined)
+        throw new SnapshotDamagedError(copy.note.index, `page ${damaged.page} of ${file.path}`);
       sum.bytes += piece.length;
       sum.crc32 = crc32(piece, sum.crc32);
       yield piece;

@@ -11,11 +11,11 @@ import { madeSnapshot } from '../mysql-bridge/snapshot/made-snapshot.ts';
 
 const clock = new SystemClock();
 const tables = Array.from({ length: 200 }, (_, at) => [
-  `shop/t${at}.ibd`,
+  `shop/t${at}.dat`,
   `rows of ${at}`.padEnd(100_000),
 ]);
 const contents: Readonly<Record<string, string>> = {
-  ibdata1: 'x'.repeat(2_000_000),
+  large: 'x'.repeat(2_000_000),
   'shop/': '',
   ...Object.fromEntries(tables),
   'z/': '',

@@ -186,12 +186,36 @@ test('a snapshot that is damaged at its node does not count in the archive', asy
   );
 });
 
+test('a snapshot with a damaged page does not count in the archive, even if its copy is resumed', async () => {
+  using folder = temporaryFolder();
+  const store = folderStore(folder.path);
+  const pageBytes = 16_384;
+  // The first page has no checksum, page 1100 holds garbage, and the others are unwritten.
+  const bytes = Buffer.alloc(1101 * pageBytes).fill('garbage', 1100 * pageBytes);
+  for (const offset of [0, 100, pageBytes - 8]) bytes.writeUInt32BE(0xdeadbeef, offset);
+  const files = [{ path: 'shop/a.ibd', bytes: bytes.length, crc32: crc32(bytes) }];
+  const copy = {
+    note: { ...snapshotAt(2).note, files },
+    read: (_file: number, from: number) =>
+      Readable.from([bytes.subarray(from, -pageBytes), bytes.subarray(-pageBytes)]),
+  };
+
+  for (const attempt of ['first', 'resumed']) {
+    await expect(
+      archiveSnapshot(store, copy, () => undefined),
+      attempt,
+    ).rejects.toThrow('page 1100 of shop/a.ibd of snapshot 2 is damaged');
+    expect(await store.list()).toContain(`${snapshotName(copy.note)}.0.zst`);
+    expect(await store.list()).not.toContain(`${snapshotName(copy.note)}.json`);
+  }
+});
+
 test('a snapshot with more blocks than are written at once is archived intact', async () => {
   using folder = temporaryFolder();
   const store = folderStore(folder.path);
   const contents = Array.from({ length: 15 }, (_, at) => Buffer.alloc(7_000_001, `file ${at}`));
   const files = contents.map((bytes, at) => ({
-    path: `t${at}.ibd`,
+    path: `t${at}.dat`,
     bytes: bytes.length,
     crc32: crc32(bytes),
   }));

@@ -3,6 +3,7 @@ import { closeSync, mkdtempSync, openSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type Connection, createConnection } from 'mysql2/promise';
+import type { MySqlInstallation } from '../../mysql-bridge/server/mysql-server.ts';
 import { eventually } from './eventually.ts';
 import { lowPort } from './low-port.ts';
 import { testInstallation } from './mysql-server.ts';
@@ -27,8 +28,14 @@ export class StockMySql implements AsyncDisposable {
     this.#command = options.command;
   }
 
-  static async start(): Promise<StockMySql> {
-    const installation = await testInstallation();
+  /** `options` are further arguments of mysqld. */
+  static async start(
+    wanted: {
+      readonly installation?: MySqlInstallation;
+      readonly options?: readonly string[];
+    } = {},
+  ): Promise<StockMySql> {
+    const installation = wanted.installation ?? (await testInstallation());
     const [program = '', ...words] = installation.mysqldCommand;
     const folder = mkdtempSync(join(tmpdir(), 'binraft-stock-'));
     const own = [
@@ -37,6 +44,7 @@ export class StockMySql implements AsyncDisposable {
         `--datadir=${join(folder, 'data')}`,
         ...(process.getuid?.() === 0 ? ['--user=root'] : []),
       ],
+      ...(wanted.options ?? []),
     ];
     execFileSync(program, [...own, '--initialize-insecure'], { stdio: 'ignore' });
     const port = await lowPort();
