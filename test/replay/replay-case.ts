@@ -5,7 +5,7 @@
 export interface ReplayCase {
   readonly name: string;
   readonly statements: readonly string[];
-  /** The address of a public report of this kind of fault, which may have been fixed since. */
+  /** The public report that suggested the case. Its fault may be fixed, or be in another tool. */
   readonly report?: string;
 }
 

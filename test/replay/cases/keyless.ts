@@ -80,4 +80,94 @@ export const keylessCases: readonly ReplayCase[] = [
       'DELETE FROM t ORDER BY id DESC',
     ],
   },
+  {
+    name: 'Function that lowers an indexed value twice',
+    report: 'https://github.com/percona/percona-server/pull/5538',
+    statements: [
+      'CREATE TABLE t (n INT, INDEX (n))',
+      'INSERT INTO t VALUES (9), (20)',
+      'CREATE FUNCTION f() RETURNS INT DETERMINISTIC BEGIN UPDATE t SET n = n - 1; RETURN 1; END',
+      'DO f(), f(), f()',
+    ],
+  },
+  {
+    name: 'Rows that are equal under their collation',
+    statements: [
+      'CREATE TABLE t (s VARCHAR(5) COLLATE utf8mb4_general_ci, n INT, INDEX (s))',
+      "INSERT INTO t VALUES ('a', 0), ('A', 0), ('ä', 0), ('a ', 0)",
+      "UPDATE t SET n = 1 WHERE HEX(s) = '41'",
+      "DELETE FROM t WHERE HEX(s) = '6120'",
+    ],
+  },
+  {
+    name: 'Rows with JSON values that compare as equal',
+    statements: [
+      'CREATE TABLE t (j JSON)',
+      "INSERT INTO t VALUES ('1'), ('1.0'), (CAST(1.00 AS JSON))",
+      "DELETE FROM t WHERE JSON_TYPE(j) = 'DOUBLE'",
+    ],
+  },
+  {
+    name: 'Rows with zero and negative zero',
+    statements: [
+      'CREATE TABLE t (x DOUBLE)',
+      'INSERT INTO t VALUES (0e0), (-0e0)',
+      "DELETE FROM t WHERE CONCAT(x) = '-0'",
+    ],
+  },
+  {
+    name: 'Rows with NULL in a unique key',
+    report: 'https://bugs.mysql.com/bug.php?id=69831',
+    statements: [
+      'CREATE TABLE t (a VARCHAR(9), b VARCHAR(9), n INT, UNIQUE (a, b))',
+      "INSERT INTO t VALUES ('x', NULL, 1), ('x', NULL, 2), (NULL, NULL, 3), ('x', '', 4)",
+      'UPDATE t SET n = n + 1 WHERE n > 1',
+    ],
+  },
+  {
+    name: 'Table whose only index is FULLTEXT',
+    statements: [
+      'CREATE TABLE t (body TEXT, n INT, FULLTEXT (body))',
+      "INSERT INTO t VALUES ('first text', 1), ('second text', 2)",
+      'UPDATE t SET n = n + 10',
+    ],
+  },
+  {
+    name: 'Table whose only index is multi-valued',
+    statements: [
+      'CREATE TABLE t (j JSON, n INT, INDEX ((CAST(j AS UNSIGNED ARRAY))))',
+      "INSERT INTO t VALUES ('[1, 2]', 1), ('[]', 2), (NULL, 3)",
+      'UPDATE t SET n = n + 10',
+      'DELETE FROM t WHERE n = 12',
+    ],
+  },
+  {
+    name: 'BLOB rows that move between partitions',
+    report: 'https://github.com/percona/percona-server/pull/5162',
+    statements: [
+      'CREATE TABLE t (n INT, b BLOB, INDEX (n)) PARTITION BY HASH (n) PARTITIONS 3',
+      "INSERT INTO t VALUES (1, REPEAT('a', 900)), (2, REPEAT('b', 900)), (3, REPEAT('c', 20000))",
+      'UPDATE t SET n = n + 1',
+      'DELETE FROM t ORDER BY n LIMIT 2',
+    ],
+  },
+  {
+    name: 'Virtual JSON column in the old image of a row',
+    report: 'https://bugs.mysql.com/bug.php?id=88791',
+    statements: [
+      "CREATE TABLE t (j JSON, wrapped JSON AS (JSON_OBJECT('v', j)))",
+      "INSERT INTO t (j) VALUES ('1'), ('2')",
+      'UPDATE t SET j = JSON_ARRAY(j)',
+    ],
+  },
+  {
+    name: 'Table whose only index is on a virtual column',
+    report: 'https://bugs.mysql.com/bug.php?id=106770',
+    statements: [
+      'CREATE TABLE t (n INT, twice INT AS (n * 2), INDEX (twice))',
+      'INSERT INTO t (n) VALUES (1), (2), (NULL)',
+      'UPDATE t SET n = 5 WHERE n = 1',
+      'DELETE FROM t WHERE n = 2',
+    ],
+  },
 ];
