@@ -1,4 +1,5 @@
 import type { JsonBytes } from '../../base/json-bytes.ts';
+import { extendsAscii, textReaderOf } from '../../mysql-bridge/charsets/character-sets.ts';
 import { jsonDocumentText } from '../../mysql-bridge/rows/binary-json.ts';
 import { BinlogType, type MappedColumn } from '../../mysql-bridge/rows/column-types.ts';
 import {
@@ -14,7 +15,6 @@ import {
   writeTimestamp,
 } from '../../mysql-bridge/rows/times.ts';
 import { notDecodable } from '../errors.ts';
-import { extendsAscii, textReaderOf } from './character-sets.ts';
 
 /** Writes the value between two offsets as JSON. */
 export type ValueWriter = (out: JsonBytes, bytes: Buffer, start: number, end: number) => void;

@@ -1,8 +1,8 @@
 import { readQueryStatus } from '../../mysql-bridge/binlog/query-status.ts';
 import type { QueryEvent } from '../../mysql-bridge/binlog/statement-events.ts';
-import { SqlLexer, usualDialect } from '../../proxy/core/guard/sql-lexer.ts';
+import { readUtf8, textReaderOf } from '../../mysql-bridge/charsets/character-sets.ts';
+import { SqlLexer, usualDialect } from '../../mysql-bridge/sql/sql-lexer.ts';
 import { hiddenSchemas, type TableChoice } from '../table-choice.ts';
-import { readUtf8, textReaderOf } from './character-sets.ts';
 
 // Decides which logged statements a consumer gets. Only known kinds of DDL pass, so that no
 // statement about accounts can, whatever its form.

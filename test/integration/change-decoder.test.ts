@@ -6,7 +6,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { SystemClock } from '../../base/clock.ts';
 import type { ChangeBatch } from '../../changes/batcher.ts';
 import { type ConsumerRequest, streamChanges } from '../../changes/change-stream.ts';
-import { textReaderOf } from '../../changes/decode/character-sets.ts';
+import { textReaderOf } from '../../mysql-bridge/charsets/character-sets.ts';
 import { type ChangeEvent, type EventRow, parseEvent } from '../changes/change-event.ts';
 import { type ColumnKind, columnKinds } from '../changes/column-arbitraries.ts';
 import { startPlainPrimary } from '../changes/plain-primary.ts';

@@ -2,7 +2,7 @@ import type { LoggedStatement } from '../../backup/archived-transactions.ts';
 import { utf8 } from '../../base/bytes.ts';
 import { quoteName } from '../../base/quote-name.ts';
 import type { TableName } from '../../mysql-bridge/compare/core/table-sql.ts';
-import { SqlLexer, type SqlToken } from '../../proxy/core/guard/sql-lexer.ts';
+import { SqlLexer, type SqlToken } from '../../mysql-bridge/sql/sql-lexer.ts';
 
 // Finds the statement that somebody remembers, however it was spelled. Pure.
 

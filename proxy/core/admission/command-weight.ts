@@ -1,6 +1,6 @@
 import { fromLatin1 } from '../../../base/bytes.ts';
 import { CommandCode } from '../../../mysql-bridge/protocol/constants.ts';
-import { type SqlToken, tokensOf } from '../guard/sql-lexer.ts';
+import { type SqlToken, tokensOf } from '../../../mysql-bridge/sql/sql-lexer.ts';
 import type { Run } from '../wire/wire-cutter.ts';
 
 /**

@@ -1,7 +1,7 @@
 import { fromLatin1 } from '../../../base/bytes.ts';
 import { CommandCode } from '../../../mysql-bridge/protocol/constants.ts';
+import { tokensOf, unquoted } from '../../../mysql-bridge/sql/sql-lexer.ts';
 import type { ToldError } from '../client-error.ts';
-import { tokensOf, unquoted } from '../guard/sql-lexer.ts';
 import type { Run } from '../wire/wire-cutter.ts';
 import { staleMsMax } from './account-settings.ts';
 

@@ -1,7 +1,7 @@
 import { quoteName } from '../../../base/quote-name.ts';
+import { lowerAscii, type SqlDialect, tokensOf } from '../../../mysql-bridge/sql/sql-lexer.ts';
 import type { OwnAnswer, Script } from '../own-statements.ts';
 import { invisibleKey, type KeyChange } from './key-change.ts';
-import { lowerAscii, type SqlDialect, tokensOf } from './sql-lexer.ts';
 
 // Each server runs an ALTER TABLE by itself. When the statement numbers rows, the numbers depend on
 // two things that are not replicated: the order of the rows in a table without a key, and the

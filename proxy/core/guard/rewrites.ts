@@ -1,7 +1,7 @@
 import { fromLatin1, latin1 } from '../../../base/bytes.ts';
-import { SecondByteMask } from './character-sets.ts';
+import { SecondByteMask } from '../../../mysql-bridge/sql/double-byte-sets.ts';
+import type { SqlDialect } from '../../../mysql-bridge/sql/sql-lexer.ts';
 import { type Refusal, refuse } from './refusal.ts';
-import type { SqlDialect } from './sql-lexer.ts';
 import type { Statement } from './statement.ts';
 
 // Two settings of the nodes' servers would break ordinary statements, so one token of these

@@ -1,8 +1,8 @@
 import { clusterSettings } from '../../../mysql-bridge/protocol/cluster-settings.ts';
-import { doubleByteSetOf } from './character-sets.ts';
+import { doubleByteSetOf } from '../../../mysql-bridge/sql/double-byte-sets.ts';
+import type { SqlDialect } from '../../../mysql-bridge/sql/sql-lexer.ts';
 import { type Refusal, refuse } from './refusal.ts';
 import { isHarmless, restrictedSetting } from './session-settings.ts';
-import type { SqlDialect } from './sql-lexer.ts';
 import type { GuardContext, Statement } from './statement.ts';
 
 const globalScopes: ReadonlySet<string> = new Set(['global', 'persist', 'persist_only']);

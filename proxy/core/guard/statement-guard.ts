@@ -1,10 +1,16 @@
-import { doubleByteSetOf } from './character-sets.ts';
+import { doubleByteSetOf } from '../../../mysql-bridge/sql/double-byte-sets.ts';
+import {
+  type SqlDialect,
+  SqlLexer,
+  type SqlToken,
+  tokensOf,
+  usualDialect,
+} from '../../../mysql-bridge/sql/sql-lexer.ts';
 import { type KeyChange, keyChangeOf } from './key-change.ts';
 import { ProgramReader, programBodyOf } from './program-reader.ts';
 import type { Refusal } from './refusal.ts';
 import { type Rewrite, rewritesOf } from './rewrites.ts';
 import { clusterAssignments, dumpEdge, hintRefusal, readingChanges } from './setting-rules.ts';
-import { type SqlDialect, SqlLexer, type SqlToken, tokensOf, usualDialect } from './sql-lexer.ts';
 import { type GuardContext, Statement } from './statement.ts';
 import { isJudged, judgeStatement } from './statement-rules.ts';
 

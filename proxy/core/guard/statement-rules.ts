@@ -1,3 +1,4 @@
+import { type SqlToken, tokensOf, unquoted } from '../../../mysql-bridge/sql/sql-lexer.ts';
 import { accountRefusal, definerRefusal } from './account-rules.ts';
 import { computedRefusal } from './computed-rules.ts';
 import { fixedRefusal, fixedWords } from './fixed-rules.ts';
@@ -5,7 +6,6 @@ import { maintenanceRefusal, maintenanceWords } from './maintenance-rules.ts';
 import { type Refusal, refuse } from './refusal.ts';
 import { grantRefusal, rewritesOf } from './rewrites.ts';
 import { hintRefusal, settingRefusal } from './setting-rules.ts';
-import { type SqlToken, tokensOf, unquoted } from './sql-lexer.ts';
 import { type GuardContext, Statement } from './statement.ts';
 import { tableRefusal, writers } from './table-rules.ts';
 

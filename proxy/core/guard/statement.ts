@@ -1,5 +1,5 @@
+import type { SqlDialect, SqlToken } from '../../../mysql-bridge/sql/sql-lexer.ts';
 import type { Refusal } from './refusal.ts';
-import type { SqlDialect, SqlToken } from './sql-lexer.ts';
 
 /** What of a session decides how its statements are judged. */
 export interface GuardContext {

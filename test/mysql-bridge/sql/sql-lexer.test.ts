@@ -1,12 +1,12 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { utf8 } from '../../../../base/bytes.ts';
+import { utf8 } from '../../../base/bytes.ts';
 import {
   SqlLexer,
   type SqlToken,
   tokensOf,
   unquoted,
-} from '../../../../proxy/core/guard/sql-lexer.ts';
+} from '../../../mysql-bridge/sql/sql-lexer.ts';
 
 function textsOf(sql: string): string {
   return tokensOf(sql)

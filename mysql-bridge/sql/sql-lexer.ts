@@ -1,6 +1,6 @@
-import { fromLatin1, latin1 } from '../../../base/bytes.ts';
-import { closingQuoteAt } from '../../../base/quoted-text.ts';
-import { type DoubleByteSet, SecondByteMask } from './character-sets.ts';
+import { fromLatin1, latin1 } from '../../base/bytes.ts';
+import { closingQuoteAt } from '../../base/quoted-text.ts';
+import { type DoubleByteSet, SecondByteMask } from './double-byte-sets.ts';
 
 /** A piece of a statement. */
 export interface SqlToken {

@@ -26,3 +26,8 @@ export function libraryCodePoint(characterSet: string, character: Buffer): numbe
   const codePoint = text.codePointAt(0) ?? questionMark;
   return codePoint === 0xfffd ? questionMark : codePoint;
 }
+
+/** The bytes of one character in this set, according to the library. */
+export function libraryCharacter(characterSet: string, character: string): Buffer {
+  return iconv.encode(character, nearest[characterSet] ?? characterSet);
+}

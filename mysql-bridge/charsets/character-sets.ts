@@ -1,8 +1,9 @@
-import { notDecodable } from '../errors.ts';
+import { BytesError } from '../../base/bytes.ts';
 import { collationIds, corrections } from './character-table.ts';
-import { libraryCodePoint, questionMark } from './library-characters.ts';
+import { libraryCharacter, libraryCodePoint, questionMark } from './library-characters.ts';
 
-// Turns text in any of MySQL's character sets into the string that a client with utf8mb4 gets.
+// Turns text in any of MySQL's character sets into the string that a client with utf8mb4 gets,
+// and back.
 
 export type TextReader = (bytes: Buffer, start: number, end: number) => string;
 
@@ -47,7 +48,7 @@ const readers = new Map<string, TextReader | null>([
   ],
 ]);
 
-/** Null for the character set `binary`. Throws CHANGES_NOT_DECODABLE for an unknown collation. */
+/** Null for the character set `binary`. Throws `BytesError` for an unknown collation. */
 export function textReaderOf(collation: number): TextReader | null {
   const name = characterSetOf(collation);
   if (!readers.has(name))
@@ -55,12 +56,36 @@ export function textReaderOf(collation: number): TextReader | null {
   return readers.get(name) ?? null;
 }
 
+/**
+ * The bytes that a client with this collation sends for the text. Null if its character set lacks
+ * one of the characters. Throws `BytesError` for an unknown collation.
+ */
+export function encodeText(text: string, collation: number): Buffer | null {
+  const read = textReaderOf(collation);
+  if (read === null || read === readUtf8) return Buffer.from(text);
+  const name = characterSetOf(collation);
+  const runs = correctionsOf(name);
+  const characters = Array.from(text, (character) => {
+    const codePoint = character.codePointAt(0) ?? 0;
+    if (codePoint < 0x80) return Buffer.of(codePoint);
+    const corrected = runs
+      .filter(
+        (run) => run.codePoint <= codePoint && codePoint - run.codePoint <= run.last - run.first,
+      )
+      .map((run) => Buffer.from((run.first + codePoint - run.codePoint).toString(16), 'hex'));
+    const candidates = [libraryCharacter(name, character), ...corrected];
+    return candidates.find((bytes) => read(bytes, 0, bytes.length) === character);
+  });
+  return characters.every((bytes) => bytes !== undefined) ? Buffer.concat(characters) : null;
+}
+
 /** Whether a text whose bytes are all below 128 is ASCII. */
 export function extendsAscii(collation: number): boolean {
   return !/^(?:ucs2|utf16|utf32|swe7)/.test(characterSetOf(collation));
 }
 
-function characterSetOf(collation: number): string {
+/** Throws `BytesError` for an unknown collation. */
+export function characterSetOf(collation: number): string {
   for (const [name, ids] of Object.entries(collationIds)) {
     const isHere = ids.split(' ').some((range) => {
       const [first = 0, last = first] = range.split('-').map(Number);
@@ -68,7 +93,7 @@ function characterSetOf(collation: number): string {
     });
     if (isHere) return name;
   }
-  throw notDecodable(`this version of binraft does not know the collation with id ${collation}`);
+  throw new BytesError(`this version of binraft does not know the collation with id ${collation}`);
 }
 
 function characterReader(
@@ -89,12 +114,23 @@ function characterReader(
   };
 }
 
-function converterOf(name: string): (code: number, length: number) => number {
-  const runs = (corrections[name]?.split(' ') ?? []).map((run) => {
+/** The codes from `first` to `last` stand for `codePoint` and the code points after it. */
+interface Correction {
+  readonly first: number;
+  readonly last: number;
+  readonly codePoint: number;
+}
+
+function correctionsOf(name: string): readonly Correction[] {
+  return (corrections[name]?.split(' ') ?? []).map((run) => {
     const [codes = '', codePoint = ''] = run.split('=');
     const [first = 0, last = first] = codes.split('-').map((code) => Number.parseInt(code, 16));
     return { first, last, codePoint: Number.parseInt(codePoint, 16) };
   });
+}
+
+function converterOf(name: string): (code: number, length: number) => number {
+  const runs = correctionsOf(name);
   const convert = (code: number, length: number): number => {
     const run = runs.find(({ first, last }) => first <= code && code <= last);
     if (run !== undefined)
