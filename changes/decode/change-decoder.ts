@@ -13,12 +13,13 @@ import {
   headBytesOf,
   TransactionBoundaries,
 } from '../../mysql-bridge/binlog/transaction-boundary.ts';
-import { parseTableMap } from '../../mysql-bridge/rows/table-map.ts';
+import { parseTableMap, type TableMap } from '../../mysql-bridge/rows/table-map.ts';
 import { type ChangeBatch, ChangeBatcher } from '../batcher.ts';
 import { cursorText } from '../cursor.ts';
 import { RowEnvelope, statementEvent, tableFields } from '../envelope.ts';
 import { ChangesError, notDecodable } from '../errors.ts';
 import { TableChoice } from '../table-choice.ts';
+import { DeletesOnce } from './deletes-once.ts';
 import { type ImageColumn, imageColumnsOf, RowImages } from './row-images.ts';
 import { schemaChangeOf } from './statements.ts';
 
@@ -36,6 +37,7 @@ interface DecodedTable {
   /** The table map, to recognise it in later transactions. */
   readonly body: Buffer;
   readonly name: string;
+  readonly map: TableMap;
   readonly columns: readonly ImageColumn[];
   /** See `tableFields`. Null if the table is not chosen. */
   readonly fields: string | null;
@@ -49,6 +51,7 @@ interface OpenTransaction {
   row: number;
   /** Changes below this number were passed on before the connection was lost. */
   firstNew: number;
+  readonly deletes: DeletesOnce;
 }
 
 const operations: ReadonlyMap<number, 'c' | 'u' | 'd'> = new Map([
@@ -135,7 +138,7 @@ export class ChangeDecoder {
     if (unfinished !== null && unfinished.gtid !== gtid)
       throw notDecodable(`a node sent ${gtid} where another had begun ${unfinished.gtid}`);
     const firstNew = Math.max(unfinished?.row ?? 0, unfinished?.firstNew ?? 0);
-    this.#transaction = { id, gtid, timeMs, row: 0, firstNew };
+    this.#transaction = { id, gtid, timeMs, row: 0, firstNew, deletes: new DeletesOnce() };
     if (this.#tables.size > cachedTablesMax) this.#tables.clear();
   }
 
@@ -147,8 +150,9 @@ export class ChangeDecoder {
 
   *#takeRows(body: Buffer, type: number, transaction: OpenTransaction): Generator<ChangeBatch> {
     const op = operations.get(type) ?? 'c';
-    const { columns, fields } = this.#tableOf(body);
-    const images = new RowImages(body, columns, op === 'u' ? 2 : 1);
+    const { columns, fields, map } = this.#tableOf(body);
+    const current = transaction.deletes.corrected(type, body, map);
+    const images = new RowImages(current, columns, op === 'u' ? 2 : 1);
     while (images.hasMore && (fields === null || transaction.row < transaction.firstNew)) {
       images.write(null);
       if (op === 'u') images.write(null);
@@ -172,6 +176,7 @@ export class ChangeDecoder {
   ): void {
     if (type === EventType.rowsQuery) return;
     const table = operations.has(type) ? this.#tableOf(head) : null;
+    transaction.deletes.reset();
     if (table?.fields === null) transaction.row += 1;
     else {
       const what = table === null ? 'a statement' : `a row of ${table.name}`;
@@ -201,7 +206,13 @@ export class ChangeDecoder {
     }
     const key = table.key.map((column) => column.name ?? '');
     const fields = isChosen ? tableFields(table.schema, table.name, key) : null;
-    this.#tables.set(id, { body, name, fields, columns: imageColumnsOf(table, isChosen) });
+    this.#tables.set(id, {
+      body,
+      name,
+      fields,
+      map: table,
+      columns: imageColumnsOf(table, isChosen),
+    });
   }
 
   #takeStatement(body: Buffer, transaction: OpenTransaction): void {

@@ -1,4 +1,5 @@
 import type { JsonBytes } from '../../base/json-bytes.ts';
+import { firstRowAt, isBitSet } from '../../mysql-bridge/rows/rows-event.ts';
 import type { TableMap } from '../../mysql-bridge/rows/table-map.ts';
 import { notDecodable } from '../errors.ts';
 import { type ValueWriter, valueWriterOf } from './column-values.ts';
@@ -37,12 +38,7 @@ export class RowImages {
   constructor(body: Buffer, columns: readonly ImageColumn[], imagesPerRow: number) {
     this.#body = body;
     this.#columns = columns;
-    this.#at = 8 + body.readUInt16LE(8) + (columns.length < 251 ? 1 : 3);
-    for (let image = 0; image < imagesPerRow; image += 1) {
-      const presentAt = this.#skipBitmap();
-      if (!columns.every((_, column) => this.#isSet(presentAt, column)))
-        throw notDecodable('a row lacks columns, because binlog_row_image was not FULL');
-    }
+    this.#at = firstRowAt(body, columns.length, imagesPerRow);
   }
 
   get hasMore(): boolean {
@@ -52,12 +48,12 @@ export class RowImages {
   /** Writes the next image as a JSON object. Without `out`, it only passes over the image. */
   write(out: JsonBytes | null): void {
     const body = this.#body;
-    const nullsAt = this.#skipBitmap();
-    let at = this.#at;
+    const nullsAt = this.#at;
+    let at = nullsAt + ((this.#columns.length + 7) >> 3);
     let index = 0;
     for (const { valueBytes, lengthBytes, label, write } of this.#columns) {
       out?.bytes(label);
-      if (this.#isSet(nullsAt, index)) out?.bytes(nullValue);
+      if (isBitSet(body, nullsAt, index)) out?.bytes(nullValue);
       else {
         const start = at + lengthBytes;
         at = start + (lengthBytes === 0 ? valueBytes : body.readUIntLE(at, lengthBytes));
@@ -68,16 +64,5 @@ export class RowImages {
     }
     out?.bytes(imageEnd);
     this.#at = at;
-  }
-
-  /** Returns where the bitmap begins. */
-  #skipBitmap(): number {
-    const start = this.#at;
-    this.#at += (this.#columns.length + 7) >> 3;
-    return start;
-  }
-
-  #isSet(bitmapAt: number, bit: number): boolean {
-    return (((this.#body[bitmapAt + (bit >> 3)] ?? 0) >> (bit & 7)) & 1) === 1;
   }
 }

@@ -113,3 +113,19 @@ export function valuesText(values: RowValues): string {
     text += value === null ? '-' : `${value.length}:${value.toString('latin1')}`;
   return text;
 }
+
+/** The inverse of `EventRows.values`. */
+export function encodeImage(columns: readonly MappedColumn[], values: RowValues): Buffer {
+  const nulls = Buffer.alloc((columns.length + 7) >> 3);
+  const parts: Buffer[] = [nulls];
+  for (const [index, { lengthBytes }] of columns.entries()) {
+    const value = values[index] ?? null;
+    if (value === null) nulls[index >> 3] = (nulls[index >> 3] ?? 0) | (1 << (index & 7));
+    else {
+      const length = Buffer.alloc(lengthBytes);
+      if (lengthBytes > 0) length.writeUIntLE(value.length, 0, lengthBytes);
+      parts.push(length, value);
+    }
+  }
+  return Buffer.concat(parts);
+}

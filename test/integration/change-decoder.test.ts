@@ -99,6 +99,23 @@ test('generated, invisible and key columns are the same in events and in the cop
   expect((await eventsOf({ wantsCopy: true, tables: ['kinds'] })).map(shapeOf)).toEqual(events);
 });
 
+test.each(['PRIMARY KEY', ''])(
+  'a joined DELETE has one event for each row (id INT %s)',
+  async (key) => {
+    await run(`DROP DATABASE IF EXISTS family; CREATE DATABASE family;
+    CREATE TABLE family.p (id INT PRIMARY KEY);
+    CREATE TABLE family.c (id INT ${key}, p INT, FOREIGN KEY (p) REFERENCES p (id) ON DELETE CASCADE);
+    INSERT INTO family.p VALUES (1); INSERT INTO family.c VALUES (11, 1), (12, 1)`);
+    const cursor = await now();
+    await run(
+      'DELETE family.p, family.c FROM family.p LEFT JOIN family.c ON c.p = p.id WHERE p.id = 1',
+    );
+    const deleted = (await eventsOf({ cursor })).map(({ before }) => before?.['id']);
+    const logsCascades = Number.parseInt(mysql.installation.version, 10) >= 9;
+    expect(deleted).toEqual(logsCascades ? [11, 12, 1] : [1, 11]);
+  },
+);
+
 test('DDL comes as events, and account statements and the schema mysql never do', async () => {
   const cursor = await now();
   await run(`CREATE USER reader IDENTIFIED BY 'secret'; /* table */ ALTER USER reader ACCOUNT LOCK;

@@ -1,0 +1,42 @@
+import { EventType } from '../../mysql-bridge/binlog/event-types.ts';
+import {
+  EventRows,
+  encodeImage,
+  RowsFlag,
+  rowsFlagsAt,
+  tableIdOf,
+} from '../../mysql-bridge/rows/rows-event.ts';
+import { StaleDeletes } from '../../mysql-bridge/rows/stale-deletes.ts';
+import type { TableMap } from '../../mysql-bridge/rows/table-map.ts';
+
+/** Removes the second delete that MySQL logs for a row which a cascade has deleted. */
+export class DeletesOnce {
+  #statement: StaleDeletes | null = null;
+
+  /** Takes each row event of a transaction, without its header and checksum. */
+  corrected(type: number, body: Buffer, { columns, key }: TableMap): Buffer {
+    const flags = body.readUInt16LE(rowsFlagsAt);
+    const stale = this.#statement ?? new StaleDeletes();
+    this.#statement = (flags & RowsFlag.endOfStatement) === 0 ? stale : null;
+    const positions = key.map((column) => columns.indexOf(column));
+    const head = { type, flags, tableId: tableIdOf(body), key: positions };
+    if (!stale.needs(head)) return body;
+    const rows = new EventRows(body, columns, type === EventType.updateRows ? 2 : 1);
+    const event = { ...head, rows };
+    const parts = [rows.head];
+    let first = 0;
+    for (let row = 0; row < rows.count; row += 1) {
+      const fate = stale.take(event, row);
+      if (fate === 'as-logged') continue;
+      parts.push(rows.bytes(first, row));
+      if (fate !== 'gone') parts.push(encodeImage(columns, fate));
+      first = row + 1;
+    }
+    return first === 0 ? body : Buffer.concat([...parts, rows.bytes(first, rows.count)]);
+  }
+
+  /** An event was not read. */
+  reset(): void {
+    this.#statement = null;
+  }
+}
