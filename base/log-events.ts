@@ -49,9 +49,13 @@ export const logEvents = {
     'accounts-not-read': "The proxy could not read a user's accounts from MySQL during a login.",
     'app-account-failed':
       'The primary could not create or update an account that `node.yaml` names. It retries.',
+    'applier-retries':
+      "This node's MySQL refused the transaction `gtid`, and gets it again in the more careful `form`. Its tables are compared with the other nodes afterwards.",
     'applier-stands-still':
       "Replication stopped: this node's MySQL cannot apply the transaction `gtid`. `binraft status` says what to do.",
     'applier-unknown': 'The node could not read the replication status of its MySQL.',
+    'transaction-replaced':
+      'As an operator has decided, this node applies `statements` other statements in place of the transaction `gtid`. With none, the transaction is skipped.',
     'binlog-cut':
       'Before starting MySQL, the node removed transactions from the end of the binlog that the cluster never committed. No client was told that they succeeded.',
     'breaker-changed':

@@ -5,6 +5,8 @@ import { StatementWatch } from '../cluster/statement-watch.ts';
 import type { NodeStatus } from '../cluster/status/node-status.ts';
 import { FeedValve } from '../mysql-bridge/compare/feed-valve.ts';
 import { CommitFinder } from '../mysql-bridge/ledger/commit-finder.ts';
+import { LoggedDecisions } from '../mysql-bridge/replay/decisions/logged-decisions.ts';
+import type { Replay } from '../mysql-bridge/replay/replay.ts';
 import { Bridge } from '../mysql-bridge/role/bridge.ts';
 import { isServerUp } from '../mysql-bridge/role/core/role-servers.ts';
 import { Freshness } from '../mysql-bridge/role/freshness.ts';
@@ -13,6 +15,7 @@ import type {
   MySqlInstallation,
   MySqlServer,
 } from '../mysql-bridge/server/mysql-server.ts';
+import { SqlConnection } from '../mysql-bridge/server/sql-connection.ts';
 import type { Verification } from '../mysql-bridge/verify/verification.ts';
 import type { NodeProxy } from '../proxy/index.ts';
 import { changeMembers } from './change-members.ts';
@@ -64,6 +67,8 @@ export class NodeParts {
   /** The account with which this process logs in to its own MySQL. */
   readonly #account: InternalAccount;
   readonly #intake: IntakeHolder = { current: null };
+  readonly #decisions: LoggedDecisions;
+  readonly #replay: Replay | undefined;
   readonly #gate: NodeGate;
   readonly #statements: StatementWatch;
   readonly #accountWatch: AccountWatch;
@@ -79,7 +84,9 @@ export class NodeParts {
     const valve = new FeedValve({ ledger, raft, clock });
     const wiring = { config, world, logger, raft, ledger, valve, intake: this.#intake };
     const accounts = sourceAccounts(shell.accounts.current, this.replicaPassword);
-    this.source = buildSource({ ...wiring, installation, accounts });
+    this.#decisions = new LoggedDecisions({ log: raft, ledger });
+    this.#replay = this.#buildReplay();
+    this.source = buildSource({ ...wiring, installation, accounts, replay: this.#replay });
 
     const serverIdentity = world.tlsIdentity ? makeServerIdentity() : null;
     const identity = serverIdentity?.pem ?? null;
@@ -142,6 +149,25 @@ export class NodeParts {
       account,
     });
     this.verification = this.#buildVerification();
+  }
+
+  #connect(): SqlConnection {
+    const { clock, openSession } = this.#foundation.world;
+    const endpoint = { kind: 'port', port: this.server.adminPort } as const;
+    return new SqlConnection({ ...this.#account, endpoint }, clock, openSession);
+  }
+
+  #buildReplay(): Replay | undefined {
+    const { shell, installation, world } = this.#foundation;
+    return world.createReplay?.({
+      connect: () => this.#connect(),
+      version: installation.version,
+      decisions: this.#decisions,
+      compare: async (index, table) => await this.verification?.compareRetried(index, [table]),
+      onReplaced: async (index) => await this.verification?.compareRetried(index, null),
+      clock: shell.clock,
+      logger: shell.logger,
+    });
   }
 
   #buildFreshness(): Freshness {
@@ -221,7 +247,14 @@ export class NodeParts {
       openSession: world.openSession,
       logger,
     });
-    return new Bridge({ ...parts, beforeServing: () => this.#statements.inherited }, options);
+    return new Bridge(
+      {
+        ...parts,
+        ...(this.#replay && { replay: this.#replay }),
+        beforeServing: () => this.#statements.inherited,
+      },
+      options,
+    );
   }
 
   #localMember(): LocalMember {

@@ -8,6 +8,7 @@ import { SeededRandom } from '../base/random.ts';
 import { openLevelLogStore } from '../log-store/index.ts';
 import { DumpClient } from '../mysql-bridge/client/dump-client.ts';
 import { EventKeeper } from '../mysql-bridge/events/event-keeper.ts';
+import { Replay } from '../mysql-bridge/replay/replay.ts';
 import { keepPassword } from '../mysql-bridge/server/account-mark.ts';
 import { bytesBelow, freeBytesOf } from '../mysql-bridge/server/data-folder.ts';
 import { openMysql2Session } from '../mysql-bridge/server/mysql2-session.ts';
@@ -75,6 +76,7 @@ export function systemWorld(clock: Clock): World {
     },
     openSession: openMysql2Session,
     openDump: (options) => DumpClient.open(options),
+    createReplay: (options) => new Replay(options),
     createSource: (options) => new SourceServer(options),
     keepServerPassword: ({ dataDirectory }, password) =>
       keepPassword(dataPath(dataDirectory, 'mysql'), password),

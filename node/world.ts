@@ -11,6 +11,7 @@ import type { BinlogIntakeOptions } from '../mysql-bridge/intake/binlog-intake.t
 import type { CheckpointFiles } from '../mysql-bridge/ledger/ledger-checkpoint.ts';
 import type { LedgerLimits } from '../mysql-bridge/ledger/ledger-options.ts';
 import type { ReadableLog } from '../mysql-bridge/ledger/log-reader.ts';
+import type { Replay, ReplayOptions } from '../mysql-bridge/replay/replay.ts';
 import type { ScheduledEvents } from '../mysql-bridge/role/bridge-parts.ts';
 import type { AppAccount } from '../mysql-bridge/server/app-account.ts';
 import type { MySqlServer } from '../mysql-bridge/server/mysql-server.ts';
@@ -102,6 +103,8 @@ export interface World {
   readonly createEventKeeper?: (parts: EventKeeperParts) => ScheduledEvents;
   /** Without it a server does not get the cluster-wide settings. */
   readonly createSettingsKeeper?: (options: SettingsKeeperOptions) => { close(): void };
+  /** Without it a server gets the events of the log as they are. */
+  readonly createReplay?: (options: ReplayOptions) => Replay;
   /** The dump of its binlog. */
   readonly openDump: NonNullable<BinlogIntakeOptions['openDump']>;
   /** The binlog port. */

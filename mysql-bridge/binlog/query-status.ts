@@ -23,9 +23,12 @@ export const StatusCode = {
   charsets: 4,
   timeZone: 5,
   catalog: 6,
+  locale: 7,
   invoker: 11,
   schemas: 12,
+  explicitDefaults: 16,
   xid: 17,
+  utf8mb4Collation: 18,
 } as const;
 
 const fixedBytes: ReadonlyMap<number, number> = new Map([
@@ -33,14 +36,14 @@ const fixedBytes: ReadonlyMap<number, number> = new Map([
   [StatusCode.sqlMode, 8],
   [3, 4], // auto_increment_increment and auto_increment_offset
   [StatusCode.charsets, 6],
-  [7, 2], // lc_time_names
+  [StatusCode.locale, 2],
   [8, 2], // collation_database
   [9, 8], // tables of a multi-table update
   [10, 4], // size of the source's event
   [13, 3], // microseconds
-  [16, 1], // explicit_defaults_for_timestamp
+  [StatusCode.explicitDefaults, 1],
   [StatusCode.xid, 8],
-  [18, 2], // default_collation_for_utf8mb4
+  [StatusCode.utf8mb4Collation, 2],
   [19, 1], // sql_require_primary_key
   [20, 1], // default_table_encryption
 ]);

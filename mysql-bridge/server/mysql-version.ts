@@ -53,3 +53,9 @@ export function isAtLeast(version: MySqlVersion, text: string): boolean {
   const wanted = parseVersion(text);
   return wanted !== null && compareVersions(version, wanted) >= 0;
 }
+
+/** As binlog events count it: 8.0.30 is 80030. */
+export function versionNumber(text: string): number {
+  const { major = 0, minor = 0, patch = 0 } = parseVersion(text) ?? {};
+  return major * 10_000 + minor * 100 + patch;
+}

@@ -15,6 +15,7 @@ import type { ErrPacket } from '../protocol/err-packet.ts';
 import { PacketWriter } from '../protocol/packet-writer.ts';
 import { ConsumerPlace } from './consumer-place.ts';
 import { type DumpTimeline, readLogicalClock } from './dump-timeline.ts';
+import type { EventFeed, FeedOutput, OpenFeed } from './event-feed.ts';
 import { EventPackets } from './event-packets.ts';
 import { indexBehind } from './find-place.ts';
 import { fileAt, type LogPlace, startOfLog } from './log-place.ts';
@@ -43,6 +44,8 @@ export interface DumpStreamOptions {
   readonly request: DumpRequest;
   /** What this client gets in place of a payload of the log. */
   readonly adapt: (payload: EntryPayload) => EntryPayload;
+  /** Prepares events for an applier. Without it, the events of `adapt` are sent as they are. */
+  readonly openFeed?: OpenFeed | undefined;
   readonly sink: DumpSink;
   readonly clock: Clock;
   readonly unknownGtidWaitMs: number;
@@ -92,6 +95,7 @@ export class DumpStream {
   #sendingUntil: LogIndex | null = null;
   #ending: ErrPacket | null = null;
   #place: ConsumerPlace | null = null;
+  #feed: EventFeed | null = null;
   #leaderSeenMs: number;
 
   constructor(options: DumpStreamOptions) {
@@ -133,6 +137,7 @@ export class DumpStream {
     try {
       return await this.#dump();
     } finally {
+      this.#feed?.close();
       stopHeartbeats();
       signal.removeEventListener('abort', wake);
       unwatch();
@@ -152,6 +157,7 @@ export class DumpStream {
         : await this.#seekPlace(place);
     if (refusal !== null) return this.#refused(refusal);
     if (this.#isConsumer) this.#place = new ConsumerPlace(this.#nextIndex);
+    this.#feed = this.#options.openFeed?.(this.#feedOutput, executed, this.#options.signal) ?? null;
     for (;;) {
       await this.#sendCommitted(executed);
       this.#begin();
@@ -293,7 +299,7 @@ export class DumpStream {
       this.#sendingUntil = finalIndex;
       this.#place?.begin(entry.index);
     }
-    await this.#sendEvents(payload);
+    await this.#sendEvents(payload, entry.index);
     if (entry.index === this.#sendingUntil) {
       assert(this.#events.isBetweenTransactions, 'the final payload ends the transaction');
       this.#sendingUntil = null;
@@ -307,7 +313,26 @@ export class DumpStream {
     return true;
   }
 
-  async #sendEvents(payload: EntryPayload): Promise<void> {
+  get #feedOutput(): FeedOutput {
+    const { timeline } = this.#options;
+    return {
+      beginEvent: (size) => {
+        timeline.sent(size);
+        this.#keep(this.#events.begin(size));
+      },
+      write: (bytes) => this.#keep(this.#packets.part(bytes)),
+      isFull: () => this.#partsBytes >= writeBytesMax,
+      flush: () => this.#flush(),
+      keepAlive: async () => {
+        if (!this.#isHeartbeatDue) return;
+        if (!timeline.isPastHeartbeats) this.#add(timeline.heartbeat());
+        await this.#flush();
+      },
+    };
+  }
+
+  async #sendEvents(payload: EntryPayload, index: LogIndex): Promise<void> {
+    if (this.#feed !== null) return await this.#feed.send(payload, index);
     this.#options.timeline.sent(payload.events.length);
     this.#place?.sent(payload.events.length);
     this.#keep(this.#events.payload(payload));

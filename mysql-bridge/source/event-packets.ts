@@ -26,7 +26,7 @@ export class EventPackets {
   /** An event of this source's own, which stands between transactions. */
   event(event: Uint8Array): Uint8Array[] {
     assert(this.isBetweenTransactions, 'nothing is put inside a transaction');
-    return [...this.#begin(event.length), ...this.#writer.part(event)];
+    return [...this.begin(event.length), ...this.#writer.part(event)];
   }
 
   /**
@@ -36,13 +36,14 @@ export class EventPackets {
   payload(payload: EntryPayload): Uint8Array[] {
     const parts: Uint8Array[] = [];
     for (const { header, bytes, isFirst } of this.#reader.read(payload)) {
-      if (isFirst) parts.push(...this.#begin(header.eventSize));
+      if (isFirst) parts.push(...this.begin(header.eventSize));
       parts.push(...this.#writer.part(bytes));
     }
     return parts;
   }
 
-  #begin(eventSize: number): Uint8Array[] {
+  /** Opens the packet of an event. Its bytes must follow through the writer. */
+  begin(eventSize: number): Uint8Array[] {
     return [...this.#writer.begin(okByte.length + eventSize), ...this.#writer.part(okByte)];
   }
 }

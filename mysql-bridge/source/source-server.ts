@@ -19,6 +19,7 @@ import type { InternalAccount } from '../server/mysql-server.ts';
 import { withinApplierWindow } from './applier-window.ts';
 import { type DumpLedger, DumpStream } from './dump-stream.ts';
 import { DumpTimeline } from './dump-timeline.ts';
+import type { OpenFeed } from './event-feed.ts';
 import { forOtherServers } from './for-other-servers.ts';
 import { fileAt } from './log-place.ts';
 import { ownConnectionIds } from './query-route.ts';
@@ -69,6 +70,7 @@ export interface SourceServerOptions {
     readonly ledger: DumpLedger;
     /** Its `replica_parallel_workers`. */
     readonly appliers: number;
+    readonly open?: OpenFeed | undefined;
   };
   /**
    * The FORMAT_DESCRIPTION event of this node's own server; null while it is not known: dumps are
@@ -308,6 +310,7 @@ export class SourceServer implements AsyncDisposable {
         isOwn
           ? withinApplierWindow(payload, ownFeed.appliers)
           : forOtherServers(payload, internalUser),
+      openFeed: isOwn ? ownFeed.open : undefined,
       unknownGtidWaitMs: this.#limits.unknownGtidWaitMs,
       hasLeader: () => this.#options.hasLeader?.() ?? true,
     });

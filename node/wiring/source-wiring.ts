@@ -2,6 +2,7 @@ import { ownAddress } from '../../base/host.ts';
 import type { Logger } from '../../base/logger.ts';
 import type { FeedValve } from '../../mysql-bridge/compare/feed-valve.ts';
 import type { TransactionLedger } from '../../mysql-bridge/ledger/transaction-ledger.ts';
+import type { Replay } from '../../mysql-bridge/replay/replay.ts';
 import type { MySqlInstallation } from '../../mysql-bridge/server/mysql-server.ts';
 import { chosenOptions } from '../../mysql-bridge/server/option-names.ts';
 import { defaultTuning } from '../../mysql-bridge/server/server-config.ts';
@@ -22,6 +23,7 @@ export function buildSource(wiring: {
   readonly raft: NodeRaft;
   readonly ledger: TransactionLedger;
   readonly valve: FeedValve;
+  readonly replay: Replay | undefined;
   readonly intake: IntakeHolder;
   readonly installation: MySqlInstallation;
   readonly accounts: SourceServerOptions['accounts'];
@@ -47,6 +49,7 @@ export function buildSource(wiring: {
       serverId: deriveServerId(config.clusterId, config.node),
       ledger: valve,
       appliers: appliersOf(config),
+      open: wiring.replay?.openFeed,
     },
     formatDescription: () => intake.current?.formatDescription ?? null,
     // The same on every node: a stock replica that reconnects elsewhere finds the same source.

@@ -7,6 +7,7 @@ import { TransactionAssembler } from '../../mysql-bridge/binlog/transaction-asse
 import { DumpClient } from '../../mysql-bridge/client/dump-client.ts';
 import { TransactionLedger } from '../../mysql-bridge/ledger/transaction-ledger.ts';
 import type { InternalAccount } from '../../mysql-bridge/server/mysql-server.ts';
+import type { OpenFeed } from '../../mysql-bridge/source/event-feed.ts';
 import type { SourceLimits } from '../../mysql-bridge/source/source-limits.ts';
 import { SourceServer } from '../../mysql-bridge/source/source-server.ts';
 import { term } from '../../raft/core/types.ts';
@@ -67,6 +68,7 @@ export interface TestSource extends AsyncDisposable {
 export async function startSource(
   formatFrom: TestMySql,
   limits: Partial<SourceLimits> = {},
+  own?: { readonly serverId: number; readonly open: OpenFeed },
 ): Promise<TestSource> {
   const formatDescription = await captureFormatDescription({
     endpoint: { kind: 'unix', path: formatFrom.server.socketPath },
@@ -99,6 +101,7 @@ export async function startSource(
     clock,
     logger: silentLogger,
     limits,
+    ...(own && { ownFeed: { ...own, ledger, appliers: 4 } }),
   });
   const port = await source.open();
   return {

@@ -161,6 +161,7 @@ async function sourceOf(
   const source = {
     clusterId: identity.clusterId,
     wanted: ledger.committed,
+    decisions: [],
     options,
     mysqlSeries: start === null ? seriesOfNodes(nodes) : seriesOf(start.mysqlVersion),
     starts,

@@ -2,6 +2,7 @@ import { existsSync } from 'node:fs';
 import { ArchiveLog, ledgerAt } from '../../backup/archive-log.ts';
 import { startsFor } from '../../backup/archive-plan.ts';
 import type { Archive } from '../../backup/archive-state.ts';
+import { decisionsAfter } from '../../backup/archived-decisions.ts';
 import { openArchivedSnapshot } from '../../backup/archived-snapshot.ts';
 import { BackupError } from '../../backup/errors.ts';
 import { seriesOf, settingsAt } from '../../backup/server-settings.ts';
@@ -10,6 +11,7 @@ import { codeOf, messageOf, OperationalError } from '../../base/errors.ts';
 import { silentLogger } from '../../base/logger.ts';
 import { GtidSet } from '../../mysql-bridge/binlog/gtid-set.ts';
 import type { ReadableLog } from '../../mysql-bridge/ledger/log-reader.ts';
+import type { ReplayDecision } from '../../mysql-bridge/replay/decisions/decision.ts';
 import { dataDirectoryOf } from '../../mysql-bridge/server/data-folder.ts';
 import type { MySqlExit, MySqlInstallation } from '../../mysql-bridge/server/mysql-server.ts';
 import type { MysqldProcess } from '../../mysql-bridge/server/mysqld-process.ts';
@@ -47,6 +49,8 @@ export interface RestoreSource {
   readonly options: OptionSources;
   /** The MySQL series that the cluster ran; null when it is not known. */
   readonly mysqlSeries: string | null;
+  /** What is applied in place of some transactions, besides what the restored log itself says. */
+  readonly decisions: readonly ReplayDecision[];
   /** What it may begin from, the best first; null is an empty server. */
   readonly starts: readonly (SnapshotLabel | null)[];
   open(start: SnapshotLabel): Promise<SnapshotCopy>;
@@ -89,6 +93,7 @@ export async function archiveSource(
   const settings = settingsAt(identity.serverSettings, last);
   return {
     starts,
+    decisions: await decisionsAfter(archive, last),
     clusterId: identity.clusterId,
     options: { known: settings?.options ?? null, origin: 'the backup', given },
     mysqlSeries: settings?.mysqlSeries ?? null,
@@ -105,7 +110,7 @@ export async function restore(
   { terminal, clock, findMySql }: RestoreShell,
   signal: AbortSignal,
 ): Promise<Restoration> {
-  const { clusterId, wanted } = source;
+  const { clusterId, wanted, decisions } = source;
   await using closers = new AsyncDisposableStack();
   const mysqlOptions = mergedOptions(source.options);
   const { password } = claimRestoreFolder(directory, { clusterId, mysqlOptions });
@@ -145,7 +150,9 @@ export async function restore(
       Number(executed.count - before) / Number(wanted.count - before || 1n),
     );
   const log = source.logFrom((start?.index ?? 0) + 1);
-  const reached = await feedServer(server, { ...parts, log, start, wanted, onProgress }, signal);
+  const onNotice = (line: string): void => terminal.line(line);
+  const feed = { ...parts, log, start, wanted, decisions, onProgress, onNotice };
+  const reached = await feedServer(server, feed, signal);
   terminal.line(`wanted:  ${wanted.toString()}\nreached: ${reached.toString()}`);
   if (!reached.equals(wanted)) throw later(directory);
 

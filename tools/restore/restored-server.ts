@@ -9,17 +9,24 @@ import { GtidSet } from '../../mysql-bridge/binlog/gtid-set.ts';
 import type { SqlAsk } from '../../mysql-bridge/compare/table-shape.ts';
 import type { ReadableLog } from '../../mysql-bridge/ledger/log-reader.ts';
 import { TransactionLedger } from '../../mysql-bridge/ledger/transaction-ledger.ts';
-import { statementRefused } from '../../mysql-bridge/role/core/applier-errors.ts';
+import type { Replay } from '../../mysql-bridge/replay/replay.ts';
+import {
+  type ApplierFailure,
+  judgeApplierError,
+  statementRefused,
+} from '../../mysql-bridge/role/core/applier-errors.ts';
 import { rootPasswordName, writeSecret } from '../../mysql-bridge/server/data-folder.ts';
 import { MySqlAdmin } from '../../mysql-bridge/server/mysql-admin.ts';
 import type { MySqlInstallation } from '../../mysql-bridge/server/mysql-server.ts';
 import { MysqldProcess } from '../../mysql-bridge/server/mysqld-process.ts';
 import { defaultTuning } from '../../mysql-bridge/server/server-config.ts';
+import { SqlConnection } from '../../mysql-bridge/server/sql-connection.ts';
 import type { SnapshotNote } from '../../mysql-bridge/snapshot/snapshot-note.ts';
 import { SourceServer } from '../../mysql-bridge/source/source-server.ts';
 import { deriveServerId, deriveUuid } from '../../node/identity/secrets.ts';
 import { checkPortsFree } from '../../node/ports.ts';
 import { internalUser, replicaUser } from '../../node/wiring/proxy-options.ts';
+import { type RestoreReplayOptions, restoreReplay, stoppedAt } from './restore-replay.ts';
 
 const host = '127.0.0.1';
 const startTimeoutMs = 10 * 60 * 1000;
@@ -89,7 +96,7 @@ export async function feedServer(
     readonly start: SnapshotNote | null;
     readonly wanted: GtidSet;
     readonly onProgress: (executed: GtidSet) => void;
-  },
+  } & Pick<RestoreReplayOptions, 'decisions' | 'onNotice'>,
   signal: AbortSignal,
 ): Promise<GtidSet> {
   const { clock, logger, log, password, installation } = feed;
@@ -119,29 +126,45 @@ export async function feedServer(
   await Promise.race([ledger.caughtUpTo(log.status.commitIndex, { signal }), broken.promise]);
   const account = { user: replicaUser, password: randomBytes(24).toString('base64url') };
   const binlog = join(server.dataDirectory, (await admin.binlogEnd()).file);
-  const source = await openSource(binlog, { ...feed, ledger, account });
+  const endpoint = { kind: 'port', port: server.adminPort } as const;
+  const replay = await restoreReplay({
+    ...feed,
+    ledger,
+    version: installation.version,
+    connect: () => new SqlConnection({ user: internalUser, password, endpoint }, clock),
+  });
+  const source = await openSource(binlog, { ...feed, ledger, account, replay });
   closers.use(source.server);
   server.onExit(({ lastErrors }) => broken.reject(incomplete(lastErrors.join('\n'))));
   await admin.setFlush('replica');
-  await admin.follow({ host, port: source.port, ...account });
-  await Promise.race([untilApplied(admin, feed, signal), broken.promise]);
+  for (;;) {
+    await admin.follow({ host, port: source.port, ...account });
+    const failure = await Promise.race([untilApplied(admin, feed, signal), broken.promise]);
+    if (failure === null) break;
+    if (!replay.retry(failure)) throw await stoppedAt({ log, ledger }, failure);
+  }
   await admin.stopFollowing();
   return GtidSet.parse(await admin.executedGtids());
 }
 
+/** Returns the failure if the server refuses a transaction. */
 async function untilApplied(
   admin: MySqlAdmin,
   { wanted, onProgress }: Pick<Parameters<typeof feedServer>[1], 'wanted' | 'onProgress'>,
   signal: AbortSignal,
-): Promise<void> {
+): Promise<ApplierFailure | null> {
   while (!(await admin.waitForExecuted(wanted.toString(), lookMs))) {
     if (signal.aborted) throw incomplete('it was stopped; the same command goes on');
     const failure = await admin.applierFailure();
     if (failure?.number === statementRefused) await admin.applyAgain();
-    else if (failure !== null)
+    else if (failure !== null) {
+      const { kind } = judgeApplierError(failure);
+      if (failure.gtid !== '' && (kind === 'data' || kind === 'server')) return failure;
       throw incomplete(`${failure.gtid}: ${failure.number} ${failure.error}`);
+    }
     onProgress(GtidSet.parse(await admin.executedGtids()));
   }
+  return null;
 }
 
 async function openSource(
@@ -149,6 +172,7 @@ async function openSource(
   options: Pick<RestoredServerOptions, 'clusterId' | 'installation' | 'clock' | 'logger'> & {
     readonly log: ReadableLog;
     readonly ledger: TransactionLedger;
+    readonly replay: Replay;
     readonly account: { readonly user: string; readonly password: string };
   },
 ): Promise<{ readonly server: SourceServer; readonly port: number }> {
@@ -164,6 +188,7 @@ async function openSource(
       serverId: deriveServerId(clusterId, 'restored'),
       ledger,
       appliers: defaultTuning.replicaWorkers,
+      open: options.replay.openFeed,
     },
     formatDescription: () => formatDescription,
     serverUuid: deriveUuid(clusterId, 'archive'),

@@ -8,6 +8,8 @@ export interface ApplierFailure {
   readonly error: string;
   /** The statement, or the kind of row event and its table; empty when the server does not tell. */
   readonly statement: string;
+  /** The `end_log_pos` of a row event that failed. */
+  readonly position?: number;
 }
 
 /** What passes when somebody frees some; nothing else is worth a try before that. */
@@ -132,7 +134,7 @@ export function applierFailureOf(said: {
   const [, error, statement] = ofStatement.exec(message) ?? [];
   if (error !== undefined) return { gtid, number, error, statement: statement ?? '' };
   const [, event, table, reason] = ofRows.exec(message) ?? [];
-  if (reason !== undefined)
-    return { gtid, number, error: reason, statement: `${event} on ${table}` };
-  return { gtid, number, error: message, statement: '' };
+  if (reason === undefined) return { gtid, number, error: message, statement: '' };
+  const position = Number(/end_log_pos (\d+)$/.exec(message)?.[1] ?? 0);
+  return { gtid, number, error: reason, statement: `${event} on ${table}`, position };
 }

@@ -29,6 +29,7 @@ test('what it says of rows is taken apart, and what has another form is kept who
     number: 1032,
     error: "Can't find record in 't'",
     statement: 'Delete_rows on shop.t',
+    position: 1881,
   });
   expect(applierFailureOf({ gtid: '', number: 1, message: 'something else' })).toEqual({
     gtid: '',

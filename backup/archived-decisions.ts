@@ -1,0 +1,49 @@
+import { codeOf } from '../base/errors.ts';
+import { decodeEntryPayload } from '../mysql-bridge/binlog/entry-payload.ts';
+import {
+  decisionCountOf,
+  decisionUuid,
+  type ReplayDecision,
+} from '../mysql-bridge/replay/decisions/decision.ts';
+import { decisionOfEvents } from '../mysql-bridge/replay/decisions/decision-events.ts';
+import { type Entry, EntryKind } from '../raft/core/entry.ts';
+import type { Archive } from './archive-state.ts';
+import { readPieceContent } from './piece-content.ts';
+import { decodeBefore, type PieceRecord } from './piece-record.ts';
+
+/**
+ * The operator's decisions after a restore point, oldest first. A decision comes later than its
+ * transaction, so a restore to a time between the two needs it as well. Damage after the restore
+ * point is no error: without its decision, the restore stops at the transaction.
+ */
+export async function decisionsAfter(
+  { store, pieces }: Pick<Archive, 'store' | 'pieces'>,
+  last: number,
+): Promise<readonly ReplayDecision[]> {
+  const later = pieces.filter((piece) => piece.last > last);
+  const counts = later.map(countBefore);
+  const decisions: ReplayDecision[] = [];
+  for (const [at, piece] of later.entries()) {
+    if (counts[at] !== null && counts[at] === counts[at + 1]) continue;
+    try {
+      const { entries } = await readPieceContent(store, piece);
+      decisions.push(...entries.filter(({ index }) => index > last).flatMap(decisionsOf));
+    } catch (thrown) {
+      if (codeOf(thrown) !== 'BACKUP_DAMAGED') throw thrown;
+    }
+  }
+  return decisions;
+}
+
+function countBefore(piece: PieceRecord): bigint | null {
+  const before = decodeBefore(piece);
+  return before && decisionCountOf(before.committed);
+}
+
+function decisionsOf({ kind, payload }: Entry): readonly ReplayDecision[] {
+  if (kind !== EntryKind.data) return [];
+  const { gtid, fragment, events } = decodeEntryPayload(payload);
+  const isDecision = gtid.serverUuid === decisionUuid && fragment === 0;
+  const decision = isDecision ? decisionOfEvents(events) : null;
+  return decision === null ? [] : [decision];
+}

@@ -1,0 +1,155 @@
+// Reads what SHOW CREATE TABLE prints. That text has one line for each column, index and
+// constraint, and always quotes names in the same way.
+
+export interface AppliedColumn {
+  /** With its backticks, as expressions name it. */
+  readonly name: string;
+  /** With its character set and collation, unless those are the table's. */
+  readonly type: string;
+  readonly isNullable: boolean;
+  readonly generated: { readonly expression: string; readonly isStored: boolean } | null;
+}
+
+export interface AppliedIndex {
+  readonly kind: string;
+  /** Positions of its columns, also of those that an expression reads. */
+  readonly columns: readonly number[];
+  /** The text of its parts if one of them is an expression. */
+  readonly expression: string | null;
+  readonly isVisible: boolean;
+}
+
+export interface AppliedForeignKey {
+  readonly columns: readonly number[];
+  /** Quoted, and with its schema. */
+  readonly parent: string;
+  readonly parentColumns: readonly string[];
+  readonly onDelete: string | null;
+}
+
+/** A table as the server that applies its rows defines it. */
+export interface AppliedTable {
+  /** Quoted, and with its schema. */
+  readonly name: string;
+  readonly columns: readonly AppliedColumn[];
+  readonly indexes: readonly AppliedIndex[];
+  /** The columns by which the applier finds a row; empty if it has to search. */
+  readonly key: readonly number[];
+  readonly foreignKeys: readonly AppliedForeignKey[];
+  /** The expressions of the enforced CHECK constraints. */
+  readonly checks: readonly string[];
+  /** The clause with the default character set and collation. */
+  readonly charset: string;
+}
+
+const identifier = '(?:`[^`]*`)+';
+const text = String.raw`'(?:[^'\\]|\\.)*'`;
+const quoted = new RegExp(`${identifier}|${text}`, 'gs');
+
+/** A line, and the same with the contents of all quotes blanked out, for searching. */
+interface Line {
+  readonly text: string;
+  readonly bare: string;
+}
+
+/** `schema` is quoted. */
+export function parseAppliedTable(schema: string, definition: string): AppliedTable {
+  const [first, ...lines] = linesOf(definition);
+  const columns = lines.flatMap((line) => columnOf(line) ?? []);
+  const indexes = lines.flatMap((line) => indexOf(line, columns) ?? []);
+  const key = indexes.find(
+    (index) =>
+      isUnique(index) &&
+      index.isVisible &&
+      index.expression === null &&
+      index.columns.every((column) => columns[column]?.isNullable === false),
+  );
+  return {
+    name: `${schema}.${namesIn(first?.text ?? '')[0]}`,
+    columns,
+    indexes,
+    key: key?.columns ?? [],
+    foreignKeys: lines.flatMap((line) => foreignKeyOf(line, schema, columns) ?? []),
+    checks: lines.flatMap((line) => groupsOf(line, /^ {2}CONSTRAINT `_*` CHECK (\(.*\)),?$/d)),
+    charset: lines
+      .flatMap((line) => groupsOf(line, /^\).* (DEFAULT CHARSET=\w+(?: COLLATE=\w+)?)/d))
+      .join(''),
+  };
+}
+
+export function isUnique({ kind }: AppliedIndex): boolean {
+  return kind === 'PRIMARY' || kind === 'UNIQUE';
+}
+
+/** The positions of the columns that this SQL names, in its order. */
+export function columnsIn(sql: string, columns: readonly AppliedColumn[]): readonly number[] {
+  return namesIn(sql)
+    .map((name) => columns.findIndex((column) => column.name.toLowerCase() === name.toLowerCase()))
+    .filter((position) => position >= 0);
+}
+
+function namesIn(sql: string): readonly string[] {
+  return (sql.match(quoted) ?? []).filter((found) => found.startsWith('`'));
+}
+
+function linesOf(definition: string): readonly Line[] {
+  const blanked = definition.replaceAll(
+    quoted,
+    (found) => `${found[0]}${'_'.repeat(found.length - 2)}${found[0]}`,
+  );
+  return Array.from(blanked.matchAll(/[^\n]+/g), ({ 0: bare, index }) => ({
+    bare,
+    text: definition.slice(index, index + bare.length),
+  }));
+}
+
+/** The original text of each group; none if the pattern does not match. */
+function groupsOf(line: Line, pattern: RegExp): readonly string[] {
+  const ranges = pattern.exec(line.bare)?.indices?.slice(1) ?? [];
+  return ranges.map((range) => (range === undefined ? '' : line.text.slice(...range)));
+}
+
+function columnOf(line: Line): AppliedColumn | null {
+  const [name, type = ''] = groupsOf(
+    line,
+    /^ {2}(`_*`) (\w+(?:\([^)]*\))?(?: unsigned| zerofill| CHARACTER SET \w+| COLLATE \w+)*)/d,
+  );
+  if (name === undefined) return null;
+  const [expression, storage] = groupsOf(line, / GENERATED ALWAYS AS (\(.*\)) (STORED|VIRTUAL)/d);
+  return {
+    name,
+    type,
+    // Expressions are printed in lower case.
+    isNullable: !line.bare.includes(' NOT NULL'),
+    generated: expression === undefined ? null : { expression, isStored: storage === 'STORED' },
+  };
+}
+
+function indexOf(line: Line, columns: readonly AppliedColumn[]): AppliedIndex | null {
+  const [kind, parts = ''] = groupsOf(line, /^ {2}(?:([A-Z]+) )?KEY (?:`_*` )?(\(.*\))/d);
+  if (kind === undefined) return null;
+  return {
+    kind,
+    columns: columnsIn(parts, columns),
+    expression: /[(,]\(/.test(line.bare) ? parts : null,
+    isVisible: !line.bare.includes(' INVISIBLE '),
+  };
+}
+
+function foreignKeyOf(
+  line: Line,
+  schema: string,
+  columns: readonly AppliedColumn[],
+): AppliedForeignKey | null {
+  const [own, parentSchema, parent, theirs = '', onDelete] = groupsOf(
+    line,
+    / FOREIGN KEY \((.*)\) REFERENCES (?:(`_*`)\.)?(`_*`) \((.*)\)(?: ON DELETE (CASCADE|SET NULL))?/d,
+  );
+  if (own === undefined) return null;
+  return {
+    columns: columnsIn(own, columns),
+    parent: `${parentSchema || schema}.${parent}`,
+    parentColumns: namesIn(theirs),
+    onDelete: onDelete || null,
+  };
+}

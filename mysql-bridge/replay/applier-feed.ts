@@ -1,0 +1,94 @@
+import { assert } from '../../base/assert.ts';
+import type { EntryPayload } from '../binlog/entry-payload.ts';
+import type { Gtid } from '../binlog/gtid.ts';
+import { GtidSet } from '../binlog/gtid-set.ts';
+import { type EventSlice, PayloadReader } from '../binlog/payload-reader.ts';
+import type { EventFeed } from '../source/event-feed.ts';
+import { rowsHeadBytes } from './built-events.ts';
+import type { ReplayDecision } from './decisions/decision.ts';
+import { replacementEvents } from './decisions/decision-events.ts';
+import { FedTransaction, type FeedParts } from './fed-transaction.ts';
+import type { PassingEvent } from './passing-event.ts';
+import type { CarefulTry } from './row-rewriter.ts';
+
+export interface ApplierFeedOptions extends FeedParts {
+  readonly carefulTryOf: (gtid: Gtid) => CarefulTry | null;
+  /** What an operator has decided to apply in place of this transaction. */
+  readonly decisionOf: (gtid: Gtid, index: number) => Promise<ReplayDecision | null>;
+  readonly close: () => void;
+}
+
+/** Cuts the payloads of one dump into events, and holds only those that have to be read. */
+export class ApplierFeed implements EventFeed {
+  readonly #options: ApplierFeedOptions;
+  readonly #reader = new PayloadReader();
+  #transaction: FedTransaction | 'replaced' | null = null;
+  /** What happens to the current event; null until enough of it has arrived. */
+  #event: PassingEvent | 'held' | null = null;
+  #held: Uint8Array[] = [];
+
+  constructor(options: ApplierFeedOptions) {
+    this.#options = options;
+  }
+
+  async send(payload: EntryPayload, index: number): Promise<void> {
+    const { output, catalog } = this.#options;
+    if (payload.fragment === 0) this.#transaction = await this.#begin(payload, index);
+    const transaction = this.#transaction;
+    assert(transaction !== null, 'a transaction begins with its first fragment');
+    if (transaction === 'replaced') return;
+    for (const slice of this.#reader.read(payload)) await this.#take(slice, transaction);
+    if (payload.isFinal) {
+      transaction.sendStatement(null);
+      if (transaction.hasStatement) catalog.expect(GtidSet.of(payload.gtid));
+      this.#transaction = null;
+    }
+    if (output.isFull()) await output.flush();
+  }
+
+  close(): void {
+    this.#options.close();
+  }
+
+  async #begin(payload: EntryPayload, index: number): Promise<FedTransaction | 'replaced'> {
+    const { output, catalog, carefulTryOf, decisionOf } = this.#options;
+    while (!catalog.isCurrent) {
+      await output.flush();
+      await catalog.catchUp();
+    }
+    const decision = await decisionOf(payload.gtid, index);
+    if (decision === null) {
+      const careful = carefulTryOf(payload.gtid);
+      const mayUseSql = careful !== null || catalog.mayNeedSql(payload.events);
+      return new FedTransaction(this.#options, index, { careful, mayUseSql });
+    }
+    for (const event of replacementEvents(payload.events, decision)) {
+      output.beginEvent(event.length);
+      output.write(event);
+    }
+    catalog.expect(GtidSet.of(payload.gtid));
+    return 'replaced';
+  }
+
+  async #take({ header, bytes, isLast }: EventSlice, transaction: FedTransaction): Promise<void> {
+    if (this.#event === null || this.#event === 'held') this.#held.push(bytes);
+    else this.#event.write(bytes);
+    if (this.#event === null) {
+      const start = joined(this.#held);
+      if (start.length < rowsHeadBytes && !isLast) return;
+      const isNeeded = transaction.needsWhole(header, start);
+      this.#event = isNeeded ? 'held' : await transaction.pass(header, start);
+    }
+    if (!isLast) return;
+    const whole = this.#event === 'held' ? joined(this.#held) : null;
+    this.#event = null;
+    this.#held = [];
+    if (whole !== null) await transaction.take(header, whole);
+  }
+}
+
+function joined(parts: readonly Uint8Array[]): Buffer {
+  const [only] = parts;
+  if (only === undefined || parts.length > 1) return Buffer.concat(parts);
+  return Buffer.from(only.buffer, only.byteOffset, only.length);
+}

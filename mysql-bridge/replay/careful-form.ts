@@ -1,0 +1,62 @@
+import { zoneOffsets } from './settings/row-settings.ts';
+
+/** How a transaction is sent again after an applier has refused it. */
+export interface CarefulForm {
+  /** Deletes that missed their row after a cascade, by the position that their event was given. */
+  readonly omitted: readonly number[];
+  /** Rows of keyless tables are found by SQL. */
+  readonly isBySql: boolean;
+  /** The time zone for functional indexes; null for the likeliest one. */
+  readonly zone: string | null;
+}
+
+/** What was seen in a transaction while it was sent in a careful form. */
+export interface CarefulChoices {
+  hasKeylessRows: boolean;
+  hasHiddenValues: boolean;
+}
+
+/** An applier's error about a row event. */
+export interface RowRefusal {
+  readonly number: number;
+  /** The `end_log_pos` of the event. */
+  readonly position: number;
+}
+
+/** In a careful form, only a delete that may be omitted has a position above this one. */
+export const ordinaryPosition = 4;
+export const firstCarefulForm: CarefulForm = { omitted: [], isBySql: false, zone: null };
+
+const rowNotFound = 1032;
+const duplicateKey = 1062;
+const omittedMax = 64;
+const zones = [...new Set([...zoneOffsets(60), '+05:30', '+05:45', '+09:30', '+03:30', '-03:30'])];
+
+/** The form to try after `form` was refused; null if there is none. */
+export function nextCarefulForm(
+  form: CarefulForm,
+  { number, position }: RowRefusal,
+  choices: CarefulChoices,
+): CarefulForm | null {
+  const { omitted } = form;
+  const isMissedDelete =
+    number === rowNotFound && position > ordinaryPosition && !omitted.includes(position);
+  if (isMissedDelete && omitted.length < omittedMax)
+    return { ...form, omitted: [...omitted, position] };
+  if (number === rowNotFound && choices.hasKeylessRows && !form.isBySql)
+    return { ...form, isBySql: true };
+  const zone = zones[zones.indexOf(form.zone ?? '') + 1];
+  if (number === duplicateKey && choices.hasHiddenValues && zone !== undefined)
+    return { ...form, zone };
+  return null;
+}
+
+/** For the node's log. */
+export function carefulFormText({ omitted, isBySql, zone }: CarefulForm): string {
+  return [
+    'rows in the order of the primary',
+    ...(omitted.length > 0 ? [`deletes left to a cascade: ${omitted.length}`] : []),
+    ...(isBySql ? ['keyless rows found by SQL'] : []),
+    ...(zone === null ? [] : [`time zone ${zone}`]),
+  ].join('; ');
+}

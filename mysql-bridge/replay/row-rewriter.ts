@@ -1,0 +1,289 @@
+import { EventType } from '../binlog/event-types.ts';
+import { type EventRows, encodeImage, RowsFlag, type RowValues } from '../rows/rows-event.ts';
+import { type RowFate, StaleDeletes } from '../rows/stale-deletes.ts';
+import { endOfStatement, rowsEvent, settingsEvent, sqlEvent } from './built-events.ts';
+import { type CarefulChoices, type CarefulForm, ordinaryPosition } from './careful-form.ts';
+import {
+  deleteSql,
+  isSearchedBySpatialIndex,
+  mayDeleteBySql,
+  maySplitUpdate,
+  oneRowDeletedSql,
+} from './delete-by-sql.ts';
+import type { FedTable, RowsHead } from './fed-table.ts';
+import { isUnordered, orderOf } from './row-order.ts';
+import { type ImageSettings, isSameSettings, type RowSettings } from './settings/row-settings.ts';
+import { UnloggedCascades } from './unlogged-cascades.ts';
+
+/** A row event of the log, with its rows. */
+export interface ReadRows extends RowsHead {
+  readonly event: Buffer;
+  readonly rows: EventRows;
+  /** What each row needs; null if any settings will do. */
+  readonly settings: readonly ImageSettings[] | null;
+}
+
+/** A careful form, and where the rewriter notes which further forms could help. */
+export interface CarefulTry {
+  readonly form: CarefulForm;
+  readonly choices: CarefulChoices;
+}
+
+export interface RewriteForm {
+  /** Null unless the applier has refused the transaction before. */
+  readonly careful: CarefulTry | null;
+  /** The transaction's GTID event announces statements. */
+  readonly mayUseSql: boolean;
+}
+
+/** What is known about the statement whose events are passing. */
+interface Statement {
+  readonly tables: FedTable[];
+  logged: StaleDeletes | null;
+  unlogged: UnloggedCascades | null;
+  /** The ids of the tables from which it has deleted. Kept only in a careful form. */
+  readonly deletedFrom: number[];
+}
+
+/** At a pause, the caller lets other work run: one event may have a million rows. */
+type Events = Generator<Uint8Array | 'pause', void, void>;
+
+const rowsBetweenPauses = 4096;
+
+/**
+ * Turns the table maps and row events of one transaction into events from which an applier stores
+ * what the source stored. Pure.
+ */
+export class RowRewriter {
+  readonly #begin: Buffer;
+  readonly #careful: CarefulTry | null;
+  readonly #mayUseSql: boolean;
+  #statement: Statement = newStatement();
+  /** Whether the applier has the table maps of the statement. */
+  #isMapped = false;
+  /** The flags with which the applier began the statement. */
+  #checks = 0;
+  /** What the applier was last told. Until then its time zone may be any earlier transaction's. */
+  #settings: RowSettings | null = null;
+  #position = ordinaryPosition;
+
+  constructor(begin: Buffer, { careful, mayUseSql }: RewriteForm) {
+    this.#begin = begin;
+    this.#careful = careful;
+    this.#mayUseSql = mayUseSql;
+  }
+
+  /** Takes a table map, which is sent with the first rows. Returns what must be sent now. */
+  map(table: FedTable): readonly Uint8Array[] {
+    this.#statement.tables.push(table);
+    this.#statement.unlogged = null;
+    return this.#isMapped ? [table.map] : [];
+  }
+
+  /** A statement has been sent, which brings settings of its own. */
+  forgetSettings(): void {
+    this.#settings = null;
+  }
+
+  tableOf(id: number): FedTable | null {
+    return this.#statement.tables.find((table) => table.id === id) ?? null;
+  }
+
+  /**
+   * The flags that the applier gets. Where the source has logged what foreign keys did, the applier
+   * must neither check nor cascade again. An insert never cascades, so its check can always go.
+   */
+  flagsFor({ type, flags }: Pick<RowsHead, 'type' | 'flags'>): number {
+    const isLiteral =
+      (flags & RowsFlag.hasCascadedRows) !== 0 ||
+      (this.#careful !== null && type === EventType.writeRows);
+    return isLiteral ? flags | RowsFlag.noForeignKeyChecks : flags;
+  }
+
+  /** Whether such an event should go through `rewrite`, and not through `pass`. */
+  needsRows(head: RowsHead): boolean {
+    const { table } = head;
+    if (table.definition === null) return false;
+    if (this.#careful !== null || table.computed !== null) return true;
+    if (isUnordered(head) || this.#isBySql(head)) return true;
+    return this.#logged(head)?.needs(keyed(head)) ?? this.#unlogged(head)?.needs(head) ?? false;
+  }
+
+  /** Returns what must precede an event that is sent unread, with the flags of `flagsFor`. */
+  pass(head: RowsHead, settings: RowSettings | null): readonly Uint8Array[] {
+    this.#statement.logged?.forget(head.table.id);
+    this.#statement.unlogged?.note(head);
+    const events = this.#open(this.flagsFor(head), settings);
+    if (endsStatement(head)) {
+      this.#isMapped = false;
+      this.#statement = newStatement();
+    }
+    return events;
+  }
+
+  /** Keeps rows together in one event for as long as their order and settings allow it. */
+  *rewrite(read: ReadRows): Events {
+    const { rows } = read;
+    const sent = { ...read, flags: this.flagsFor(read) & ~RowsFlag.endOfStatement };
+    const fateOf = this.#fatesOf(read);
+    const startsEvent = orderOf(sent, rows, this.#careful !== null);
+    const mayBeOmitted = this.#noteChoices(sent);
+    const isRowByRow = mayBeOmitted || this.#isBySql(sent);
+    let first = 0;
+    for (let row = 0; row < rows.count; row += 1) {
+      if (row % rowsBetweenPauses === rowsBetweenPauses - 1) yield 'pause';
+      const fate = fateOf(row);
+      if (isRowByRow || fate !== 'as-logged' || needsTwoSettings(sent, row)) {
+        yield* this.#together(sent, first, row);
+        yield* this.#alone(sent, row, fate, mayBeOmitted);
+        first = row + 1;
+      } else if (
+        startsEvent(row) ||
+        !isSameSettings(settingsOf(sent, row), settingsOf(sent, first))
+      ) {
+        yield* this.#together(sent, first, row);
+        first = row;
+      }
+    }
+    yield* this.#together(sent, first, rows.count);
+    if (!endsStatement(read)) return;
+    yield* this.#close();
+    this.#statement = newStatement();
+  }
+
+  #fatesOf(read: ReadRows): (row: number) => RowFate {
+    const { rows, table } = read;
+    const [logged, unlogged] = [this.#logged(read), this.#unlogged(read)];
+    const event = { ...keyed(read), rows };
+    unlogged?.note(read);
+    if (logged?.needs(event) === true) return (row) => logged.take(event, row);
+    if (unlogged?.needs(read) === true) return (row) => unlogged.take(table, rows.values(row, 0));
+    return () => 'as-logged';
+  }
+
+  *#together(sent: ReadRows, first: number, end: number): Events {
+    if (first === end) return;
+    yield* this.#open(sent.flags, settingsOf(sent, first));
+    yield this.#event(sent, sent.rows.bytes(first, end), ordinaryPosition);
+  }
+
+  /** A delete, or an update that becomes a delete and an insert. */
+  *#alone(sent: ReadRows, row: number, fate: RowFate, mayBeOmitted: boolean): Events {
+    const { rows, table } = sent;
+    this.#position += Number(mayBeOmitted);
+    const position = mayBeOmitted ? this.#position : ordinaryPosition;
+    if (fate === 'gone' || this.#careful?.form.omitted.includes(position) === true) return;
+    const before = fate === 'as-logged' ? rows.values(row, 0) : fate;
+    const isUpdate = sent.type === EventType.updateRows;
+    const flags = isUpdate ? sent.flags | RowsFlag.noForeignKeyChecks : sent.flags;
+    if (this.#isBySql(sent)) {
+      yield* this.#close();
+      yield sqlEvent(this.#begin, deleteSql(table, before), flags);
+      yield sqlEvent(this.#begin, oneRowDeletedSql, flags);
+      this.forgetSettings();
+    } else {
+      yield* this.#open(flags, sent.settings?.[row]?.before ?? null);
+      if (isUpdate) yield halfOfUpdate({ ...sent, flags }, EventType.deleteRows, before);
+      else yield this.#event(sent, encodeImage(rows.columns, before), position);
+    }
+    if (!isUpdate) return;
+    yield* this.#open(flags, settingsOf(sent, row));
+    yield halfOfUpdate({ ...sent, flags }, EventType.writeRows, rows.values(row, 1));
+  }
+
+  #event({ event, rows, flags }: ReadRows, bytes: Buffer, position: number): Uint8Array {
+    const changes = this.#careful === null ? { flags } : { flags, position };
+    return rowsEvent(event, [rows.head, bytes], changes);
+  }
+
+  /** Returns whether a cascade of this statement may have deleted these rows already. */
+  #noteChoices(sent: RowsHead): boolean {
+    if (this.#careful === null) return false;
+    const { choices } = this.#careful;
+    const { id, definition, computed } = sent.table;
+    choices.hasKeylessRows ||= mayDeleteBySql(sent);
+    choices.hasHiddenValues ||= computed?.hasHiddenValues === true;
+    if (sent.type !== EventType.deleteRows || definition === null) return false;
+    const { deletedFrom } = this.#statement;
+    if (!deletedFrom.includes(id)) deletedFrom.push(id);
+    return definition.foreignKeys.some(
+      ({ onDelete, parent }) =>
+        onDelete === 'CASCADE' && (deletedFrom.length > 1 || parent === definition.name),
+    );
+  }
+
+  #isBySql(head: RowsHead): boolean {
+    if (!this.#mayUseSql) return false;
+    const isWanted = this.#careful?.form.isBySql === true || isSearchedBySpatialIndex(head.table);
+    return isWanted && mayDeleteBySql({ ...head, flags: this.flagsFor(head) });
+  }
+
+  #logged({ flags, table }: RowsHead): StaleDeletes | null {
+    if ((flags & RowsFlag.hasCascadedRows) === 0 || !isChild(table)) return null;
+    this.#statement.logged ??= new StaleDeletes();
+    return this.#statement.logged;
+  }
+
+  #unlogged({ flags }: RowsHead): UnloggedCascades | null {
+    const { tables } = this.#statement;
+    if ((flags & RowsFlag.hasCascadedRows) !== 0 || !tables.some(isChild)) return null;
+    this.#statement.unlogged ??= new UnloggedCascades(tables);
+    return this.#statement.unlogged;
+  }
+
+  /**
+   * What the applier needs before rows with these flags and settings. It takes its checks from the
+   * first event of a statement, although a trigger may turn them off for the second.
+   */
+  #open(flags: number, settings: RowSettings | null): readonly Uint8Array[] {
+    const checks = flags & ~RowsFlag.endOfStatement;
+    const events = checks === this.#checks ? [] : [...this.#close()];
+    this.#checks = checks;
+    if (settings !== null && !isSameSettings(settings, this.#settings)) {
+      events.push(...this.#close(), settingsEvent(this.#begin, settings));
+      this.#settings = settings;
+    }
+    if (!this.#isMapped) for (const { map } of this.#statement.tables) events.push(map);
+    this.#isMapped = true;
+    return events;
+  }
+
+  #close(): readonly Uint8Array[] {
+    const events = this.#isMapped ? [endOfStatement(this.#begin)] : [];
+    this.#isMapped = false;
+    return events;
+  }
+}
+
+function settingsOf({ settings }: ReadRows, row: number): RowSettings | null {
+  return settings?.[row]?.after ?? null;
+}
+
+/** A row was stored in one time zone, say, and is now updated in another. */
+function needsTwoSettings(sent: ReadRows, row: number): boolean {
+  const before = sent.settings?.[row]?.before ?? null;
+  return !isSameSettings(before, settingsOf(sent, row)) && maySplitUpdate(sent);
+}
+
+function halfOfUpdate({ event, rows, flags }: ReadRows, type: number, values: RowValues): Buffer {
+  // An update has two bitmaps of columns, and the other events have one.
+  const head = rows.head.subarray(0, -((rows.columns.length + 7) >> 3));
+  const changes = { type, flags, position: ordinaryPosition };
+  return rowsEvent(event, [head, encodeImage(rows.columns, values)], changes);
+}
+
+function newStatement(): Statement {
+  return { tables: [], logged: null, unlogged: null, deletedFrom: [] };
+}
+
+function endsStatement({ flags }: RowsHead): boolean {
+  return (flags & RowsFlag.endOfStatement) !== 0;
+}
+
+function isChild({ definition }: FedTable): boolean {
+  return definition?.foreignKeys.some(({ onDelete }) => onDelete !== null) === true;
+}
+
+function keyed({ type, flags, table }: RowsHead): Parameters<StaleDeletes['needs']>[0] {
+  return { type, flags, tableId: table.id, key: table.definition?.key ?? [] };
+}

@@ -1,0 +1,40 @@
+import type { SqlRow } from '../../server/sql-session.ts';
+import type { ApplierSql } from '../applier-sql.ts';
+import { type RowSettings, settingsText } from './row-settings.ts';
+import type { SettingsProbe } from './settings-probe.ts';
+
+/** The samples of some rows. They are loaded into the probe's table by the first question. */
+export class SampleBatch {
+  readonly #ask: ApplierSql;
+  readonly #probe: SettingsProbe;
+  readonly #numbers: ReadonlyMap<string, number>;
+  readonly #misfits = new Map<string, ReadonlySet<number>>();
+  #isLoaded = false;
+
+  constructor(ask: ApplierSql, probe: SettingsProbe, samples: ReadonlySet<string>) {
+    this.#ask = ask;
+    this.#probe = probe;
+    this.#numbers = new Map(Array.from(samples, (sample, number) => [sample, number]));
+  }
+
+  /** Tries likely settings on all samples at once, because the next one will ask for them too. */
+  async fits(sample: string, settings: RowSettings): Promise<boolean> {
+    const key = settingsText(settings);
+    const misfits = this.#misfits.get(key) ?? (await this.#try(settings, 0, this.#numbers.size));
+    this.#misfits.set(key, misfits);
+    return !misfits.has(this.#numbers.get(sample) ?? 0);
+  }
+
+  async fitsAlone(sample: string, settings: RowSettings): Promise<boolean> {
+    const number = this.#numbers.get(sample) ?? 0;
+    return (await this.#try(settings, number, number + 1)).size === 0;
+  }
+
+  async #try(settings: RowSettings, first: number, end: number): Promise<ReadonlySet<number>> {
+    if (!this.#isLoaded) await this.#ask(this.#probe.loadSql([...this.#numbers.keys()]));
+    this.#isLoaded = true;
+    let rows: readonly SqlRow[] = [];
+    for (const sql of this.#probe.misfitsSql(settings, first, end)) rows = await this.#ask(sql);
+    return new Set(rows.map((row) => Number(row['number'])));
+  }
+}

@@ -1,0 +1,83 @@
+import { silentLogger } from '../../base/logger.ts';
+import { Replay } from '../../mysql-bridge/replay/replay.ts';
+import { statementRefused } from '../../mysql-bridge/role/core/applier-errors.ts';
+import { MySqlAdmin } from '../../mysql-bridge/server/mysql-admin.ts';
+import { SqlConnection } from '../../mysql-bridge/server/sql-connection.ts';
+import { firstMismatch, readContents } from '../oracle/contents.ts';
+import { database } from '../oracle/statement.ts';
+import { startTestMySql } from '../support/mysql-server.ts';
+import { clock, replicationAccount, startPrimary, startSource } from './source-support.ts';
+
+/** A real primary, and a real replica that is fed as a node feeds its server. */
+export async function startFedPair() {
+  await using closers = new AsyncDisposableStack();
+  const primary = closers.use(await startPrimary(1));
+  const replica = closers.use(await startTestMySql({ serverId: 2 }));
+  const { account, server, installation } = replica;
+  const { version } = installation;
+  const { adminPort, socketPath } = server;
+  const decisions = new Map();
+  const compared = new Set<string>();
+  const endpoint = { kind: 'port', port: adminPort } as const;
+  const replay = new Replay({
+    connect: () => new SqlConnection({ ...account, endpoint }, clock),
+    version,
+    decisions: { known: decisions, update: () => Promise.resolve() },
+    compare: (_, { name }) => Promise.resolve(void compared.add(name)),
+    onReplaced: () => Promise.resolve(),
+    clock,
+    logger: silentLogger,
+  });
+  const source = closers.use(
+    await startSource(replica, {}, { serverId: 2, open: replay.openFeed }),
+  );
+  const admin = closers.use(
+    await MySqlAdmin.connect({ adminPort, socketPath, account, version, clock }),
+  );
+  const follow = () =>
+    admin.follow({ host: '127.0.0.1', port: source.port, ...replicationAccount });
+  const [onPrimary, onReplica] = [await primary.connect(), await replica.connect()];
+  await onPrimary.query('SET GLOBAL sync_binlog = 0, innodb_flush_log_at_trx_commit = 2');
+  await admin.setFlush('replica');
+  await follow();
+
+  /** A transaction that no form gets past is reported and skipped, to keep the pair usable. */
+  async function applyAll() {
+    const [retried, stopped]: [number[], string[]] = [[], []];
+    await source.append(primary);
+    while (!(await admin.waitForExecuted(source.ledger.committed.toString(), 50))) {
+      const failure = await admin.applierFailure();
+      if (failure?.number === statementRefused) await admin.applyAgain();
+      if (failure === null || failure.number === statementRefused) continue;
+      if (replay.retry(failure)) retried.push(failure.number);
+      else {
+        stopped.push(`${failure.number} ${failure.error}`);
+        decisions.set(failure.gtid, { gtid: failure.gtid, statements: [] });
+      }
+      await follow();
+    }
+    return { retried, stopped };
+  }
+
+  /** Runs a session on the primary, and says how the replica has followed it. */
+  async function run(statements: readonly string[]) {
+    compared.clear();
+    const session = await primary.connect();
+    for (const sql of statements) await session.query(sql);
+    session.destroy();
+    const applied = await applyAll();
+    const mismatch = firstMismatch(await readContents(onPrimary), await readContents(onReplica));
+    return { ...applied, compared: [...compared], mismatch };
+  }
+
+  const kept = closers.move();
+  const close = () => kept.disposeAsync();
+  return { run, decisions, source, onPrimary, onReplica, version, close };
+}
+
+/** The first statements of a session that needs an empty schema. */
+export const inEmptySchema = [
+  `DROP DATABASE IF EXISTS ${database}`,
+  `CREATE DATABASE ${database}`,
+  `USE ${database}`,
+];

@@ -1,0 +1,59 @@
+import { BackupError } from '../../backup/errors.ts';
+import { silentLogger } from '../../base/logger.ts';
+import { parseOneGtid, type ReplayDecision } from '../../mysql-bridge/replay/decisions/decision.ts';
+import {
+  type DecisionLog,
+  LoggedDecisions,
+} from '../../mysql-bridge/replay/decisions/logged-decisions.ts';
+import { listTransaction } from '../../mysql-bridge/replay/decisions/transaction-listing.ts';
+import { Replay, type ReplayOptions } from '../../mysql-bridge/replay/replay.ts';
+import type { ApplierFailure } from '../../mysql-bridge/role/core/applier-errors.ts';
+import { refusedTransactionText } from '../text/replay-text.ts';
+
+export interface RestoreReplayOptions
+  extends DecisionLog,
+    Pick<ReplayOptions, 'connect' | 'version' | 'clock'> {
+  /** They override those in the log, and a later one overrides an earlier one. */
+  readonly decisions: readonly ReplayDecision[];
+  /** Gets a line for everything that is not applied as it was logged. */
+  readonly onNotice: (line: string) => void;
+}
+
+/** Feeds a restored server as a node feeds its own. The ledger must have read the whole log. */
+export async function restoreReplay(options: RestoreReplayOptions): Promise<Replay> {
+  const { onNotice } = options;
+  const decisions = new LoggedDecisions(options);
+  await decisions.update();
+  for (const decision of options.decisions) decisions.known.set(decision.gtid, decision);
+  const reported = new Set<string>();
+  const report = (line: string): Promise<void> => {
+    if (!reported.has(line)) onNotice(line.replaceAll(/\p{Cc}/gu, '?'));
+    reported.add(line);
+    return Promise.resolve();
+  };
+  return new Replay({
+    ...options,
+    decisions,
+    logger: silentLogger,
+    compare: (_, { schema, name }) =>
+      report(
+        `Rows of ${schema}.${name} could not be applied as they were logged, and are applied in a careful form. A restore has no other node to compare them with: check this table.`,
+      ),
+    onReplaced: (_, { gtid, statements }) =>
+      report(
+        `Transaction ${gtid} is ${statements.length === 0 ? 'skipped' : 'replaced'}, as an operator has decided.`,
+      ),
+  });
+}
+
+/** Shows the transaction at which a restore has stopped, and the ways past it. */
+export async function stoppedAt(log: DecisionLog, failure: ApplierFailure): Promise<BackupError> {
+  const { gtid, number, error } = failure;
+  const listing = await listTransaction(log, parseOneGtid(gtid));
+  const lines = [
+    `the server has not got everything: ${gtid}: ${number} ${error}`,
+    refusedTransactionText(listing),
+    `Repeat the command with one of these options. It continues at this transaction:\n  --replace ${gtid} --with SQL\n  --skip ${gtid}`,
+  ];
+  return new BackupError('RESTORE_INCOMPLETE', lines.join('\n\n'));
+}
