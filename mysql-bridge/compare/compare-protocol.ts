@@ -1,5 +1,6 @@
 import { OperationalError } from '../../base/errors.ts';
 import type { ObjectKind } from './core/definition-text.ts';
+import type { DefinitionDigests } from './core/match-definitions.ts';
 import type { Mentions } from './core/mentions.ts';
 import type { Key, RowRange, TableName } from './core/table-sql.ts';
 import type { WantedName } from './core/wanted-names.ts';
@@ -20,10 +21,9 @@ export interface LogPoint {
   readonly index: number;
 }
 
-export interface ObjectDigest extends TableName {
+export interface ObjectDigest extends TableName, DefinitionDigests {
   readonly kind: ObjectKind;
-  /** Null when it could not be read; `reason` says why. */
-  readonly digest: string | null;
+  /** Why the definition could not be read. */
   readonly reason?: string;
   /** As the server estimates them; of tables alone. */
   readonly rows?: number;

@@ -2,6 +2,7 @@ import type { CheckDifference, NotCompared } from './check-report.ts';
 import { type ObjectDigest, objectKey } from './compare-protocol.ts';
 import type { ComparedViews, NodeAnswer } from './compared-views.ts';
 import type { CheckVerdict } from './core/judge.ts';
+import { matchDefinitions } from './core/match-definitions.ts';
 import type { Mentions } from './core/mentions.ts';
 import type { TableName } from './core/table-sql.ts';
 import { isWanted, type WantedName } from './core/wanted-names.ts';
@@ -24,6 +25,7 @@ interface OddDefinition {
   readonly verdict: CheckVerdict;
   /** What each node has. */
   readonly texts: string;
+  readonly doubt: string | null;
   readonly seenAt: readonly number[];
 }
 
@@ -74,16 +76,15 @@ function oddOnes(
 ): ReadonlyMap<string, OddDefinition> {
   const known = answers.map(({ node, answer }) => ({
     node,
-    digests: new Map(
-      answer.objects.map((object) => [objectKey(object), object.digest ?? 'unread']),
-    ),
+    digests: new Map(answer.objects.map((object) => [objectKey(object), object])),
   }));
   const odd = new Map<string, OddDefinition>();
   for (const [id, object] of objects) {
-    const each = known.map(({ node, digests }) => ({ node, text: digests.get(id) ?? 'missing' }));
+    const { texts, doubt } = matchDefinitions(known.map(({ digests }) => digests.get(id)));
+    const each = known.map(({ node }, at) => ({ node, text: texts[at] ?? '' }));
     const verdict = views.judge(each);
     if (verdict.kind === 'equal' && each[0]?.text !== 'unread') continue;
-    odd.set(id, { object, verdict, texts: JSON.stringify(each), seenAt: [views.index] });
+    odd.set(id, { object, verdict, doubt, texts: JSON.stringify(each), seenAt: [views.index] });
   }
   return odd;
 }
@@ -99,7 +100,7 @@ function findings(facts: {
   const { answers, objects, odd, confirmed, wanted } = facts;
   const differences: CheckDifference[] = [];
   const notCompared: NotCompared[] = [];
-  for (const [id, { object, verdict, texts, seenAt }] of odd) {
+  for (const [id, { object, verdict, texts, doubt, seenAt }] of odd) {
     const name = fullName(object);
     if (texts.includes('"unread"')) {
       const reason = reasonOf(answers, id) ?? 'its definition could not be read';
@@ -107,6 +108,8 @@ function findings(facts: {
     } else if (!confirmed.has(id) || verdict.kind === 'equal') {
       const reason = 'its definition changed each time it was looked at';
       notCompared.push({ name, node: null, reason });
+    } else if (doubt !== null) {
+      notCompared.push({ name, node: null, reason: doubt });
     } else {
       const places = confirmed.get(id)?.seenAt ?? seenAt;
       const what = 'definition';
@@ -123,7 +126,7 @@ function findings(facts: {
   }
   for (const one of wanted) {
     if ([...objects.values()].some((object) => isWanted([one], object))) continue;
-    const name = one.name === null ? one.schema : `${one.schema}.${one.name}`;
+    const name = fullName({ schema: one.schema, name: one.name ?? '' });
     notCompared.push({ name, node: null, reason: 'there is no such schema or table' });
   }
   const tables = [...objects]

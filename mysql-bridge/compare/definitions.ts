@@ -1,14 +1,16 @@
-import { createHash } from 'node:crypto';
+import { hash } from 'node:crypto';
 import { messageOf } from '../../base/errors.ts';
 import { quoteName } from '../../base/quote-name.ts';
 import { MySqlServerError } from '../server/errors.ts';
 import { textOf } from '../server/server-facts.ts';
 import type { SqlRow } from '../server/sql-session.ts';
 import type { ObjectDigest } from './compare-protocol.ts';
+import { canonicalDefinition, withUtf8mb3 } from './core/canonical-definition.ts';
 import { comparableText, type ObjectKind } from './core/definition-text.ts';
+import type { CanonicalDigests } from './core/match-definitions.ts';
 import { allMentions, type Mentions, mentionTest } from './core/mentions.ts';
 import { isWanted, type WantedName } from './core/wanted-names.ts';
-import { readTableDetails } from './table-details.ts';
+import { readTableDetails, type TableDetail } from './table-details.ts';
 import type { SqlAsk } from './table-shape.ts';
 
 const ownSchemas = "('mysql', 'information_schema', 'performance_schema', 'sys')";
@@ -44,7 +46,7 @@ export const definitionSettingsSql = `SET SESSION sql_mode = '', time_zone = '+0
 
 /**
  * A digest of each definition on a server as it is now; accounts too if everything is wanted. The
- * session must have run `definitionSettingsSql`. Digests are comparable within one MySQL version.
+ * session must have run `definitionSettingsSql`. `matchDefinitions` compares the digests.
  */
 export async function readDefinitions(
   ask: SqlAsk,
@@ -52,6 +54,7 @@ export async function readDefinitions(
   mentions: Mentions = allMentions,
 ): Promise<readonly ObjectDigest[]> {
   const digests: ObjectDigest[] = [];
+  const mysqlVersion = textOf((await ask('SELECT VERSION() AS version'))[0], 'version');
   const isMentioned = mentionTest(mentions);
   // An estimate may open the table, which is too much for those that are not compared.
   const rowsSql = mentions.words === null ? 'IFNULL(TABLE_ROWS, 0)' : '0';
@@ -59,36 +62,47 @@ export async function readDefinitions(
     const kind = textOf(row, 'kind') as ObjectKind;
     const object = { kind, schema: textOf(row, 'schema'), name: textOf(row, 'name') };
     if (!isWanted(wanted, object) || !isMentioned(`${object.schema}.${object.name}`)) continue;
-    const found = await digestOf(kind, () => definitionTexts(ask, object));
+    const found = await digestOf(kind, mysqlVersion, () => readDefinition(ask, object));
     if (found === null) continue;
     const rows = kind === 'table' ? { rows: Number(textOf(row, 'row_count')) } : {};
     digests.push({ ...object, ...found, ...rows });
   }
   const hasAccounts = wanted.length === 0 && mentions.hasAccounts;
-  return hasAccounts ? [...digests, ...(await readAccounts(ask))] : digests;
+  return hasAccounts ? [...digests, ...(await readAccounts(ask, mysqlVersion))] : digests;
 }
 
-async function definitionTexts(
+interface Definition {
+  /** The results of its `SHOW` statements. */
+  readonly shown: readonly string[];
+  readonly details: readonly TableDetail[];
+}
+
+async function readDefinition(
   ask: SqlAsk,
   object: Pick<ObjectDigest, 'kind' | 'name' | 'schema'>,
-): Promise<readonly string[]> {
+): Promise<Definition> {
   const { kind, schema, name } = object;
-  if (kind === 'schema') return [await show(ask, kind, `CREATE DATABASE ${quoteName(schema)}`)];
+  if (kind === 'schema')
+    return { shown: [await show(ask, kind, `CREATE DATABASE ${quoteName(schema)}`)], details: [] };
   const place = `${quoteName(schema)}.${quoteName(name)}`;
   const text = await show(ask, kind, `CREATE ${kind.toUpperCase()} ${place}`);
-  return kind === 'table' ? [text, ...(await readTableDetails(ask, object, text))] : [text];
+  const details = kind === 'table' ? await readTableDetails(ask, object, text) : [];
+  return { shown: [text], details };
 }
 
-async function readAccounts(ask: SqlAsk): Promise<readonly ObjectDigest[]> {
+async function readAccounts(ask: SqlAsk, mysqlVersion: string): Promise<readonly ObjectDigest[]> {
   const digests: ObjectDigest[] = [];
   for (const row of await ask(accountsSql)) {
     const name = `${textOf(row, 'user')}@${textOf(row, 'host')}`;
     if (ownAccounts.has(name)) continue;
     const account = `${quoteName(textOf(row, 'user'))}@${quoteName(textOf(row, 'host'))}`;
-    const found = await digestOf('account', async () => [
-      await show(ask, 'account', `CREATE USER ${account}`),
-      await show(ask, 'account', `GRANTS FOR ${account}`),
-    ]);
+    const found = await digestOf('account', mysqlVersion, async () => ({
+      shown: [
+        await show(ask, 'account', `CREATE USER ${account}`),
+        await show(ask, 'account', `GRANTS FOR ${account}`),
+      ],
+      details: [],
+    }));
     if (found !== null) digests.push({ kind: 'account', schema: '', name, ...found });
   }
   return digests;
@@ -103,19 +117,46 @@ const goneErrors: ReadonlySet<number> = new Set([1049, 1146, 1305, 1360, 1539, 1
  */
 async function digestOf(
   kind: ObjectKind,
-  read: () => Promise<readonly string[]>,
-): Promise<{ readonly digest: string | null; readonly reason?: string } | null> {
-  const hash = createHash('sha256');
+  mysqlVersion: string,
+  read: () => Promise<Definition>,
+): Promise<Pick<ObjectDigest, 'canonical' | 'digest' | 'reason'> | null> {
   try {
-    hash.update(JSON.stringify(await read()));
+    const { shown, details } = await read();
+    return {
+      digest: sha256(JSON.stringify([...shown, ...details.map(({ text }) => text)])),
+      canonical: { ...canonicalDigests(kind, { shown, details }), mysqlVersion },
+    };
   } catch (thrown) {
     const number = thrown instanceof MySqlServerError ? thrown.serverErrorNumber : null;
     if (number === null) throw thrown;
     if (goneErrors.has(number)) return null;
     if (kind !== 'view') return { digest: null, reason: messageOf(thrown) };
-    hash.update(`error ${number}`);
+    const digest = sha256(`error ${number}`);
+    return { digest, canonical: { text: digest, outline: digest, unprintable: '', mysqlVersion } };
   }
-  return { digest: hash.digest('base64url') };
+}
+
+function canonicalDigests(
+  kind: ObjectKind,
+  { shown, details }: Definition,
+): Omit<CanonicalDigests, 'mysqlVersion'> {
+  const { text, outline, unprintable } = canonicalDefinition(kind, shown.join('\n'));
+  const detailsOf = (wanted: TableDetail['kind']): readonly string[] =>
+    details.filter((detail) => detail.kind === wanted).map((detail) => detail.text);
+  const collations = detailsOf('collation').map(withUtf8mb3);
+  // The ASCII characters of an expression are already in the text, in their canonical form.
+  const outsideAscii = detailsOf('expression').flatMap((hex) =>
+    (hex.match(/../g) ?? []).filter((byte) => byte >= '80'),
+  );
+  return {
+    text: sha256(JSON.stringify([text, collations])),
+    outline: sha256(JSON.stringify([outline, collations])),
+    unprintable: sha256(JSON.stringify([unprintable, outsideAscii, detailsOf('members')])),
+  };
+}
+
+function sha256(text: string): string {
+  return hash('sha256', text, 'base64url');
 }
 
 async function show(ask: SqlAsk, kind: ObjectKind, what: string): Promise<string> {

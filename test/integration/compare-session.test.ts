@@ -2,6 +2,7 @@ import type { Connection, RowDataPacket } from 'mysql2/promise';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { SystemClock } from '../../base/clock.ts';
 import { CompareSession } from '../../mysql-bridge/compare/compare-session.ts';
+import { matchDefinitions } from '../../mysql-bridge/compare/core/match-definitions.ts';
 import type { Key } from '../../mysql-bridge/compare/core/table-sql.ts';
 import { checksumTable } from '../../mysql-bridge/compare/table-checksum.ts';
 import { SqlConnection } from '../../mysql-bridge/server/sql-connection.ts';
@@ -95,7 +96,7 @@ async function digestsOf(one: string, two: string): Promise<readonly unknown[]> 
     ['one', 'two'].map((schema) => ({ schema, name: 't' })),
   );
   expect(objects.map(({ digest }) => typeof digest)).toEqual(['string', 'string']);
-  return objects.map(({ digest }) => digest);
+  return matchDefinitions(objects).texts;
 }
 
 test.for(['ENUM', 'SET'])('a value of an %s counts by its text', async (type) => {
@@ -128,6 +129,20 @@ test('a default that CREATE TABLE … SELECT has copied equals one that was writ
   await root.query('DROP TABLE one.original');
   expect(written).toBe(copied);
   expect(other).not.toBe(copied);
+});
+
+test.for([
+  ['(v INT)', '(v INT NOT NULL)'],
+  ['(v INT)', '(v INT DEFAULT 0)'],
+  ['(v CHAR(4))', "(v CHAR(4) DEFAULT 'NULL')"],
+  ["(v CHAR(4) DEFAULT 'who?')", "(v CHAR(4) DEFAULT 'how?')"],
+  ["(v CHAR(9) DEFAULT 'utf8')", "(v CHAR(9) DEFAULT 'utf8mb3')"],
+  ["(v INT COMMENT 'a DEFAULT NULL')", "(v INT COMMENT 'a')"],
+  ['(v TEXT CHARSET utf8mb3)', '(v TEXT CHARSET utf8mb4)'],
+  ['(v INT, w INT AS ((v + 1) * 2))', '(v INT, w INT AS (v + 1 * 2))'],
+  ["(v TEXT, CHECK (v <> _latin1'é'))", "(v TEXT, CHECK (v <> 'é'))"],
+] as const)('the definitions %s and %s differ', async ([one, two]) => {
+  expect(new Set(await digestsOf(one, two)).size).toBe(2);
 });
 
 test('the collation of a column counts, and its spelling does not', async () => {

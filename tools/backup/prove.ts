@@ -5,6 +5,7 @@ import { GtidSet } from '../../mysql-bridge/binlog/gtid-set.ts';
 import { nameOf } from '../../mysql-bridge/compare/check-run.ts';
 import { objectKey } from '../../mysql-bridge/compare/compare-protocol.ts';
 import { CompareSession } from '../../mysql-bridge/compare/compare-session.ts';
+import { matchDefinitions } from '../../mysql-bridge/compare/core/match-definitions.ts';
 import { SqlConnection } from '../../mysql-bridge/server/sql-connection.ts';
 import { logIndex } from '../../raft/core/types.ts';
 import type { Restoration, RestoreShell, RestoreSource } from '../restore/restoration.ts';
@@ -65,10 +66,12 @@ async function compare(
     await session.open();
     await session.openView();
     const objects = view.definitions.length === 0 ? [] : await session.definitions([]);
-    const digests = new Map(objects.map((one) => [objectKey(one), one.digest]));
-    for (const one of view.definitions)
-      if (digests.get(objectKey(one)) !== one.digest)
+    const digests = new Map(objects.map((one) => [objectKey(one), one]));
+    for (const one of view.definitions) {
+      const { texts } = matchDefinitions([one, digests.get(objectKey(one))]);
+      if (texts[0] !== texts[1])
         throw differs(`the definition of ${one.kind} ${nameOf(one)}`, view);
+    }
     for (const { table, range, text } of view.ranges) {
       signal.throwIfAborted();
       if ((await session.hash(table, range)).text !== text)

@@ -11,10 +11,20 @@ export const objectKinds = [
 ] as const;
 export type ObjectKind = (typeof objectKinds)[number];
 
+/** A definition in a form that depends neither on a server's version nor on its history. */
+export interface CanonicalDefinition {
+  readonly text: string;
+  /** The text without the parts in which versions may differ in ways that are not known yet. */
+  readonly outline: string;
+  /** Values that some versions print as `?`. They are comparable only within one version. */
+  readonly unprintable: readonly string[];
+}
+
 /**
  * A definition without what may differ between servers that hold the same: the next AUTO_INCREMENT
  * value, which a rolled back insert moves on the primary alone; how a column's collation is
- * spelled; whether an event is enabled; and the order of grants.
+ * spelled; whether an event is enabled; and the order of grants. Release 0.2.0 compares
+ * digests of this text, so new rules belong in `canonicalDefinition`.
  */
 export function comparableText(kind: ObjectKind, text: string): string {
   switch (kind) {
@@ -40,12 +50,22 @@ export function comparableText(kind: ObjectKind, text: string): string {
 const collation =
   /^( {2}`(?:[^`]|``)+` \w+(?:\((?:[^')]|'[^']*')*\))?)(?: CHARACTER SET \w+)?(?: COLLATE \w+)?/gm;
 
+/** Splits a line of `SHOW GRANTS` around its privileges or roles. Returns null for other lines. */
+export function parseGrant(
+  line: string,
+): { readonly verb: string; readonly items: readonly string[]; readonly rest: string } | null {
+  const [, verb, list = '', rest = ''] = /^(GRANT|REVOKE) (.*?)( (?:ON|TO) .*)$/.exec(line) ?? [];
+  if (verb === undefined) return null;
+  const items = list.match(/(?:`[^`]*`|\([^)]*\)|[^,])+/g) ?? [];
+  return { verb, items: items.map((item) => item.trim()), rest };
+}
+
 /** Sorts the privileges, columns or roles that one line of `SHOW GRANTS` lists. */
 function sortedGrant(line: string): string {
-  const [, verb, list = '', rest] = /^(GRANT|REVOKE) (.*?)( (?:ON|TO) .*)$/.exec(line) ?? [];
-  if (verb === undefined) return line;
-  const items = list.match(/(?:`[^`]*`|\([^)]*\)|[^,])+/g) ?? [];
-  const sorted = items.map((item) => item.trim().replace(/(?<=\().*(?=\)$)/, sortedList)).sort();
+  const grant = parseGrant(line);
+  if (grant === null) return line;
+  const { verb, items, rest } = grant;
+  const sorted = items.map((item) => item.replace(/(?<=\().*(?=\)$)/, sortedList)).sort();
   return `${verb} ${sorted.join()}${rest}`;
 }
 

@@ -40,8 +40,8 @@ const accountWords = ['user', 'role', 'grant', 'revoke', 'password', 'procedure'
 const rebuildWords = ['alter', 'optimize', 'repair'];
 
 const namePart = '(?:`(?:[^`]|``)+`|"(?:[^"]|"")+"|[\\w$\\u0080-\\uffff]+)';
-const plainAlter = new RegExp(
-  `^\\s*ALTER\\s+TABLE\\s+(${namePart}(?:\\s*\\.\\s*${namePart})?)\\s+(?=[a-z])`,
+const plainTarget = new RegExp(
+  `^\\s*(?:ALTER|CREATE)\\s+TABLE\\s+(?:IF NOT EXISTS )?(${namePart}(?:\\s*\\.\\s*${namePart})?)\\s+(?=[a-z(])`,
   'i',
 );
 
@@ -55,11 +55,14 @@ export function scopeOf(statement: ReplicatedStatement): StatementScope {
   const isAboutTables = has('table', 'tables');
   const renames = isAboutTables && has('rename', 'exchange') ? mentionsOf(words) : noMentions;
   // Where the altered table is plain to see, a column named like a large table costs no scan.
-  const altered = hasUndecoded ? undefined : plainAlter.exec(text)?.[1];
+  const altered = hasUndecoded ? undefined : plainTarget.exec(text)?.[1];
   const rebuilt = altered === undefined ? words : wordsOf(altered);
+  // MySQL logs CREATE TABLE … SELECT as CREATE TABLE … START TRANSACTION, followed by the rows.
+  const generatesValues = has('create') && (isCut || (has('generated') && has('transaction')));
+  const hasRows = isAboutTables && (has(...rebuildWords) || generatesValues);
   return {
     definitions: isCut ? allMentions : mentionsOf(words, has(...accountWords)),
-    rows: isAboutTables && has(...rebuildWords) ? mentionsOf(rebuilt) : noMentions,
+    rows: hasRows ? mentionsOf(rebuilt) : noMentions,
     renames,
   };
 }

@@ -16,6 +16,13 @@ function scope(...texts: readonly string[]): StatementScope {
 
 test.for([
   ['CREATE TABLE orders (id INT)', ['shop.orders'], []],
+  ['CREATE TABLE orders (g INT GENERATED ALWAYS AS (1))', ['shop.orders'], []],
+  ['CREATE TABLE `orders` (`id` int) START TRANSACTION', ['shop.orders'], []],
+  [
+    'CREATE TABLE IF NOT EXISTS `orders` (`items` int GENERATED ALWAYS AS (1)) START TRANSACTION',
+    ['shop.orders', 'shop.items'],
+    ['shop.orders'],
+  ],
   ['DROP TABLE `orders`,`größe`', ['shop.orders', 'shop.größe'], []],
   ['ALTER TABLE orders ADD items INT', ['shop.orders', 'shop.items'], ['shop.orders']],
   ['alter table "ITEMS" force', ['shop.items'], ['shop.items']],
