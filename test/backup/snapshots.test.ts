@@ -18,6 +18,7 @@ import { utf8 } from '../../base/bytes.ts';
 import { crc32 } from '../../base/crc32.ts';
 import { barrierName } from '../../mysql-bridge/snapshot/core/snapshot-trust.ts';
 import { runList } from '../../tools/backup/run-list.ts';
+import { runVerify } from '../../tools/backup/run-verify.ts';
 import { findMoment } from '../../tools/restore/find-moment.ts';
 import { timeText } from '../../tools/text/time-text.ts';
 import { temporaryFolder } from '../support/temporary-folder.ts';
@@ -138,6 +139,27 @@ test('the listing has the spans and snapshots, and reads neither the log nor a s
   });
   expect(text).toContain(`${timeText(second(141))}  ${timeText(second(205))}`);
   expect(get.mock.calls.flat().filter((name) => /^snapshot|log$/.test(name))).toEqual([]);
+});
+
+test('verify and list promise no restore, and name what is known to prevent one', async () => {
+  using folder = temporaryFolder();
+  const writer = await addStretch(folder.path, 2, 12);
+  const suspicions = { [barrierName({ first: 7, last: 8 })]: '2030-01-01T00:00:00.000Z' };
+  await writer.note(() => ({ suspicions, proofFailure: 'error 1032' }));
+  const { store } = writer.archive;
+  const newTerminal = () => ({ hasColours: false, line: vi.fn(), progress: vi.fn() });
+  const [verifying, listing] = [newTerminal(), newTerminal()];
+
+  expect(await runVerify(store, { terminal: verifying })).toBe(0);
+  await runList(store, { isJson: false }, { terminal: listing });
+
+  for (const { line } of [verifying, listing]) {
+    const text = line.mock.calls.join('\n');
+    expect(text).not.toMatch(/can restore|restorable/);
+    expect(text).toContain(`restore ${folder.path} --into DIR`);
+    expect(text).toContain('could not replay the log from index 7');
+    expect(text).toContain('the last proof failed: error 1032');
+  }
 });
 
 test('retention never removes what a promised moment needs, and in the end all else', async () => {

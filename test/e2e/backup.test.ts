@@ -231,7 +231,7 @@ test('all nodes are destroyed: the backup becomes a new cluster, which grows, an
   const second = [join(folder, 'second'), '--key-file', join(folder, 'key')];
   await addRows(5);
   await succeeds('backup', ...second, ...admin());
-  expect(await succeeds('backup', 'verify', ...second)).toContain('any moment from about');
+  expect(await succeeds('backup', 'verify', ...second)).toContain('covers the time from about');
   const [{ gtidExecuted = '?' } = {}] = (await cluster.settled()).map(({ mysql }) => mysql);
   const again = await succeeds(
     'restore',

@@ -8,6 +8,7 @@ import { counted } from '../restore/transaction-text.ts';
 import { renderTable } from '../text/table.ts';
 import type { Terminal } from '../text/terminal.ts';
 import { timeText } from '../text/time-text.ts';
+import { restoreAdvice, restoreWarnings } from './restore-warnings.ts';
 
 /** What `binraft backup list --json` prints. Times are ISO 8601; sizes are before compression. */
 export interface BackupListing {
@@ -28,6 +29,8 @@ export interface BackupListing {
     readonly isSuspect: boolean;
   }[];
   readonly faults: readonly string[];
+  /** Why a restore within the spans may fail. */
+  readonly warnings: readonly string[];
 }
 
 /** `binraft backup list`: reads only `archive.json` and the manifests. */
@@ -36,11 +39,15 @@ export async function runList(
   { isJson }: { readonly isJson: boolean },
   { terminal }: { readonly terminal: Terminal },
 ): Promise<void> {
-  const listing = listingOf(await openArchive(store));
+  const archive = await openArchive(store);
+  const listing = listingOf(archive);
   terminal.line(isJson ? JSON.stringify(listing, null, 2) : listingText(listing, terminal));
+  if (!isJson && listing.spans.length > 0)
+    terminal.line(`\nThe data was not read.\n${restoreAdvice(archive)}`);
 }
 
-function listingOf({ store, identity, pieces, faults, rebuilt }: Archive): BackupListing {
+function listingOf(archive: Archive): BackupListing {
+  const { store, identity, pieces, faults, rebuilt } = archive;
   const settings = identity.serverSettings.at(-1);
   return {
     target: store.place,
@@ -60,6 +67,7 @@ function listingOf({ store, identity, pieces, faults, rebuilt }: Archive): Backu
       ...faults.map(({ what }) => what),
       ...rebuilt.map((name) => `${name} is damaged or missing`),
     ],
+    warnings: restoreWarnings(archive),
   };
 }
 
@@ -89,9 +97,9 @@ function listingText(listing: BackupListing, { hasColours: colours }: Terminal):
     facts.join('\n'),
     spans.length === 0
       ? 'Nothing can be restored.'
-      : renderTable(['restorable from', 'until'], spans, { colours }),
+      : renderTable(['covered from', 'until'], spans, { colours }),
     ...(rows.length === 0 ? [] : [renderTable(headers, rows, { colours })]),
-    ...listing.faults.map((what) => `Warning: ${what}`),
+    ...[...listing.faults, ...listing.warnings].map((what) => `Warning: ${what}`),
   ].join('\n\n');
 }
 

@@ -7,6 +7,7 @@ import { GtidSet } from '../../mysql-bridge/binlog/gtid-set.ts';
 import { counted } from '../restore/transaction-text.ts';
 import type { Terminal } from '../text/terminal.ts';
 import { timeText } from '../text/time-text.ts';
+import { restoreAdvice, restoreWarnings } from './restore-warnings.ts';
 
 /** `binraft backup verify`. Answers the exit status: 1 when something is damaged or missing. */
 export async function runVerify(
@@ -25,14 +26,17 @@ export async function runVerify(
   const isWhole = faults.length + damagedSnapshots.length + report.rebuilt.length === 0;
   const size = `${counted(archive.identity.snapshots.length, 'snapshot')}, ${counted(pieces, 'piece')} of the log, ${(bytes / 1e6).toFixed(1)} MB`;
   terminal.line(`${isWhole ? 'The backup is whole' : 'THE BACKUP IS DAMAGED'}: ${size}.`);
-  if (spans.length === 0) terminal.line('Nothing can be restored.');
+  if (spans.length === 0) terminal.line('No time is covered by intact data.');
   for (const { since, end } of spans) {
     const transactions = counted(GtidSet.parse(end.committed).count, 'transaction');
     const until = endOf(end) ?? since;
     terminal.line(
-      `It can restore any moment ${since === null ? '' : `from about ${timeText(since)} `}until ${until === null ? 'its end' : timeText(until)}: ${transactions}.`,
+      `It covers the time ${since === null ? '' : `from about ${timeText(since)} `}until ${until === null ? 'its end' : timeText(until)}: ${transactions}.`,
     );
   }
+  for (const warning of restoreWarnings(archive)) terminal.line(`Warning: ${warning}`);
+  if (spans.length > 0)
+    terminal.line(`Checksums and continuity were checked.\n${restoreAdvice(archive)}`);
   return isWhole && spans.length > 0 ? 0 : 1;
 }
 
