@@ -1,5 +1,5 @@
-import { declaredAsUtf8, type LoggedStatement } from './logged-statement.ts';
-import { isToken, loggedTokens, stringLiteral } from './statement-text.ts';
+import { declaredAsUtf8, type LoggedSql } from './logged-sql.ts';
+import { edited, isToken, loggedTokens, stringLiteral } from './statement-text.ts';
 
 // MySQL prints CREATE USER, ALTER USER and GRANT again for the binlog (`sql/sql_rewrite.cc`). Names
 // are in UTF-8, and the other strings have the bytes that were stored, but the event names the
@@ -10,12 +10,13 @@ const afterTlsValue =
   " (?:ISSUER|CIPHER) '|(?: (?:WITH|PASSWORD|ACCOUNT|FAILED)[-A-Z_\\d ]+)?(?: (?:COMMENT|ATTRIBUTE) '|$)";
 const tlsValue = new RegExp(` (SUBJECT|ISSUER|CIPHER) '(.*?)'(?=${afterTlsValue})`, 'gsy');
 
-export function correctAccountStatement(logged: LoggedStatement): LoggedStatement {
-  return isPrintedByServer(logged) ? withQuotedTlsValues(declaredAsUtf8(logged)) : logged;
+export function correctAccountStatement(logged: LoggedSql): LoggedSql {
+  if (!isPrintedByServer(logged)) return logged;
+  return withEmptyPasswords(withQuotedTlsValues(declaredAsUtf8(logged)));
 }
 
 /** A grant of roles and ALTER USER … DEFAULT ROLE are logged as the client sent them. */
-function isPrintedByServer(logged: LoggedStatement): boolean {
+function isPrintedByServer(logged: LoggedSql): boolean {
   if (logged.text.startsWith('GRANT '))
     return loggedTokens(declaredAsUtf8(logged)).some((token) => isToken(token, 'on'));
   if (logged.text.startsWith('ALTER USER '))
@@ -26,7 +27,7 @@ function isPrintedByServer(logged: LoggedStatement): boolean {
 }
 
 /** MySQL puts these values between quotes without escaping anything. */
-function withQuotedTlsValues(statement: LoggedStatement): LoggedStatement {
+function withQuotedTlsValues(statement: LoggedSql): LoggedSql {
   const require = loggedTokens(statement).find((token) => isToken(token, 'require'));
   if (require === undefined) return statement;
   const options = statement.text
@@ -36,4 +37,26 @@ function withQuotedTlsValues(statement: LoggedStatement): LoggedStatement {
       (_, name: string, value: string) => ` ${name} ${stringLiteral(value, statement)}`,
     );
   return { ...statement, text: statement.text.slice(0, require.end) + options };
+}
+
+/**
+ * MySQL 8 logs an empty password as IDENTIFIED WITH alone, which also expires the password. The
+ * proxy marks an empty password by naming its account twice (`proxy/core/guard/empty-password.ts`).
+ */
+function withEmptyPasswords(statement: LoggedSql): LoggedSql {
+  if (!statement.text.startsWith('ALTER')) return statement;
+  const tokens = loggedTokens(statement);
+  // Each clause is 'user'@'host' IDENTIFIED WITH 'plugin'.
+  const clauses = tokens.flatMap(({ end }, at) =>
+    isToken(tokens[at - 2], 'identified') && !isToken(tokens[at + 1], 'as')
+      ? [{ end, text: statement.text.slice(tokens[at - 5]?.start, end) }]
+      : [],
+  );
+  const marked = clauses.filter(
+    ({ text }, at) => text === clauses[at - 1]?.text || text === clauses[at + 1]?.text,
+  );
+  return edited(
+    statement,
+    marked.map(({ end }) => ({ start: end, end, text: " AS ''" })),
+  );
 }

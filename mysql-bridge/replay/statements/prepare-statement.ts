@@ -1,19 +1,13 @@
 import { isDeepStrictEqual } from 'node:util';
 import { BytesError } from '../../../base/bytes.ts';
 import { correctAccountStatement } from './accounts.ts';
-import {
-  type LoggedStatement,
-  readLoggedStatement,
-  withLoggedStatement,
-} from './logged-statement.ts';
+import { type LoggedSql, readLoggedSql, withLoggedSql } from './logged-sql.ts';
+import { type ServerVersions, translateOlderSyntax } from './older-syntax.ts';
 import { translatePrivileges } from './privileges.ts';
 import { correctStoredObject } from './stored-objects.ts';
 import { correctCreateTable } from './tables.ts';
 
-export interface StatementReplay {
-  /** The MySQL that logged the statement: 80402 for 8.4.2. */
-  readonly sourceVersion: number;
-  readonly applierVersion: number;
+export interface StatementReplay extends ServerVersions {
   /** The TABLE_MAP event that directly follows a CREATE TABLE … START TRANSACTION. */
   readonly tableMap: Uint8Array | null;
 }
@@ -28,18 +22,19 @@ const statementBytesMax = 4 * 1024 * 1024;
 export function prepareStatement(event: Uint8Array, context: StatementReplay): Uint8Array {
   if (event.length > statementBytesMax) return event;
   try {
-    const logged = readLoggedStatement(event);
+    const logged = readLoggedSql(event);
     const prepared = rewritten(logged, context);
-    return isDeepStrictEqual(prepared, logged) ? event : withLoggedStatement(event, prepared);
+    return isDeepStrictEqual(prepared, logged) ? event : withLoggedSql(event, prepared);
   } catch (thrown) {
     if (thrown instanceof BytesError || thrown instanceof RangeError) return event;
     throw thrown;
   }
 }
 
-function rewritten(logged: LoggedStatement, context: StatementReplay): LoggedStatement {
+function rewritten(logged: LoggedSql, context: StatementReplay): LoggedSql {
   let statement = correctAccountStatement(logged);
   statement = correctStoredObject(statement);
   statement = correctCreateTable(statement, context.tableMap);
+  statement = translateOlderSyntax(statement, context);
   return translatePrivileges(statement, context.applierVersion);
 }

@@ -1,4 +1,4 @@
-import { declaredAsUtf8, type LoggedStatement, SqlMode } from './logged-statement.ts';
+import { declaredAsUtf8, type LoggedSql, SqlMode } from './logged-sql.ts';
 import {
   isToken,
   type LoggedToken,
@@ -13,9 +13,8 @@ import {
 
 export interface PrintedTable {
   /** The same text, with the settings under which it must be read. */
-  readonly statement: LoggedStatement;
-  /** Null for the statement's default schema. */
-  readonly schema: string | null;
+  readonly statement: LoggedSql;
+  readonly schema: string;
   readonly name: string;
   /** The tokens of each column, and then of each key and constraint. */
   readonly definitions: readonly (readonly LoggedToken[])[];
@@ -32,7 +31,7 @@ const invisibleKey =
   /^[`"]?my_row_id[`"]? bigint unsigned NOT NULL AUTO_INCREMENT \/\*!80023 INVISIBLE \*\/,\n/;
 
 /** Null for any text that a client may have sent, such as the output of SHOW CREATE TABLE. */
-export function readPrintedTable(logged: LoggedStatement): PrintedTable | null {
+export function readPrintedTable(logged: LoggedSql): PrintedTable | null {
   const [head, schema, name = ''] = printedHead.exec(logged.text) ?? [];
   if (head === undefined) return null;
   const statement = declaredAsUtf8(withEscapes(logged));
@@ -40,25 +39,28 @@ export function readPrintedTable(logged: LoggedStatement): PrintedTable | null {
   const closingAt = tokens.findIndex(({ depth }) => depth === 0);
   const closing = tokens[closingAt];
   if (closing === undefined || logged.text[closing.start - 1] !== '\n') return null;
-  const options = tokens.slice(closingAt + 1);
-  const has = (word: string): boolean =>
-    options.some((token) => isToken(token, word) && token.depth === 0);
-  const isPrinted =
-    has('transaction') ||
-    (logged.usesTemporaryTable && !has('charset')) ||
-    (invisibleKey.test(logged.text.slice(head.length)) && !(has('engine') && has('charset')));
-  if (!isPrinted) return null;
-  return {
+  const table = {
     statement,
-    schema: schema === undefined ? null : readPrintedName(schema),
+    schema: schema === undefined ? logged.schema : readPrintedName(schema),
     name: readPrintedName(name),
     definitions: splitAtCommas(tokens.slice(0, closingAt)),
-    options,
+    options: tokens.slice(closingAt + 1),
     optionsAt: closing.end,
   };
+  return isPrintedByServer(table) ? table : null;
 }
 
-function withEscapes(statement: LoggedStatement): LoggedStatement {
+function isPrintedByServer({ statement, definitions, options }: PrintedTable): boolean {
+  const has = (...words: readonly string[]): boolean =>
+    options.some((_, from) => words.every((word, at) => isToken(options[from + at], word)));
+  if (has('start', 'transaction')) return true;
+  if (statement.copiesTemporaryTable) return !has('charset');
+  const firstColumn = statement.text.slice(definitions[0]?.[0]?.start);
+  // SHOW CREATE TABLE prints both the engine and the character set.
+  return invisibleKey.test(firstColumn) && !(has('engine') && has('charset'));
+}
+
+function withEscapes(statement: LoggedSql): LoggedSql {
   if (!statement.text.includes('\\')) return statement;
   return { ...statement, sqlMode: statement.sqlMode & ~SqlMode.noBackslashEscapes };
 }

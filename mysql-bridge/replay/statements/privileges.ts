@@ -1,4 +1,4 @@
-import type { LoggedStatement } from './logged-statement.ts';
+import type { LoggedSql } from './logged-sql.ts';
 import {
   edited,
   isToken,
@@ -28,10 +28,7 @@ const privileges: ReadonlyMap<string, Privilege> = new Map([
   ['manage_data_masking_policy', { since: 90700 }],
 ]);
 
-export function translatePrivileges(
-  statement: LoggedStatement,
-  applierVersion: number,
-): LoggedStatement {
+export function translatePrivileges(statement: LoggedSql, applierVersion: number): LoggedSql {
   if (!/grant|revoke/i.test(statement.text)) return statement;
   const tokens = loggedTokens(statement);
   const onAt = tokens.findIndex((token) => isToken(token, 'on'));

@@ -1,7 +1,7 @@
 import { encodeText } from '../../charsets/character-sets.ts';
 import { doubleByteSetOf } from '../../sql/double-byte-sets.ts';
 import { SqlLexer, type SqlToken, usualDialect } from '../../sql/sql-lexer.ts';
-import { hasMode, type LoggedStatement, SqlMode } from './logged-statement.ts';
+import { hasMode, type LoggedSql, SqlMode } from './logged-sql.ts';
 
 // Finds and replaces parts of a logged statement. All texts have one character for each byte.
 
@@ -28,7 +28,7 @@ export function readPrintedName(printed: string): string {
   return Buffer.from(printed.slice(1, -1).replaceAll(quote + quote, quote), 'latin1').toString();
 }
 
-export function loggedTokens(statement: LoggedStatement): readonly LoggedToken[] {
+export function loggedTokens(statement: LoggedSql): readonly LoggedToken[] {
   const tokens: LoggedToken[] = [];
   let depth = 0;
   const lexer = new SqlLexer((token, start, end) => {
@@ -52,8 +52,9 @@ export function isToken(token: SqlToken | undefined, ...texts: readonly string[]
   return (token?.kind === 'word' || token?.kind === 'mark') && texts.includes(token.text);
 }
 
-/** The edits are in the order of the text, and do not overlap. */
-export function edited(statement: LoggedStatement, edits: readonly TextEdit[]): LoggedStatement {
+/** The edits must not overlap. */
+export function edited(statement: LoggedSql, changes: readonly TextEdit[]): LoggedSql {
+  const edits = changes.toSorted((one, other) => one.start - other.start);
   const parts = edits.map(
     ({ start, text }, at) => statement.text.slice(edits[at - 1]?.end ?? 0, start) + text,
   );
@@ -61,13 +62,13 @@ export function edited(statement: LoggedStatement, edits: readonly TextEdit[]): 
 }
 
 /** A string literal that has this value under the statement's SQL mode. */
-export function stringLiteral(value: string, statement: LoggedStatement): string {
+export function stringLiteral(value: string, statement: LoggedSql): string {
   const special = hasMode(statement, SqlMode.noBackslashEscapes) ? /'/g : /['\\]/g;
   return `'${value.replaceAll(special, '$&$&')}'`;
 }
 
 /** Converts UTF-8 to the client's character set. Null if that set lacks one of the characters. */
-export function inClientSet(utf8: string, { clientCollation }: LoggedStatement): string | null {
+export function inClientSet(utf8: string, { clientCollation }: LoggedSql): string | null {
   const text = Buffer.from(utf8, 'latin1').toString();
   if (Buffer.from(text).toString('latin1') !== utf8) return null;
   return encodeText(text, clientCollation)?.toString('latin1') ?? null;

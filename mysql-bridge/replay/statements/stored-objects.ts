@@ -1,4 +1,4 @@
-import { hasMode, type LoggedStatement, SqlMode } from './logged-statement.ts';
+import { hasMode, type LoggedSql, SqlMode } from './logged-sql.ts';
 import { edited, inClientSet, isToken, loggedTokens, printedName } from './statement-text.ts';
 
 // For a view, routine, trigger or event, MySQL logs a head of its own in UTF-8, and then the
@@ -17,7 +17,7 @@ const printedHead = new RegExp(`^(${verb})(${definer})(${view}|(${routine}))?`);
 const printedCharacteristics = /^[^\n]*\n(?: {4}[A-Z][^\n]*\n)*/;
 const escapes: Readonly<Record<string, string>> = { 0: '\0', n: '\n', r: '\r', '\\': '\\' };
 
-export function correctStoredObject(logged: LoggedStatement): LoggedStatement {
+export function correctStoredObject(logged: LoggedSql): LoggedSql {
   const head = printedHead.exec(logged.text);
   if (head === null) return logged;
   const [whole, verbText, definerText = '', names = '', routineName] = head;
@@ -33,7 +33,7 @@ export function correctStoredObject(logged: LoggedStatement): LoggedStatement {
   return routineName === undefined ? statement : withConvertedCharacteristics(statement);
 }
 
-function withConvertedCharacteristics(statement: LoggedStatement): LoggedStatement {
+function withConvertedCharacteristics(statement: LoggedSql): LoggedSql {
   const start = loggedTokens(statement).find(
     (token) => isToken(token, ')') && token.depth === 0,
   )?.end;

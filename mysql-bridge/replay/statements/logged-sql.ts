@@ -15,13 +15,15 @@ import { type QueryEvent, readQueryEvent, writeQueryEvent } from '../../binlog/s
 import { characterSetOf } from '../../charsets/character-sets.ts';
 
 /** The text of a QUERY event, and the settings that decide how an applier reads it. */
-export interface LoggedStatement {
+export interface LoggedSql {
   /** One character for each byte, because a statement can mix character sets. */
   readonly text: string;
+  /** The session's default schema. */
+  readonly schema: string;
   readonly sqlMode: bigint;
   readonly clientCollation: number;
   readonly connectionCollation: number;
-  readonly usesTemporaryTable: boolean;
+  readonly copiesTemporaryTable: boolean;
 }
 
 export const SqlMode = {
@@ -30,25 +32,30 @@ export const SqlMode = {
   noBackslashEscapes: 1n << 20n,
 } as const;
 
+/** The statement has opened a temporary table. */
 const threadSpecificFlag = 0x4;
 /** utf8mb4_0900_ai_ci */
 const utf8Collation = 255;
 
 /** Throws `BytesError`. */
-export function readLoggedStatement(event: Uint8Array): LoggedStatement {
+export function readLoggedSql(event: Uint8Array): LoggedSql {
   const query = queryOf(event);
   const charsets = new ByteReader(charsetsOf(query));
   return {
     text: Buffer.from(query.statement).toString('latin1'),
+    schema: Buffer.from(query.schema).toString(),
     sqlMode: readQueryStatus(query.statusVariables).sqlMode,
     clientCollation: charsets.u16(),
     connectionCollation: charsets.u16(),
-    usesTemporaryTable: (decodeEventHeader(event).flags & threadSpecificFlag) !== 0,
+    // A procedure keeps the flag for its later statements, but those list the schemas they change.
+    copiesTemporaryTable:
+      (decodeEventHeader(event).flags & threadSpecificFlag) !== 0 &&
+      statusValue(query.statusVariables, StatusCode.schemas) === null,
   };
 }
 
 /** A copy of the event that holds this statement. Throws `BytesError`. */
-export function withLoggedStatement(event: Uint8Array, statement: LoggedStatement): Uint8Array {
+export function withLoggedSql(event: Uint8Array, statement: LoggedSql): Uint8Array {
   const query = queryOf(event);
   const serverCollation = charsetsOf(query).subarray(4);
   const charsets = new ByteWriter()
@@ -66,12 +73,12 @@ export function withLoggedStatement(event: Uint8Array, statement: LoggedStatemen
   return buildEvent(decodeEventHeader(event), body.finish());
 }
 
-export function hasMode({ sqlMode }: LoggedStatement, mode: bigint): boolean {
+export function hasMode({ sqlMode }: LoggedSql, mode: bigint): boolean {
   return (sqlMode & mode) !== 0n;
 }
 
 /** Makes the applier read names as UTF-8, and leave the bytes of strings unconverted. */
-export function declaredAsUtf8(statement: LoggedStatement): LoggedStatement {
+export function declaredAsUtf8(statement: LoggedSql): LoggedSql {
   if (!/[\x80-\xff]/.test(statement.text)) return statement;
   const inUtf8 = (collation: number): number =>
     characterSetOf(collation) === 'utf8mb4' ? collation : utf8Collation;
