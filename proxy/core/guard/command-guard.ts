@@ -57,7 +57,7 @@ export class CommandGuard {
     return this.#code !== CommandCode.query || this.#statements.statementCount <= 1;
   }
 
-  /** The node of the server runs a script for the latest text, or for its executions. */
+  /** Without its script, the latest text would fail or give the client another result. */
   get needsScript(): boolean {
     return this.#statements.keyChange !== null || this.#statements.rewrites.length > 0;
   }

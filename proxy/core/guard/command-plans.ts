@@ -3,23 +3,32 @@ import { CommandCode } from '../../../mysql-bridge/protocol/constants.ts';
 import type { Script } from '../own-statements.ts';
 import type { Run } from '../wire/wire-cutter.ts';
 import { keyScript, type SentKeyChange } from './key-script.ts';
+import { loggingScriptOf } from './logging-script.ts';
 import { settingScript } from './setting-script.ts';
-import type { PlacedRewrite, SessionReading, StatementGuard } from './statement-guard.ts';
+import type {
+  PlacedRewrite,
+  SessionReading,
+  StatementGuard,
+  TokenSpan,
+} from './statement-guard.ts';
 
 /** Drivers execute DDL right after they prepare it, so only the newest statements are kept. */
 const preparedMax = 64;
 
+/** Starts the script for one execution of a statement. */
+type Plan = (inTransaction: boolean) => Script;
+
 /** A prepared statement keeps the schema, character set and mode that it was prepared under. */
-interface PreparedChange {
-  readonly change: SentKeyChange;
+interface PreparedPlan {
+  readonly plan: Plan;
   readonly reading: SessionReading;
 }
 
 /** Turns what the statement guard found in a command into the script that the session runs. */
 export class CommandPlans {
   readonly #statements: StatementGuard;
-  readonly #prepared = new Map<number, PreparedChange>();
-  #preparing: PreparedChange | null = null;
+  readonly #prepared = new Map<number, PreparedPlan>();
+  #preparing: PreparedPlan | null = null;
 
   constructor(statements: StatementGuard) {
     this.#statements = statements;
@@ -31,13 +40,10 @@ export class CommandPlans {
     this.#preparing = null;
     if (text !== null && this.#statements.settings.length > 0)
       return this.#settingScript(run, text, inTransaction);
-    const change = text === null ? this.#executedChange(run) : this.#changeIn(text);
-    if (change !== null && run.code === CommandCode.stmtPrepare)
-      this.#preparing = { change, reading: dialect };
-    const first =
-      change === null || this.#preparing !== null
-        ? null
-        : keyScript(change, { inTransaction, dialect });
+    const plan = text === null ? this.#executedPlan(run) : this.#planFor(text);
+    if (plan !== null && run.code === CommandCode.stmtPrepare)
+      this.#preparing = { plan, reading: dialect };
+    const first = plan === null || this.#preparing !== null ? null : plan(inTransaction);
     if (text === null || rewrites.length === 0) return first;
     return thenSend(first, rewritten(fromLatin1(text), rewrites));
   }
@@ -66,13 +72,25 @@ export class CommandPlans {
     return settingScript(changes, inTransaction);
   }
 
-  #executedChange({ bytes, code, headerBytes }: Run): SentKeyChange | null {
+  #executedPlan({ bytes, code, headerBytes }: Run): Plan | null {
     if (this.#prepared.size === 0 || code !== CommandCode.stmtExecute) return null;
     const reader = new ByteReader(bytes, headerBytes + 1);
     const found = reader.left < 4 ? undefined : this.#prepared.get(reader.u32());
     return found !== undefined && isSameReading(found.reading, this.#statements.reading)
-      ? found.change
+      ? found.plan
       : null;
+  }
+
+  #planFor(text: Uint8Array): Plan | null {
+    const { reading: dialect, soleDefinition } = this.#statements;
+    const change = this.#changeIn(text);
+    if (change !== null) return (inTransaction) => keyScript(change, { inTransaction, dialect });
+    if (soleDefinition === null) return null;
+    const { statement, spans } = soleDefinition;
+    // Comments between the tokens are left out, because a part of one would not be valid SQL.
+    const written = ({ start, end }: TokenSpan, at: number, all: readonly TokenSpan[]): string =>
+      ((all[at - 1]?.end ?? start) < start ? ' ' : '') + fromLatin1(text.subarray(start, end));
+    return loggingScriptOf(statement, (from, to) => spans.slice(from, to).map(written).join(''));
   }
 
   #changeIn(text: Uint8Array): SentKeyChange | null {

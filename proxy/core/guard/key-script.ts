@@ -1,7 +1,8 @@
 import { quoteName } from '../../../base/quote-name.ts';
 import { lowerAscii, type SqlDialect, tokensOf } from '../../../mysql-bridge/sql/sql-lexer.ts';
-import type { OwnAnswer, Script } from '../own-statements.ts';
+import type { Script } from '../own-statements.ts';
 import { invisibleKey, type KeyChange } from './key-change.ts';
+import { isInterrupted, type ScriptSteps, withoutAnsiMode } from './script-steps.ts';
 
 // Each server runs an ALTER TABLE by itself. When the statement numbers rows, the numbers depend on
 // two things that are not replicated: the order of the rows in a table without a key, and the
@@ -35,12 +36,8 @@ interface Equalizing {
   readonly hasCounter: boolean;
 }
 
-type Steps<Result> = Generator<string, Result, OwnAnswer>;
-
 const syntaxError = 1064;
 const tableNotLocked = 1100;
-/** KILL QUERY, `lock_wait_timeout`, a deadlock: the client's statement would have met them too. */
-const interruptions: readonly number[] = [1317, 1205, 1213];
 const showInvisibleKeys = 'show_gipk_in_create_table_and_information_schema';
 const unsortable = /^(?:json|vector|geom|(?:multi)?(?:point|linestring|polygon))/;
 
@@ -82,7 +79,7 @@ function* numberRows(change: SentKeyChange, work: Equalizing): Script {
 }
 
 /** Empty when the table does not exist. */
-function* columnsOf(table: string): Steps<readonly TableColumn[]> {
+function* columnsOf(table: string): ScriptSteps<readonly TableColumn[]> {
   const isHidden = (yield `SELECT @@${showInvisibleKeys} LIMIT 1`).rows[0]?.[0] === '0';
   if (isHidden) yield `SET ${showInvisibleKeys} = ON`;
   const { rows } = yield `SHOW COLUMNS FROM ${table}`;
@@ -116,12 +113,13 @@ function sortOrder(columns: readonly TableColumn[], dialect: SqlDialect): readon
  * A syntax error leaves a transaction open, whereas any other ALTER TABLE commits it. The added
  * clause always fails, so nothing else happens.
  */
-function* hasSyntaxError(change: SentKeyChange): Steps<boolean> {
+function* hasSyntaxError(change: SentKeyChange): ScriptSteps<boolean> {
   return (yield inFront(change, 'ALTER INDEX `PRIMARY` VISIBLE')).error === syntaxError;
 }
 
 function* equalize(change: SentKeyChange, { order, hasCounter }: Equalizing): Script {
-  const definition = yield* definitionOf(change.table);
+  const shown = yield* withoutAnsiMode(`SHOW CREATE TABLE ${change.table}`);
+  const definition = shown.rows[0]?.[1] ?? '';
   if (!definition.startsWith('CREATE TABLE')) return null;
   const [, counter = '1'] = /^\).* ENGINE=\w+ AUTO_INCREMENT=(\d+)/m.exec(definition) ?? [];
   const setCounter = `AUTO_INCREMENT = ${counter}`;
@@ -133,20 +131,6 @@ function* equalize(change: SentKeyChange, { order, hasCounter }: Equalizing): Sc
   ];
   const answer = yield `ALTER TABLE ${change.table} ${changes.join(', ')}`;
   return isInterrupted(answer) ? answer : null;
-}
-
-/** With the table's options, which the SQL mode ANSI omits. The modes that it implies stay set. */
-function* definitionOf(table: string): Steps<string> {
-  const modes = (yield 'SELECT @@sql_mode LIMIT 1').rows[0]?.[0]?.split(',') ?? [];
-  const isAnsi = modes.includes('ANSI');
-  if (isAnsi) yield `SET sql_mode = '${modes.filter((mode) => mode !== 'ANSI').join()}'`;
-  const { rows } = yield `SHOW CREATE TABLE ${table}`;
-  if (isAnsi) yield `SET sql_mode = '${modes.join()}'`;
-  return rows[0]?.[1] ?? '';
-}
-
-function isInterrupted({ error }: OwnAnswer): boolean {
-  return error !== null && interruptions.includes(error);
 }
 
 /** The client's text with more changes in front of its own. */

@@ -1,6 +1,7 @@
 import { fromLatin1, latin1 } from '../../../base/bytes.ts';
 import { SecondByteMask } from '../../../mysql-bridge/sql/double-byte-sets.ts';
 import type { SqlDialect } from '../../../mysql-bridge/sql/sql-lexer.ts';
+import { emptyPasswordClauses, writtenTwice } from './empty-password.ts';
 import { type Refusal, refuse } from './refusal.ts';
 import type { Statement } from './statement.ts';
 
@@ -10,10 +11,14 @@ import type { Statement } from './statement.ts';
 // - `partial_revokes` keeps accounts out of the schema `mysql`. It also makes the database name in
 //   a GRANT literal, so `x\_dev` would name a database with a backslash.
 // - `disabled_storage_engines` keeps tables in InnoDB. It has no exception for temporary tables.
+//
+// `empty-password.ts` explains the third rewrite.
 
 export interface Rewrite {
   /** The place of the token. */
   readonly at: number;
+  /** The place of an earlier token, if the text from there on is replaced too. */
+  readonly from?: number;
   /** Gives the new text for the token as it was written, with one character for each byte. */
   readonly write: (written: string) => string;
   /** The answer where the token cannot be replaced; null if the server refuses by itself. */
@@ -26,6 +31,12 @@ const otherEngines = /^(?:memory|heap|myisam)$/i;
 export function rewritesOf(statement: Statement): readonly Rewrite[] {
   const verb = statement.word(0);
   if (verb === 'grant' || verb === 'revoke') return literalDatabase(statement);
+  if (verb === 'alter' && statement.word(1) === 'user')
+    return emptyPasswordClauses(statement).map((clause) => ({
+      ...clause,
+      write: writtenTwice,
+      otherwise: null,
+    }));
   const isTemporary = verb === 'create' && statement.word(1) === 'temporary';
   if (!isTemporary && verb !== 'set') return [];
   const optionAt = statement.find(2, 'engine', 'select');

@@ -43,6 +43,12 @@ export interface FoundKeyChange {
   readonly isFirst: boolean;
 }
 
+/** A statement, and where each of its tokens stands. */
+export interface PlacedStatement {
+  readonly statement: Statement;
+  readonly spans: readonly TokenSpan[];
+}
+
 /** Where the value for a cluster-wide setting stands in its command. */
 export type PlacedSetting = TokenSpan & { readonly name: string };
 
@@ -68,6 +74,7 @@ export class StatementGuard {
   #statements = 0;
   #isWhole = false;
   #keyChange: FoundKeyChange | null = null;
+  #definition: PlacedStatement | null = null;
   #rewrites: PlacedRewrite[] = [];
   #settings: PlacedSetting[] = [];
   /** The refusal of a `SET GLOBAL` that passes only if no other statement follows it. */
@@ -93,6 +100,11 @@ export class StatementGuard {
 
   get keyChange(): FoundKeyChange | null {
     return this.#keyChange;
+  }
+
+  /** Null unless the current command is a single CREATE. */
+  get soleDefinition(): PlacedStatement | null {
+    return this.#isWhole && this.#statements === 1 ? this.#definition : null;
   }
 
   /** What must be replaced in the current command, in the order of its text. */
@@ -181,6 +193,7 @@ export class StatementGuard {
     this.#refusal = null;
     this.#statements = 0;
     this.#keyChange = null;
+    this.#definition = null;
     this.#rewrites = [];
     this.#settings = [];
     this.#unlessAlone = null;
@@ -294,10 +307,11 @@ export class StatementGuard {
 
   /** A command that is passed on in pieces cannot be rewritten. `from`: the statement's place. */
   #rewrite(statement: Statement, from: number): Refusal | null {
-    for (const { at, write, otherwise } of rewritesOf(statement)) {
+    for (const { at, from: first = at, write, otherwise } of rewritesOf(statement)) {
       const span = this.#spans[from + at];
       if (!this.#isWhole || span === undefined) return otherwise;
-      this.#rewrites.push({ ...span, write });
+      const { start } = this.#spans[from + first] ?? span;
+      this.#rewrites.push({ start, end: span.end, write });
     }
     return null;
   }
@@ -308,6 +322,8 @@ export class StatementGuard {
     if (statement.word(0) === 'set') this.#expect(readingChanges(statement));
     const edge = dumpEdge(statement);
     if (edge !== null) this.#isLoadingDump = edge === 'begins';
+    if (statement.word(0) === 'create' && this.#tokens.length < tokensMax)
+      this.#definition = { statement, spans: this.#spans };
     const change = keyChangeOf(statement);
     // After a USE in the same command, the table's name means another table than it does now.
     if (change === null || !this.#isWhole || this.#expected.schema !== this.#known.schema) return;
