@@ -29,6 +29,12 @@ export interface ObjectDigest extends TableName, DefinitionDigests {
   readonly rows?: number;
 }
 
+/** A table whose rows are compared. */
+export interface ComparedTable extends TableName {
+  /** Leaves out these columns, given in lower case, and all generated ones. 0.2.0 ignores it. */
+  readonly ignoredColumns?: readonly string[];
+}
+
 /** The answer to each question, by its name. */
 export interface CompareAnswers {
   /**
@@ -64,6 +70,8 @@ export interface CompareAnswers {
   readonly verified: Record<string, never>;
   /** From the primary: a statement left this replica different, and it must take a copy. */
   readonly reseed: Record<string, never>;
+  /** To the primary: a replica has refused a transaction, so the primary flushes its redo log. */
+  readonly flush: Record<string, never>;
 }
 
 interface CompareArguments {
@@ -76,16 +84,24 @@ interface CompareArguments {
     readonly mentions?: Mentions | undefined;
   };
   readonly nextKey: {
-    readonly table: TableName;
+    readonly table: ComparedTable;
     readonly after: Key | null;
     readonly rows: number;
   };
-  readonly hash: { readonly table: TableName; readonly range: RowRange };
+  readonly hash: { readonly table: ComparedTable; readonly range: RowRange };
   readonly end: Record<string, never>;
   /** What differs. */
   readonly rebuild: { readonly names: readonly string[] };
   /** The statements are those after one log index, up to another. */
-  readonly verified: { readonly primary: string; readonly after: number; readonly upTo: number };
+  readonly verified: {
+    readonly primary: string;
+    readonly after: number;
+    readonly upTo: number;
+    /** The tables of the replica's careful retries up to this log index were compared too. */
+    readonly retriedUpTo?: number;
+    /** The primary has taken over the disputes that the replica found as an earlier primary. */
+    readonly hasDisputes?: boolean;
+  };
   readonly reseed: {
     readonly primary: string;
     readonly reason: string;
@@ -93,7 +109,10 @@ interface CompareArguments {
     readonly after: number;
     /** The copy must include this log index. */
     readonly fromIndex: number;
+    /** An operator has chosen the primary's data, which the log may not reproduce. */
+    readonly isChosen?: boolean;
   };
+  readonly flush: Record<string, never>;
 }
 
 export type CompareName = keyof CompareAnswers;

@@ -6,7 +6,12 @@ import { MySqlServerError } from '../server/errors.ts';
 import { textOf } from '../server/server-facts.ts';
 import type { SqlConnection } from '../server/sql-connection.ts';
 import type { SqlRow } from '../server/sql-session.ts';
-import { type CompareAnswers, CompareError, type ObjectDigest } from './compare-protocol.ts';
+import {
+  type CompareAnswers,
+  type ComparedTable,
+  CompareError,
+  type ObjectDigest,
+} from './compare-protocol.ts';
 import type { Mentions } from './core/mentions.ts';
 import {
   hashSql,
@@ -14,14 +19,13 @@ import {
   nextKeySql,
   planTable,
   type RowRange,
-  type TableName,
   type TablePlan,
   UnknownTypeError,
 } from './core/table-sql.ts';
 import type { WantedName } from './core/wanted-names.ts';
 import { definitionSettingsSql, readDefinitions } from './definitions.ts';
 import { checksumOf, type TableChecksum } from './table-checksum.ts';
-import { readTableShape } from './table-shape.ts';
+import { readTableShape, type SqlAsk, withoutColumns } from './table-shape.ts';
 
 const timeoutMs = scaledDeadline(10_000);
 const definitionTimeoutMs = scaledDeadline(30_000);
@@ -129,7 +133,7 @@ export class CompareSession {
   }
 
   async nextKey(
-    table: TableName,
+    table: ComparedTable,
     from: Key | null,
     rows: number,
   ): Promise<CompareAnswers['nextKey']> {
@@ -148,7 +152,7 @@ export class CompareSession {
     });
   }
 
-  async hash(table: TableName, range: RowRange): Promise<TableChecksum> {
+  async hash(table: ComparedTable, range: RowRange): Promise<TableChecksum> {
     return await this.#reading(async () => {
       const plan = await this.#planOf(table);
       const [row] = await this.#read(hashSql(plan, range)).catch((thrown: unknown) => {
@@ -194,13 +198,14 @@ export class CompareSession {
     throw new CompareError('moment', 'the connection to its server was lost');
   }
 
-  async #planOf(table: TableName): Promise<TablePlan> {
-    const id = JSON.stringify([table.schema, table.name]);
+  async #planOf(table: ComparedTable): Promise<TablePlan> {
+    const id = JSON.stringify([table.schema, table.name, table.ignoredColumns]);
     const known = this.#plans.get(id);
     if (known !== undefined) return known;
-    const shape = await readTableShape((sql) => this.#view.query(sql, { timeoutMs }), table);
+    const ask: SqlAsk = (sql) => this.#view.query(sql, { timeoutMs });
+    const shape = await readTableShape(ask, table);
     if (shape === null) throw new CompareError('moment', 'it is not there, or not yet');
-    const plan = planTable(shape);
+    const plan = planTable(await withoutColumns(ask, shape, table.ignoredColumns));
     this.#plans.set(id, plan);
     return plan;
   }

@@ -52,3 +52,20 @@ export async function readTableShape(ask: SqlAsk, table: TableName): Promise<Tab
   );
   return { schema: table.schema, name: table.name, columns, uniqueIndexes };
 }
+
+/** The table without the `ignored` columns and its generated ones. Undefined ignores none. */
+export async function withoutColumns(
+  ask: SqlAsk,
+  shape: TableShape,
+  ignored: readonly string[] | undefined,
+): Promise<TableShape> {
+  if (ignored === undefined) return shape;
+  const generated = await ask(`
+    SELECT COLUMN_NAME AS name FROM information_schema.COLUMNS
+    WHERE ${isTableSql(shape)} AND GENERATION_EXPRESSION <> ''`);
+  const names = [...ignored, ...generated.map((row) => textOf(row, 'name').toLowerCase())];
+  return {
+    ...shape,
+    columns: shape.columns.filter(({ name }) => !names.includes(name.toLowerCase())),
+  };
+}

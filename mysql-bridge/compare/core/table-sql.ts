@@ -133,6 +133,7 @@ export function planTable(shape: TableShape): TablePlan {
  * where strings end.
  */
 function rowSql(columns: readonly Column[]): string {
+  if (columns.length === 0) return "''";
   const values = columns.map(valueSql);
   const nulls = columns.map(({ name }) => `ISNULL(${quoteName(name)})`);
   const lengths = columns
