@@ -6,14 +6,17 @@ import type { CompareReply, CompareRequest } from '../mysql-bridge/compare/compa
 import { parseWantedName, type WantedName } from '../mysql-bridge/compare/core/wanted-names.ts';
 import { badRequest, type Handler } from './route.ts';
 
+interface Watched {
+  readonly signal: AbortSignal;
+  readonly onProgress: (progress: CheckProgress) => void;
+}
+
 /** What comparing nodes asks of this one. */
 export interface CheckHost {
   /** Compares all nodes. Rejects with the signal's reason. */
-  check(order: {
-    readonly wanted: readonly WantedName[];
-    readonly signal: AbortSignal;
-    readonly onProgress: (progress: CheckProgress) => void;
-  }): Promise<CheckReport>;
+  check(order: Watched & { readonly wanted: readonly WantedName[] }): Promise<CheckReport>;
+  /** Compares all nodes with the primary, and reseeds those that differ from it. */
+  keep(order: Watched & { readonly primary: string }): Promise<CheckReport>;
   /** This node's part when another one compares. */
   compare(request: CompareRequest): Promise<CompareReply>;
 }
@@ -35,7 +38,18 @@ export function checkRoute(host: CheckHost, logger: Logger): Handler {
       const message = `the body is {"tables": […]}, at most ${tablesMax} of "schema" or "schema.table"; none means all`;
       return badRequest(reply, message);
     }
-    return reply.type('application/x-ndjson').send(checkLines(host, wanted, logger));
+    const lines = checkLines((watched) => host.check({ ...watched, wanted }), logger);
+    return reply.type('application/x-ndjson').send(lines);
+  };
+}
+
+/** `POST /repair`: keeps the data of the primary, which must be named. Answers as `POST /check`. */
+export function repairRoute(host: CheckHost, logger: Logger): Handler {
+  return ({ body }, reply) => {
+    const primary = typeof body === 'object' && body !== null && 'keep' in body ? body.keep : null;
+    if (typeof primary !== 'string') return badRequest(reply, 'the body is {"keep": "NODE"}');
+    const lines = checkLines((watched) => host.keep({ ...watched, primary }), logger);
+    return reply.type('application/x-ndjson').send(lines);
   };
 }
 
@@ -48,7 +62,7 @@ export function compareRoute(host: CheckHost): Handler {
 }
 
 /** A client that leaves ends the comparison. */
-function checkLines(host: CheckHost, wanted: readonly WantedName[], logger: Logger): PassThrough {
+function checkLines(run: (watched: Watched) => Promise<CheckReport>, logger: Logger): PassThrough {
   const lines = new PassThrough();
   const stop = new AbortController();
   let progress: CheckProgress = { share: 0, doing: '' };
@@ -59,14 +73,12 @@ function checkLines(host: CheckHost, wanted: readonly WantedName[], logger: Logg
   // that nobody reads.
   const timer = setInterval(() => write({ progress }), repeatMs);
   lines.once('close', () => stop.abort(new Error('nobody waits for the comparison any more')));
-  host
-    .check({
-      wanted,
-      signal: stop.signal,
-      onProgress: (news) => {
-        progress = news;
-      },
-    })
+  run({
+    signal: stop.signal,
+    onProgress: (news) => {
+      progress = news;
+    },
+  })
     .then(
       (report) => write({ report }),
       (thrown) => {

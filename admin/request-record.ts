@@ -18,6 +18,7 @@ const requestNames: Readonly<Record<string, (body: Fields) => string | null>> = 
   '/finish-upgrade': () => 'End of the upgrade',
   '/require-tls': () => 'TLS between all nodes',
   '/snapshot': ({ node }) => `Snapshot of ${nameOf(node, 'a replica')}`,
+  '/repair': ({ keep }) => `Repair that keeps the data of ${nameOf(keep)}`,
   '/statements': ({ allow }) =>
     allow === undefined ? null : `Permission for the refused statement ${nameOf(allow)}`,
 };

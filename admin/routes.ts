@@ -5,7 +5,7 @@ import type { BackupLeases } from '../cluster/backup-leases.ts';
 import type { ClusterMonitor } from '../cluster/timeline/monitor.ts';
 import { TopologyFeed, type TopologyFeedOptions } from '../cluster/topology-feed.ts';
 import { backupLeaseRoute, checksumsRoute } from './backup-routes.ts';
-import { type CheckHost, checkRoute, compareRoute } from './check-routes.ts';
+import { type CheckHost, checkRoute, compareRoute, repairRoute } from './check-routes.ts';
 import { drainRoute } from './drain-route.ts';
 import { clusterHistoryRoute, historyRoute, samplesRoute } from './history-routes.ts';
 import { backupRoute, logRoute } from './log-route.ts';
@@ -92,6 +92,7 @@ export function adminRoutes(parts: RouteParts): readonly AdminRoute[] {
     ['POST', '/snapshot', 'administrator', takeSnapshotRoute(parts)],
     ['POST', '/statements', 'administrator', statementsRoute(parts), statementsBytesMax],
     ['POST', '/check', 'administrator', comparison && checkRoute(comparison, logger)],
+    ['POST', '/repair', 'administrator', comparison && repairRoute(comparison, logger)],
     ['POST', '/backup', 'administrator', snapshots && backupRoute(snapshots)],
     ['POST', '/backup/lease', 'administrator', backups && backupLeaseRoute(backups)],
     ['POST', '/backup/checksums', 'administrator', comparison && checksumsRoute(comparison)],

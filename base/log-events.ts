@@ -37,6 +37,8 @@ export const logEvents = {
     'peer-refused':
       '`peer` refuses Raft connections from this node. `reason` and `detail` say why, usually a setting that differs.',
     'raft-failed': 'Raft stopped with an error, so the node stops.',
+    'pages-damaged':
+      "This node's MySQL has InnoDB pages with wrong checksums. It is rebuilt from an intact copy. Check its disk.",
     'raft-listener-failed': 'The Raft port reported an error, and may not accept new connections.',
     'server-condemned':
       "This node's MySQL has data that the Raft log does not have, such as errant transactions, or lacks data that it should have. It is marked for rebuild.",
@@ -116,9 +118,11 @@ export const logEvents = {
     'plugin-missing':
       'A replicated transaction needs a MySQL plugin that the node could not install. Install it on this host.',
     'rebuild-not-asked':
-      "A consistency check found that this node's data differs, but the node could not start the rebuild.",
+      "This node's data must be repaired, but the node could not start the rebuild. It tries again.",
     'rebuild-waits':
       "This node's MySQL must be rebuilt, and the rebuild waits for the cause in `reason`.",
+    'redo-not-flushed':
+      'The primary could not flush its redo log after a statement or a refused transaction. InnoDB flushes it within a second.',
     'replay-forbidden':
       'No replica could replay the log entries `first` to `last` correctly. From now on, rebuilds and restores start from a snapshot taken after them.',
     'replay-note-lost':

@@ -53,20 +53,22 @@ function summary({ outcome, tables, nodes, logIndex }: CheckReport): string {
 const consequences: Readonly<Record<CheckDifference['verdict'], string>> = {
   'followers-odd': 'differs from the primary and from most nodes',
   'primary-odd':
-    'the primary, differs from most nodes; manual repair is needed, see docs/operating/check.md',
+    'the primary, differs from most nodes; choose the data to keep with `binraft repair`',
   undecided:
-    'no majority of nodes has the same data; manual repair is needed, see docs/operating/check.md',
+    'no majority of nodes has the same data; choose the data to keep with `binraft repair`',
 };
 
-function differenceLines({ kind, name, what, keys, odd, verdict }: CheckDifference): string[] {
+function differenceLines(difference: CheckDifference): string[] {
+  const { kind, name, what, keys, rows = [], odd, verdict } = difference;
   return [
     `  ${kind} ${plainText(name)}: other ${what} on ${odd.join(', ')}`,
     ...(keys === null ? [] : [`    first at ${plainText(keys)}`]),
+    ...rows.map((row) => `    ${plainText(row)}`),
     `    ${odd.join(', ')}: ${consequences[verdict]}`,
   ];
 }
 
 /** Names and keys are users' text: nothing in them moves the cursor. */
-function plainText(text: string): string {
+export function plainText(text: string): string {
   return text.replaceAll(/\p{Cc}/gu, (character) => JSON.stringify(character).slice(1, -1));
 }

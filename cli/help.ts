@@ -19,7 +19,7 @@ const groups: Readonly<Record<string, readonly string[]>> = {
   'Add and remove nodes:': ['invite', 'add', 'remove', 'replace'],
   'Back up, restore and import:': ['backup', 'restore', 'import'],
   'Develop applications:': ['changes', 'install-once'],
-  'Recover from a disaster:': ['recover', 'rescue'],
+  'Recover from a disaster:': ['repair', 'recover', 'rescue'],
   'Test:': ['check-history'],
 };
 
@@ -35,6 +35,7 @@ const pages: Readonly<Record<string, string>> = {
   sessions: 'docs/operating/monitoring.md',
   latency: 'docs/operating/troubleshooting.md',
   check: 'docs/operating/check.md',
+  repair: 'docs/operating/repair.md',
   report: 'docs/operating/bug-report.md',
   transfer: 'docs/operating/switchover.md',
   drain: 'docs/operating/drain.md',
@@ -101,6 +102,10 @@ const examples: Readonly<Record<string, readonly Example[]>> = {
   check: [
     ['check', 'Compare all tables and accounts'],
     ['check shop.orders crm', 'Compare one table and one schema'],
+  ],
+  repair: [
+    ['repair', 'Show the rows in which nodes disagree'],
+    ['repair --keep n2', 'Keep the data of n2 on all nodes'],
   ],
   report: [
     ['report', 'Report on the cluster, with the logs of this host'],

@@ -36,6 +36,7 @@ import { addInstallOnce } from './install-once-command.ts';
 import { defaultLatencySeconds, type LatencyArguments, runLatency } from './latency.ts';
 import { addMemberCommands } from './member-commands.ts';
 import { wholeNumber } from './numbers.ts';
+import { addRepair } from './repair-command.ts';
 import { addReport } from './report-command.ts';
 import { runRequireTls } from './require-tls.ts';
 import { addRestart } from './restart.ts';
@@ -81,6 +82,7 @@ async function main(argv: readonly string[]): Promise<number> {
   addRestart(program, { terminal, clock });
   addRequireTls(program);
   addCheck(program, end);
+  addRepair(program, terminal, end);
   addCheckHistory(program, end);
   addChanges(program, clock);
   addImport(program);

@@ -1,28 +1,56 @@
-import type { OtherServer } from '../mysql-bridge/role/core/rebuild-turn.ts';
+import type { PeerServer, RepairPeer } from '../mysql-bridge/repair/core/repair-types.ts';
+import { mayReseed } from '../mysql-bridge/repair/core/verdict.ts';
 import { isServerUp } from '../mysql-bridge/role/core/role-servers.ts';
+import { canRunOn } from '../mysql-bridge/snapshot/core/snapshot-trust.ts';
 import type { RaftStatus } from '../raft/raft-api.ts';
-import type { ClusterStatus, MySqlStatus } from './status/node-status.ts';
+import type { ClusterStatus, MySqlStatus, NodeStatus } from './status/node-status.ts';
 
-/** The state of MySQL on all other members that run it, for deciding which node may rebuild. */
-export function otherServers(cluster: ClusterStatus, raft: RaftStatus): readonly OtherServer[] {
+const rolesWithoutData: readonly string[] = ['backing-off', 'condemning', 'rebuilding'];
+/** Writes wait while the next primary catches up. */
+const takeOverSecondsMax = 2;
+
+/** The state of MySQL on all other members that run it, as repairs on this node need it. */
+export function otherServers(
+  cluster: ClusterStatus,
+  raft: RaftStatus,
+  ownVersion: string,
+): readonly RepairPeer[] {
   const peers = raft.peers.filter(({ kind }) => kind !== 'witness');
-  return peers.map(({ id }) => {
+  return peers.map(({ id, kind }) => {
     const member = cluster.nodes.find((node) => node.id === id);
     if (member?.kind !== 'reached') return { id, server: null };
-    return { id, server: serverOf(member.status.mysql) };
+    const { status } = member;
+    const { mysql, verification } = status;
+    // Version 0.1.0a reports neither field, and rebuilds without asking.
+    const { rebuild, standstill = null }: Partial<MySqlStatus> = mysql;
+    const disputes = verification?.disputes ?? [];
+    const server: PeerServer = {
+      isUp: isServerUp(mysql.role),
+      isPrimary: mysql.role === 'primary',
+      rebuild: rebuild ?? (mysql.role === 'rebuilding' ? 'under-way' : 'none'),
+      appliedIndex: mysql.appliedIndex,
+      standstill,
+      isCompatible: canRunOn({ mysqlVersion: mysql.version }, ownVersion),
+      flaw: flawOf(status),
+      isVoter: kind === 'voter',
+      canTakeOver: kind === 'voter' && canTakeOver(status),
+      verifiedIndex: verification?.verifiedIndex ?? null,
+      isDisputing: !mayReseed(disputes.filter(({ odd }) => odd.includes(raft.id))),
+    };
+    return { id, server };
   });
 }
 
-function serverOf(
-  mysql: Partial<MySqlStatus> & Pick<MySqlStatus, 'role' | 'appliedIndex'>,
-): OtherServer['server'] {
-  const { role, appliedIndex, standstill = null } = mysql;
-  return {
-    isUp: isServerUp(role),
-    isPrimary: role === 'primary',
-    // Version 0.1.0a does not report `rebuild`, and rebuilds without asking.
-    rebuild: mysql.rebuild ?? (role === 'rebuilding' ? 'under-way' : 'none'),
-    appliedIndex,
-    standstill,
-  };
+function flawOf({ mysql, verification }: NodeStatus): PeerServer['flaw'] {
+  // A node in degraded mode answers, but has no MySQL and so no version of it.
+  if (mysql.version === '' || mysql.standstill || rolesWithoutData.includes(mysql.role))
+    return 'unusable';
+  if (mysql.repair?.damage) return 'damaged';
+  return verification?.reseed ? 'differs' : null;
+}
+
+function canTakeOver({ mysql, verification }: NodeStatus): boolean {
+  const { role, repair, takeOverSeconds = 0 } = mysql;
+  const mayLead = repair?.mayLead ?? !verification?.reseed;
+  return role === 'replica' && mayLead && takeOverSeconds <= takeOverSecondsMax;
 }

@@ -35,7 +35,7 @@ import { linkStatus, requireTls } from './wiring/raft-wiring.ts';
 import { extraOptions, serverOptions } from './wiring/server-options.ts';
 import { buildSource, sourceAccounts } from './wiring/source-wiring.ts';
 import type { NodeStorage } from './wiring/storage-wiring.ts';
-import { buildVerification } from './wiring/verify-wiring.ts';
+import { buildVerification, type RepairNotes, repairNotes } from './wiring/verify-wiring.ts';
 import { noSnapshots } from './without-server.ts';
 import type { NodeSource } from './world.ts';
 
@@ -61,7 +61,7 @@ export class NodeParts {
   readonly freshness: Freshness;
   readonly control: ControlPlane;
   readonly comparison: NodeComparison;
-  /** Null in the simulation. */
+  /** Null in most runs of the simulation. */
   readonly verification: Verification | null;
   readonly #foundation: NodeFoundation;
   /** The account with which this process logs in to its own MySQL. */
@@ -69,6 +69,7 @@ export class NodeParts {
   readonly #intake: IntakeHolder = { current: null };
   readonly #decisions: LoggedDecisions;
   readonly #replay: Replay | undefined;
+  readonly #notes: RepairNotes | null;
   readonly #gate: NodeGate;
   readonly #statements: StatementWatch;
   readonly #accountWatch: AccountWatch;
@@ -112,20 +113,21 @@ export class NodeParts {
     });
     raft.onChange(({ commitIndex }) => this.proxy.setCommitIndex(commitIndex));
     this.#gate = new NodeGate(this.proxy, (term) => observer?.gateChanged(term));
+    this.#notes = repairNotes(world, config.dataDirectory);
     this.bridge = this.#buildBridge();
     this.freshness = lifetime.own(this.#buildFreshness());
     this.control = shell.createControlPlane(this.#localMember(), storage.hasLeft);
 
     const { source, server, proxy, bridge } = this;
     const { access, peers } = this.control;
-    const verification = (): Verification | null => this.verification;
     this.comparison = new NodeComparison({
       ...wiring,
       server,
       bridge,
       account,
       access,
-      verification,
+      verification: () => this.verification,
+      cluster: () => peers.status(),
     });
     const isFencing = (): boolean => bridge.state.kind === 'fencing';
     this.#statements = lifetime.own(
@@ -144,6 +146,7 @@ export class NodeParts {
       server,
       source,
       peers,
+      onDamage: (damage) => bridge.repairs.damaged(damage),
       watch: this.control.watch,
       installation,
       account,
@@ -197,16 +200,17 @@ export class NodeParts {
   }
 
   #buildVerification(): Verification | null {
-    const { shell, storage, installation, world } = this.#foundation;
+    const { shell, storage, installation } = this.#foundation;
     const { raft, ledger, snapshots } = storage;
-    if (world.canVerify !== true || snapshots === undefined) return null;
+    if (this.#notes === null || snapshots === undefined) return null;
     return buildVerification({
       raft,
       ledger,
-      snapshots,
+      copies: snapshots.forRepairs,
       bridge: this.bridge,
       mysqlVersion: installation.version,
-      dataDirectory: shell.config.dataDirectory,
+      note: this.#notes.note,
+      connect: () => this.comparison.connect(),
       cluster: () => this.control.peers.status(),
       nodes: (signal) => this.comparison.nodes(signal),
       clock: shell.clock,
@@ -232,8 +236,14 @@ export class NodeParts {
       listeners: { timings, commitRounds: this.proxy.commitRounds },
       extraOptions: extraOptions(config),
       dataDirectory: config.dataDirectory,
-      otherServers: async () => otherServers(await this.control.peers.status(), raft.status),
-      snapshots: storage.snapshots?.forBridge,
+      otherServers: async () =>
+        otherServers(await this.control.peers.status(), raft.status, installation.version),
+      copies: storage.snapshots?.forRepairs,
+      records: this.#notes && {
+        ...this.#notes,
+        firstUnverified: () => this.verification?.firstUnverified ?? null,
+      },
+      onRefusal: () => this.verification?.askPrimaryToFlush(),
       dumpServerId: deriveServerId(config.clusterId, `${config.node} dump`),
       dumpUuid: deriveUuid(config.clusterId, `${config.node} dump`),
     });

@@ -5,6 +5,7 @@ import { HttpClusterLink } from '../admin/client/http-cluster-link.ts';
 import type { Clock } from '../base/clock.ts';
 import { findHalfOpenCallers } from '../base/half-open-callers.ts';
 import { SeededRandom } from '../base/random.ts';
+import { stateFile } from '../base/state-file.ts';
 import { openLevelLogStore } from '../log-store/index.ts';
 import { DumpClient } from '../mysql-bridge/client/dump-client.ts';
 import { EventKeeper } from '../mysql-bridge/events/event-keeper.ts';
@@ -68,7 +69,7 @@ export function systemWorld(clock: Clock): World {
     createEventKeeper: (parts) => new EventKeeper(parts),
     createSettingsKeeper: (options) => new SettingsKeeper(options),
     createServer: (options) => new MysqldProcess(options),
-    canVerify: true,
+    stateFile,
     openShelf: async (options) => {
       const folder = await SnapshotFolder.open(options);
       await folder.sweep();

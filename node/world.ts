@@ -2,9 +2,11 @@ import type { AdminServer, AdminServerOptions } from '../admin/admin-server.ts';
 import type { PeerAccess } from '../admin/client/peer-request.ts';
 import type { Clock } from '../base/clock.ts';
 import type { Random } from '../base/random.ts';
+import type { StateFile } from '../base/state-file.ts';
 import type { ClusterLink } from '../cluster/cluster-link.ts';
 import type { DrainMark } from '../cluster/drain.ts';
 import type { LevelLogStoreOptions } from '../log-store/index.ts';
+import type { ComparedNode } from '../mysql-bridge/compare/compare-protocol.ts';
 import type { BinlogFiles } from '../mysql-bridge/cut/binlog-cut.ts';
 import type { EventKeeperParts } from '../mysql-bridge/events/event-keeper.ts';
 import type { BinlogIntakeOptions } from '../mysql-bridge/intake/binlog-intake.ts';
@@ -95,8 +97,10 @@ export interface World {
   createServer(options: MysqldOptions): MySqlServer;
   /** Without it a node has no snapshots, and keeps its whole log. */
   openShelf?(options: SnapshotFolderOptions): Promise<SnapshotShelf>;
-  /** Whether the servers have definitions to compare, so that statements can be verified. */
-  readonly canVerify?: boolean;
+  /** For the notes of verification and repair. Without it, statements are not verified. */
+  readonly stateFile?: (path: string) => StateFile;
+  /** Replaces the comparison of real servers over HTTP. */
+  readonly comparedNode?: (id: string) => ComparedNode;
   /** Statements on the node's own server. */
   readonly openSession: OpenSqlSession;
   /** Without it a new primary does not resume scheduled events. */

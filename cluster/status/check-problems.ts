@@ -18,12 +18,12 @@ export function checkProblems(statuses: readonly NodeStatus[]): Problem[] {
     odd.every((id) => rebuilds.some(({ node, refusal }) => node === id && refusal === null));
   const open = differences.filter((difference) => !isCared(difference));
   return [
-    ...open.map(({ odd, what, name, keys, verdict }) => {
+    ...open.map(({ odd, what, name, keys, rows = [], verdict }) => {
       const where = keys === null ? '' : `, first at ${keys}`;
       const whom =
         verdict === 'undecided' ? 'no majority of nodes agrees' : 'most nodes differ from it';
       const text = `${whom} in the ${what} of ${name}${where}`;
-      return problemOf({ code: 'nodes-differ', nodes: odd, text });
+      return problemOf({ code: 'nodes-differ', nodes: odd, text: [text, ...rows].join('; ') });
     }),
     ...notCompared.flatMap(({ name, reason }) => {
       const text = `${name} could not be compared: ${reason}`;

@@ -1,4 +1,5 @@
 import type { CheckSummary } from '../../mysql-bridge/compare/check-report.ts';
+import type { RepairStatus } from '../../mysql-bridge/repair/core/repair-types.ts';
 import type { SnapshotStatus } from '../../mysql-bridge/snapshot/core/snapshot-status.ts';
 import type { VerificationStatus } from '../../mysql-bridge/verify/verification-status.ts';
 import type { AccountStatus } from '../../proxy/index.ts';
@@ -183,6 +184,8 @@ export interface MySqlStatus {
    * has applied the log.
    */
   readonly rebuild: 'none' | 'wanted' | 'under-way';
+  /** Absent up to version 0.2.0, and on nodes without MySQL. */
+  readonly repair?: RepairStatus;
   readonly version: string;
   readonly pid: number | null;
   readonly gtidExecuted: string;

@@ -28,6 +28,7 @@ export const problemCodes = [
   'applier-waits',
   'behind',
   'nodes-differ',
+  'pages-damaged',
   'not-compared',
   'no-app-account',
   'password-file',
@@ -189,8 +190,13 @@ const remedies: Readonly<Record<ProblemCode, Remedy>> = {
     command: ask('sessions'),
   },
   'nodes-differ': {
-    advice: 'Read docs/operating/check.md before you decide which node is right. To compare again:',
-    command: ask('check'),
+    advice: 'Decide whose data to keep: see docs/operating/repair.md. To see the choices:',
+    command: ask('repair'),
+  },
+  'pages-damaged': {
+    advice:
+      'Check the disk and the memory of its host, and see docs/operating/repair.md. To follow the repair:',
+    command: ask('status'),
   },
   'not-compared': {
     advice: 'The nodes may differ in this table: see docs/operating/check.md. To try again:',

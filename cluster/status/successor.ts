@@ -1,3 +1,4 @@
+import { mayReseed } from '../../mysql-bridge/repair/core/verdict.ts';
 import { type MemberStatus, type MySqlStatus, reachedOf } from './node-status.ts';
 import { compareRanks, isOutOfService, rankOf } from './rank.ts';
 import { olderThan } from './version-order.ts';
@@ -31,6 +32,7 @@ export function chooseSuccessor(
       id: node.id,
       ...judge(node, options.takeOverMsMax),
       ...mustNotLead(nodes, { self, id: node.id }),
+      ...awaitsReseed(nodes, { self, id: node.id }),
       ...tooNew(nodes, node.id),
     }));
   const ready = judged.filter(({ obstacle }) => obstacle === null);
@@ -83,6 +85,18 @@ function mustNotLead(
   return outranks(nodes, id, self) ? null : { obstacle: 'it is drained' };
 }
 
+/** The primary compares all other tables before it orders the reseed, which can take long. */
+function awaitsReseed(
+  nodes: readonly MemberStatus[],
+  { self, id }: { readonly self: string; readonly id: string },
+): Pick<Judgement, 'obstacle'> | null {
+  const disputes =
+    reachedOf({ nodes }).find(({ node }) => node === self)?.verification?.disputes ?? [];
+  const own = disputes.find(({ odd }) => odd.includes(id));
+  if (own === undefined || !mayReseed(disputes)) return null;
+  return { obstacle: `it differs from the primary in ${own.name}, and will be reseeded` };
+}
+
 function tooNew(nodes: readonly MemberStatus[], id: string): Pick<Judgement, 'obstacle'> | null {
   const older = olderThan({ nodes }, id);
   return (
@@ -99,6 +113,7 @@ function judge(node: MemberStatus, takeOverMsMax: number): Judgement {
   if (verification?.reseed) {
     return { takeOverMs, obstacle: `it is being reseeded, because ${verification.reseed.reason}` };
   }
+  if (mysql.repair?.damage) return { takeOverMs, obstacle: mysql.repair.damage };
   if (mysql.role !== 'replica') {
     return { takeOverMs, obstacle: `its MySQL is ${mysql.role}, ${mysql.reason}` };
   }

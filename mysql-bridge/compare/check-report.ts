@@ -20,6 +20,10 @@ export interface CheckDifference {
   readonly odd: readonly string[];
   /** Log indexes at which it was seen; the same one twice if nothing was committed in between. */
   readonly seenAt: readonly number[];
+  /** The first rows that differ, such as `the row with id = 5 is missing on n1`. */
+  readonly rows?: readonly string[];
+  /** After a statement: the rows are equal in all columns that it has not computed. */
+  readonly isOnlyComputed?: boolean;
 }
 
 /** Not compared, and so not known to be equal. */
@@ -105,4 +109,16 @@ export function outcomeOf(
 ): CheckReport['outcome'] {
   if (report.differences.length > 0) return 'differ';
   return report.notCompared.length > 0 ? 'not-compared' : 'equal';
+}
+
+/** Whether the comparison ended before it had tried every object. */
+export function isBrokenOff({ notCompared }: Pick<CheckReport, 'notCompared'>): boolean {
+  return notCompared.some(({ name, node }) => name === null && node === null);
+}
+
+/** What differs in an object, in words. */
+export function detailOf({ what, keys, rows = [] }: CheckDifference): string {
+  if (rows.length > 0) return rows.join('; ');
+  if (what === 'definition') return 'its definition differs, or it is missing';
+  return keys === null ? 'its rows differ, and it has no key to name them by' : `rows at ${keys}`;
 }

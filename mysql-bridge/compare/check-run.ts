@@ -11,7 +11,7 @@ import {
 } from './check-report.ts';
 import { type ComparedNode, CompareError } from './compare-protocol.ts';
 import { ComparedViews } from './compared-views.ts';
-import { mentionTest } from './core/mentions.ts';
+import { mentionTest, noMentions, wordsOf } from './core/mentions.ts';
 import type { StatementScope } from './core/statement-scope.ts';
 import type { TableName } from './core/table-sql.ts';
 import type { WantedName } from './core/wanted-names.ts';
@@ -24,10 +24,12 @@ export interface CheckRunOptions {
   /** Empty: everything. */
   readonly wanted: readonly WantedName[];
   /**
-   * Compares only what some statements have touched. The primary then counts as right, and the
-   * caller decides what follows from a difference.
+   * Compares only what some statements have touched. Replicas are then compared with the primary,
+   * and the caller decides who is right.
    */
   readonly scope?: StatementScope;
+  /** A table that differs is compared again without these columns, unless this returns null. */
+  readonly computedColumns?: (table: string) => readonly string[] | null;
   /** Gives way to a comparison that a person asked for. */
   readonly isBackground: boolean;
   /** Part of the time that may be spent on it, up to 1. */
@@ -123,6 +125,7 @@ async function compareAll(
       views,
       table,
       clock: options.clock,
+      isThorough: scope !== undefined,
       pause: async (rowsOfIt) => {
         signal.throwIfAborted();
         const done = rowsDone + Math.min(rowsOfIt, table.rows);
@@ -137,6 +140,29 @@ async function compareAll(
     const result = difference === null ? (reason === null ? 'equal' : 'not compared') : 'differs';
     found.tables.push({ name, rows, result });
   }
+  for (const [at, difference] of found.differences.entries()) {
+    if (await isOnlyComputed(difference, options, views))
+      found.differences[at] = { ...difference, isOnlyComputed: true };
+  }
+}
+
+async function isOnlyComputed(
+  { kind, name }: CheckDifference,
+  options: CheckRunOptions,
+  views: ComparedViews,
+): Promise<boolean> {
+  const ignoredColumns = kind === 'table' ? options.computedColumns?.(name) : null;
+  if (!ignoredColumns) return false;
+  await views.ensure();
+  const mentions = { ...noMentions, words: wordsOf(name) };
+  const { objects } = await views.askPrimary('objects', { wanted: [], mentions });
+  const found = objects.find((object) => object.kind === kind && nameOf(object) === name);
+  if (found === undefined) return false;
+  const table = { schema: found.schema, name: found.name, ignoredColumns };
+  const pause = restBetween(options, views);
+  const check = new RowCheck({ views, table, clock: options.clock, isThorough: false, pause });
+  const { difference, reason } = await check.run();
+  return difference === null && reason === null;
 }
 
 /** No view stays open over a rest. */

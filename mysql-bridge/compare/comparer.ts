@@ -15,7 +15,6 @@ import {
 } from './compare-protocol.ts';
 import { CompareSession } from './compare-session.ts';
 import type { FeedValve } from './feed-valve.ts';
-import type { RebuildNote } from './rebuild-note.ts';
 
 /** The dump of a primary, which can keep commits waiting. */
 export interface AckHold {
@@ -37,10 +36,9 @@ export interface ComparerParts {
   role(): RoleState['kind'];
   intake(): AckHold | null;
   connect(): SqlConnection;
-  readonly rebuilds: Pick<RebuildNote, 'earlierOf' | 'add'>;
-  /** This node's server holds something else than the others. */
-  onDifference(reason: string): void;
-  /** These two carry out the primary's orders after a statement. They throw CompareError. */
+  onFlush(): void;
+  /** These three carry out the orders that follow a comparison. They throw CompareError. */
+  onOutvoted(names: readonly string[]): Promise<void>;
   onVerified(order: CompareRequest<'verified'>['with']): void;
   onReseed(order: CompareRequest<'reseed'>['with']): Promise<void>;
 }
@@ -56,7 +54,6 @@ const applyMsMax = scaledDeadline(4_000);
 const ackHoldMs = 50;
 const ackPauseMs = 100;
 const ackAttempts = 20;
-const namesShownMax = 20;
 
 interface Comparison {
   readonly id: string;
@@ -101,6 +98,10 @@ export class Comparer {
     if (request.name === 'rebuild') return await this.#rebuild(request.with.names);
     if (request.name === 'verified') {
       this.#parts.onVerified(request.with);
+      return {};
+    }
+    if (request.name === 'flush') {
+      this.#parts.onFlush();
       return {};
     }
     if (request.name === 'reseed') {
@@ -226,19 +227,11 @@ export class Comparer {
     throw new CompareError('moment', message);
   }
 
-  /** Once for each name: what comes back after that comes from the log, or from outside. */
   async #rebuild(names: readonly string[]): Promise<Record<string, never>> {
-    const { clock, rebuilds, node } = this.#parts;
+    const { node } = this.#parts;
     if (this.#role() !== 'replica') throw new CompareError('moment', `${node} is primary by now`);
-    const earlier = await rebuilds.earlierOf(names, clock.wallMs());
-    if (earlier !== null) {
-      const message = `${node} was rebuilt for ${earlier} before, and differs again`;
-      throw new CompareError('never', message);
-    }
-    await rebuilds.add(names, clock.wallMs());
+    await this.#parts.onOutvoted(names);
     this.#end();
-    const shown = names.slice(0, namesShownMax).join(', ');
-    this.#parts.onDifference(`it differs from the primary and from most nodes in ${shown}`);
     return {};
   }
 

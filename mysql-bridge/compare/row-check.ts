@@ -1,9 +1,10 @@
 import type { Clock } from '../../base/clock.ts';
 import type { CheckDifference } from './check-report.ts';
-import { CompareError } from './compare-protocol.ts';
+import { type ComparedTable, CompareError } from './compare-protocol.ts';
 import type { ComparedViews } from './compared-views.ts';
 import { type CheckVerdict, isSameVerdict } from './core/judge.ts';
-import type { Key, RowRange, TableName } from './core/table-sql.ts';
+import type { Key, RowRange } from './core/table-sql.ts';
+import { keyText, namedRowsMax, nameRows } from './row-names.ts';
 
 /**
  * Reading a range takes about so long: a change of the table's definition may have to wait for it.
@@ -28,8 +29,7 @@ interface Look {
 }
 
 type Step =
-  | { readonly kind: 'equal' | 'end' }
-  | { readonly kind: 'differs'; readonly difference: CheckDifference }
+  | { readonly kind: 'compared' | 'end' }
   /** Worth another try, unless it `isLasting`. */
   | { readonly kind: 'trouble'; readonly reason: string; readonly isLasting: boolean };
 
@@ -40,9 +40,11 @@ type Step =
  */
 export class RowCheck {
   readonly #views: ComparedViews;
-  readonly #table: TableName;
+  readonly #table: ComparedTable;
   readonly #clock: Clock;
   readonly #pause: (rows: number) => Promise<void>;
+  readonly #isThorough: boolean;
+  #difference: CheckDifference | null = null;
   #after: Key | null = null;
   #columns: readonly string[] = [];
   #keyTypes = '';
@@ -51,8 +53,10 @@ export class RowCheck {
 
   constructor(options: {
     readonly views: ComparedViews;
-    readonly table: TableName;
+    readonly table: ComparedTable;
     readonly clock: Clock;
+    /** Goes on after a difference, until it is known of each replica whether it differs. */
+    readonly isThorough: boolean;
     /** Between two ranges; told how many rows were compared so far. */
     readonly pause: (rows: number) => Promise<void>;
   }) {
@@ -60,6 +64,7 @@ export class RowCheck {
     this.#table = options.table;
     this.#clock = options.clock;
     this.#pause = options.pause;
+    this.#isThorough = options.isThorough;
   }
 
   async run(): Promise<RowFindings> {
@@ -68,10 +73,9 @@ export class RowCheck {
       await this.#pause(this.#rows);
       await this.#views.ensure();
       const step = await this.#step();
-      if (step.kind === 'end') return { rows: this.#rows, difference: null, reason: null };
-      if (step.kind === 'differs')
-        return { rows: this.#rows, difference: step.difference, reason: null };
-      troubles = step.kind === 'equal' ? 0 : troubles + 1;
+      if (step.kind === 'end')
+        return { rows: this.#rows, difference: this.#difference, reason: null };
+      troubles = step.kind === 'compared' ? 0 : troubles + 1;
       const isGivenUp = step.kind === 'trouble' && (step.isLasting || troubles >= troublesMax);
       if (isGivenUp) return { rows: this.#rows, difference: null, reason: step.reason };
     }
@@ -85,7 +89,10 @@ export class RowCheck {
       if (thrown.kind === 'never')
         return { kind: 'trouble', reason: thrown.message, isLasting: true };
       await this.#views.renew();
-      if (await this.#isGone()) return { kind: 'end' };
+      if (await this.#isGone()) {
+        this.#difference = null;
+        return { kind: 'end' };
+      }
       this.#rowsPerRange = Math.max(1, Math.floor(this.#rowsPerRange / 4));
       return { kind: 'trouble', reason: thrown.message, isLasting: false };
     }
@@ -96,11 +103,19 @@ export class RowCheck {
     const upTo = await this.#nextKey(this.#after, this.#rowsPerRange);
     const range = { after: this.#after, upTo };
     const { verdict, rows } = await this.#look(range);
-    if (verdict.kind !== 'equal') return await this.#confirm(await this.#narrow(range, rows));
+    if (verdict.kind !== 'equal' && this.#wouldAdd(verdict.odd))
+      return await this.#confirm(await this.#narrow(range, rows));
     this.#rows += rows;
     this.#after = upTo;
     this.#adapt(this.#clock.monotonicMs() - begunMs);
-    return { kind: upTo === null ? 'end' : 'equal' };
+    return { kind: upTo === null ? 'end' : 'compared' };
+  }
+
+  /** Whether a difference on these nodes would add to what is known. */
+  #wouldAdd(odd: readonly string[]): boolean {
+    const known = this.#difference;
+    if (known === null || (known.rows?.length ?? 0) < namedRowsMax) return true;
+    return odd.some((id) => !known.odd.includes(id));
   }
 
   #adapt(tookMs: number): void {
@@ -147,16 +162,24 @@ export class RowCheck {
       const reason = 'it differs, each time in another way';
       return { kind: 'trouble', reason, isLasting: false };
     }
-    const difference: CheckDifference = {
+    const rows = await nameRows(this.#views, this.#table, range);
+    const earlier = this.#difference;
+    this.#difference = {
       kind: 'table',
       name: `${this.#table.schema}.${this.#table.name}`,
       what: 'rows',
-      keys: this.#shown(range),
+      keys: earlier?.keys ?? this.#shown(range),
       verdict: verdict.kind,
-      odd: verdict.odd,
+      odd: [...new Set([...(earlier?.odd ?? []), ...verdict.odd])],
+      rows: [...(earlier?.rows ?? []), ...rows].slice(0, namedRowsMax),
       seenAt: [firstIndex, this.#views.index],
     };
-    return { kind: 'differs', difference };
+    this.#after = range.upTo;
+    const replicas = this.#views.present
+      .map(({ id }) => id)
+      .filter((id) => id !== this.#views.primary);
+    const goesOn = this.#isThorough && range.upTo !== null && this.#wouldAdd(replicas);
+    return { kind: goesOn ? 'compared' : 'end' };
   }
 
   /** Another key than before, as the table was changed: everything is compared anew. */
@@ -173,8 +196,14 @@ export class RowCheck {
   }
 
   async #isGone(): Promise<boolean> {
-    const answers = await this.#views.askAll('objects', { wanted: [this.#table] });
-    return answers.every(({ answer }) => !answer.objects.some(({ kind }) => kind === 'table'));
+    try {
+      const answers = await this.#views.askAll('objects', { wanted: [this.#table] });
+      return answers.every(({ answer }) => !answer.objects.some(({ kind }) => kind === 'table'));
+    } catch (thrown) {
+      // Trouble with one table must not end the comparison of the others.
+      if (thrown instanceof CompareError) return false;
+      throw thrown;
+    }
   }
 
   #shown({ after, upTo }: RowRange): string | null {
@@ -186,13 +215,4 @@ export class RowCheck {
     ];
     return `${columns}: ${parts.length === 0 ? 'all' : parts.join(', ')}`;
   }
-}
-
-const shownLengthMax = 60;
-
-function keyText(key: Key): string {
-  const parts = key.map(({ shown }) =>
-    shown.length > shownLengthMax ? `${shown.slice(0, shownLengthMax)}…` : shown,
-  );
-  return parts.join(', ');
 }

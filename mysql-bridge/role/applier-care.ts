@@ -2,13 +2,13 @@ import { messageOf } from '../../base/errors.ts';
 import { endOnAssertion } from '../../base/fatal.ts';
 import { formatGtid } from '../binlog/gtid.ts';
 import { GtidSet } from '../binlog/gtid-set.ts';
+import type { Repairs } from '../repair/repairs.ts';
 import { isApplierError } from '../server/replica-status.ts';
 import type { BridgeParts, ServerAdmin } from './bridge-parts.ts';
 import { type ApplierFailure, judgeApplierError } from './core/applier-errors.ts';
 import { ApplierPolicy, type Remedy, type Standstill } from './core/applier-policy.ts';
 import { judgeApplierFailure, type Trust } from './core/server-trust.ts';
 import { reseedText, standstillText } from './core/standstill-text.ts';
-import type { Rebuilds } from './rebuilds.ts';
 
 /** A server that follows, as it was last seen. */
 export interface FollowingServer {
@@ -19,29 +19,26 @@ export interface FollowingServer {
 
 export interface ApplierCareOptions {
   readonly parts: BridgeParts;
-  readonly rebuilds: Rebuilds;
+  readonly repairs: Repairs;
   /** The server that follows or catches up; null when none does. */
   readonly server: () => FollowingServer | null;
   /** Discards the relay log, and connects to the feed again. */
   readonly followAgain: (admin: ServerAdmin) => Promise<void>;
-  /** Its server cannot go on as it is. If it is to be rebuilt, its turn has come. */
+  /** The server must be restarted. */
   readonly onJudged: (trust: Trust) => void;
-  /**
-   * A transaction keeps failing. Answers whether the server is reseeded from the primary for it.
-   */
-  readonly onStuck: (standstill: Standstill) => Promise<boolean>;
   /** It stands still, or goes on. */
   readonly onChange: () => void;
 }
 
 /**
- * Looks after an applier that stopped with an error: its server runs on, and is started, helped or
- * given up as `ApplierPolicy` says.
+ * Looks after an applier that stopped with an error: retries the transaction, and reports to the
+ * repair machine if it keeps failing. The server keeps running.
  */
 export class ApplierCare {
   readonly #options: ApplierCareOptions;
   readonly #policy = new ApplierPolicy();
   #isLooking = false;
+  #refusedGtid = '';
 
   constructor(options: ApplierCareOptions) {
     this.#options = options;
@@ -54,15 +51,16 @@ export class ApplierCare {
   /** In words, for `status`, beside what is wrong with replication by MySQL's own words. */
   complaintsWith(faults: readonly string[]): readonly string[] {
     const { standstill } = this;
-    const { waitsFor, reseedReason } = this.#options.rebuilds;
+    const { status, wish } = this.#options.repairs.current;
     if (standstill !== null) {
       // MySQL says the same, and no way out of it.
       const others = faults.filter((fault) => !isApplierError(fault));
-      return [standstillText(standstill, waitsFor, reseedReason !== null), ...others];
+      return [standstillText(standstill, status), ...others];
     }
-    if (reseedReason !== null) return [`${reseedReason}. ${reseedText(waitsFor)}`, ...faults];
-    if (waitsFor === null) return faults;
-    return [`its server is to be rebuilt from the log, and waits: ${waitsFor}`, ...faults];
+    if (wish !== null) return [`${wish.reason}. ${reseedText(status.waitsFor)}`, ...faults];
+    // Damaged pages are a problem of their own in `status`.
+    if (status.waitsFor === null || status.cause === 'damaged') return faults;
+    return [`its server is to be rebuilt from the log, and waits: ${status.waitsFor}`, ...faults];
   }
 
   /** What the server has executed by now. */
@@ -71,8 +69,7 @@ export class ApplierCare {
     if (standstill === null || !GtidSet.parse(standstill.gtid).subtract(executed).isEmpty) return;
     this.#policy.forget();
     this.#options.parts.logger.info('applier-goes-on', { gtid: standstill.gtid });
-    this.#options.rebuilds.withdraw();
-    this.#options.rebuilds.getsOn(true);
+    this.#options.repairs.stuck(null);
     this.#options.onChange();
   }
 
@@ -105,10 +102,13 @@ export class ApplierCare {
 
   /** False if the feed has no other form of the transaction. */
   async #retryCarefully(failure: ApplierFailure, admin: ServerAdmin): Promise<boolean> {
-    const { parts, server, followAgain, onJudged } = this.#options;
+    const { parts, repairs, server, followAgain, onJudged } = this.#options;
     const { kind } = judgeApplierError(failure);
     if (server()?.admin !== admin || (kind !== 'data' && kind !== 'server')) return false;
+    if (failure.gtid !== this.#refusedGtid) parts.onRefusal?.();
+    this.#refusedGtid = failure.gtid;
     if (parts.replay?.retry(failure) !== true) return false;
+    repairs.stuck(null);
     try {
       await followAgain(admin);
     } catch (thrown) {
@@ -132,7 +132,7 @@ export class ApplierCare {
   }
 
   async #look(): Promise<void> {
-    const { parts, rebuilds, server, onChange } = this.#options;
+    const { parts, repairs, server, onChange } = this.#options;
     const following = server();
     if (following === null) return;
     const { admin } = following;
@@ -141,29 +141,21 @@ export class ApplierCare {
     const freeBytes = await parts.server.freeBytes();
     if (server()?.admin !== admin) return;
     const before = this.standstill;
-    const isReplayed = rebuilds.covers(failure.gtid);
+    const isReplayed = repairs.isReplayed(failure.gtid);
     const nowMs = parts.clock.monotonicMs();
     const remedy = this.#policy.failed(failure, { nowMs, freeBytes, isReplayed });
     if (before?.gtid !== failure.gtid) {
       parts.logger.warn('applier-stands-still', { ...failure, isReplayed });
       onChange();
     }
-    if (isReplayed && rebuilds.reseedReason === null) rebuilds.withdraw();
-    // Not at its first failure: a plug-in that is missing, say, is there a moment later.
-    if (remedy === 'wait' && isReplayed) {
-      rebuilds.getsOn(judgeApplierError(failure).kind === 'passing');
-    }
     this.#handOn(following.appliedIndex);
-    const { standstill, isLasting } = this.#policy;
-    const isReseeded =
-      standstill !== null && isLasting && (await this.#options.onStuck(standstill));
-    if (!isReseeded || remedy === 'try-again') await this.#remedy(remedy, failure, admin);
+    repairs.stuck(this.#policy.lasting);
+    await this.#remedy(remedy, failure, admin);
   }
 
   async #remedy(remedy: Remedy, failure: ApplierFailure, admin: ServerAdmin): Promise<void> {
-    const { rebuilds, onJudged } = this.#options;
+    const { onJudged } = this.#options;
     const trust = judgeApplierFailure(failure, remedy);
-    if (trust.kind === 'rebuild' && !(await rebuilds.mayRebuild(failure.gtid))) return;
     if (trust.kind !== 'fine') {
       onJudged(trust);
     } else if (remedy === 'try-again') {

@@ -7,14 +7,14 @@ import type { Gtid } from '../binlog/gtid.ts';
 import type { GtidSet } from '../binlog/gtid-set.ts';
 import type { BinlogPosition } from '../binlog/position.ts';
 import type { ServerHoldings } from '../protocol/holdings.ts';
+import type { CopySource } from '../repair/copy-source.ts';
+import type { RepairPeer } from '../repair/core/repair-types.ts';
+import type { RepairRecords } from '../repair/repair-records.ts';
 import type { AccountRow, AttributeRow } from '../server/account-rows.ts';
 import type { AppAccount } from '../server/app-account.ts';
-import type { CondemnedMark, MySqlServer } from '../server/mysql-server.ts';
-import type { SnapshotOrigin } from '../snapshot/install-snapshot.ts';
-import type { SnapshotCopy } from '../snapshot/snapshot-files.ts';
+import type { MySqlServer } from '../server/mysql-server.ts';
 import type { ApplierFailure } from './core/applier-errors.ts';
 import type { SessionInTheWay } from './core/reader-holds.ts';
-import type { OtherServer } from './core/rebuild-turn.ts';
 import type { Bypasses } from './core/server-trust.ts';
 
 export type { Bypasses } from './core/server-trust.ts';
@@ -194,23 +194,6 @@ export interface ClientGate {
   releaseStatements(outcome: 'aborted' | 'handed-over'): void;
 }
 
-/** Snapshots that servers begin from. */
-export interface SnapshotSupply {
-  /** What the present data began from; null: from the whole log. */
-  origin(): Promise<SnapshotOrigin | null>;
-  /** The present data was wrong at this time: so may its copies be, and what it began from. */
-  distrust(untilMs: number): Promise<void>;
-  /** What a server may begin from that takes the place of a condemned one, or of none. */
-  inPlaceOf(condemned: CondemnedMark | null): Promise<RebuildStart>;
-  /** Its files are damaged. */
-  discard(copy: SnapshotCopy): Promise<void>;
-}
-
-/** `copy` is null where the whole log makes the server. */
-export type RebuildStart =
-  | { readonly kind: 'ready'; readonly copy: SnapshotCopy | null }
-  | { readonly kind: 'wait'; readonly reason: string };
-
 /** Keeps the status of scheduled events during one period as a writable primary. */
 export interface ScheduledEvents {
   /** Connects while the server is still a replica, which shortens `start`. Never rejects. */
@@ -243,11 +226,15 @@ export interface BridgeParts {
    * The servers of all other members, as each says now; of one that does not answer, that it does
    * not. Never rejects.
    */
-  otherServers(): Promise<readonly OtherServer[]>;
+  otherServers(): Promise<readonly RepairPeer[]>;
   /** A new leader waits for this before its server becomes writable. Never rejects. */
   readonly beforeServing?: () => Promise<void>;
   /** Absent: servers are built from the whole log alone. */
-  readonly snapshots?: SnapshotSupply;
+  readonly copies?: CopySource;
+  /** Absent: statements are not verified, and pending repairs are forgotten at a restart. */
+  readonly records?: RepairRecords;
+  /** Called once for each transaction that the applier refuses. */
+  readonly onRefusal?: () => void;
   /** Absent: a refused transaction is only retried as it is. */
   readonly replay?: CarefulReplay;
   /** Removes the binlog; answers the GTIDs in it that were not committed. */

@@ -1,6 +1,7 @@
 import type { LogIndex } from '../../raft/core/types.ts';
+import type { RebuildStage } from '../repair/core/rebuild-turn.ts';
+import type { RepairStatus } from '../repair/core/repair-types.ts';
 import type { Standstill } from './core/applier-policy.ts';
-import type { RebuildStage } from './core/rebuild-turn.ts';
 import type { RoleState } from './core/role-types.ts';
 
 /** How a planned transfer ended, seen from the node that was primary. */
@@ -39,6 +40,7 @@ export interface BridgeStatus {
   /** What this server cannot apply; null while everything passes. */
   readonly standstill: Standstill | null;
   readonly rebuild: RebuildStage;
+  readonly repair: RepairStatus;
   readonly gtidExecuted: string;
   /** Everything up to it is in `gtidExecuted`. */
   readonly appliedIndex: LogIndex;

@@ -5,12 +5,13 @@ import { endOnAssertion } from '../../base/fatal.ts';
 import type { LogIndex } from '../../raft/core/types.ts';
 import type { RaftStatus } from '../../raft/raft-api.ts';
 import type { ServerHoldings } from '../protocol/holdings.ts';
+import { damageInErrorLog } from '../repair/core/page-damage.ts';
+import { Repairs } from '../repair/repairs.ts';
 import type { AccountRow } from '../server/account-rows.ts';
 import { AppAccountKeeper, type KeptAccounts } from './app-account-keeper.ts';
 import type { BridgeOptions, BridgeParts, ServerAdmin } from './bridge-parts.ts';
 import type { BridgeStatus, ServerCrash, ServerFailure, TransferOutcome } from './bridge-status.ts';
 import { ConnectedServer } from './connected-server.ts';
-import type { Standstill } from './core/applier-policy.ts';
 import { leadershipView } from './core/leadership-view.ts';
 import { RoleMachine, writableTerm } from './core/role-machine.ts';
 import { isServerUp } from './core/role-servers.ts';
@@ -23,7 +24,6 @@ import type {
 } from './core/role-types.ts';
 import type { RunningReplica } from './freshness.ts';
 import { MarkKeeper } from './mark-keeper.ts';
-import { Rebuilds } from './rebuilds.ts';
 import { RoleTasks } from './role-tasks.ts';
 import { ServerWatch } from './server-watch.ts';
 
@@ -38,13 +38,13 @@ const quiesceForStopMs = scaledDeadline(1500);
  * life. One instance per node; `open`, then it runs until `close`.
  */
 export class Bridge {
+  readonly repairs: Repairs;
   readonly #parts: BridgeParts;
   readonly #options: BridgeOptions;
   readonly #machine = new RoleMachine();
   readonly #server: ConnectedServer;
   readonly #tasks: RoleTasks;
   readonly #marks: MarkKeeper;
-  readonly #rebuilds: Rebuilds;
   readonly #watch: ServerWatch;
   readonly #inputs: RoleInput[] = [];
   readonly #cancels = new Map<number, AbortController>();
@@ -52,9 +52,8 @@ export class Bridge {
   #isStepping = false;
   #isClosed = false;
   #isDeferring = false;
-  /** What the role machine says, and what a pending reseed says; Raft is told when both agree. */
-  readonly #electable = { byRole: true, byReseed: true };
-  #onStuck: (standstill: Standstill) => Promise<boolean> = () => Promise.resolve(false);
+  /** What the role machine says, and what a pending repair says; Raft is told when both agree. */
+  readonly #electable = { byRole: true, byRepair: true };
   #stopTicks: () => void = () => undefined;
   #unsubscribe: () => void = () => undefined;
   #watching: Promise<void> = Promise.resolve();
@@ -76,16 +75,21 @@ export class Bridge {
     const events = { feed: (input: RoleInput): void => this.#feed(input) };
     this.#tasks = new RoleTasks(this.#server, { parts, options, events });
     this.#marks = new MarkKeeper(parts);
-    this.#rebuilds = new Rebuilds(parts);
+    this.repairs = new Repairs(parts, {
+      state: () => this.state,
+      appliedIndex: () => this.#server.appliedIndex,
+      condemn: (condemnation) => this.#tasks.feedErrant(condemnation.reason, condemnation),
+      transfer: (target) => this.transfer(target),
+      setMayLead: (mayLead) => this.#setMayLead(mayLead),
+    });
     this.#watch = new ServerWatch(this.#server, {
       parts,
       options,
-      rebuilds: this.#rebuilds,
+      repairs: this.repairs,
       state: () => this.#machine.state,
       feed: (input) => this.#feed(input),
       feedJudged: (trust) => this.#tasks.feedJudged(trust),
       onStandstill: () => this.#tellRaft(),
-      onStuck: (standstill) => this.#onStuck(standstill),
     });
   }
 
@@ -120,7 +124,8 @@ export class Bridge {
       failure: this.#failure,
       lastCrash: this.#lastCrash,
       standstill: this.#watch.standstill,
-      rebuild: this.#rebuilds.stage,
+      rebuild: this.repairs.current.stage,
+      repair: this.repairs.current.status,
       gtidExecuted: this.#server.executed.toString(),
       appliedIndex: this.#server.appliedIndex,
       unackedTransactions: this.#server.unackedCount,
@@ -143,13 +148,15 @@ export class Bridge {
       if (!exit.wanted) this.#feed({ kind: 'server-exited', reason });
       // The node may have fenced a crashed server before its exit is reported.
       else if (exit.isSudden === true) this.#noteCrash(reason);
+      const damage = damageInErrorLog(exit.lastErrors);
+      if (damage !== null) this.repairs.damaged(damage);
     });
     server.onCrash(() => {
       if (writableTerm(this.state) !== null)
         this.#feed({ kind: 'server-unsafe', reason: 'mysqld has crashed or was killed' });
     });
     await server.prepare();
-    await this.#rebuilds.open();
+    await this.repairs.open();
     const condemned = await server.condemnedMark();
     if (condemned !== null) this.#tasks.feedCondemned(condemned);
     this.#unsubscribe = raft.onChange((status) => this.#onRaft(status));
@@ -196,46 +203,6 @@ export class Bridge {
     return (await this.#server.admin?.readOpenAccounts(ownUsers)) ?? [];
   }
 
-  /**
-   * This server's data is not that of the others, as a comparison has shown: it is rebuilt once
-   * its turn has come.
-   */
-  differs(reason: string): void {
-    // A reseed replaces the data anyway.
-    const isWanted = (): boolean =>
-      !this.#isClosed && this.#isServerUp() && this.#rebuilds.reseedReason === null;
-    this.#rebuilds.untilMayRebuild(isWanted).then(
-      (mayRebuild) => {
-        if (mayRebuild) this.#tasks.feedErrant(reason, { isInCopies: true });
-      },
-      (thrown) => this.#parts.logger.warn('rebuild-not-asked', { reason: messageOf(thrown) }),
-    );
-  }
-
-  /** Asks the handler whether a transaction that keeps failing is cured by a reseed. */
-  onStuck(handler: (standstill: Standstill) => Promise<boolean>): void {
-    this.#onStuck = handler;
-  }
-
-  /** This server waits for a snapshot of the primary, for this reason; null: it does not. */
-  awaitReseed(wait: { readonly reason: string; readonly mayLead: boolean } | null): void {
-    this.#rebuilds.reseedReason = wait?.reason ?? null;
-    const mayLead = wait?.mayLead ?? true;
-    if (mayLead === this.#electable.byReseed) return;
-    this.#electable.byReseed = mayLead;
-    this.#tellElectable();
-  }
-
-  /**
-   * The primary's snapshot is here: condemns the server once its turn has come, if it is still
-   * wanted.
-   */
-  async reseed(reason: string, isWanted: () => boolean): Promise<void> {
-    const isDue = (): boolean =>
-      !this.#isClosed && ['replica', 'catching-up'].includes(this.state.kind) && isWanted();
-    if (isDue() && (await this.#rebuilds.untilMayReseed(isDue))) this.#tasks.feedErrant(reason);
-  }
-
   /** This node then campaigns as late as one without a server. */
   letOthersGoFirst(isDeferring: boolean): void {
     if (isDeferring === this.#isDeferring) return;
@@ -269,6 +236,7 @@ export class Bridge {
     this.#stopTicks();
     this.#unsubscribe();
     this.#watch.stop();
+    this.repairs.close();
     this.#parts.gate.closeGate('this node is stopping');
     this.#server.stopAcks();
     for (const cancel of this.#cancels.values()) cancel.abort();
@@ -437,7 +405,7 @@ export class Bridge {
 
   async #rebuild(signal: AbortSignal): Promise<void> {
     this.#watch.rebuilding();
-    await this.#rebuilds.run(signal);
+    await this.repairs.rebuild(signal);
     this.#server.dataIsNew();
   }
 
@@ -453,7 +421,10 @@ export class Bridge {
     this.#watch.roleChanged();
     this.#parts.server.watchForCrash(writableTerm(state) !== null);
     this.#tellRaft();
-    if (state.kind === 'primary') this.#ensureAccounts();
+    if (state.kind === 'primary') {
+      this.repairs.promoted();
+      this.#ensureAccounts();
+    }
     if (state.kind === 'replica') void this.#appAccount.preview(this.#server.admin);
     for (const listener of this.#stateListeners) listener(state);
   }
@@ -469,8 +440,14 @@ export class Bridge {
     this.#parts.raft.setServerUp(isUp && !this.#isDeferring);
   }
 
+  #setMayLead(mayLead: boolean): void {
+    if (mayLead === this.#electable.byRepair) return;
+    this.#electable.byRepair = mayLead;
+    this.#tellElectable();
+  }
+
   #tellElectable(): void {
-    this.#parts.raft.setElectable(this.#electable.byRole && this.#electable.byReseed);
+    this.#parts.raft.setElectable(this.#electable.byRole && this.#electable.byRepair);
   }
 
   /** Not while it is being killed or started. */

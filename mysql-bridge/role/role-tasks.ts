@@ -110,7 +110,7 @@ export class RoleTasks {
     const { executed, errant, vanished } = await this.#server.findErrant();
     this.#mustBeFine({ errant: '', vanished: vanished.toString() });
     if (!errant.isEmpty) await this.#settleErrant(executed, errant, signal);
-    if (this.#parts.snapshots !== undefined) await this.#judgeOrigin(executed);
+    if (this.#parts.copies !== undefined) await this.#judgeOrigin(executed);
     this.#mustBeFine({ errant: '', vanished: '', purged: this.#server.purgedOf(executed) });
     const recovered = await this.#fillGaps(executed);
     await this.#attachIntake(recovered);
@@ -176,7 +176,7 @@ export class RoleTasks {
 
   /** A copy that does not know its transactions would apply them a second time. */
   async #judgeOrigin(executed: GtidSet): Promise<void> {
-    const origin = await this.#parts.snapshots?.origin();
+    const origin = await this.#parts.copies?.origin();
     if (!origin) return;
     const missing = GtidSet.parse(origin.gtids).subtract(executed);
     if (missing.isEmpty) return;
@@ -193,8 +193,8 @@ export class RoleTasks {
 
   /** The data is from a snapshot, and has never caught up with the log. */
   async #isFreshCopy(): Promise<boolean> {
-    const { server, snapshots } = this.#parts;
-    return Boolean(await snapshots?.origin()) && (await server.replay())?.isComplete !== true;
+    const { server, copies } = this.#parts;
+    return Boolean(await copies?.origin()) && (await server.replay())?.isComplete !== true;
   }
 
   /** Asks until a leader answers: nothing but the end of the task ends the wait for one. */

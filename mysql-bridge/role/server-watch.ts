@@ -1,29 +1,26 @@
 import { formatGtid } from '../binlog/gtid.ts';
 import type { GtidSet } from '../binlog/gtid-set.ts';
+import type { Repairs } from '../repair/repairs.ts';
 import { isApplierError } from '../server/replica-status.ts';
 import { ApplierCare, type FollowingServer } from './applier-care.ts';
 import type { BridgeOptions, BridgeParts } from './bridge-parts.ts';
 import type { ConnectedServer } from './connected-server.ts';
-import type { Standstill } from './core/applier-policy.ts';
 import { isServerUp } from './core/role-servers.ts';
 import type { RoleInput, RoleState } from './core/role-types.ts';
 import { judgeExecuted, judgeMissing, type Trust } from './core/server-trust.ts';
 import { MissingPolls, StandstillPolls } from './core/trust-polls.ts';
 import { DiskWatch } from './disk-watch.ts';
-import type { Rebuilds } from './rebuilds.ts';
 import { ServerMonitor } from './server-monitor.ts';
 
 interface Surroundings {
   readonly parts: BridgeParts;
   readonly options: BridgeOptions;
-  readonly rebuilds: Rebuilds;
+  readonly repairs: Repairs;
   readonly state: () => RoleState;
   readonly feed: (input: RoleInput) => void;
   readonly feedJudged: (trust: Trust) => void;
   /** Replication came to a standstill, or goes on. */
   readonly onStandstill: () => void;
-  /** See `ApplierCareOptions`. */
-  readonly onStuck: (standstill: Standstill) => Promise<boolean>;
 }
 
 /**
@@ -43,17 +40,16 @@ export class ServerWatch {
   #trustedPolls = 0;
 
   constructor(server: ConnectedServer, around: Surroundings) {
-    const { parts, options, rebuilds, feed, feedJudged, onStandstill } = around;
+    const { parts, options, repairs, feed, feedJudged, onStandstill } = around;
     this.#server = server;
     this.#around = around;
     this.#applier = new ApplierCare({
       parts,
-      rebuilds,
+      repairs,
       server: () => this.#following(),
       followAgain: (admin) => server.follow(admin, options.source),
       onJudged: feedJudged,
       onChange: onStandstill,
-      onStuck: around.onStuck,
     });
     this.#monitor = new ServerMonitor({
       clock: parts.clock,
@@ -149,7 +145,7 @@ export class ServerWatch {
       return;
     }
     this.#applier.executed(executed);
-    await this.#around.rebuilds.executed(executed);
+    await this.#around.repairs.executed(executed);
     const appliedBefore = this.#server.appliedIndex;
     await this.#server.reportApplied(executed);
     const { appliedIndex } = this.#server;

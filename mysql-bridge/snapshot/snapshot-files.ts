@@ -1,10 +1,10 @@
 import { createReadStream } from 'node:fs';
 import { type FileHandle, mkdir, open, readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { crc32 } from '../../base/crc32.ts';
 import { syncFolder } from '../../base/durable-files.ts';
 import { TaskWindow } from '../../base/task-window.ts';
 import { SnapshotDamagedError } from '../../raft/errors.ts';
+import { FileSum, PageDamagedError } from './file-sum.ts';
 import type { SnapshotFile, SnapshotNote } from './snapshot-note.ts';
 
 /** So few that a checksum over them holds up no heartbeat of Raft (HAZARDS H29). */
@@ -31,7 +31,10 @@ export function readFrom(path: string, start: number): AsyncIterable<Uint8Array>
   return createReadStream(path, { start, highWaterMark: readBytes });
 }
 
-/** Makes every file and folder below `directory` durable, and answers what they are. */
+/**
+ * Makes every file and folder below `directory` durable, and answers what they are. Rejects with
+ * MYSQL_PAGE_DAMAGED at the first damaged page.
+ */
 export async function settleFiles(directory: string, onPiece: OnPiece): Promise<SnapshotFile[]> {
   const entries = await readdir(directory, { recursive: true, withFileTypes: true });
   const paths = entries.map((entry) => {
@@ -44,8 +47,10 @@ export async function settleFiles(directory: string, onPiece: OnPiece): Promise<
   for (const path of paths.toSorted()) {
     await using opened = new AsyncDisposableStack();
     const file = opened.use(await open(join(directory, path), 'r'));
-    const sum = isFolder({ path }) ? { bytes: 0, crc32: 0 } : await sumOf(file, buffer, onPiece);
-    files.push({ path, ...sum });
+    const sum = new FileSum(path);
+    if (!isFolder({ path })) await readInto(sum, file, buffer, onPiece);
+    if (sum.damagedPage !== undefined) throw new PageDamagedError(sum.damagedPage);
+    files.push({ path, bytes: sum.bytes, crc32: sum.crc32 });
     await syncs.add(syncAndClose(file, opened.move()));
   }
   await syncs.finish();
@@ -55,7 +60,7 @@ export async function settleFiles(directory: string, onPiece: OnPiece): Promise<
 
 /**
  * Writes the files of a snapshot into `directory`, durably, going on behind what is there. Rejects
- * with RAFT_SNAPSHOT_DAMAGED when the copy has other bytes than its note says.
+ * with RAFT_SNAPSHOT_DAMAGED when the copy has other bytes than its note says, or a damaged page.
  */
 export async function receiveFiles(
   directory: string,
@@ -71,10 +76,12 @@ export async function receiveFiles(
     const path = join(directory, wanted.path);
     await using opened = new AsyncDisposableStack();
     const file = opened.use(await open(path, 'a+', 0o640));
-    const sum = await sumOf(file, buffer, onPiece);
+    const sum = new FileSum(wanted.path);
+    await readInto(sum, file, buffer, onPiece);
     if (sum.bytes < wanted.bytes)
       await append(file, copy.read(at, sum.bytes), { sum, bytesMax: wanted.bytes, onPiece });
-    const isRight = sum.bytes === wanted.bytes && sum.crc32 === wanted.crc32;
+    const isRight = sum.matches(wanted);
+    if (isRight) expectIntactPages(sum, index);
     await (isRight ? syncs.add(syncAndClose(file, opened.move())) : rm(path));
     return isRight;
   };
@@ -88,14 +95,28 @@ export async function receiveFiles(
   for (const path of folders) await syncFolder(join(directory, path));
 }
 
+/** Reads a whole snapshot. Rejects as `receiveFiles` does. */
+export async function verifyFiles(copy: SnapshotCopy, signal: AbortSignal): Promise<void> {
+  const { files, index } = copy.note;
+  for (const [at, wanted] of files.entries()) {
+    if (isFolder(wanted)) continue;
+    const sum = new FileSum(wanted.path);
+    for await (const piece of copy.read(at, 0)) {
+      signal.throwIfAborted();
+      sum.take(piece);
+    }
+    if (!sum.matches(wanted)) throw new SnapshotDamagedError(index, wanted.path);
+    expectIntactPages(sum, index);
+  }
+}
+
 export function isFolder({ path }: Pick<SnapshotFile, 'path'>): boolean {
   return path.endsWith('/');
 }
 
-/** The length and checksum of a file so far. */
-interface FileSum {
-  bytes: number;
-  crc32: number;
+function expectIntactPages({ damagedPage }: FileSum, index: number): void {
+  if (damagedPage === undefined) return;
+  throw new SnapshotDamagedError(index, `page ${damagedPage.page} of ${damagedPage.file}`);
 }
 
 /** Updates `sum` as the file grows. Stops early if the file grows past `bytesMax`. */
@@ -111,8 +132,7 @@ async function append(
   let syncedBytes = sum.bytes;
   for await (const piece of pieces) {
     await file.appendFile(piece);
-    sum.crc32 = crc32(piece, sum.crc32);
-    sum.bytes += piece.length;
+    sum.take(piece);
     if (sum.bytes > bytesMax) break;
     await onPiece(piece.length, true);
     if (sum.bytes - syncedBytes < unsyncedBytesMax) continue;
@@ -126,13 +146,16 @@ async function syncAndClose(file: FileHandle, opened: AsyncDisposable): Promise<
   await file.sync();
 }
 
-async function sumOf(file: FileHandle, buffer: Uint8Array, onPiece: OnPiece): Promise<FileSum> {
-  const sum = { bytes: 0, crc32: 0 };
+async function readInto(
+  sum: FileSum,
+  file: FileHandle,
+  buffer: Uint8Array,
+  onPiece: OnPiece,
+): Promise<void> {
   for (;;) {
     const { bytesRead } = await file.read(buffer, 0, buffer.length, sum.bytes);
-    if (bytesRead === 0) return sum;
-    sum.crc32 = crc32(buffer.subarray(0, bytesRead), sum.crc32);
-    sum.bytes += bytesRead;
+    if (bytesRead === 0) return;
+    sum.take(buffer.subarray(0, bytesRead));
     await onPiece(bytesRead, false);
   }
 }

@@ -18,7 +18,7 @@ import { isSameSnapshot } from './core/snapshot-status.ts';
 import type { SnapshotOrigin } from './install-snapshot.ts';
 import { originOf } from './install-snapshot.ts';
 import type { SnapshotCopy } from './snapshot-files.ts';
-import { readFrom, receiveFiles, settleFiles } from './snapshot-files.ts';
+import { readFrom, receiveFiles, settleFiles, verifyFiles } from './snapshot-files.ts';
 import type { SnapshotNote } from './snapshot-note.ts';
 import { decodeNote, encodeNote } from './snapshot-note.ts';
 import type { CopyOrder, SnapshotShelf } from './snapshot-shelf.ts';
@@ -143,6 +143,10 @@ export class SnapshotFolder implements SnapshotShelf {
     });
     await this.#finish(fetchingName, note);
     this.#begun = null;
+  }
+
+  async verify(note: SnapshotNote, signal: AbortSignal): Promise<void> {
+    await verifyFiles(this.copyOf(note), signal);
   }
 
   async dropBegun(): Promise<void> {

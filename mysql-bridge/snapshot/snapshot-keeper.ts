@@ -3,8 +3,9 @@ import { endOnAssertion } from '../../base/fatal.ts';
 import type { SnapshotMeta } from '../../raft/core/snapshot.ts';
 import { SnapshotFetchError } from '../../raft/errors.ts';
 import type { SnapshotOffer, SnapshotStore } from '../../raft/snapshot-store.ts';
-import type { RebuildStart, SnapshotSupply } from '../role/bridge-parts.ts';
-import type { CondemnedMark } from '../server/mysql-server.ts';
+import type { CopySource, RebuildStart, SeedWish } from '../repair/copy-source.ts';
+import type { Condemnation } from '../role/core/role-types.ts';
+import { CopyCheck } from './copy-check.ts';
 import type { Donation } from './core/donor-choice.ts';
 import { ReplicaTrails } from './core/log-holds.ts';
 import {
@@ -43,12 +44,6 @@ export interface SnapshotOrderReport {
   readonly reason: string;
 }
 
-/** The snapshot of the primary that a replica is to be reseeded from. */
-export interface SeedWish {
-  readonly takenBy: string;
-  readonly fromIndex: number;
-}
-
 /** The one thing at a time that is written to the shelf. */
 interface Job {
   readonly kind: 'take' | 'fetch';
@@ -60,11 +55,12 @@ interface Job {
  * Sees to it that this node has a snapshot from which its log goes on: takes one, or fetches one.
  * Raft and the bridge get theirs from here.
  */
-export class SnapshotKeeper implements Omit<SnapshotSupply, 'origin'>, SnapshotStore {
+export class SnapshotKeeper implements Omit<CopySource, 'origin'>, SnapshotStore {
   readonly #parts: SnapshotParts;
   readonly #memory: SnapshotMemory;
   readonly #fetcher: SnapshotFetcher;
   readonly #compactor: LogCompactor;
+  readonly #check: CopyCheck;
   readonly #trails = new ReplicaTrails();
   readonly #closing = new AbortController();
   readonly #openedAt: string;
@@ -82,6 +78,7 @@ export class SnapshotKeeper implements Omit<SnapshotSupply, 'origin'>, SnapshotS
     this.#memory = new SnapshotMemory(parts);
     this.#fetcher = new SnapshotFetcher(parts, this.#memory);
     this.#compactor = new LogCompactor(parts, this.#memory);
+    this.#check = new CopyCheck(parts, (copy) => this.discard(copy));
     this.#openedAt = this.#now;
   }
 
@@ -110,7 +107,7 @@ export class SnapshotKeeper implements Omit<SnapshotSupply, 'origin'>, SnapshotS
   async close(): Promise<void> {
     this.#closing.abort(new Error('this node is stopping'));
     this.#job?.stop.abort(this.#closing.signal.reason);
-    await Promise.all([this.#job?.over, this.#looking]);
+    await Promise.all([this.#check.close(), this.#job?.over, this.#looking]);
   }
 
   /** Never rejects. */
@@ -165,7 +162,7 @@ export class SnapshotKeeper implements Omit<SnapshotSupply, 'origin'>, SnapshotS
     return metaOf(await outcome);
   }
 
-  // For verification.
+  // For repairs.
 
   /** From now on no server is built by replaying these entries. Durable when it settles. */
   async forbidReplay(barrier: ReplayBarrier): Promise<void> {
@@ -187,11 +184,17 @@ export class SnapshotKeeper implements Omit<SnapshotSupply, 'origin'>, SnapshotS
     this.#seedWish = wish;
   }
 
-  get hasSeed(): boolean {
+  hasSeed(): boolean {
     return this.#seed !== undefined;
   }
 
-  // For the bridge.
+  isLogWhole(): boolean {
+    return this.#memory.isLogWhole;
+  }
+
+  isVerified(copy: SnapshotCopy): boolean {
+    return this.#check.isVerified(copy);
+  }
 
   async distrust(untilMs: number): Promise<void> {
     const { raft, shelf } = this.#parts;
@@ -205,7 +208,7 @@ export class SnapshotKeeper implements Omit<SnapshotSupply, 'origin'>, SnapshotS
     );
   }
 
-  async inPlaceOf(condemned: CondemnedMark | null): Promise<RebuildStart> {
+  async inPlaceOf(condemned: Pick<Condemnation, 'isFresh'> | null): Promise<RebuildStart> {
     const { mysqlVersion, raft, shelf } = this.#parts;
     const builtFrom = (await shelf.origin())?.index ?? null;
     const { firstIndex } = raft.status;
@@ -369,12 +372,15 @@ export class SnapshotKeeper implements Omit<SnapshotSupply, 'origin'>, SnapshotS
   }
 
   get #isResting(): boolean {
-    const { clock, limits } = this.#parts;
+    const { bridge, clock, limits } = this.#parts;
     if (this.#failure === null) return false;
     const { atMs, count } = this.#failure;
     const newestIndex = this.#memory.sound.at(-1)?.index ?? 0;
-    const isNeeded =
+    const isWanted =
       this.#isMissing || this.#isSeedDue || isAwaited(this.#peers ?? [], newestIndex);
+    // Another copy of a damaged server would most likely fail too.
+    const { cause, state } = bridge.status.repair;
+    const isNeeded = isWanted && !(cause === 'damaged' && state === 'given-up');
     return clock.monotonicMs() - atMs < restMs(count, limits.lookMs, isNeeded);
   }
 
@@ -389,7 +395,7 @@ export class SnapshotKeeper implements Omit<SnapshotSupply, 'origin'>, SnapshotS
 
   get #missingSeed(): SeedWish | null {
     const wish = this.#seedWish;
-    if (wish === null || this.hasSeed) return null;
+    if (wish === null || this.hasSeed()) return null;
     return { ...wish, fromIndex: Math.max(wish.fromIndex, this.#memory.oldestIndex) };
   }
 

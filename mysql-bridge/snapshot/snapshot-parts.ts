@@ -27,6 +27,8 @@ export interface SnapshotParts {
   readonly raft: Pick<Raft, 'status' | 'describeSnapshot' | 'compact'>;
   readonly ledger: Pick<TransactionLedger, 'record' | 'ledgerIndex' | 'purge'>;
   readonly bridge: Pick<Bridge, 'status' | 'state' | 'onState' | 'trustedPolls' | 'makeDurable'>;
+  /** A copy of the own server had this damage; null: it had none. */
+  readonly onDamage: (damage: string | null) => void;
   readonly mysqlVersion: string;
   readonly connect: CopyOrder['connect'];
   /** About what the entries behind this index take on disk. */

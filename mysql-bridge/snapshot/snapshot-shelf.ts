@@ -21,13 +21,18 @@ export interface SnapshotShelf {
   readonly begun: SnapshotNote | null;
   /** Forgets what people have removed. */
   refresh(): Promise<void>;
-  /** One copy or fetch at a time. Each replaces what is held at its index. */
+  /**
+   * One copy or fetch at a time. Each replaces what is held at its index. Rejects with
+   * MYSQL_PAGE_DAMAGED if the server has a damaged page.
+   */
   copyServer(order: CopyOrder): Promise<void>;
   /** Goes on where it was, if this snapshot is the one that is begun. */
   fetch(
     copy: SnapshotCopy,
     order: { readonly signal: AbortSignal; readonly onPiece: OnPiece },
   ): Promise<void>;
+  /** Reads a held snapshot. Rejects with RAFT_SNAPSHOT_DAMAGED if a file or a page is damaged. */
+  verify(note: SnapshotNote, signal: AbortSignal): Promise<void>;
   dropBegun(): Promise<void>;
   /** Removes all others. */
   keep(indexes: readonly number[]): Promise<void>;

@@ -1,5 +1,6 @@
 import { encodeCheckpoint } from '../ledger/ledger-checkpoint.ts';
 import { roomFault } from './core/snapshot-policy.ts';
+import { PageDamagedError } from './file-sum.ts';
 import type { SnapshotMemory } from './snapshot-memory.ts';
 import type { SnapshotParts } from './snapshot-parts.ts';
 
@@ -51,11 +52,11 @@ export async function takeSnapshot(
   const suspectMs = Date.parse(memory.known.suspicions[takenBy] ?? '') || 0;
   const takenAt = new Date(Math.max(clock.wallMs(), suspectMs + 1)).toISOString();
   const { membership } = meta;
-  await shelf.copyServer({
+  const copied = shelf.copyServer({
     head: { version: 2, index, term, ledger, membership, mysqlVersion, takenBy, takenAt },
     signal,
     connect,
-    // A whole look at the server, begun behind the copy, finds what got past the log before it.
+    // One full health check after the copy detects earlier writes that bypassed the log.
     vouch: async () => {
       const { commitIndex } = raft.status;
       const polls = bridge.trustedPolls + 2;
@@ -65,5 +66,12 @@ export async function takeSnapshot(
       return commitIndex;
     },
   });
+  try {
+    await copied;
+  } catch (thrown) {
+    if (thrown instanceof PageDamagedError) parts.onDamage(thrown.message);
+    throw thrown;
+  }
+  parts.onDamage(null);
   logger.info('snapshot-taken', { index, tookMs: Math.round(clock.monotonicMs() - begunMs) });
 }

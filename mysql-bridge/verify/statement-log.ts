@@ -9,6 +9,7 @@ import {
   wholeScope,
 } from '../compare/core/statement-scope.ts';
 import { type ReadableLog, readLog } from '../ledger/log-reader.ts';
+import { effectsOf, type StatementEffect } from './core/statement-effects.ts';
 import { readStatement } from './read-statement.ts';
 
 /** One statement of the log, or several that were merged. */
@@ -18,12 +19,14 @@ export interface StatementRun {
   readonly last: number;
   readonly count: number;
   readonly scope: StatementScope;
+  readonly effects: readonly StatementEffect[];
   /** When this node read the first statement, by its monotonic clock. */
   readonly seenMs: number;
 }
 
 /** Beyond this many runs, the older half is merged into one. */
 const runsMax = 2000;
+const effectsMax = 20_000;
 
 /** The DDL and account statements in the committed log after some index. */
 export class StatementLog {
@@ -63,7 +66,7 @@ export class StatementLog {
     for (const entry of entries) {
       if (entry.index !== this.#index + 1) continue;
       const statement = readStatement(entry);
-      if (statement !== null) this.#add(entry.index, scopeOf(statement));
+      if (statement !== null) this.#add(entry.index, scopeOf(statement), effectsOf(statement.text));
       this.#index = entry.index;
     }
   }
@@ -73,7 +76,7 @@ export class StatementLog {
     while (this.#index < last) {
       const compacted = this.#log.status.firstIndex - 1;
       if (this.#index < compacted) {
-        this.#add(compacted, wholeScope);
+        this.#add(compacted, wholeScope, []);
         this.#index = compacted;
       }
       try {
@@ -89,9 +92,9 @@ export class StatementLog {
     }
   }
 
-  #add(last: number, scope: StatementScope): void {
+  #add(last: number, scope: StatementScope, effects: readonly StatementEffect[]): void {
     const seenMs = this.#clock.monotonicMs();
-    this.#runs.push({ first: this.#index + 1, last, count: 1, scope, seenMs });
+    this.#runs.push({ first: this.#index + 1, last, count: 1, scope, effects, seenMs });
     if (this.#runs.length <= runsMax) return;
     const merged = mergeRuns(this.#runs.splice(0, runsMax / 2));
     if (merged !== null) this.#runs.unshift(merged);
@@ -107,6 +110,7 @@ export function mergeRuns(runs: readonly StatementRun[]): StatementRun | null {
     last: Math.max(...runs.map(({ last }) => last)),
     count: runs.reduce((sum, { count }) => sum + count, 0),
     scope: joinScopes(runs.map(({ scope }) => scope)),
+    effects: runs.flatMap(({ effects }) => effects).slice(-effectsMax),
     seenMs: Math.min(...runs.map(({ seenMs }) => seenMs)),
   };
 }

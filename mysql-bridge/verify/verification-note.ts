@@ -1,9 +1,9 @@
-import { readFile } from 'node:fs/promises';
 import { z } from 'zod';
-import { replaceFile } from '../../base/durable-files.ts';
-import { codeOf } from '../../base/errors.ts';
+import type { StateFile } from '../../base/state-file.ts';
+import type { ReseedWish } from '../repair/core/repair-types.ts';
+import { rulings } from '../repair/core/verdict.ts';
 import type { RetriedRows } from './core/retried-rows.ts';
-import type { ReseedWish } from './verification-status.ts';
+import type { Dispute } from './verification-status.ts';
 
 const noteSchema = z.object({
   version: z.literal(1),
@@ -16,22 +16,38 @@ const noteSchema = z.object({
       primary: z.string(),
     })
     .nullable(),
+  // Version 0.2.0 ignores the fields below.
+  damage: z.string().nullish(),
+  disputes: z
+    .array(
+      z.object({
+        name: z.string(),
+        detail: z.string(),
+        odd: z.array(z.string()),
+        ruling: z.enum(rulings),
+      }),
+    )
+    .default([]),
   retried: z
     .object({ first: z.number(), last: z.number(), tables: z.array(z.string()).nullable() })
     .nullish(),
 });
 
-/** What a node must remember of verification across restarts. */
+/** What a node must remember of verification and repair across restarts. */
 export class VerificationNote {
   verifiedIndex = 0;
   reseed: ReseedWish | null = null;
   retried: RetriedRows | null = null;
-  readonly #path: string;
+  damage: string | null = null;
+  disputes: readonly Dispute[] = [];
+  /** Some objects are verified only up to here, so this is where a restart must begin. */
+  postponedAfter: number | null = null;
+  readonly #file: StateFile;
   #saved = '';
   #saving: Promise<unknown> = Promise.resolve();
 
-  constructor(path: string) {
-    this.#path = path;
+  constructor(file: StateFile) {
+    this.#file = file;
   }
 
   /**
@@ -40,21 +56,28 @@ export class VerificationNote {
    */
   async load(lastIndex: number): Promise<void> {
     try {
-      const note = noteSchema.parse(JSON.parse(await readFile(this.#path, 'utf8')));
+      const text = await this.#file.read();
+      this.verifiedIndex = lastIndex;
+      if (text === null) return;
+      const note = noteSchema.parse(JSON.parse(text));
       this.verifiedIndex = note.verifiedIndex;
       this.reseed = note.reseed;
       this.retried = note.retried ?? null;
-    } catch (thrown) {
-      this.verifiedIndex = codeOf(thrown) === 'ENOENT' ? lastIndex : 0;
+      this.damage = note.damage ?? null;
+      this.disputes = note.disputes;
+    } catch {
+      this.verifiedIndex = 0;
     }
   }
 
   /** The present values are durable when it settles. */
   save(): Promise<void> {
     const saved = this.#saving.then(async () => {
-      const { verifiedIndex, reseed, retried } = this;
-      const text = `${JSON.stringify({ version: 1, verifiedIndex, reseed, retried })}\n`;
-      if (text !== this.#saved) await replaceFile(this.#path, text);
+      const { reseed, retried, damage, disputes } = this;
+      const verifiedIndex = Math.min(this.verifiedIndex, this.postponedAfter ?? Infinity);
+      const fields = { version: 1, verifiedIndex, reseed, retried, damage, disputes };
+      const text = `${JSON.stringify(fields)}\n`;
+      if (text !== this.#saved) await this.#file.replace(text);
       this.#saved = text;
     });
     this.#saving = saved.catch(() => undefined);

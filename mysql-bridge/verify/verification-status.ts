@@ -1,13 +1,16 @@
-/** A replica's need for a copy of the primary's data. */
-export interface ReseedWish {
-  /** What is wrong with the replica's data, in words. */
-  readonly reason: string;
-  /** The snapshot must include this log index. */
-  readonly fromIndex: number;
-  /** The replica cannot apply the transaction at `fromIndex`. Otherwise its data differs. */
-  readonly isStuck: boolean;
-  /** The node that was last seen as the primary, whose snapshot it must be. */
-  readonly primary: string;
+import type { ReseedWish } from '../repair/core/repair-types.ts';
+import type { Ruling } from '../repair/core/verdict.ts';
+import type { RetriedRows } from './core/retried-rows.ts';
+
+/** A difference between the primary and replicas for which no reseed has been ordered. */
+export interface Dispute {
+  /** Such as `shop.orders`. */
+  readonly name: string;
+  /** What differs in it, in words, with the keys of the first rows. */
+  readonly detail: string;
+  /** The replicas that differ from the primary. */
+  readonly odd: readonly string[];
+  readonly ruling: Ruling;
 }
 
 /** How far a node's data is known to equal the primary's. Part of `GET /status`. */
@@ -23,6 +26,9 @@ export interface VerificationStatus {
   readonly pausedBecause: string | null;
   /** On the primary, what its last verification could neither confirm nor repair. */
   readonly findings: readonly VerificationFinding[];
+  /** What this node has found as the primary. This and `retried` are absent up to 0.2.0. */
+  readonly disputes?: readonly Dispute[];
+  readonly retried?: RetriedRows | null;
 }
 
 export interface VerificationFinding {
@@ -39,8 +45,7 @@ export interface VerifiedPeer {
     readonly role: string;
     readonly mysqlVersion: string;
     readonly appliedIndex: number;
-    readonly isStuck: boolean;
-    /** It is a replica that applies the log, and is at most a few seconds behind. */
+    /** It is a replica with intact pages that applies the log, and is at most a few seconds behind. */
     readonly isCurrent: boolean;
     /** Absent on nodes of version 0.1.0. */
     readonly verification: VerificationStatus | undefined;

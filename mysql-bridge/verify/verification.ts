@@ -5,9 +5,9 @@ import { CompareError, type CompareRequest } from '../compare/compare-protocol.t
 import type { TableName } from '../compare/core/table-sql.ts';
 import type { RoleState } from '../role/core/role-types.ts';
 import { joinRetriedRows, retriedRowsOf } from './core/retried-rows.ts';
-import { Reseeder } from './reseeder.ts';
+import { RedoFlusher } from './redo-flusher.ts';
 import { StatementLog } from './statement-log.ts';
-import { VerificationNote } from './verification-note.ts';
+import type { VerificationNote } from './verification-note.ts';
 import type { VerificationParts } from './verification-parts.ts';
 import type { VerificationStatus } from './verification-status.ts';
 import { Verifier } from './verifier.ts';
@@ -28,7 +28,7 @@ export class Verification {
   readonly #parts: VerificationParts;
   readonly #note: VerificationNote;
   readonly #statements: StatementLog;
-  readonly #reseeder: Reseeder;
+  readonly #flusher: RedoFlusher;
   /** Callers of `verifyNow` that still wait. */
   readonly #urgent = new Set<() => void>();
   readonly #closing = new AbortController();
@@ -42,15 +42,15 @@ export class Verification {
 
   constructor(parts: VerificationParts) {
     this.#parts = parts;
-    this.#note = new VerificationNote(parts.notePath);
+    this.#note = parts.note;
     this.#statements = new StatementLog({ log: parts.raft, clock: parts.clock }, 0);
-    this.#reseeder = new Reseeder(parts, this.#note);
+    this.#flusher = new RedoFlusher(parts);
   }
 
   get status(): VerificationStatus {
-    const { runs } = this.#statements;
     const nowMs = this.#parts.clock.monotonicMs();
     const verifier = this.#primary?.verifier;
+    const runs = [...(verifier?.postponed ?? []), ...this.#statements.runs];
     return {
       verifiedIndex: this.#note.verifiedIndex,
       unverifiedStatements: runs.reduce((sum, { count }) => sum + count, 0),
@@ -58,7 +58,14 @@ export class Verification {
       reseed: this.#note.reseed,
       pausedBecause: verifier?.pausedBecause ?? null,
       findings: verifier?.findings ?? [],
+      disputes: this.#note.disputes,
+      retried: this.#note.retried,
     };
+  }
+
+  /** The log index of the first statement that is not verified on this node. */
+  get firstUnverified(): number | null {
+    return this.#statements.runs[0]?.first ?? null;
   }
 
   /** Must be called before the bridge is opened. */
@@ -66,12 +73,12 @@ export class Verification {
     const { bridge, ledger, raft } = this.#parts;
     await this.#note.load(raft.status.lastIndex);
     this.#setVerified(this.#note.verifiedIndex);
-    this.#reseeder.publish();
-    ledger.onEntries((entries) => this.#statements.take(entries));
+    ledger.onEntries((entries) => {
+      const before = this.#statements.runs.at(-1);
+      this.#statements.take(entries);
+      if (this.#statements.runs.at(-1) !== before) this.flush();
+    });
     bridge.onState(({ kind }) => this.#onState(kind));
-    bridge.onStuck((standstill) =>
-      this.#reseeder.takesOver(standstill, this.#statements.runs[0]?.first ?? null),
-    );
     this.#isOpen = true;
     await this.#save();
     this.#running = this.#keepLooking();
@@ -80,6 +87,7 @@ export class Verification {
   async close(): Promise<void> {
     this.#closing.abort(new Error('this node is stopping'));
     this.#primary?.stop.abort(this.#closing.signal.reason);
+    this.#flusher.disconnect();
     await this.#running;
     if (this.#isOpen) await this.#save();
   }
@@ -105,25 +113,30 @@ export class Verification {
     await this.#save();
   }
 
+  /** See `RedoFlusher.request`. */
+  flush(): void {
+    if (!this.#closing.signal.aborted) this.#flusher.request();
+  }
+
+  /** This server has refused a transaction, so the primary's result may be the only one. */
+  askPrimaryToFlush(): void {
+    const { nodes, raft } = this.#parts;
+    const leader = nodes(this.#closing.signal).find(({ id }) => id === raft.status.leaderId);
+    // If the request is lost, InnoDB flushes within a second anyway.
+    leader?.ask('flush', {}).catch(endOnAssertion);
+  }
+
   /** The primary has found this server equal to its own. Rejects with CompareError. */
-  verified({ primary, after: from, upTo }: CompareRequest<'verified'>['with']): void {
+  verified(order: CompareRequest<'verified'>['with']): void {
+    const { primary, after: from, upTo, retriedUpTo = 0, hasDisputes } = order;
     this.#expectReplicaOf(primary);
     if (from > this.#note.verifiedIndex) {
       throw new CompareError('moment', `the data of ${this.#parts.raft.status.id} is new`);
     }
     this.#setVerified(Math.max(this.#note.verifiedIndex, upTo));
+    if ((this.#note.retried?.last ?? 0) <= retriedUpTo) this.#note.retried = null;
+    if (hasDisputes === true) this.#note.disputes = [];
     this.#savedMs = Number.NEGATIVE_INFINITY;
-  }
-
-  /** The primary has found this server different from its own. Rejects with CompareError. */
-  async reseed(order: CompareRequest<'reseed'>['with']): Promise<void> {
-    const { primary, reason, fromIndex } = order;
-    const origin = await this.#parts.origin();
-    this.#expectReplicaOf(primary);
-    if (origin?.takenBy === primary && origin.index >= fromIndex) {
-      throw new CompareError('never', 'its data is already a later copy of the primary');
-    }
-    await this.#reseeder.begin({ reason, fromIndex, isStuck: false, primary }, order.after);
   }
 
   #expectReplicaOf(primary: string): void {
@@ -133,11 +146,11 @@ export class Verification {
   }
 
   #onState(state: RoleState['kind']): void {
-    const { bridge, origin } = this.#parts;
+    const { bridge, copies } = this.#parts;
     const before = this.#state;
     this.#state = state;
     if (state === 'starting') {
-      void origin().then((found) => {
+      void copies.origin().then((found) => {
         this.#originIndex = found?.index ?? 0;
       });
     }
@@ -147,16 +160,17 @@ export class Verification {
       this.#setVerified(Math.max(kept, this.#originIndex));
       this.#savedMs = Number.NEGATIVE_INFINITY;
     }
-    // Clients write on a primary's data, so from then on that data is the right one.
-    if (state === 'primary' || (before === 'rebuilding' && state === 'undecided')) {
-      this.#reseeder.end();
-      this.#savedMs = Number.NEGATIVE_INFINITY;
-    }
+    // Disputes are about the data that was replaced.
+    if (before === 'rebuilding' && state === 'undecided') this.#note.disputes = [];
     if (primaryStates.includes(state)) {
       this.#primary ??= { verifier: null, stop: new AbortController() };
     } else {
       this.#primary?.stop.abort(new Error('this node is no longer the primary'));
       this.#primary = null;
+      this.#flusher.disconnect();
+      // The next primary takes up the objects that this one has postponed.
+      if (this.#note.postponedAfter !== null) this.#setVerified(this.#note.postponedAfter);
+      this.#note.postponedAfter = null;
     }
   }
 
@@ -189,10 +203,9 @@ export class Verification {
       if (reached > this.#note.verifiedIndex) this.#setVerified(reached);
     }
     if (clock.monotonicMs() - this.#savedMs >= saveMs) await this.#save();
-    await this.#reseeder.look();
     const primary = this.#primary;
     if (primary === null || this.#state !== 'primary') return;
-    primary.verifier ??= new Verifier(this.#parts, this.#note, this.#statements);
+    primary.verifier ??= new Verifier(this.#parts, this.#statements);
     const urgent = [...this.#urgent];
     const isMoreToDo = await primary.verifier.look(urgent.length > 0, primary.stop.signal);
     if (!isMoreToDo) for (const resolve of urgent) resolve();

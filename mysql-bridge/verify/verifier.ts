@@ -1,8 +1,20 @@
 import { logIndex } from '../../raft/core/types.ts';
-import type { CheckDifference, CheckReport } from '../compare/check-report.ts';
+import { type CheckReport, isBrokenOff } from '../compare/check-report.ts';
 import { runCheck } from '../compare/check-run.ts';
-import { type ComparedNode, CompareError } from '../compare/compare-protocol.ts';
 import { isEmptyMentions, joinMentions, mentionTest } from '../compare/core/mentions.ts';
+import { joinScopes, type StatementScope, wholeScope } from '../compare/core/statement-scope.ts';
+import { mayReseed } from '../repair/core/verdict.ts';
+import { joinRetriedRows, type RetriedRows } from './core/retried-rows.ts';
+import { disputeFindings, gatherDisputes, updateDisputes } from './disputes.ts';
+import { PostponedObjects } from './postponed-objects.ts';
+import {
+  type Recheck,
+  RecheckSchedule,
+  recheckFindings,
+  recheckScope,
+} from './recheck-schedule.ts';
+import { faultOf, ReseedOrders } from './reseed-orders.ts';
+import { computedColumns, isTouched } from './statement-causes.ts';
 import { mergeRuns, StatementLog, type StatementRun } from './statement-log.ts';
 import type { VerificationNote } from './verification-note.ts';
 import type { VerificationParts } from './verification-parts.ts';
@@ -19,8 +31,6 @@ const restFactor = 4;
 const restMsMax = 30_000;
 /** The part of the time in which rows are read. */
 const rowShare = 0.5;
-/** What could not be compared in this many rounds is left to a person. */
-const attemptsMax = 3;
 const namesShownMax = 5;
 
 /** One comparison of the primary with the replicas that are ready for it. */
@@ -29,11 +39,11 @@ interface Round {
   /** It covers the statements after one log index, up to another. */
   readonly after: number;
   readonly upTo: number;
-  readonly statements: StatementRun;
-  /**
-   * No replica has verified the last of the statements, so nobody knows that it can be replayed.
-   */
-  readonly isFirst: boolean;
+  readonly statements: StatementRun | null;
+  readonly recheck: Recheck | null;
+  /** All other servers, as they were when the round was planned. */
+  readonly peers: readonly VerifiedPeer[];
+  readonly signal: AbortSignal;
 }
 
 /**
@@ -48,17 +58,19 @@ export class Verifier {
    * Replicas that must be compared after this log index, however far they say they are verified.
    */
   readonly #owed = new Map<string, number>();
-  /** Differences that a reseed did not remove, as `node name`. */
-  readonly #incurable = new Set<string>();
+  readonly #postponed = new PostponedObjects();
+  readonly #rechecks = new RecheckSchedule();
+  readonly #orders: ReseedOrders;
   #lookedMs = Number.NEGATIVE_INFINITY;
   #restUntilMs = 0;
-  #attempts = 0;
   /** A table that was renamed up to this log index may have escaped a comparison of its rows. */
   #rowsReadUpTo = 0;
   #pausedBecause: string | null = null;
   #findings: readonly VerificationFinding[] = [];
 
-  constructor(parts: VerificationParts, note: VerificationNote, statements: StatementLog) {
+  constructor(parts: VerificationParts, statements: StatementLog) {
+    const { note } = parts;
+    this.#orders = new ReseedOrders(parts);
     this.#parts = parts;
     this.#note = note;
     this.#statements = statements;
@@ -73,7 +85,11 @@ export class Verifier {
   }
 
   get findings(): readonly VerificationFinding[] {
-    return this.#findings;
+    return [...disputeFindings(this.#note.disputes), ...this.#findings].slice(0, namesShownMax);
+  }
+
+  get postponed(): readonly StatementRun[] {
+    return this.#postponed.runs;
   }
 
   /**
@@ -81,20 +97,24 @@ export class Verifier {
    * verify more of what was known before. The signal aborts when this node stops being the primary.
    */
   async look(isUrgent: boolean, signal: AbortSignal): Promise<boolean> {
-    const { clock, mysqlVersion } = this.#parts;
+    const { clock, mysqlVersion, raft } = this.#parts;
     if (!isUrgent && !this.#isDue()) return true;
     const begunMs = clock.monotonicMs();
     const known = this.#statements.runs.at(-1)?.last ?? 0;
     this.#lookedMs = begunMs;
     const peers = await this.#parts.peers();
     signal.throwIfAborted();
+    this.#note.disputes = gatherDisputes(this.#note.disputes, raft.status.id, peers);
     // Alone, there is nobody to compare with.
-    if (peers.length === 0) this.#advance(this.#statements.index);
+    if (peers.length === 0) {
+      this.#advance(this.#statements.index);
+      this.#note.retried = null;
+    }
     this.#pausedBecause = pauseReason(peers, mysqlVersion);
     if (this.#pausedBecause !== null || !peers.some(mayBeCompared)) return false;
     const round = await this.#plan(peers, signal);
     if (round === null) return this.#note.verifiedIndex < known;
-    await this.#run(round, signal);
+    await this.#run(round);
     const nowMs = clock.monotonicMs();
     this.#restUntilMs = nowMs + Math.min(restMsMax, (nowMs - begunMs) * restFactor);
     return this.#note.verifiedIndex < known || round.replicas.some((id) => this.#owed.has(id));
@@ -116,6 +136,13 @@ export class Verifier {
   async #plan(peers: readonly VerifiedPeer[], signal: AbortSignal): Promise<Round | null> {
     const { bridge, clock, raft } = this.#parts;
     const own = this.#note.verifiedIndex;
+    const recheck = this.#recheckOf(peers);
+    const isRecheckDue = this.#rechecks.isDue(recheck, clock.monotonicMs());
+    if (isRecheckDue)
+      this.#owe(
+        peers.filter(mayBeCompared).map(({ id }) => id),
+        own,
+      );
     const firstOwn = this.#statements.runs[0]?.first;
     const ready = peers.filter(mayBeCompared).flatMap(({ id, told }) => {
       const verification = told?.verification;
@@ -133,15 +160,34 @@ export class Verifier {
     // A statement is in the log a moment before the primary's own server has committed it.
     const upTo = Math.min(this.#statements.index, bridge.status.appliedIndex);
     const runs = [...earlier.runs, ...this.#statements.runs.filter(({ last }) => last <= upTo)];
-    const statements = mergeRuns(runs.map((run) => this.#withEscapedRows(run)));
+    const statements = mergeRuns([
+      ...this.postponed,
+      ...runs.map((run) => this.#withEscapedRows(run)),
+    ]);
     const replicas = ready.map(({ id }) => id);
-    if (statements === null) {
-      // A replica may count a stretch as unverified that its own log no longer has.
-      await this.#confirm(this.#nodes(replicas, signal), { after, upTo });
-      return null;
-    }
-    const isFirst = statements.last > own || verifiedByReplicas(peers) < statements.last;
-    return { replicas, after, upTo, statements, isFirst };
+    const hasRecheck = isRecheckDue || recheck.disputes.some(({ name }) => isTouched(runs, name));
+    return {
+      replicas,
+      after,
+      upTo,
+      statements,
+      recheck: hasRecheck ? recheck : null,
+      peers,
+      signal,
+    };
+  }
+
+  #recheckOf(peers: readonly VerifiedPeer[]): Recheck {
+    const { disputes } = this.#note;
+    const comparable = peers.filter(mayBeCompared);
+    const retried = this.#retriedOf(comparable);
+    const situation = JSON.stringify([[...retried], disputes.map(({ name }) => name)]);
+    return { disputes, retried: joinRetriedRows([...retried.values()]), situation };
+  }
+
+  #retriedOf(peers: readonly VerifiedPeer[]): ReadonlyMap<string, RetriedRows | null> {
+    const others = peers.map(({ id, told }) => [id, told?.verification?.retried ?? null] as const);
+    return new Map([[this.#parts.raft.status.id, this.#note.retried], ...others]);
   }
 
   #withEscapedRows(run: StatementRun): StatementRun {
@@ -150,15 +196,42 @@ export class Verifier {
     return { ...run, scope: { ...run.scope, rows: joinMentions([rows, renames]) } };
   }
 
-  async #run(round: Round, signal: AbortSignal): Promise<void> {
-    const { clock, ledger, logger, raft } = this.#parts;
-    const { scope, count } = round.statements;
+  async #run(round: Round): Promise<void> {
+    const { clock } = this.#parts;
+    const { statements, recheck } = round;
+    const scopes = [statements?.scope, recheck && recheckScope(recheck)].flatMap(
+      (one) => one ?? [],
+    );
+    // A replica may count a stretch as unverified that its own log no longer has.
+    if (scopes.length === 0) return await this.#confirm(round, round.replicas, false);
     const begunMs = clock.monotonicMs();
-    const nodes = this.#nodes([raft.status.id, ...round.replicas], signal);
+    const scope = joinScopes(scopes);
+    const report = await this.#compare(round, scope);
+    if (report === null || this.#needsMoreReplicas(round, report)) return;
+    if (recheck !== null) this.#rechecks.done(recheck, begunMs, clock.monotonicMs());
+    await this.#judge(round, report, scope);
+    const replicas = round.replicas.filter((id) => report.nodes.includes(id));
+    const { disputes } = this.#note;
+    const isReseedDue =
+      mayReseed(disputes) &&
+      disputes.some(({ name }) => report.differences.some((one) => one.name === name));
+    // The other replicas are confirmed in the next round.
+    if (isReseedDue) return await this.#reseed(round);
+    this.#postpone(round, report);
+    await this.#confirm(round, replicas, disputes.length === 0 && report.outcome === 'equal');
+  }
+
+  /** Null if nothing can be concluded from the comparison. */
+  async #compare(round: Round, scope: StatementScope): Promise<CheckReport | null> {
+    const { clock, ledger, logger, nodes, raft } = this.#parts;
+    const { statements, replicas, signal } = round;
+    const self = raft.status.id;
+    const begunMs = clock.monotonicMs();
     const report = await runCheck({
-      nodes,
+      nodes: nodes(signal).filter(({ id }) => id === self || replicas.includes(id)),
       clock,
       scope,
+      computedColumns: (table) => statements && computedColumns(statements, table),
       signal,
       wanted: [],
       isBackground: true,
@@ -168,97 +241,115 @@ export class Verifier {
     await ledger.caughtUpTo(logIndex(raft.status.commitIndex), { signal });
     await this.#statements.readUpTo(ledger.ledgerIndex, signal);
     signal.throwIfAborted();
-    if (report.primary !== raft.status.id) return;
+    if (report.primary !== self) return null;
     if (!isEmptyMentions(scope.rows)) this.#rowsReadUpTo = this.#statements.index;
     const { outcome, differences, notCompared } = report;
     logger[outcome === 'equal' ? 'info' : 'warn']('statements-verified', {
       outcome,
-      count,
+      count: statements?.count ?? 0,
       upTo: round.upTo,
-      replicas: round.replicas,
+      replicas,
       tookMs: Math.round(clock.monotonicMs() - begunMs),
       differences: differences.slice(0, namesShownMax),
       notCompared: notCompared.slice(0, namesShownMax),
     });
-    const replicas = nodes.filter(({ id }) => id !== raft.status.id && report.nodes.includes(id));
-    await this.#conclude(round, report, replicas);
+    return isBrokenOff(report) ? null : report;
   }
 
-  async #conclude(
-    round: Round,
-    { differences, notCompared }: CheckReport,
-    replicas: readonly ComparedNode[],
-  ): Promise<void> {
-    const later = mergeRuns(this.#statements.runs.filter(({ last }) => last > round.upTo));
-    const isChanging = changeTest(later);
-    const curable = differences.filter(({ name, odd }) =>
-      odd.some((id) => !this.#incurable.has(`${id} ${name}`)),
+  /** A difference is judged by all replicas that can answer. They join the next round. */
+  #needsMoreReplicas({ peers, replicas }: Round, report: CheckReport): boolean {
+    if (report.differences.length === 0) return false;
+    const others = peers
+      .filter(mayBeCompared)
+      .map(({ id }) => id)
+      .filter((id) => !replicas.includes(id) && !this.#owed.has(id));
+    this.#owe(others, this.#note.verifiedIndex);
+    return others.length > 0;
+  }
+
+  /** Updates the disputes. They are on disk before any replica is told that it is verified. */
+  async #judge(round: Round, report: CheckReport, scope: StatementScope): Promise<void> {
+    if (report.differences.length === 0 && this.#note.disputes.length === 0) return;
+    // A replica may have retried a transaction during the comparison.
+    const retried = this.#retriedOf(await this.#parts.peers());
+    round.signal.throwIfAborted();
+    this.#note.disputes = updateDisputes(this.#note.disputes, {
+      report: this.#orders.curable(report),
+      covers: mentionTest(scope.rows),
+      statements: round.statements,
+      later: this.#laterThan(round),
+      retried,
+    });
+    await this.#note.save();
+    round.signal.throwIfAborted();
+  }
+
+  /** A reseed replaces every table, so the primary must not be wrong about any other one. */
+  async #reseed(round: Round): Promise<void> {
+    const { after, upTo, statements, peers, signal } = round;
+    const report = await this.#compare(round, wholeScope);
+    if (report === null) return;
+    await this.#judge(round, report, wholeScope);
+    const { disputes } = this.#note;
+    if (!mayReseed(disputes)) return;
+    const replicas = round.replicas.filter((id) => report.nodes.includes(id));
+    const retried = joinRetriedRows([...this.#retriedOf(peers).values()]);
+    const last = Math.max(statements?.last ?? 0, retried?.last ?? 0) || upTo;
+    const causes = [
+      retried,
+      this.#statements.runs[0],
+      ...this.postponed.filter((run) => disputes.some(({ name }) => isTouched([run], name))),
+    ];
+    const first = Math.min(last, ...causes.map((cause) => cause?.first ?? last));
+    // The new data is compared too.
+    this.#owe(replicas, after);
+    const obeying = await this.#orders.send(
+      disputes,
+      { replicas, after, entries: { first, last } },
+      signal,
     );
-    // Definitions are read as they are now, so a later statement can make them look different.
-    const certain = curable.filter((difference) => !isChanging(difference));
-    if (certain.length > 0) {
-      // The other replicas get a round of their own: a table's comparison ends at its first
-      // difference.
-      await this.#repair(round, certain, replicas);
-      return;
-    }
-    if (curable.length > 0 || notCompared.some(({ name, node }) => name === null && node === null))
-      return;
-    const unknown = notCompared.filter(({ name }) => name !== null);
-    if (unknown.length > 0) {
-      if (later === null) this.#attempts += 1;
-      if (this.#attempts < attemptsMax) return;
-    }
-    this.#attempts = 0;
-    this.#findings = findingsOf(differences, unknown);
-    await this.#confirm(replicas, round);
+    this.#note.disputes = disputes.filter(({ odd }) => odd.some((id) => !obeying.includes(id)));
+    if (obeying.length > 0) this.#advance(upTo);
   }
 
-  async #confirm(
-    replicas: readonly ComparedNode[],
-    { after, upTo }: Pick<Round, 'after' | 'upTo'>,
-  ): Promise<void> {
-    const primary = this.#parts.raft.status.id;
-    for (const replica of replicas) {
-      if ((await faultOf(replica.ask('verified', { primary, after, upTo }))) !== null) continue;
+  #postpone(round: Round, report: CheckReport): void {
+    const { after, statements, peers } = round;
+    // A replica that has missed this round may not have been compared for these objects at all.
+    const absent = peers.map(({ id }) => id).filter((id) => !report.nodes.includes(id));
+    if (this.#postponed.after !== null) this.#owe(absent, this.#postponed.after);
+    const givenUp =
+      statements === null
+        ? []
+        : this.#postponed.update(report, { after, statements }, this.#laterThan(round));
+    this.#note.postponedAfter = this.#postponed.after;
+    const unchecked = round.recheck ? recheckFindings(round.recheck, report) : [];
+    this.#findings = [...this.#orders.findings(report), ...givenUp, ...unchecked];
+  }
+
+  async #confirm(round: Round, replicas: readonly string[], isEqual: boolean): Promise<void> {
+    const { nodes, raft } = this.#parts;
+    const { after, upTo, peers, recheck, signal } = round;
+    const own = this.#note.retried;
+    // If the primary has retried too, only an absent server may have run the original.
+    const isSettled = isEqual && (own === null || replicas.length === peers.length);
+    const retriedUpTo = isSettled ? Math.min(upTo, recheck?.retried?.last ?? 0) : 0;
+    const order = { primary: raft.status.id, after, upTo, retriedUpTo, hasDisputes: true };
+    for (const replica of nodes(signal).filter(({ id }) => replicas.includes(id))) {
+      if ((await faultOf(replica.ask('verified', order))) !== null) continue;
+      signal.throwIfAborted();
       this.#owed.delete(replica.id);
       this.#advance(upTo);
     }
+    if (own !== null && own.last <= retriedUpTo) this.#note.retried = null;
+    if (this.#postponed.after !== null) this.#owe(replicas, upTo);
   }
 
-  async #repair(
-    round: Round,
-    differences: readonly CheckDifference[],
-    replicas: readonly ComparedNode[],
-  ): Promise<void> {
-    const { raft, snapshots } = this.#parts;
-    const { after, statements } = round;
-    const { last } = statements;
-    // Before any replica hears of it, so that none starts again from an older snapshot.
-    if (round.isFirst) await snapshots.forbidReplay({ first: this.#firstUnverified(last), last });
-    for (const replica of replicas) {
-      const names = differences
-        .filter(({ odd }) => odd.includes(replica.id))
-        .map(({ name }) => name);
-      if (names.length === 0) continue;
-      const shown = names.slice(0, namesShownMax).join(', ');
-      const reason = `a statement left it different from the primary in ${shown}`;
-      const order = { primary: raft.status.id, reason, after, fromIndex: last };
-      const fault = await faultOf(replica.ask('reseed', order));
-      // The new data is compared too.
-      this.#owed.set(replica.id, after);
-      if (fault?.kind === 'never')
-        for (const name of names) this.#incurable.add(`${replica.id} ${name}`);
-      if (fault === null) this.#advance(round.upTo);
-    }
+  #laterThan({ upTo }: Round): readonly StatementRun[] {
+    return this.#statements.runs.filter(({ last }) => last > upTo);
   }
 
-  #firstUnverified(last: number): number {
-    return Math.min(this.#statements.runs[0]?.first ?? last, last);
-  }
-
-  #nodes(ids: readonly string[], signal: AbortSignal): readonly ComparedNode[] {
-    return this.#parts.nodes(signal).filter(({ id }) => ids.includes(id));
+  #owe(replicas: readonly string[], after: number): void {
+    for (const id of replicas) this.#owed.set(id, Math.min(after, this.#owed.get(id) ?? after));
   }
 
   #advance(index: number): void {
@@ -267,7 +358,7 @@ export class Verifier {
   }
 }
 
-/** Other versions show equal objects in other words, and cannot start from each other's copies. */
+/** Other versions may execute a statement differently, and cannot start from each other's copies. */
 function pauseReason(peers: readonly VerifiedPeer[], mysqlVersion: string): string | null {
   for (const { id, told } of peers) {
     if (told === null) continue;
@@ -279,43 +370,4 @@ function pauseReason(peers: readonly VerifiedPeer[], mysqlVersion: string): stri
 
 function mayBeCompared({ told }: VerifiedPeer): boolean {
   return told?.isCurrent === true && told.verification?.reseed === null;
-}
-
-function verifiedByReplicas(peers: readonly VerifiedPeer[]): number {
-  return Math.max(0, ...peers.map(({ told }) => told?.verification?.verifiedIndex ?? 0));
-}
-
-/** Returns a test for whether these statements may have changed an object. */
-function changeTest(later: StatementRun | null): (object: CheckDifference) => boolean {
-  if (later === null) return () => false;
-  const { definitions } = later.scope;
-  const isMentioned = mentionTest(definitions);
-  return ({ kind, name }) => (kind === 'account' ? definitions.hasAccounts : isMentioned(name));
-}
-
-function findingsOf(
-  incurable: readonly CheckDifference[],
-  unknown: CheckReport['notCompared'],
-): readonly VerificationFinding[] {
-  const findings: VerificationFinding[] = [];
-  for (const { name, odd } of incurable) {
-    const text = `${name} differs on ${odd.join(', ')} even after a reseed from the primary`;
-    findings.push({ code: 'nodes-differ', text });
-  }
-  for (const { name, reason } of unknown) {
-    const text = `${name} could not be verified after a statement: ${reason}`;
-    findings.push({ code: 'not-compared', text });
-  }
-  return findings.slice(0, namesShownMax);
-}
-
-/** Null when the node has carried out the order. */
-async function faultOf(order: Promise<unknown>): Promise<CompareError | null> {
-  try {
-    await order;
-    return null;
-  } catch (thrown) {
-    if (thrown instanceof CompareError) return thrown;
-    throw thrown;
-  }
 }

@@ -139,6 +139,7 @@ function mysqlStatus(facts: StatusFacts): MySqlStatus {
     complaints,
     standstill: status.standstill,
     rebuild: status.rebuild,
+    repair: status.repair,
     version,
     pid: server.pid,
     gtidExecuted: status.gtidExecuted,

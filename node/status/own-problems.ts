@@ -25,6 +25,7 @@ const codes: Readonly<Record<string, ProblemCode>> = {
 };
 
 type Facts = Pick<BridgeStatus, 'complaints' | 'diskFault' | 'failure' | 'standstill' | 'state'> & {
+  readonly repair?: BridgeStatus['repair'];
   /** Why the account for applications is not there; null when it is, or is not wanted. */
   readonly missingAccount: string | null;
   /** See `AccountWatch.problem`. */
@@ -58,6 +59,7 @@ export function ownProblems(facts: Facts, nowMs: number): readonly OwnProblem[] 
   if (diskFault !== null && problems.every(({ code }) => code !== 'disk-full')) {
     problems.push({ code: isFull(diskFault) ? 'disk-full' : 'disk-fault', text: diskFault });
   }
+  problems.push(...damageProblem(facts));
   problems.push(...roomProblem(facts), ...snapshotProblem(facts), ...verificationProblems(facts));
   const waiting = isWaiting ? 'applier-waits' : 'stands-still';
   const complaintCode = facts.verification?.reseed ? 'seeding' : waiting;
@@ -72,6 +74,15 @@ export function ownProblems(facts: Facts, nowMs: number): readonly OwnProblem[] 
     problems.push({ code: 'secret-change', text: facts.secretProblem });
   problems.push(...facts.passwordFaults.map((text) => ({ code: 'password-file' as const, text })));
   return [...problems, ...upgradeProblem(facts)];
+}
+
+function damageProblem({ repair }: Facts): readonly OwnProblem[] {
+  if (!repair?.damage) return [];
+  const { damage, state, waitsFor } = repair;
+  const remedy =
+    state === 'given-up' ? 'It keeps its data for now' : 'It is being rebuilt from an intact copy';
+  const why = waitsFor === null ? '' : `: ${waitsFor}`;
+  return [{ code: 'pages-damaged', text: `${damage}. ${remedy}${why}` }];
 }
 
 /** A complaint about replication already says more than the lag does. */

@@ -5,11 +5,8 @@ import { BinlogIntake, type BinlogIntakeOptions } from '../../mysql-bridge/intak
 import type { ReadableLog } from '../../mysql-bridge/ledger/log-reader.ts';
 import { LogWalk } from '../../mysql-bridge/ledger/log-walk.ts';
 import type { TransactionLedger } from '../../mysql-bridge/ledger/transaction-ledger.ts';
-import type {
-  BridgeParts,
-  ClientGate,
-  SnapshotSupply,
-} from '../../mysql-bridge/role/bridge-parts.ts';
+import type { RepairRecords } from '../../mysql-bridge/repair/repair-records.ts';
+import type { BridgeParts, ClientGate } from '../../mysql-bridge/role/bridge-parts.ts';
 import { MySqlAdmin } from '../../mysql-bridge/server/mysql-admin.ts';
 import type {
   InternalAccount,
@@ -50,7 +47,9 @@ export interface BridgeWiring {
   /** The node's own. */
   readonly dataDirectory: string;
   readonly otherServers: BridgeParts['otherServers'];
-  readonly snapshots?: SnapshotSupply | undefined;
+  readonly records?: RepairRecords | null;
+  readonly onRefusal?: () => void;
+  readonly copies?: BridgeParts['copies'];
   readonly dumpServerId: number;
   readonly dumpUuid: string;
 }
@@ -104,7 +103,9 @@ export function bridgeParts(wiring: BridgeWiring): BridgeParts {
       createEventKeeper: () => createEventKeeper({ connect, log: raft, clock, logger }),
     }),
     otherServers: wiring.otherServers,
-    ...(wiring.snapshots !== undefined && { snapshots: wiring.snapshots }),
+    onRefusal: () => wiring.onRefusal?.(),
+    ...(wiring.records && { records: wiring.records }),
+    ...(wiring.copies !== undefined && { copies: wiring.copies }),
     cutBinlog: async (isCommitted) => {
       const cut = await cutBinlog({
         dataDirectory: server.dataDirectory,

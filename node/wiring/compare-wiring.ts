@@ -2,8 +2,10 @@ import { randomUUID } from 'node:crypto';
 import type { CheckHost } from '../../admin/check-routes.ts';
 import type { PeerAccess } from '../../admin/client/peer-request.ts';
 import { answerOf, comparedPeer } from '../../admin/compare-peer.ts';
+import { OperationalError } from '../../base/errors.ts';
 import type { Logger } from '../../base/logger.ts';
-import type { CheckStatus } from '../../cluster/status/node-status.ts';
+import { keepPlan } from '../../cluster/keep-plan.ts';
+import type { CheckStatus, ClusterStatus } from '../../cluster/status/node-status.ts';
 import { BackgroundCheck } from '../../mysql-bridge/compare/background-check.ts';
 import {
   type CheckReport,
@@ -21,9 +23,9 @@ import {
 } from '../../mysql-bridge/compare/compare-protocol.ts';
 import { Comparer } from '../../mysql-bridge/compare/comparer.ts';
 import type { FeedValve } from '../../mysql-bridge/compare/feed-valve.ts';
-import { RebuildNote } from '../../mysql-bridge/compare/rebuild-note.ts';
 import type { BinlogIntake } from '../../mysql-bridge/intake/binlog-intake.ts';
 import type { TransactionLedger } from '../../mysql-bridge/ledger/transaction-ledger.ts';
+import { keepPrimary } from '../../mysql-bridge/repair/keep-primary.ts';
 import type { Bridge } from '../../mysql-bridge/role/bridge.ts';
 import type { InternalAccount, MySqlServer } from '../../mysql-bridge/server/mysql-server.ts';
 import { SqlConnection } from '../../mysql-bridge/server/sql-connection.ts';
@@ -31,12 +33,11 @@ import type { Verification } from '../../mysql-bridge/verify/verification.ts';
 import { isWithoutState } from '../../raft/core/membership.ts';
 import type { Raft } from '../../raft/raft-api.ts';
 import type { NodeConfig } from '../config/config-schema.ts';
-import { dataPath } from '../directory/layout.ts';
 import type { World } from '../world.ts';
 
 export interface CompareWiring {
   readonly config: NodeConfig;
-  readonly world: Pick<World, 'clock' | 'openSession'>;
+  readonly world: Pick<World, 'clock' | 'comparedNode' | 'openSession'>;
   readonly logger: Logger;
   readonly raft: Raft;
   readonly ledger: TransactionLedger;
@@ -47,6 +48,7 @@ export interface CompareWiring {
   readonly account: InternalAccount;
   /** Null in a world in which statements are not verified. */
   readonly verification: () => Verification | null;
+  readonly cluster: () => Promise<ClusterStatus>;
   /** To the admin ports of the others. */
   readonly access: PeerAccess;
 }
@@ -61,8 +63,8 @@ export class NodeComparison implements CheckHost {
   #ended: Promise<void> = Promise.resolve();
 
   constructor(wiring: CompareWiring) {
-    const { config, world, server, bridge, account, intake } = wiring;
-    const { clock, openSession } = world;
+    const { config, world, bridge, intake } = wiring;
+    const { clock } = world;
     this.#wiring = wiring;
     this.#comparer = new Comparer({
       ...wiring,
@@ -70,16 +72,11 @@ export class NodeComparison implements CheckHost {
       node: config.node,
       role: () => bridge.state.kind,
       intake: () => intake.current,
-      connect: () =>
-        new SqlConnection(
-          { ...account, endpoint: { kind: 'port', port: server.adminPort } },
-          clock,
-          openSession,
-        ),
-      rebuilds: new RebuildNote(dataPath(config.dataDirectory, 'rebuildNote')),
-      onDifference: (reason) => bridge.differs(reason),
+      connect: () => this.connect(),
+      onFlush: () => wiring.verification()?.flush(),
+      onOutvoted: (names) => bridge.repairs.outvoted(names),
       onVerified: (order) => wiring.verification()?.verified(order),
-      onReseed: async (order) => await wiring.verification()?.reseed(order),
+      onReseed: (order) => bridge.repairs.overruled(order),
     });
     this.#background = new BackgroundCheck({
       clock,
@@ -115,6 +112,25 @@ export class NodeComparison implements CheckHost {
     return await this.#run({ ...order, isBackground: false, share: 1 });
   }
 
+  async keep(order: Parameters<CheckHost['keep']>[0]): Promise<CheckReport> {
+    const { cluster, world } = this.#wiring;
+    const plan = keepPlan(await cluster(), order.primary);
+    if (!plan.isPrimary) {
+      throw new OperationalError('ADMIN_REFUSED', `${order.primary} must be the primary first`);
+    }
+    const nodes = this.nodes(order.signal);
+    const report = await keepPrimary({ ...order, ...plan, nodes, clock: world.clock });
+    this.#last = summaryOf(report);
+    return report;
+  }
+
+  /** A new connection to this node's server. */
+  connect(): SqlConnection {
+    const { account, server, world } = this.#wiring;
+    const endpoint = { kind: 'port', port: server.adminPort } as const;
+    return new SqlConnection({ ...account, endpoint }, world.clock, world.openSession);
+  }
+
   async close(): Promise<void> {
     this.#background.stop();
     this.#comparer.close();
@@ -137,11 +153,12 @@ export class NodeComparison implements CheckHost {
    * All members that have a server: who they are is in the log, and where they are in the settings.
    */
   nodes(signal: AbortSignal): readonly ComparedNode[] {
-    const { config, access, raft } = this.#wiring;
+    const { config, access, raft, world } = this.#wiring;
     const { incoming } = raft.status.membership;
     const logged = incoming.filter((member) => !isWithoutState(member)).map(({ id }) => id);
     // A node that waits to be added knows of nobody.
     const ids = incoming.length === 0 ? config.members.map(({ id }) => id) : logged;
+    if (world.comparedNode !== undefined) return ids.map(world.comparedNode);
     const session = randomUUID();
     return ids.map((id): ComparedNode => {
       if (id === config.node) return this.#self(session);

@@ -4,7 +4,7 @@ import { assert } from '../../base/assert.ts';
 import type { ClusterWatch } from '../../cluster/cluster-watch.ts';
 import type { Peers } from '../../cluster/peers.ts';
 import type { ClusterStatus } from '../../cluster/status/node-status.ts';
-import type { SnapshotSupply } from '../../mysql-bridge/role/bridge-parts.ts';
+import type { CopySource } from '../../mysql-bridge/repair/copy-source.ts';
 import type {
   InternalAccount,
   MySqlInstallation,
@@ -65,10 +65,16 @@ export class NodeSnapshots {
     };
   }
 
-  get forBridge(): SnapshotSupply {
+  get forRepairs(): CopySource {
     return {
       origin: () => this.shelf.origin(),
       distrust: (untilMs) => this.keeper.distrust(untilMs),
+      distrustAfter: (index) => this.keeper.distrustAfter(index),
+      forbidReplay: (barrier) => this.keeper.forbidReplay(barrier),
+      isLogWhole: () => this.keeper.isLogWhole(),
+      wantSeed: (wish) => this.keeper.wantSeed(wish),
+      hasSeed: () => this.keeper.hasSeed(),
+      isVerified: (copy) => this.keeper.isVerified(copy),
       inPlaceOf: (condemned) => this.keeper.inPlaceOf(condemned),
       discard: (copy) => this.keeper.discard(copy),
     };
@@ -83,7 +89,7 @@ export class NodeSnapshots {
   }
 
   build(
-    parts: Pick<SnapshotParts, 'bridge' | 'ledger' | 'raft'> & {
+    parts: Pick<SnapshotParts, 'bridge' | 'ledger' | 'onDamage' | 'raft'> & {
       readonly store: NodeLogStore;
       readonly transport: NodeTransport;
       readonly source: NodeSource;
@@ -109,6 +115,7 @@ export class NodeSnapshots {
       logger,
       shelf: this.shelf,
       limits,
+      onDamage: parts.onDamage,
       mysqlVersion: parts.installation.version,
       connect: () => new SqlConnection({ ...account, endpoint }, clock, openSession),
       logBytesBehind: (index) => parts.store.bytesBehind(index),
@@ -167,7 +174,11 @@ export function snapshotPeers({ nodes }: ClusterStatus, raft: RaftStatus): reado
       mysqlVersion: mysql.version,
       isLeader: theirs.role === 'leader',
       isPrimary: mysql.role === 'primary',
-      isReplica: mysql.role === 'replica' && mysql.rebuild === 'none' && mysql.standstill === null,
+      isReplica:
+        mysql.role === 'replica' &&
+        mysql.rebuild === 'none' &&
+        mysql.standstill === null &&
+        !mysql.repair?.damage,
     };
     return [{ id: member.id, told }];
   });

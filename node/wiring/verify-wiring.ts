@@ -1,28 +1,38 @@
 import type { ClusterStatus, NodeStatus } from '../../cluster/status/node-status.ts';
+import { RebuildNote } from '../../mysql-bridge/repair/rebuild-note.ts';
 import { Verification } from '../../mysql-bridge/verify/verification.ts';
+import { VerificationNote } from '../../mysql-bridge/verify/verification-note.ts';
 import type { VerificationParts } from '../../mysql-bridge/verify/verification-parts.ts';
 import type { VerifiedPeer } from '../../mysql-bridge/verify/verification-status.ts';
 import type { RaftStatus } from '../../raft/raft-api.ts';
 import { dataPath } from '../directory/layout.ts';
-import type { NodeSnapshots } from './snapshot-wiring.ts';
+import type { World } from '../world.ts';
 
 /** A comparison waits only a few seconds for a replica to catch up. */
 const behindSecondsMax = 2;
 
-export interface VerifyWiring
-  extends Omit<VerificationParts, 'notePath' | 'origin' | 'peers' | 'snapshots'> {
-  readonly dataDirectory: string;
-  readonly snapshots: NodeSnapshots;
+export interface VerifyWiring extends Omit<VerificationParts, 'peers'> {
   readonly cluster: () => Promise<ClusterStatus>;
 }
 
+export interface RepairNotes {
+  readonly note: VerificationNote;
+  readonly rebuilds: RebuildNote;
+}
+
+/** Null in a world in which statements are not verified. */
+export function repairNotes({ stateFile }: World, dataDirectory: string): RepairNotes | null {
+  if (stateFile === undefined) return null;
+  return {
+    note: new VerificationNote(stateFile(dataPath(dataDirectory, 'verification'))),
+    rebuilds: new RebuildNote(stateFile(dataPath(dataDirectory, 'rebuildNote'))),
+  };
+}
+
 export function buildVerification(wiring: VerifyWiring): Verification {
-  const { cluster, dataDirectory, raft, snapshots } = wiring;
+  const { cluster, raft } = wiring;
   return new Verification({
     ...wiring,
-    snapshots: snapshots.keeper,
-    origin: () => snapshots.shelf.origin(),
-    notePath: dataPath(dataDirectory, 'verification'),
     peers: async () => verifiedPeers(await cluster(), raft.status),
   });
 }
@@ -39,13 +49,12 @@ function verifiedPeers({ nodes }: ClusterStatus, raft: RaftStatus): readonly Ver
 
 function toldOf({ mysql, verification }: NodeStatus): VerifiedPeer['told'] {
   const { role, appliedIndex, standstill, takeOverSeconds = 0 } = mysql;
-  const isStuck = Boolean(standstill);
+  const isSound = !standstill && !mysql.repair?.damage;
   return {
     role,
     appliedIndex,
-    isStuck,
     verification,
     mysqlVersion: mysql.version,
-    isCurrent: role === 'replica' && !isStuck && takeOverSeconds <= behindSecondsMax,
+    isCurrent: role === 'replica' && isSound && takeOverSeconds <= behindSecondsMax,
   };
 }

@@ -31,9 +31,13 @@ test('members that have a server are told of, also one that does not answer, or 
     reached('n6'),
   ];
 
-  const others = otherServers({ askedNode: 'n1', nodes }, { ...raft, peers: [...peers, witness] });
+  const others = otherServers(
+    { askedNode: 'n1', nodes },
+    { ...raft, peers: [...peers, witness] },
+    older.mysql.version,
+  );
 
-  expect(others).toEqual([
+  expect(others).toMatchObject([
     {
       id: 'n2',
       server: { isUp: true, isPrimary: false, rebuild: 'none', appliedIndex: 7, standstill: null },

@@ -8,15 +8,32 @@ import { AdminUnreachableError, askNode, refusalOf } from './admin-client.ts';
 /**
  * Asks a node to compare the data of all nodes. Rejects with ADMIN_UNREACHABLE, or ADMIN_REFUSED.
  */
-export async function requestCheck(
+export function requestCheck(
   address: AdminAddress,
   tables: readonly string[],
   onShare: (share: number) => void,
 ): Promise<CheckReport> {
+  return requestReport(address, { path: '/check', body: { tables }, verb: 'compare' }, onShare);
+}
+
+/** Has all replicas reseeded that differ from the primary `keep`. Rejects as `requestCheck`. */
+export function requestRepair(
+  address: AdminAddress,
+  keep: string,
+  onShare: (share: number) => void,
+): Promise<CheckReport> {
+  return requestReport(address, { path: '/repair', body: { keep }, verb: 'repair' }, onShare);
+}
+
+async function requestReport(
+  address: AdminAddress,
+  { path, body, verb }: { readonly path: string; readonly body: object; readonly verb: string },
+  onShare: (share: number) => void,
+): Promise<CheckReport> {
   const place = addressText(address.host, address.port);
-  const response = await askNode(address, '/check', { body: { tables } });
+  const response = await askNode(address, path, { body });
   if (response.status === 404) {
-    const message = `the node at ${place} runs an older version, which cannot compare; ask another one`;
+    const message = `the node at ${place} runs an older version, which cannot ${verb}; ask another one`;
     throw new OperationalError('ADMIN_REFUSED', message);
   }
   if (!response.ok) throw await refusalOf(response);

@@ -37,7 +37,7 @@ export function judge(
   return { kind: most.includes(primary) ? 'followers-odd' : 'primary-odd', odd };
 }
 
-/** After a statement the primary is right, because clients were shown its result. */
+/** Which replicas differ from the primary? That does not say who is right. */
 export function judgeByPrimary(answers: readonly Answer[], primary: string): CheckVerdict {
   const right = answers.find(({ node }) => node === primary)?.text;
   const odd = answers.filter(({ text }) => text !== right).map(({ node }) => node);

@@ -5,11 +5,8 @@ import {
   room,
 } from './applier-errors.ts';
 
-/**
- * What is done about an applier that stopped. Nothing of it touches the data but a rebuild, and
- * that is asked for once.
- */
-export type Remedy = 'wait' | 'try-again' | 'rebuild';
+/** What is done about an applier that stopped. Only the repair machine touches its data. */
+export type Remedy = 'wait' | 'try-again';
 
 /** A transaction that this server cannot apply, as others are told of it. */
 export interface Standstill extends ApplierFailure {
@@ -38,7 +35,7 @@ export const pauseMsMax = 60_000;
 const roomPauseMs = 10 * 60_000;
 const roomShare = 1.1;
 /** The first try may meet the same by chance, as when somebody killed the worker twice. */
-const triesBeforeRebuild = 2;
+const triesBeforeRepair = 2;
 
 /**
  * Decides what follows when an applier stops with an error: pure, told the time. Its server runs on
@@ -58,9 +55,11 @@ export class ApplierPolicy {
     return { ...failure, kind: judgeApplierError(failure).kind, isReplayed: this.#isReplayed };
   }
 
-  /** Whether the same transaction has failed too often for chance. */
-  get isLasting(): boolean {
-    return this.#tries >= triesBeforeRebuild;
+  /** The standstill, if it will not pass by itself and has outlasted the first retries. */
+  get lasting(): Standstill | null {
+    const { standstill } = this;
+    const isRefusal = standstill?.kind === 'data' || standstill?.kind === 'server';
+    return isRefusal && this.#tries > triesBeforeRepair ? standstill : null;
   }
 
   /** Told again and again for as long as the applier stands. */
@@ -71,15 +70,13 @@ export class ApplierPolicy {
     this.#failure = failure;
     this.#isReplayed = isReplayed;
     const judgement = judgeApplierError(failure);
-    const mayRebuild =
-      judgement.kind === 'data' && !isReplayed && this.#tries >= triesBeforeRebuild;
     const hasRoom =
       judgement.kind !== 'passing' ||
       judgement.lacks !== room ||
       freeBytes > this.#freeBytes * roomShare ||
       nowMs - this.#triedMs >= roomPauseMs;
     const isDue = nowMs - this.#triedMs >= this.#pauseMs && hasRoom;
-    if (!isNews && !isDue) return mayRebuild ? 'rebuild' : 'wait';
+    if (!isNews && !isDue) return 'wait';
     this.#tries += 1;
     this.#triedMs = nowMs;
     this.#freeBytes = freeBytes;

@@ -178,14 +178,9 @@ export function judgeErrantWrite(gtid: string, fate: WriteFate | 'in-the-log'): 
 
 /** A transaction that the applier cannot apply, and what `ApplierPolicy` says about it. */
 export function judgeApplierFailure(failure: ApplierFailure, remedy: Remedy): Trust {
-  const { gtid, number, error } = failure;
-  if (remedy === 'rebuild') {
-    const reason = `its data does not fit the log: ${gtid} cannot be applied, error ${number}, ${error}`;
-    return { ...rebuild(reason, gtid), isInCopies: true };
-  }
   // A restart makes a new one.
   const isRelayLog = remedy === 'try-again' && judgeApplierError(failure).kind === 'relay-log';
-  return isRelayLog ? restart(`its relay log is damaged: ${error}`) : fine;
+  return isRelayLog ? restart(`its relay log is damaged: ${failure.error}`) : fine;
 }
 
 /** A server that is about to become writable holds what the log holds, no more and no less. */

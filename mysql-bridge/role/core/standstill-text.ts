@@ -1,3 +1,4 @@
+import type { RepairStatus } from '../../repair/core/repair-types.ts';
 import { judgeApplierError, room } from './applier-errors.ts';
 import type { Standstill } from './applier-policy.ts';
 
@@ -5,19 +6,15 @@ import type { Standstill } from './applier-policy.ts';
 const statementCharactersMax = 160;
 const errorCharactersMax = 400;
 
-/**
- * What a server cannot apply, why, and what ends it, for `status` and the log. `waitsFor`: what
- * stands against building it anew.
- */
-export function standstillText(
-  standstill: Standstill,
-  waitsFor: string | null,
-  isReseeding = false,
-): string {
+type Repair = Pick<RepairStatus, 'cause' | 'state' | 'waitsFor'>;
+
+/** What a server cannot apply, why, and what ends it, for `status` and the log. */
+export function standstillText(standstill: Standstill, repair: Repair): string {
   const { gtid, number, error, statement } = standstill;
   const what = statement === '' ? gtid : `${gtid}, ${shortened(statement, statementCharactersMax)}`;
   const why = `error ${number}, ${shortened(error, errorCharactersMax)}`;
-  const remedy = isReseeding ? reseedText(waitsFor) : remedyText(standstill, waitsFor);
+  const remedy =
+    repair.cause === 'overruled' ? reseedText(repair.waitsFor) : remedyText(standstill, repair);
   return `cannot apply ${what}: ${why}. ${remedy}`;
 }
 
@@ -29,7 +26,7 @@ export function reseedText(waitsFor: string | null): string {
 
 const keeps = 'Its data is kept and can be read';
 
-function remedyText(standstill: Standstill, waitsFor: string | null): string {
+function remedyText(standstill: Standstill, { state, waitsFor }: Repair): string {
   const judgement = judgeApplierError(standstill);
   switch (judgement.kind) {
     case 'passing':
@@ -41,6 +38,8 @@ function remedyText(standstill: Standstill, waitsFor: string | null): string {
     case 'server':
       return `${keeps}. The primary has a plug-in, component or setting that this server lacks: give it the same, and it goes on within a minute`;
     case 'data':
+      if (state === 'given-up')
+        return `${keeps}. It is not rebuilt: ${waitsFor}. See docs/operating/replication-stopped.md`;
       if (standstill.isReplayed) {
         return `${keeps}. It was rebuilt from the log and stopped here again: it is reseeded as soon as a primary with the same versions of binraft and MySQL is there, see docs/operating/replication-stopped.md`;
       }

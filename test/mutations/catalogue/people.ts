@@ -72,9 +72,9 @@ export const peopleMutations: readonly Mutation[] = [
     breaks: 'A server whose data does not fit the log is never rebuilt.',
     edits: [
       {
-        file: 'mysql-bridge/role/core/applier-policy.ts',
-        find: "judgement.kind === 'data' && !isReplayed",
-        replace: "judgement.kind === 'data' && isReplayed",
+        file: 'mysql-bridge/repair/core/repair-plan.ts',
+        find: "kind !== 'data' || isReplayed",
+        replace: "kind !== 'data' || !isReplayed",
       },
     ],
     scenario: 'cluster',

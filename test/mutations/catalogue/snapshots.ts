@@ -95,9 +95,9 @@ export const snapshotMutations: readonly Mutation[] = [
     breaks: 'A server whose data differs is rebuilt from a copy of that data.',
     edits: [
       {
-        file: 'mysql-bridge/role/rebuilds.ts',
-        find: 'condemned?.isInCopies === true',
-        replace: 'false',
+        file: 'mysql-bridge/repair/core/repair-machine.ts',
+        find: "{ kind: 'distrust-copies' }, ",
+        replace: '',
       },
     ],
     ...compacting(['data-differs'], { thinkMs: 6000 }),

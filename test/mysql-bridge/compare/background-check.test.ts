@@ -2,9 +2,10 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { silentLogger } from '../../../base/logger.ts';
+import { stateFile } from '../../../base/state-file.ts';
 import { BackgroundCheck } from '../../../mysql-bridge/compare/background-check.ts';
 import type { CheckReport } from '../../../mysql-bridge/compare/check-report.ts';
-import { RebuildNote } from '../../../mysql-bridge/compare/rebuild-note.ts';
+import { RebuildNote } from '../../../mysql-bridge/repair/rebuild-note.ts';
 import { FakeClock } from '../../support/fake-clock.ts';
 import { temporaryFolder } from '../../support/temporary-folder.ts';
 
@@ -51,8 +52,8 @@ test('what a server was rebuilt for is remembered for a month, by whoever runs n
   using folder = temporaryFolder();
   const path = join(folder.path, 'note.json');
   const day = 24 * 60 * 60_000;
-  await new RebuildNote(path).add(['shop.orders', 'shop.items'], day);
-  const note = new RebuildNote(path);
+  await new RebuildNote(stateFile(path)).add(['shop.orders', 'shop.items'], day);
+  const note = new RebuildNote(stateFile(path));
   expect(await note.earlierOf(['a', 'shop.items'], 2 * day)).toBe('shop.items');
   expect(await note.earlierOf(['a'], 2 * day)).toBeNull();
   expect(await note.earlierOf(['shop.items'], 32 * day)).toBeNull();

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { Bridge } from '../../../mysql-bridge/role/bridge.ts';
 import { logIndex, nodeId } from '../../../raft/core/types.ts';
+import { healthyPrimary } from '../repair/repair-peers.ts';
 import { FakeWorld, fakeOptions, settle } from './bridge-fakes.ts';
 import { replica, type TestNode } from './test-bridge.ts';
 
@@ -9,13 +10,8 @@ import { replica, type TestNode } from './test-bridge.ts';
 
 const uuid = '83e5dba5-e55d-11f1-b697-02fc00000001';
 const gtid = `${uuid}:5`;
-const healthy = {
-  isUp: true,
-  isPrimary: true,
-  rebuild: 'none',
-  appliedIndex: 9,
-  standstill: null,
-} as const;
+/** A primary of a release that cannot reseed replicas. */
+const healthy = { ...healthyPrimary, verifiedIndex: null };
 
 /** The applier of this node meets an error at the same transaction, whatever is tried. */
 function stop(node: TestNode, number: number, error = 'why'): void {
@@ -109,6 +105,7 @@ test('a leader that cannot apply the log makes way for a member that has more of
 
 test('a server without room for a second one beside it is not touched', async () => {
   await using node = await replica();
+  node.world.others = [{ id: 'n2', server: healthy }];
   node.world.server.roomFault = 'no room';
   stop(node, 1062);
 

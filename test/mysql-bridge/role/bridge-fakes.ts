@@ -2,6 +2,7 @@ import { silentLogger } from '../../../base/logger.ts';
 import type { Gtid } from '../../../mysql-bridge/binlog/gtid.ts';
 import { GtidSet } from '../../../mysql-bridge/binlog/gtid-set.ts';
 import type { BinlogPosition } from '../../../mysql-bridge/binlog/position.ts';
+import type { RepairPeer } from '../../../mysql-bridge/repair/core/repair-types.ts';
 import type {
   BridgeOptions,
   BridgeParts,
@@ -15,7 +16,6 @@ import type {
 } from '../../../mysql-bridge/role/bridge-parts.ts';
 import type { ApplierFailure } from '../../../mysql-bridge/role/core/applier-errors.ts';
 import type { SessionInTheWay } from '../../../mysql-bridge/role/core/reader-holds.ts';
-import type { OtherServer } from '../../../mysql-bridge/role/core/rebuild-turn.ts';
 import type { StatementTrace } from '../../../mysql-bridge/role/core/unlogged-writes.ts';
 import type {
   CondemnedMark,
@@ -393,7 +393,7 @@ export class FakeWorld {
   readonly gate: FakeGate = new FakeGate(this.calls);
   admin: FakeAdmin = new FakeAdmin(this.calls);
   intake: FakeIntake = new FakeIntake(this.calls);
-  others: readonly OtherServer[] = [];
+  others: readonly RepairPeer[] = [];
   switchFormatsOn: () => void = () => undefined;
 
   get parts(): BridgeParts {

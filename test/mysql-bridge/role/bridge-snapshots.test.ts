@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { GtidSet } from '../../../mysql-bridge/binlog/gtid-set.ts';
+import type { CopySource } from '../../../mysql-bridge/repair/copy-source.ts';
 import { Bridge } from '../../../mysql-bridge/role/bridge.ts';
-import type { SnapshotSupply } from '../../../mysql-bridge/role/bridge-parts.ts';
 import type { SnapshotOrigin } from '../../../mysql-bridge/snapshot/install-snapshot.ts';
 import { originFrom } from '../../../mysql-bridge/snapshot/install-snapshot.ts';
 import type { SnapshotCopy } from '../../../mysql-bridge/snapshot/snapshot-files.ts';
@@ -18,9 +18,9 @@ async function rebuilt(executed: string, committed = '') {
   const world = new FakeWorld();
   world.ledger.committed = GtidSet.parse(committed);
   let origin: SnapshotOrigin | null = null;
-  const asked: Parameters<SnapshotSupply['inPlaceOf']>[] = [];
+  const asked: Parameters<CopySource['inPlaceOf']>[] = [];
   const distrusted: (number | null)[] = [];
-  const snapshots: SnapshotSupply = {
+  const copies: CopySource = {
     origin: () => Promise.resolve(origin),
     inPlaceOf: (...question) => {
       asked.push(question);
@@ -30,6 +30,12 @@ async function rebuilt(executed: string, committed = '') {
       distrusted.push(origin?.index ?? null);
       return Promise.resolve();
     },
+    distrustAfter: () => Promise.resolve(),
+    forbidReplay: () => Promise.resolve(),
+    isLogWhole: () => true,
+    wantSeed: () => undefined,
+    hasSeed: () => false,
+    isVerified: () => true,
     discard: () => Promise.resolve(),
   };
   const built: (number | null)[] = [];
@@ -40,7 +46,7 @@ async function rebuilt(executed: string, committed = '') {
     world.admin.executed = from ? executed : '';
     return rebuild();
   };
-  const bridge = new Bridge({ ...world.parts, snapshots }, fakeOptions);
+  const bridge = new Bridge({ ...world.parts, copies }, fakeOptions);
   await bridge.open();
   world.follow(2);
   await settle();

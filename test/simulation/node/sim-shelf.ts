@@ -111,6 +111,11 @@ export class SimShelf implements SnapshotShelf {
     observer.fetched(before > 0);
   }
 
+  async verify(note: SnapshotNote, signal: AbortSignal): Promise<void> {
+    await this.#options.process.clock.delay(this.#options.pieceMs, { signal });
+    await cloneIn(this.copyOf(note));
+  }
+
   dropBegun(): Promise<void> {
     return this.#write(() => {
       this.#disk.begun = null;

@@ -47,22 +47,15 @@ test('a full disk is not filled again before there is more room', () => {
   expect(freed).toEqual([[0, 'try-again']]);
 });
 
-test('a difference of data is tried again first, and then to be rebuilt, unless that was done', () => {
-  const first = remedies(new ApplierPolicy(), failure(1062), { seconds: 6 });
-  const again = remedies(new ApplierPolicy(), failure(1062), { seconds: 600, isReplayed: true });
-  const refused = remedies(new ApplierPolicy(), failure(1118), { seconds: 600 });
+test('a refusal counts as lasting after two retries have failed, and a passing error never does', () => {
+  const isLasting = (number: number, seconds: number): boolean => {
+    const policy = new ApplierPolicy();
+    remedies(policy, failure(number), { seconds });
+    return policy.lasting !== null;
+  };
 
-  expect(first.slice(0, 3)).toEqual([
-    [0, 'try-again'],
-    [2, 'try-again'],
-    [4, 'try-again'],
-  ]);
-  expect(remedies(new ApplierPolicy(), failure(1062), { seconds: 20 })).toContainEqual([
-    6,
-    'rebuild',
-  ]);
-  expect(again.map(([, remedy]) => remedy)).not.toContain('rebuild');
-  expect(refused.map(([, remedy]) => remedy)).not.toContain('rebuild');
+  expect([isLasting(1062, 2), isLasting(1062, 4), isLasting(1118, 4)]).toEqual([false, true, true]);
+  expect(isLasting(1205, 600)).toBe(false);
 });
 
 test('another transaction, or the same one on another server, begins anew', () => {
@@ -82,7 +75,9 @@ test('status says what, why, and what ends it', () => {
     const policy = new ApplierPolicy();
     remedies(policy, failure(number), { seconds: 0, isReplayed });
     const { standstill } = policy;
-    return standstill === null ? '' : standstillText(standstill, waitsFor);
+    return standstill === null
+      ? ''
+      : standstillText(standstill, { cause: 'stuck', state: 'waiting', waitsFor });
   };
 
   expect(text(1114, false, null)).toBe(

@@ -121,11 +121,10 @@ const rules: readonly (readonly [seen: string, trust: Trust, expected: string])[
     `rebuild: ${write}, and whether it is committed is unknown: no answer [u:7]`,
   ],
   [
-    'what the log holds cannot be applied, though tried again',
-    judgeApplierFailure(noTable, 'rebuild'),
-    `rebuild: its data does not fit the log: u:7 cannot be applied, error 1146, ${noTable.error} [u:7]`,
+    'a transaction that cannot be applied is tried again',
+    judgeApplierFailure(noTable, 'try-again'),
+    'fine',
   ],
-  ['it is tried again first', judgeApplierFailure(noTable, 'try-again'), 'fine'],
   [
     'the relay log is damaged',
     judgeApplierFailure(badRelayLog, 'try-again'),

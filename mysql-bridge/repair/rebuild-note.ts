@@ -1,7 +1,6 @@
-import { readFile, rename, writeFile } from 'node:fs/promises';
 import { z } from 'zod';
-import { codeOf } from '../../base/errors.ts';
-import { CompareError } from './compare-protocol.ts';
+import type { StateFile } from '../../base/state-file.ts';
+import { CompareError } from '../compare/compare-protocol.ts';
 
 const noteSchema = z.object({
   version: z.literal(1),
@@ -18,10 +17,10 @@ const namesMax = 1000;
  * ever.
  */
 export class RebuildNote {
-  readonly #path: string;
+  readonly #file: StateFile;
 
-  constructor(path: string) {
-    this.#path = path;
+  constructor(file: StateFile) {
+    this.#file = file;
   }
 
   /**
@@ -36,18 +35,16 @@ export class RebuildNote {
   async add(names: readonly string[], atMs: number): Promise<void> {
     const news = names.map((name) => ({ name, atMs }));
     const rebuilt = [...news, ...(await this.#read())].slice(0, namesMax);
-    const unfinished = `${this.#path}.unfinished`;
-    await writeFile(unfinished, `${JSON.stringify({ version: 1, rebuilt })}\n`, { flush: true });
-    await rename(unfinished, this.#path);
+    await this.#file.replace(`${JSON.stringify({ version: 1, rebuilt })}\n`);
   }
 
   async #read(): Promise<Note> {
     try {
-      return noteSchema.parse(JSON.parse(await readFile(this.#path, 'utf8'))).rebuilt;
+      const text = await this.#file.read();
+      return text === null ? [] : noteSchema.parse(JSON.parse(text)).rebuilt;
     } catch (thrown) {
-      if (codeOf(thrown) === 'ENOENT') return [];
       // Whatever it was about must not happen again.
-      const message = `${this.#path} cannot be read, which says what its server was rebuilt for`;
+      const message = `${this.#file.path} cannot be read, which says what its server was rebuilt for`;
       throw new CompareError('never', message, { cause: thrown });
     }
   }

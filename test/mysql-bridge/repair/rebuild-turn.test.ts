@@ -4,7 +4,7 @@ import {
   patienceMs,
   type RebuildStage,
   rebuildTurn,
-} from '../../../../mysql-bridge/role/core/rebuild-turn.ts';
+} from '../../../mysql-bridge/repair/core/rebuild-turn.ts';
 
 const nobody: ReadonlySet<string> = new Set();
 const stuckAt = 'u:5';

@@ -1,0 +1,31 @@
+import { readFile } from 'node:fs/promises';
+import { dirname } from 'node:path';
+import { replaceFile, syncFolder } from './durable-files.ts';
+import { codeOf } from './errors.ts';
+
+/** A small text file that is always replaced as a whole. */
+export interface StateFile {
+  readonly path: string;
+  /** Null if the file does not exist. */
+  read(): Promise<string | null>;
+  /** The new text survives a power loss once the promise settles. */
+  replace(text: string): Promise<void>;
+}
+
+export function stateFile(path: string): StateFile {
+  return {
+    path,
+    async read(): Promise<string | null> {
+      try {
+        return await readFile(path, 'utf8');
+      } catch (thrown) {
+        if (codeOf(thrown) === 'ENOENT') return null;
+        throw thrown;
+      }
+    },
+    async replace(text: string): Promise<void> {
+      await replaceFile(path, text);
+      await syncFolder(dirname(path));
+    },
+  };
+}

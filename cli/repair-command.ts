@@ -1,0 +1,91 @@
+import type { Command } from 'commander';
+import { keepPlan } from '../cluster/keep-plan.ts';
+import { summarize } from '../cluster/status/cluster-summary.ts';
+import { reachedOf } from '../cluster/status/node-status.ts';
+import type { ProblemCode } from '../cluster/status/problems.ts';
+import { type CheckReport, detailOf } from '../mysql-bridge/compare/check-report.ts';
+import { type AdminAddress, fetchCluster } from '../tools/client/admin-client.ts';
+import { requestRepair } from '../tools/client/request-check.ts';
+import { wrap } from '../tools/text/status-text.ts';
+import type { Terminal } from '../tools/text/terminal.ts';
+import { runTransfer } from './admin-commands.ts';
+import { type AskingArguments, askedAddress, asking } from './asking.ts';
+import { plainText } from './check-table.ts';
+import { confirmAtTerminal } from './confirm.ts';
+
+const shownCodes: readonly ProblemCode[] = ['nodes-differ', 'stands-still'];
+
+export function addRepair(
+  program: Command,
+  terminal: Terminal,
+  end: (exitStatus: number) => void,
+): void {
+  asking(
+    program
+      .command('repair')
+      .description('show where nodes disagree, or choose whose data to keep')
+      .option('--keep <node>', 'make this node the primary, and copy it to nodes that differ'),
+  ).action(async (options: AskingArguments & { readonly keep?: string }) => {
+    const admin = askedAddress(options);
+    if (options.keep === undefined) await showDisagreement(admin, terminal);
+    else end(await keepData(admin, options.keep, terminal));
+  });
+}
+
+async function showDisagreement(admin: AdminAddress, terminal: Terminal): Promise<void> {
+  const cluster = await fetchCluster(admin);
+  const problems = summarize(cluster, Date.now()).problems.filter(({ code }) =>
+    shownCodes.includes(code),
+  );
+  if (problems.length === 0) {
+    terminal.line('No disagreement is known. To compare all nodes now, run `binraft check`.');
+    return;
+  }
+  print(
+    terminal,
+    problems.map(({ nodes, text }) => `${nodes.join(', ')}: ${text}`),
+  );
+  terminal.line('\nKeep all data of one node, and replace the nodes that differ from it:');
+  for (const { node, mysql } of reachedOf(cluster)) {
+    if (mysql.version === '' || mysql.standstill) continue;
+    terminal.line(
+      `  binraft repair --keep ${node}${mysql.role === 'primary' ? '    # the primary' : ''}`,
+    );
+  }
+}
+
+/** Returns the exit status: 1 if some node may still differ afterwards. */
+async function keepData(admin: AdminAddress, node: string, terminal: Terminal): Promise<number> {
+  const { isPrimary } = keepPlan(await fetchCluster(admin), node);
+  if (!(await confirmAtTerminal(`Replace the data of every node that differs from ${node}?`))) {
+    terminal.line('Nothing was changed.');
+    return 1;
+  }
+  if (!isPrimary) await runTransfer(admin, node, terminal);
+  const report = await requestRepair(admin, node, (share) => terminal.progress('comparing', share));
+  const open = openPoints(report);
+  const reseeded = report.rebuilds.filter(({ refusal }) => refusal === null).map((one) => one.node);
+  print(terminal, [
+    ...report.differences.map((difference) => `${difference.name}: ${detailOf(difference)}`),
+    reseeded.length === 0
+      ? `No further node is reseeded from ${node}.`
+      : `${reseeded.join(', ')} will be reseeded from ${node}. The old data stays in mysql/data.previous. \`binraft status\` shows the progress.`,
+    ...open,
+  ]);
+  return open.length === 0 ? 0 : 1;
+}
+
+function openPoints({ notCompared, rebuilds }: CheckReport): readonly string[] {
+  return [
+    ...notCompared.flatMap(({ name, node, reason }) =>
+      (name ?? node) === null ? [] : `${name ?? node} was not compared: ${reason}`,
+    ),
+    ...rebuilds.flatMap(({ node, refusal }) =>
+      refusal === null ? [] : `${node} is not reseeded: ${refusal}`,
+    ),
+  ];
+}
+
+function print(terminal: Terminal, lines: readonly string[]): void {
+  terminal.line(lines.flatMap((line) => wrap(plainText(line), '  ')).join('\n'));
+}

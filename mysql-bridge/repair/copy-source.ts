@@ -1,0 +1,38 @@
+import type { Condemnation } from '../role/core/role-types.ts';
+import type { ReplayBarrier } from '../snapshot/core/snapshot-trust.ts';
+import type { SnapshotOrigin } from '../snapshot/install-snapshot.ts';
+import type { SnapshotCopy } from '../snapshot/snapshot-files.ts';
+
+/** Where the data for a repair comes from. Repairs know nothing else about snapshots. */
+export interface CopySource {
+  /** The copy that the present data began from; null: the whole log. */
+  origin(): Promise<SnapshotOrigin | null>;
+  /** Whether an empty server could be built from this node's log alone. */
+  isLogWhole(): boolean;
+  /** The present data was wrong at this time, so its copies and its origin may be wrong too. */
+  distrust(untilMs: number): Promise<void>;
+  /** The present data may be wrong after this log index, and so may its later copies. */
+  distrustAfter(index: number): Promise<void>;
+  /** From now on no server is built by replaying these entries. */
+  forbidReplay(barrier: ReplayBarrier): Promise<void>;
+  /** Obtains a copy of the primary itself, which `inPlaceOf` then prefers. Null ends that. */
+  wantSeed(wish: SeedWish | null): void;
+  hasSeed(): boolean;
+  /** What a new server would begin from now. A copy that is missing is being obtained. */
+  inPlaceOf(fault: Pick<Condemnation, 'isFresh'> | null): Promise<RebuildStart>;
+  /** Whether the copy was read and found intact. The first call begins to read it. */
+  isVerified(copy: SnapshotCopy): boolean;
+  /** The files of this copy are damaged. */
+  discard(copy: SnapshotCopy): Promise<void>;
+}
+
+/** The copy of the primary that a replica is to be reseeded from. */
+export interface SeedWish {
+  readonly takenBy: string;
+  readonly fromIndex: number;
+}
+
+/** `copy` is null where the whole log makes the server. */
+export type RebuildStart =
+  | { readonly kind: 'ready'; readonly copy: SnapshotCopy | null }
+  | { readonly kind: 'wait'; readonly reason: string };

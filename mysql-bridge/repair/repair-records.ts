@@ -1,0 +1,18 @@
+import type { ReseedWish } from './core/repair-types.ts';
+import type { Ruling } from './core/verdict.ts';
+import type { RebuildNote } from './rebuild-note.ts';
+
+/** What repairs share with verification, and keep across restarts. */
+export interface RepairRecords {
+  /** The content of `verification.json`. It is loaded before the bridge opens. */
+  readonly note: {
+    readonly verifiedIndex: number;
+    readonly disputes: readonly { readonly ruling: Ruling }[];
+    reseed: ReseedWish | null;
+    damage: string | null;
+    save(): Promise<void>;
+  };
+  readonly rebuilds: Pick<RebuildNote, 'add' | 'earlierOf'>;
+  /** The log index of the first statement that is not verified on this node. */
+  firstUnverified(): number | null;
+}

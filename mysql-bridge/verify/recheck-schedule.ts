@@ -1,0 +1,55 @@
+import type { CheckReport } from '../compare/check-report.ts';
+import { allMentions, noMentions } from '../compare/core/mentions.ts';
+import type { StatementScope } from '../compare/core/statement-scope.ts';
+import type { RetriedRows } from './core/retried-rows.ts';
+import { mentionsOf } from './statement-causes.ts';
+import type { Dispute, VerificationFinding } from './verification-status.ts';
+
+/** The tables may be large, so the rest is a multiple of the time that the last recheck took. */
+const restFactorAfterNews = 4;
+const restFactor = 50;
+const restMsMin = 30_000;
+
+/** What the primary compares although no statement has touched it. */
+export interface Recheck {
+  readonly disputes: readonly Dispute[];
+  readonly retried: RetriedRows | null;
+  /** Changes whenever a comparison could show something new, as when a replica is back. */
+  readonly situation: string;
+}
+
+/** Says when disputed objects, and the tables of careful retries, are compared. */
+export class RecheckSchedule {
+  #last = { situation: '', endedMs: Number.NEGATIVE_INFINITY, tookMs: 0 };
+
+  isDue({ disputes, retried, situation }: Recheck, nowMs: number): boolean {
+    if (disputes.length === 0 && retried === null) return false;
+    const { endedMs, tookMs } = this.#last;
+    if (situation !== this.#last.situation) return nowMs - endedMs >= tookMs * restFactorAfterNews;
+    return nowMs - endedMs >= Math.max(restMsMin, tookMs * restFactor);
+  }
+
+  done({ situation }: Recheck, begunMs: number, endedMs: number): void {
+    this.#last = { situation, endedMs, tookMs: endedMs - begunMs };
+  }
+}
+
+export function recheckScope({ disputes, retried }: Recheck): StatementScope {
+  const names = [...disputes.map(({ name }) => name), ...(retried?.tables ?? [])];
+  const mentions = retried?.tables === null ? allMentions : mentionsOf(names);
+  return { definitions: mentions, rows: mentions, renames: noMentions };
+}
+
+export function recheckFindings(
+  { retried }: Recheck,
+  { notCompared }: CheckReport,
+): readonly VerificationFinding[] {
+  return notCompared
+    .filter(
+      ({ name }) => name !== null && (retried?.tables === null || retried?.tables.includes(name)),
+    )
+    .map(({ name, reason }) => ({
+      code: 'not-compared',
+      text: `${name} could not be compared after a retried transaction: ${reason}`,
+    }));
+}

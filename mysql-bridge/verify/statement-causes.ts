@@ -1,0 +1,53 @@
+import type { CheckDifference } from '../compare/check-report.ts';
+import { joinMentions, type Mentions, mentionTest, wordsOf } from '../compare/core/mentions.ts';
+import type { StatementEffect } from './core/statement-effects.ts';
+import type { StatementRun } from './statement-log.ts';
+
+// How statements relate to an object, such as the table `shop.orders` or the account `anna@%`.
+
+/** Whether the statements can have caused the whole difference. */
+export function canHaveCaused(run: StatementRun, difference: CheckDifference): boolean {
+  const { kind, name, what, isOnlyComputed = false } = difference;
+  const { definitions } = run.scope;
+  if (kind === 'account') {
+    // MySQL may have logged the name in another character set.
+    const user = name.slice(0, name.lastIndexOf('@'));
+    return definitions.hasAccounts && mentionTest({ ...definitions, hasUndecoded: true })(user);
+  }
+  if (!mentionTest(definitions)(name)) return false;
+  if (kind !== 'table' || isOnlyComputed) return true;
+  return what === 'definition' && effectsOn(run, name).some(({ column }) => column === null);
+}
+
+/** The columns that the statements have computed; null if they do not name the table. */
+export function computedColumns(run: StatementRun, table: string): readonly string[] | null {
+  if (!mentionTest(run.scope.definitions)(table)) return null;
+  return [...new Set(effectsOn(run, table).flatMap(({ column }) => column ?? []))];
+}
+
+export function effectsOn(
+  { effects, scope }: StatementRun,
+  name: string,
+): readonly StatementEffect[] {
+  const renamed = mentionTest(scope.renames)(name) ? mentionTest(scope.renames) : null;
+  return effects.filter(
+    ({ table }) => name.toLowerCase().endsWith(`.${table}`) || renamed?.(table),
+  );
+}
+
+/** Whether one of the statements may have changed the object. */
+export function isTouched(runs: readonly StatementRun[], name: string): boolean {
+  return runs.some(
+    ({ scope: { definitions } }) =>
+      (definitions.hasAccounts && mayBeAccount(name)) || mentionTest(definitions)(name),
+  );
+}
+
+export function mentionsOf(names: readonly string[]): Mentions {
+  const hasAccounts = names.some(mayBeAccount);
+  return joinMentions([{ words: names.flatMap(wordsOf), hasUndecoded: false, hasAccounts }]);
+}
+
+function mayBeAccount(name: string): boolean {
+  return name.includes('@');
+}
