@@ -66,7 +66,7 @@ export function addBackup(program: Command, shell: BackupCommandShell): void {
 
 function addVerify(backup: Command, shell: BackupCommandShell): void {
   withTarget(backup.command('verify'))
-    .description('read a whole backup and say what it can restore; exit status 1: damaged')
+    .description('check the checksums and continuity of a whole backup; exit status 1: damaged')
     .action(async (target: string, _options: unknown, command: Command) =>
       shell.end(await runVerify(await openStore(target, command.optsWithGlobals()), shell)),
     );
@@ -74,7 +74,9 @@ function addVerify(backup: Command, shell: BackupCommandShell): void {
 
 function addList(backup: Command, shell: BackupCommandShell): void {
   withTarget(backup.command('list'))
-    .description('show the restorable time spans and the snapshots, without reading the data')
+    .description(
+      'show the time spans that a backup covers and its snapshots, without reading the data',
+    )
     .option('--json', 'print the list as JSON', false)
     .action(async (target: string, { json }: { readonly json: boolean }, command: Command) =>
       runList(await openStore(target, command.optsWithGlobals()), { isJson: json }, shell),

@@ -6,6 +6,7 @@ import type { ProblemCode } from '../cluster/status/problems.ts';
 import { type CheckReport, detailOf } from '../mysql-bridge/compare/check-report.ts';
 import { type AdminAddress, fetchCluster } from '../tools/client/admin-client.ts';
 import { requestRepair } from '../tools/client/request-check.ts';
+import { ownCommand } from '../tools/text/own-command.ts';
 import { wrap } from '../tools/text/status-text.ts';
 import type { Terminal } from '../tools/text/terminal.ts';
 import { runTransfer } from './admin-commands.ts';
@@ -49,7 +50,7 @@ async function showDisagreement(admin: AdminAddress, terminal: Terminal): Promis
   for (const { node, mysql } of reachedOf(cluster)) {
     if (mysql.version === '' || mysql.standstill) continue;
     terminal.line(
-      `  binraft repair --keep ${node}${mysql.role === 'primary' ? '    # the primary' : ''}`,
+      `  ${ownCommand} repair --keep ${node}${mysql.role === 'primary' ? '    # the primary' : ''}`,
     );
   }
 }
@@ -69,7 +70,7 @@ async function keepData(admin: AdminAddress, node: string, terminal: Terminal): 
     ...report.differences.map((difference) => `${difference.name}: ${detailOf(difference)}`),
     reseeded.length === 0
       ? `No further node is reseeded from ${node}.`
-      : `${reseeded.join(', ')} will be reseeded from ${node}. The old data stays in mysql/data.previous. \`binraft status\` shows the progress.`,
+      : `${reseeded.join(', ')} will be reseeded from ${node}. The old data stays in mysql/data.previous.`,
     ...open,
   ]);
   return open.length === 0 ? 0 : 1;

@@ -118,14 +118,13 @@ export class NodeParts {
     this.freshness = lifetime.own(this.#buildFreshness());
     this.control = shell.createControlPlane(this.#localMember(), storage.hasLeft);
 
-    const { source, server, proxy, bridge } = this;
+    const { server, proxy, bridge } = this;
     const { access, peers } = this.control;
     this.comparison = new NodeComparison({
       ...wiring,
-      server,
       bridge,
-      account,
       access,
+      connect: () => this.#connect(),
       verification: () => this.verification,
       cluster: () => peers.status(),
     });
@@ -140,18 +139,24 @@ export class NodeParts {
     );
     const read = world.diskUse?.bind(world, config.dataDirectory);
     this.#disk = lifetime.own(new DiskSpaceWatch({ read, clock, logger }));
+    this.#buildSnapshots();
+    this.verification = this.#buildVerification();
+  }
+
+  #buildSnapshots(): void {
+    const { storage, installation } = this.#foundation;
+    const { bridge, server, source, control } = this;
     storage.snapshots?.build({
       ...storage,
       bridge,
       server,
       source,
-      peers,
-      onDamage: (damage) => bridge.repairs.damaged(damage),
-      watch: this.control.watch,
       installation,
-      account,
+      peers: control.peers,
+      watch: control.watch,
+      account: this.#account,
+      onDamage: (damage) => bridge.repairs.damaged(damage),
     });
-    this.verification = this.#buildVerification();
   }
 
   #connect(): SqlConnection {
@@ -210,7 +215,7 @@ export class NodeParts {
       bridge: this.bridge,
       mysqlVersion: installation.version,
       note: this.#notes.note,
-      connect: () => this.comparison.connect(),
+      connect: () => this.#connect(),
       cluster: () => this.control.peers.status(),
       nodes: (signal) => this.comparison.nodes(signal),
       clock: shell.clock,

@@ -7,7 +7,7 @@ import { linkProblems } from './link-problems.ts';
 import type { ClusterStatus, NodeStatus } from './node-status.ts';
 import { crashNotice, type NodeNotice } from './notices.ts';
 import { optionProblems } from './option-problems.ts';
-import { type Problem, problemOf } from './problems.ts';
+import { type Problem, problemOf, withRemedyForRefusal } from './problems.ts';
 import { secretProblems } from './secret-problems.ts';
 import { placeOf } from './status-place.ts';
 import { unreachableProblem } from './unreachable-problem.ts';
@@ -131,11 +131,23 @@ function ownProblems(status: NodeStatus, nowMs: number): Problem[] {
   // An earlier version reports only `complaints`.
   const found =
     problems ?? mysql.complaints.map((said) => ({ code: 'other' as const, text: said }));
-  if (found.length > 0) return found.map((own) => problemOf({ ...own, nodes }, place));
+  if (found.length > 0) {
+    return found.map((own) => {
+      const problem = problemOf({ ...own, nodes }, place);
+      return needsDecision(problem, status) ? withRemedyForRefusal(problem, place) : problem;
+    });
+  }
   const lastedMs = (status.clockMs ?? nowMs) - Date.parse(mysql.since);
   if (mysql.health === 'ok' || raft.leaderId === null || lastedMs < passingMsMax) return [];
   const text = `its MySQL has been ${mysql.role} for ${Math.round(lastedMs / 1000)} s: ${mysql.reason}`;
   return [problemOf({ code: 'stands-still', nodes, text }, place)];
+}
+
+/** A leader that is stuck has no primary that a reseed could come from. */
+function needsDecision({ text }: Problem, { mysql, raft }: NodeStatus): boolean {
+  const { standstill, repair } = mysql;
+  if (standstill?.kind !== 'data' && standstill?.kind !== 'server') return false;
+  return text.includes(standstill.gtid) && (repair?.state === 'given-up' || raft.role === 'leader');
 }
 
 /**

@@ -287,6 +287,12 @@ export function problemOf(
   return { ...found, advice, command: command(place, found.nodes) };
 }
 
+/** Replaces the advice for a replica that refuses a transaction, and that nothing will repair. */
+export function withRemedyForRefusal(problem: Problem, place: Place): Problem {
+  const advice = 'To see the transaction, and how to replace or skip it:';
+  return { ...problem, advice, command: ask('replay')(place) };
+}
+
 /** Replaces the advice to start an unreachable node, for one that may be running. */
 export function withRemedyForSilence(problem: Problem, place: Place, isAlive: boolean): Problem {
   const advice = isAlive

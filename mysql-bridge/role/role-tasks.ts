@@ -272,7 +272,7 @@ export class RoleTasks {
   }
 
   async #catchUp(term: number, signal: AbortSignal): Promise<void> {
-    const { raft, ledger, gate } = this.#parts;
+    const { raft, gate } = this.#parts;
     const readyIndex = raft.status.leaderReadyIndex;
     if (readyIndex === null || raft.status.term !== term) {
       throw new RoleTaskError('MYSQL_FENCED', `leadership of term ${term} ended`);
@@ -281,16 +281,25 @@ export class RoleTasks {
     // every schema change.
     const readersGone = gate.endLocalReadOnlySessions();
     // Not only the own-term entry: whatever of this term is in the log belongs to what a primary
-    // must hold.
-    await ledger.caughtUpTo(raft.status.lastIndex, { signal });
+    // must hold. An operator's decision about a stuck transaction may be appended meanwhile.
+    let lastIndex: LogIndex;
+    do {
+      lastIndex = raft.status.lastIndex;
+      await this.#applyUpTo(lastIndex, signal);
+      await readersGone;
+      await this.#parts.beforeServing?.();
+      signal.throwIfAborted();
+    } while (raft.status.lastIndex > lastIndex);
+  }
+
+  async #applyUpTo(index: LogIndex, signal: AbortSignal): Promise<void> {
+    const { ledger } = this.#parts;
+    await ledger.caughtUpTo(index, { signal });
     const wanted = ledger.committed.toString();
     while (!(await this.#server.running.waitForExecuted(wanted, catchUpSliceMs))) {
       signal.throwIfAborted();
       await this.#endSessionsInTheWay();
     }
-    await readersGone;
-    await this.#parts.beforeServing?.();
-    signal.throwIfAborted();
   }
 
   /**

@@ -30,7 +30,7 @@ export class PostponedObjects {
     return this.runs.reduce((oldest, { first }) => Math.min(oldest, first - 1), Infinity);
   }
 
-  /** Replaces the objects with those that a round has left open. Returns those that are given up. */
+  /** Keeps the objects that a round has left open. Returns findings for those it gives up. */
   update(
     { differences, notCompared }: CheckReport,
     round: { readonly after: number; readonly statements: StatementRun },
@@ -63,5 +63,11 @@ function narrowed(run: StatementRun, name: string): StatementRun {
   const table = name.slice(name.indexOf('.') + 1).toLowerCase();
   const columns = new Set(effectsOn(run, name).map(({ column }) => column));
   const effects = [...columns].map((column) => ({ table, column }));
-  return { ...run, count: 1, scope: { definitions, rows, renames: noMentions }, effects };
+  return {
+    ...run,
+    count: 1,
+    hasDecision: false,
+    scope: { definitions, rows, renames: noMentions },
+    effects,
+  };
 }

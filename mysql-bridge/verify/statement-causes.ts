@@ -9,6 +9,7 @@ import type { StatementRun } from './statement-log.ts';
 export function canHaveCaused(run: StatementRun, difference: CheckDifference): boolean {
   const { kind, name, what, isOnlyComputed = false } = difference;
   const { definitions } = run.scope;
+  if (run.hasDecision) return true;
   if (kind === 'account') {
     // MySQL may have logged the name in another character set.
     const user = name.slice(0, name.lastIndexOf('@'));

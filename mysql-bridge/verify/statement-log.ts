@@ -2,13 +2,16 @@ import type { Clock } from '../../base/clock.ts';
 import { codeOf } from '../../base/errors.ts';
 import type { Entry } from '../../raft/core/entry.ts';
 import { logIndex } from '../../raft/core/types.ts';
+import { decodeEntryPayload } from '../binlog/entry-payload.ts';
 import {
   joinScopes,
+  type ReplicatedStatement,
   type StatementScope,
   scopeOf,
   wholeScope,
 } from '../compare/core/statement-scope.ts';
 import { type ReadableLog, readLog } from '../ledger/log-reader.ts';
+import { decisionUuid } from '../replay/decisions/decision.ts';
 import { effectsOf, type StatementEffect } from './core/statement-effects.ts';
 import { readStatement } from './read-statement.ts';
 
@@ -20,9 +23,13 @@ export interface StatementRun {
   readonly count: number;
   readonly scope: StatementScope;
   readonly effects: readonly StatementEffect[];
+  /** An operator has replaced or skipped a transaction, which may have changed anything. */
+  readonly hasDecision: boolean;
   /** When this node read the first statement, by its monotonic clock. */
   readonly seenMs: number;
 }
+
+type Meaning = Pick<StatementRun, 'effects' | 'hasDecision' | 'scope'>;
 
 /** Beyond this many runs, the older half is merged into one. */
 const runsMax = 2000;
@@ -66,7 +73,7 @@ export class StatementLog {
     for (const entry of entries) {
       if (entry.index !== this.#index + 1) continue;
       const statement = readStatement(entry);
-      if (statement !== null) this.#add(entry.index, scopeOf(statement), effectsOf(statement.text));
+      if (statement !== null) this.#add(entry.index, meaningOf(entry, statement));
       this.#index = entry.index;
     }
   }
@@ -76,7 +83,7 @@ export class StatementLog {
     while (this.#index < last) {
       const compacted = this.#log.status.firstIndex - 1;
       if (this.#index < compacted) {
-        this.#add(compacted, wholeScope, []);
+        this.#add(compacted, { scope: wholeScope, effects: [], hasDecision: false });
         this.#index = compacted;
       }
       try {
@@ -92,13 +99,19 @@ export class StatementLog {
     }
   }
 
-  #add(last: number, scope: StatementScope, effects: readonly StatementEffect[]): void {
+  #add(last: number, meaning: Meaning): void {
     const seenMs = this.#clock.monotonicMs();
-    this.#runs.push({ first: this.#index + 1, last, count: 1, scope, effects, seenMs });
+    this.#runs.push({ first: this.#index + 1, last, count: 1, ...meaning, seenMs });
     if (this.#runs.length <= runsMax) return;
     const merged = mergeRuns(this.#runs.splice(0, runsMax / 2));
     if (merged !== null) this.#runs.unshift(merged);
   }
+}
+
+function meaningOf({ payload }: Entry, statement: ReplicatedStatement): Meaning {
+  const hasDecision = decodeEntryPayload(payload).gtid.serverUuid === decisionUuid;
+  const scope = hasDecision ? wholeScope : scopeOf(statement);
+  return { scope, effects: effectsOf(statement.text), hasDecision };
 }
 
 /** Null when there are none. */
@@ -111,6 +124,7 @@ export function mergeRuns(runs: readonly StatementRun[]): StatementRun | null {
     count: runs.reduce((sum, { count }) => sum + count, 0),
     scope: joinScopes(runs.map(({ scope }) => scope)),
     effects: runs.flatMap(({ effects }) => effects).slice(-effectsMax),
+    hasDecision: runs.some(({ hasDecision }) => hasDecision),
     seenMs: Math.min(...runs.map(({ seenMs }) => seenMs)),
   };
 }

@@ -45,7 +45,7 @@ export interface VerifiedPeer {
     readonly role: string;
     readonly mysqlVersion: string;
     readonly appliedIndex: number;
-    /** It is a replica with intact pages that applies the log, and is at most a few seconds behind. */
+    /** It is an undamaged replica that applies the log, and is at most a few seconds behind. */
     readonly isCurrent: boolean;
     /** Absent on nodes of version 0.1.0. */
     readonly verification: VerificationStatus | undefined;

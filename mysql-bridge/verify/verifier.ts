@@ -358,7 +358,7 @@ export class Verifier {
   }
 }
 
-/** Other versions may execute a statement differently, and cannot start from each other's copies. */
+/** Other versions may run a statement differently, and no reseed between them could cure that. */
 function pauseReason(peers: readonly VerifiedPeer[], mysqlVersion: string): string | null {
   for (const { id, told } of peers) {
     if (told === null) continue;

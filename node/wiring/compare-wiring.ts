@@ -27,8 +27,7 @@ import type { BinlogIntake } from '../../mysql-bridge/intake/binlog-intake.ts';
 import type { TransactionLedger } from '../../mysql-bridge/ledger/transaction-ledger.ts';
 import { keepPrimary } from '../../mysql-bridge/repair/keep-primary.ts';
 import type { Bridge } from '../../mysql-bridge/role/bridge.ts';
-import type { InternalAccount, MySqlServer } from '../../mysql-bridge/server/mysql-server.ts';
-import { SqlConnection } from '../../mysql-bridge/server/sql-connection.ts';
+import type { SqlConnection } from '../../mysql-bridge/server/sql-connection.ts';
 import type { Verification } from '../../mysql-bridge/verify/verification.ts';
 import { isWithoutState } from '../../raft/core/membership.ts';
 import type { Raft } from '../../raft/raft-api.ts';
@@ -37,15 +36,15 @@ import type { World } from '../world.ts';
 
 export interface CompareWiring {
   readonly config: NodeConfig;
-  readonly world: Pick<World, 'clock' | 'comparedNode' | 'openSession'>;
+  readonly world: Pick<World, 'clock' | 'comparedNode'>;
   readonly logger: Logger;
   readonly raft: Raft;
   readonly ledger: TransactionLedger;
-  readonly server: MySqlServer;
   readonly bridge: Bridge;
   readonly valve: FeedValve;
   readonly intake: { readonly current: BinlogIntake | null };
-  readonly account: InternalAccount;
+  /** A new connection to this node's server. */
+  readonly connect: () => SqlConnection;
   /** Null in a world in which statements are not verified. */
   readonly verification: () => Verification | null;
   readonly cluster: () => Promise<ClusterStatus>;
@@ -72,7 +71,6 @@ export class NodeComparison implements CheckHost {
       node: config.node,
       role: () => bridge.state.kind,
       intake: () => intake.current,
-      connect: () => this.connect(),
       onFlush: () => wiring.verification()?.flush(),
       onOutvoted: (names) => bridge.repairs.outvoted(names),
       onVerified: (order) => wiring.verification()?.verified(order),
@@ -122,13 +120,6 @@ export class NodeComparison implements CheckHost {
     const report = await keepPrimary({ ...order, ...plan, nodes, clock: world.clock });
     this.#last = summaryOf(report);
     return report;
-  }
-
-  /** A new connection to this node's server. */
-  connect(): SqlConnection {
-    const { account, server, world } = this.#wiring;
-    const endpoint = { kind: 'port', port: server.adminPort } as const;
-    return new SqlConnection({ ...account, endpoint }, world.clock, world.openSession);
   }
 
   async close(): Promise<void> {

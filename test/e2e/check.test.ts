@@ -13,6 +13,7 @@ import { kill, pause } from '../support/processes.ts';
 import { connectRoot } from '../support/root-connection.ts';
 import { type Ended, mustSucceed, runCommand, whileRunning } from '../support/run-command.ts';
 import { temporaryFolder } from '../support/temporary-folder.ts';
+import { isVerified, queryEach, untilVerified } from '../support/verified-nodes.ts';
 import { Workload } from '../support/workload.ts';
 
 // Goal: `binraft check` says "equal" when all nodes hold the same, whatever is written meanwhile,
@@ -96,6 +97,7 @@ test('a follower that holds a row otherwise is named, with the key, and rebuilt'
       {
         name: 'shop.orders',
         keys: 'id: behind 443, up to 444',
+        rows: ['the row with id = 444 has other values'],
         verdict: 'followers-odd',
         odd: [node.id],
       },
@@ -152,13 +154,17 @@ test('a table that cannot be compared is named, and is not called equal', async 
 test('replicas that a statement left different are reseeded one at a time, although they agree', async () => {
   await verified();
   await using app = await connectApp(cluster, (await cluster.leader()).ports.readWrite);
-  await using latin1 = await connectLatin1Administrator();
+  await using administrator = await connectAdministrator();
+  await app.query('CREATE TABLE shop.votes (id INT PRIMARY KEY, vote INT)');
+  await app.query('INSERT INTO shop.votes VALUES (1, 1)');
+  await administrator.query('CREATE USER anna');
+  // To the nodes, this looks as if the replicas had converted the column differently.
+  for (const status of (await verified()).filter(({ mysql }) => mysql.role === 'replica'))
+    await writeHidden(cluster.node(status.node), status, ['UPDATE shop.votes SET vote = 2']);
 
-  // MySQL logs these statements in its own words, with a question mark or in another character set.
-  await app.query('CREATE TABLE shop.votes AS SELECT vote FROM shop.likes');
-  await latin1.query("CREATE USER 'jürgen' IDENTIFIED BY 'secret'");
-  await latin1.query('CREATE USER anna');
-  await latin1.query('GRANT SELECT ON büro.* TO anna');
+  await app.query('ALTER TABLE shop.votes MODIFY vote BIGINT');
+  // MySQL logs only one of the two privileges.
+  await administrator.query('GRANT SELECT, SELECT (vote) ON shop.votes TO anna');
 
   const { problems } = await eventually(
     async () => (await reached()).find(({ verification }) => verification?.reseed) ?? null,
@@ -180,9 +186,8 @@ test('replicas that a statement left different are reseeded one at a time, altho
   expect(mostDown).toBeLessThanOrEqual(1);
   expect(
     await onEach(`SELECT (SELECT vote FROM shop.votes) AS vote,
-      (SELECT CONVERT(User USING utf8mb4) FROM mysql.user WHERE User LIKE 'j%') AS user,
-      (SELECT CONVERT(Db USING utf8mb4) FROM mysql.db WHERE User = 'anna') AS db`),
-  ).toEqual(cluster.nodes.map(() => [{ vote: '👍', user: 'jürgen', db: 'büro' }]));
+      (SELECT Table_priv FROM mysql.tables_priv WHERE User = 'anna') AS privilege`),
+  ).toEqual(cluster.nodes.map(() => [{ vote: 1, privilege: 'Select' }]));
   expect(await check()).toMatchObject({ status: 0 });
 });
 
@@ -193,11 +198,15 @@ test('replicas that cannot apply a statement are reseeded, and a backup is resto
   await mustSucceed(['backup', archive, ...admin]);
   await using app = await connectApp(cluster, (await cluster.leader()).ports.readWrite);
 
-  await app.query('CREATE TABLE shop.copy AS SELECT v FROM shop.r');
+  // MySQL logs both values as question marks, which a replica refuses as duplicates.
+  await app.query(
+    "CREATE FUNCTION shop.thumb() RETURNS ENUM('👍', '👎') CHARSET utf8mb4 DETERMINISTIC RETURN 2",
+  );
 
   await verified();
-  const read = 'SELECT v FROM shop.copy';
-  expect(await onEach(read)).toEqual(cluster.nodes.map(() => [{ v: '👎' }]));
+  const read =
+    "SELECT ROUTINE_NAME AS v FROM information_schema.ROUTINES WHERE ROUTINE_SCHEMA = 'shop'";
+  expect(await onEach(read)).toEqual(cluster.nodes.map(() => [{ v: 'thumb' }]));
   await mustSucceed(['backup', archive, ...admin]);
   const into = join(folder.path, 'restored');
   const port = String(basePortOf('check') + 400);
@@ -206,7 +215,7 @@ test('replicas that cannot apply a statement are reseeded, and a backup is resto
     const password = readFileSync(join(into, 'root.password'), 'utf8').trim();
     const socketPath = join(into, 'run', 'mysqld.sock');
     await using copy = await createConnection({ socketPath, user: 'root', password });
-    expect((await copy.query(read))[0]).toEqual([{ v: '👎' }]);
+    expect((await copy.query(read))[0]).toEqual([{ v: 'thumb' }]);
   });
   expect(restored.status, restored.output).toBe(0);
 });
@@ -276,23 +285,15 @@ test('the primary compares by itself, and a follower that differs is rebuilt', a
   expect((await root.query('SELECT * FROM shop.items'))[0]).toEqual([{ id: 1, note: 'a' }]);
 });
 
-/** Waits until every node has applied and verified everything, and none is being reseeded. */
-async function verified(): Promise<readonly NodeStatus[]> {
-  return await eventually(async () => {
-    const statuses = await cluster.settled();
-    return statuses.every(isVerified) ? statuses : null;
-  }, 'all statements are verified');
+function verified(): Promise<readonly NodeStatus[]> {
+  return untilVerified(cluster);
 }
 
-function isVerified({ raft, verification }: NodeStatus): boolean {
-  return verification?.reseed === null && verification.verifiedIndex >= raft.commitIndex;
-}
-
-async function connectLatin1Administrator(): Promise<Connection> {
+async function connectAdministrator(): Promise<Connection> {
   const user = 'administrator';
   const password = readFileSync(join(cluster.directory, `${user}.password`), 'utf8').trim();
   const port = (await cluster.leader()).ports.readWrite;
-  return await createConnection({ host: '127.0.0.1', port, user, password, charset: 'LATIN1' });
+  return await createConnection({ host: '127.0.0.1', port, user, password });
 }
 
 async function reached(): Promise<readonly NodeStatus[]> {
@@ -303,12 +304,8 @@ function serverPids(statuses: readonly NodeStatus[]): readonly (number | null)[]
   return statuses.map(({ mysql }) => mysql.pid);
 }
 
-async function onEach(sql: string): Promise<readonly unknown[]> {
-  const answers = cluster.nodes.map(async (node) => {
-    await using root = await connectRoot(node);
-    return (await root.query(sql))[0];
-  });
-  return await Promise.all(answers);
+function onEach(sql: string): Promise<readonly unknown[]> {
+  return queryEach(cluster, sql);
 }
 
 /** Waits until another mysqld serves there, with everything applied. */

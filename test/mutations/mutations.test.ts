@@ -8,6 +8,7 @@ import { applierFaultKinds } from '../simulation/node/applier-faults.ts';
 import { faultKinds, sequenceKinds, stagedKinds } from '../simulation/node/faults.ts';
 import { folderFaultKinds } from '../simulation/node/folder-faults.ts';
 import { memberFaultKinds } from '../simulation/node/member-faults.ts';
+import { repairFaultKinds } from '../simulation/node/repair-faults.ts';
 import { snapshotFaultKinds } from '../simulation/node/snapshot-faults.ts';
 import { faultKinds as raftFaults } from '../simulation/raft/raft-faults.ts';
 import { scenarioOf } from '../simulation/scenarios.ts';
@@ -27,6 +28,7 @@ const clusterFaults = [
   ...folderFaultKinds,
   ...applierFaultKinds,
   ...memberFaultKinds,
+  ...repairFaultKinds,
   ...snapshotFaultKinds,
 ];
 

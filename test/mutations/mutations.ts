@@ -7,6 +7,7 @@ import { raftReadMutations } from './catalogue/raft-reads.ts';
 import { raftReplicationMutations } from './catalogue/raft-replication.ts';
 import { raftVoteMutations } from './catalogue/raft-votes.ts';
 import { recoveryMutations } from './catalogue/recovery.ts';
+import { repairMutations } from './catalogue/repair.ts';
 import { snapshotMutations } from './catalogue/snapshots.ts';
 import { wiringMutations } from './catalogue/wiring.ts';
 import type { Mutation } from './mutation.ts';
@@ -24,6 +25,7 @@ export const mutations: readonly Mutation[] = [
   ...clusterMutations,
   ...peopleMutations,
   ...snapshotMutations,
+  ...repairMutations,
 ];
 
 export function mutationOf(id: string): Mutation {

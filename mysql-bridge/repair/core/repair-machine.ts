@@ -179,10 +179,12 @@ export class RepairMachine {
         ({ server }) =>
           server?.flaw === null || (damaged !== undefined && server?.flaw === 'differs'),
       );
-    const seenMs = hasBetter ? nowMs : (this.#better?.seenMs ?? nowMs);
+    const primary = primaryOf(facts);
+    // A damaged primary is not waited for: it wants to hand over.
+    const earlierMs = primary?.flaw === 'damaged' ? -Infinity : (this.#better?.seenMs ?? nowMs);
+    const seenMs = hasBetter ? nowMs : earlierMs;
     this.#better = { seenMs, isGone: nowMs - seenMs > this.#leadPatienceMs };
-    const primary = primaryOf(facts)?.id;
-    if (overruled && primary) this.#causes.overruled = { ...overruled, primary };
+    if (overruled && primary) this.#causes.overruled = { ...overruled, primary: primary.id };
   }
 
   /** The data is lost already, so the only questions are the copy and the turn. */

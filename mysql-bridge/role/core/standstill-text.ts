@@ -15,7 +15,11 @@ export function standstillText(standstill: Standstill, repair: Repair): string {
   const why = `error ${number}, ${shortened(error, errorCharactersMax)}`;
   const remedy =
     repair.cause === 'overruled' ? reseedText(repair.waitsFor) : remedyText(standstill, repair);
-  return `cannot apply ${what}: ${why}. ${remedy}`;
+  const text = `cannot apply ${what}: ${why}. ${remedy}`;
+  const isRefused = standstill.kind === 'data' || standstill.kind === 'server';
+  return isRefused
+    ? `${text}. \`binraft replay\` shows the transaction, and can replace or skip it`
+    : text;
 }
 
 /** `waitsFor`: what stands against the rebuild, once the primary's snapshot is here. */

@@ -38,7 +38,7 @@ test('a primary that differs is a matter for a person, until a later comparison 
       code: 'nodes-differ',
       nodes: ['n1'],
       text: 'most nodes differ from it in the rows of shop.orders, first at id: behind 4, up to 6',
-      command: 'binraft check',
+      command: 'binraft repair',
     },
   ]);
   expect(checkProblems([odd, after(2, {}), nodeStatus()])).toEqual([]);

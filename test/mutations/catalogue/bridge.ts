@@ -495,8 +495,8 @@ export const bridgeMutations: readonly Mutation[] = [
       },
       {
         file: roleTasks,
-        find: 'await ledger.caughtUpTo(raft.status.lastIndex, { signal });',
-        replace: 'await ledger.caughtUpTo(readyIndex, { signal });',
+        find: 'await this.#applyUpTo(lastIndex, signal);',
+        replace: 'await this.#applyUpTo(readyIndex, signal);',
       },
     ],
     scenario: 'cluster',

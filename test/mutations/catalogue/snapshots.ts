@@ -100,7 +100,7 @@ export const snapshotMutations: readonly Mutation[] = [
         replace: '',
       },
     ],
-    ...compacting(['data-differs'], { thinkMs: 6000 }),
+    ...compacting(['data-differs'], { thinkMs: 2400 }),
   },
   {
     id: 'witness-forgets-the-absent',

@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { readAccountMark } from '../../../mysql-bridge/server/account-mark.ts';
 import { installSnapshot, originOf } from '../../../mysql-bridge/snapshot/install-snapshot.ts';
+import { verifyFiles } from '../../../mysql-bridge/snapshot/snapshot-files.ts';
 import { decodeNote, encodeNote } from '../../../mysql-bridge/snapshot/snapshot-note.ts';
 import { temporaryFolder } from '../../support/temporary-folder.ts';
 import { madeSnapshot } from './made-snapshot.ts';
@@ -56,3 +57,12 @@ test.each(['../evil', '/etc/passwd', 'a/../../b', 'a//b', '.', ''])(
     expect(() => decodeNote(noteWith(path))).toThrow();
   },
 );
+
+test('a snapshot with right file checksums and a damaged page is neither verified nor installed', async () => {
+  using folder = temporaryFolder();
+  const copy = madeSnapshot({ 'old.ibd': 'x'.repeat(16_384) });
+  const refusal = 'page 0 of old.ibd of snapshot 7 is damaged';
+
+  await expect(verifyFiles(copy, new AbortController().signal)).rejects.toThrow(refusal);
+  await expect(installSnapshot(copy, { directory: folder.path, account })).rejects.toThrow(refusal);
+});

@@ -148,7 +148,7 @@ test('files are listed with size and checksum, empty folders too', async () => {
   const large = new Uint8Array(300_000).fill(7);
   mkdirSync(join(directory, 'shop'));
   mkdirSync(join(directory, 'mysql'));
-  writeFileSync(join(directory, 'shop', 'a.ibd'), large);
+  writeFileSync(join(directory, 'shop', 'a.sdi'), large);
   writeFileSync(join(directory, 'ibdata1'), '');
 
   const files = await settleFiles(directory, () => undefined);
@@ -157,6 +157,6 @@ test('files are listed with size and checksum, empty folders too', async () => {
     { path: 'ibdata1', bytes: 0, crc32: 0 },
     { path: 'mysql/', bytes: 0, crc32: 0 },
     { path: 'shop/', bytes: 0, crc32: 0 },
-    { path: 'shop/a.ibd', bytes: 300_000, crc32: crc32(large) },
+    { path: 'shop/a.sdi', bytes: 300_000, crc32: crc32(large) },
   ]);
 });

@@ -83,7 +83,12 @@ async function keeperOf(directory: string, how: { copies: 'at once' | 'never' })
         return node.role;
       },
       get status() {
-        return { appliedIndex: node.index, rebuild: 'none', standstill: null };
+        return {
+          appliedIndex: node.index,
+          rebuild: 'none',
+          standstill: null,
+          repair: { cause: null },
+        };
       },
       get trustedPolls() {
         return clock.monotonicMs();
@@ -94,6 +99,7 @@ async function keeperOf(directory: string, how: { copies: 'at once' | 'never' })
         return () => undefined;
       },
     },
+    onDamage: () => undefined,
     mysqlVersion: '9.7.4',
     connect: () =>
       new SqlConnection(

@@ -8,12 +8,16 @@ import type { Simulation } from '../kernel/simulation.ts';
 export const rebuildCauses: readonly string[] = [
   'applier-waits',
   'data-differs',
+  'entry-refused',
   'errant-write',
+  'page-damaged',
   'polite-shutdown',
   'reset-and-replay',
   'reset-binlog',
+  'row-lost',
   'server-lacks',
   'shutdown-while-hung',
+  'statement-diverges',
   'unlogged-write',
 ];
 

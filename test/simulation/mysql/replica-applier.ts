@@ -169,6 +169,9 @@ export class ReplicaApplier {
   *#change({ transaction, locks }: Applying): Steps {
     const life = this.#life;
     if (life.disk.applierFault !== null) throw life.disk.applierFault;
+    const change = transaction.schemaChange;
+    if (change?.kind === 'create-table' && life.disk.refusedTables.has(change.table))
+      throw new SimSqlError(1291, "Column 'v' has duplicated value '?' in ENUM");
     yield* life.locks.acquire(locks, globalReadLock, 'IX');
     if (transaction.schemaChange !== null) {
       yield* takeSchemaLocks(life.locks, locks, transaction.schemaChange);

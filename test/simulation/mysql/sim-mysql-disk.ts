@@ -19,6 +19,8 @@ export class SimMysqlDisk {
   hasSource = false;
   /** What every transaction that is applied here ends with: something is missing, or differs. */
   applierFault: SimSqlError | null = null;
+  /** The applier refuses to create these tables. */
+  refusedTables: ReadonlySet<string> = new Set();
   /** Names of transactions for recovery are never used twice on one data folder. */
   nextXid = 1;
 

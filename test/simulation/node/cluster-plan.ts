@@ -229,6 +229,7 @@ export function nodeSettingsOf(plan: RunPlan): NodeSettings {
     fragmentBytesMax: knobOf(plan, 'fragmentBytesMax') || 1_048_576,
     checkpointEntries: knobOf(plan, 'checkpointEntries'),
     snapshots: snapshotsOf(plan),
+    isVerifying: plan.scenario === 'repair',
     diesWithParent: knobOf(plan, 'isOrphaning') === 0,
     probeTimeoutMs: 2_000,
     diskTimeoutMs: 5_000,

@@ -1,6 +1,8 @@
+import type { RoleState } from '../../../mysql-bridge/role/core/role-types.ts';
 import { checkCutDecided } from '../checkers/cut-decided.ts';
 import { checkEngines } from '../checkers/engines.ts';
 import { GateChecker } from '../checkers/gates.ts';
+import { checkGoodCopyRemains } from '../checkers/good-copy.ts';
 import { judgeHistories } from '../checkers/histories.ts';
 import { PrefixChecker } from '../checkers/prefix-reads.ts';
 import { RebuildChecker } from '../checkers/rebuilds.ts';
@@ -25,6 +27,9 @@ import { ClusterFaults, faultKinds, sequenceKinds } from './faults.ts';
 import { folderCounts, folderFaultKinds } from './folder-faults.ts';
 import type { Machine } from './machine.ts';
 import { memberFaultKinds } from './member-faults.ts';
+import { isRepaired, repairFaultKinds } from './repair-faults.ts';
+import { attendRepairs } from './repair-operator.ts';
+import { drawRepairPlan } from './repair-plan.ts';
 import { SimCluster } from './sim-cluster.ts';
 import type { SimNode } from './sim-node.ts';
 import { snapshotFaultKinds } from './snapshot-faults.ts';
@@ -36,6 +41,8 @@ import { snapshotFaultKinds } from './snapshot-faults.ts';
 const recoveryMsMax = 45_000;
 /** And have applied everything everywhere so long after the last statement. */
 const drainMsMax = 30_000;
+/** Repairs take turns, and a refused transaction is retried only once a minute. */
+const repairMsMax = 150_000;
 const operationsAfterHeal = 20;
 const sliceUs = 200_000;
 
@@ -48,6 +55,17 @@ export const clusterScenario: Scenario = {
   draw: (seed, wishes) => drawClusterPlan('cluster', seed, wishes),
   run: (plan, trace) => new ClusterRun(plan, trace).run(),
   missingIn,
+};
+
+/** The same cluster with verification, on servers that diverge, refuse entries or are damaged. */
+export const repairScenario: Scenario = {
+  ...clusterScenario,
+  name: 'repair',
+  draw: drawRepairPlan,
+  missingIn: (totals, runs) =>
+    [...repairFaultKinds, 'repairs']
+      .filter((name) => runs >= runsMin && !totals[name])
+      .map((name) => `no ${name}`),
 };
 
 /** What changes of members must have led to. */
@@ -179,6 +197,7 @@ class ClusterRun {
     const begunUs = this.#simulation.nowUs;
     this.#simulation.log('phase', 'healed', 'news');
     this.#faults.healAll();
+    if (this.#plan.scenario === 'repair') await this.#repair();
     const wanted = this.#fates.ok + operationsAfterHeal;
     const isServing = (): boolean =>
       this.#fates.ok >= wanted &&
@@ -186,6 +205,19 @@ class ClusterRun {
       this.#cluster.primary !== null;
     await this.#until(isServing, recoveryMsMax, () => `not served: ${this.#describe()}`);
     this.#recoveryMs = Math.round((this.#simulation.nowUs - begunUs) / 1000);
+  }
+
+  /** A healthy majority gets a primary again (C10), and then all servers become equal. */
+  async #repair(): Promise<void> {
+    const cluster = this.#cluster;
+    attendRepairs(cluster);
+    await this.#until(
+      () => cluster.primary !== null,
+      repairMsMax,
+      () => `no primary: ${this.#describe()}`,
+    );
+    const isOver = (): boolean => isRepaired(this.#databases()) && this.#isDrained();
+    await this.#until(isOver, repairMsMax, () => `not repaired: ${this.#describe()}`);
   }
 
   /** No waiter is stuck, every server applies everything, and everybody can read it. */
@@ -321,7 +353,7 @@ class ClusterRun {
 
   #buildCluster(): SimCluster {
     const plan = this.#plan;
-    const renewals = [...memberFaultKinds, ...folderFaultKinds];
+    const renewals = [...memberFaultKinds, ...folderFaultKinds, 'primary-lost-in-reseed'];
     const snapshots = new SnapshotChecker({
       simulation: this.#simulation,
       log: this.#log,
@@ -368,16 +400,27 @@ class ClusterRun {
           });
         },
         onGate: (node) => this.#gates.look(node),
-        onRole: (node, state) => {
-          if (state.kind === 'joining') this.#visibility.trusted(node.id);
-          if (state.kind === 'cutting') this.#cuts(node);
-          this.#rebuilds.changed(node.id, state, node.bridge?.status.reason ?? '');
-        },
+        onRole: (node, state) => this.#onRole(node, state),
       },
       count: (what) => this.#count(what),
     });
     cluster.network.setConditions(networkOf(plan));
     return cluster;
+  }
+
+  #onRole(node: SimNode, state: RoleState): void {
+    const status = node.bridge?.status;
+    if (state.kind === 'joining') this.#visibility.trusted(node.id);
+    if (state.kind === 'cutting') this.#cuts(node);
+    this.#rebuilds.changed(node.id, state, status?.reason ?? '');
+    if (
+      this.#plan.scenario !== 'repair' ||
+      state.kind !== 'fencing' ||
+      status?.repair.state !== 'rebuilding'
+    )
+      return;
+    this.#count('repairs');
+    checkGoodCopyRemains(this.#cluster, this.#cluster.machine(node.id));
   }
 
   #cuts({ id, raft }: SimNode): void {

@@ -9,6 +9,7 @@ import { strikeServerDisk } from './disk-faults.ts';
 import { editMembers, strikeFolder } from './folder-faults.ts';
 import type { Machine } from './machine.ts';
 import { changeMembers } from './member-faults.ts';
+import { strikeRepair } from './repair-faults.ts';
 import type { SimCluster } from './sim-cluster.ts';
 import { loseLoneServer, strikeSnapshots } from './snapshot-faults.ts';
 import { switchover } from './switchover.ts';
@@ -365,6 +366,7 @@ export class ClusterFaults {
     if (strikeServerDisk(fault.kind, { machine, nowUs, forUs })) return;
     const asRoot: ClusterFaults['asRoot'] = (one, statements) => this.asRoot(one, statements);
     if (strikeAsAdmin(fault.kind, { machine, nowUs, asRoot })) return;
+    if (strikeRepair(fault.kind, { cluster, machine, random, asRoot })) return;
     const strike =
       faultsByKind[fault.kind] ?? sequencesByKind[fault.kind] ?? stagedByKind[fault.kind];
     strike?.(this, { random, machine, forUs });

@@ -46,6 +46,8 @@ export class Machine implements OperatedNode {
   readonly disk: SimLogDisk;
   readonly mysqld: MysqldHost;
   readonly checkpoint: CheckpointFile;
+  /** The notes of verification and repair, by their paths. */
+  readonly stateFiles = new Map<string, string>();
   shelf: ShelfDisk = new ShelfDisk();
   /** The life of the sidecar that is not over. */
   node: SimNode | null = null;

@@ -14,6 +14,7 @@ import type { SimMysqlInput } from '../mysql/inputs.ts';
 import { SimMysqlDisk } from '../mysql/sim-mysql-disk.ts';
 import { SimMysqld } from '../mysql/sim-mysqld.ts';
 import type { SimAnswer, SimStatement } from '../mysql/statements.ts';
+import { type DataFlaws, flawsAfter, noFlaws } from './data-flaws.ts';
 import { MarkFile } from './mark-file.ts';
 
 /** What one connection of a server is told. */
@@ -40,6 +41,7 @@ export interface DataCopy {
 export interface ServerClone {
   readonly engine: Engine;
   readonly applierFault: SimSqlError | null;
+  readonly flaws: DataFlaws;
 }
 
 /** How the receiver of a server reaches its source. */
@@ -85,6 +87,7 @@ export interface MysqldHostOptions {
   readonly serverId: number;
   readonly binlogBytesMax: number;
   readonly applierWorkers: number;
+  readonly refusedTables: ReadonlySet<string>;
   readonly source: SourceLink;
   readonly observer: ServerObserver;
 }
@@ -134,6 +137,7 @@ export class MysqldHost {
   isReplayComplete = false;
   /** In the data folder: the snapshot that it began from. */
   origin: SnapshotOrigin | null = null;
+  flaws: DataFlaws = noFlaws;
 
   constructor(options: MysqldHostOptions) {
     this.#options = options;
@@ -186,6 +190,7 @@ export class MysqldHost {
       lockWaitTimeoutMs,
     });
     this.#program.disk.applierFault = this.#lack;
+    this.flaws = noFlaws;
     this.isReplayComplete = false;
     this.#mark = this.#newMark();
   }
@@ -239,16 +244,18 @@ export class MysqldHost {
     const { engine, applierFault } = this.#program.disk;
     return {
       engine: engine.clone(),
+      flaws: this.flaws,
       applierFault: [this.#lack, this.#faultOfPrimary].includes(applierFault) ? null : applierFault,
     };
   }
 
   /** A new data folder from a snapshot. */
-  beginFrom({ engine, applierFault }: ServerClone, origin: SnapshotOrigin): void {
+  beginFrom({ engine, applierFault, flaws }: ServerClone, origin: SnapshotOrigin): void {
     this.initialise();
     assert(this.#program !== null, 'it was initialised');
     this.#program.putBack(new SimMysqlDisk(this.#program.disk.serverUuid, undefined, engine));
     this.#program.disk.applierFault = applierFault ?? this.#lack;
+    this.flaws = flaws;
     this.origin = origin;
   }
 
@@ -260,6 +267,7 @@ export class MysqldHost {
     this.#isReady = false;
     this.#isEndedByAdmin = false;
     process.onDeath(() => this.#died(process));
+    if (this.#program !== null) this.#program.disk.refusedTables = this.#options.refusedTables;
     this.#step({ kind: 'start' });
     const flush = (): void => {
       if (process.isDead) return;
@@ -408,6 +416,7 @@ export class MysqldHost {
         this.#options.source.close(effect.connection);
         return;
       case 'committed':
+        this.flaws = flawsAfter(this.flaws, effect);
         if (effect.by === 'session')
           this.#faultOfPrimary = this.#program?.disk.applierFault ?? null;
         this.#options.observer.committed(this, effect);

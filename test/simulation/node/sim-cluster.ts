@@ -81,6 +81,8 @@ export class SimCluster {
   readonly operator: RaftCluster<Machine>;
   /** Ends the transactions of people who never do. */
   readonly readers: (() => void)[] = [];
+  /** No applier can create these tables, until an operator replaces the statement. */
+  readonly refusedTables = new Set<string>();
   readonly lastCopy: LastCopy;
   /** When each node last began to accept writes. */
   readonly gateOpenedUs = new Map<string, number>();
@@ -219,6 +221,7 @@ export class SimCluster {
       disk: machine.disk,
       mysqld: machine.mysqld,
       checkpoint: machine.checkpoint,
+      stateFiles: machine.stateFiles,
       shelf: { disk: machine.shelf, observer: observers.shelf },
       isWitness: machine.isWitness,
       initialMembers: this.#initialMembersOf(machine),
@@ -273,6 +276,7 @@ export class SimCluster {
       serverId: deriveServerId(clusterId, id),
       binlogBytesMax,
       applierWorkers,
+      refusedTables: this.refusedTables,
       source: sourceLinkOf(this.wires.source, `${id}/sidecar`),
       observer: observers.server,
     });

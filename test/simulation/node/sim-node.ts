@@ -33,6 +33,9 @@ const newsEvents: ReadonlySet<string> = new Set([
   'stalled',
   'log-compacted',
   'rebuild-waits',
+  'reseed-wanted',
+  'replay-forbidden',
+  'statements-verified',
 ]);
 
 function isNews(event: string): boolean {

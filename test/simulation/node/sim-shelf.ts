@@ -1,3 +1,4 @@
+import { PageDamagedError } from '../../../mysql-bridge/snapshot/file-sum.ts';
 import type { SnapshotOrigin } from '../../../mysql-bridge/snapshot/install-snapshot.ts';
 import type { SnapshotCopy } from '../../../mysql-bridge/snapshot/snapshot-files.ts';
 import type { SnapshotNote } from '../../../mysql-bridge/snapshot/snapshot-note.ts';
@@ -76,6 +77,7 @@ export class SimShelf implements SnapshotShelf {
     await process.clock.delay(pieces * pieceMs, { signal });
     if (!mysqld.isReady || mysqld.process !== life) throw new Error('Lost connection');
     const clone = mysqld.clone();
+    if (clone.flaws.isDamaged) throw new PageDamagedError({ file: 'ibdata1', page: 7 });
     const reachesAtMost = await vouch();
     const note = {
       ...head,
@@ -173,6 +175,11 @@ export class SimShelf implements SnapshotShelf {
     if (process.act()) change();
     else await new Promise(() => undefined);
   }
+}
+
+/** For checkers, which read no files. */
+export function contentOf(note: SnapshotNote): ServerClone | undefined {
+  return contents.get(note);
 }
 
 /** Reads a snapshot whole, as for a new data folder. */

@@ -1,3 +1,4 @@
+import type { StateFile } from '../../../base/state-file.ts';
 import type { CheckpointFiles } from '../../../mysql-bridge/ledger/ledger-checkpoint.ts';
 import type { SnapshotLimits } from '../../../mysql-bridge/snapshot/snapshot-parts.ts';
 import type { NodeConfig } from '../../../node/config/config-schema.ts';
@@ -55,6 +56,8 @@ export interface NodeSettings {
   readonly checkpointEntries: number;
   /** Null: nodes have none. */
   readonly snapshots: (Partial<SnapshotLimits> & Pick<SimShelfOptions, 'pieceMs'>) | null;
+  /** Nodes verify statements. */
+  readonly isVerifying: boolean;
   readonly diesWithParent: boolean;
   readonly probeTimeoutMs: number;
   readonly diskTimeoutMs: number;
@@ -72,6 +75,7 @@ export interface SimWorldOptions {
   readonly disk: SimLogDisk;
   readonly mysqld: MysqldHost;
   readonly checkpoint: CheckpointFile;
+  readonly stateFiles: Map<string, string>;
   readonly shelf: Pick<SimShelfOptions, 'disk' | 'observer'>;
   /** It votes and stores, without a server. */
   readonly isWitness: boolean;
@@ -116,6 +120,10 @@ export function simWorld(options: SimWorldOptions): World {
     ...(snapshots && {
       openShelf: async () => new SimShelf({ ...options.shelf, ...snapshots, process, mysqld }),
     }),
+    ...(settings.isVerifying && {
+      stateFile: (path) => simStateFile(options, path),
+      comparedNode: (id) => link.comparedNode(id),
+    }),
     openSession: adminSessions({ process, connections: wires.admin, server }),
     openDump: ({ loginTimeoutMs, replicaUuid }) =>
       SimDump.open({
@@ -129,7 +137,7 @@ export function simWorld(options: SimWorldOptions): World {
     createSource: (source) => new SimSource({ process, connections: wires.source }, source),
     proxyPlatform: simPlatform(process, wires.proxy),
     createAdmin: (admin) => {
-      const port = new StatusPort(adminWire, link, admin);
+      const port = new StatusPort({ ...adminWire, mysqld }, link, admin);
       options.onAdminPort(port);
       return port;
     },
@@ -143,6 +151,17 @@ export function simWorld(options: SimWorldOptions): World {
       ledger: { checkpointEntries: checkpointEntries || Infinity, markEntries: 16, marksMax: 32 },
       fragmentBytesMax,
       snapshots: snapshots ?? {},
+    },
+  };
+}
+
+function simStateFile({ process, stateFiles }: SimWorldOptions, path: string): StateFile {
+  return {
+    path,
+    read: () => Promise.resolve(stateFiles.get(path) ?? null),
+    replace: async (text) => {
+      await process.clock.delay(5);
+      if (process.act()) stateFiles.set(path, text);
     },
   };
 }

@@ -1,4 +1,5 @@
 import type { AdminServerOptions } from '../../../admin/admin-server.ts';
+import { answerOf } from '../../../admin/compare-peer.ts';
 import { assertNever } from '../../../base/assert.ts';
 import { after } from '../../../base/clock.ts';
 import type {
@@ -10,12 +11,21 @@ import type {
   SendOptions,
 } from '../../../cluster/cluster-link.ts';
 import type { TransferReport } from '../../../cluster/local-member.ts';
+import {
+  type CompareAnswers,
+  type ComparedNode,
+  CompareError,
+  type CompareReply,
+  type CompareRequest,
+} from '../../../mysql-bridge/compare/compare-protocol.ts';
 import type { SnapshotLabel } from '../../../mysql-bridge/snapshot/core/snapshot-status.ts';
 import type { SnapshotCopy } from '../../../mysql-bridge/snapshot/snapshot-files.ts';
 import type { NodeAdmin } from '../../../node/world.ts';
 import { SnapshotFetchError, SnapshotGoneError } from '../../../raft/errors.ts';
 import type { Connections } from '../kernel/connections.ts';
 import type { SimProcess } from '../kernel/sim-process.ts';
+import type { MysqldHost } from './mysqld-host.ts';
+import { compareReply } from './sim-comparer.ts';
 
 // Both ends of the admin port without HTTP. Everything above them, `cluster/`, is the product's.
 
@@ -26,6 +36,7 @@ interface Receipt {
 
 export type StatusRequest =
   | (NodeRequest & { readonly isForwarded: boolean; readonly receipt: Receipt })
+  | { readonly kind: 'compare'; readonly request: CompareRequest }
   | { readonly kind: 'snapshot'; readonly label: SnapshotLabel };
 
 export type StatusConnections = Connections<StatusRequest, { readonly answer: unknown }>;
@@ -35,16 +46,19 @@ interface Wire {
   readonly connections: StatusConnections;
 }
 
-const pieceTimeoutMs = 1_500;
+type ServerWire = Wire & { readonly mysqld: MysqldHost };
 
-/** The listening end. It checks no passwords, and takes no part in comparisons. */
+const pieceTimeoutMs = 1_500;
+const compareTimeoutMs = 5_000;
+
+/** The listening end. It checks no passwords. */
 export class StatusPort implements NodeAdmin {
-  readonly #wire: Wire;
+  readonly #wire: ServerWire;
   readonly #options: AdminServerOptions;
   readonly #link: SimClusterLink;
   #stopListening: (() => void) | null = null;
 
-  constructor(wire: Wire, link: SimClusterLink, options: AdminServerOptions) {
+  constructor(wire: ServerWire, link: SimClusterLink, options: AdminServerOptions) {
     this.#wire = wire;
     this.#link = link;
     this.#options = options;
@@ -71,6 +85,12 @@ export class StatusPort implements NodeAdmin {
 
   get isOpen(): boolean {
     return this.#stopListening !== null && !this.#wire.process.isDead;
+  }
+
+  /** As `POST /repair` from an operator. */
+  async keep(primary: string): Promise<void> {
+    const { signal } = new AbortController();
+    await this.#options.comparison?.keep({ primary, signal, onProgress: () => undefined });
   }
 
   /** As `POST /transfer` from an operator. `receipt` is null unless the node forwarded it. */
@@ -116,6 +136,8 @@ export class StatusPort implements NodeAdmin {
         return operations.applyStatementNews(request.news, request);
       case 'exit-reason':
         return peers.noteExit({ node: request.node, ...request.reason });
+      case 'compare':
+        return compareReply(request.request, { ...this.#wire, ...this.#options });
       case 'snapshot':
         return snapshots?.lend(request.label) ?? null;
       default:
@@ -148,6 +170,22 @@ export class SimClusterLink implements ClusterLink {
     );
   }
 
+  comparedNode(id: string): ComparedNode {
+    return {
+      id,
+      ask: async (name, details) => {
+        const request = { name, session: '', with: details } as CompareRequest;
+        const reply = await this.#call<CompareReply>(
+          { host: id },
+          { kind: 'compare', request },
+          compareTimeoutMs,
+        );
+        if (reply.kind !== 'answered') throw new CompareError('unreachable', reply.reason);
+        return answerOf(reply.answer) as CompareAnswers[typeof name];
+      },
+    };
+  }
+
   /** The donor must answer for each piece. */
   async openCopy(donor: AdminPeer, label: SnapshotLabel): Promise<SnapshotCopy> {
     const lent = async (): Promise<SnapshotCopy> => {
@@ -170,7 +208,7 @@ export class SimClusterLink implements ClusterLink {
   }
 
   #call<Answer>(
-    { host }: AdminPeer,
+    { host }: Pick<AdminPeer, 'host'>,
     request: StatusRequest,
     timeoutMs: number,
   ): Promise<PeerReply<Answer>> {

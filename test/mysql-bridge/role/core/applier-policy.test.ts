@@ -86,6 +86,8 @@ test('status says what, why, and what ends it', () => {
   expect(text(1118, true, null)).toMatch(
     /a setting that this server lacks|plug-in, component or setting/,
   );
-  expect(text(1062, false, 'n3 does not answer')).toMatch(/waits: n3 does not answer$/);
+  expect(text(1062, false, 'n3 does not answer')).toMatch(
+    /waits: n3 does not answer\. `binraft replay` shows/,
+  );
   expect(text(1062, true, null)).toMatch(/stopped here again: it is reseeded/);
 });

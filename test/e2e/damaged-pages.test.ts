@@ -1,0 +1,109 @@
+import { open } from 'node:fs/promises';
+import { join } from 'node:path';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { findDamagedPages } from '../../mysql-bridge/server/page-check.ts';
+import { connectApp } from '../support/app-connection.ts';
+import { BinraftCluster } from '../support/binraft-cluster.ts';
+import { basePortOf } from '../support/cluster-ports.ts';
+import { eventually } from '../support/eventually.ts';
+import { writeHidden } from '../support/hidden-write.ts';
+import { kill } from '../support/processes.ts';
+import { connectRoot } from '../support/root-connection.ts';
+import { type Ended, runCommand } from '../support/run-command.ts';
+import { queryEach, untilVerified } from '../support/verified-nodes.ts';
+
+// Goal: a damaged page reaches no other node and no snapshot, and its node is repaired (G11).
+// Method: one bit is flipped in the file of a table while its server runs.
+
+/** In the root page of the table's primary key. */
+const flippedAt = 4 * 16_384 + 200;
+
+let cluster: BinraftCluster;
+
+beforeAll(async () => {
+  cluster = await BinraftCluster.start({ basePort: basePortOf('damaged-pages'), isPatient: true });
+  await run(
+    'CREATE DATABASE bank',
+    'CREATE TABLE bank.archive (id INT PRIMARY KEY, note VARCHAR(200))',
+    "INSERT INTO bank.archive VALUES (1, REPEAT('a', 200))",
+    'CREATE TABLE bank.rate (id INT PRIMARY KEY, percent INT)',
+    'INSERT INTO bank.rate VALUES (1, 5)',
+  );
+});
+
+afterAll(async () => {
+  await cluster?.[Symbol.asyncDispose]();
+});
+
+test('a reseed refuses the copy of a damaged primary, which hands over and is repaired', async () => {
+  const replicas = (await untilVerified(cluster)).filter(({ mysql }) => mysql.role === 'replica');
+  const { node } = await cluster.leader();
+  await flipBit(node);
+  for (const status of replicas)
+    await writeHidden(cluster.node(status.node), status, ['UPDATE bank.rate SET percent = 6']);
+
+  await run('ALTER TABLE bank.rate MODIFY percent BIGINT');
+
+  expect(await reportedDamage(node)).toContain('page 4 of bank/archive.ibd is damaged');
+  await eventually(
+    async () => ((await cluster.leader()).node === node ? null : true),
+    'another node is the primary',
+  );
+  await expectIntactNodes();
+});
+
+test('a replica that crashes on a damaged page is repaired', async () => {
+  const replica = (await untilVerified(cluster)).find(({ mysql }) => mysql.role === 'replica');
+  if (!replica?.mysql.pid) throw new Error('a settled cluster has replicas');
+  await flipBit(replica.node);
+
+  // The next server reads the page from the file.
+  kill(replica.mysql.pid, 'SIGKILL');
+  await run("UPDATE bank.archive SET note = 'b'");
+
+  expect(await reportedDamage(replica.node)).toContain('MySQL crashed because page 4');
+  await expectIntactNodes();
+});
+
+async function flipBit(id: string): Promise<void> {
+  const node = cluster.node(id);
+  await using root = await connectRoot(node);
+  await root.query('SELECT * FROM bank.archive');
+  await root.query('FLUSH LOCAL TABLES bank.archive FOR EXPORT');
+  await using file = await open(join(node.directory, 'mysql/data/bank/archive.ibd'), 'r+');
+  const { buffer } = await file.read(Buffer.alloc(1), 0, 1, flippedAt);
+  await file.write(Buffer.of(buffer.readUInt8() ^ 1), 0, 1, flippedAt);
+  await file.sync();
+}
+
+async function reportedDamage(id: string): Promise<string> {
+  return await eventually(async () => {
+    const { problems = [] } = await cluster.nodeStatus(id);
+    return problems.find(({ code }) => code === 'pages-damaged')?.text ?? null;
+  }, `${id} reports its damaged page`);
+}
+
+async function expectIntactNodes(): Promise<void> {
+  await untilVerified(cluster);
+  const { signal } = new AbortController();
+  for (const node of cluster.nodes) {
+    await using root = await connectRoot(node);
+    await root.query('FLUSH LOCAL TABLES bank.archive, bank.rate FOR EXPORT');
+    const held = (await cluster.nodeStatus(node.id)).snapshots?.held ?? [];
+    for (const folder of ['mysql/data/bank', ...held.map(({ index }) => `snapshots/${index}/data`)])
+      expect(await findDamagedPages(join(node.directory, folder), { signal })).toEqual([]);
+  }
+  expect(await queryEach(cluster, 'SELECT id FROM bank.archive')).toEqual(
+    cluster.nodes.map(() => [{ id: 1 }]),
+  );
+  expect(await binraft('check')).toMatchObject({ status: 0 });
+}
+
+async function run(...statements: readonly string[]): Promise<void> {
+  await using app = await connectApp(cluster, (await cluster.leader()).ports.readWrite);
+  for (const sql of statements) await app.query(sql);
+}
+
+function binraft(...args: readonly string[]): Promise<Ended> {
+  return runCommand([...args, '--admin', String(cluster.nodes[0]?.adminPort)]);
+}

@@ -1,0 +1,168 @@
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import type { NodeStatus } from '../../cluster/status/node-status.ts';
+import { connectApp } from '../support/app-connection.ts';
+import { BinraftCluster } from '../support/binraft-cluster.ts';
+import { basePortOf } from '../support/cluster-ports.ts';
+import { eventually } from '../support/eventually.ts';
+import { writeHidden } from '../support/hidden-write.ts';
+import { type Ended, runCommand } from '../support/run-command.ts';
+import { queryEach, untilVerified } from '../support/verified-nodes.ts';
+
+// Goal: no replica is replaced while it may hold the only good copy, one command resolves such a
+// disagreement, and a busy table delays the verification of no other (G11).
+// Method: one cluster, in which rows are changed on single servers without a trace.
+
+let cluster: BinraftCluster;
+
+beforeAll(async () => {
+  cluster = await BinraftCluster.start({ basePort: basePortOf('repair'), isPatient: true });
+  await run(
+    'CREATE DATABASE bank',
+    'CREATE TABLE bank.acct (id INT PRIMARY KEY, bal INT)',
+    'INSERT INTO bank.acct VALUES (1, 10), (2, 20), (3, 30), (4, 40)',
+    'CREATE TABLE bank.rate (id INT PRIMARY KEY, percent INT)',
+    'INSERT INTO bank.rate VALUES (1, 5)',
+  );
+});
+
+afterAll(async () => {
+  await cluster?.[Symbol.asyncDispose]();
+});
+
+test('a row that only the primary lacks survives ADD INDEX, is named, and is kept by choice', async () => {
+  const { primary, replicas } = await roles();
+  await change(
+    [primary],
+    'DELETE FROM bank.acct WHERE id = 2',
+    'UPDATE bank.acct SET bal = 0 WHERE id = 4',
+  );
+
+  await run('ALTER TABLE bank.acct ADD INDEX (bal)');
+
+  const named = `the row with id = 2 is missing on ${primary.node}; the row with id = 4 has other values`;
+  await untilReported(primary, named);
+  expect(oneLine(await binraft('status'))).toContain(named);
+  expect(oneLine(await binraft('repair'))).toContain(named);
+  expect(oneLine(await binraft('repair', '--keep', 'n9'))).toContain('cannot keep the data of n9');
+  await expectUntouched(replicas);
+
+  const kept = await binraft('repair', '--keep', replicas[0]?.node ?? '');
+
+  expect(kept.status, kept.output).toBe(0);
+  await expectEverywhere('SELECT SUM(bal) AS total FROM bank.acct', { total: '100' });
+  await expectUntouched(replicas);
+  expect(oneLine(await binraft('repair'))).toContain('No disagreement is known');
+});
+
+test('no reseed for one table destroys a row of another, unless the primary is chosen', async () => {
+  const { primary, replicas } = await roles();
+  await change([primary], 'DELETE FROM bank.acct WHERE id = 3', 'UPDATE bank.rate SET percent = 6');
+
+  await run('ALTER TABLE bank.rate MODIFY percent BIGINT');
+
+  await untilReported(primary, `the row with id = 3 is missing on ${primary.node}`);
+  await expectUntouched(replicas);
+  const kept = await binraft('repair', '--keep', primary.node);
+  expect(kept.status, kept.output).toBe(0);
+  await expectEverywhere('SELECT SUM(bal) AS total FROM bank.acct', { total: '70' });
+  await expectUntouched([primary]);
+});
+
+test('replicas that stop at a row which the primary has lost keep it until an operator decides', async () => {
+  const { primary, replicas } = await roles();
+  await change([primary], 'DELETE FROM bank.acct WHERE id = 1');
+
+  await run('INSERT INTO bank.acct VALUES (1, 11)');
+
+  for (const replica of replicas)
+    await untilReported(replica, `data that ${primary.node} has lost`);
+  await expectUntouched(replicas);
+  const kept = await binraft('repair', '--keep', primary.node);
+  expect(kept.status, kept.output).toBe(0);
+  await expectEverywhere('SELECT bal FROM bank.acct WHERE id = 1', { bal: 11 });
+});
+
+test('tables that never stop changing hold up the verification of no other table', async () => {
+  const { primary, replicas } = await roles();
+  await run('CREATE TABLE bank.busy (id INT PRIMARY KEY)');
+  await untilVerified(cluster);
+  // So the table looks different in every round, however the statements are timed.
+  await change(replicas, 'ALTER TABLE bank.busy ADD INDEX extra (id)');
+  const stop = new AbortController();
+  const migrations = Promise.all([
+    repeat(stop.signal, "ALTER TABLE bank.busy COMMENT 'busy'"),
+    repeat(
+      stop.signal,
+      'CREATE TABLE bank.brief (id INT PRIMARY KEY)',
+      'ALTER TABLE bank.brief ADD n INT',
+      'DROP TABLE bank.brief',
+    ),
+  ]);
+
+  try {
+    await run('ALTER TABLE bank.rate ADD since DATE');
+    const { commitIndex } = (await cluster.leader()).raft;
+    for (const { node } of [primary, ...replicas]) {
+      await eventually(async () => {
+        const { verification } = await cluster.nodeStatus(node);
+        return (verification?.verifiedIndex ?? 0) >= commitIndex ? true : null;
+      }, `${node} has verified the quiet table`);
+    }
+  } finally {
+    stop.abort();
+    await migrations;
+  }
+
+  await untilReported(replicas[0] ?? primary, 'different from the primary in bank.busy');
+  await expectUntouched([primary]);
+});
+
+async function roles(): Promise<{ primary: NodeStatus; replicas: readonly NodeStatus[] }> {
+  const replicas = (await untilVerified(cluster)).filter(({ mysql }) => mysql.role === 'replica');
+  return { primary: await cluster.leader(), replicas };
+}
+
+async function change(
+  nodes: readonly NodeStatus[],
+  ...statements: readonly string[]
+): Promise<void> {
+  for (const status of nodes) await writeHidden(cluster.node(status.node), status, statements);
+}
+
+async function untilReported({ node }: NodeStatus, words: string): Promise<void> {
+  await eventually(async () => {
+    const { problems = [] } = await cluster.nodeStatus(node);
+    return problems.find(({ text }) => text.includes(words)) ?? null;
+  }, `${node} reports "${words}"`);
+}
+
+async function expectUntouched(nodes: readonly NodeStatus[]): Promise<void> {
+  for (const { node, mysql } of nodes) {
+    expect(await cluster.nodeStatus(node)).toMatchObject({
+      mysql: { pid: mysql.pid, rebuild: 'none' },
+      verification: { reseed: null },
+    });
+  }
+}
+
+async function expectEverywhere(sql: string, row: object): Promise<void> {
+  await untilVerified(cluster);
+  expect(await queryEach(cluster, sql)).toEqual(cluster.nodes.map(() => [row]));
+}
+
+async function repeat(signal: AbortSignal, ...statements: readonly string[]): Promise<void> {
+  while (!signal.aborted) await run(...statements);
+}
+
+function oneLine({ output }: Ended): string {
+  return output.replaceAll(/\s+/g, ' ');
+}
+
+async function run(...statements: readonly string[]): Promise<void> {
+  await using app = await connectApp(cluster, (await cluster.leader()).ports.readWrite);
+  for (const sql of statements) await app.query(sql);
+}
+
+function binraft(...args: readonly string[]): Promise<Ended> {
+  return runCommand([...args, '--admin', String(cluster.nodes[0]?.adminPort)]);
+}

@@ -1,0 +1,68 @@
+import type { Mutation } from '../mutation.ts';
+
+const machine = 'mysql-bridge/repair/core/repair-machine.ts';
+const plan = 'mysql-bridge/repair/core/repair-plan.ts';
+
+function withFaults(...kinds: readonly string[]): Pick<Mutation, 'scenario' | 'emphasis'> {
+  return { scenario: 'repair', emphasis: { nodeCount: 3, faults: { kinds, everyMs: 8000 } } };
+}
+
+/** When a server is replaced, and by what. */
+export const repairMutations: readonly Mutation[] = [
+  {
+    id: 'primary-always-right',
+    rule: 'G11',
+    breaks: 'Replicas are reseeded for a difference that no statement can have caused.',
+    edits: [
+      {
+        file: 'mysql-bridge/repair/core/verdict.ts',
+        find: 'evidence.isFromStatement || isFromRetry',
+        replace: 'true',
+      },
+    ],
+    ...withFaults('row-lost'),
+  },
+  {
+    id: 'reseed-ignores-other-tables',
+    rule: 'G11',
+    breaks: 'A reseed for one table spreads what the primary has lost in another.',
+    edits: [
+      {
+        file: 'mysql-bridge/verify/verifier.ts',
+        find: 'if (!mayReseed(disputes)) return;',
+        replace: '',
+      },
+    ],
+    ...withFaults('row-lost', 'statement-diverges'),
+  },
+  {
+    id: 'discarded-before-the-copy',
+    rule: 'G11',
+    breaks: 'A server is condemned before its replacement has arrived.',
+    edits: [{ file: machine, find: "if (copy.kind === 'wait')", replace: 'if (false)' }],
+    ...withFaults('statement-diverges'),
+  },
+  {
+    id: 'flawed-replica-never-leads',
+    rule: 'C10',
+    breaks: 'Replicas that differ wait for ever for a primary that is lost.',
+    edits: [{ file: machine, find: 'nowMs - seenMs > this.#leadPatienceMs', replace: 'false' }],
+    ...withFaults('statement-diverges', 'primary-lost-in-reseed'),
+  },
+  {
+    id: 'reseed-needs-a-primary',
+    rule: 'C10',
+    breaks: 'A stuck replica does not use the copy of a primary that is lost.',
+    edits: [
+      { file: plan, find: "(primary === null || facts.copy.kind === 'ready')", replace: 'false' },
+    ],
+    ...withFaults('entry-refused', 'primary-lost-in-reseed'),
+  },
+  {
+    id: 'damaged-primary-stays',
+    rule: 'C10',
+    breaks: 'A primary with damaged pages never hands over, so no node is repaired.',
+    edits: [{ file: plan, find: "cause.kind !== 'damaged'", replace: 'true' }],
+    ...withFaults('page-damaged', 'statement-diverges'),
+  },
+];

@@ -1,0 +1,82 @@
+import type { Random } from '../../../base/random.ts';
+import { tables } from '../clients/workloads.ts';
+import { happens } from '../kernel/random-streams.ts';
+import type { SimStatement } from '../mysql/statements.ts';
+import { divergingPrefix } from './data-flaws.ts';
+import { type FaultTable, strikeOf } from './fault-table.ts';
+import type { Machine } from './machine.ts';
+import { changeMembers } from './member-faults.ts';
+import type { SimCluster } from './sim-cluster.ts';
+
+interface RepairFaultContext {
+  readonly cluster: SimCluster;
+  readonly machine: Machine;
+  readonly random: Random;
+  readonly asRoot: (machine: Machine, statements: readonly SimStatement[]) => void;
+}
+
+const watchUs = 100_000;
+
+/** Only the scenario `repair` draws these, because only its nodes verify statements. */
+const faultsByKind: FaultTable<RepairFaultContext> = {
+  'statement-diverges': (context) => void createTable(context, divergingPrefix),
+  'entry-refused': (context) => {
+    context.cluster.refusedTables.add(createTable(context, 'refused_'));
+  },
+  /** Not while a repair is near: nothing can notice a loss between a comparison and its copy. */
+  'row-lost': ({ cluster, machine, random, asRoot }) => {
+    const { primary } = cluster;
+    if (primary === null || machine.isWitness || !isRepaired(cluster.machines)) return;
+    machine.mysqld.flaws = { ...machine.mysqld.flaws, lacksRow: true };
+    if (happens(random, 500))
+      asRoot(primary, [{ kind: 'alter-table', table: tables.bank, comment: 'indexed' }]);
+  },
+  'page-damaged': ({ cluster, machine }) => {
+    if (machine.isWitness || cluster.machines.some(({ mysqld }) => mysqld.flaws.isDamaged)) return;
+    machine.mysqld.flaws = { ...machine.mysqld.flaws, isDamaged: true };
+  },
+  'primary-lost-in-reseed': (context) => losePrimary(context, happens(context.random, 500)),
+};
+
+export const repairFaultKinds: readonly string[] = Object.keys(faultsByKind);
+
+export function strikeRepair(kind: string, context: RepairFaultContext): boolean {
+  return strikeOf(faultsByKind, kind, context);
+}
+
+/** All servers have the same data, none lacks the row, and none waits for a repair. */
+export function isRepaired(machines: readonly Machine[]): boolean {
+  const servers = machines.filter(({ isWitness }) => !isWitness);
+  const versions = new Set(servers.map(({ mysqld }) => mysqld.flaws.diverged.join()));
+  return (
+    versions.size === 1 &&
+    servers.every(
+      ({ mysqld, node }) => !mysqld.flaws.lacksRow && node?.bridge?.status.repair.state === 'idle',
+    )
+  );
+}
+
+function createTable({ cluster, asRoot }: RepairFaultContext, prefix: string): string {
+  const table = `${prefix}${Math.round(cluster.simulation.nowUs)}`;
+  if (cluster.primary !== null) asRoot(cluster.primary, [{ kind: 'create-table', table }]);
+  return table;
+}
+
+/** The primary's disks are lost during the next reseed, before or after its copy has arrived. */
+function losePrimary(context: RepairFaultContext, awaitsCopy: boolean): void {
+  const { cluster } = context;
+  const { machines, primary } = cluster;
+  if (cluster.isHealed) return;
+  const isDue = machines.some(({ node, shelf }) => {
+    const wish = node?.bridge?.repairs.current.wish;
+    return (
+      wish &&
+      (!awaitsCopy ||
+        shelf.held.some(
+          ({ index, takenBy }) => takenBy === wish.primary && index >= wish.fromIndex,
+        ))
+    );
+  });
+  if (isDue && primary !== null) changeMembers('lose-node', { ...context, machine: primary });
+  else cluster.simulation.after(watchUs, () => losePrimary(context, awaitsCopy));
+}

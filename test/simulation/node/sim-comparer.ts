@@ -1,0 +1,67 @@
+import type { AdminServerOptions } from '../../../admin/admin-server.ts';
+import { GtidSet } from '../../../mysql-bridge/binlog/gtid-set.ts';
+import {
+  type CompareReply,
+  type CompareRequest,
+  compareMethod,
+} from '../../../mysql-bridge/compare/compare-protocol.ts';
+import { allMentions, mentionTest } from '../../../mysql-bridge/compare/core/mentions.ts';
+import { tables } from '../clients/workloads.ts';
+import type { SimProcess } from '../kernel/sim-process.ts';
+import { simSchema } from '../mysql/sql-text.ts';
+import type { MysqldHost } from './mysqld-host.ts';
+
+interface ComparedServer extends Pick<AdminServerOptions, 'comparison' | 'local'> {
+  readonly process: SimProcess;
+  readonly mysqld: MysqldHost;
+}
+
+const orders: readonly string[] = ['flush', 'rebuild', 'reseed', 'verified'];
+const notNow: CompareReply = { fault: { kind: 'moment', message: 'its server is not ready' } };
+
+/**
+ * A node's part in a comparison. Orders go to the product. Definitions are those of the engine as
+ * they are now, and rows are equal but for the server's `DataFlaws`.
+ */
+export async function compareReply(
+  request: CompareRequest,
+  server: ComparedServer,
+): Promise<CompareReply> {
+  const { comparison, local, mysqld, process } = server;
+  if (orders.includes(request.name)) return (await comparison?.compare(request)) ?? notNow;
+  // Meanwhile a replica catches up, and further statements may arrive.
+  if (request.name === 'join') await process.clock.delay(100);
+  const { role, appliedIndex } = local.status().mysql;
+  const engine = mysqld.program?.disk.engine;
+  if (engine === undefined || !mysqld.isReady || (role !== 'primary' && role !== 'replica'))
+    return notNow;
+  switch (request.name) {
+    case 'begin':
+      return { answer: { role, method: compareMethod } };
+    case 'hold':
+    case 'lead':
+      return { answer: { gtids: engine.gtids.toString(), index: appliedIndex } };
+    case 'join':
+      return GtidSet.parse(request.with.gtids).subtract(engine.gtids).isEmpty
+        ? { answer: {} }
+        : notNow;
+    case 'objects': {
+      const isWanted = mentionTest(request.with.mentions ?? allMentions);
+      const objects = engine.tables
+        .filter(({ name }) => isWanted(`${simSchema}.${name}`))
+        .map(({ name, comment }) => {
+          const digest = `${comment} ${mysqld.flaws.diverged.includes(name)}`;
+          return { kind: 'table', schema: simSchema, name, digest } as const;
+        });
+      return { answer: { objects } };
+    }
+    case 'nextKey':
+      return { answer: { key: null, columns: [], keyTypes: '' } };
+    case 'hash': {
+      const rows = request.with.table.name === tables.bank && !mysqld.flaws.lacksRow ? 1 : 0;
+      return { answer: { rows, text: String(rows) } };
+    }
+    default:
+      return { answer: {} };
+  }
+}

@@ -1,0 +1,29 @@
+import type { NodeStatus } from '../../cluster/status/node-status.ts';
+import type { BinraftCluster } from './binraft-cluster.ts';
+import { eventually } from './eventually.ts';
+import { connectRoot } from './root-connection.ts';
+
+/** Waits until every node has applied and verified everything, and no repair is pending. */
+export async function untilVerified(cluster: BinraftCluster): Promise<readonly NodeStatus[]> {
+  return await eventually(async () => {
+    const statuses = await cluster.settled();
+    return statuses.every(isVerified) ? statuses : null;
+  }, 'all statements are verified');
+}
+
+export function isVerified({ mysql, raft, verification }: NodeStatus): boolean {
+  if (verification === undefined || mysql.repair?.state !== 'idle') return false;
+  const { disputes = [], retried, unverifiedStatements, verifiedIndex } = verification;
+  return (
+    verifiedIndex >= raft.commitIndex && unverifiedStatements + disputes.length === 0 && !retried
+  );
+}
+
+/** The rows that each node's own server returns, in the order of the nodes. */
+export async function queryEach(cluster: BinraftCluster, sql: string): Promise<readonly unknown[]> {
+  const answers = cluster.nodes.map(async (node) => {
+    await using root = await connectRoot(node);
+    return (await root.query(sql))[0];
+  });
+  return await Promise.all(answers);
+}
