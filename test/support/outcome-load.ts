@@ -39,7 +39,6 @@ const toldByCode: Readonly<Record<string, Told>> = {
 };
 /** How long the sessions run at full speed after a call of `progress`. */
 const hasteMs = 1000;
-const restMs = 100;
 
 export class OutcomeLoad implements AsyncDisposable {
   static readonly kinds: readonly CommandKind[] = commandKinds;
@@ -47,20 +46,27 @@ export class OutcomeLoad implements AsyncDisposable {
   readonly #schema: string;
   readonly #operations: Operation[] = [];
   readonly #sessions: Promise<void>[];
+  readonly #restMs: number;
   #lastId = 0;
   #hastyUntilMs = 0;
   #isStopped = false;
 
-  static async start(cluster: OutcomeCluster, schema: string): Promise<OutcomeLoad> {
+  /** Outside of `progress`, each session pauses for `restMs` between two operations. */
+  static async start(
+    cluster: OutcomeCluster,
+    schema: string,
+    { restMs } = { restMs: 100 },
+  ): Promise<OutcomeLoad> {
     await runOnPrimary(cluster, [
       `CREATE DATABASE IF NOT EXISTS ${schema}`,
       `CREATE TABLE IF NOT EXISTS ${schema}.t (id INT PRIMARY KEY)`,
       `CREATE PROCEDURE IF NOT EXISTS ${schema}.p (n INT) BEGIN INSERT INTO t VALUES (n); INSERT INTO t VALUES (-n); END`,
     ]);
-    return new OutcomeLoad(cluster, schema);
+    return new OutcomeLoad(cluster, schema, restMs);
   }
 
-  private constructor(cluster: OutcomeCluster, schema: string) {
+  private constructor(cluster: OutcomeCluster, schema: string, restMs: number) {
+    this.#restMs = restMs;
     this.#cluster = cluster;
     this.#schema = schema;
     this.#sessions = cluster.nodes.flatMap(({ readWritePort }) =>
@@ -98,7 +104,7 @@ export class OutcomeLoad implements AsyncDisposable {
   async #run(port: number, kind: CommandKind): Promise<void> {
     let connection: Connection | null = null;
     while (!this.#isStopped) {
-      if (connection === null || performance.now() > this.#hastyUntilMs) await delay(restMs);
+      if (connection === null || performance.now() > this.#hastyUntilMs) await delay(this.#restMs);
       connection ??= await this.#connect(port);
       if (connection === null) continue;
       this.#lastId += 1;
