@@ -40,27 +40,26 @@ export async function readApplierFailure(
   connection: SqlConnection,
   options: { readonly timeoutMs: number },
 ): Promise<ApplierFailure | null> {
-  for (const [table, transaction] of applierTables) {
+  const failureIn = async ([table, transaction]: ApplierTable): Promise<ApplierFailure | null> => {
     const sql = `SELECT ${transaction} AS gtid, LAST_ERROR_NUMBER AS number, LAST_ERROR_MESSAGE AS message
       FROM performance_schema.${table} WHERE LAST_ERROR_NUMBER <> 0 ORDER BY LAST_ERROR_TIMESTAMP LIMIT 1`;
     const [row] = await connection.query(sql, options);
-    if (row !== undefined) {
-      const number = Number(textOf(row, 'number'));
-      return applierFailureOf({
-        gtid: textOf(row, 'gtid'),
-        number,
-        message: textOf(row, 'message'),
-      });
-    }
-  }
-  return null;
+    if (row === undefined) return null;
+    const number = Number(textOf(row, 'number'));
+    return applierFailureOf({ gtid: textOf(row, 'gtid'), number, message: textOf(row, 'message') });
+  };
+  // The coordinator repeats a worker's error without what it was about. It is asked first, so that
+  // a worker that fails between the two questions is not missed.
+  const ofCoordinator = await failureIn(coordinator);
+  return (await failureIn(workers)) ?? ofCoordinator;
 }
 
-/** The coordinator reports a worker's error as its own, without what it was about. */
-const applierTables = [
-  ['replication_applier_status_by_worker', 'APPLYING_TRANSACTION'],
-  ['replication_applier_status_by_coordinator', 'PROCESSING_TRANSACTION'],
-] as const;
+type ApplierTable = readonly [name: string, transactionColumn: string];
+const workers: ApplierTable = ['replication_applier_status_by_worker', 'APPLYING_TRANSACTION'];
+const coordinator: ApplierTable = [
+  'replication_applier_status_by_coordinator',
+  'PROCESSING_TRANSACTION',
+];
 
 /** Reads one row of SHOW REPLICA STATUS. */
 export function replicaStatusOf(row: SqlRow): ReplicaStatus {

@@ -118,7 +118,7 @@ export function isCuredByCopy(failure: Pick<ApplierFailure, 'number' | 'error'>)
 }
 
 const place =
-  /^Worker \d+ failed executing transaction '[^']*' at source log .+?, end_log_pos \d+; /;
+  /^Worker \d+ failed executing transaction '[^']*' at (?:source|master) log .*?, end_log_pos \d+; /;
 const ofStatement = /^Error '([\s\S]*)' on query\. Default database: '[^']*'\. Query: '([\s\S]*)'$/;
 const ofRows =
   /^Could not execute (\w+) event on table ([\s\S]+?); ([\s\S]*?)(?:, Error_code: (?:MY-)?\d+)?; handler error [\s\S]*$/;

@@ -21,6 +21,15 @@ test('what MySQL 9.7 says of a statement is taken apart', () => {
   expect(judgeApplierError(failure)).toEqual({ kind: 'server', plugin: 'mysql_no_login' });
 });
 
+test.each(['source log ', 'master log binraft.000000000014'])(
+  'the position of a row event is found after "%s"',
+  (file) => {
+    const message = `Worker 1 failed executing transaction '${gtid}' at ${file}, end_log_pos 7; Could not execute Delete_rows event on table shop.t; Can't find record in 't', Error_code: 1032; handler error HA_ERR_KEY_NOT_FOUND; the event's ${file}, end_log_pos 7`;
+
+    expect(applierFailureOf({ gtid, number: 1032, message }).position).toBe(7);
+  },
+);
+
 test('what it says of rows is taken apart, and what has another form is kept whole', () => {
   const rows = `${place}Could not execute Delete_rows event on table shop.t; Can't find record in 't', Error_code: 1032; handler error HA_ERR_KEY_NOT_FOUND; the event's source log FIRST, end_log_pos 1881`;
 
