@@ -45,6 +45,8 @@ export interface AppliedTable {
 const identifier = '(?:`[^`]*`)+';
 const text = String.raw`'(?:[^'\\]|\\.)*'`;
 const quoted = new RegExp(`${identifier}|${text}`, 'gs');
+const introduced = new RegExp(`${identifier}|${text}|(_[a-z0-9]+)(${text})`, 'gs');
+const escapes: Readonly<Record<string, string>> = { 0: '\0', n: '\n', r: '\r', Z: '\x1a' };
 
 /** A line, and the same with the contents of all quotes blanked out, for searching. */
 interface Line {
@@ -53,8 +55,8 @@ interface Line {
 }
 
 /** `schema` is quoted. */
-export function parseAppliedTable(schema: string, definition: string): AppliedTable {
-  const [first, ...lines] = linesOf(definition);
+export function parseAppliedTable(schema: string, definition: Uint8Array): AppliedTable {
+  const [first, ...lines] = linesOf(decoded(definition));
   const columns = lines.flatMap((line) => columnOf(line) ?? []);
   const indexes = lines.flatMap((line) => indexOf(line, columns) ?? []);
   const key = indexes.find(
@@ -90,6 +92,17 @@ export function columnsIn(sql: string, columns: readonly AppliedColumn[]): reado
 
 function namesIn(sql: string): readonly string[] {
   return (sql.match(quoted) ?? []).filter((found) => found.startsWith('`'));
+}
+
+/** A definition is UTF-8, except for literals such as `_latin1'…'`. Those become hexadecimal. */
+function decoded(definition: Uint8Array): string {
+  const asHex = (found: string, charset = '', literal = ''): string => {
+    if (!/[\x80-\xff]/.test(literal)) return found;
+    const bytes = literal.slice(1, -1).replaceAll(/\\(.)/gs, (_, one) => escapes[one] ?? one);
+    return `${charset} x'${Buffer.from(bytes, 'latin1').toString('hex')}'`;
+  };
+  const raw = Buffer.from(definition).toString('latin1');
+  return Buffer.from(raw.replaceAll(introduced, asHex), 'latin1').toString();
 }
 
 function linesOf(definition: string): readonly Line[] {

@@ -101,9 +101,11 @@ export class ApplierCatalog {
   /** A table that the server cannot show is left to the applier, which reports the same error. */
   async #definitionOf({ schema, name }: TableName): Promise<AppliedTable | null> {
     try {
-      await this.#ask(showInvisibleKeysSql);
+      await this.#ask(showExactlySql);
       const [row] = await this.#ask(`SHOW CREATE TABLE ${quoteName(schema)}.${quoteName(name)}`);
-      return parseAppliedTable(quoteName(schema), textOf(row, 'Create Table'));
+      const definition = row?.['Create Table'];
+      if (!(definition instanceof Uint8Array)) return null;
+      return parseAppliedTable(quoteName(schema), definition);
     } catch (thrown) {
       if (isRefusal(thrown)) return null;
       throw thrown;
@@ -111,8 +113,8 @@ export class ApplierCatalog {
   }
 }
 
-const showInvisibleKeysSql =
-  'SET sql_quote_show_create = ON /*!80030 , show_gipk_in_create_table_and_information_schema = ON */';
+const showExactlySql =
+  'SET character_set_results = binary /*!80030 , show_gipk_in_create_table_and_information_schema = ON */';
 const childrenSql = `SELECT 1 FROM information_schema.REFERENTIAL_CONSTRAINTS
   WHERE UNIQUE_CONSTRAINT_SCHEMA = ? AND REFERENCED_TABLE_NAME = ? LIMIT 1`;
 const triggersSql = `SELECT 1 FROM information_schema.TRIGGERS

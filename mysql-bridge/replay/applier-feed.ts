@@ -39,7 +39,7 @@ export class ApplierFeed implements EventFeed {
     if (transaction === 'replaced') return;
     for (const slice of this.#reader.read(payload)) await this.#take(slice, transaction);
     if (payload.isFinal) {
-      transaction.sendStatement(null);
+      transaction.sendStatement();
       if (transaction.hasStatement) catalog.expect(GtidSet.of(payload.gtid));
       this.#transaction = null;
     }
@@ -59,7 +59,8 @@ export class ApplierFeed implements EventFeed {
     const decision = await decisionOf(payload.gtid, index);
     if (decision === null) {
       const careful = carefulTryOf(payload.gtid);
-      const mayUseSql = careful !== null || catalog.mayNeedSql(payload.events);
+      const mayUseSql =
+        careful === null ? catalog.mayNeedSql(payload.events) : careful.form.sql !== 'never';
       return new FedTransaction(this.#options, index, { careful, mayUseSql });
     }
     for (const event of replacementEvents(payload.events, decision)) {

@@ -103,17 +103,21 @@ export function sqlEvent(begin: Buffer, sql: string, rowsFlags: number): Uint8Ar
   ]);
 }
 
-/** A statement under the settings of the transaction's BEGIN, except for those given. */
+export function withZone(statement: Buffer, zone: string): Uint8Array {
+  return queryEvent(statement, null, [[StatusCode.timeZone, zoneValue(zone)]]);
+}
+
+/** A copy of a QUERY event with some other settings, and with other SQL unless that is null. */
 function queryEvent(
-  begin: Buffer,
-  sql: string,
+  like: Buffer,
+  sql: string | null,
   settings: readonly (readonly [code: number, value: Uint8Array])[],
 ): Uint8Array {
-  const query = queryOf(begin);
+  const query = queryOf(like);
   const statusVariables = settings.reduce(
     (variables, [code, value]) => withStatusValue(variables, code, value),
     query.statusVariables,
   );
-  const body = { ...query, statusVariables, statement: utf8(sql) };
-  return encodeEvent({ header: decodeEventHeader(begin), body });
+  const body = { ...query, statusVariables, statement: sql === null ? query.statement : utf8(sql) };
+  return encodeEvent({ header: decodeEventHeader(like), body });
 }

@@ -1,11 +1,12 @@
+import { noRowDeleted } from './delete-by-sql.ts';
 import { zoneOffsets } from './settings/row-settings.ts';
 
 /** How a transaction is sent again after an applier has refused it. */
 export interface CarefulForm {
   /** Deletes that missed their row after a cascade, by the position that their event was given. */
   readonly omitted: readonly number[];
-  /** Rows of keyless tables are found by SQL. */
-  readonly isBySql: boolean;
+  /** Whether rows of keyless tables are found by SQL. */
+  readonly sql: 'where-needed' | 'always' | 'never';
   /** The time zone for functional indexes; null for the likeliest one. */
   readonly zone: string | null;
 }
@@ -25,7 +26,7 @@ export interface RowRefusal {
 
 /** In a careful form, only a delete that may be omitted has a position above this one. */
 export const ordinaryPosition = 4;
-export const firstCarefulForm: CarefulForm = { omitted: [], isBySql: false, zone: null };
+export const firstCarefulForm: CarefulForm = { omitted: [], sql: 'where-needed', zone: null };
 
 const rowNotFound = 1032;
 const duplicateKey = 1062;
@@ -43,8 +44,10 @@ export function nextCarefulForm(
     number === rowNotFound && position > ordinaryPosition && !omitted.includes(position);
   if (isMissedDelete && omitted.length < omittedMax)
     return { ...form, omitted: [...omitted, position] };
-  if (number === rowNotFound && choices.hasKeylessRows && !form.isBySql)
-    return { ...form, isBySql: true };
+  if (number === rowNotFound && choices.hasKeylessRows && form.sql === 'where-needed')
+    return { ...form, sql: 'always' };
+  // The row is really missing. The applier's own error says so better than that of our statement.
+  if (number === noRowDeleted && form.sql !== 'never') return { ...form, sql: 'never' };
   const zone = zones[zones.indexOf(form.zone ?? '') + 1];
   if (number === duplicateKey && choices.hasHiddenValues && zone !== undefined)
     return { ...form, zone };
@@ -52,11 +55,11 @@ export function nextCarefulForm(
 }
 
 /** For the node's log. */
-export function carefulFormText({ omitted, isBySql, zone }: CarefulForm): string {
+export function carefulFormText({ omitted, sql, zone }: CarefulForm): string {
   return [
     'rows in the order of the primary',
     ...(omitted.length > 0 ? [`deletes left to a cascade: ${omitted.length}`] : []),
-    ...(isBySql ? ['keyless rows found by SQL'] : []),
+    ...(sql === 'always' ? ['keyless rows found by SQL'] : []),
     ...(zone === null ? [] : [`time zone ${zone}`]),
   ].join('; ');
 }

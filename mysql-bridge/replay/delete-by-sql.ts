@@ -7,7 +7,8 @@ import type { FedTable, RowsHead } from './fed-table.ts';
 // Where an applier cannot find a row of a keyless table, a DELETE statement can. An update becomes
 // that statement and a row event that inserts the new row, so no value is stored by way of text.
 
-/** Fails with error 1242 unless the statement before it has deleted one row. */
+export const noRowDeleted = 1242;
+/** Fails with that error unless the statement before it has deleted one row. */
 export const oneRowDeletedSql = 'DO (SELECT 1 UNION ALL SELECT 2 FROM DUAL WHERE ROW_COUNT() <> 1)';
 
 const comparedAsNumbers: readonly number[] = [
@@ -21,7 +22,6 @@ const comparedAsNumbers: readonly number[] = [
   BinlogType.decimal,
   BinlogType.year,
   BinlogType.enum,
-  BinlogType.set,
   BinlogType.bit,
 ];
 
@@ -52,8 +52,12 @@ export function deleteSql({ definition, columns }: FedTable, values: RowValues):
     const defined = definition?.columns[at];
     if (defined === undefined || defined.generated?.isStored === false) return [];
     const value = values[at] ?? null;
-    if (value === null || comparedAsNumbers.includes(column.type))
-      return [`${defined.name} <=> ${rowLiteral(column, value)}`];
+    if (value === null) return [`${defined.name} IS NULL`];
+    if (comparedAsNumbers.includes(column.type))
+      return [`${defined.name} = ${rowLiteral(column, value)}`];
+    // A SET would be compared as a signed number.
+    if (column.type === BinlogType.set)
+      return [`CAST(${defined.name} AS UNSIGNED) = ${rowLiteral(column, value)}`];
     // The log leaves out the zeros with which a BINARY value is padded.
     const isPadded = defined.type.startsWith('binary');
     const stored = isPadded ? Buffer.concat([value], column.precision) : value;

@@ -1,6 +1,5 @@
 import { BytesError, fromUtf8 } from '../../base/bytes.ts';
 import type { Clock } from '../../base/clock.ts';
-import { decodeEvent } from '../binlog/event-codec.ts';
 import { type EventHeader, eventHeaderBytes } from '../binlog/event-header.ts';
 import { EventType } from '../binlog/event-types.ts';
 import type { QueryEvent } from '../binlog/statement-events.ts';
@@ -10,6 +9,7 @@ import type { FeedOutput } from '../source/event-feed.ts';
 import type { ApplierCatalog } from './applier-catalog.ts';
 import { bodyOf, gtidEventForSql, headWithFlags, queryOf, rowsFlagsOf } from './built-events.ts';
 import type { RowsHead } from './fed-table.ts';
+import { HeldStatement } from './held-statement.ts';
 import { PassingEvent } from './passing-event.ts';
 import { type RewriteForm, RowRewriter } from './row-rewriter.ts';
 import {
@@ -19,13 +19,14 @@ import {
   type RowSettings,
 } from './settings/row-settings.ts';
 import type { SettingsFinder } from './settings/settings-finder.ts';
-import { prepareStatement } from './statements/prepare-statement.ts';
+import type { ZoneHints } from './settings/zone-hints.ts';
 
 /** What the transactions of one feed share. */
 export interface FeedParts {
   readonly output: FeedOutput;
   readonly catalog: ApplierCatalog;
   readonly finder: SettingsFinder;
+  readonly hints: ZoneHints;
   readonly clock: Clock;
   readonly applierVersion: number;
   /** Asks for a comparison of this table with the other nodes, before its rows are sent. */
@@ -41,6 +42,7 @@ const readableRows: readonly number[] = [
 ];
 const rowTypes: readonly number[] = [...readableRows, EventType.partialUpdateRows];
 const gtidTypes: readonly number[] = [EventType.gtid, EventType.gtidTagged];
+const noEvent = Buffer.alloc(0);
 const noBegin = { statusVariables: new Uint8Array(), threadId: 0 };
 
 /** Prepares the events of one transaction for an applier, and writes them. */
@@ -49,14 +51,13 @@ export class FedTransaction {
   readonly #index: number;
   readonly #form: RewriteForm;
   readonly #compared: number[] = [];
-  #gtidEvent: Buffer | null = null;
+  #gtidEvent: Buffer = noEvent;
   /** Null before BEGIN. */
   #rewriter: RowRewriter | null = null;
   #begin: Pick<QueryEvent, 'statusVariables' | 'threadId'> = noBegin;
   /** BEGIN has all settings of the next row. That can be true only of the first row. */
   #areSettingsLogged = false;
-  /** A statement waits for the next event, because `CREATE TABLE … SELECT` needs its table map. */
-  #statement: Buffer | null = null;
+  #statement: HeldStatement | null = null;
   #hasStatement = false;
 
   constructor(parts: FeedParts, index: number, form: RewriteForm) {
@@ -75,17 +76,18 @@ export class FedTransaction {
     if (type === EventType.tableMap || gtidTypes.includes(type)) return true;
     if (eventSize > readBytesMax) return false;
     const head = readableRows.includes(type) ? this.#headOf(type, start) : null;
-    return type === EventType.query || (head !== null && this.#rewriter?.needsRows(head) === true);
+    if (head === null) return type === EventType.query;
+    return Boolean(this.#statement?.createdWithoutZone) || this.#rewriter?.needsRows(head) === true;
   }
 
   async take(header: EventHeader, event: Buffer): Promise<void> {
     const { type } = header;
     const { catalog } = this.#parts;
-    this.sendStatement(type === EventType.tableMap ? event : null);
     if (type === EventType.query) this.#takeQuery(event);
     else if (readableRows.includes(type)) await this.#takeRows(header, event);
     else if (type === EventType.tableMap && this.#rewriter !== null) {
       const table = catalog.cached(event) ?? (await catalog.load(event));
+      this.#statement?.takeTableMap(table);
       for (const map of this.#rewriter.map(table)) this.#send(map);
     } else if (gtidTypes.includes(type)) {
       this.#gtidEvent = event;
@@ -95,7 +97,7 @@ export class FedTransaction {
 
   /** Sends the first bytes of an event that is not read, and returns where the rest must go. */
   async pass({ type, eventSize }: EventHeader, start: Buffer): Promise<PassingEvent> {
-    this.sendStatement(null);
+    this.sendStatement();
     this.#hasStatement ||= type === EventType.query;
     const head = rowTypes.includes(type) ? this.#headOf(type, start) : null;
     let changed: Buffer | null = null;
@@ -113,27 +115,24 @@ export class FedTransaction {
   }
 
   /** Sends the statement that waits, if there is one. */
-  sendStatement(tableMap: Buffer | null): void {
-    if (this.#statement === null) return;
-    const { applierVersion } = this.#parts;
-    const first = this.#gtidEvent && decodeEvent(this.#gtidEvent).body;
-    const sourceVersion = first?.kind === 'gtid' ? first.immediateServerVersion : applierVersion;
-    this.#send(prepareStatement(this.#statement, { sourceVersion, applierVersion, tableMap }));
+  sendStatement(): void {
+    if (this.#statement !== null) this.#send(this.#statement.prepared(this.#parts.applierVersion));
     this.#statement = null;
   }
 
   #takeQuery(event: Buffer): void {
     const { statement, statusVariables, threadId } = queryOf(event);
+    this.sendStatement();
     this.#rewriter?.forgetSettings();
     const words = fromUtf8(statement.subarray(0, 10));
     if (!/^(?:BEGIN|COMMIT|ROLLBACK|SAVEPOINT|XA)\b/.test(words)) {
-      this.#statement = event;
+      this.#statement = new HeldStatement(event, this.#gtidEvent);
       this.#hasStatement = true;
       return;
     }
     if (this.#rewriter === null) {
       const zone = loggedZoneOf(statusVariables);
-      if (zone !== null) this.#parts.finder.noteZone(threadId, zone);
+      if (zone !== null) this.#parts.hints.note(threadId, zone);
       this.#begin = { statusVariables, threadId };
       this.#areSettingsLogged = zone !== null;
       this.#rewriter = new RowRewriter(event, this.#form);
@@ -149,6 +148,7 @@ export class FedTransaction {
       await this.pass(header, event);
       return;
     }
+    await this.#sendCreation(head, rows);
     if (this.#form.careful !== null) await this.#compare(head);
     const settings = await this.#settingsOf(head, rows);
     this.#areSettingsLogged = false;
@@ -159,30 +159,44 @@ export class FedTransaction {
     }
   }
 
+  /** Sends the `CREATE TABLE … SELECT` that these rows belong to, if it is still held. */
+  async #sendCreation(head: RowsHead, rows: EventRows): Promise<void> {
+    const created = this.#statement?.createdWithoutZone ?? null;
+    if (created !== null) {
+      const likely = await this.#likelySettings(head);
+      const question = { ...created, type: head.type, rows, likely, pause: () => this.#pause() };
+      this.#statement?.setZone(await this.#parts.finder.findCommonZone(question));
+    }
+    this.sendStatement();
+  }
+
   async #settingsOf(head: RowsHead, rows: EventRows): Promise<readonly ImageSettings[] | null> {
     const { type, table } = head;
     const { definition, computed } = table;
     if (definition === null || computed === null) return null;
-    const likely = await this.#likelySettings();
+    const likely = await this.#likelySettings(head);
     const isLoneInsert = type === EventType.writeRows && rows.count === 1;
     if (this.#areSettingsLogged && isLoneInsert) return [{ before: likely, after: likely }];
     const { finder } = this.#parts;
     const question = { definition, computed, type, rows, likely, pause: () => this.#pause() };
     const { settings, isExact } = await finder.find(question);
     if (!isExact) await this.#compare(head);
-    finder.noteZone(this.#begin.threadId, (settings.at(-1)?.after ?? likely).zone);
     return settings;
   }
 
   async #unverifiedSettings(head: RowsHead): Promise<RowSettings | null> {
     if (head.table.computed === null) return null;
     if (head.table.computed.usesZone && !this.#areSettingsLogged) await this.#compare(head);
-    return await this.#likelySettings();
+    return await this.#likelySettings(head);
   }
 
-  async #likelySettings(): Promise<RowSettings> {
+  async #likelySettings({ table }: RowsHead): Promise<RowSettings> {
+    const { finder, hints } = this.#parts;
     const { statusVariables, threadId } = this.#begin;
-    const zone = this.#form.careful?.form.zone ?? (await this.#parts.finder.likelyZoneOf(threadId));
+    const name = table.definition?.name ?? '';
+    const tried = this.#form.careful?.form.zone ?? null;
+    const zone = tried ?? (await finder.likelyZone(threadId, name));
+    if (this.#areSettingsLogged || tried !== null) hints.note(name, zone);
     return loggedSettingsOf(statusVariables, zone);
   }
 

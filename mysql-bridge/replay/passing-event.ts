@@ -4,13 +4,13 @@ import type { FeedOutput } from '../source/event-feed.ts';
 
 /** Sends an event on while it arrives, so that a row of a gigabyte is never held in memory. */
 export class PassingEvent {
-  readonly #output: FeedOutput;
+  readonly #output: Pick<FeedOutput, 'write'>;
   /** Bytes before the checksum that are still to come. */
   #left: number;
   /** The checksum so far; null if the event is unchanged and keeps its own. */
   #checksum: number | null;
 
-  constructor(output: FeedOutput, size: number, isChanged: boolean) {
+  constructor(output: Pick<FeedOutput, 'beginEvent' | 'write'>, size: number, isChanged: boolean) {
     this.#output = output;
     this.#left = size - eventChecksumBytes;
     this.#checksum = isChanged ? 0 : null;

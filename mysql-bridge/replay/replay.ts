@@ -13,8 +13,10 @@ import { ApplierFeed } from './applier-feed.ts';
 import type { ApplierSql } from './applier-sql.ts';
 import { carefulFormText, firstCarefulForm, nextCarefulForm } from './careful-form.ts';
 import type { ReplayDecision, ReplayDecisions } from './decisions/decision.ts';
+import { noRowDeleted } from './delete-by-sql.ts';
 import type { CarefulTry } from './row-rewriter.ts';
 import { SettingsFinder } from './settings/settings-finder.ts';
+import { ZoneHints } from './settings/zone-hints.ts';
 
 export interface ReplayOptions {
   /** A new connection to the server that is fed. */
@@ -40,6 +42,7 @@ export class Replay {
   /** By GTID. After a restart, the applier's refusals lead to the same forms again. */
   readonly #careful = new Map<string, CarefulTry>();
   readonly #spatialNames = new Set<string>();
+  readonly #hints = new ZoneHints();
   readonly #followed = new WeakSet<ReplayDecision>();
 
   constructor(options: ReplayOptions) {
@@ -64,7 +67,8 @@ export class Replay {
       clock,
       compare,
       close,
-      finder: new SettingsFinder(ask, clock),
+      hints: this.#hints,
+      finder: new SettingsFinder(ask, this.#hints, clock),
       applierVersion: versionNumber(version),
       carefulTryOf: (gtid) =>
         this.#careful.size === 0 ? null : (this.#careful.get(formatGtid(gtid)) ?? null),
@@ -82,7 +86,7 @@ export class Replay {
     decisions.update().catch(endOnAssertion);
     const decision = decisions.known.get(gtid);
     if (decision !== undefined) return !this.#followed.has(decision);
-    const isOfStatement = position === undefined && statement !== '';
+    const isOfStatement = position === undefined && statement !== '' && number !== noRowDeleted;
     if (isOfStatement) return false;
     const tried = this.#careful.get(gtid);
     const form =

@@ -214,7 +214,7 @@ export class RowRewriter {
 
   #isBySql(head: RowsHead): boolean {
     if (!this.#mayUseSql) return false;
-    const isWanted = this.#careful?.form.isBySql === true || isSearchedBySpatialIndex(head.table);
+    const isWanted = this.#careful?.form.sql === 'always' || isSearchedBySpatialIndex(head.table);
     return isWanted && mayDeleteBySql({ ...head, flags: this.flagsFor(head) });
   }
 

@@ -17,6 +17,7 @@ export async function startFedPair() {
   const { version } = installation;
   const { adminPort, socketPath } = server;
   const decisions = new Map();
+  const replaced: string[] = [];
   const compared = new Set<string>();
   const endpoint = { kind: 'port', port: adminPort } as const;
   const replay = new Replay({
@@ -24,7 +25,7 @@ export async function startFedPair() {
     version,
     decisions: { known: decisions, update: () => Promise.resolve() },
     compare: (_, { name }) => Promise.resolve(void compared.add(name)),
-    onReplaced: () => Promise.resolve(),
+    onReplaced: (_, { gtid }) => Promise.resolve(void replaced.push(gtid)),
     clock,
     logger: silentLogger,
   });
@@ -72,7 +73,7 @@ export async function startFedPair() {
 
   const kept = closers.move();
   const close = () => kept.disposeAsync();
-  return { run, decisions, source, onPrimary, onReplica, version, close };
+  return { run, decisions, replaced, source, onPrimary, onReplica, version, close };
 }
 
 /** The first statements of a session that needs an empty schema. */

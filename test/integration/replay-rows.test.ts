@@ -1,6 +1,14 @@
+import fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { parseDecision } from '../../mysql-bridge/replay/decisions/decision.ts';
+import { columnKinds } from '../changes/column-arbitraries.ts';
+import { database } from '../oracle/statement.ts';
 import { casesBySubject } from '../replay/cases.ts';
 import { inEmptySchema, startFedPair } from './fed-pair.ts';
+import { scalar } from './source-support.ts';
+import '../support/property-seed.ts';
+
+// A real replica behind the feed, compared with its primary after each session.
 
 let pair: Awaited<ReturnType<typeof startFedPair>>;
 beforeAll(async () => {
@@ -20,4 +28,201 @@ describe.each(rowSubjects)('%s', (_, cases) => {
       expect(await pair.run([...inEmptySchema, ...statements])).toEqual(atOnce);
     },
   );
+});
+
+const run = (...statements: readonly string[]) => pair.run([...inEmptySchema, ...statements]);
+const logsCascades = () => Number.parseInt(pair.version, 10) >= 9;
+const numbers = (count: number) =>
+  `JSON_TABLE(CONCAT('[0', REPEAT(',0', ${count - 1}), ']'), '$[*]' COLUMNS (n FOR ORDINALITY)) AS s`;
+const afterOtherWrite = (...statements: readonly string[]) => [
+  'CREATE TABLE other (id INT PRIMARY KEY)',
+  'BEGIN',
+  'INSERT INTO other VALUES (1)',
+  ...statements,
+  'COMMIT',
+];
+const family = (key = 'INT') => [
+  `CREATE TABLE p (id ${key} PRIMARY KEY, photo LONGBLOB)`,
+  `CREATE TABLE c (id INT PRIMARY KEY, p ${key}, FOREIGN KEY (p) REFERENCES p (id) ON DELETE CASCADE)`,
+];
+
+describe('large events', () => {
+  test('a row that is too large to be read is stored literally too', async () => {
+    const result = await run(
+      ...family(),
+      "INSERT INTO p VALUES (1, REPEAT('x', 20000000))",
+      'INSERT INTO c VALUES (11, 1)',
+      "REPLACE INTO p VALUES (1, 'small')",
+    );
+    expect(result).toEqual(atOnce);
+  });
+
+  test('thousands of unique values are shifted in the order of the primary', async () => {
+    const result = await run(
+      'CREATE TABLE t (pos INT UNIQUE, filler TEXT)',
+      `INSERT INTO t SELECT n, REPEAT('x', 200) FROM ${numbers(5000)}`,
+      'UPDATE t SET pos = pos + 1 ORDER BY pos DESC',
+    );
+    expect(result).toEqual(atOnce);
+  });
+
+  test.each(['+05:45', '-13:59'])('thousands of days come out as in the zone %s', async (zone) => {
+    const result = await run(
+      'CREATE TABLE t (id INT PRIMARY KEY, at TIMESTAMP NULL, day DATE AS (DATE(at)) STORED)',
+      `SET time_zone = '${zone}'`,
+      ...afterOtherWrite(
+        `INSERT INTO t (id, at) SELECT n, '2026-01-01' + INTERVAL n MINUTE FROM ${numbers(3000)}`,
+      ),
+    );
+    expect(result).toEqual(atOnce);
+  });
+});
+
+describe('definitions', () => {
+  test('rows are read with the definition that their table had at that time', async () => {
+    const result = await run(
+      "SET time_zone = '+03:00'",
+      'CREATE TABLE t (id INT PRIMARY KEY, at TIMESTAMP NULL, hour INT)',
+      "INSERT INTO t VALUES (1, '2026-01-02 01:00', 1)",
+      'ALTER TABLE t MODIFY hour INT AS (HOUR(at)) STORED',
+      "SET time_zone = '-07:00'",
+      ...afterOtherWrite("INSERT INTO t (id, at) VALUES (2, '2026-01-02 02:00')"),
+      'ALTER TABLE t MODIFY hour INT',
+    );
+    expect(result).toEqual(atOnce);
+  });
+
+  test('names and comments that look like SQL stay text', async () => {
+    const at = "`a``t?\n  KEY '`";
+    const result = await run(
+      `CREATE TABLE t (id INT PRIMARY KEY COMMENT 'GENERATED ALWAYS AS (\\') STORED', ${at} TIMESTAMP NULL,
+        kind ENUM(')', '\`', 'é') DEFAULT 'é',
+        label VARCHAR(40) AS (CONCAT(kind, ' ü? ', HOUR(${at}))) STORED) CHARSET latin1`,
+      "SET time_zone = '+11:00'",
+      ...afterOtherWrite(`INSERT INTO t (id, ${at}) VALUES (1, '2026-01-02 01:00')`),
+      `ALTER TABLE t MODIFY label VARCHAR(40)`,
+      `ALTER TABLE t DROP ${at}`,
+    );
+    expect(result).toEqual(atOnce);
+  });
+
+  test.each(['', ', PRIMARY KEY (id, day)'])(
+    'a row is found by a day of one zone, and stored with a day of another%s',
+    async (key) => {
+      const result = await run(
+        `CREATE TABLE t (id INT, at TIMESTAMP NULL, day DATE AS (DATE(at)) STORED${key})`,
+        "SET time_zone = '+09:00'",
+        "INSERT INTO t (id, at) VALUES (1, '2026-01-02 01:00'), (2, '2026-01-02 23:00')",
+        "SET time_zone = '-05:00'",
+        'UPDATE t SET id = id + 10',
+      );
+      expect(result).toEqual(atOnce);
+    },
+  );
+
+  test('CREATE TABLE … SELECT computes its columns as the primary did', async () => {
+    const result = await run(
+      'CREATE TABLE s (id INT PRIMARY KEY, at TIMESTAMP NULL)',
+      "INSERT INTO s VALUES (1, '2026-01-01 20:00')",
+      "SET time_zone = '+10:00'",
+      'CREATE TABLE t (at TIMESTAMP NULL, hour INT AS (HOUR(at)) STORED) SELECT at FROM s',
+    );
+    expect(result).toEqual(atOnce);
+  });
+
+  test('SQL finds a row by values of every type, beside a SPATIAL index', async () => {
+    const characterSets = ['utf8mb4', 'latin1', 'utf16', 'sjis', 'binary'];
+    const column = columnKinds({ characterSets, hasVectors: logsCascades() }).chain(
+      ({ type, value }) => fc.tuple(fc.constant(type), value, fc.option(value, { nil: 'NULL' })),
+    );
+    const columns = fc.array(column, { minLength: 10, maxLength: 20 });
+    const property = fc.asyncProperty(columns, async (all) => {
+      const row = (at: number) => `(POINT(1, 2), 0, ${all.map((one) => one[at])})`;
+      const result = await run(
+        "SET sql_mode = ''",
+        `CREATE TABLE t (g POINT NOT NULL, n INT, ${all.map(([type], at) => `c${at} ${type}`)}, SPATIAL (g))`,
+        `INSERT INTO t VALUES ${[1, 2, 1].map(row)}`,
+        'UPDATE t SET n = 1',
+        'DELETE FROM t LIMIT 1',
+      );
+      expect(result).toEqual(atOnce);
+    });
+    await fc.assert(property, { numRuns: 25, endOnFailure: true });
+  });
+});
+
+describe('careful forms', () => {
+  const careful = (retried: readonly number[], ...compared: readonly string[]) => ({
+    ...atOnce,
+    retried,
+    compared,
+  });
+
+  test('a row that one large event changes again and again is retried in order', async () => {
+    const result = await run(
+      'CREATE TABLE t (n INT)',
+      'INSERT INTO t VALUES (0)',
+      'CREATE FUNCTION put(v INT) RETURNS INT DETERMINISTIC BEGIN UPDATE t SET n = v; RETURN 1; END',
+      `SELECT put(n * (n % 2)) FROM ${numbers(301)}`,
+    );
+    expect(result).toEqual(careful([1032], 't'));
+  });
+
+  test('a delete that an unlogged cascade through a third table has done is left out', async () => {
+    const result = await run(
+      ...family(),
+      'CREATE TABLE g (id INT PRIMARY KEY, c INT, FOREIGN KEY (c) REFERENCES c (id) ON DELETE CASCADE)',
+      'INSERT INTO p (id) VALUES (1)',
+      'INSERT INTO c VALUES (11, 1)',
+      'INSERT INTO g VALUES (111, 11)',
+      'DELETE p, g FROM p, g WHERE p.id = 1 AND g.id = 111',
+    );
+    expect(result).toEqual(logsCascades() ? atOnce : careful([1032, 1032], 'p', 'g'));
+  });
+
+  test('other time zones are tried for a unique functional index', async () => {
+    await run(
+      'CREATE TABLE t (at TIMESTAMP NULL, UNIQUE ((DATE(at))))',
+      'INSERT INTO t SELECT NOW()',
+    );
+    const result = await pair.run([
+      `USE ${database}`,
+      "SET time_zone = '+01:00'",
+      ...afterOtherWrite("INSERT INTO t VALUES ('2020-01-01 23:30'), ('2020-01-02 00:30')"),
+    ]);
+    expect(result).toEqual(careful([1062, 1062, 1062], 'other', 't'));
+  });
+
+  test.each([
+    ['id INT PRIMARY KEY', 'DELETE FROM t'],
+    ['id INT', 'DELETE FROM t'],
+    ['id INT', 'UPDATE t SET id = 2'],
+  ])('no form hides a row that the replica really lacks: (%s), %s', async (column, change) => {
+    const { stopped } = await run(
+      `CREATE TABLE t (${column})`,
+      'SET sql_log_bin = 0',
+      'INSERT INTO t VALUES (1)',
+      'SET sql_log_bin = 1',
+      change,
+    );
+    expect(stopped).toEqual(["1032 Can't find record in 't'"]);
+  });
+});
+
+describe('replacements', () => {
+  test.each([
+    [
+      "INSERT INTO t VALUES (1, 'é;'), (2, REPEAT('x', 3000000))",
+      `INSERT INTO ${database}.t VALUES (1, 'é;'); -- and\nINSERT INTO ${database}.t VALUES (2, REPEAT('x', 3000000));`,
+    ],
+    ['ALTER TABLE t ADD at TIMESTAMP', `ALTER TABLE ${database}.t ADD COLUMN at TIMESTAMP;`],
+  ])('other SQL has the effect of %s', async (original, sql) => {
+    await run('CREATE TABLE t (id INT PRIMARY KEY, text LONGTEXT)');
+    const executed = await scalar(pair.onPrimary, 'SELECT @@gtid_executed');
+    const next = executed.replace(/:1-(\d+)$/, (_, last) => `:${Number(last) + 1}`);
+    pair.decisions.set(next, parseDecision(next, sql));
+
+    expect(await pair.run([`USE ${database}`, original])).toEqual(atOnce);
+    expect(pair.replaced).toContain(next);
+  });
 });

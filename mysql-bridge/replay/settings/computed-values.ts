@@ -18,7 +18,7 @@ export interface ComputedValues {
 }
 
 const zoneFunctions = /from_unixtime\(|unix_timestamp\(/;
-const localeFunctions = /monthname\(|dayname\(|(?:date_format|from_unixtime)\(.*%[MWab]/s;
+const localeFunctions = /monthname\(|dayname\(|(?:date_format|from_unixtime)\(.*(?:%[MWab]| x')/s;
 
 /** Null if the table computes nothing from dates or times. */
 export function computedValuesOf(table: AppliedTable): ComputedValues | null {

@@ -25,6 +25,10 @@ export class SampleBatch {
     return !misfits.has(this.#numbers.get(sample) ?? 0);
   }
 
+  async fitsAll(settings: RowSettings): Promise<boolean> {
+    return (await this.#try(settings, 0, this.#numbers.size)).size === 0;
+  }
+
   async fitsAlone(sample: string, settings: RowSettings): Promise<boolean> {
     const number = this.#numbers.get(sample) ?? 0;
     return (await this.#try(settings, number, number + 1)).size === 0;

@@ -15,6 +15,7 @@ import {
 } from './row-settings.ts';
 import { SampleBatch } from './sample-batch.ts';
 import { type RowSamples, SettingsProbe, samplesOf } from './settings-probe.ts';
+import type { ZoneHints } from './zone-hints.ts';
 
 export interface SettingsQuestion {
   readonly definition: AppliedTable;
@@ -52,7 +53,6 @@ const probesMax = 64;
 const fittingMax = 256;
 const fittingBytesMax = 256;
 const foundMax = 8;
-const sessionsMax = 4096;
 const searchPauseMs = 60_000;
 
 /**
@@ -64,29 +64,22 @@ export class SettingsFinder {
   readonly #ask: ApplierSql;
   readonly #clock: Clock;
   readonly #probes = new Map<AppliedTable, OpenProbe>();
-  readonly #zoneBySession = new Map<number, string>();
-  #lastZone: string | null = null;
+  readonly #hints: ZoneHints;
+  #defaultZone: string | null = null;
   #serial = 0;
 
-  constructor(ask: ApplierSql, clock: Clock) {
+  constructor(ask: ApplierSql, hints: ZoneHints, clock: Clock) {
     this.#ask = ask;
+    this.#hints = hints;
     this.#clock = clock;
   }
 
-  /** Notes that a session of the source has used this time zone. */
-  noteZone(session: number, zone: string): void {
-    if (!isPlainZone(zone)) return;
-    if (this.#zoneBySession.size >= sessionsMax) this.#zoneBySession.clear();
-    this.#zoneBySession.set(session, zone);
-    this.#lastZone = zone;
-  }
-
-  async likelyZoneOf(session: number): Promise<string> {
-    if (this.#lastZone === null) {
-      const [row] = await this.#ask('SELECT @@GLOBAL.time_zone AS zone');
-      this.noteZone(session, textOf(row, 'zone'));
-    }
-    return this.#zoneBySession.get(session) ?? this.#lastZone ?? '+00:00';
+  async likelyZone(session: number, table: string): Promise<string> {
+    const known = this.#hints.likelyFor(session, table) ?? this.#defaultZone;
+    if (known !== null) return known;
+    const [row] = await this.#ask('SELECT @@GLOBAL.time_zone AS zone');
+    this.#defaultZone = isPlainZone(textOf(row, 'zone')) ? textOf(row, 'zone') : '+00:00';
+    return this.#defaultZone;
   }
 
   async find(question: SettingsQuestion): Promise<SettingsAnswer> {
@@ -105,6 +98,22 @@ export class SettingsFinder {
     while (answer.settings.length < rows.count)
       answer.settings.push({ before: likely, after: likely });
     return answer;
+  }
+
+  /** One time zone for the first rows of an insert; the likely one if none fits them all. */
+  async findCommonZone(question: SettingsQuestion): Promise<string> {
+    const { likely, computed } = question;
+    const samples = new Set(batchOf(question, 0).flatMap(({ after }) => after ?? []));
+    if (!computed.usesZone || samples.size === 0) return likely.zone;
+    try {
+      const batch = new SampleBatch(this.#ask, (await this.#probeOf(question)).sql, samples);
+      if (await batch.fitsAll(likely)) return likely.zone;
+      for await (const settings of this.#candidates(likely, computed))
+        if (await batch.fitsAll(settings)) return settings.zone;
+    } catch (thrown) {
+      if (!isRefusal(thrown)) throw thrown;
+    }
+    return likely.zone;
   }
 
   /** Adds the settings of the next rows to `answer`. */
@@ -154,7 +163,7 @@ export class SettingsFinder {
   async *#candidates(likely: RowSettings, computed: ComputedValues): AsyncGenerator<RowSettings> {
     const inZones = (zones: readonly string[]): readonly RowSettings[] =>
       computed.usesZone ? Array.from(new Set(zones), (zone) => ({ ...likely, zone })) : [];
-    yield* inZones([...this.#zoneBySession.values(), ...zoneOffsets(60), ...zoneOffsets(15)]);
+    yield* inZones([...this.#hints.all, ...zoneOffsets(60), ...zoneOffsets(15)]);
     yield* otherModes(likely.sqlMode).map((sqlMode) => ({ ...likely, sqlMode }));
     if (computed.usesLocale)
       yield* Array.from({ length: localeCount }, (_, locale) => ({ ...likely, locale }));
