@@ -1,26 +1,19 @@
 import { randomInt } from 'node:crypto';
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
-import { parse, stringify } from 'yaml';
 import { SystemClock } from '../../../base/clock.ts';
-import { scaledDeadline } from '../../../base/deadline.ts';
 import { SeededRandom } from '../../../base/random.ts';
 import { runSnapshot } from '../../../cli/snapshot.ts';
 import { requestTransfer } from '../../../tools/client/request-transfer.ts';
-import { joined } from '../../../tools/local/kept-settings.ts';
-import { writeClusterFiles } from '../../faults/site/cluster-files.ts';
-import { needTool } from '../../faults/site/run-tool.ts';
-import { isSettled } from '../../support/binraft-cluster.ts';
 import { eventually, until } from '../../support/eventually.ts';
-import { prepareServers } from '../../support/prepare-servers.ts';
-import { connectRoot } from '../../support/root-connection.ts';
-import { restartWithOwnMounts, Volume } from '../../support/volume.ts';
+import { restartWithOwnMounts } from '../../support/volume.ts';
 import { Clients, connectAdministrator, schema } from './clients.ts';
 import { findFaults, transactionsRunBy } from './compare.ts';
-import { Host } from './host.ts';
+import type { Host } from './host.ts';
+import { createHosts, ids, settled, untilUnsynced } from './hosts.ts';
 import { type Circumstance, circumstances, type Kind, kindOfCut, requiredLosses } from './kinds.ts';
 
 // Cuts the power of nodes under load, so that they really lose what they had not synced. After each
@@ -44,28 +37,13 @@ if (!values.inside) restartWithOwnMounts();
 /** Chance decides what a cut loses, so a short run may need some more to meet every loss. */
 const extraCutsMax = 20;
 const compacted = /"event":"log-compacted"/;
-const settings = {
-  mysql: {
-    options: {
-      max_binlog_size: 96 * 1024,
-      // Each start fills the redo log files with zeros, and a small redo log makes that quick.
-      innodb_redo_log_capacity: 16 * 1024 * 1024,
-      // With a sync in each second, a cut on a slow machine would find little to lose.
-      innodb_log_writer_threads: 'ON',
-      innodb_flush_log_at_timeout: 10,
-    },
-  },
-  // On a busy machine, the default would cause elections between the cuts.
-  timings: { tickMs: Math.max(60, scaledDeadline(25)) },
-};
-const ids = ['n1', 'n2', 'n3'];
 const random = new SeededRandom(Number(values.seed));
 const clients = new Clients(random);
 const directory = mkdtempSync(join(tmpdir(), 'binraft-power-'));
 /** One set for each cut so far. */
 const cuts: ReadonlySet<Circumstance>[] = [];
 const totals = { machines: 0, cutsOfAll: 0, reapplied: 0 };
-const hosts = await createHosts();
+const hosts = await createHosts(directory, Number(values['base-port']));
 const password = readFileSync(join(directory, 'administrator.password'), 'utf8').trim();
 const begunMs = performance.now();
 print(`seed ${values.seed}; the logs of the nodes are in ${directory}`);
@@ -83,7 +61,7 @@ rmSync(directory, { recursive: true });
 
 async function run(): Promise<void> {
   for (const host of hosts) host.start();
-  let primary = await settled();
+  let primary = await settled(hosts);
   const port = primary.node.readWritePort;
   const setup = await eventually(() => connectAdministrator({ port, password }), 'a login');
   for (const sql of schema) await setup.query(sql);
@@ -93,7 +71,7 @@ async function run(): Promise<void> {
     const before = { primary, unanswered: clients.unanswered };
     await untilUnsynced(primary);
     const met = await cutUnderLoad(kind, primary);
-    primary = await settled();
+    primary = await settled(hosts);
     const faults = await findFaults(hosts, clients);
     if (logged(/"event":"server-condemned"/) > 0) faults.push('a server was condemned');
     cuts.push(met);
@@ -190,47 +168,6 @@ async function cutPower(victims: readonly Host[], met: Set<Circumstance>): Promi
   totals.machines += victims.length;
   if (losses.some((loss) => loss.binlog)) met.add('binlog');
   if (losses.some((loss) => loss.redoLog)) met.add('redo');
-}
-
-/** Waits until every server has applied the whole log, and answers the primary. */
-async function settled(): Promise<Host> {
-  return await eventually(async () => {
-    const statuses = await Promise.all(hosts.map((host) => host.status()));
-    const primary = hosts[statuses.findIndex(({ proxy }) => proxy.isGateOpen)];
-    return isSettled(statuses) ? (primary ?? null) : null;
-  }, 'all nodes are settled');
-}
-
-/** With a primary that syncs every commit, this program would prove little. */
-async function untilUnsynced({ node }: Host): Promise<void> {
-  await using root = await connectRoot(node);
-  const sql = 'SELECT 1 FROM DUAL WHERE @@sync_binlog = 0 AND @@innodb_flush_log_at_trx_commit = 2';
-  await eventually(async () => {
-    const [rows] = await root.query(sql);
-    return Array.isArray(rows) && rows.length > 0 ? true : null;
-  }, 'the primary does not sync');
-}
-
-async function createHosts(): Promise<readonly Host[]> {
-  const volumes = await Promise.all(ids.map((id) => Volume.create(join(directory, id))));
-  await prepareServers(directory, ids);
-  const { machines } = await writeClusterFiles({
-    directory,
-    nodeCount: ids.length,
-    spareCount: 0,
-    basePort: Number(values['base-port']),
-    tickMs: null,
-    confirmsOnce: false,
-    hosts: () => ({ host: '127.0.0.1', peerHost: '127.0.0.1' }),
-  });
-  for (const { configPath, directory: folder } of machines) {
-    writeFileSync(configPath, stringify(joined(settings, parse(readFileSync(configPath, 'utf8')))));
-    await needTool('sync', ['--file-system', folder]);
-  }
-  return volumes.flatMap((volume, place) => {
-    const machine = machines[place];
-    return machine === undefined ? [] : [new Host(machine, volume)];
-  });
 }
 
 function report(): void {
