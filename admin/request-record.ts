@@ -15,6 +15,11 @@ const requestNames: Readonly<Record<string, (body: Fields) => string | null>> = 
   '/drain': ({ node }) => `Drain of ${nameOf(node)}`,
   '/undrain': ({ node }) => `Return of ${nameOf(node)} to service`,
   '/restart': ({ node }) => `Restart of ${nameOf(node)}`,
+  '/replay': ({ decision }) => {
+    const { gtid, sql }: Fields = Object(decision);
+    const what = sql === null ? 'Skipping' : 'Replacement';
+    return typeof gtid === 'string' ? `${what} of the transaction ${nameOf(gtid)}` : null;
+  },
   '/finish-upgrade': () => 'End of the upgrade',
   '/require-tls': () => 'TLS between all nodes',
   '/snapshot': ({ node }) => `Snapshot of ${nameOf(node, 'a replica')}`,

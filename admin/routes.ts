@@ -22,6 +22,7 @@ import {
 import { pageFileRoute, pageRoute } from './page-routes.ts';
 import { type DialledPeer, reachRoute } from './reach-route.ts';
 import { readyRoute } from './ready-route.ts';
+import { replayBytesMax, replayRoute } from './replay-route.ts';
 import type { RouteAccess } from './request-guard.ts';
 import { type RetireOptions, retireRoute } from './retire-route.ts';
 import type { Handler } from './route.ts';
@@ -86,6 +87,7 @@ export function adminRoutes(parts: RouteParts): readonly AdminRoute[] {
     ['POST', '/drain', 'administrator', drainRoute(parts, true)],
     ['POST', '/undrain', 'administrator', drainRoute(parts, false)],
     ['POST', '/members', 'administrator', membersRoute(parts)],
+    ['POST', '/replay', 'administrator', replayRoute(parts), replayBytesMax],
     ['POST', '/require-tls', 'administrator', requireTlsRoute(parts)],
     ['POST', '/finish-upgrade', 'administrator', () => parts.operations.finishUpgrade()],
     ['POST', '/restart', 'administrator', restartRoute(parts)],

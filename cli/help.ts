@@ -19,7 +19,7 @@ const groups: Readonly<Record<string, readonly string[]>> = {
   'Add and remove nodes:': ['invite', 'add', 'remove', 'replace'],
   'Back up, restore and import:': ['backup', 'restore', 'import'],
   'Develop applications:': ['changes', 'install-once'],
-  'Recover from a disaster:': ['repair', 'recover', 'rescue'],
+  'Recover from a disaster:': ['repair', 'replay', 'recover', 'rescue'],
   'Test:': ['check-history'],
 };
 
@@ -56,6 +56,7 @@ const pages: Readonly<Record<string, string>> = {
   import: 'docs/operating/import.md',
   changes: 'docs/developing/changes.md',
   'install-once': 'docs/developing/exactly-once.md',
+  replay: 'docs/operating/stuck-transaction.md',
   recover: 'docs/operating/disaster-recovery.md',
   rescue: 'docs/operating/disaster-recovery.md',
   'check-history': 'docs/reference/check-history.md',
@@ -179,6 +180,10 @@ const examples: Readonly<Record<string, readonly Example[]>> = {
   'install-once': [
     ['install-once shop', 'Install it into the schema shop'],
     ['install-once shop --keep-days 365', 'Remember keys for a year from now on'],
+  ],
+  replay: [
+    ['replay', 'Show the transaction at which replication has stopped'],
+    ["replay --replace GTID --with 'DELETE FROM shop.cart WHERE id = 7'", 'Apply that instead'],
   ],
   recover: [
     ['recover data --plan', 'Show what this data directory holds, and what may be lost'],

@@ -37,6 +37,7 @@ import { defaultLatencySeconds, type LatencyArguments, runLatency } from './late
 import { addMemberCommands } from './member-commands.ts';
 import { wholeNumber } from './numbers.ts';
 import { addRepair } from './repair-command.ts';
+import { addReplay } from './replay-command.ts';
 import { addReport } from './report-command.ts';
 import { runRequireTls } from './require-tls.ts';
 import { addRestart } from './restart.ts';
@@ -88,6 +89,7 @@ async function main(argv: readonly string[]): Promise<number> {
   addImport(program);
   addInstallOnce(program, terminal);
   addBackup(program, { terminal, clock, end });
+  addReplay(program, { terminal, clock });
   addRestore(program, { terminal, clock });
   arrangeHelp(program);
   try {

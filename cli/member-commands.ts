@@ -23,6 +23,7 @@ import {
   withServer,
 } from './backup-arguments.ts';
 import { confirmAtTerminal } from './confirm.ts';
+import { type DecisionArguments, decisionsOf, withDecisions } from './decision-arguments.ts';
 import { addDrainCommands } from './drain-commands.ts';
 import { portNumber } from './numbers.ts';
 import { untilStopped } from './until-stopped.ts';
@@ -99,7 +100,7 @@ interface UpgradeArguments extends AskingArguments {
   readonly plan?: true;
 }
 
-interface RecoverArguments extends MySqlOptionArguments, ServerArguments {
+interface RecoverArguments extends DecisionArguments, MySqlOptionArguments, ServerArguments {
   readonly plan: boolean;
   readonly apply?: string;
   readonly into?: string;
@@ -108,7 +109,7 @@ interface RecoverArguments extends MySqlOptionArguments, ServerArguments {
 }
 
 function addRecover(program: Command, shell: MemberShell): void {
-  withMySqlOptions(withServer(program.command('recover')))
+  withMySqlOptions(withServer(withDecisions(program.command('recover'))))
     .description('create a new cluster after a majority is permanently lost')
     .argument('<directories...>', 'data directories of the surviving nodes, all stopped')
     .option('--plan', 'show which node is newest and what may be lost; nothing is changed', false)
@@ -142,6 +143,7 @@ function addRecover(program: Command, shell: MemberShell): void {
             folders: folders.map((folder) => resolve(folder)),
             configFile,
             mysqlOptions: options.mysqlOption ?? {},
+            decisions: decisionsOf(options, command),
             retiresServing: options.retireServing,
             apply,
           },

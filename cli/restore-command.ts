@@ -17,11 +17,13 @@ import {
   withServer,
   withTarget,
 } from './backup-arguments.ts';
+import { type DecisionArguments, decisionsOf, withDecisions } from './decision-arguments.ts';
 import { untilStopped } from './until-stopped.ts';
 
 interface RestoreArguments
   extends MySqlOptionArguments,
     AskingArguments,
+    DecisionArguments,
     ServerArguments,
     StoreArguments {
   readonly into?: string;
@@ -76,13 +78,14 @@ export function addRestore(
     )
     .option('--exit', 'exit after the restore instead of serving the data', false)
     .option('--cluster', 'restore as the first node of a new cluster', false);
-  asking(withMySqlOptions(withServer(command))).action(
+  asking(withMySqlOptions(withServer(withDecisions(command)))).action(
     async (target: string, options: RestoreArguments) => {
       const order = {
         use: await useOf(options, command),
         store: await openStore(target, options),
         moment: momentOf(options),
         mysqlOptions: options.mysqlOption ?? {},
+        decisions: decisionsOf(options, command),
         port: options.port,
       };
       tuneHeapForCopying();

@@ -8,6 +8,7 @@ import type { MemberReport, MemberRequest } from './member-change.ts';
 import type { LatencyReport } from './status/latency-report.ts';
 import type { LastWords, NodeStatus } from './status/node-status.ts';
 import type { StatementRequest, SuspectStatement } from './status/statement-news.ts';
+import type { DecisionRequest, ReplayReport } from './stuck-transactions.ts';
 import type { TimelinePart } from './timeline/timeline-event.ts';
 
 /** The address at which a member takes requests from other nodes. */
@@ -28,6 +29,7 @@ export type NodeRequest =
   | { readonly kind: 'transfer'; readonly target: string | null }
   | { readonly kind: 'drain'; readonly node: string; readonly isDrained: boolean }
   | { readonly kind: 'change-members'; readonly change: MemberRequest }
+  | { readonly kind: 'replay'; readonly decision: DecisionRequest | null }
   | { readonly kind: 'require-tls' }
   | { readonly kind: 'restart'; readonly node: string }
   | { readonly kind: 'take-snapshot'; readonly node: string }
@@ -46,6 +48,7 @@ export interface NodeAnswers {
   readonly transfer: TransferReport;
   readonly drain: DrainReport;
   readonly 'change-members': MemberReport;
+  readonly replay: ReplayReport;
   readonly 'require-tls': RequireTlsReport;
   readonly restart: RestartReport;
   readonly 'take-snapshot': SnapshotReport;

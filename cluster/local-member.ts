@@ -7,6 +7,7 @@ import type { MemberReport, MemberRequest } from './member-change.ts';
 import type { LatencyReport } from './status/latency-report.ts';
 import type { NodeStatus } from './status/node-status.ts';
 import type { StatementRequest, SuspectStatement } from './status/statement-news.ts';
+import type { ReplayLeader } from './stuck-transactions.ts';
 
 /** How a leadership transfer (switchover) ended. */
 export interface TransferReport {
@@ -50,6 +51,8 @@ export interface LocalMember {
   verifyNow?(msMax: number): Promise<void>;
   /** Takes this node out of service. */
   readonly drain?: Pick<NodeDrain, 'noteReadyCheck' | 'set'>;
+  /** Shows, replaces or skips a transaction, which only a leader can. Needs MySQL. */
+  readonly replay?: ReplayLeader;
   /** Proposes a membership change, which only a leader can. Never rejects. */
   changeMembers(request: MemberRequest): Promise<MemberReport>;
   /** Makes all members that this node knows refuse links without TLS. Never rejects. */

@@ -8,8 +8,9 @@ import { type MemberReport, type MemberRequest, newcomerFault } from './member-c
 import type { ClusterOptions, Peers } from './peers.ts';
 import { witnessRole } from './status/cluster-summary.ts';
 import { drainRefusal } from './status/drain-refusal.ts';
-import type { ClusterStatus } from './status/node-status.ts';
+import { type ClusterStatus, reachedOf } from './status/node-status.ts';
 import type { StatementRequest } from './status/statement-news.ts';
+import { answerReplay, type DecisionRequest, type ReplayReport } from './stuck-transactions.ts';
 import { transferLeadership } from './transfer.ts';
 
 export interface RequestSource {
@@ -87,6 +88,21 @@ export class Operations {
     if (leader === null) return await this.#changeMembersHere(change);
     const forwarded = await this.#forward(leader, { kind: 'change-members', change });
     return forwarded.outcome === 'answered' ? forwarded.report : forwarded;
+  }
+
+  /** Lists the transactions that servers refuse. With a decision, replaces or skips one. */
+  async replay(decision: DecisionRequest | null, source: RequestSource): Promise<ReplayReport> {
+    const { local } = this.#options;
+    const leader = this.#leaderToForwardTo(source);
+    if (leader !== null) {
+      const reply = await this.#forward(leader, { kind: 'replay', decision });
+      return reply.outcome === 'answered' ? reply.report : { ...reply, transactions: [] };
+    }
+    const mayAnswer = decision === null || local.status().raft.role === 'leader';
+    if (local.replay !== undefined && mayAnswer)
+      return await answerReplay(decision, reachedOf(await this.#peers.status()), local.replay);
+    const reason = 'no node with MySQL leads; try again when a majority of the nodes runs';
+    return { outcome: 'refused', reason, transactions: [] };
   }
 
   /** The leader carries this out, because only the leader is sure to know all members. */

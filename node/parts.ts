@@ -5,8 +5,6 @@ import { StatementWatch } from '../cluster/statement-watch.ts';
 import type { NodeStatus } from '../cluster/status/node-status.ts';
 import { FeedValve } from '../mysql-bridge/compare/feed-valve.ts';
 import { CommitFinder } from '../mysql-bridge/ledger/commit-finder.ts';
-import { LoggedDecisions } from '../mysql-bridge/replay/decisions/logged-decisions.ts';
-import type { Replay } from '../mysql-bridge/replay/replay.ts';
 import { Bridge } from '../mysql-bridge/role/bridge.ts';
 import { isServerUp } from '../mysql-bridge/role/core/role-servers.ts';
 import { Freshness } from '../mysql-bridge/role/freshness.ts';
@@ -15,7 +13,6 @@ import type {
   MySqlInstallation,
   MySqlServer,
 } from '../mysql-bridge/server/mysql-server.ts';
-import { SqlConnection } from '../mysql-bridge/server/sql-connection.ts';
 import type { Verification } from '../mysql-bridge/verify/verification.ts';
 import type { NodeProxy } from '../proxy/index.ts';
 import { changeMembers } from './change-members.ts';
@@ -32,6 +29,7 @@ import { NodeComparison } from './wiring/compare-wiring.ts';
 import { NodeGate } from './wiring/gate.ts';
 import { internalUser, knownPasswords } from './wiring/proxy-options.ts';
 import { linkStatus, requireTls } from './wiring/raft-wiring.ts';
+import { buildReplay, type NodeReplay } from './wiring/replay-wiring.ts';
 import { extraOptions, serverOptions } from './wiring/server-options.ts';
 import { buildSource, sourceAccounts } from './wiring/source-wiring.ts';
 import type { NodeStorage } from './wiring/storage-wiring.ts';
@@ -67,9 +65,8 @@ export class NodeParts {
   /** The account with which this process logs in to its own MySQL. */
   readonly #account: InternalAccount;
   readonly #intake: IntakeHolder = { current: null };
-  readonly #decisions: LoggedDecisions;
-  readonly #replay: Replay | undefined;
   readonly #notes: RepairNotes | null;
+  readonly #replay: NodeReplay;
   readonly #gate: NodeGate;
   readonly #statements: StatementWatch;
   readonly #accountWatch: AccountWatch;
@@ -85,9 +82,8 @@ export class NodeParts {
     const valve = new FeedValve({ ledger, raft, clock });
     const wiring = { config, world, logger, raft, ledger, valve, intake: this.#intake };
     const accounts = sourceAccounts(shell.accounts.current, this.replicaPassword);
-    this.#decisions = new LoggedDecisions({ log: raft, ledger });
     this.#replay = this.#buildReplay();
-    this.source = buildSource({ ...wiring, installation, accounts, replay: this.#replay });
+    this.source = buildSource({ ...wiring, installation, accounts, replay: this.#replay.feed });
 
     const serverIdentity = world.tlsIdentity ? makeServerIdentity() : null;
     const identity = serverIdentity?.pem ?? null;
@@ -159,22 +155,18 @@ export class NodeParts {
     });
   }
 
-  #connect(): SqlConnection {
-    const { clock, openSession } = this.#foundation.world;
-    const endpoint = { kind: 'port', port: this.server.adminPort } as const;
-    return new SqlConnection({ ...this.#account, endpoint }, clock, openSession);
-  }
-
-  #buildReplay(): Replay | undefined {
-    const { shell, installation, world } = this.#foundation;
-    return world.createReplay?.({
-      connect: () => this.#connect(),
-      version: installation.version,
-      decisions: this.#decisions,
-      compare: async (index, table) => await this.verification?.compareRetried(index, [table]),
-      onReplaced: async (index) => await this.verification?.compareRetried(index, null),
-      clock: shell.clock,
+  #buildReplay(): NodeReplay {
+    const { shell, storage, installation, world } = this.#foundation;
+    return buildReplay({
+      ...storage,
+      world,
       logger: shell.logger,
+      clusterId: shell.config.clusterId,
+      account: this.#account,
+      version: installation.version,
+      adminPort: () => this.server.adminPort,
+      role: () => this.bridge.state.kind,
+      verification: () => this.verification,
     });
   }
 
@@ -265,7 +257,7 @@ export class NodeParts {
     return new Bridge(
       {
         ...parts,
-        ...(this.#replay && { replay: this.#replay }),
+        ...(this.#replay.feed && { replay: this.#replay.feed }),
         beforeServing: () => this.#statements.inherited,
       },
       options,
@@ -282,6 +274,7 @@ export class NodeParts {
       transfer: (target) => this.#transfer(target),
       verifyNow: async (msMax) => await this.verification?.verifyNow(msMax),
       drain: shell.drain,
+      replay: this.#replay.decider,
       changeMembers: (request) => changeMembers(raft, shell.config, request),
       requireTls: () => requireTls(transport),
       formats: storage.formats,

@@ -3,6 +3,7 @@ import { decodeEntryPayload } from '../binlog/entry-payload.ts';
 import { EventType } from '../binlog/event-types.ts';
 import { GtidSet } from '../binlog/gtid-set.ts';
 import { PayloadReader } from '../binlog/payload-reader.ts';
+import { decisionUuid } from '../replay/decisions/decision.ts';
 import type { Gaps } from '../role/bridge-parts.ts';
 import { type ReadableLog, readLog } from './log-reader.ts';
 import { type LoggedTransaction, TransactionScan } from './transaction-scan.ts';
@@ -27,7 +28,8 @@ export async function findGaps(log: ReadableLog, search: GapSearch): Promise<Gap
   if (ahead === 0n) return { unrecorded, unexplained: null };
   for await (const transaction of transactionsOf(log, search)) {
     const { gtid } = transaction;
-    const isOfWriter = writer === null || gtid.serverUuid === writer;
+    // A primary commits an operator's decision under a UUID that is not its own.
+    const isOfWriter = writer === null || [writer, decisionUuid].includes(gtid.serverUuid);
     if (executed.has(gtid)) {
       ahead -= 1n;
       if (ahead === 0n) break;

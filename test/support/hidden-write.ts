@@ -11,7 +11,7 @@ const memories = ['events_statements_summary_by_digest', 'events_statements_hist
  * off, and the server is made to forget. Only a comparison of rows can find that.
  */
 export async function writeHidden(
-  node: TestNode,
+  node: Pick<TestNode, 'directory'>,
   status: Pick<NodeStatus, 'pid' | 'mysql'>,
   statements: readonly string[],
 ): Promise<void> {

@@ -11,6 +11,7 @@ import { quoteForShell } from '../../base/shell-quote.ts';
 import { emptyRecord, LedgerState } from '../../mysql-bridge/ledger/ledger-state.ts';
 import type { ReadableLog } from '../../mysql-bridge/ledger/log-reader.ts';
 import { readLog } from '../../mysql-bridge/ledger/log-reader.ts';
+import type { ReplayDecision } from '../../mysql-bridge/replay/decisions/decision.ts';
 import type { SnapshotLabel } from '../../mysql-bridge/snapshot/core/snapshot-status.ts';
 import {
   isSuspect,
@@ -34,7 +35,7 @@ import { findPredecessor, findServerOptions } from './find-predecessor.ts';
 import { foundCluster, founderIn } from './found-cluster.ts';
 import type { SurvivingNode } from './read-folder.ts';
 import { readFolder } from './read-folder.ts';
-import { type RestoreShell, type RestoreSource, seriesText } from './restoration.ts';
+import { type RestoreShell, type RestoreSource, seriesText, withDecisions } from './restoration.ts';
 import type { MySqlOptions, OptionSources } from './restore-options.ts';
 import { optionSourcesText, withOptionsOf } from './restore-options.ts';
 
@@ -47,6 +48,8 @@ export interface RecoverOptions {
   readonly configFile: string | null;
   /** From `--mysql-option`. */
   readonly mysqlOptions: MySqlOptions;
+  /** From `--replace` and `--skip`. */
+  readonly decisions: readonly ReplayDecision[];
   /** From `--retire-serving`. */
   readonly retiresServing: boolean;
   /** Null only says what would be done. */
@@ -58,7 +61,7 @@ export interface RecoverOptions {
  * member runs, and when the folders are no longer those of the plan.
  */
 export async function runRecover(
-  { folders, configFile, mysqlOptions, retiresServing, apply }: RecoverOptions,
+  { folders, configFile, mysqlOptions, decisions, retiresServing, apply }: RecoverOptions,
   shell: RestoreShell,
   signal: AbortSignal,
 ): Promise<void> {
@@ -80,7 +83,8 @@ export async function runRecover(
     throw refused('these directories belong to different clusters');
   const known = findServerOptions([newest, ...others], configFile);
   const options = { known, origin: 'the files of the old cluster', given: mysqlOptions };
-  const { source, lastCommit } = await sourceOf(newest, nodes, options);
+  const { source: logged, lastCommit } = await sourceOf(newest, nodes, options);
+  const source = withDecisions(logged, decisions);
   const predecessor = findPredecessor([newest, ...others], configFile);
   const logs = nodes.map(({ identity: { clusterId, node }, last }) => [clusterId, node, last]);
   const facts = JSON.stringify([logs, predecessor?.members]);

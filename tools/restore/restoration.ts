@@ -51,6 +51,8 @@ export interface RestoreSource {
   readonly mysqlSeries: string | null;
   /** What is applied in place of some transactions, besides what the restored log itself says. */
   readonly decisions: readonly ReplayDecision[];
+  /** Those of them that the command line has given. */
+  readonly given?: readonly ReplayDecision[];
   /** What it may begin from, the best first; null is an empty server. */
   readonly starts: readonly (SnapshotLabel | null)[];
   open(start: SnapshotLabel): Promise<SnapshotCopy>;
@@ -103,6 +105,20 @@ export async function archiveSource(
   };
 }
 
+/** Adds the decisions of the command line. Throws RESTORE_REFUSED for one that has no effect. */
+export function withDecisions(
+  source: RestoreSource,
+  decisions: readonly ReplayDecision[],
+): RestoreSource {
+  const unknown = decisions.find(({ gtid }) => !GtidSet.parse(gtid).isSubsetOf(source.wanted));
+  if (unknown !== undefined)
+    throw new BackupError(
+      'RESTORE_REFUSED',
+      `${unknown.gtid} is not among the restored transactions`,
+    );
+  return { ...source, decisions: [...source.decisions, ...decisions], given: decisions };
+}
+
 /** Makes a server in `directory`, or goes on with the one there. Rejects with a `BackupError`. */
 export async function restore(
   source: RestoreSource,
@@ -127,6 +143,7 @@ export async function restore(
     terminal,
     signal,
   });
+  if (start !== null) checkReplayed(source.given ?? [], start);
   const parts = {
     directory,
     clusterId,
@@ -226,6 +243,14 @@ async function begin(
     }
   }
   throw fault;
+}
+
+function checkReplayed(decisions: readonly ReplayDecision[], start: SnapshotNote): void {
+  const { committed } = recordOf(start);
+  const early = decisions.find(({ gtid }) => GtidSet.parse(gtid).isSubsetOf(committed));
+  if (early === undefined) return;
+  const message = `${early.gtid} is part of the snapshot from which the restore begins, so it cannot be replaced or skipped`;
+  throw new BackupError('RESTORE_REFUSED', message);
 }
 
 function notWritten(directory: string, thrown: unknown): unknown {

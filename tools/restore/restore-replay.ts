@@ -8,7 +8,7 @@ import {
 import { listTransaction } from '../../mysql-bridge/replay/decisions/transaction-listing.ts';
 import { Replay, type ReplayOptions } from '../../mysql-bridge/replay/replay.ts';
 import type { ApplierFailure } from '../../mysql-bridge/role/core/applier-errors.ts';
-import { refusedTransactionText } from '../text/replay-text.ts';
+import { indentedLines, printable } from '../text/replay-text.ts';
 
 export interface RestoreReplayOptions
   extends DecisionLog,
@@ -27,7 +27,7 @@ export async function restoreReplay(options: RestoreReplayOptions): Promise<Repl
   for (const decision of options.decisions) decisions.known.set(decision.gtid, decision);
   const reported = new Set<string>();
   const report = (line: string): Promise<void> => {
-    if (!reported.has(line)) onNotice(line.replaceAll(/\p{Cc}/gu, '?'));
+    if (!reported.has(line)) onNotice(printable(line));
     reported.add(line);
     return Promise.resolve();
   };
@@ -51,8 +51,8 @@ export async function stoppedAt(log: DecisionLog, failure: ApplierFailure): Prom
   const { gtid, number, error } = failure;
   const listing = await listTransaction(log, parseOneGtid(gtid));
   const lines = [
-    `the server has not got everything: ${gtid}: ${number} ${error}`,
-    refusedTransactionText(listing),
+    `the server has not got everything: ${gtid}: ${number} ${printable(error)}`,
+    indentedLines('The transaction:', listing),
     `Repeat the command with one of these options. It continues at this transaction:\n  --replace ${gtid} --with SQL\n  --skip ${gtid}`,
   ];
   return new BackupError('RESTORE_INCOMPLETE', lines.join('\n\n'));

@@ -5,6 +5,7 @@ import type { ObjectStore } from '../../backup/store/object-store.ts';
 import { aborted } from '../../base/aborted.ts';
 import { quoteForShell } from '../../base/shell-quote.ts';
 import type { TableName } from '../../mysql-bridge/compare/core/table-sql.ts';
+import type { ReplayDecision } from '../../mysql-bridge/replay/decisions/decision.ts';
 import { rootPasswordName } from '../../mysql-bridge/server/data-folder.ts';
 import { writePrivateFile } from '../../node/directory/data-folder.ts';
 import { writeClientScript } from '../local/client-script.ts';
@@ -14,7 +15,7 @@ import type { WantedMoment } from './find-moment.ts';
 import { foundCluster } from './found-cluster.ts';
 import { planRestore, planText } from './plan-restore.ts';
 import type { Restoration, RestoreShell } from './restoration.ts';
-import { restore } from './restoration.ts';
+import { restore, withDecisions } from './restoration.ts';
 import { type MySqlOptions, optionSourcesText } from './restore-options.ts';
 
 /** What becomes of the restored data. `into` is the directory that gets it. */
@@ -34,18 +35,20 @@ export interface RestoreOptions {
   readonly use: RestoreUse;
   /** From `--mysql-option`. */
   readonly mysqlOptions: MySqlOptions;
+  /** From `--replace` and `--skip`. */
+  readonly decisions: readonly ReplayDecision[];
   readonly port: number;
 }
 
 /** `binraft restore`: a server of its own with what the cluster held at a point in time. */
 export async function runRestore(
-  { store, moment, use, mysqlOptions, port }: RestoreOptions,
+  { store, moment, use, mysqlOptions, decisions, port }: RestoreOptions,
   shell: RestoreShell,
   signal: AbortSignal,
 ): Promise<void> {
   const { terminal } = shell;
   const plan = await planRestore(await openArchive(store), moment, mysqlOptions);
-  const { source } = plan;
+  const source = withDecisions(plan.source, decisions);
   terminal.line(planText(plan, moment));
   if (use.kind === 'dry-run') {
     terminal.line(`MySQL series: ${source.mysqlSeries ?? 'not recorded'}`);

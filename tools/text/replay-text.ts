@@ -1,4 +1,34 @@
-/** The statements of a transaction that an applier has refused. */
-export function refusedTransactionText(listing: readonly string[]): string {
-  return `The transaction:\n${listing.join('\n').replaceAll(/^/gm, '  ')}`;
+import type { StuckTransaction } from '../../cluster/stuck-transactions.ts';
+import { asTyped } from './own-command.ts';
+
+/** Errors and names can hold any text of an application. */
+export function printable(text: string): string {
+  return text.replaceAll(/[^\P{Cc}\n\t]/gu, '?');
+}
+
+export function indentedLines(title: string, lines: readonly string[]): string {
+  return `${title}\n${printable(lines.join('\n').trimEnd()).replaceAll(/^/gm, '  ')}`;
+}
+
+export function stuckTransactionText(stuck: StuckTransaction): string {
+  const { gtid, refusals, appliedBy, statements, replacement } = stuck;
+  const errors = refusals.map(({ node, number, error }) => `${node}: error ${number}, ${error}`);
+  return [
+    indentedLines(`Replication has stopped at ${gtid}:`, errors),
+    indentedLines('The transaction:', statements),
+    ...(replacement === null
+      ? []
+      : [indentedLines('Already decided in its place:', [replacement.join(';') || 'nothing'])]),
+    appliedBy.length === 0
+      ? 'No node that answers has applied it. If the former primary can be started, do that instead.'
+      : `It is applied on ${appliedBy.join(', ')}. Replicas that differ from the primary after a decision are repaired.`,
+  ].join('\n\n');
+}
+
+export function choicesText(gtid: string): string {
+  const command = asTyped('binraft replay');
+  return indentedLines('Apply other SQL in its place, or skip it and lose its changes:', [
+    `${command} --replace ${gtid} --with SQL`,
+    `${command} --skip ${gtid}`,
+  ]);
 }

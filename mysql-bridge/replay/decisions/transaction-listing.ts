@@ -92,10 +92,10 @@ class Listing implements EventSink {
     }
   }
 
-  /** Control characters must not reach a terminal. */
   #add(line: string): void {
-    const cut = line.length > lineCharactersMax ? `${line.slice(0, lineCharactersMax)}…` : line;
-    this.lines.push(cut.replaceAll(/[^\P{Cc}\n\t]/gu, '?'));
+    this.lines.push(
+      line.length > lineCharactersMax ? `${line.slice(0, lineCharactersMax)}…` : line,
+    );
   }
 }
 

@@ -126,6 +126,8 @@ export class StatusPort implements NodeAdmin {
         return operations.drain(request, request);
       case 'change-members':
         return operations.changeMembers(request.change, request);
+      case 'replay':
+        return operations.replay(request.decision, request);
       case 'require-tls':
         return operations.requireTls(request);
       case 'restart':

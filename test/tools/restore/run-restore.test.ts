@@ -35,7 +35,7 @@ test('a dry run prints the time that was understood and both neighbours, and sta
   const moment = { kind: 'to-time', ms: 75_000 } as const;
 
   await runRestore(
-    { store, moment, use: { kind: 'dry-run' }, mysqlOptions: {}, port: 0 },
+    { store, moment, use: { kind: 'dry-run' }, mysqlOptions: {}, decisions: [], port: 0 },
     { terminal, clock: new SystemClock(), findMySql },
     new AbortController().signal,
   );

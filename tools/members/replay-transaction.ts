@@ -1,0 +1,89 @@
+import { scaledDeadline } from '../../base/deadline.ts';
+import { OperationalError } from '../../base/errors.ts';
+import { reachedOf } from '../../cluster/status/node-status.ts';
+import {
+  type DecisionRequest,
+  hasApplied,
+  type ReplayReport,
+  type StuckTransaction,
+} from '../../cluster/stuck-transactions.ts';
+import { parseDecision } from '../../mysql-bridge/replay/decisions/decision.ts';
+import { type AdminAddress, answerOf, askNode, fetchCluster } from '../client/admin-client.ts';
+import { choicesText, printable, stuckTransactionText } from '../text/replay-text.ts';
+import type { Terminal } from '../text/terminal.ts';
+import { type MemberShell, requestTimeoutMs } from './member-request.ts';
+
+const applyTimeoutMs = scaledDeadline(20_000);
+const pollMs = 200;
+
+/** `binraft replay`. */
+export async function showReplay(
+  admin: AdminAddress,
+  { json }: { readonly json: boolean },
+  terminal: Terminal,
+): Promise<void> {
+  const transactions = await request(admin, null);
+  const texts = transactions.flatMap((one) => [stuckTransactionText(one), choicesText(one.gtid)]);
+  if (json) terminal.line(JSON.stringify({ transactions }, null, 2));
+  else terminal.line(texts.join('\n\n') || 'No node that answers has stopped at a transaction.');
+}
+
+/** `binraft replay --replace` and `--skip`. Waits until the stopped nodes have gone on. */
+export async function decideReplay(
+  admin: AdminAddress,
+  decision: DecisionRequest,
+  shell: MemberShell,
+): Promise<void> {
+  const { terminal, confirm } = shell;
+  const { gtid } = parseDecision(decision.gtid, decision.sql);
+  const stuck = (await request(admin, null)).find((one) => one.gtid === gtid);
+  if (stuck === undefined) throw failed(`no node has stopped at ${gtid}; nothing was changed`);
+  terminal.line(`${stuckTransactionText(stuck)}\n`);
+  const verb = decision.sql === null ? 'Skip' : 'Replace';
+  if ((await confirm?.(`${verb} it on these nodes and in all later restores?`)) === false)
+    throw failed('nothing was changed');
+  await request(admin, decision);
+  terminal.line('The decision is committed.');
+  await untilApplied(admin, stuck, shell);
+  const nodes = stuck.refusals.map(({ node }) => node).join(', ');
+  terminal.line(`Replication has resumed on ${nodes}. The nodes will now compare their data.`);
+}
+
+async function untilApplied(
+  admin: AdminAddress,
+  { gtid, refusals }: StuckTransaction,
+  { clock }: MemberShell,
+): Promise<void> {
+  const deadlineMs = clock.monotonicMs() + applyTimeoutMs;
+  for (const { node, error } of refusals) {
+    for (;;) {
+      const status = reachedOf(await fetchCluster(admin)).find((one) => one.node === node);
+      if (status !== undefined && hasApplied(status, gtid)) break;
+      const now = status?.mysql.standstill;
+      if (now?.gtid === gtid && now.error !== error) {
+        const why = `error ${now.number}, ${printable(now.error)}`;
+        throw failed(`${node} refuses the replacement too: ${why}. Decide again`);
+      }
+      if (clock.monotonicMs() > deadlineMs)
+        throw failed(`${node} has not applied the decision yet; see \`binraft status\``);
+      await clock.delay(pollMs);
+    }
+  }
+}
+
+async function request(
+  admin: AdminAddress,
+  decision: DecisionRequest | null,
+): Promise<readonly StuckTransaction[]> {
+  const question = { body: { decision }, timeoutMs: requestTimeoutMs };
+  const response = await askNode(admin, '/replay', question);
+  if (response.status === 404) throw failed('this node runs an older version; upgrade it first');
+  const { outcome, reason, transactions } = (await answerOf(response)) as ReplayReport;
+  if (outcome === 'listed' || outcome === 'decided') return transactions;
+  const isUnknown = outcome === 'unknown' && decision !== null;
+  throw failed(isUnknown ? `whether the decision is committed is unknown: ${reason}` : reason);
+}
+
+function failed(message: string): OperationalError {
+  return new OperationalError('REPLAY_FAILED', message);
+}
