@@ -13,6 +13,7 @@ import type {
   MySqlInstallation,
   MySqlServer,
 } from '../mysql-bridge/server/mysql-server.ts';
+import { SqlConnection } from '../mysql-bridge/server/sql-connection.ts';
 import type { Verification } from '../mysql-bridge/verify/verification.ts';
 import type { NodeProxy } from '../proxy/index.ts';
 import { changeMembers } from './change-members.ts';
@@ -155,6 +156,12 @@ export class NodeParts {
     });
   }
 
+  #connect(): SqlConnection {
+    const { clock, openSession } = this.#foundation.world;
+    const endpoint = { kind: 'port', port: this.server.adminPort } as const;
+    return new SqlConnection({ ...this.#account, endpoint }, clock, openSession);
+  }
+
   #buildReplay(): NodeReplay {
     const { shell, storage, installation, world } = this.#foundation;
     return buildReplay({
@@ -162,9 +169,8 @@ export class NodeParts {
       world,
       logger: shell.logger,
       clusterId: shell.config.clusterId,
-      account: this.#account,
       version: installation.version,
-      adminPort: () => this.server.adminPort,
+      connect: () => this.#connect(),
       role: () => this.bridge.state.kind,
       verification: () => this.verification,
     });

@@ -3,8 +3,6 @@ import type { TransactionLedger } from '../../mysql-bridge/ledger/transaction-le
 import { Decider, type DeciderOptions } from '../../mysql-bridge/replay/decisions/decider.ts';
 import { LoggedDecisions } from '../../mysql-bridge/replay/decisions/logged-decisions.ts';
 import type { Replay } from '../../mysql-bridge/replay/replay.ts';
-import type { InternalAccount } from '../../mysql-bridge/server/mysql-server.ts';
-import { SqlConnection } from '../../mysql-bridge/server/sql-connection.ts';
 import type { Verification } from '../../mysql-bridge/verify/verification.ts';
 import { deriveServerId } from '../identity/secrets.ts';
 import type { NodeRaft, World } from '../world.ts';
@@ -22,18 +20,13 @@ export function buildReplay(wiring: {
   readonly raft: NodeRaft;
   readonly ledger: TransactionLedger;
   readonly clusterId: string;
-  readonly account: InternalAccount;
   readonly version: string;
-  readonly adminPort: () => number;
+  readonly connect: DeciderOptions['connect'];
   readonly role: DeciderOptions['role'];
   readonly verification: () => Verification | null;
 }): NodeReplay {
-  const { world, logger, raft, ledger, account, version, role, verification } = wiring;
-  const { clock, openSession } = world;
-  const connect = (): SqlConnection => {
-    const endpoint = { kind: 'port', port: wiring.adminPort() } as const;
-    return new SqlConnection({ ...account, endpoint }, clock, openSession);
-  };
+  const { world, logger, raft, ledger, connect, version, role, verification } = wiring;
+  const { clock } = world;
   const shared = { connect, version, clock, decisions: new LoggedDecisions({ log: raft, ledger }) };
   const serverId = deriveServerId(wiring.clusterId, 'operator decision');
   return {
