@@ -1,8 +1,10 @@
+import { spawnSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import type { Connection } from 'mysql2/promise';
 import { expect, test } from 'vitest';
 import { findDamagedPages, PageScanner } from '../../mysql-bridge/server/page-check.ts';
+import { chosenMysqld } from '../support/mysql-server.ts';
 import { StockMySql } from '../support/stock-mysql.ts';
 import { temporaryFolder } from '../support/temporary-folder.ts';
 
@@ -17,8 +19,12 @@ interface Table {
 function tablesOf(pageKib: number): readonly Table[] {
   return [
     { name: 'plain', options: '', pageKib },
-    { name: 'zlib', options: "COMPRESSION = 'zlib'", pageKib },
-    { name: 'lz4', options: "COMPRESSION = 'lz4'", pageKib },
+    // Page compression needs pages that are larger than a block of the file system.
+    ...(pageKib === 4 ? [] : ['zlib', 'lz4']).map((name) => ({
+      name,
+      options: `COMPRESSION = '${name}'`,
+      pageKib,
+    })),
     ...(pageKib > 16 ? [] : [1, pageKib]).map((kib) => ({
       name: `compressed${kib}`,
       options: `ROW_FORMAT = COMPRESSED KEY_BLOCK_SIZE = ${kib}`,
@@ -60,6 +66,12 @@ function flipBit(path: string, offset: number): void {
   writeFileSync(path, bytes);
 }
 
+/** MySQL's own tool must agree, if it is installed. */
+function expectInnochecksum(path: string, status: number): void {
+  const result = spawnSync(join(dirname(chosenMysqld), 'innochecksum'), [path]);
+  if (result.error === undefined) expect(result.status, String(result.stderr)).toBe(status);
+}
+
 test.for([4, 8, 16, 32, 64])(
   'with pages of %i KiB, a clone taken under load is intact, and a flipped bit is found',
   async (pageKib) => {
@@ -92,6 +104,7 @@ test.for([4, 8, 16, 32, 64])(
       await cloneUnderLoad(admin, place, write);
 
       expect(await findDamagedPages(place, { signal }), algorithm).toEqual([]);
+      expectInnochecksum(join(place, 'd/plain.ibd'), 0);
       const scanner = new PageScanner('d/plain.ibd');
       const bytes = readFileSync(join(place, 'd/plain.ibd'));
       const pieces = [bytes.subarray(0, 7), bytes.subarray(7, 70_001), bytes.subarray(70_001)];
@@ -104,6 +117,7 @@ test.for([4, 8, 16, 32, 64])(
         ...others.map((file) => [file, pageKib] as const),
       ]);
       for (const [file, kib] of sizes) flipBit(join(place, file), 2 * kib * 1024 + 40);
+      expectInnochecksum(join(place, 'd/plain.ibd'), 1);
       expect(await findDamagedPages(place, { signal }), algorithm).toEqual(
         [...sizes.keys()].toSorted().map((file) => ({ file, page: 2 })),
       );
