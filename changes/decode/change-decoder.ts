@@ -19,7 +19,7 @@ import { cursorText } from '../cursor.ts';
 import { RowEnvelope, statementEvent, tableFields } from '../envelope.ts';
 import { ChangesError, notDecodable } from '../errors.ts';
 import { TableChoice } from '../table-choice.ts';
-import { DeletesOnce } from './deletes-once.ts';
+import { CurrentRows } from './current-rows.ts';
 import { type ImageColumn, imageColumnsOf, RowImages } from './row-images.ts';
 import { schemaChangeOf } from './statements.ts';
 
@@ -51,7 +51,7 @@ interface OpenTransaction {
   row: number;
   /** Changes below this number were passed on before the connection was lost. */
   firstNew: number;
-  readonly deletes: DeletesOnce;
+  readonly rows: CurrentRows;
 }
 
 const operations: ReadonlyMap<number, 'c' | 'u' | 'd'> = new Map([
@@ -138,7 +138,7 @@ export class ChangeDecoder {
     if (unfinished !== null && unfinished.gtid !== gtid)
       throw notDecodable(`a node sent ${gtid} where another had begun ${unfinished.gtid}`);
     const firstNew = Math.max(unfinished?.row ?? 0, unfinished?.firstNew ?? 0);
-    this.#transaction = { id, gtid, timeMs, row: 0, firstNew, deletes: new DeletesOnce() };
+    this.#transaction = { id, gtid, timeMs, row: 0, firstNew, rows: new CurrentRows() };
     if (this.#tables.size > cachedTablesMax) this.#tables.clear();
   }
 
@@ -151,7 +151,7 @@ export class ChangeDecoder {
   *#takeRows(body: Buffer, type: number, transaction: OpenTransaction): Generator<ChangeBatch> {
     const op = operations.get(type) ?? 'c';
     const { columns, fields, map } = this.#tableOf(body);
-    const current = transaction.deletes.corrected(type, body, map);
+    const current = transaction.rows.corrected(type, body, map);
     const images = new RowImages(current, columns, op === 'u' ? 2 : 1);
     while (images.hasMore && (fields === null || transaction.row < transaction.firstNew)) {
       images.write(null);
@@ -176,7 +176,7 @@ export class ChangeDecoder {
   ): void {
     if (type === EventType.rowsQuery) return;
     const table = operations.has(type) ? this.#tableOf(head) : null;
-    transaction.deletes.reset();
+    transaction.rows.reset();
     if (table?.fields === null) transaction.row += 1;
     else {
       const what = table === null ? 'a statement' : `a row of ${table.name}`;

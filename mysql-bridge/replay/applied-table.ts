@@ -24,7 +24,9 @@ export interface AppliedForeignKey {
   /** Quoted, and with its schema. */
   readonly parent: string;
   readonly parentColumns: readonly string[];
+  /** CASCADE or SET NULL; null for an action that changes no row. */
   readonly onDelete: string | null;
+  readonly onUpdate: string | null;
 }
 
 /** A table as the server that applies its rows defines it. */
@@ -77,6 +79,10 @@ export function parseAppliedTable(schema: string, definition: Uint8Array): Appli
       .flatMap((line) => groupsOf(line, /^\).* (DEFAULT CHARSET=\w+(?: COLLATE=\w+)?)/d))
       .join(''),
   };
+}
+
+export function changesRows({ onDelete, onUpdate }: AppliedForeignKey): boolean {
+  return onDelete !== null || onUpdate !== null;
 }
 
 export function isUnique({ kind }: AppliedIndex): boolean {
@@ -154,15 +160,16 @@ function foreignKeyOf(
   schema: string,
   columns: readonly AppliedColumn[],
 ): AppliedForeignKey | null {
-  const [own, parentSchema, parent, theirs = '', onDelete] = groupsOf(
+  const [own, parentSchema, parent, theirs = ''] = groupsOf(
     line,
-    / FOREIGN KEY \((.*)\) REFERENCES (?:(`_*`)\.)?(`_*`) \((.*)\)(?: ON DELETE (CASCADE|SET NULL))?/d,
+    / FOREIGN KEY \((.*)\) REFERENCES (?:(`_*`)\.)?(`_*`) \((.*)\)/d,
   );
   if (own === undefined) return null;
   return {
     columns: columnsIn(own, columns),
     parent: `${parentSchema || schema}.${parent}`,
     parentColumns: namesIn(theirs),
-    onDelete: onDelete || null,
+    onDelete: / ON DELETE (CASCADE|SET NULL)/.exec(line.bare)?.[1] ?? null,
+    onUpdate: / ON UPDATE (CASCADE|SET NULL)/.exec(line.bare)?.[1] ?? null,
   };
 }

@@ -1,6 +1,7 @@
 import { EventType } from '../binlog/event-types.ts';
 import { type EventRows, encodeImage, RowsFlag, type RowValues } from '../rows/rows-event.ts';
-import { type RowFate, StaleDeletes } from '../rows/stale-deletes.ts';
+import { imagesOf, type KeyedRows, type RowFate, StaleRows } from '../rows/stale-rows.ts';
+import { changesRows } from './applied-table.ts';
 import { endOfStatement, rowsEvent, settingsEvent, sqlEvent } from './built-events.ts';
 import { type CarefulChoices, type CarefulForm, ordinaryPosition } from './careful-form.ts';
 import {
@@ -39,7 +40,7 @@ export interface RewriteForm {
 /** What is known about the statement whose events are passing. */
 interface Statement {
   readonly tables: FedTable[];
-  logged: StaleDeletes | null;
+  logged: StaleRows | null;
   unlogged: UnloggedCascades | null;
   /** The ids of the tables from which it has deleted. Kept only in a careful form. */
   readonly deletedFrom: number[];
@@ -112,7 +113,7 @@ export class RowRewriter {
   /** Returns what must precede an event that is sent unread, with the flags of `flagsFor`. */
   pass(head: RowsHead, settings: RowSettings | null): readonly Uint8Array[] {
     this.#statement.logged?.forget(head.table.id);
-    this.#statement.unlogged?.note(head);
+    this.#statement.unlogged?.note(head, false);
     const events = this.#open(this.flagsFor(head), settings);
     if (endsStatement(head)) {
       this.#isMapped = false;
@@ -155,9 +156,9 @@ export class RowRewriter {
     const { rows, table } = read;
     const [logged, unlogged] = [this.#logged(read), this.#unlogged(read)];
     const event = { ...keyed(read), rows };
-    unlogged?.note(read);
+    unlogged?.note(read, unlogged.needs(read));
     if (logged?.needs(event) === true) return (row) => logged.take(event, row);
-    if (unlogged?.needs(read) === true) return (row) => unlogged.take(table, rows.values(row, 0));
+    if (unlogged?.needs(read) === true) return (row) => unlogged.take(table, rows, row);
     return () => 'as-logged';
   }
 
@@ -167,28 +168,39 @@ export class RowRewriter {
     yield this.#event(sent, sent.rows.bytes(first, end), ordinaryPosition);
   }
 
-  /** A delete, or an update that becomes a delete and an insert. */
   *#alone(sent: ReadRows, row: number, fate: RowFate, mayBeOmitted: boolean): Events {
-    const { rows, table } = sent;
+    const { rows } = sent;
     this.#position += Number(mayBeOmitted);
     const position = mayBeOmitted ? this.#position : ordinaryPosition;
-    if (fate === 'gone' || this.#careful?.form.omitted.includes(position) === true) return;
-    const before = fate === 'as-logged' ? rows.values(row, 0) : fate;
-    const isUpdate = sent.type === EventType.updateRows;
-    const flags = isUpdate ? sent.flags | RowsFlag.noForeignKeyChecks : sent.flags;
+    if (this.#careful?.form.omitted.includes(position) === true) return;
+    const images = imagesOf(rows, row, fate);
+    if (fate === 'gone' || this.#isBySql(sent) || needsTwoSettings(sent, row)) {
+      const [before, after] = images;
+      const half = after ? { ...sent, flags: sent.flags | RowsFlag.noForeignKeyChecks } : sent;
+      if (fate !== 'gone') yield* this.#delete(half, row, before);
+      if (after !== undefined) yield* this.#insert(half, row, after);
+      return;
+    }
+    yield* this.#open(sent.flags, settingsOf(sent, row));
+    const bytes = Buffer.concat(images.map((image) => encodeImage(rows.columns, image)));
+    yield this.#event(sent, bytes, position);
+  }
+
+  *#delete(sent: ReadRows, row: number, values: RowValues): Events {
     if (this.#isBySql(sent)) {
       yield* this.#close();
-      yield sqlEvent(this.#begin, deleteSql(table, before), flags);
-      yield sqlEvent(this.#begin, oneRowDeletedSql, flags);
+      yield sqlEvent(this.#begin, deleteSql(sent.table, values), sent.flags);
+      yield sqlEvent(this.#begin, oneRowDeletedSql, sent.flags);
       this.forgetSettings();
     } else {
-      yield* this.#open(flags, sent.settings?.[row]?.before ?? null);
-      if (isUpdate) yield halfOfUpdate({ ...sent, flags }, EventType.deleteRows, before);
-      else yield this.#event(sent, encodeImage(rows.columns, before), position);
+      yield* this.#open(sent.flags, sent.settings?.[row]?.before ?? null);
+      yield halfOfUpdate(sent, EventType.deleteRows, values);
     }
-    if (!isUpdate) return;
-    yield* this.#open(flags, settingsOf(sent, row));
-    yield halfOfUpdate({ ...sent, flags }, EventType.writeRows, rows.values(row, 1));
+  }
+
+  *#insert(sent: ReadRows, row: number, values: RowValues): Events {
+    yield* this.#open(sent.flags, settingsOf(sent, row));
+    yield halfOfUpdate(sent, EventType.writeRows, values);
   }
 
   #event({ event, rows, flags }: ReadRows, bytes: Buffer, position: number): Uint8Array {
@@ -218,9 +230,9 @@ export class RowRewriter {
     return isWanted && mayDeleteBySql({ ...head, flags: this.flagsFor(head) });
   }
 
-  #logged({ flags, table }: RowsHead): StaleDeletes | null {
+  #logged({ flags, table }: RowsHead): StaleRows | null {
     if ((flags & RowsFlag.hasCascadedRows) === 0 || !isChild(table)) return null;
-    this.#statement.logged ??= new StaleDeletes();
+    this.#statement.logged ??= new StaleRows();
     return this.#statement.logged;
   }
 
@@ -281,9 +293,9 @@ function endsStatement({ flags }: RowsHead): boolean {
 }
 
 function isChild({ definition }: FedTable): boolean {
-  return definition?.foreignKeys.some(({ onDelete }) => onDelete !== null) === true;
+  return definition?.foreignKeys.some(changesRows) === true;
 }
 
-function keyed({ type, flags, table }: RowsHead): Parameters<StaleDeletes['needs']>[0] {
+function keyed({ type, flags, table }: RowsHead): Omit<KeyedRows, 'rows'> {
   return { type, flags, tableId: table.id, key: table.definition?.key ?? [] };
 }

@@ -1,36 +1,36 @@
 import { EventType } from '../binlog/event-types.ts';
-import { RowsFlag, type RowValues, valuesText } from '../rows/rows-event.ts';
-import type { RowFate } from '../rows/stale-deletes.ts';
-import { type AppliedForeignKey, columnsIn } from './applied-table.ts';
+import { type EventRows, RowsFlag, type RowValues, valuesText } from '../rows/rows-event.ts';
+import { imagesOf, type RowFate } from '../rows/stale-rows.ts';
+import { type AppliedForeignKey, changesRows, columnsIn } from './applied-table.ts';
 import type { FedTable, RowsHead } from './fed-table.ts';
 
-/** A foreign key with an action on delete, between two tables of the statement. */
+/** A foreign key that changes rows, between two tables of the statement. */
 interface Link {
   readonly parent: FedTable;
   readonly parentColumns: readonly number[];
   readonly child: FedTable;
   readonly foreignKey: AppliedForeignKey;
-  /** The keys of the parents that were deleted last. */
-  readonly deleted: Set<string>;
+  /** The keys that parents have lost last, and what their children have got instead. */
+  readonly lost: Map<string, RowValues | 'gone'>;
 }
 
-const deletedMax = 4096;
+const lostMax = 4096;
 
 /**
- * As `StaleDeletes`, for sources that do not log cascades: MySQL before 9.6. There a delete is
- * stale if its row still refers to a parent that the statement has deleted.
+ * As `StaleRows`, for sources that do not log cascades: MySQL before 9.6. There a row is stale if
+ * it still refers to a key that the statement has deleted or changed.
  */
 export class UnloggedCascades {
   readonly #links: readonly Link[];
 
   constructor(tables: readonly FedTable[]) {
     this.#links = tables.flatMap((child) =>
-      (child.definition?.foreignKeys ?? []).flatMap((foreignKey) => {
+      (child.definition?.foreignKeys ?? []).filter(changesRows).flatMap((foreignKey) => {
         const parent = tables.find(({ definition }) => definition?.name === foreignKey.parent);
-        if (parent === undefined || foreignKey.onDelete === null) return [];
+        if (parent === undefined) return [];
         const names = foreignKey.parentColumns.join();
         const parentColumns = columnsIn(names, parent.definition?.columns ?? []);
-        return [{ parent, parentColumns, child, foreignKey, deleted: new Set<string>() }];
+        return [{ parent, parentColumns, child, foreignKey, lost: new Map() }];
       }),
     );
   }
@@ -38,45 +38,73 @@ export class UnloggedCascades {
   /** Whether `take` needs the rows of such an event. */
   needs({ type, flags, table }: RowsHead): boolean {
     const runsCascades = (flags & (RowsFlag.noForeignKeyChecks | RowsFlag.hasCascadedRows)) === 0;
-    return type === EventType.deleteRows && runsCascades && this.#linksOf(table).length > 0;
+    const isLinked = this.#links.some((link) => joins(link, table));
+    return type !== EventType.writeRows && runsCascades && isLinked;
   }
 
-  /** Takes each row of the events that it needs, in order. */
-  take({ id }: FedTable, values: RowValues): RowFate {
-    const asChild = this.#links.filter(({ child }) => child.id === id);
-    const fate = afterCascades(values, asChild);
-    for (const link of this.#links) if (link.parent.id === id) remember(link, values);
-    return fate;
-  }
-
-  /** Takes every row event. A write may bring a key back, and an update may do so by a cascade. */
-  note({ type, table }: RowsHead): void {
+  /** Takes every row event. Unread rows may bring a key back, as may a third table's cascade. */
+  note({ type, table }: RowsHead, isRead: boolean): void {
     if (type === EventType.deleteRows) return;
-    for (const { parent, child, deleted } of this.#links) {
-      const mayCascade =
-        type !== EventType.writeRows && parent.definition?.foreignKeys.length !== 0;
-      if (mayCascade || parent.id === table.id || child.id === table.id) deleted.clear();
+    for (const link of this.#links) {
+      const mayCascade = type !== EventType.writeRows && hasOtherCascades(link);
+      if (joins(link, table) ? !isRead : mayCascade) link.lost.clear();
     }
   }
 
-  #linksOf({ id }: FedTable): readonly Link[] {
-    return this.#links.filter(({ parent, child }) => parent.id === id || child.id === id);
+  /** Takes each row of the events that it needs, in order. */
+  take({ id, definition }: FedTable, rows: EventRows, row: number): RowFate {
+    const asChild = this.#links.filter(({ child }) => child.id === id);
+    const fate = afterCascades(rows.values(row, 0), asChild, definition?.key ?? []);
+    const [before, after] = imagesOf(rows, row, fate);
+    if (after !== undefined)
+      for (const { lost, foreignKey } of asChild) lost.delete(textAt(after, foreignKey.columns));
+    for (const link of this.#links) if (link.parent.id === id) remember(link, before, after);
+    return fate;
   }
 }
 
-function afterCascades(values: RowValues, links: readonly Link[]): RowFate {
+function joins({ parent, child }: Link, { id }: FedTable): boolean {
+  return parent.id === id || child.id === id;
+}
+
+function hasOtherCascades({ parent, child, foreignKey }: Link): boolean {
+  return [parent, child].some(({ definition }) =>
+    definition?.foreignKeys.some((other) => other !== foreignKey && other.onUpdate !== null),
+  );
+}
+
+/** A row whose own key a cascade has changed is another row to InnoDB, so the old one is gone. */
+function afterCascades(values: RowValues, links: readonly Link[], key: readonly number[]): RowFate {
   let current = values;
-  for (const { foreignKey, deleted } of links) {
-    const { columns, onDelete } = foreignKey;
-    if (!deleted.has(valuesText(columns.map((column) => values[column] ?? null)))) continue;
-    if (onDelete === 'CASCADE') return 'gone';
-    current = current.map((value, column) => (columns.includes(column) ? null : value));
+  for (const { foreignKey, lost } of links) {
+    const { columns } = foreignKey;
+    const now = lost.get(textAt(values, columns));
+    if (now === 'gone') return now;
+    if (now === undefined) continue;
+    current = current.map((value, at) =>
+      columns.includes(at) ? (now[columns.indexOf(at)] ?? null) : value,
+    );
   }
-  return current === values ? 'as-logged' : current;
+  if (current === values) return 'as-logged';
+  return textAt(current, key) === textAt(values, key) ? current : 'gone';
 }
 
-function remember({ parentColumns, deleted }: Link, values: RowValues): void {
-  const key = parentColumns.map((column) => values[column] ?? null);
-  if (deleted.size >= deletedMax) deleted.clear();
-  if (!key.includes(null)) deleted.add(valuesText(key));
+function remember(link: Link, before: RowValues, after: RowValues | undefined): void {
+  const { parentColumns, foreignKey, lost } = link;
+  const action = after === undefined ? foreignKey.onDelete : foreignKey.onUpdate;
+  if (lost.size >= lostMax) lost.clear();
+  if (action !== null && !valuesAt(before, parentColumns).includes(null)) {
+    // The values are views, which would keep their whole event in memory.
+    const cascaded = after && valuesAt(after, parentColumns).map((one) => one && Buffer.from(one));
+    lost.set(textAt(before, parentColumns), action === 'CASCADE' ? (cascaded ?? 'gone') : []);
+  }
+  if (after !== undefined) lost.delete(textAt(after, parentColumns));
+}
+
+function valuesAt(values: RowValues, columns: readonly number[]): RowValues {
+  return columns.map((column) => values[column] ?? null);
+}
+
+function textAt(values: RowValues, columns: readonly number[]): string {
+  return valuesText(valuesAt(values, columns));
 }

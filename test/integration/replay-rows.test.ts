@@ -21,11 +21,16 @@ const rowSubjects = Object.entries(casesBySubject).filter(
   ([subject]) => subject !== 'DDL' && subject !== 'Accounts',
 );
 
+/** The log has nothing from which the time zone of this case could be found. */
+const needsRetries = 'Unique functional index on a TIMESTAMP';
+const afterRetries = { retried: expect.arrayContaining([1062]), compared: ['other', 'sale'] };
+
 describe.each(rowSubjects)('%s', (_, cases) => {
   test.each(cases.map(({ name, statements }) => [name, statements] as const))(
-    'a replica follows at the first try: %s',
-    async (_name, statements) => {
-      expect(await pair.run([...inEmptySchema, ...statements])).toEqual(atOnce);
+    'a replica follows: %s',
+    async (name, statements) => {
+      const result = await pair.run([...inEmptySchema, ...statements]);
+      expect(result).toEqual(name === needsRetries ? { ...atOnce, ...afterRetries } : atOnce);
     },
   );
 });
@@ -45,6 +50,30 @@ const family = (key = 'INT') => [
   `CREATE TABLE p (id ${key} PRIMARY KEY, photo LONGBLOB)`,
   `CREATE TABLE c (id INT PRIMARY KEY, p ${key}, FOREIGN KEY (p) REFERENCES p (id) ON DELETE CASCADE)`,
 ];
+
+describe.each(['', ', PRIMARY KEY (id)', ', PRIMARY KEY (id, p)'])('stale rows%s', (key) => {
+  const cascades = [
+    ['ON UPDATE CASCADE', 'UPDATE p SET id = 6'],
+    ['ON DELETE CASCADE', 'DELETE FROM p'],
+    ...(key.includes('p)') ? [] : [['ON DELETE SET NULL', 'DELETE FROM p']]),
+  ];
+  const changes = ['UPDATE c SET n = n + 1 LIMIT 3', 'DELETE FROM c WHERE n = 0 LIMIT 1'];
+
+  test.each(cascades.flatMap((cascade) => changes.map((change) => [...cascade, change])))(
+    '%s, when the trigger runs %s before %s',
+    async (action, body, change) => {
+      const result = await run(
+        'CREATE TABLE p (id INT PRIMARY KEY)',
+        `CREATE TABLE c (id INT, p INT, n INT, FOREIGN KEY (p) REFERENCES p (id) ${action}${key})`,
+        'INSERT INTO p VALUES (1)',
+        'INSERT INTO c VALUES (11, 1, 0), (12, 1, 0)',
+        `CREATE TRIGGER t BEFORE ${change.slice(0, 6)} ON c FOR EACH ROW ${body}`,
+        change,
+      );
+      expect(result).toEqual(atOnce);
+    },
+  );
+});
 
 describe('large events', () => {
   test('a row that is too large to be read is stored literally too', async () => {

@@ -26,8 +26,20 @@ test('a foreign key names its parent with a schema', () => {
   );
 
   expect(foreignKeys).toEqual([
-    { columns: [0], parent: '`shop`.`p`', parentColumns: ['`n`'], onDelete: null },
-    { columns: [1, 0], parent: '`x``y`.`q`', parentColumns: ['`m`', '`n`'], onDelete: 'SET NULL' },
+    {
+      columns: [0],
+      parent: '`shop`.`p`',
+      parentColumns: ['`n`'],
+      onDelete: null,
+      onUpdate: 'CASCADE',
+    },
+    {
+      columns: [1, 0],
+      parent: '`x``y`.`q`',
+      parentColumns: ['`m`', '`n`'],
+      onDelete: 'SET NULL',
+      onUpdate: null,
+    },
   ]);
 });
 

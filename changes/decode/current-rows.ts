@@ -6,17 +6,17 @@ import {
   rowsFlagsAt,
   tableIdOf,
 } from '../../mysql-bridge/rows/rows-event.ts';
-import { StaleDeletes } from '../../mysql-bridge/rows/stale-deletes.ts';
+import { imagesOf, StaleRows } from '../../mysql-bridge/rows/stale-rows.ts';
 import type { TableMap } from '../../mysql-bridge/rows/table-map.ts';
 
-/** Removes the second delete that MySQL logs for a row which a cascade has deleted. */
-export class DeletesOnce {
-  #statement: StaleDeletes | null = null;
+/** Corrects the rows that MySQL logs as they were before a cascade deleted or changed them. */
+export class CurrentRows {
+  #statement: StaleRows | null = null;
 
   /** Takes each row event of a transaction, without its header and checksum. */
   corrected(type: number, body: Buffer, { columns, key }: TableMap): Buffer {
     const flags = body.readUInt16LE(rowsFlagsAt);
-    const stale = this.#statement ?? new StaleDeletes();
+    const stale = this.#statement ?? new StaleRows();
     this.#statement = (flags & RowsFlag.endOfStatement) === 0 ? stale : null;
     const positions = key.map((column) => columns.indexOf(column));
     const head = { type, flags, tableId: tableIdOf(body), key: positions };
@@ -29,7 +29,8 @@ export class DeletesOnce {
       const fate = stale.take(event, row);
       if (fate === 'as-logged') continue;
       parts.push(rows.bytes(first, row));
-      if (fate !== 'gone') parts.push(encodeImage(columns, fate));
+      if (fate !== 'gone' || type === EventType.updateRows)
+        parts.push(...imagesOf(rows, row, fate).map((image) => encodeImage(columns, image)));
       first = row + 1;
     }
     return first === 0 ? body : Buffer.concat([...parts, rows.bytes(first, rows.count)]);

@@ -1,0 +1,108 @@
+import { EventType } from '../binlog/event-types.ts';
+import { type EventRows, RowsFlag, type RowValues, valuesText } from './rows-event.ts';
+
+/** One row event, with the positions of its table's primary key; none for a keyless table. */
+export interface KeyedRows {
+  readonly type: number;
+  readonly flags: number;
+  readonly tableId: number;
+  readonly key: readonly number[];
+  readonly rows: EventRows;
+}
+
+/** What has become of a row since it was read: nothing, it is gone, or it has these values now. */
+export type RowFate = 'as-logged' | 'gone' | RowValues;
+
+const cascadeFlags = RowsFlag.hasCascadedRows | RowsFlag.noForeignKeyChecks;
+/** A joined DELETE reads its stale row first, so the beginning of a statement matters most. */
+const rememberedBytesMax = 16 * 1024 * 1024;
+const valueOverheadBytes = 64;
+
+/**
+ * Finds the rows that a logged cascade has deleted or changed after their statement had read them.
+ * A joined DELETE reads a child, deletes the parent, and then logs the child as it read it. A
+ * trigger that changes the parent has the same effect. One instance serves one statement.
+ */
+export class StaleRows {
+  /** By table id, and then by a row's key. A keyless row goes by all values that it had. */
+  readonly #known = new Map<number, Map<string, RowFate>>();
+  #bytes = 0;
+
+  /** Whether `take` has to see such an event. */
+  needs({ type, flags, tableId }: Omit<KeyedRows, 'rows' | 'key'>): boolean {
+    return this.#known.has(tableId) || (isCascade(flags) && type !== EventType.writeRows);
+  }
+
+  /** An event of this table could not be read. It may have brought any row back. */
+  forget(tableId: number): void {
+    this.#known.delete(tableId);
+  }
+
+  /** Takes each row of the events that it needs, in order. */
+  take({ type, flags, tableId, key, rows }: KeyedRows, row: number): RowFate {
+    const known = this.#known.get(tableId) ?? new Map<string, RowFate>();
+    this.#known.set(tableId, known);
+    const logged = rows.values(row, 0);
+    const identity = identityOf(logged, key);
+    if (type === EventType.writeRows) {
+      known.delete(identity);
+      return 'as-logged';
+    }
+    // A keyless table may have equal rows. A cascade changes all of them, and logs each.
+    const isKeylessCascade = key.length === 0 && isCascade(flags);
+    const fate = isKeylessCascade ? 'as-logged' : fateOf(logged, known.get(identity));
+    const [, after] = imagesOf(rows, row, fate);
+    if (isKeylessCascade) this.#remember(known, identity, after);
+    else if (key.length > 0) this.#remember(known, identity, undefined);
+    if (after === undefined) return fate;
+    if (key.length > 0) this.#remember(known, identityOf(after, key), after);
+    else known.delete(valuesText(after));
+    return fate;
+  }
+
+  #remember(known: Map<string, RowFate>, identity: string, now: RowValues | undefined): void {
+    this.#bytes += identity.length + valueOverheadBytes;
+    for (const value of now ?? []) this.#bytes += (value?.length ?? 0) + valueOverheadBytes;
+    if (this.#bytes > rememberedBytesMax) known.delete(identity);
+    // The values are views, which would keep their whole event in memory.
+    else known.set(identity, now?.map((value) => value && Buffer.from(value)) ?? 'gone');
+  }
+}
+
+/**
+ * The true images of a row: one, or two for an update. InnoDB writes only the columns that an
+ * update changes, so the others keep what a cascade has given them. An update of a row that is
+ * gone brings the row back.
+ */
+export function imagesOf(
+  rows: EventRows,
+  row: number,
+  fate: RowFate,
+): readonly [RowValues] | readonly [RowValues, RowValues] {
+  const logged = rows.values(row, 0);
+  const before = typeof fate === 'string' ? logged : fate;
+  if (rows.imagesPerRow === 1) return [before];
+  const after = rows.values(row, 1);
+  if (before === logged) return [before, after];
+  return [
+    before,
+    after.map((value, at) => (isSame(value, logged[at]) ? (before[at] ?? null) : value)),
+  ];
+}
+
+function fateOf(logged: RowValues, known: RowFate = 'as-logged'): RowFate {
+  if (typeof known === 'string') return known;
+  return known.every((value, at) => isSame(value, logged[at])) ? 'as-logged' : known;
+}
+
+function isSame(one: Buffer | null, other: Buffer | null = null): boolean {
+  return one === null || other === null ? one === other : one.equals(other);
+}
+
+function isCascade(flags: number): boolean {
+  return (flags & cascadeFlags) === cascadeFlags;
+}
+
+function identityOf(values: RowValues, key: readonly number[]): string {
+  return valuesText(key.length === 0 ? values : key.map((column) => values[column] ?? null));
+}
