@@ -3,6 +3,7 @@ import type { EntryPayload } from '../binlog/entry-payload.ts';
 import type { Gtid } from '../binlog/gtid.ts';
 import { GtidSet } from '../binlog/gtid-set.ts';
 import { type EventSlice, PayloadReader } from '../binlog/payload-reader.ts';
+import { waitingFor } from '../source/applier-window.ts';
 import type { EventFeed } from '../source/event-feed.ts';
 import { rowsHeadBytes } from './built-events.ts';
 import type { ReplayDecision } from './decisions/decision.ts';
@@ -26,6 +27,8 @@ export class ApplierFeed implements EventFeed {
   /** What happens to the current event; null until enough of it has arrived. */
   #event: PassingEvent | 'held' | null = null;
   #held: Uint8Array[] = [];
+  /** The sequence number of the last transaction that all later ones wait for; 0 for none. */
+  #barrier = 0;
 
   constructor(options: ApplierFeedOptions) {
     this.#options = options;
@@ -37,10 +40,12 @@ export class ApplierFeed implements EventFeed {
     const transaction = this.#transaction;
     assert(transaction !== null, 'a transaction begins with its first fragment');
     if (transaction === 'replaced') return;
-    for (const slice of this.#reader.read(payload)) await this.#take(slice, transaction);
+    for (const slice of this.#reader.read(this.#afterBarrier(payload)))
+      await this.#take(slice, transaction);
     if (payload.isFinal) {
       transaction.sendStatement();
       if (transaction.hasStatement) catalog.expect(GtidSet.of(payload.gtid));
+      this.#barrier = transaction.barrier ?? this.#barrier;
       this.#transaction = null;
     }
     if (output.isFull()) await output.flush();
@@ -48,6 +53,14 @@ export class ApplierFeed implements EventFeed {
 
   close(): void {
     this.#options.close();
+  }
+
+  /** Numbers begin again with each binlog file, and the applier waits there by itself. */
+  #afterBarrier(payload: EntryPayload): EntryPayload {
+    const barrier = this.#barrier;
+    return barrier === 0
+      ? payload
+      : waitingFor(payload, (before) => (barrier > before ? 0 : barrier));
   }
 
   async #begin(payload: EntryPayload, index: number): Promise<FedTransaction | 'replaced'> {

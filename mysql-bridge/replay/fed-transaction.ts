@@ -1,5 +1,6 @@
 import { BytesError, fromUtf8 } from '../../base/bytes.ts';
 import type { Clock } from '../../base/clock.ts';
+import { decodeEvent } from '../binlog/event-codec.ts';
 import { type EventHeader, eventHeaderBytes } from '../binlog/event-header.ts';
 import { EventType } from '../binlog/event-types.ts';
 import type { QueryEvent } from '../binlog/statement-events.ts';
@@ -59,6 +60,7 @@ export class FedTransaction {
   #areSettingsLogged = false;
   #statement: HeldStatement | null = null;
   #hasStatement = false;
+  #hasKeylessParent = false;
 
   constructor(parts: FeedParts, index: number, form: RewriteForm) {
     this.#parts = parts;
@@ -69,6 +71,15 @@ export class FedTransaction {
   /** Whether the transaction may change the definition of a table. */
   get hasStatement(): boolean {
     return this.#hasStatement;
+  }
+
+  /**
+   * Its sequence number, if later transactions must wait for it. MySQL sees to that for a parent
+   * table with a primary key, but lets a child's transaction overtake that of a keyless parent.
+   */
+  get barrier(): number | null {
+    const first = this.#hasKeylessParent ? decodeEvent(this.#gtidEvent).body : null;
+    return first?.kind === 'gtid' ? Number(first.sequenceNumber) : null;
   }
 
   /** Whether an event must be given to `take` as a whole. `start` has its first bytes. */
@@ -87,6 +98,7 @@ export class FedTransaction {
     else if (readableRows.includes(type)) await this.#takeRows(header, event);
     else if (type === EventType.tableMap && this.#rewriter !== null) {
       const table = catalog.cached(event) ?? (await catalog.load(event));
+      this.#hasKeylessParent ||= table.isParent && table.definition?.key.length === 0;
       this.#statement?.takeTableMap(table);
       for (const map of this.#rewriter.map(table)) this.#send(map);
     } else if (gtidTypes.includes(type)) {

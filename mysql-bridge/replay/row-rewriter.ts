@@ -174,12 +174,18 @@ export class RowRewriter {
     const position = mayBeOmitted ? this.#position : ordinaryPosition;
     if (this.#careful?.form.omitted.includes(position) === true) return;
     const images = imagesOf(rows, row, fate);
-    if (fate === 'gone' || this.#isBySql(sent) || needsTwoSettings(sent, row)) {
-      const [before, after] = images;
-      const half = after ? { ...sent, flags: sent.flags | RowsFlag.noForeignKeyChecks } : sent;
+    const [before, after] = images;
+    const half = after ? { ...sent, flags: sent.flags | RowsFlag.noForeignKeyChecks } : sent;
+    const needsTwo = needsTwoSettings(sent, row);
+    if (fate === 'gone' || this.#isBySql(sent) || (needsTwo && maySplitUpdate(sent))) {
       if (fate !== 'gone') yield* this.#delete(half, row, before);
       if (after !== undefined) yield* this.#insert(half, row, after);
       return;
+    }
+    if (needsTwo) {
+      // The update must stay one, for its cascade. So the row is first stored under its settings.
+      yield* this.#delete(half, row, before);
+      yield* this.#insert(half, row, before);
     }
     yield* this.#open(sent.flags, settingsOf(sent, row));
     const bytes = Buffer.concat(images.map((image) => encodeImage(rows.columns, image)));
@@ -233,6 +239,9 @@ export class RowRewriter {
   #logged({ flags, table }: RowsHead): StaleRows | null {
     if ((flags & RowsFlag.hasCascadedRows) === 0 || !isChild(table)) return null;
     this.#statement.logged ??= new StaleRows();
+    // A table is mapped twice if the statement changes it both by itself and by a cascade.
+    const maps = this.#statement.tables.filter(({ id }) => id === table.id);
+    if (maps.length > 1) this.#statement.logged.watch(table.id);
     return this.#statement.logged;
   }
 
@@ -274,7 +283,7 @@ function settingsOf({ settings }: ReadRows, row: number): RowSettings | null {
 /** A row was stored in one time zone, say, and is now updated in another. */
 function needsTwoSettings(sent: ReadRows, row: number): boolean {
   const before = sent.settings?.[row]?.before ?? null;
-  return !isSameSettings(before, settingsOf(sent, row)) && maySplitUpdate(sent);
+  return !isSameSettings(before, settingsOf(sent, row));
 }
 
 function halfOfUpdate({ event, rows, flags }: ReadRows, type: number, values: RowValues): Buffer {

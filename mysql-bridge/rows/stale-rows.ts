@@ -33,6 +33,11 @@ export class StaleRows {
     return this.#known.has(tableId) || (isCascade(flags) && type !== EventType.writeRows);
   }
 
+  /** Follows a table from its first row. An event has the flags of only the row that began it. */
+  watch(tableId: number): void {
+    if (!this.#known.has(tableId)) this.#known.set(tableId, new Map());
+  }
+
   /** An event of this table could not be read. It may have brought any row back. */
   forget(tableId: number): void {
     this.#known.delete(tableId);

@@ -17,14 +17,24 @@ const sequenceNumberAt = lastCommittedAt + 8;
  * window moves in steps of half its size, so that the coordinator is woken once for each step.
  */
 export function withinApplierWindow(payload: EntryPayload, appliers: number): EntryPayload {
+  const step = Math.ceil(appliers / 2);
+  return waitingFor(payload, (before) => before - (before % step) - (appliers - step));
+}
+
+/**
+ * Makes a transaction wait for an earlier one. `choose` gets the sequence number just before that
+ * of the transaction, and returns one that is not above it.
+ */
+export function waitingFor(
+  payload: EntryPayload,
+  choose: (before: number) => number,
+): EntryPayload {
   const { events, fragment } = payload;
   if (fragment > 0) return payload;
   const { type, eventSize } = decodeEventHeader(events);
   if (type !== EventType.gtid || eventSize > events.length) return payload;
   const logged = Buffer.from(events.buffer, events.byteOffset, eventSize);
-  const before = Number(logged.readBigUInt64LE(sequenceNumberAt)) - 1;
-  const step = Math.ceil(appliers / 2);
-  const awaited = before - (before % step) - (appliers - step);
+  const awaited = choose(Number(logged.readBigUInt64LE(sequenceNumberAt)) - 1);
   if (awaited <= logged.readBigUInt64LE(lastCommittedAt)) return payload;
   // The payload's memory belongs to the log's cache.
   const changed = Buffer.from(events);

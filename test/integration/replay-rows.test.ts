@@ -55,6 +55,7 @@ describe.each(['', ', PRIMARY KEY (id)', ', PRIMARY KEY (id, p)'])('stale rows%s
   const cascades = [
     ['ON UPDATE CASCADE', 'UPDATE p SET id = 6'],
     ['ON DELETE CASCADE', 'DELETE FROM p'],
+    ...(key.endsWith('(id)') ? [['ON UPDATE CASCADE', 'UPDATE p SET id = OLD.id - 10']] : []),
     ...(key.includes('p)') ? [] : [['ON DELETE SET NULL', 'DELETE FROM p']]),
   ];
   const changes = ['UPDATE c SET n = n + 1 LIMIT 3', 'DELETE FROM c WHERE n = 0 LIMIT 1'];
@@ -73,6 +74,33 @@ describe.each(['', ', PRIMARY KEY (id)', ', PRIMARY KEY (id, p)'])('stale rows%s
       expect(result).toEqual(atOnce);
     },
   );
+});
+
+describe('keyless parents', () => {
+  const child =
+    'CREATE TABLE c (id INT PRIMARY KEY, p INT, FOREIGN KEY (p) REFERENCES p (id) ON UPDATE CASCADE)';
+
+  test("a child's transaction does not overtake that of its parent", async () => {
+    const result = await run(
+      'CREATE TABLE p (id INT UNIQUE)',
+      child,
+      `INSERT INTO p SELECT n FROM ${numbers(10_000)}`,
+      'INSERT INTO c VALUES (1, 10000)',
+    );
+    expect(result).toEqual(atOnce);
+  });
+
+  test('an update in another time zone still cascades', async () => {
+    const result = await run(
+      'CREATE TABLE p (id INT UNIQUE, at TIMESTAMP NULL, hour INT AS (HOUR(at)) STORED)',
+      child,
+      'INSERT INTO p (id, at) VALUES (1, NOW())',
+      'INSERT INTO c VALUES (11, 1)',
+      "SET time_zone = '+09:00'",
+      'UPDATE p SET id = 2',
+    );
+    expect(result).toEqual(atOnce);
+  });
 });
 
 describe('large events', () => {
