@@ -1,4 +1,4 @@
-// Decides which servers have the same definition of an object, across versions of MySQL and binraft.
+// Decides which servers have the same definition, across versions of MySQL and binraft.
 
 /** The digests of the parts of a `CanonicalDefinition`. */
 export interface CanonicalDigests {
