@@ -1,3 +1,4 @@
+import type { RowDataPacket } from 'mysql2/promise';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { NodeStatus } from '../../cluster/status/node-status.ts';
 import { connectApp } from '../support/app-connection.ts';
@@ -5,6 +6,7 @@ import { BinraftCluster } from '../support/binraft-cluster.ts';
 import { basePortOf } from '../support/cluster-ports.ts';
 import { eventually } from '../support/eventually.ts';
 import { writeHidden } from '../support/hidden-write.ts';
+import { connectRoot } from '../support/root-connection.ts';
 import { type Ended, runCommand } from '../support/run-command.ts';
 import { queryEach, untilVerified } from '../support/verified-nodes.ts';
 
@@ -36,11 +38,13 @@ test('a row that only the primary lacks survives ADD INDEX, is named, and is kep
     'DELETE FROM bank.acct WHERE id = 2',
     'UPDATE bank.acct SET bal = 0 WHERE id = 4',
   );
+  const flushes = await redoFlushes(primary);
 
   await run('ALTER TABLE bank.acct ADD INDEX (bal)');
 
   const named = `the row with id = 2 is missing on ${primary.node}; the row with id = 4 has other values`;
   await untilReported(primary, named);
+  expect(await redoFlushes(primary)).toBeGreaterThan(flushes);
   expect(oneLine(await binraft('status'))).toContain(named);
   expect(oneLine(await binraft('repair'))).toContain(named);
   expect(oneLine(await binraft('repair', '--keep', 'n9'))).toContain('cannot keep the data of n9');
@@ -71,15 +75,38 @@ test('no reseed for one table destroys a row of another, unless the primary is c
 test('replicas that stop at a row which the primary has lost keep it until an operator decides', async () => {
   const { primary, replicas } = await roles();
   await change([primary], 'DELETE FROM bank.acct WHERE id = 1');
+  const flushes = await redoFlushes(primary);
 
   await run('INSERT INTO bank.acct VALUES (1, 11)');
 
   for (const replica of replicas)
     await untilReported(replica, `data that ${primary.node} has lost`);
+  expect(await redoFlushes(primary)).toBeGreaterThan(flushes);
   await expectUntouched(replicas);
   const kept = await binraft('repair', '--keep', primary.node);
   expect(kept.status, kept.output).toBe(0);
   await expectEverywhere('SELECT bal FROM bank.acct WHERE id = 1', { bal: 11 });
+});
+
+test('the table of a retried transaction is compared, and the server that ran the original is right', async () => {
+  await run(
+    'CREATE TABLE bank.gauge (n INT)',
+    'INSERT INTO bank.gauge VALUES (-1), (0)',
+    `CREATE FUNCTION bank.put(v INT) RETURNS INT DETERMINISTIC
+       BEGIN UPDATE bank.gauge SET n = v WHERE n >= 0; RETURN 1; END`,
+  );
+  const { primary, replicas } = await roles();
+  await change(replicas, 'UPDATE bank.gauge SET n = -2 WHERE n = -1');
+
+  // An applier refuses one large event that changes the same row of a keyless table many times.
+  await run(`WITH RECURSIVE s (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM s WHERE i < 301)
+    SELECT bank.put(i * (i % 2)) FROM s`);
+
+  await expectEverywhere('SELECT MIN(n) AS low, MAX(n) AS high FROM bank.gauge', {
+    low: -1,
+    high: 301,
+  });
+  await expectUntouched([primary]);
 });
 
 test('tables that never stop changing hold up the verification of no other table', async () => {
@@ -96,6 +123,14 @@ test('tables that never stop changing hold up the verification of no other table
       'CREATE TABLE bank.brief (id INT PRIMARY KEY)',
       'ALTER TABLE bank.brief ADD n INT',
       'DROP TABLE bank.brief',
+    ),
+    repeat(
+      stop.signal,
+      'CREATE DATABASE trial',
+      'CREATE TABLE trial.t (id INT PRIMARY KEY)',
+      'CREATE VIEW trial.v AS TABLE trial.t',
+      'ALTER TABLE trial.t ADD n INT',
+      'DROP DATABASE trial',
     ),
   ]);
 
@@ -148,6 +183,12 @@ async function expectUntouched(nodes: readonly NodeStatus[]): Promise<void> {
 async function expectEverywhere(sql: string, row: object): Promise<void> {
   await untilVerified(cluster);
   expect(await queryEach(cluster, sql)).toEqual(cluster.nodes.map(() => [row]));
+}
+
+async function redoFlushes({ node }: NodeStatus): Promise<number> {
+  await using root = await connectRoot(cluster.node(node));
+  const [[row]] = await root.query<RowDataPacket[]>("SHOW GLOBAL STATUS LIKE 'Com_flush'");
+  return Number(row?.['Value']);
 }
 
 async function repeat(signal: AbortSignal, ...statements: readonly string[]): Promise<void> {

@@ -4,7 +4,7 @@ import { repairScenario } from './node/cluster-scenario.ts';
 
 test('no repair discards the last good copy, and the cluster gets a primary again (G11, C10)', async () => {
   let repairs = 0;
-  for (let seed = 1; seed <= 4; seed += 1) {
+  for (let seed = 1; seed <= 5; seed += 1) {
     const plan = repairScenario.draw(seed, { nodeCount: 3, faultyMs: 30_000 });
 
     const report = await repairScenario.run(plan, new Trace({ linesMax: 0, level: 'news' }));

@@ -147,7 +147,7 @@ export const bridgeMutations: readonly Mutation[] = [
     emphasis: {
       nodeCount: 3,
       knobs: { thinkMs: 100 },
-      faults: { kinds: ['hang-others', 'crash-mysqld', 'errant-write'], everyMs: 700 },
+      faults: { kinds: ['gtid-reused-in-term'], everyMs: 8000 },
     },
   },
   {

@@ -45,18 +45,12 @@ export const repairMutations: readonly Mutation[] = [
   {
     id: 'flawed-replica-never-leads',
     rule: 'C10',
-    breaks: 'Replicas that differ wait for ever for a primary that is lost.',
-    edits: [{ file: machine, find: 'nowMs - seenMs > this.#leadPatienceMs', replace: 'false' }],
-    ...withFaults('statement-diverges', 'primary-lost-in-reseed'),
-  },
-  {
-    id: 'reseed-needs-a-primary',
-    rule: 'C10',
-    breaks: 'A stuck replica does not use the copy of a primary that is lost.',
+    breaks: 'Replicas that differ wait for ever for a lost primary, and Raft has no last resort.',
     edits: [
-      { file: plan, find: "(primary === null || facts.copy.kind === 'ready')", replace: 'false' },
+      { file: machine, find: 'nowMs - seenMs > this.#leadPatienceMs', replace: 'false' },
+      { file: 'raft/core/election.ts', find: '!isLastResort(state)', replace: 'true' },
     ],
-    ...withFaults('entry-refused', 'primary-lost-in-reseed'),
+    ...withFaults('statement-diverges', 'primary-lost-before-copy'),
   },
   {
     id: 'damaged-primary-stays',

@@ -10,6 +10,7 @@ export const rebuildCauses: readonly string[] = [
   'data-differs',
   'entry-refused',
   'errant-write',
+  'gtid-reused-in-term',
   'page-damaged',
   'polite-shutdown',
   'reset-and-replay',

@@ -353,7 +353,7 @@ class ClusterRun {
 
   #buildCluster(): SimCluster {
     const plan = this.#plan;
-    const renewals = [...memberFaultKinds, ...folderFaultKinds, 'primary-lost-in-reseed'];
+    const renewals = [...memberFaultKinds, ...folderFaultKinds, ...repairFaultKinds];
     const snapshots = new SnapshotChecker({
       simulation: this.#simulation,
       log: this.#log,

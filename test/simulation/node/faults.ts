@@ -127,6 +127,7 @@ const stagedByKind: Readonly<Record<string, Fault>> = {
   switchover: (faults, { random }) => faults.switchover(random),
   /** Needs a server that leads in its first life, after another leader. */
   'reset-and-replay': (faults, { machine }) => faults.resetAndReplay(machine),
+  'gtid-reused-in-term': (faults, context) => faults.reuseGtidInTerm(context),
   'lone-server-lost': (faults) => loseLoneServer(faults.cluster),
 };
 
@@ -135,6 +136,7 @@ export const stagedKinds: readonly string[] = Object.keys(stagedByKind);
 /** Faults after which a server may have to be rebuilt. */
 const ruinousKinds: readonly string[] = [
   'errant-write',
+  'gtid-reused-in-term',
   'polite-shutdown',
   'reset-and-replay',
   'reset-binlog',
@@ -255,6 +257,33 @@ export class ClusterFaults {
       if (this.#isOver) return;
       this.pause(machine.node?.process ?? null, hangsForUs);
       machine.mysqld.endByAdmin();
+    });
+  }
+
+  /**
+   * The primary's server dies while a proposal waits for the hanging logs of the others. If it runs
+   * again before that proposal commits, an administrator's write takes the same GTID, and a
+   * shutdown commits that write while the node hangs (HAZARDS G5).
+   */
+  reuseGtidInTerm({ machine }: FaultContext): void {
+    const { machines, primary, simulation } = this.cluster;
+    if (machine !== primary) return;
+    const untilUs = simulation.nowUs + 4_000_000;
+    for (const other of machines) if (other !== machine) other.disk.hangUntil(untilUs);
+    const writeWhenBack = (): void => {
+      if (this.#isOver || simulation.nowUs > untilUs) return;
+      if (machine.node?.bridge?.state.kind !== 'replica') {
+        this.later(10_000, writeWhenBack);
+        return;
+      }
+      this.pause(machine.node.process, 12_000_000);
+      this.writeErrantly(machine);
+      this.later(50_000, () => machine.mysqld.endByAdmin());
+      this.later(11_000_000, () => machine.node?.process.kill('SIGKILL'));
+    };
+    this.later(200_000, () => {
+      machine.mysqld.process?.kill('SIGKILL');
+      writeWhenBack();
     });
   }
 

@@ -35,7 +35,8 @@ const faultsByKind: FaultTable<RepairFaultContext> = {
     if (machine.isWitness || cluster.machines.some(({ mysqld }) => mysqld.flaws.isDamaged)) return;
     machine.mysqld.flaws = { ...machine.mysqld.flaws, isDamaged: true };
   },
-  'primary-lost-in-reseed': (context) => losePrimary(context, happens(context.random, 500)),
+  'primary-lost-before-copy': (context) => losePrimary(context, false),
+  'primary-lost-after-copy': (context) => losePrimary(context, true),
 };
 
 export const repairFaultKinds: readonly string[] = Object.keys(faultsByKind);

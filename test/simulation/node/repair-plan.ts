@@ -9,7 +9,8 @@ import { drawFaults, type RunPlan, type Wishes } from '../kernel/scenario.ts';
 const flawMixes: readonly (readonly string[])[] = [
   ['row-lost', 'statement-diverges'],
   ['page-damaged', 'statement-diverges'],
-  ['entry-refused', 'statement-diverges', 'primary-lost-in-reseed'],
+  ['entry-refused', 'statement-diverges', 'primary-lost-before-copy'],
+  ['entry-refused', 'statement-diverges', 'primary-lost-after-copy'],
   ['entry-refused', 'page-damaged', 'statement-diverges'],
 ];
 const outages = [
