@@ -18,6 +18,13 @@ const shapes = [
   { name: 'rows of 250 bytes', text: "RPAD(n, 240, 'x')", index: '' },
   { name: 'rows of 1000 bytes', text: "RPAD(n, 990, 'x')", index: '' },
   { name: 'an index with 10 values', text: "RPAD(n, 60, 'x')", index: ', KEY (kind)' },
+  { name: 'a nullable unique key', text: "'a'", index: ', UNIQUE (n)' },
+  {
+    name: 'that key, shifted',
+    text: "'a'",
+    index: ', UNIQUE (n)',
+    change: 'n = n + 1 ORDER BY n DESC',
+  },
 ];
 
 await using cluster = await BinraftCluster.start({ basePort: Number(values['base-port']) });
@@ -26,14 +33,14 @@ await app.query(
   `CREATE DATABASE keyless; USE keyless; SET cte_max_recursion_depth = ${values.rows}`,
 );
 print('table', 'primary ms', 'replicas ms', 'ratio');
-for (const { name, text, index } of shapes) {
+for (const { name, text, index, change = 'v = v + 1' } of shapes) {
   await app.query(`CREATE TABLE t (n INT, kind INT, v INT, text VARCHAR(1000)${index})`);
   await app.query(`INSERT INTO t
     WITH RECURSIVE s (n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM s WHERE n < ${values.rows})
     SELECT n, n % 10, 0, ${text} FROM s`);
   await cluster.settled();
   const begunMs = performance.now();
-  await app.query('UPDATE t SET v = v + 1');
+  await app.query(`UPDATE t SET ${change}`);
   const primaryMs = performance.now() - begunMs;
   await cluster.settled();
   const replicasMs = performance.now() - begunMs - primaryMs;

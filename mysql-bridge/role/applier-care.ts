@@ -5,7 +5,7 @@ import { GtidSet } from '../binlog/gtid-set.ts';
 import type { Repairs } from '../repair/repairs.ts';
 import { isApplierError } from '../server/replica-status.ts';
 import type { BridgeParts, ServerAdmin } from './bridge-parts.ts';
-import { type ApplierFailure, judgeApplierError } from './core/applier-errors.ts';
+import { type ApplierFailure, judgeApplierError, statementRefused } from './core/applier-errors.ts';
 import { ApplierPolicy, type Remedy, type Standstill } from './core/applier-policy.ts';
 import { judgeApplierFailure, type Trust } from './core/server-trust.ts';
 import { reseedText, standstillText } from './core/standstill-text.ts';
@@ -104,7 +104,13 @@ export class ApplierCare {
   async #retryCarefully(failure: ApplierFailure, admin: ServerAdmin): Promise<boolean> {
     const { parts, repairs, server, followAgain, onJudged } = this.#options;
     const { kind } = judgeApplierError(failure);
-    if (server()?.admin !== admin || (kind !== 'data' && kind !== 'server')) return false;
+    if (server()?.admin !== admin) return false;
+    // The feed has sent SQL, and the channel only has to allow that. This is no standstill.
+    if (failure.number === statementRefused) {
+      await admin.applyAgain();
+      return true;
+    }
+    if (kind !== 'data' && kind !== 'server') return false;
     if (failure.gtid !== this.#refusedGtid) parts.onRefusal?.();
     this.#refusedGtid = failure.gtid;
     if (parts.replay?.retry(failure) !== true) return false;

@@ -23,7 +23,10 @@ export async function showReplay(
   terminal: Terminal,
 ): Promise<void> {
   const transactions = await request(admin, null);
-  const texts = transactions.flatMap((one) => [stuckTransactionText(one), choicesText(one.gtid)]);
+  const texts = transactions.flatMap((one) => [
+    stuckTransactionText(one),
+    choicesText(one.gtid, admin),
+  ]);
   if (json) terminal.line(JSON.stringify({ transactions }, null, 2));
   else terminal.line(texts.join('\n\n') || 'No node that answers has stopped at a transaction.');
 }

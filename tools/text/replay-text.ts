@@ -1,4 +1,7 @@
+import { addressText } from '../../base/host.ts';
+import { quoteForShell } from '../../base/shell-quote.ts';
 import type { StuckTransaction } from '../../cluster/stuck-transactions.ts';
+import type { AdminAddress } from '../client/admin-client.ts';
 import { asTyped } from './own-command.ts';
 
 /** Errors and names can hold any text of an application. */
@@ -25,8 +28,8 @@ export function stuckTransactionText(stuck: StuckTransaction): string {
   ].join('\n\n');
 }
 
-export function choicesText(gtid: string): string {
-  const command = asTyped('binraft replay');
+export function choicesText(gtid: string, { host, port }: AdminAddress): string {
+  const command = `${asTyped('binraft replay')} --admin ${quoteForShell(addressText(host, port))}`;
   return indentedLines('Apply other SQL in its place, or skip it and lose its changes:', [
     `${command} --replace ${gtid} --with SQL`,
     `${command} --skip ${gtid}`,

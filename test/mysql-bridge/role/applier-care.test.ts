@@ -36,6 +36,16 @@ test.for([
   expect(node.bridge.status.complaints).toEqual([expect.stringContaining(`cannot apply ${gtid}`)]);
 });
 
+test('a channel that refuses SQL is opened for it at once, and no standstill is shown', async () => {
+  await using node = await replica();
+  stop(node, 3944);
+
+  await node.pass(2200);
+
+  expect(node.world.calls.list).toEqual(['apply-again']);
+  expect(node.bridge.status.standstill).toBeNull();
+});
+
 test('a plug-in that is missing is installed before the next try', async () => {
   await using node = await replica();
   stop(node, 1524, "Plugin 'mysql_no_login' is not loaded");
