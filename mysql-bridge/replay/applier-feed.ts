@@ -16,6 +16,9 @@ export interface ApplierFeedOptions extends FeedParts {
   readonly carefulTryOf: (gtid: Gtid) => CarefulTry | null;
   /** What an operator has decided to apply in place of this transaction. */
   readonly decisionOf: (gtid: Gtid, index: number) => Promise<ReplayDecision | null>;
+  /** Preparing this transaction has failed, which ends the feed. */
+  readonly onFault: (gtid: Gtid) => void;
+  readonly isUnread: (gtid: Gtid) => boolean;
   readonly close: () => void;
 }
 
@@ -40,8 +43,13 @@ export class ApplierFeed implements EventFeed {
     const transaction = this.#transaction;
     assert(transaction !== null, 'a transaction begins with its first fragment');
     if (transaction === 'replaced') return;
-    for (const slice of this.#reader.read(this.#afterBarrier(payload)))
-      await this.#take(slice, transaction);
+    try {
+      for (const slice of this.#reader.read(this.#afterBarrier(payload)))
+        await this.#take(slice, transaction);
+    } catch (thrown) {
+      this.#options.onFault(payload.gtid);
+      throw thrown;
+    }
     if (payload.isFinal) {
       transaction.sendStatement();
       if (transaction.hasStatement) catalog.expect(GtidSet.of(payload.gtid));
@@ -74,7 +82,8 @@ export class ApplierFeed implements EventFeed {
       const careful = carefulTryOf(payload.gtid);
       const mayUseSql =
         careful === null ? catalog.mayNeedSql(payload.events) : careful.form.sql !== 'never';
-      return new FedTransaction(this.#options, index, { careful, mayUseSql });
+      const isUnread = this.#options.isUnread(payload.gtid);
+      return new FedTransaction(this.#options, index, { careful, mayUseSql, isUnread });
     }
     for (const event of replacementEvents(payload.events, decision)) {
       output.beginEvent(event.length);

@@ -88,6 +88,7 @@ export class FedTransaction {
     if (eventSize > readBytesMax) return false;
     const head = readableRows.includes(type) ? this.#headOf(type, start) : null;
     if (head === null) return type === EventType.query;
+    if (this.#form.isUnread) return false;
     return Boolean(this.#statement?.createdWithoutZone) || this.#rewriter?.needsRows(head) === true;
   }
 
@@ -114,6 +115,7 @@ export class FedTransaction {
     const head = rowTypes.includes(type) ? this.#headOf(type, start) : null;
     let changed: Buffer | null = null;
     if (head !== null && this.#rewriter !== null) {
+      if (this.#form.isUnread || this.#form.careful !== null) await this.#compare(head);
       const settings = await this.#unverifiedSettings(head);
       for (const event of this.#rewriter.pass(head, settings)) this.#send(event);
       const flags = this.#rewriter.flagsFor(head);

@@ -35,6 +35,8 @@ export interface ReplayOptions {
 const statementTimeoutMs = scaledDeadline(30_000);
 /** Parallel appliers may refuse several transactions at once. */
 const carefulMax = 64;
+/** A transaction that keeps ending the feed must not stop the node: its rows then pass unread. */
+const faultsMax = 3;
 
 /** Feeds one server from the log, and finds another form for a transaction that it refuses. */
 export class Replay {
@@ -44,6 +46,7 @@ export class Replay {
   readonly #spatialNames = new Set<string>();
   readonly #hints = new ZoneHints();
   readonly #followed = new WeakSet<ReplayDecision>();
+  #faults = { gtid: '', count: 0 };
 
   constructor(options: ReplayOptions) {
     this.#options = options;
@@ -72,6 +75,10 @@ export class Replay {
       applierVersion: versionNumber(version),
       carefulTryOf: (gtid) =>
         this.#careful.size === 0 ? null : (this.#careful.get(formatGtid(gtid)) ?? null),
+      onFault: (gtid) => {
+        if (!signal.aborted) this.#noteFault(formatGtid(gtid));
+      },
+      isUnread: (gtid) => this.#faults.count >= faultsMax && this.#faults.gtid === formatGtid(gtid),
       decisionOf: (gtid, index) => this.#decisionOf(gtid, index),
     });
   };
@@ -98,6 +105,10 @@ export class Replay {
     this.#careful.set(gtid, { form, choices: { hasKeylessRows: false, hasHiddenValues: false } });
     logger.warn('applier-retries', { gtid, number, error, form: carefulFormText(form) });
     return true;
+  }
+
+  #noteFault(gtid: string): void {
+    this.#faults = { gtid, count: gtid === this.#faults.gtid ? this.#faults.count + 1 : 1 };
   }
 
   async #decisionOf(gtid: Gtid, index: number): Promise<ReplayDecision | null> {

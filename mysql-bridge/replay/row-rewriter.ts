@@ -1,5 +1,11 @@
 import { EventType } from '../binlog/event-types.ts';
-import { type EventRows, encodeImage, RowsFlag, type RowValues } from '../rows/rows-event.ts';
+import {
+  type EventRows,
+  encodeImage,
+  oneImageHead,
+  RowsFlag,
+  type RowValues,
+} from '../rows/rows-event.ts';
 import { imagesOf, type KeyedRows, type RowFate, StaleRows } from '../rows/stale-rows.ts';
 import { changesRows } from './applied-table.ts';
 import { endOfStatement, rowsEvent, settingsEvent, sqlEvent } from './built-events.ts';
@@ -35,6 +41,8 @@ export interface RewriteForm {
   readonly careful: CarefulTry | null;
   /** The transaction's GTID event announces statements. */
   readonly mayUseSql: boolean;
+  /** Reading its rows has failed again and again. They are passed on, and compared afterwards. */
+  readonly isUnread: boolean;
 }
 
 /** What is known about the statement whose events are passing. */
@@ -287,8 +295,7 @@ function needsTwoSettings(sent: ReadRows, row: number): boolean {
 }
 
 function halfOfUpdate({ event, rows, flags }: ReadRows, type: number, values: RowValues): Buffer {
-  // An update has two bitmaps of columns, and the other events have one.
-  const head = rows.head.subarray(0, -((rows.columns.length + 7) >> 3));
+  const head = oneImageHead(rows.head, rows.columns.length);
   const changes = { type, flags, position: ordinaryPosition };
   return rowsEvent(event, [head, encodeImage(rows.columns, values)], changes);
 }

@@ -129,3 +129,12 @@ export function encodeImage(columns: readonly MappedColumn[], values: RowValues)
   }
   return Buffer.concat(parts);
 }
+
+/**
+ * Turns the head of an update into that of an insert or a delete. The second bitmap of columns
+ * goes, and so does the extra data, which names two partitions in an update.
+ */
+export function oneImageHead(head: Buffer, columnCount: number): Buffer {
+  const columns = head.subarray(8 + head.readUInt16LE(8), -((columnCount + 7) >> 3));
+  return Buffer.concat([head.subarray(0, 8), Buffer.of(2, 0), columns]);
+}

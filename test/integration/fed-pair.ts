@@ -2,7 +2,9 @@ import { silentLogger } from '../../base/logger.ts';
 import { Replay } from '../../mysql-bridge/replay/replay.ts';
 import { statementRefused } from '../../mysql-bridge/role/core/applier-errors.ts';
 import { MySqlAdmin } from '../../mysql-bridge/server/mysql-admin.ts';
+import { openMysql2Session } from '../../mysql-bridge/server/mysql2-session.ts';
 import { SqlConnection } from '../../mysql-bridge/server/sql-connection.ts';
+import type { OpenSqlSession } from '../../mysql-bridge/server/sql-session.ts';
 import { firstMismatch, readContents } from '../oracle/contents.ts';
 import { database } from '../oracle/statement.ts';
 import { startTestMySql } from '../support/mysql-server.ts';
@@ -20,8 +22,16 @@ export async function startFedPair() {
   const replaced: string[] = [];
   const compared = new Set<string>();
   const endpoint = { kind: 'port', port: adminPort } as const;
+  const faults = { endsSession: /$^/ };
+  /** The server ends the feed's session just before a statement that matches. */
+  const openSession: OpenSqlSession = async (target, options) => {
+    const session = await openMysql2Session(target, options);
+    const query = (sql: string, values: readonly (string | number)[]) =>
+      session.query(faults.endsSession.test(sql) ? 'KILL CONNECTION_ID()' : sql, values);
+    return { ...session, query };
+  };
   const replay = new Replay({
-    connect: () => new SqlConnection({ ...account, endpoint }, clock),
+    connect: () => new SqlConnection({ ...account, endpoint }, clock, openSession),
     version,
     decisions: { known: decisions, update: () => Promise.resolve() },
     compare: (_, { name }) => Promise.resolve(void compared.add(name)),
@@ -73,7 +83,7 @@ export async function startFedPair() {
 
   const kept = closers.move();
   const close = () => kept.disposeAsync();
-  return { run, decisions, replaced, source, onPrimary, onReplica, version, close };
+  return { run, faults, decisions, replaced, source, onPrimary, onReplica, version, close };
 }
 
 /** The first statements of a session that needs an empty schema. */

@@ -163,19 +163,20 @@ describe('definitions', () => {
     expect(result).toEqual(atOnce);
   });
 
-  test.each(['', ', PRIMARY KEY (id, day)'])(
-    'a row is found by a day of one zone, and stored with a day of another%s',
-    async (key) => {
-      const result = await run(
-        `CREATE TABLE t (id INT, at TIMESTAMP NULL, day DATE AS (DATE(at)) STORED${key})`,
-        "SET time_zone = '+09:00'",
-        "INSERT INTO t (id, at) VALUES (1, '2026-01-02 01:00'), (2, '2026-01-02 23:00')",
-        "SET time_zone = '-05:00'",
-        'UPDATE t SET id = id + 10',
-      );
-      expect(result).toEqual(atOnce);
-    },
-  );
+  test.each([
+    ')',
+    ', PRIMARY KEY (id, day))',
+    ', PRIMARY KEY (id, day)) PARTITION BY KEY (day) PARTITIONS 3',
+  ])('a row is found by a day of one zone, and stored with a day of another (…%s', async (key) => {
+    const result = await run(
+      `CREATE TABLE t (id INT, at TIMESTAMP NULL, day DATE AS (DATE(at)) STORED${key}`,
+      "SET time_zone = '+09:00'",
+      "INSERT INTO t (id, at) VALUES (1, '2026-01-02 01:00'), (2, '2026-01-02 23:00')",
+      "SET time_zone = '-05:00'",
+      'UPDATE t SET id = id + 10',
+    );
+    expect(result).toEqual(atOnce);
+  });
 
   test('CREATE TABLE … SELECT computes its columns as the primary did', async () => {
     const result = await run(
@@ -235,6 +236,18 @@ describe('careful forms', () => {
       'DELETE p, g FROM p, g WHERE p.id = 1 AND g.id = 111',
     );
     expect(result).toEqual(logsCascades() ? atOnce : careful([1032, 1032], 'p', 'g'));
+  });
+
+  test('rows that cannot be prepared are passed on and compared', async ({ onTestFinished }) => {
+    pair.faults.endsSession = /^REPLACE/;
+    onTestFinished(() => {
+      pair.faults.endsSession = /$^/;
+    });
+    const result = await run(
+      'CREATE TABLE t (id INT PRIMARY KEY, at TIMESTAMP NULL, hour INT AS (HOUR(at)) STORED)',
+      'INSERT INTO t (id, at) VALUES (1, NOW()), (2, NOW())',
+    );
+    expect(result).toEqual(careful([], 't'));
   });
 
   test('other time zones are tried for a unique functional index', async () => {

@@ -103,7 +103,11 @@ export class SettingsFinder {
   /** One time zone for the first rows of an insert; the likely one if none fits them all. */
   async findCommonZone(question: SettingsQuestion): Promise<string> {
     const { likely, computed } = question;
-    const samples = new Set(batchOf(question, 0).flatMap(({ after }) => after ?? []));
+    const samples = new Set(
+      batchOf(question, 0)
+        .flatMap(({ after }) => after ?? [])
+        .filter(isSmall),
+    );
     if (!computed.usesZone || samples.size === 0) return likely.zone;
     try {
       const batch = new SampleBatch(this.#ask, (await this.#probeOf(question)).sql, samples);
@@ -121,10 +125,10 @@ export class SettingsFinder {
     const rows = batchOf(question, answer.settings.length);
     const samples = rows.flatMap(({ before, after }) => [before ?? [], after ?? []].flat());
     const probe = samples.length === 0 ? null : await this.#probeOf(question);
-    const batch = probe && new SampleBatch(this.#ask, probe.sql, new Set(samples));
+    const batch = probe && new SampleBatch(this.#ask, probe.sql, new Set(samples.filter(isSmall)));
     const settle = async (sample: string | null, likely: RowSettings): Promise<RowSettings> => {
       if (sample === null || probe === null || batch === null) return likely;
-      const found = await this.#settingsOf(sample, likely, probe, batch);
+      const found = isSmall(sample) ? await this.#settingsOf(sample, likely, probe, batch) : null;
       answer.isExact &&= found !== null;
       return found ?? likely;
     };
@@ -191,6 +195,11 @@ export class SettingsFinder {
     for (const { sql } of this.#probes.values()) await this.#ask(sql.dropSql);
     this.#probes.clear();
   }
+}
+
+/** A statement must fit into the smallest `max_allowed_packet` that anybody uses. */
+function isSmall(sample: string): boolean {
+  return sample.length <= batchBytesMax;
 }
 
 function batchOf({ computed, type, rows }: SettingsQuestion, first: number): readonly RowSamples[] {
