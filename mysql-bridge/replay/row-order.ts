@@ -27,33 +27,38 @@ export function orderOf(head: RowsHead, rows: EventRows, isCareful: boolean): St
   const isThorough = isCareful || rows.count <= smallRowsMax;
   const runsForeignKeys = table.isParent && (flags & RowsFlag.noForeignKeyChecks) === 0;
   if (isThorough && runsForeignKeys) return () => true;
-  if (type !== EventType.updateRows || (unique.length === 0 && !isThorough)) return () => false;
-  return conflictsIn(rows, unique, isThorough);
+  if (type !== EventType.updateRows) return () => false;
+  return isThorough ? possibleConflicts(rows, unique) : evidentConflicts(rows, unique);
 }
 
-/** Rows that touch a unique value which an earlier row has touched, or continue an earlier row. */
-function conflictsIn(
-  rows: EventRows,
-  unique: readonly AppliedIndex[],
-  isThorough: boolean,
-): StartsEvent {
-  const touched = new Set<string>();
+/** Rows that continue an earlier row of their event, or follow one that frees a unique value. */
+function possibleConflicts(rows: EventRows, unique: readonly AppliedIndex[]): StartsEvent {
+  const written = new Set<string>();
   let hasFreedValue = false;
-  const keysOf = (values: RowValues): readonly string[] =>
-    unique.flatMap((index, at) => {
-      const key = keyOf(index, values);
-      return key.includes(null) ? [] : [`${at} ${valuesText(key)}`];
-    });
   return (row) => {
     const [before, after] = [rows.values(row, 0), rows.values(row, 1)];
-    const keys = [...keysOf(before), ...keysOf(after)];
-    const isSuspect = isThorough && (hasFreedValue || touched.has(valuesText(before)));
-    const starts = isSuspect || keys.some((key) => touched.has(key));
+    const starts = hasFreedValue || written.has(valuesText(before));
+    if (starts) written.clear();
+    written.add(valuesText(after));
+    // Different bytes may be equal to an index: by a collation, a prefix or a function.
+    hasFreedValue = unique.some((index) => freesValue(index, before, after));
+    return starts;
+  };
+}
+
+/** Rows with the bytes of a unique value that an earlier row of their event has had or got. */
+function evidentConflicts(rows: EventRows, unique: readonly AppliedIndex[]): StartsEvent {
+  const touched = new Set<number>();
+  return (row) => {
+    const keys: number[] = [];
+    for (const [at, { columns }] of unique.entries()) {
+      const [before, after] = [rows.hashOf(row, 0, columns), rows.hashOf(row, 1, columns)];
+      if (before !== null) keys.push(before + at);
+      if (after !== null && after !== before) keys.push(after + at);
+    }
+    const starts = keys.some((key) => touched.has(key));
     if (starts) touched.clear();
     for (const key of keys) touched.add(key);
-    if (isThorough) touched.add(valuesText(after));
-    // Different bytes may be equal to an index: by a collation, a prefix or a function.
-    hasFreedValue = isThorough && unique.some((index) => freesValue(index, before, after));
     return starts;
   };
 }

@@ -69,22 +69,48 @@ export class EventRows {
     return values;
   }
 
+  /**
+   * A 52-bit hash of some values of an image; null if one of them is NULL. It is several
+   * times faster than `values`.
+   */
+  hashOf(row: number, image: number, wanted: readonly number[]): number | null {
+    const body = this.#body;
+    const start = this.#starts[row * this.imagesPerRow + image] ?? 0;
+    if (wanted.some((column) => isBitSet(body, start, column))) return null;
+    let [low, high, index] = [1, 1, 0];
+    let at = start + ((this.columns.length + 7) >> 3);
+    for (const column of this.columns) {
+      const end = isBitSet(body, start, index) ? at : valueEnd(body, at, column);
+      if (!wanted.includes(index)) at = end;
+      for (; at < end; at += 1) {
+        low = Math.imul(low ^ (body[at] ?? 0), 0x0100_0193);
+        high = Math.imul(high ^ (low >>> 15), 0x5bd1_e995);
+      }
+      index += 1;
+    }
+    return (high >>> 12) * 2 ** 32 + (low >>> 0);
+  }
+
   /** Returns the end of the image. */
   #readImage(start: number, values: (Buffer | null)[] | null): number {
     const body = this.#body;
     let at = start + ((this.columns.length + 7) >> 3);
     let index = 0;
-    for (const { valueBytes, lengthBytes } of this.columns) {
+    for (const column of this.columns) {
       if (isBitSet(body, start, index)) values?.push(null);
       else {
-        const from = at + lengthBytes;
-        at = from + (lengthBytes === 0 ? valueBytes : body.readUIntLE(at, lengthBytes));
+        const from = at + column.lengthBytes;
+        at = valueEnd(body, at, column);
         values?.push(body.subarray(from, at));
       }
       index += 1;
     }
     return at;
   }
+}
+
+function valueEnd(body: Buffer, at: number, { valueBytes, lengthBytes }: MappedColumn): number {
+  return at + (lengthBytes === 0 ? valueBytes : lengthBytes + body.readUIntLE(at, lengthBytes));
 }
 
 /** Throws `BytesError` unless each image has all columns. */

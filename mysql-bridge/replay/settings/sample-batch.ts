@@ -35,7 +35,8 @@ export class SampleBatch {
   }
 
   async #try(settings: RowSettings, first: number, end: number): Promise<ReadonlySet<number>> {
-    if (!this.#isLoaded) await this.#ask(this.#probe.loadSql([...this.#numbers.keys()]));
+    if (!this.#isLoaded)
+      for (const sql of this.#probe.loadSql([...this.#numbers.keys()])) await this.#ask(sql);
     this.#isLoaded = true;
     let rows: readonly SqlRow[] = [];
     for (const sql of this.#probe.misfitsSql(settings, first, end)) rows = await this.#ask(sql);

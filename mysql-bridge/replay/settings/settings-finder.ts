@@ -126,6 +126,13 @@ export class SettingsFinder {
     const samples = rows.flatMap(({ before, after }) => [before ?? [], after ?? []].flat());
     const probe = samples.length === 0 ? null : await this.#probeOf(question);
     const batch = probe && new SampleBatch(this.#ask, probe.sql, new Set(samples.filter(isSmall)));
+    const first = answer.settings.at(-1)?.after ?? question.likely;
+    // Many rows nearly always fit as a whole. A single one may be known to fit without a query.
+    if (rows.length > 1 && samples.every(isSmall) && (await batch?.fitsAll(first)) !== false) {
+      const same = { before: first, after: first };
+      answer.settings.push(...rows.map(() => same));
+      return;
+    }
     const settle = async (sample: string | null, likely: RowSettings): Promise<RowSettings> => {
       if (sample === null || probe === null || batch === null) return likely;
       const found = isSmall(sample) ? await this.#settingsOf(sample, likely, probe, batch) : null;

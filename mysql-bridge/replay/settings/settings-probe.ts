@@ -13,6 +13,7 @@ const numberColumn = '`binraft sample`';
 const isBeforeColumn = '`binraft is before`';
 /** A date with a zero part, or one that its month may not have. */
 const oddDate = /'(?:0000-|\d{4}-(?:00|\d\d-00|02-(?:29|3)|(?:04|06|09|11)-31))/;
+const fewSamples = 200;
 const fraction = /:\d\d\.0*[1-9]/;
 
 /** The values of a row's images as SQL lists. Null for an image that any settings will do for. */
@@ -38,10 +39,10 @@ export function samplesOf(
     const usesMode = oddDate.test(sample) || (usesFractions && fraction.test(sample));
     return usesZone || usesLocale || usesMode ? sample : null;
   };
-  return {
-    before: type === EventType.writeRows || searched.length === 0 ? null : sampleOf(0, true),
-    after: type === EventType.deleteRows ? null : sampleOf(rows.imagesPerRow - 1, false),
-  };
+  const before = type === EventType.writeRows || searched.length === 0 ? null : sampleOf(0, true);
+  const after = type === EventType.deleteRows ? null : sampleOf(rows.imagesPerRow - 1, false);
+  // Settings that give the new values also give old values that are the same.
+  return { before: before?.slice(1) === after?.slice(1) ? null : before, after };
 }
 
 export class SettingsProbe {
@@ -71,11 +72,12 @@ export class SettingsProbe {
     return `DROP TEMPORARY TABLE IF EXISTS ${this.#name}`;
   }
 
-  /** Numbers the samples from 0. */
-  loadSql(samples: readonly string[]): string {
+  /** Numbers the samples from 0. Many rows go faster into an empty table. */
+  loadSql(samples: readonly string[]): readonly string[] {
     const names = this.#computed.columns.map((at) => this.#table.columns[at]?.name);
     const rows = samples.map((sample, number) => `(${number},${sample})`);
-    return `REPLACE INTO ${this.#name} (${[numberColumn, isBeforeColumn, ...names]}) VALUES ${rows}`;
+    const load = `REPLACE INTO ${this.#name} (${[numberColumn, isBeforeColumn, ...names]}) VALUES ${rows}`;
+    return samples.length > fewSamples ? [this.dropSql, this.createSql, load] : [load];
   }
 
   /** The last statement selects, as `number`, the samples in this range that come out wrong. */
