@@ -1,7 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { refusals } from '../oracle/documented.ts';
-import { Oracle, type Verdict } from '../oracle/oracle.ts';
+import { successCount, type Verdict } from '../oracle/judge.ts';
+import { Oracle } from '../oracle/oracle.ts';
 import { renderCounterexample, runCase, shrink } from '../oracle/search.ts';
 import { basePortOf } from '../support/cluster-ports.ts';
 
@@ -57,9 +58,11 @@ test('generated SQL gets the answers of a plain server, and leaves all nodes wit
   const sum = (count: (verdict: Verdict) => number): number =>
     verdicts.reduce((total, verdict) => total + count(verdict), 0);
   // A generator whose statements fail, or a cluster that is reseeded all the time, proves little.
-  expect(sum((one) => one.succeeded) / sum((one) => one.statements.length)).toBeGreaterThan(0.7);
+  expect(sum(successCount) / sum((one) => one.statements.length)).toBeGreaterThan(0.7);
   expect(sum((one) => Number(one.isFullyCompared)) / caseCount).toBeGreaterThan(0.6);
-  expect(verdicts.filter(({ reseeds }) => reseeds.length > 0).length).toBeLessThan(caseCount / 10);
+  expect(verdicts.filter(({ documented }) => documented.length > 0).length).toBeLessThan(
+    caseCount / 10,
+  );
 });
 
 test('each refusal that the oracle accepts is documented', () => {

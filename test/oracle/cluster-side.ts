@@ -6,19 +6,34 @@ import { messageOf } from '../../base/errors.ts';
 import type { NodeStatus } from '../../cluster/status/node-status.ts';
 import { BinraftCluster, type TestClusterOptions } from '../support/binraft-cluster.ts';
 import { eventually } from '../support/eventually.ts';
+import { killAndAwait } from '../support/processes.ts';
 import { connectRoot } from '../support/root-connection.ts';
+import { CaseBackup } from './case-backup.ts';
 import { type Contents, firstMismatch, readContents } from './contents.ts';
-import { contentsFind, type Find } from './finds.ts';
+import { contentsFind, type Find, stopFind } from './finds.ts';
+import { Incidents } from './incidents.ts';
+import type { Ending } from './judge.ts';
 import { reset } from './reset.ts';
 import { type Answer, connect, type Login, Sessions } from './sessions.ts';
 import type { Statement } from './statement.ts';
 
 /** What the nodes hold when nothing changes any more. */
-export interface Outcome {
+interface Outcome {
   /** What the primary holds; null if it could not be read. */
   readonly contents: Contents | null;
   /** Null if all nodes hold the same, and have applied everything. */
   readonly find: Find | null;
+}
+
+/** A case as the cluster has run it. */
+export interface ClusterRun {
+  readonly answers: readonly Answer[];
+  /** What the primary holds in the end; null if it could not be read. */
+  readonly contents: Contents | null;
+  /** What is wrong in the end. */
+  readonly finds: readonly Find[];
+  /** The stops and repairs on the way there. */
+  readonly incidents: readonly Find[];
 }
 
 /** One reading of all nodes. A find is not final while a replica is merely behind. */
@@ -27,10 +42,10 @@ interface Reading extends Outcome {
 }
 
 const pollMs = 200;
+/** A node looks for statements to verify five times in a second. */
+const logReadMs = 250;
 /** Ample time for a node to read a new statement in its log, and to count it as unverified. */
 const noticeMs = 3000;
-/** Waiting for the nodes' own verification takes a second, so it is done for one run in so many. */
-const runsPerVerification = 4;
 /** How long all repairs after one case may take. */
 const settleMsMax = 300_000;
 
@@ -38,12 +53,12 @@ const settleMsMax = 300_000;
 export class ClusterSide implements AsyncDisposable {
   readonly #cluster: BinraftCluster;
   readonly #roots = new Map<string, Connection>();
-  /** The reseeds since `takeReseeds`, each in words. */
-  readonly #reseeds = new Set<string>();
+  readonly #incidents: Incidents;
   #runCount = 0;
 
   private constructor(cluster: BinraftCluster) {
     this.#cluster = cluster;
+    this.#incidents = new Incidents(cluster);
   }
 
   static async start(options: TestClusterOptions): Promise<ClusterSide> {
@@ -61,8 +76,41 @@ export class ClusterSide implements AsyncDisposable {
     return this.#administer(reset);
   }
 
+  /** Resets the cluster after a find. False if it is unfit for another case. */
+  async recover(): Promise<boolean> {
+    const statuses = await this.#statuses();
+    if (statuses.some((one) => isBeingRepaired(one) || one.mysql.standstill !== null)) return false;
+    await this.reset();
+    const { find } = await this.#settle();
+    this.#incidents.take();
+    return find === null;
+  }
+
+  async run(statements: readonly Statement[], ending: Ending): Promise<ClusterRun> {
+    using backup = ending === 'restore' ? new CaseBackup(this.#cluster) : null;
+    await backup?.takeSnapshot();
+    const answers = await this.#send(statements);
+    const acknowledged = ending === 'kill' ? await this.#killPrimary() : null;
+    const { contents, find } = await this.#settle();
+    const finds = find === null ? [] : [find];
+    const loss = acknowledged && contents && firstMismatch(acknowledged, contents);
+    if (loss !== null)
+      finds.push(contentsFind('a failover leaves a difference', ['before', 'after'], loss));
+    if (backup !== null && contents !== null) finds.push(...(await backup.restore(contents)));
+    return { answers, contents, finds, incidents: this.#incidents.take() };
+  }
+
+  /** Returns what the primary held. `binraft up` starts its node again. */
+  async #killPrimary(): Promise<Contents> {
+    const { node, pid, mysql } = await this.#cluster.leader();
+    const contents = await readContents(await this.#root(node));
+    await Promise.all([pid, mysql.pid].map((one) => killAndAwait(one)));
+    this.#closeRoots();
+    return contents;
+  }
+
   /** Runs take turns at the read-write ports of all nodes. */
-  async run(statements: readonly Statement[]): Promise<readonly Answer[]> {
+  async #send(statements: readonly Statement[]): Promise<readonly Answer[]> {
     this.#runCount += 1;
     await using sessions = new Sessions(this.#login());
     const answers: Promise<Answer>[] = [];
@@ -74,23 +122,17 @@ export class ClusterSide implements AsyncDisposable {
   }
 
   /** Waits until the nodes agree, or until `status` shows nothing that could make them agree. */
-  async settle(): Promise<Outcome> {
+  async #settle(): Promise<Outcome> {
     const deadline = performance.now() + settleMsMax;
-    const awaitsVerification = this.#runCount % runsPerVerification === 0;
+    await delay(logReadMs);
     for (;;) {
       const statuses = await this.#statuses();
-      const isBusy = statuses.some(awaitsVerification ? mayStillChange : isBeingRepaired);
+      const isBusy = statuses.some(mayStillChange);
       const reading = isBusy ? unreadable(activityOf(statuses)) : await this.#read(statuses);
       if (reading.find === null || performance.now() > deadline) return reading;
       if (reading.isFinal && (await this.#staysAtRest(statuses))) return reading;
       await delay(pollMs);
     }
-  }
-
-  takeReseeds(): readonly string[] {
-    const reseeds = [...this.#reseeds];
-    this.#reseeds.clear();
-    return reseeds;
   }
 
   /** Whether no node has had anything to verify or to repair since these statuses were read. */
@@ -102,19 +144,16 @@ export class ClusterSide implements AsyncDisposable {
   }
 
   async #statuses(): Promise<readonly NodeStatus[]> {
-    const statuses = await eventually(
+    return await eventually(
       () => Promise.all(this.#cluster.nodes.map(({ id }) => this.#cluster.nodeStatus(id))),
       'all nodes report their status',
     );
-    for (const { node, verification } of statuses)
-      if (verification?.reseed) this.#reseeds.add(`${node}: ${verification.reseed.reason}`);
-    return statuses;
   }
 
   async #read(statuses: readonly NodeStatus[]): Promise<Reading> {
     const primary = statuses.find(({ mysql }) => mysql.role === 'primary');
     if (primary === undefined) return unreadable('no node is the primary');
-    const stop = statuses.map(stopFind).find((find) => find !== null);
+    const stop = statuses.map(standstillFind).find((find) => find !== null);
     if (stop !== undefined) return { contents: null, find: stop, isFinal: true };
     try {
       const replicas = statuses.filter((one) => one !== primary).map(({ node }) => node);
@@ -181,10 +220,8 @@ function unreadable(reason: string): Reading {
   return { contents: null, find, isFinal: false };
 }
 
-function stopFind({ node, mysql: { standstill } }: NodeStatus): Find | null {
-  if (standstill === null) return null;
-  const details = [`${node}: ${standstill.error}`];
-  return { kind: `a replica stops with error ${standstill.number}`, details };
+function standstillFind({ node, mysql: { standstill } }: NodeStatus): Find | null {
+  return standstill && stopFind(standstill.number, `${node}: ${standstill.error}`);
 }
 
 /** Version 0.1.0 reports no verification and repairs nothing, so waiting for it is useless. */

@@ -93,7 +93,7 @@ const definitionQueries: Readonly<Record<string, string>> = {
   ),
   accounts: granted(
     `user, host, plugin, account_locked, password_expired, password_lifetime, max_user_connections,
-     JSON_REMOVE(user_attributes, '$.additional_password')`,
+     ssl_type, x509_issuer, x509_subject, JSON_REMOVE(user_attributes, '$.additional_password')`,
     'user',
   ),
   'database grants': granted('*', 'db'),

@@ -1,5 +1,6 @@
 import type { Catalog, Column } from './catalog.ts';
 import type { Contents } from './contents.ts';
+import { type Find, reseedKind } from './finds.ts';
 import type { Answer } from './sessions.ts';
 import { quoteName, type Statement } from './statement.ts';
 
@@ -22,8 +23,29 @@ export const refusals: readonly Refusal[] = [
   { code: 'PROXY_STATEMENT_REFUSED', subject: 'GRANT', cause: /%`\.\*|\\\\_\w*`\.\*/ },
 ];
 
+/** A stop or a repair that docs/concepts/replica-consistency.md announces. */
+interface Repair {
+  readonly kind: string;
+  /** Whether a statement can cause it. */
+  readonly isCause: (statement: Statement) => boolean;
+}
+
+const repairs: readonly Repair[] = [
+  // An ALTER TABLE that numbers rows where the proxy cannot prepare it.
+  {
+    kind: reseedKind,
+    isCause: ({ sql, numbers }) =>
+      numbers === undefined && /ALTER TABLE .*(?:AUTO_INCREMENT(?! =)|SERIAL)/.test(sql),
+  },
+];
+
+/** The nodes must be equal afterwards all the same. */
+export function isDocumentedRepair(statements: readonly Statement[], find: Find): boolean {
+  return repairs.some(({ kind, isCause }) => kind === find.kind && statements.some(isCause));
+}
+
 /** Settings that every node has, and that the plain server is given too. */
-export const globalSettings: readonly string[] = ['log_bin_trust_function_creators = ON'];
+export const globalSettings: readonly string[] = ['--log-bin-trust-function-creators=ON'];
 
 /** `sent` ends with the statement that got the answer; an earlier one may be the reason. */
 export function isDocumentedRefusal(sent: readonly Statement[], { aspects }: Answer): boolean {

@@ -9,6 +9,16 @@ export interface Find {
   readonly details: readonly string[];
 }
 
+export const reseedKind = 'a node is reseeded or rebuilt';
+
+export function stopFind(errorNumber: number, detail: string): Find {
+  return { kind: `a replica stops with error ${errorNumber}`, details: [detail] };
+}
+
+export function firstOfEachKind(finds: readonly Find[]): readonly Find[] {
+  return finds.filter((find) => find === finds.find(({ kind }) => kind === find.kind));
+}
+
 const linesShown = 4;
 const lineLengthMax = 400;
 

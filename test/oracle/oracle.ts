@@ -1,42 +1,26 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { TestClusterOptions } from '../support/binraft-cluster.ts';
-import { ClusterSide, type Outcome } from './cluster-side.ts';
+import { type ClusterRun, ClusterSide } from './cluster-side.ts';
 import { type Contents, firstMismatch } from './contents.ts';
 import {
   isDocumentedRefusal,
+  isDocumentedRepair,
   namesEngineInString,
   withoutRepeatedWarnings,
   withoutRewrittenChecks,
 } from './documented.ts';
-import { answerFind, contentsFind, type Find } from './finds.ts';
+import { answerFind, contentsFind, type Find, firstOfEachKind } from './finds.ts';
 import type { Step } from './generator/choices.ts';
+import { crashVerdict, type Ending, type Judge, type Verdict } from './judge.ts';
 import { type Expectation, PlainSide } from './plain-side.ts';
 import type { Answer } from './sessions.ts';
 import type { Statement } from './statement.ts';
-
-/** One case, run on both sides and judged. */
-export interface Verdict {
-  readonly statements: readonly Statement[];
-  /** How many of the statements the plain server executed without an error. */
-  readonly succeeded: number;
-  /** False if a race or a refusal ended the comparison with the plain server early. */
-  readonly isFullyCompared: boolean;
-  readonly finds: readonly Find[];
-  /** One line for each replica that was reseeded. */
-  readonly reseeds: readonly string[];
-}
-
-/** A case as the cluster has run it. */
-interface ClusterRun extends Outcome {
-  readonly answers: readonly Answer[];
-  readonly reseeds: readonly string[];
-}
 
 /** An answer that the plain server gives once in ten runs is missed in 0.2 % of the cases. */
 const repeatsMax = 60;
 
 /** A cluster and a plain server, side by side. */
-export class Oracle implements AsyncDisposable {
+export class Oracle implements Judge {
   readonly #options: TestClusterOptions;
   readonly #plain: PlainSide;
   #cluster: ClusterSide;
@@ -58,15 +42,17 @@ export class Oracle implements AsyncDisposable {
   }
 
   /** Believes a difference from the plain server only if that server repeats its own answer. */
-  async judge(steps: readonly Step[]): Promise<Verdict> {
+  async judge(steps: readonly Step[], ending: Ending = 'none'): Promise<Verdict> {
     const expected = await this.#plain.run(steps);
-    const actual = await this.#runOnCluster(expected.statements);
+    if (expected.contents === null) return crashVerdict(expected);
+    const actual = await this.#runOnCluster(expected.statements, ending);
     const verdict = verdictOf(expected, actual);
     const differsFromPlain = ({ finds }: Verdict): boolean =>
-      finds.some((find) => find !== actual.find);
+      finds.some((find) => !actual.finds.includes(find) && !actual.incidents.includes(find));
     if (!differsFromPlain(verdict)) return verdict;
     for (let repeat = 0; repeat < repeatsMax; repeat += 1) {
       const again = await this.#plain.run(steps);
+      if (again.contents === null) return crashVerdict(again);
       if (!isDeepStrictEqual(again.statements, expected.statements)) continue;
       const other = verdictOf(again, actual);
       if (!differsFromPlain(other)) return other;
@@ -74,30 +60,30 @@ export class Oracle implements AsyncDisposable {
     return verdict;
   }
 
-  /**
-   * For shrinking, which could not afford the repeats. `known` holds verdicts by their statements,
-   * so that none of them is tried twice.
-   */
-  async judgeOnce(steps: readonly Step[], known: Map<string, Verdict>): Promise<Verdict> {
+  async judgeOnce(
+    steps: readonly Step[],
+    known: Map<string, Verdict>,
+    ending: Ending = 'none',
+  ): Promise<Verdict> {
     const expected = await this.#plain.run(steps);
+    if (expected.contents === null) return crashVerdict(expected);
     const key = JSON.stringify(expected.statements);
     const verdict =
-      known.get(key) ?? verdictOf(expected, await this.#runOnCluster(expected.statements));
+      known.get(key) ?? verdictOf(expected, await this.#runOnCluster(expected.statements, ending));
     known.set(key, verdict);
     return verdict;
   }
 
-  async #runOnCluster(statements: readonly Statement[]): Promise<ClusterRun> {
+  async #runOnCluster(statements: readonly Statement[], ending: Ending): Promise<ClusterRun> {
     await this.#prepareCluster();
-    const answers = await this.#cluster.run(statements);
-    const outcome = await this.#cluster.settle();
-    this.#isSuspect = outcome.find !== null;
-    return { ...outcome, answers, reseeds: this.#cluster.takeReseeds() };
+    const run = await this.#cluster.run(statements, ending);
+    this.#isSuspect = run.finds.length > 0;
+    return run;
   }
 
   async #prepareCluster(): Promise<void> {
-    await this.#cluster.reset();
-    if (!this.#isSuspect || (await this.#cluster.settle()).find === null) return;
+    if (!this.#isSuspect) return await this.#cluster.reset();
+    if (await this.#cluster.recover()) return;
     await this.#cluster[Symbol.asyncDispose]();
     this.#cluster = await ClusterSide.start(this.#options);
     await this.#cluster.reset();
@@ -110,16 +96,18 @@ export class Oracle implements AsyncDisposable {
 }
 
 function verdictOf(expected: Expectation, actual: ClusterRun): Verdict {
-  const { contents, find, reseeds } = actual;
-  const { finds, isFullyCompared } = compareAnswers(expected, actual.answers);
+  const { answers, contents, incidents } = actual;
+  const { statements } = expected;
+  const { finds, isFullyCompared } = compareAnswers(expected, answers);
   if (isFullyCompared && contents !== null) finds.push(...compareContents(expected, contents));
-  if (find !== null) finds.push(find);
+  const documented = incidents.filter((find) => isDocumentedRepair(statements, find));
+  finds.push(...actual.finds, ...incidents.filter((find) => !documented.includes(find)));
   return {
-    statements: expected.statements,
-    succeeded: expected.answers.filter(({ outcome }) => outcome === 'OK').length,
+    statements,
+    answers,
     isFullyCompared,
-    finds,
-    reseeds,
+    finds: firstOfEachKind(finds),
+    documented: firstOfEachKind(documented),
   };
 }
 
@@ -145,7 +133,7 @@ function compareAnswers(
 function compareContents(expected: Expectation, actual: Contents): readonly Find[] {
   const comparable = (contents: Contents): Contents =>
     withoutRewrittenChecks(expected, contents).filter(({ topic }) => topic !== 'passwords');
-  const mismatch = firstMismatch(comparable(expected.contents), comparable(actual));
+  const mismatch = firstMismatch(comparable(expected.contents ?? []), comparable(actual));
   if (mismatch === null) return [];
   const sides = ['the plain server', 'the cluster'] as const;
   return [contentsFind('the cluster differs from the plain server', sides, mismatch)];

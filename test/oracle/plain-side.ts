@@ -17,38 +17,55 @@ import type { Statement } from './statement.ts';
 export interface Expectation {
   readonly statements: readonly Statement[];
   readonly answers: readonly Answer[];
-  readonly contents: Contents;
+  /** Null if the server crashed. The case then ends with the step that crashed it. */
+  readonly contents: Contents | null;
 }
 
 const account = { user: 'administrator', password: 'plain' };
 
+export const plainOptions: readonly string[] = [
+  ...globalSettings,
+  // MySQL's default, which the builds of conda-forge do not have.
+  '--character-set-server=utf8mb4',
+  '--collation-server=utf8mb4_0900_ai_ci',
+  // No case needs these servers to wait for the disk.
+  '--sync-binlog=0',
+  '--innodb-flush-log-at-trx-commit=2',
+];
+
 /** The oracle: a MySQL server with default settings. */
 export class PlainSide implements AsyncDisposable {
   readonly #server: StockMySql;
-  readonly #root: Connection;
+  root: Connection;
   readonly #login: Login;
 
   private constructor(server: StockMySql, root: Connection) {
     this.#server = server;
-    this.#root = root;
+    this.root = root;
     this.#login = { port: server.port, ...account };
   }
 
   /** Its administrator gets the global privileges that the cluster's administrator has. */
-  static async start(grants: readonly string[]): Promise<PlainSide> {
+  static async start(
+    grants: readonly string[],
+    options: readonly string[] = [],
+  ): Promise<PlainSide> {
     await using stack = new AsyncDisposableStack();
-    const server = stack.use(await StockMySql.start());
+    const server = stack.use(await StockMySql.start({ options: [...plainOptions, ...options] }));
     const root = await server.connect();
-    for (const setting of globalSettings) await root.query(`SET GLOBAL ${setting}`);
     await root.query(`CREATE USER ${account.user} IDENTIFIED BY '${account.password}'`);
     for (const grant of grants) await root.query(grant);
     stack.move();
     return new PlainSide(server, root);
   }
 
+  get port(): number {
+    return this.#server.port;
+  }
+
   /** Turns steps into statements one after the other, each against the tables of that moment. */
   async run(steps: readonly Step[]): Promise<Expectation> {
-    await reset(this.#root);
+    await reset(this.root);
     const statements: Statement[] = [];
     const answers: Answer[] = [];
     let catalog: Catalog = [];
@@ -61,14 +78,27 @@ export class PlainSide implements AsyncDisposable {
         statements.push(statement);
         answers.push(withoutHostNames(await sessions.send(asTheProxySends(statement))));
       }
+      if (answers.at(-1)?.outcome !== 'OK' && (await this.#restartIfCrashed()))
+        return { statements, answers, contents: null };
       if (written.some(({ sql }) => /\b(?:TABLE|INDEX)\b/.test(sql)))
-        catalog = await readCatalog(this.#root);
+        catalog = await readCatalog(this.root);
     }
-    return { statements, answers, contents: await readContents(this.#root) };
+    return { statements, answers, contents: await readContents(this.root) };
+  }
+
+  async #restartIfCrashed(): Promise<boolean> {
+    try {
+      await this.root.ping();
+      return false;
+    } catch {
+      await this.#server.restart();
+      this.root = await this.#server.connect();
+      return true;
+    }
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    this.#root.destroy();
+    this.root.destroy();
     await this.#server[Symbol.asyncDispose]();
   }
 }

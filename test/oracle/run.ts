@@ -3,20 +3,34 @@ import { parseArgs } from 'node:util';
 import { messageOf } from '../../base/errors.ts';
 import { renderTable } from '../../tools/text/table.ts';
 import { createTerminal } from '../../tools/text/terminal.ts';
+import { chooseMysql } from '../run/other-mysql.ts';
 import { basePortOf } from '../support/cluster-ports.ts';
 import { ReleasedProgram } from '../support/released-program.ts';
-import { Oracle, type Verdict } from './oracle.ts';
-import { type CaseId, renderCounterexample, renderReseeds, runCase, shrink } from './search.ts';
+import { type Judge, successCount, type Verdict } from './judge.ts';
+import { Oracle } from './oracle.ts';
+import {
+  type CaseId,
+  endingOf,
+  renderCounterexample,
+  runCase,
+  shrink,
+  shrinkOnStock,
+} from './search.ts';
+import { StockReplica } from './stock-replica.ts';
 
 const usage = `npm run test:oracle -- [options]
 
 Runs generated SQL on a cluster and on a plain MySQL server. Compares the answers, the data, and
-the nodes with each other, and shrinks what differs to a few statements.
+the nodes with each other, and shrinks what differs to a few statements. A stopped applier and a
+reseed are finds too.
 
   --minutes N          start new cases for this long (default: 5)
   --seed N             generate the same cases as an earlier run (default: a random seed)
   --case N             run only this case of the seed; may be given several times
   --release COMMIT     test this commit of binraft instead of the working tree
+  --mysql VERSION      test this series of MySQL, such as 8.4, or the mysqld at this path
+  --stock              test a stock MySQL replica instead of binraft
+  --shrink-on-stock    shrink against a stock replica first: much faster, if it has the fault too
   --keep-going         go on after a find, and report the first find of each kind
   --shrink-seconds N   shrink each find for at most this long (default: 300)
   --kind TEXT          report only finds whose kind contains this text; may be given several times
@@ -29,6 +43,9 @@ interface Options {
   readonly seed: number;
   readonly caseNumbers: readonly number[];
   readonly release: string | undefined;
+  readonly mysql: string | undefined;
+  readonly testsStock: boolean;
+  readonly shrinksOnStock: boolean;
   readonly keepsGoing: boolean;
   readonly shrinkSeconds: number;
   readonly kinds: readonly string[];
@@ -36,7 +53,8 @@ interface Options {
 }
 
 const terminal = createTerminal(process.stdout, { noColor: process.env['NO_COLOR'] !== undefined });
-const totals = { cases: 0, fullyCompared: 0, statements: 0, succeeded: 0, reseeds: 0 };
+const totals = { cases: 0, fullyCompared: 0, statements: 0, succeeded: 0, documented: 0 };
+const endingCounts = { none: 0, kill: 0, restore: 0 };
 /** The numbers of the cases that showed each kind of find. */
 const casesByKind = new Map<string, number[]>();
 
@@ -45,15 +63,19 @@ process.exitCode = await main();
 async function main(): Promise<number> {
   const options = readOptions();
   if (options === null) return 2;
+  if (options.mysql !== undefined) await chooseMysql(options.mysql);
   using release = options.release === undefined ? null : new ReleasedProgram(options.release);
-  terminal.line(`Seed ${options.seed}. Starting a cluster and a plain server.`);
-  await using oracle = await Oracle.start({
-    basePort: options.basePort,
-    ...(release !== null && { main: release.main }),
-  });
+  terminal.line(`Seed ${options.seed}. Starting the servers.`);
+  await using judge = options.testsStock
+    ? await StockReplica.start()
+    : await Oracle.start({
+        basePort: options.basePort,
+        ...(release !== null && { main: release.main }),
+      });
+  await using stock = options.shrinksOnStock ? await StockReplica.start() : null;
   const isInterrupted = watchInterrupt();
   for (const { number, share } of schedule(options)) {
-    await tryCase(oracle, { seed: options.seed, number }, options);
+    await tryCase(judge, stock, { seed: options.seed, number }, options);
     const counts = `${totals.cases} cases, ${totals.statements} statements`;
     terminal.progress('searching', share(), `  ${counts}, ${casesByKind.size} kinds of finds`);
     if (isInterrupted() || (casesByKind.size > 0 && !options.keepsGoing)) break;
@@ -73,10 +95,17 @@ function* schedule(options: Options): Generator<{ number: number; share: () => n
   for (let number = 1; share() < 1; number += 1) yield { number, share };
 }
 
-async function tryCase(oracle: Oracle, id: CaseId, options: Options): Promise<void> {
-  const verdict = await runCase(oracle, id);
+async function tryCase(
+  judge: Judge,
+  stock: Judge | null,
+  id: CaseId,
+  options: Options,
+): Promise<void> {
+  const verdict = await runCase(judge, id);
   count(verdict);
-  if (verdict.reseeds.length > 0) terminal.line(`\n${renderReseeds(id, verdict)}\n`);
+  if (!options.testsStock) endingCounts[endingOf(id)] += 1;
+  for (const { kind } of verdict.documented)
+    terminal.line(`Case ${id.number}: ${kind}, which is a known limit.`);
   for (const find of verdict.finds.filter(({ kind }) =>
     options.kinds.some((text) => kind.includes(text)),
   )) {
@@ -85,24 +114,28 @@ async function tryCase(oracle: Oracle, id: CaseId, options: Options): Promise<vo
     if (numbers.length > 0) continue;
     terminal.line(`Case ${id.number}: ${find.kind}. Shrinking.`);
     const found = { id, find, statements: verdict.statements };
-    const smallest = await shrink(oracle, found, options.shrinkSeconds * 1000);
+    const limitMs = options.shrinkSeconds * 1000;
+    const quick = stock && (await shrinkOnStock({ stock, cluster: judge }, id, limitMs));
+    const smallest = quick ?? (await shrink(judge, found, limitMs));
     terminal.line(`\n${renderCounterexample(smallest)}\n`);
     if (!options.keepsGoing) return;
   }
 }
 
-function count({ statements, succeeded, isFullyCompared, reseeds }: Verdict): void {
+function count(verdict: Verdict): void {
+  const { statements, isFullyCompared, documented } = verdict;
   totals.cases += 1;
   totals.fullyCompared += isFullyCompared ? 1 : 0;
   totals.statements += statements.length;
-  totals.succeeded += succeeded;
-  totals.reseeds += reseeds.length;
+  totals.succeeded += successCount(verdict);
+  totals.documented += documented.length > 0 ? 1 : 0;
 }
 
 function printSummary({ seed }: Options): void {
   terminal.line(
     `\nSeed ${seed}: ${totals.cases} cases, of which ${totals.fullyCompared} were compared with the plain server to their end.
-${totals.statements} statements, of which ${totals.succeeded} succeeded on the plain server. ${totals.reseeds} replicas were reseeded.\n`,
+${totals.statements} statements, of which ${totals.succeeded} succeeded. ${totals.documented} cases met a known limit.
+${endingCounts.kill} cases ended with a kill of the primary, and ${endingCounts.restore} with a restore.\n`,
   );
   const rows = [...casesByKind].map(([kind, numbers]) => [
     kind,
@@ -136,6 +169,9 @@ function readOptions(): Options | null {
         seed: { type: 'string', default: String(randomInt(1_000_000)) },
         case: { type: 'string', multiple: true, default: [] },
         release: { type: 'string' },
+        mysql: { type: 'string' },
+        stock: { type: 'boolean', default: false },
+        'shrink-on-stock': { type: 'boolean', default: false },
         'keep-going': { type: 'boolean', default: false },
         'shrink-seconds': { type: 'string', default: '300' },
         kind: { type: 'string', multiple: true, default: [''] },
@@ -149,6 +185,9 @@ function readOptions(): Options | null {
       seed: numberOf('seed', values.seed),
       caseNumbers: values.case.map((text) => numberOf('case', text)),
       release: values.release,
+      mysql: values.mysql,
+      testsStock: values.stock,
+      shrinksOnStock: values['shrink-on-stock'],
       keepsGoing: values['keep-going'],
       shrinkSeconds: numberOf('shrink-seconds', values['shrink-seconds']),
       kinds: values.kind,

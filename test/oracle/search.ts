@@ -1,8 +1,9 @@
 import { crc32 } from 'node:zlib';
 import fc from 'fast-check';
 import type { Find } from './finds.ts';
-import { cases } from './generator/cases.ts';
-import type { Oracle, Verdict } from './oracle.ts';
+import { caseFamilies } from './generator/cases.ts';
+import { at, type Step } from './generator/choices.ts';
+import type { Ending, Judge, Verdict } from './judge.ts';
 import { renderStatement, type Statement } from './statement.ts';
 
 /** A seed and a number always give the same steps, whatever cases ran before. */
@@ -16,6 +17,8 @@ export interface Counterexample {
   readonly id: CaseId;
   readonly find: Find;
   readonly statements: readonly Statement[];
+  /** Default: the ending of the case. */
+  readonly ending?: Ending;
 }
 
 function parametersOf({ seed, number }: CaseId): { seed: number; numRuns: number } {
@@ -23,30 +26,53 @@ function parametersOf({ seed, number }: CaseId): { seed: number; numRuns: number
   return { seed: crc32(`${seed}/${number}`) | 0, numRuns: 1 };
 }
 
-export function runCase(oracle: Oracle, id: CaseId): Promise<Verdict> {
-  const [steps = []] = fc.sample(cases, parametersOf(id));
-  return oracle.judge(steps);
+function casesOf({ number }: CaseId): fc.Arbitrary<readonly Step[]> {
+  return at(caseFamilies, number);
+}
+
+/** An ending takes as long as several cases. The period is prime, so all families get them. */
+const endingPeriod = 31;
+const endings: Readonly<Record<number, Ending>> = { 9: 'kill', 19: 'restore' };
+
+export function endingOf({ number }: CaseId): Ending {
+  return endings[number % endingPeriod] ?? 'none';
+}
+
+export function runCase(judge: Judge, id: CaseId): Promise<Verdict> {
+  const [steps = []] = fc.sample(casesOf(id), parametersOf(id));
+  return judge.judge(steps, endingOf(id));
+}
+
+/** Most finds show without the ending of their case, and then shrink much faster. */
+async function neededEnding(
+  judge: Judge,
+  { id, find, statements }: Counterexample,
+): Promise<Ending> {
+  if (endingOf(id) === 'none') return 'none';
+  const { finds } = await judge.judgeOnce([() => statements], new Map());
+  return finds.some(({ kind }) => kind === find.kind) ? 'none' : endingOf(id);
 }
 
 /** Returns the best that it has when the time is up. */
 export async function shrink(
-  oracle: Oracle,
+  judge: Judge,
   found: Counterexample,
   limitMs: number,
 ): Promise<Counterexample> {
   const deadline = performance.now() + limitMs;
   const known = new Map<string, Verdict>();
-  let best = found;
+  const ending = limitMs > 0 ? await neededEnding(judge, found) : endingOf(found.id);
+  let best: Counterexample = { ...found, ending };
   let isOriginal = true;
-  const holds = fc.asyncProperty(cases, async (steps) => {
+  const holds = fc.asyncProperty(casesOf(found.id), async (steps) => {
     if (isOriginal) {
       isOriginal = false;
       return false;
     }
     if (performance.now() > deadline) return true;
-    const { statements, finds } = await oracle.judgeOnce(steps, known);
+    const { statements, finds } = await judge.judgeOnce(steps, known, ending);
     const find = finds.find(({ kind }) => kind === found.find.kind);
-    if (find !== undefined) best = { id: found.id, find, statements };
+    if (find !== undefined) best = { ...best, find, statements };
     return find === undefined;
   });
   const { errorInstance } = await fc.check(holds, parametersOf(found.id));
@@ -55,26 +81,35 @@ export async function shrink(
   return best;
 }
 
-export function renderCounterexample({ id, find, statements }: Counterexample): string {
+/**
+ * Shrinks the case against a stock replica, and lets the cluster judge the result. Null unless both
+ * have a find, which may be of another kind than the one that the whole case had.
+ */
+export async function shrinkOnStock(
+  { stock, cluster }: { readonly stock: Judge; readonly cluster: Judge },
+  id: CaseId,
+  limitMs: number,
+): Promise<Counterexample | null> {
+  const whole = await runCase(stock, id);
+  const [onStock] = whole.finds;
+  if (onStock === undefined) return null;
+  const { statements } = await shrink(
+    stock,
+    { id, find: onStock, statements: whole.statements },
+    limitMs,
+  );
+  const [find] = (await cluster.judge([() => statements])).finds;
+  return find === undefined ? null : { id, find, statements, ending: 'none' };
+}
+
+export function renderCounterexample(found: Counterexample): string {
+  const { id, find, statements, ending = endingOf(id) } = found;
   return [
     `Case ${id.number} of seed ${id.seed}: ${find.kind}`,
     '',
     ...statements.map((statement) => `    ${renderStatement(statement)}`),
+    ...(ending === 'none' ? [] : [`    -- the case ends with a ${ending}`]),
     '',
     ...find.details.map((line) => `  ${line}`),
-  ].join('\n');
-}
-
-/** The nodes' reasons, with the DDL, account statements and settings of the case. */
-export function renderReseeds(id: CaseId, { statements, reseeds }: Verdict): string {
-  const candidates = statements.filter(({ sql }) =>
-    /\b(?:CREATE|ALTER|RENAME|OPTIMIZE|GRANT|REVOKE)\b|(?<!\w )SET /.test(sql),
-  );
-  return [
-    `Case ${id.number} of seed ${id.seed}: the cluster reseeded a replica, which is no find`,
-    '',
-    ...candidates.map((statement) => `    ${renderStatement(statement)}`),
-    '',
-    ...reseeds.map((line) => `  ${line}`),
   ].join('\n');
 }

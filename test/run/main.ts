@@ -1,9 +1,8 @@
 import { mkdirSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { messageOf } from '../../base/errors.ts';
-import { lookForMySql } from '../../tools/install/locate-mysql.ts';
 import { type RunOptions, tierCommand } from './options.ts';
-import { mysqldOfSeries } from './other-mysql.ts';
+import { chooseMysql } from './other-mysql.ts';
 import { runTestPlan } from './run-plan.ts';
 import { summaryText } from './summary.ts';
 import { nameOf, type Part, partsAbout, partsOfShard, stagesOf, tiers } from './tiers.ts';
@@ -44,10 +43,7 @@ function selectParts(all: readonly Part[]): readonly Part[] {
 
 async function useMysql(which: string): Promise<void> {
   try {
-    const isSeries = /^\d+(?:\.\d+)+$/.test(which);
-    const mysqld = isSeries ? mysqldOfSeries(which) : resolve(which);
-    process.stdout.write(`Testing with MySQL ${(await lookForMySql(mysqld))?.version}\n`);
-    process.env['BINRAFT_MYSQLD'] = mysqld;
+    await chooseMysql(which);
   } catch (thrown) {
     command.error(`error: --mysql ${which}: ${messageOf(thrown)}`);
   }

@@ -1,7 +1,16 @@
 import { execFileSync, spawnSync } from 'node:child_process';
 import { existsSync, rmSync, writeFileSync } from 'node:fs';
 import { homedir } from 'node:os';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
+import { lookForMySql } from '../../tools/install/locate-mysql.ts';
+
+/** Makes this process and its children test a series such as 8.4, or the mysqld at a path. */
+export async function chooseMysql(which: string): Promise<void> {
+  const isSeries = /^\d+(?:\.\d+)+$/.test(which);
+  const mysqld = isSeries ? mysqldOfSeries(which) : resolve(which);
+  process.stdout.write(`Testing with MySQL ${(await lookForMySql(mysqld))?.version}\n`);
+  process.env['BINRAFT_MYSQLD'] = mysqld;
+}
 
 /**
  * Returns the path of a mysqld of a series such as 8.4. The first call installs it from

@@ -68,7 +68,7 @@ let installationOnce: Promise<MySqlInstallation> | null = null;
 /** The server program that tests run, found or fetched as `npm start` would. */
 export function testInstallation(): Promise<MySqlInstallation> {
   installationOnce ??= findMySql({
-    mysqld: chosenMysqld || null,
+    mysqld: process.env['BINRAFT_MYSQLD'] || null,
     searchPath: process.env['PATH'] ?? '',
     cacheDirectory: defaultCacheDirectory({
       xdgCacheHome: process.env['XDG_CACHE_HOME'],

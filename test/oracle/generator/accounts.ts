@@ -15,6 +15,7 @@ const attributes: readonly string[] = [
   'WITH MAX_USER_CONNECTIONS 5',
   "COMMENT 'für 👍'",
   'PASSWORD EXPIRE NEVER',
+  "REQUIRE SUBJECT '/CN=O''Neil'",
   'FAILED_LOGIN_ATTEMPTS 3 PASSWORD_LOCK_TIME 1',
 ];
 
@@ -53,6 +54,7 @@ function accountStatements(name: string): fc.Arbitrary<Step> {
         [grant, `RENAME USER ${account} TO ${account}@'10.%'`],
         [`ALTER USER ${account} ${at(attributes, chosen.column)}`],
         [`ALTER USER ${account} IDENTIFIED BY 'neu ü' RETAIN CURRENT PASSWORD`, grant],
+        [`ALTER USER ${account} IDENTIFIED BY ''`],
         [grant, `DROP USER ${account}`],
       ];
       const create = `CREATE USER IF NOT EXISTS ${account} IDENTIFIED BY '${accountPassword}'`;

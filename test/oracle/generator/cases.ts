@@ -1,17 +1,35 @@
 import fc from 'fast-check';
 import { accountStep } from './accounts.ts';
-import { type Step, weighted } from './choices.ts';
+import { type Step, type Writer, weighted } from './choices.ts';
+import {
+  rowSetting,
+  timeZone,
+  writingFunction,
+  writingTransaction,
+  writingTrigger,
+} from './compound-writes.ts';
 import { programStatements } from './programs.ts';
+import { createIndependentTable, createRelatedTable } from './related-tables.ts';
 import { change, insert, insertWithParameters, overlappingWriters, rowStatements } from './rows.ts';
 import { settingStatements } from './settings.ts';
 import { StepList } from './step-list.ts';
 import { alterTable, createTable, tableStatements } from './tables.ts';
-import { sent } from './ways.ts';
+import { sent, sentAsText } from './ways.ts';
+import { fill, singleWrite } from './writes.ts';
 
 const nothing: fc.Arbitrary<Step> = fc.constant(() => []);
 
+const writeStep: fc.Arbitrary<Step> = weighted(
+  [18, sent(singleWrite)],
+  [7, sent(writingTransaction)],
+  [2, sentAsText(writingFunction)],
+  [1, sentAsText(writingTrigger)],
+  [1, sent(rowSetting)],
+);
+
 const anyStep: fc.Arbitrary<Step> = weighted(
   [20, sent(rowStatements)],
+  [5, writeStep],
   [14, sent(tableStatements)],
   [2, sent(settingStatements)],
   [2, sent(programStatements)],
@@ -31,7 +49,7 @@ const race: fc.Arbitrary<Step> = fc
 const middleSteps = 12;
 
 /** A case starts with a filled table, often under unusual settings, and may end with a race. */
-export const cases: fc.Arbitrary<readonly Step[]> = new StepList([
+const schemaCases: fc.Arbitrary<readonly Step[]> = new StepList([
   weighted([1, nothing], [1, sent(settingStatements)]),
   sent(createTable),
   sent(insert),
@@ -40,3 +58,20 @@ export const cases: fc.Arbitrary<readonly Step[]> = new StepList([
   ...Array.from({ length: middleSteps }, () => anyStep),
   weighted([6, nothing], [1, race]),
 ]);
+
+const writeSteps = 30;
+
+/** A case creates three small tables, and then writes to them in many ways. */
+function writeCases(create: fc.Arbitrary<Writer>): fc.Arbitrary<readonly Step[]> {
+  return new StepList([
+    weighted([1, nothing], [3, sent(timeZone)]),
+    ...[0, 1, 2].flatMap((place) => [sent(create), sent(fill(fc.constant(place)))]),
+    ...Array.from({ length: writeSteps }, () => weighted([60, writeStep], [1, sent(alterTable)])),
+  ]);
+}
+
+export const caseFamilies: readonly fc.Arbitrary<readonly Step[]>[] = [
+  schemaCases,
+  writeCases(createRelatedTable),
+  writeCases(createIndependentTable),
+];

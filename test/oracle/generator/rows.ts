@@ -38,10 +38,10 @@ export function into(
 
 const someRows = fc.array(row, { minLength: 1, maxLength: 3 });
 
-const hints: readonly string[] = [
+export const hints: readonly string[] = [
   "/*+ SET_VAR(sql_mode = '') */",
   "/*+ SET_VAR(time_zone = '+09:00') */",
-  '/*+ SET_VAR(div_precision_increment = 20) */',
+  '/*+ SET_VAR(foreign_key_checks = 0) */',
 ];
 
 export const insert: fc.Arbitrary<Writer> = onTable(
@@ -49,7 +49,7 @@ export const insert: fc.Arbitrary<Writer> = onTable(
     rows: someRows,
     verb: weighted([5, fc.constant('INSERT')], [2, fc.constantFrom('INSERT IGNORE', 'REPLACE')]),
     suppliesNumbers: weighted([7, fc.constant(false)], [1, fc.constant(true)]),
-    hint: sometimes(25, ...hints),
+    hint: sometimes(25, ...hints, '/*+ SET_VAR(div_precision_increment = 20) */'),
   },
   (table, chosen) => {
     const columns = chosen.suppliesNumbers

@@ -26,7 +26,7 @@ const tableNames: readonly string[] = ['t', 'u', 'v', 'w', 'clone', 'büro', 'us
 /** Half of all names are plain, because a name outside ASCII is lost in some character sets. */
 const namePlace: fc.Arbitrary<number> = weighted([1, fc.constant(0)], [1, position]);
 
-function newTableName(catalog: Catalog, place: number): string {
+export function newTableName(catalog: Catalog, place: number): string {
   return quoteName(freeName(tableNames, place, catalog));
 }
 
@@ -103,10 +103,23 @@ const copyTable: fc.Arbitrary<Writer> = onTable(
       `LIKE ${source}`,
       `AS SELECT * FROM ${source}`,
       `AS SELECT ${one}, CONCAT(${one}, 'é') AS joined, 1 / 3 AS third FROM ${source}`,
+      `SELECT COUNT(*) AS n, MAX(${one}) AS highest FROM ${source}`,
+      `SELECT y.${one} FROM ${source} x LEFT JOIN ${source} y ON FALSE`,
+      `SELECT ${one} FROM ${source} UNION ALL SELECT NULL`,
       `(copy_id INT AUTO_INCREMENT PRIMARY KEY) SELECT ${one} FROM ${source}`,
     ];
     return `CREATE TABLE ${newTableName(catalog, name)} ${at(forms, form)}`;
   },
+);
+
+/** A temporary table is not in the binary log, so MySQL logs a definition of its own making. */
+const copyThroughTemporaryTable: fc.Arbitrary<Writer> = onTable(
+  { name: namePlace },
+  (table, { name }, catalog) => [
+    `CREATE TEMPORARY TABLE pattern LIKE ${quoteName(table.name)}`,
+    `CREATE TABLE ${newTableName(catalog, name)} LIKE pattern`,
+    'DROP TEMPORARY TABLE pattern',
+  ],
 );
 
 /** Writes some clauses of an `ALTER TABLE`. */
@@ -272,6 +285,6 @@ const wholeTable: fc.Arbitrary<Writer> = onTable(
 export const tableStatements: fc.Arbitrary<Writer> = weighted(
   [8, alterTable],
   [2, createTable],
-  [1, copyTable],
+  [2, weighted([3, copyTable], [1, copyThroughTemporaryTable])],
   [1, wholeTable],
 );

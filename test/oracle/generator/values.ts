@@ -78,7 +78,9 @@ const families: readonly Family[] = [
     fitting: ["'2024-02-29'", "'2021-01-03'", "'1999-12-31 23:59:59'", "'2030-06-01 12:00:00.5'"],
     daring: ['NOW(6)', "'0000-00-00'", "'2023-02-30'", 'FROM_UNIXTIME(86400)'],
     derived: [
+      ['DATE', 'DATE($)'],
       ['INT', 'WEEK($)'],
+      ['TIMESTAMP', '$ + INTERVAL 1 HOUR'],
       ['VARCHAR(40)', "DATE_FORMAT($, '%M %H')"],
       ['DATETIME', '$ + INTERVAL 1 DAY'],
     ],
@@ -155,7 +157,7 @@ const daringValue: fc.Arbitrary<Value> = fc.noShrink(place).map(
 );
 
 const firstValue: Value = ({ type }) => at(familyOf(type).fitting, 0);
-const nullValue: Value = (column) => (column.isNullable ? 'NULL' : firstValue(column));
+export const nullValue: Value = (column) => (column.isNullable ? 'NULL' : firstValue(column));
 
 export const value: fc.Arbitrary<Value> = weighted(
   [1, fc.constant(firstValue)],

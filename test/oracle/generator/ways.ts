@@ -59,6 +59,11 @@ const way: fc.Arbitrary<Way> = weighted(
 /** MySQL cannot prepare some of these, and a transaction or lock left open would block others. */
 const controlsTransaction = /^(?:BEGIN|START|COMMIT|ROLLBACK|SAVEPOINT|(?:UN)?LOCK|SET autocommit)/;
 
+/** For definitions of triggers and functions, which MySQL cannot prepare or run in a procedure. */
+export function sentAsText(writer: fc.Arbitrary<Writer>): fc.Arbitrary<Step> {
+  return writer.map((write) => (catalog) => write(catalog).flatMap(text));
+}
+
 /** Sends the statements of a writer in one of all ways. */
 export function sent(writer: fc.Arbitrary<Writer>): fc.Arbitrary<Step> {
   return fc.tuple(writer, way).map(

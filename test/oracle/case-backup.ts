@@ -1,0 +1,62 @@
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { createConnection } from 'mysql2/promise';
+import { socketPathFor } from '../../mysql-bridge/server/socket-path.ts';
+import type { BinraftCluster } from '../support/binraft-cluster.ts';
+import { mustSucceed, whileRunning } from '../support/run-command.ts';
+import { type Contents, firstMismatch, readContents } from './contents.ts';
+import { contentsFind, type Find } from './finds.ts';
+
+/** Above the ports of three nodes. */
+const restoredPortOffset = 400;
+const isServing = /Ctrl-C stops it/;
+
+/** A backup whose snapshot precedes a case, so that a restore must replay the whole case. */
+export class CaseBackup implements Disposable {
+  readonly #cluster: BinraftCluster;
+  readonly #folder: string = mkdtempSync(join(tmpdir(), 'binraft-oracle-'));
+
+  constructor(cluster: BinraftCluster) {
+    this.#cluster = cluster;
+  }
+
+  async takeSnapshot(): Promise<void> {
+    await mustSucceed([...this.#command('backup'), '--snapshot']);
+  }
+
+  /** Brings the backup up to date, restores it, and compares the result with the primary's. */
+  async restore(primary: Contents): Promise<readonly Find[]> {
+    await mustSucceed(this.#command('backup'));
+    const directory = join(this.#folder, 'restored');
+    const port = String(this.#cluster.basePort + restoredPortOffset);
+    const command = [...this.#command('restore'), '--into', directory, '--port', port];
+    const finds: Find[] = [];
+    await whileRunning(command, isServing, async (output) => {
+      const find = isServing.test(output)
+        ? await compare(primary, directory)
+        : { kind: 'a restore fails', details: output.trim().split('\n') };
+      if (find !== null) finds.push(find);
+    });
+    return finds;
+  }
+
+  #command(name: string): readonly string[] {
+    const admin = `127.0.0.1:${this.#cluster.node('n1').adminPort}`;
+    return [name, join(this.#folder, 'archive'), '--admin', admin];
+  }
+
+  [Symbol.dispose](): void {
+    rmSync(this.#folder, { recursive: true, force: true });
+  }
+}
+
+async function compare(primary: Contents, directory: string): Promise<Find | null> {
+  const root = await createConnection({
+    socketPath: socketPathFor(directory),
+    user: 'root',
+    password: readFileSync(join(directory, 'root.password'), 'utf8').trim(),
+  });
+  const mismatch = firstMismatch(primary, await readContents(root).finally(() => root.end()));
+  return mismatch && contentsFind('a restore differs', ['the primary', 'the restore'], mismatch);
+}

@@ -1,0 +1,37 @@
+import type { BinraftCluster } from '../support/binraft-cluster.ts';
+import { type Find, reseedKind, stopFind } from './finds.ts';
+
+type LogLine = Readonly<Record<string, unknown>>;
+
+/** Stops and repairs, read from the nodes' logs because a short one can escape `status`. */
+export class Incidents {
+  readonly #cluster: BinraftCluster;
+  readonly #linesRead = new Map<string, number>();
+
+  constructor(cluster: BinraftCluster) {
+    this.#cluster = cluster;
+  }
+
+  /** Those since the last call. */
+  take(): readonly Find[] {
+    return this.#cluster.nodes.flatMap(({ id }) => {
+      const lines = this.#cluster.logOf(id) as readonly LogLine[];
+      const unread = lines.slice(this.#linesRead.get(id) ?? 0);
+      this.#linesRead.set(id, lines.length);
+      return unread.flatMap((line) => findOf(id, line) ?? []);
+    });
+  }
+}
+
+function findOf(node: string, { event, number, error, reason }: LogLine): Find | null {
+  switch (event) {
+    case 'applier-stands-still':
+    case 'applier-retries':
+      return stopFind(Number(number), `${node}: ${event}: ${error}`);
+    case 'reseed-wanted':
+    case 'server-condemned':
+      return { kind: reseedKind, details: [`${node}: ${reason}`] };
+    default:
+      return null;
+  }
+}

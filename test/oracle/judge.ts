@@ -1,0 +1,42 @@
+import type { Find } from './finds.ts';
+import type { Step } from './generator/choices.ts';
+import type { Answer } from './sessions.ts';
+import type { Statement } from './statement.ts';
+
+/** What happens to the cluster after the last statement of a case. */
+export type Ending = 'none' | 'kill' | 'restore';
+
+/** One case, run and judged. */
+export interface Verdict {
+  readonly statements: readonly Statement[];
+  /** The answers of the system under test. */
+  readonly answers: readonly Answer[];
+  /** False if a race or a refusal ended the comparison with the plain server early. */
+  readonly isFullyCompared: boolean;
+  readonly finds: readonly Find[];
+  /** What is reported but is no find: limits that the manual names, and crashes of plain MySQL. */
+  readonly documented: readonly Find[];
+}
+
+/** Servers that run case after case. */
+export interface Judge extends AsyncDisposable {
+  judge(steps: readonly Step[], ending?: Ending): Promise<Verdict>;
+  /**
+   * A quicker verdict, for shrinking. `known` holds verdicts by their statements, so that none of
+   * them has to be tried twice.
+   */
+  judgeOnce(steps: readonly Step[], known: Map<string, Verdict>, ending?: Ending): Promise<Verdict>;
+}
+
+/** A case that crashes a plain server has no right outcome, so the cluster does not run it. */
+export function crashVerdict({
+  statements,
+  answers,
+}: Pick<Verdict, 'statements' | 'answers'>): Verdict {
+  const crash = { kind: 'the plain server crashes', details: [] };
+  return { statements, answers, isFullyCompared: false, finds: [], documented: [crash] };
+}
+
+export function successCount({ answers }: Verdict): number {
+  return answers.filter(({ outcome }) => outcome === 'OK').length;
+}
