@@ -97,7 +97,8 @@ export class ClusterSide implements AsyncDisposable {
     if (loss !== null)
       finds.push(contentsFind('a failover leaves a difference', ['before', 'after'], loss));
     if (backup !== null && contents !== null) finds.push(...(await backup.restore(contents)));
-    return { answers, contents, finds, incidents: this.#incidents.take() };
+    const incidents = this.#incidents.take().map((one) => ({ ...one, isRepaired: find === null }));
+    return { answers, contents, finds, incidents };
   }
 
   /** Returns what the primary held. `binraft up` starts its node again. */

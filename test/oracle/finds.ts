@@ -7,6 +7,8 @@ export interface Find {
   /** Names neither tables nor values. Finds are grouped by it, and shrinking preserves it. */
   readonly kind: string;
   readonly details: readonly string[];
+  /** A stop or a reseed after which the nodes became equal by themselves. */
+  readonly isRepaired?: boolean;
 }
 
 export const reseedKind = 'a node is reseeded or rebuilt';

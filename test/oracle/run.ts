@@ -106,20 +106,20 @@ async function tryCase(
   if (!options.testsStock) endingCounts[endingOf(id)] += 1;
   for (const { kind } of verdict.documented)
     terminal.line(`Case ${id.number}: ${kind}, which is a known limit.`);
-  for (const find of verdict.finds.filter(({ kind }) =>
+  const wanted = verdict.finds.filter(({ kind }) =>
     options.kinds.some((text) => kind.includes(text)),
-  )) {
-    const numbers = casesByKind.get(find.kind) ?? [];
-    casesByKind.set(find.kind, [...new Set([...numbers, id.number])]);
-    if (numbers.length > 0) continue;
-    terminal.line(`Case ${id.number}: ${find.kind}. Shrinking.`);
-    const found = { id, find, statements: verdict.statements };
-    const limitMs = options.shrinkSeconds * 1000;
-    const quick = stock && (await shrinkOnStock({ stock, cluster: judge }, id, limitMs));
-    const smallest = quick ?? (await shrink(judge, found, limitMs));
-    terminal.line(`\n${renderCounterexample(smallest)}\n`);
-    if (!options.keepsGoing) return;
-  }
+  );
+  // The finds of one case usually have one cause, so only one of them is shrunk.
+  const find = wanted.find(({ kind }) => !casesByKind.has(kind) || options.caseNumbers.length > 0);
+  for (const { kind } of wanted)
+    casesByKind.set(kind, [...(casesByKind.get(kind) ?? []), id.number]);
+  if (find === undefined) return;
+  terminal.line(`Case ${id.number}: ${find.kind}. Shrinking.`);
+  const found = { id, find, statements: verdict.statements };
+  const limitMs = options.shrinkSeconds * 1000;
+  const quick = stock && (await shrinkOnStock({ stock, cluster: judge }, id, limitMs));
+  const smallest = quick ?? (await shrink(judge, found, limitMs));
+  terminal.line(`\n${renderCounterexample(smallest)}\n`);
 }
 
 function count(verdict: Verdict): void {

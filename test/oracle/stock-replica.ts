@@ -42,7 +42,7 @@ interface Parts {
  */
 export class StockReplica implements Judge {
   readonly #parts: Parts;
-  #isFollowing = false;
+  #isFollowing = true;
 
   private constructor(parts: Parts) {
     this.#parts = parts;
@@ -57,7 +57,11 @@ export class StockReplica implements Judge {
     const replica = await stack.use(await StockMySql.start({ options })).connect();
     await replica.query('SET GLOBAL server_id = 2');
     for (const sql of ['CREATE USER administrator', ...grants]) await replica.query(sql);
-    return new StockReplica({ topology, source, replica, servers: stack.move() });
+    const servers = new AsyncDisposableStack();
+    const pair = new StockReplica({ topology, source, replica, servers });
+    await pair.#attach();
+    servers.use(stack.move());
+    return pair;
   }
 
   async judge(steps: readonly Step[]): Promise<Verdict> {
@@ -77,10 +81,15 @@ export class StockReplica implements Judge {
     return this.judge(steps);
   }
 
-  /** Empties both servers, and lets the replica continue from the source's present position. */
   async #reattach(): Promise<void> {
-    const { topology, source, replica } = this.#parts;
+    const { topology, replica } = this.#parts;
     for (const sql of topology.detach) await replica.query(sql);
+    await this.#attach();
+  }
+
+  /** Empties both servers, and lets the replica continue from the source's present position. */
+  async #attach(): Promise<void> {
+    const { topology, source, replica } = this.#parts;
     await reset(source.root);
     await reset(replica);
     await replica.query('RESET REPLICA');

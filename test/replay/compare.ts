@@ -1,0 +1,39 @@
+import { readFileSync, writeFileSync } from 'node:fs';
+import type { Judge } from '../oracle/judge.ts';
+import { Oracle } from '../oracle/oracle.ts';
+import { StockReplica } from '../oracle/stock-replica.ts';
+import { basePortOf } from '../support/cluster-ports.ts';
+import { testInstallation } from '../support/mysql-server.ts';
+import { replayCases } from './cases.ts';
+import { renderComparison, resultOf, type SystemResults } from './comparison-tables.ts';
+import { groupReplication } from './group-replication.ts';
+import type { ReplayCase } from './replay-case.ts';
+
+// `npm run compare:replay` runs all cases on three systems, and rewrites the results in the manual.
+
+const page = new URL('../../docs/concepts/replay-comparison.md', import.meta.url);
+const heading = '## Results\n\n';
+
+async function runCases(system: string, judge: Judge): Promise<SystemResults> {
+  const results = new Map<ReplayCase, string>();
+  for (const one of replayCases) {
+    const verdict = await judge.judge([() => one.statements.map((sql) => ({ sql }))]);
+    results.set(one, resultOf(verdict));
+    process.stdout.write(`${system}: ${one.name}: ${results.get(one)}\n`);
+  }
+  return { system, results };
+}
+
+await using stock = await StockReplica.start();
+await using group = await StockReplica.start(await groupReplication());
+await using cluster = await Oracle.start({ basePort: basePortOf('oracle') });
+// Side by side, because the group and the cluster spend most of the time waiting.
+const systems = await Promise.all([
+  runCases('stock replica', stock),
+  runCases('Group Replication', group),
+  runCases('binraft', cluster),
+]);
+const [introduction] = readFileSync(page, 'utf8').split(heading);
+const { version } = await testInstallation();
+writeFileSync(page, `${introduction}${heading}${renderComparison(systems, version)}\n`);
+process.stdout.write(`The results are in ${page.pathname}\n`);
