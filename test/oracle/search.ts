@@ -43,13 +43,17 @@ export function runCase(judge: Judge, id: CaseId): Promise<Verdict> {
   return judge.judge(steps, endingOf(id));
 }
 
+function stepsOf(statements: readonly Statement[]): readonly Step[] {
+  return statements.map((statement) => () => [statement]);
+}
+
 /** Most finds show without the ending of their case, and then shrink much faster. */
 async function neededEnding(
   judge: Judge,
   { id, find, statements }: Counterexample,
 ): Promise<Ending> {
   if (endingOf(id) === 'none') return 'none';
-  const { finds } = await judge.judgeOnce([() => statements], new Map());
+  const { finds } = await judge.judgeOnce(stepsOf(statements), new Map());
   return finds.some(({ kind }) => kind === find.kind) ? 'none' : endingOf(id);
 }
 
@@ -98,7 +102,7 @@ export async function shrinkOnStock(
     { id, find: onStock, statements: whole.statements },
     limitMs,
   );
-  const [find] = (await cluster.judge([() => statements])).finds;
+  const [find] = (await cluster.judge(stepsOf(statements))).finds;
   return find === undefined ? null : { id, find, statements, ending: 'none' };
 }
 
