@@ -29,6 +29,8 @@ export interface Table {
   /** What a foreign key can reference. These types include the collation, which must match. */
   readonly uniqueKeys: readonly (readonly Pick<Column, 'name' | 'type'>[])[];
   readonly references: readonly Reference[];
+  /** The expressions of functional indexes, and `name = expression` of indexed virtual columns. */
+  readonly indexedExpressions: readonly string[];
 }
 
 export type Catalog = readonly Table[];
@@ -36,13 +38,15 @@ export type Catalog = readonly Table[];
 export async function readCatalog(root: Connection): Promise<Catalog> {
   const [columns] = await root.query<RowDataPacket[]>(
     `SELECT table_name AS tableName, column_name AS name, column_type AS type,
-       is_nullable AS nullable, extra AS extra, column_key AS kind, collation_name AS collation
+       is_nullable AS nullable, extra AS extra, column_key AS kind, collation_name AS collation,
+       generation_expression AS expression
      FROM information_schema.columns JOIN information_schema.tables USING (table_schema, table_name)
      WHERE table_schema = '${database}' AND table_type = 'BASE TABLE'
      ORDER BY table_name, ordinal_position`,
   );
   const [indexes] = await root.query<RowDataPacket[]>(
     `SELECT table_name AS tableName, index_name AS name,
+       column_name AS columnName, expression AS expression,
        IF(non_unique OR sub_part, NULL, column_name) AS uniqueColumn
      FROM information_schema.statistics WHERE table_schema = '${database}'
      ORDER BY 1, 2, seq_in_index`,
@@ -68,8 +72,18 @@ export async function readCatalog(root: Connection): Promise<Catalog> {
         .filter((key) => key.every((row) => row !== undefined))
         .map((key) => key.map(withCollation)),
       references: references.filter(isOwn),
+      indexedExpressions: indexes.filter(isOwn).flatMap((part) => expressionOf(part, rows) ?? []),
     };
   });
+}
+
+function expressionOf(part: RowDataPacket, columns: readonly RowDataPacket[]): string | null {
+  const virtual = columns.find(
+    ({ name, extra }) => name === part['columnName'] && extra.includes('VIRTUAL'),
+  );
+  return virtual === undefined
+    ? part['expression']
+    : `\`${virtual['name']}\` = ${virtual['expression']}`;
 }
 
 function withCollation({ name, type, collation }: RowDataPacket): Pick<Column, 'name' | 'type'> {

@@ -1,12 +1,12 @@
-import type { Catalog, Column } from './catalog.ts';
+import type { Catalog, Column, Table } from './catalog.ts';
 import type { Contents } from './contents.ts';
 import { type Find, reseedKind } from './finds.ts';
 import type { Answer } from './sessions.ts';
 import { quoteName, type Statement } from './statement.ts';
 
-// Everything in which the cluster may differ from the plain server. Each entry stands in
-// docs/developing/sql.md. A difference that is not documented there is a fault, and never
-// belongs here.
+// Everything in which the cluster may differ from the plain server, or may need a repair. Each
+// entry stands in docs/developing/sql.md or docs/concepts/replica-consistency.md. What is not
+// documented there is a fault, and never belongs here.
 
 export interface Refusal {
   readonly code: string;
@@ -42,6 +42,36 @@ const repairs: readonly Repair[] = [
 /** The nodes must be equal afterwards all the same. */
 export function isDocumentedRepair(statements: readonly Statement[], find: Find): boolean {
   return repairs.some(({ kind, isCause }) => kind === find.kind && statements.some(isCause));
+}
+
+/**
+ * MySQL damages an index on a computed value if rows are written under two settings that give
+ * different values, and may then crash. The manual advises one setting, so a case keeps to one.
+ */
+export function endangersIndex({ sql }: Statement, catalog: Catalog): boolean {
+  return catalog.flatMap(settingsOfIndexes).some((setting) => sql.includes(setting));
+}
+
+function settingsOfIndexes({ columns, indexedExpressions }: Table): readonly string[] {
+  return indexedExpressions.flatMap((expression) => {
+    const types = columns
+      .filter(({ name }) => expression.includes(`\`${name}\``))
+      .map(({ type }) => type)
+      .join();
+    return [
+      ...(types.includes('timestamp') ? ['time_zone'] : []),
+      ...(/time(?:stamp)?\(/.test(types) ? ['sql_mode'] : []),
+      ...(expression.includes('%M') ? ['lc_time_names'] : []),
+    ];
+  });
+}
+
+/**
+ * If a statement fails after its trigger has run ROLLBACK TO, MySQL keeps its rows but logs none.
+ * The manual advises a rollback of the transaction, so a case sends one.
+ */
+export function needsRollback(sent: readonly Statement[], { outcome }: Answer): boolean {
+  return outcome !== 'OK' && sent.some(({ sql }) => /^CREATE TRIGGER .*ROLLBACK TO/.test(sql));
 }
 
 /** Settings that every node has, and that the plain server is given too. */

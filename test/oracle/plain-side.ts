@@ -4,7 +4,9 @@ import { type Catalog, readCatalog } from './catalog.ts';
 import { type Contents, readContents } from './contents.ts';
 import {
   asTheProxySends,
+  endangersIndex,
   globalSettings,
+  needsRollback,
   sortBeforeNumbering,
   withoutHostNames,
 } from './documented.ts';
@@ -70,13 +72,21 @@ export class PlainSide implements AsyncDisposable {
     const answers: Answer[] = [];
     let catalog: Catalog = [];
     await using sessions = new Sessions(this.#login);
+    const send = async (statement: Statement): Promise<Answer> => {
+      const sort = sortBeforeNumbering(statement, catalog);
+      if (sort !== null) await sessions.send({ sql: sort });
+      const answer = withoutHostNames(await sessions.send(asTheProxySends(statement)));
+      statements.push(statement);
+      answers.push(answer);
+      return answer;
+    };
     for (const step of steps) {
       const written = step(catalog);
+      if (written.some((statement) => endangersIndex(statement, catalog))) continue;
       for (const statement of written) {
-        const sort = sortBeforeNumbering(statement, catalog);
-        if (sort !== null) await sessions.send({ sql: sort });
-        statements.push(statement);
-        answers.push(withoutHostNames(await sessions.send(asTheProxySends(statement))));
+        const answer = await send(statement);
+        if (needsRollback(statements, answer))
+          await send({ sql: 'ROLLBACK', session: statement.session ?? 0 });
       }
       if (answers.at(-1)?.outcome !== 'OK' && (await this.#restartIfCrashed()))
         return { statements, answers, contents: null };
