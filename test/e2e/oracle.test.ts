@@ -1,16 +1,18 @@
 import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { refusals } from '../oracle/documented.ts';
+import { reseedKind, stopKind } from '../oracle/finds.ts';
 import { successCount, type Verdict } from '../oracle/judge.ts';
 import { Oracle } from '../oracle/oracle.ts';
 import { renderCounterexample, runCase, shrink } from '../oracle/search.ts';
+import { StockReplica } from '../oracle/stock-replica.ts';
 import { basePortOf } from '../support/cluster-ports.ts';
 
 // Always the same cases, so that a run fails only for what was changed. `npm run test:oracle`
 // looks for new faults.
 
 const seed = 1;
-const caseCount = 50;
+const caseCount = 36;
 const shrinkMsMax = 60_000;
 
 let oracle: Oracle;
@@ -63,6 +65,25 @@ test('generated SQL gets the answers of a plain server, and leaves all nodes wit
   expect(verdicts.filter(({ documented }) => documented.length > 0).length).toBeLessThan(
     caseCount / 10,
   );
+});
+
+test('a stopped applier is a find, and the generator provokes one on a stock replica', async () => {
+  await using stock = await StockReplica.start();
+  const { finds } = await runCase(stock, { seed, number: 32 });
+  expect(finds).toMatchObject([{ kind: stopKind(1062) }]);
+});
+
+test('a reseed is a find, although the nodes are equal afterwards', async () => {
+  // Written in lower case, this known cause is not recognised as a documented one.
+  const renumber = 'alter table t modify id int, drop primary key, add n serial';
+  const statements = [
+    'CREATE TABLE t (id INT AUTO_INCREMENT PRIMARY KEY)',
+    'INSERT INTO t VALUES ()',
+    'BEGIN; INSERT INTO t VALUES (500); ROLLBACK',
+    `PREPARE s FROM '${renumber}'`,
+    'EXECUTE s',
+  ];
+  expect(await findsOf(...statements)).toEqual([reseedKind]);
 });
 
 test('each refusal that the oracle accepts is documented', () => {

@@ -158,7 +158,8 @@ export class ClusterSide implements AsyncDisposable {
     if (stop !== undefined) return { contents: null, find: stop, isFinal: true };
     try {
       const replicas = statuses.filter((one) => one !== primary).map(({ node }) => node);
-      return await this.#compare(primary.node, replicas);
+      const reading = await this.#compare(primary.node, replicas);
+      return { ...reading, find: reading.find ?? disputeFind(primary) };
     } catch (thrown) {
       this.#closeRoots();
       return unreadable(messageOf(thrown));
@@ -223,6 +224,11 @@ function unreadable(reason: string): Reading {
 
 function standstillFind({ node, mysql: { standstill } }: NodeStatus): Find | null {
   return standstill && stopFind(standstill.number, `${node}: ${standstill.error}`);
+}
+
+function disputeFind({ verification }: NodeStatus): Find | null {
+  const details = (verification?.disputes ?? []).map(({ name, detail }) => `${name}: ${detail}`);
+  return details.length === 0 ? null : { kind: 'verification reports a difference', details };
 }
 
 /** Version 0.1.0 reports no verification and repairs nothing, so waiting for it is useless. */

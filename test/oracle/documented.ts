@@ -1,8 +1,8 @@
 import type { Catalog, Column, Table } from './catalog.ts';
 import type { Contents } from './contents.ts';
-import { type Find, reseedKind } from './finds.ts';
+import { type Find, reseedKind, stopKind } from './finds.ts';
 import type { Answer } from './sessions.ts';
-import { quoteName, type Statement } from './statement.ts';
+import { quoteName, renderStatement, type Statement } from './statement.ts';
 
 // Everything in which the cluster may differ from the plain server, or may need a repair. Each
 // entry stands in docs/developing/sql.md or docs/concepts/replica-consistency.md. What is not
@@ -23,25 +23,45 @@ export const refusals: readonly Refusal[] = [
   { code: 'PROXY_STATEMENT_REFUSED', subject: 'GRANT', cause: /%`\.\*|\\\\_\w*`\.\*/ },
 ];
 
-/** A stop or a repair that docs/concepts/replica-consistency.md announces. */
+/** Stops and reseeds that the manual announces. */
 interface Repair {
-  readonly kind: string;
-  /** Whether a statement can cause it. */
-  readonly isCause: (statement: Statement) => boolean;
+  readonly kinds: readonly string[];
+  /** A case must have a statement for each of these. */
+  readonly causes: readonly RegExp[];
 }
 
+/** Matches a statement in a procedure, in a string for PREPARE, or beside another statement. */
+function notAlone({ source }: RegExp): RegExp {
+  return new RegExp(`(?:BEGIN |'|DO 0; )${source}|^${source}.*; SELECT`);
+}
+
+const numbering = /ALTER TABLE .*(?:AUTO_INCREMENT(?! =)|SERIAL)/;
+const likeTemporary = /CREATE TABLE \S+ LIKE pattern/;
+const createSelect = /CREATE TABLE \S+ (?:AS |\(.*\) )?SELECT/;
+const emptyPassword = /ALTER USER \S+ IDENTIFIED BY ''(?!\w)/;
+const emojiMember = /(?:ENUM|SET)\([^)]*[\u{10000}-\u{10FFFF}]/u;
+
 const repairs: readonly Repair[] = [
-  // An ALTER TABLE that numbers rows where the proxy cannot prepare it.
-  {
-    kind: reseedKind,
-    isCause: ({ sql, numbers }) =>
-      numbers === undefined && /ALTER TABLE .*(?:AUTO_INCREMENT(?! =)|SERIAL)/.test(sql),
-  },
+  // The proxy cannot prepare these statements.
+  { kinds: [reseedKind], causes: [new RegExp(`(?:BEGIN |')${numbering.source}`)] },
+  { kinds: [reseedKind], causes: [new RegExp(`${numbering.source}.*at the same time`)] },
+  { kinds: [reseedKind], causes: [new RegExp(`'${emptyPassword.source}`)] },
+  { kinds: [reseedKind], causes: [/'[\w,]*ANSI\b/, notAlone(createSelect)] },
+  { kinds: [reseedKind, stopKind(13146)], causes: [notAlone(likeTemporary)] },
+  // MySQL logs a definition with `?` in place of the emoji.
+  ...[createSelect, likeTemporary, /sql_generate_invisible_primary_key/].map((printing) => ({
+    kinds: [reseedKind, stopKind(1067), stopKind(1291)],
+    causes: [emojiMember, printing],
+  })),
+  // MySQL logs a VECTOR with more dimensions than it accepts.
+  { kinds: [reseedKind, stopKind(6137)], causes: [/VECTOR/, /CREATE TABLE .* UNION/] },
 ];
 
-/** The nodes must be equal afterwards all the same. */
-export function isDocumentedRepair(statements: readonly Statement[], find: Find): boolean {
-  return repairs.some(({ kind, isCause }) => kind === find.kind && statements.some(isCause));
+/** The nodes must still be equal in the end. */
+export function isDocumentedRepair(statements: readonly Statement[], { kind }: Find): boolean {
+  const lines = statements.map(renderStatement);
+  const occurs = (cause: RegExp): boolean => lines.some((line) => cause.test(line));
+  return repairs.some(({ kinds, causes }) => kinds.includes(kind) && causes.every(occurs));
 }
 
 /**
@@ -106,14 +126,26 @@ export function namesEngineInString({ sql }: Statement): boolean {
 
 /**
  * The proxy sends a prepared ALTER TABLE that replaces the AUTO_INCREMENT column as text, so MySQL
- * parses it again and repeats the warnings of PREPARE. This returns what can still be compared.
+ * parses it again and repeats the warnings of PREPARE. It also adds statements of its own to a copy
+ * of a temporary table. This returns what can still be compared.
  */
 export function withoutRepeatedWarnings(statement: Statement, answer: Answer): Answer {
   const { parameters, numbers, sql } = statement;
   const replacesColumn = numbers !== undefined && /\b(?:MODIFY|DROP)\b.*\bADD\b/s.test(sql);
-  if (parameters === undefined || !replacesColumn) return answer;
+  const isParsedAgain = parameters !== undefined && replacesColumn;
+  if (!isParsedAgain && !likeTemporary.test(sql)) return answer;
   const { warnings: _count, summary: _withCount, ...aspects } = answer.aspects;
   return { ...answer, aspects };
+}
+
+/** On MySQL 8, an error about an empty password names the account twice. */
+export function withAccountOnce({ sql }: Statement, answer: Answer): Answer {
+  const { message } = answer.aspects;
+  if (message === undefined || !(emptyPassword.test(sql) || sql.startsWith('CALL'))) return answer;
+  return {
+    ...answer,
+    aspects: { message: message.replace(/(?<=USER failed for )(.+),\1$/, '$1') },
+  };
 }
 
 /**

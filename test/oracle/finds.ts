@@ -13,8 +13,12 @@ export interface Find {
 
 export const reseedKind = 'a node is reseeded or rebuilt';
 
+export function stopKind(errorNumber: number): string {
+  return `a replica stops with error ${errorNumber}`;
+}
+
 export function stopFind(errorNumber: number, detail: string): Find {
-  return { kind: `a replica stops with error ${errorNumber}`, details: [detail] };
+  return { kind: stopKind(errorNumber), details: [detail] };
 }
 
 export function firstOfEachKind(finds: readonly Find[]): readonly Find[] {

@@ -6,6 +6,7 @@ import {
   isDocumentedRefusal,
   isDocumentedRepair,
   namesEngineInString,
+  withAccountOnce,
   withoutRepeatedWarnings,
   withoutRewrittenChecks,
 } from './documented.ts';
@@ -123,7 +124,11 @@ function compareAnswers(
     const sent = statements.slice(0, place + 1);
     const isRefused = isDocumentedRefusal(sent, cluster) || namesEngineInString(statement);
     if (isRefused || statement.isRacing === true) return { finds, isFullyCompared: false };
-    const find = answerFind(statement, withoutRepeatedWarnings(statement, plain), cluster);
+    const find = answerFind(
+      statement,
+      withoutRepeatedWarnings(statement, plain),
+      withAccountOnce(statement, cluster),
+    );
     if (find !== null) finds.push(find);
     if (plain.outcome !== cluster.outcome) return { finds, isFullyCompared: false };
   }

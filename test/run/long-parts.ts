@@ -16,9 +16,11 @@ function load(program: string): readonly string[] {
 export const longParts: Readonly<Record<string, readonly string[]>> = {
   'raft-seeds': script('simulate --scenario raft --seeds 5000 --jobs 2'),
   'cluster-seeds': script('simulate --scenario cluster --seeds 3000 --jobs 2'),
+  'repair-seeds': script('simulate --scenario repair --seeds 1000 --jobs 2'),
   mutations: script('test:mutations'),
   exploration: script('explore'),
   'generated-sql': script('test:oracle --minutes 20'),
+  'generated-sql-8.4': script('test:oracle --minutes 10 --mysql 8.4'),
   faults: faults('--rounds 5'),
   'faults-backup-changes': faults(
     '--rounds 1 --nemesis kill,partition,transfer --backup --changes',

@@ -26,6 +26,7 @@ export const toolFiles: readonly string[] = [
 /** The e2e files that take about a minute or more, the longest first. */
 const longest: readonly string[] = [
   'released-upgrade',
+  'mysql-upgrade',
   'faults-mixed',
   'power-cuts',
   'backup',
