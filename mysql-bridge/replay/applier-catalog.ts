@@ -59,8 +59,9 @@ export class ApplierCatalog {
 
   /** The table of a table map event, if it has been loaded. */
   cached(map: Buffer): FedTable | null {
-    const table = this.#tables.get(tableIdOf(bodyOf(map)));
-    return table !== undefined && bodyOf(table.map).equals(bodyOf(map)) ? table : null;
+    const body = bodyOf(map);
+    const table = this.#tables.get(tableIdOf(body));
+    return table !== undefined && bodyOf(table.map).equals(body) ? table : null;
   }
 
   async load(event: Buffer): Promise<FedTable> {

@@ -10,7 +10,9 @@ import type { ReplayDecision } from './decisions/decision.ts';
 import { replacementEvents } from './decisions/decision-events.ts';
 import { FedTransaction, type FeedParts } from './fed-transaction.ts';
 import type { PassingEvent } from './passing-event.ts';
+import { plainTransaction } from './plain-transaction.ts';
 import type { CarefulTry } from './row-rewriter.ts';
+import { loggedZoneOf } from './settings/row-settings.ts';
 
 export interface ApplierFeedOptions extends FeedParts {
   readonly carefulTryOf: (gtid: Gtid) => CarefulTry | null;
@@ -26,7 +28,7 @@ export interface ApplierFeedOptions extends FeedParts {
 export class ApplierFeed implements EventFeed {
   readonly #options: ApplierFeedOptions;
   readonly #reader = new PayloadReader();
-  #transaction: FedTransaction | 'replaced' | null = null;
+  #transaction: FedTransaction | 'sent' | null = null;
   /** What happens to the current event; null until enough of it has arrived. */
   #event: PassingEvent | 'held' | null = null;
   #held: Uint8Array[] = [];
@@ -37,25 +39,13 @@ export class ApplierFeed implements EventFeed {
     this.#options = options;
   }
 
-  async send(payload: EntryPayload, index: number): Promise<void> {
-    const { output, catalog } = this.#options;
+  async send(logged: EntryPayload, index: number): Promise<void> {
+    const { output } = this.#options;
+    const payload = this.#afterBarrier(logged);
     if (payload.fragment === 0) this.#transaction = await this.#begin(payload, index);
     const transaction = this.#transaction;
     assert(transaction !== null, 'a transaction begins with its first fragment');
-    if (transaction === 'replaced') return;
-    try {
-      for (const slice of this.#reader.read(this.#afterBarrier(payload)))
-        await this.#take(slice, transaction);
-    } catch (thrown) {
-      this.#options.onFault(payload.gtid);
-      throw thrown;
-    }
-    if (payload.isFinal) {
-      transaction.sendStatement();
-      if (transaction.hasStatement) catalog.expect(GtidSet.of(payload.gtid));
-      this.#barrier = transaction.barrier ?? this.#barrier;
-      this.#transaction = null;
-    }
+    if (transaction !== 'sent') await this.#continue(transaction, payload);
     if (output.isFull()) await output.flush();
   }
 
@@ -71,26 +61,57 @@ export class ApplierFeed implements EventFeed {
       : waitingFor(payload, (before) => (barrier > before ? 0 : barrier));
   }
 
-  async #begin(payload: EntryPayload, index: number): Promise<FedTransaction | 'replaced'> {
+  async #begin(payload: EntryPayload, index: number): Promise<FedTransaction | 'sent'> {
     const { output, catalog, carefulTryOf, decisionOf } = this.#options;
     while (!catalog.isCurrent) {
       await output.flush();
       await catalog.catchUp();
     }
     const decision = await decisionOf(payload.gtid, index);
-    if (decision === null) {
-      const careful = carefulTryOf(payload.gtid);
-      const mayUseSql =
-        careful === null ? catalog.mayNeedSql(payload.events) : careful.form.sql !== 'never';
-      const isUnread = this.#options.isUnread(payload.gtid);
-      return new FedTransaction(this.#options, index, { careful, mayUseSql, isUnread });
+    if (decision !== null) {
+      this.#write(replacementEvents(payload.events, decision));
+      catalog.expect(GtidSet.of(payload.gtid));
+      return 'sent';
     }
-    for (const event of replacementEvents(payload.events, decision)) {
+    const careful = carefulTryOf(payload.gtid);
+    if (careful === null && payload.isFinal && this.#sendPlain(payload)) return 'sent';
+    const mayUseSql =
+      careful === null ? catalog.mayNeedSql(payload.events) : careful.form.sql !== 'never';
+    const isUnread = this.#options.isUnread(payload.gtid);
+    return new FedTransaction(this.#options, index, { careful, mayUseSql, isUnread });
+  }
+
+  /** False if the transaction is not plain. Then nothing was sent. */
+  #sendPlain({ events }: EntryPayload): boolean {
+    const { catalog, hints } = this.#options;
+    const plain = plainTransaction(joined([events]), (map) => catalog.cached(map));
+    if (plain === null) return false;
+    const zone = loggedZoneOf(plain.begin.statusVariables);
+    if (zone !== null) hints.note(plain.begin.threadId, zone);
+    this.#write(plain.events);
+    return true;
+  }
+
+  #write(events: readonly Uint8Array[]): void {
+    const { output } = this.#options;
+    for (const event of events) {
       output.beginEvent(event.length);
       output.write(event);
     }
-    catalog.expect(GtidSet.of(payload.gtid));
-    return 'replaced';
+  }
+
+  async #continue(transaction: FedTransaction, payload: EntryPayload): Promise<void> {
+    try {
+      for (const slice of this.#reader.read(payload)) await this.#take(slice, transaction);
+    } catch (thrown) {
+      this.#options.onFault(payload.gtid);
+      throw thrown;
+    }
+    if (!payload.isFinal) return;
+    transaction.sendStatement();
+    if (transaction.hasStatement) this.#options.catalog.expect(GtidSet.of(payload.gtid));
+    this.#barrier = transaction.barrier ?? this.#barrier;
+    this.#transaction = null;
   }
 
   async #take({ header, bytes, isLast }: EventSlice, transaction: FedTransaction): Promise<void> {

@@ -26,6 +26,14 @@ export const utf8Charsets: Uint8Array = Uint8Array.of(255, 0, 255, 0, 255, 0);
 /** One row of one NULL, in a table whose id no server reaches. */
 const unmappedRow = Buffer.from('feffffffffff000002000101ff', 'hex');
 
+export function eventAt(events: Buffer, start: number): Buffer {
+  return events.subarray(start, start + events.readUInt32LE(start + at.size));
+}
+
+export function typeOf(event: Buffer | undefined): number | undefined {
+  return event?.[at.type];
+}
+
 export function bodyOf(event: Buffer): Buffer {
   return event.subarray(eventHeaderBytes, -eventChecksumBytes);
 }
@@ -36,6 +44,11 @@ export function queryOf(event: Buffer): QueryEvent {
 
 export function rowsFlagsOf(event: Buffer): number {
   return event.readUInt16LE(at.rowsFlags);
+}
+
+/** Where the source has logged what foreign keys did, an applier must not run them again. */
+export function literalFlags(flags: number): number {
+  return (flags & RowsFlag.hasCascadedRows) === 0 ? flags : flags | RowsFlag.noForeignKeyChecks;
 }
 
 /** A copy of the first bytes of a row event, with other flags. */

@@ -8,7 +8,13 @@ import {
 } from '../rows/rows-event.ts';
 import { imagesOf, type KeyedRows, type RowFate, StaleRows } from '../rows/stale-rows.ts';
 import { changesRows } from './applied-table.ts';
-import { endOfStatement, rowsEvent, settingsEvent, sqlEvent } from './built-events.ts';
+import {
+  endOfStatement,
+  literalFlags,
+  rowsEvent,
+  settingsEvent,
+  sqlEvent,
+} from './built-events.ts';
 import { type CarefulChoices, type CarefulForm, ordinaryPosition } from './careful-form.ts';
 import {
   deleteSql,
@@ -98,15 +104,10 @@ export class RowRewriter {
     return this.#statement.tables.find((table) => table.id === id) ?? null;
   }
 
-  /**
-   * The flags that the applier gets. Where the source has logged what foreign keys did, the applier
-   * must neither check nor cascade again. An insert never cascades, so its check can always go.
-   */
+  /** The flags that the applier gets. An insert never cascades, so its check can always go. */
   flagsFor({ type, flags }: Pick<RowsHead, 'type' | 'flags'>): number {
-    const isLiteral =
-      (flags & RowsFlag.hasCascadedRows) !== 0 ||
-      (this.#careful !== null && type === EventType.writeRows);
-    return isLiteral ? flags | RowsFlag.noForeignKeyChecks : flags;
+    const isCarefulInsert = this.#careful !== null && type === EventType.writeRows;
+    return isCarefulInsert ? flags | RowsFlag.noForeignKeyChecks : literalFlags(flags);
   }
 
   /** Whether such an event should go through `rewrite`, and not through `pass`. */
