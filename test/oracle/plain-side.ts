@@ -27,9 +27,6 @@ const account = { user: 'administrator', password: 'plain' };
 
 export const plainOptions: readonly string[] = [
   ...globalSettings,
-  // MySQL's default, which the builds of conda-forge do not have.
-  '--character-set-server=utf8mb4',
-  '--collation-server=utf8mb4_0900_ai_ci',
   // No case needs these servers to wait for the disk.
   '--sync-binlog=0',
   '--innodb-flush-log-at-trx-commit=2',

@@ -10,5 +10,6 @@ export async function reset(connection: Connection): Promise<void> {
      FROM mysql.user WHERE ${isCaseAccount('user')}`,
   );
   if (accounts.length > 0) await connection.query(`DROP USER ${accounts.map(({ name }) => name)}`);
-  await connection.query(`CREATE DATABASE ${database}`);
+  // The builds of conda-forge would choose utf8mb3.
+  await connection.query(`CREATE DATABASE ${database} CHARACTER SET utf8mb4`);
 }
