@@ -15,8 +15,8 @@ import { queryEach, untilVerified } from '../support/verified-nodes.ts';
 // Goal: a damaged page reaches no other node and no snapshot, and its node is repaired (G11).
 // Method: one bit is flipped in the file of a table while its server runs.
 
-/** In the root page of the table's primary key. */
-const flippedAt = 4 * 16_384 + 200;
+/** The root pages of the table's indexes. No comparison reads the secondary index. */
+const rootPages = { primaryKey: 4, secondaryIndex: 5 } as const;
 
 let cluster: BinraftCluster;
 
@@ -24,7 +24,7 @@ beforeAll(async () => {
   cluster = await BinraftCluster.start({ basePort: basePortOf('damaged-pages'), isPatient: true });
   await run(
     'CREATE DATABASE bank',
-    'CREATE TABLE bank.archive (id INT PRIMARY KEY, note VARCHAR(200))',
+    'CREATE TABLE bank.archive (id INT PRIMARY KEY, note VARCHAR(200), KEY (note)) STATS_AUTO_RECALC = 0',
     "INSERT INTO bank.archive VALUES (1, REPEAT('a', 200))",
     'CREATE TABLE bank.rate (id INT PRIMARY KEY, percent INT)',
     'INSERT INTO bank.rate VALUES (1, 5)',
@@ -38,13 +38,13 @@ afterAll(async () => {
 test('a reseed refuses the copy of a damaged primary, which hands over and is repaired', async () => {
   const replicas = (await untilVerified(cluster)).filter(({ mysql }) => mysql.role === 'replica');
   const { node } = await cluster.leader();
-  await flipBit(node);
+  await flipBit(node, rootPages.secondaryIndex);
   for (const status of replicas)
     await writeHidden(cluster.node(status.node), status, ['UPDATE bank.rate SET percent = 6']);
 
   await run('ALTER TABLE bank.rate MODIFY percent BIGINT');
 
-  expect(await reportedDamage(node)).toContain('page 4 of bank/archive.ibd is damaged');
+  expect(await reportedDamage(node)).toContain('page 5 of bank/archive.ibd is damaged');
   await eventually(
     async () => ((await cluster.leader()).node === node ? null : true),
     'another node is the primary',
@@ -55,7 +55,7 @@ test('a reseed refuses the copy of a damaged primary, which hands over and is re
 test('a replica that crashes on a damaged page is repaired', async () => {
   const replica = (await untilVerified(cluster)).find(({ mysql }) => mysql.role === 'replica');
   if (!replica?.mysql.pid) throw new Error('a settled cluster has replicas');
-  await flipBit(replica.node);
+  await flipBit(replica.node, rootPages.primaryKey);
 
   // The next server reads the page from the file.
   kill(replica.mysql.pid, 'SIGKILL');
@@ -65,10 +65,10 @@ test('a replica that crashes on a damaged page is repaired', async () => {
   await expectIntactNodes();
 });
 
-async function flipBit(id: string): Promise<void> {
+async function flipBit(id: string, page: number): Promise<void> {
+  const flippedAt = page * 16_384 + 200;
   const node = cluster.node(id);
   await using root = await connectRoot(node);
-  await root.query('SELECT * FROM bank.archive');
   await root.query('FLUSH LOCAL TABLES bank.archive FOR EXPORT');
   await using file = await open(join(node.directory, 'mysql/data/bank/archive.ibd'), 'r+');
   const { buffer } = await file.read(Buffer.alloc(1), 0, 1, flippedAt);
