@@ -26,7 +26,7 @@ export const refusals: readonly Refusal[] = [
 /** Stops and reseeds that the manual announces. */
 interface Repair {
   readonly kinds: readonly string[];
-  /** A case must have a statement for each of these. */
+  /** Each must match a statement of the case, or what a node has logged about it. */
   readonly causes: readonly RegExp[];
 }
 
@@ -53,15 +53,27 @@ const repairs: readonly Repair[] = [
     kinds: [reseedKind, stopKind(1067), stopKind(1291)],
     causes: [emojiMember, printing],
   })),
+  // Before MySQL 9.6, a joined DELETE of a child that matches its parent only by the collation.
+  {
+    kinds: [stopKind(1032)],
+    causes: [/r\d+ \w*char.*ON DELETE CASCADE/i, /DELETE (?:IGNORE )?\w, \w/, /left to a cascade/],
+  },
   // MySQL logs a VECTOR with more dimensions than it accepts.
   { kinds: [reseedKind, stopKind(6137)], causes: [/VECTOR/, /CREATE TABLE .* UNION/] },
 ];
 
-/** The nodes must still be equal in the end. */
-export function isDocumentedRepair(statements: readonly Statement[], { kind }: Find): boolean {
-  const lines = statements.map(renderStatement);
+/** The incidents of a case that the manual announces. The nodes must still be equal in the end. */
+export function documentedRepairs(
+  statements: readonly Statement[],
+  incidents: readonly Find[],
+): readonly Find[] {
+  const lines = [
+    ...statements.map(renderStatement),
+    ...incidents.flatMap(({ details }) => details),
+  ];
   const occurs = (cause: RegExp): boolean => lines.some((line) => cause.test(line));
-  return repairs.some(({ kinds, causes }) => kinds.includes(kind) && causes.every(occurs));
+  const announced = repairs.flatMap(({ kinds, causes }) => (causes.every(occurs) ? kinds : []));
+  return incidents.filter(({ kind }) => announced.includes(kind));
 }
 
 /**

@@ -23,11 +23,12 @@ export class Incidents {
   }
 }
 
-function findOf(node: string, { event, number, error, reason }: LogLine): Find | null {
+function findOf(node: string, { event, number, error, form, reason }: LogLine): Find | null {
   switch (event) {
     case 'applier-stands-still':
+      return stopFind(Number(number), `${node}: ${error}`);
     case 'applier-retries':
-      return stopFind(Number(number), `${node}: ${event}: ${error}`);
+      return stopFind(Number(number), `${node}: ${error}; retried with ${form}`);
     case 'reseed-wanted':
     case 'server-condemned':
       return { kind: reseedKind, details: [`${node}: ${reason}`] };

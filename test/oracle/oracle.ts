@@ -3,8 +3,8 @@ import type { TestClusterOptions } from '../support/binraft-cluster.ts';
 import { type ClusterRun, ClusterSide } from './cluster-side.ts';
 import { type Contents, firstMismatch } from './contents.ts';
 import {
+  documentedRepairs,
   isDocumentedRefusal,
-  isDocumentedRepair,
   namesEngineInString,
   withAccountOnce,
   withoutRepeatedWarnings,
@@ -101,7 +101,7 @@ function verdictOf(expected: Expectation, actual: ClusterRun): Verdict {
   const { statements } = expected;
   const { finds, isFullyCompared } = compareAnswers(expected, answers);
   if (isFullyCompared && contents !== null) finds.push(...compareContents(expected, contents));
-  const documented = incidents.filter((find) => isDocumentedRepair(statements, find));
+  const documented = documentedRepairs(statements, incidents);
   finds.push(...actual.finds, ...incidents.filter((find) => !documented.includes(find)));
   return {
     statements,

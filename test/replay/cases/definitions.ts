@@ -93,4 +93,11 @@ export const definitionCases: readonly ReplayCase[] = [
       "CREATE EVENT e ON SCHEDULE EVERY @days DAY STARTS '2037-01-01' DO DO 1",
     ],
   },
+  {
+    name: 'CREATE TABLE … LIKE a temporary table with two emojis in an ENUM',
+    statements: [
+      "CREATE TEMPORARY TABLE tmp (id INT PRIMARY KEY, vote ENUM('👍', '👎'))",
+      'CREATE TABLE t LIKE tmp',
+    ],
+  },
 ];
