@@ -1,14 +1,8 @@
-import { createReadStream } from 'node:fs';
-import { readdir } from 'node:fs/promises';
-import { join, relative } from 'node:path';
 import type { PageFormat } from './innodb-page.ts';
 import { isDamagedPage, isUnwritten, pageBytesMin, pageFormatOf } from './innodb-page.ts';
 
 // Verifies the InnoDB pages of a clone. `CLONE` copies files without looking at their checksums.
 
-export const damagedPagesMax = 100;
-/** Checking this many bytes at once delays no Raft heartbeat. */
-const readBytes = 256 * 1024;
 /** Further files of the system tablespace have no header that gives their page size. */
 const tablespacePath = /\.ib[du]$|^undo_\d+$|^ibdata1$/;
 
@@ -16,37 +10,6 @@ export interface DamagedPage {
   /** The path below the data directory. */
   readonly file: string;
   readonly page: number;
-}
-
-/**
- * Returns the first `damagedPagesMax` damaged pages. No server may be running in `directory`,
- * because a page that is being written looks damaged.
- */
-export async function findDamagedPages(
-  directory: string,
-  options: {
-    readonly signal: AbortSignal;
-    /** Awaited after each read, so it can limit the speed. */
-    readonly onBytes?: (bytes: number) => Promise<void> | void;
-  },
-): Promise<readonly DamagedPage[]> {
-  const { signal, onBytes } = options;
-  const files = (await readdir(directory, { recursive: true, withFileTypes: true }))
-    .filter((entry) => entry.isFile())
-    .map((entry) => relative(directory, join(entry.parentPath, entry.name)))
-    .filter((file) => tablespacePath.test(file));
-  const found: DamagedPage[] = [];
-  for (const file of files.toSorted()) {
-    const scanner = new PageScanner(file);
-    const stream = createReadStream(join(directory, file), { highWaterMark: readBytes });
-    for await (const piece of stream as AsyncIterable<Buffer>) {
-      signal.throwIfAborted();
-      found.push(...scanner.take(piece));
-      if (found.length >= damagedPagesMax) return found.slice(0, damagedPagesMax);
-      await onBytes?.(piece.length);
-    }
-  }
-  return found;
 }
 
 /** Checks one file of a clone while it streams by. A file that is not a tablespace passes. */

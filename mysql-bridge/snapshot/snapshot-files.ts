@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { syncFolder } from '../../base/durable-files.ts';
 import { TaskWindow } from '../../base/task-window.ts';
 import { SnapshotDamagedError } from '../../raft/errors.ts';
+import type { DamagedPage } from '../server/page-check.ts';
 import { FileSum, PageDamagedError } from './file-sum.ts';
 import type { SnapshotFile, SnapshotNote } from './snapshot-note.ts';
 
@@ -22,6 +23,8 @@ export interface SnapshotCopy {
   readonly note: SnapshotNote;
   /** The file at this place of the note's list, from this byte on. */
   read(file: number, from: number): AsyncIterable<Uint8Array>;
+  /** With this, the first damaged page of each file is reported, and the copy is not refused. */
+  readonly onDamagedPage?: (page: DamagedPage) => void;
 }
 
 /** Told of each piece. `isNew` is false for what an earlier attempt has brought. */
@@ -81,7 +84,7 @@ export async function receiveFiles(
     if (sum.bytes < wanted.bytes)
       await append(file, copy.read(at, sum.bytes), { sum, bytesMax: wanted.bytes, onPiece });
     const isRight = sum.matches(wanted);
-    if (isRight) expectIntactPages(sum, index);
+    if (isRight) expectIntactPages(sum, copy);
     await (isRight ? syncs.add(syncAndClose(file, opened.move())) : rm(path));
     return isRight;
   };
@@ -106,7 +109,7 @@ export async function verifyFiles(copy: SnapshotCopy, signal: AbortSignal): Prom
       sum.take(piece);
     }
     if (!sum.matches(wanted)) throw new SnapshotDamagedError(index, wanted.path);
-    expectIntactPages(sum, index);
+    expectIntactPages(sum, copy);
   }
 }
 
@@ -114,9 +117,12 @@ export function isFolder({ path }: Pick<SnapshotFile, 'path'>): boolean {
   return path.endsWith('/');
 }
 
-function expectIntactPages({ damagedPage }: FileSum, index: number): void {
+function expectIntactPages({ damagedPage }: FileSum, copy: SnapshotCopy): void {
   if (damagedPage === undefined) return;
-  throw new SnapshotDamagedError(index, `page ${damagedPage.page} of ${damagedPage.file}`);
+  const { page, file } = damagedPage;
+  if (copy.onDamagedPage === undefined)
+    throw new SnapshotDamagedError(copy.note.index, `page ${page} of ${file}`);
+  copy.onDamagedPage(damagedPage);
 }
 
 /** Updates `sum` as the file grows. Stops early if the file grows past `bytesMax`. */

@@ -1,10 +1,10 @@
 import { open } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { findDamagedPages } from '../../mysql-bridge/server/page-check.ts';
 import { connectApp } from '../support/app-connection.ts';
 import { BinraftCluster } from '../support/binraft-cluster.ts';
 import { basePortOf } from '../support/cluster-ports.ts';
+import { findDamagedPages } from '../support/damaged-pages.ts';
 import { eventually } from '../support/eventually.ts';
 import { writeHidden } from '../support/hidden-write.ts';
 import { kill } from '../support/processes.ts';

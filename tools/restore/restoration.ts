@@ -1,4 +1,3 @@
-import { existsSync } from 'node:fs';
 import { ArchiveLog, ledgerAt } from '../../backup/archive-log.ts';
 import { startsFor } from '../../backup/archive-plan.ts';
 import type { Archive } from '../../backup/archive-state.ts';
@@ -7,28 +6,23 @@ import { openArchivedSnapshot } from '../../backup/archived-snapshot.ts';
 import { BackupError } from '../../backup/errors.ts';
 import { seriesOf, settingsAt } from '../../backup/server-settings.ts';
 import type { Clock } from '../../base/clock.ts';
-import { codeOf, messageOf, OperationalError } from '../../base/errors.ts';
 import { silentLogger } from '../../base/logger.ts';
 import { GtidSet } from '../../mysql-bridge/binlog/gtid-set.ts';
 import type { ReadableLog } from '../../mysql-bridge/ledger/log-reader.ts';
 import type { ReplayDecision } from '../../mysql-bridge/replay/decisions/decision.ts';
-import { dataDirectoryOf } from '../../mysql-bridge/server/data-folder.ts';
 import type { MySqlExit, MySqlInstallation } from '../../mysql-bridge/server/mysql-server.ts';
 import type { MysqldProcess } from '../../mysql-bridge/server/mysqld-process.ts';
 import { SqlConnection } from '../../mysql-bridge/server/sql-connection.ts';
 import type { SqlRow } from '../../mysql-bridge/server/sql-session.ts';
-import type { SnapshotLabel } from '../../mysql-bridge/snapshot/core/snapshot-status.ts';
-import { canRunOn, oldestStartFor } from '../../mysql-bridge/snapshot/core/snapshot-trust.ts';
-import { installSnapshot, originOf } from '../../mysql-bridge/snapshot/install-snapshot.ts';
-import type { SnapshotCopy } from '../../mysql-bridge/snapshot/snapshot-files.ts';
+import { oldestStartFor } from '../../mysql-bridge/snapshot/core/snapshot-trust.ts';
 import type { SnapshotNote } from '../../mysql-bridge/snapshot/snapshot-note.ts';
-import { bytesOf, recordOf } from '../../mysql-bridge/snapshot/snapshot-note.ts';
+import { recordOf } from '../../mysql-bridge/snapshot/snapshot-note.ts';
 import { lockFolder } from '../../node/directory/folder-lock.ts';
 import { internalUser } from '../../node/wiring/proxy-options.ts';
 import type { LogIndex } from '../../raft/core/types.ts';
-import { SnapshotDamagedError } from '../../raft/errors.ts';
 import { asTyped } from '../text/own-command.ts';
 import type { Terminal } from '../text/terminal.ts';
+import { holdsLaterData, installStart, type RestoreStarts } from './install-start.ts';
 import { claimRestoreFolder } from './restore-folder.ts';
 import type { MySqlOptions, OptionSources } from './restore-options.ts';
 import { mergedOptions, optionSourcesText } from './restore-options.ts';
@@ -43,7 +37,7 @@ const stopDeadlineMs = 10 * 60_000;
 const statementTimeoutMs = 24 * 3_600_000;
 
 /** What a server is made from. */
-export interface RestoreSource {
+export interface RestoreSource extends RestoreStarts {
   readonly clusterId: string;
   readonly wanted: GtidSet;
   readonly options: OptionSources;
@@ -53,9 +47,6 @@ export interface RestoreSource {
   readonly decisions: readonly ReplayDecision[];
   /** Those of them that the command line has given. */
   readonly given?: readonly ReplayDecision[];
-  /** What it may begin from, the best first; null is an empty server. */
-  readonly starts: readonly (SnapshotLabel | null)[];
-  open(start: SnapshotLabel): Promise<SnapshotCopy>;
   /** Up to the moment that is wanted. */
   logFrom(first: number): ReadableLog;
 }
@@ -136,7 +127,7 @@ export async function restore(
   const installation = await findMySql();
   terminal.line(`${seriesText(source, installation)}\n${optionSourcesText(source.options)}`);
   const account = { user: internalUser, password };
-  const start = await begin(source, {
+  const start = await installStart(source, {
     directory,
     account,
     version: installation.version,
@@ -171,7 +162,7 @@ export async function restore(
   const feed = { ...parts, log, start, wanted, decisions, onProgress, onNotice };
   const reached = await feedServer(server, feed, signal);
   terminal.line(`wanted:  ${wanted.toString()}\nreached: ${reached.toString()}`);
-  if (!reached.equals(wanted)) throw later(directory);
+  if (!reached.equals(wanted)) throw holdsLaterData(directory);
 
   const connection = new SqlConnection(
     { ...account, endpoint: { kind: 'socket', path: server.socketPath } },
@@ -205,66 +196,10 @@ export function seriesText(
   );
 }
 
-/** Puts the best snapshot in place that is not damaged, unless data is there. Answers which. */
-async function begin(
-  { starts, open }: RestoreSource,
-  place: Parameters<typeof installSnapshot>[1] & {
-    readonly version: string;
-    readonly terminal: Terminal;
-    readonly signal: AbortSignal;
-  },
-): Promise<SnapshotNote | null> {
-  const { directory, version, terminal, signal } = place;
-  if (existsSync(dataDirectoryOf(directory))) {
-    const origin = await originOf(dataDirectoryOf(directory));
-    const start = starts.find((one) => one?.index === origin?.index);
-    if (start === undefined) throw later(directory);
-    return start && (await open(start)).note;
-  }
-  let fault = new BackupError(
-    'RESTORE_REFUSED',
-    `the snapshot is of MySQL ${starts[0]?.mysqlVersion}, this is ${version}: give --mysqld`,
-  );
-  for (const start of starts.filter((one) => one === null || canRunOn(one, version))) {
-    if (start === null) return null;
-    try {
-      const copy = await open(start);
-      const count = { bytes: 0, total: bytesOf(copy.note) };
-      await installSnapshot(copy, place, (bytes) => {
-        if (signal.aborted) throw new BackupError('RESTORE_INCOMPLETE', 'it was stopped');
-        count.bytes += bytes;
-        terminal.progress('copying the snapshot', count.bytes / count.total);
-      });
-      return copy.note;
-    } catch (thrown) {
-      if (!(thrown instanceof SnapshotDamagedError)) throw notWritten(directory, thrown);
-      terminal.line(thrown.message);
-      fault = new BackupError('BACKUP_DAMAGED', thrown.message);
-    }
-  }
-  throw fault;
-}
-
 function checkReplayed(decisions: readonly ReplayDecision[], start: SnapshotNote): void {
   const { committed } = recordOf(start);
   const early = decisions.find(({ gtid }) => GtidSet.parse(gtid).isSubsetOf(committed));
   if (early === undefined) return;
   const message = `${early.gtid} is part of the snapshot from which the restore begins, so it cannot be replaced or skipped`;
   throw new BackupError('RESTORE_REFUSED', message);
-}
-
-function notWritten(directory: string, thrown: unknown): unknown {
-  if (thrown instanceof OperationalError || codeOf(thrown) === undefined) return thrown;
-  return new BackupError(
-    'RESTORE_INCOMPLETE',
-    `cannot write to ${directory}: ${messageOf(thrown)}`,
-    thrown,
-  );
-}
-
-function later(directory: string): BackupError {
-  return new BackupError(
-    'RESTORE_INCOMPLETE',
-    `${directory} holds transactions that came later: give a new folder`,
-  );
 }

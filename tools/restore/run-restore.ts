@@ -58,7 +58,8 @@ export async function runRestore(
   const { into } = use;
   if (use.kind === 'cluster') return await foundCluster(source, { into, port }, shell, signal);
 
-  await using restored = await restore(source, { directory: into, port }, shell, signal);
+  const readable = { ...source, acceptsDamagedPages: true };
+  await using restored = await restore(readable, { directory: into, port }, shell, signal);
   if (use.kind === 'copy-back') {
     for (const table of use.tables)
       await copyBack(table, { restored, target: use.target }, { ...shell, signal });

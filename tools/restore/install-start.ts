@@ -1,0 +1,102 @@
+import { existsSync } from 'node:fs';
+import { BackupError } from '../../backup/errors.ts';
+import { codeOf, messageOf, OperationalError } from '../../base/errors.ts';
+import { dataDirectoryOf } from '../../mysql-bridge/server/data-folder.ts';
+import type { SnapshotLabel } from '../../mysql-bridge/snapshot/core/snapshot-status.ts';
+import { canRunOn } from '../../mysql-bridge/snapshot/core/snapshot-trust.ts';
+import { installSnapshot, originOf } from '../../mysql-bridge/snapshot/install-snapshot.ts';
+import type { SnapshotCopy } from '../../mysql-bridge/snapshot/snapshot-files.ts';
+import type { SnapshotNote } from '../../mysql-bridge/snapshot/snapshot-note.ts';
+import { bytesOf } from '../../mysql-bridge/snapshot/snapshot-note.ts';
+import { SnapshotDamagedError } from '../../raft/errors.ts';
+import type { Terminal } from '../text/terminal.ts';
+
+export interface RestoreStarts {
+  /** What a restore may begin from, the best first; null is an empty server. */
+  readonly starts: readonly (SnapshotLabel | null)[];
+  open(start: SnapshotLabel): Promise<SnapshotCopy>;
+  /** A snapshot with damaged pages is better than none, because its other tables can be read. */
+  readonly acceptsDamagedPages?: boolean;
+}
+
+type Place = Parameters<typeof installSnapshot>[1] & {
+  readonly version: string;
+  readonly terminal: Terminal;
+  readonly signal: AbortSignal;
+};
+
+/** Puts the best snapshot in place, unless data is there. Returns the one that the data is from. */
+export async function installStart(
+  { starts, open, acceptsDamagedPages }: RestoreStarts,
+  place: Place,
+): Promise<SnapshotNote | null> {
+  const { directory, version, terminal } = place;
+  if (existsSync(dataDirectoryOf(directory))) {
+    const origin = await originOf(dataDirectoryOf(directory));
+    const start = starts.find((one) => one?.index === origin?.index);
+    if (start === undefined) throw holdsLaterData(directory);
+    return start && (await open(start)).note;
+  }
+  const usable = starts.filter((one) => one === null || canRunOn(one, version));
+  if (usable.length === 0) {
+    const message = `the snapshot is of MySQL ${starts[0]?.mysqlVersion}, this is ${version}: give --mysqld`;
+    throw new BackupError('RESTORE_REFUSED', message);
+  }
+  try {
+    return await installFirst(usable, open, place);
+  } catch (thrown) {
+    if (codeOf(thrown) !== 'BACKUP_DAMAGED' || acceptsDamagedPages !== true) throw thrown;
+  }
+  const onDamagedPage: SnapshotCopy['onDamagedPage'] = ({ page, file }) =>
+    terminal.line(
+      `No snapshot is intact, so page ${page} of ${file} is restored damaged. MySQL may crash when it reads that page.`,
+    );
+  return await installFirst(
+    usable,
+    async (one) => ({ ...(await open(one)), onDamagedPage }),
+    place,
+  );
+}
+
+async function installFirst(
+  starts: RestoreStarts['starts'],
+  open: RestoreStarts['open'],
+  place: Place,
+): Promise<SnapshotNote | null> {
+  const { directory, terminal, signal } = place;
+  let damage = '';
+  for (const start of starts) {
+    if (start === null) return null;
+    try {
+      const copy = await open(start);
+      const count = { bytes: 0, total: bytesOf(copy.note) };
+      await installSnapshot(copy, place, (bytes) => {
+        if (signal.aborted) throw new BackupError('RESTORE_INCOMPLETE', 'it was stopped');
+        count.bytes += bytes;
+        terminal.progress('copying the snapshot', count.bytes / count.total);
+      });
+      return copy.note;
+    } catch (thrown) {
+      if (!(thrown instanceof SnapshotDamagedError)) throw notWritten(directory, thrown);
+      terminal.line(thrown.message);
+      damage = thrown.message;
+    }
+  }
+  throw new BackupError('BACKUP_DAMAGED', damage);
+}
+
+function notWritten(directory: string, thrown: unknown): unknown {
+  if (thrown instanceof OperationalError || codeOf(thrown) === undefined) return thrown;
+  return new BackupError(
+    'RESTORE_INCOMPLETE',
+    `cannot write to ${directory}: ${messageOf(thrown)}`,
+    thrown,
+  );
+}
+
+export function holdsLaterData(directory: string): BackupError {
+  return new BackupError(
+    'RESTORE_INCOMPLETE',
+    `${directory} holds transactions that came later: give a new folder`,
+  );
+}
