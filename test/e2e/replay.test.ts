@@ -6,6 +6,7 @@ import { promisify } from 'node:util';
 import { expect, test } from 'vitest';
 import { BinraftCluster } from '../support/binraft-cluster.ts';
 import { basePortOf } from '../support/cluster-ports.ts';
+import { eventually } from '../support/eventually.ts';
 import { LoneNodes } from '../support/lone-nodes.ts';
 import { ReleasedProgram } from '../support/released-program.ts';
 import { connectRoot } from '../support/root-connection.ts';
@@ -117,6 +118,27 @@ test('a cluster of 0.2.0 that has stopped for good goes on after an upgrade, and
   const restore = [backup, '--port', String(basePort + 50)];
   const { rows } = await restoredRows(restore, join(nodes.directory, 'restored'), summary);
   expect(rows).toEqual(expected);
+});
+
+test("the changelog's steps find and repair replicas that have drifted under 0.2.0", async () => {
+  using released = new ReleasedProgram('992b4ec');
+  await using nodes = await LoneNodes.prepared(basePort);
+  for (const id of ids) nodes.start(id, released.main);
+  await runSession(nodes, await settle(nodes), schema);
+  const drifting = session.filter((sql) => !/^(?:DELETE|UPDATE)/.test(sql));
+  await runSession(nodes, await settle(nodes), drifting);
+  const right = await rowsOn(nodes, await settle(nodes), summary);
+  const check = () => released.run(['check', '--admin', nodes.adminAddress('n1')]);
+  await expect(check()).rejects.toMatchObject({ code: 1, stdout: expect.stringContaining('sale') });
+
+  await runSession(nodes, 'n1', ['ALTER TABLE shop.sale ALGORITHM = INSTANT']);
+
+  for (const id of ids) {
+    const isRight = async () => String(await rowsOn(nodes, id, summary)) === String(right) || null;
+    await eventually(isRight, `${id} has the primary's rows`);
+  }
+  await settle(nodes);
+  await expect(check()).resolves.toBeUndefined();
 });
 
 test('a refused transaction is retried in a careful form, without a primary', async () => {
