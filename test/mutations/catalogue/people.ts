@@ -87,8 +87,8 @@ export const peopleMutations: readonly Mutation[] = [
     edits: [
       {
         file: 'mysql-bridge/role/applier-care.ts',
-        find: '    await admin.applyAgain();\n',
-        replace: '',
+        find: 'await admin.applyAgain();\n  }',
+        replace: '}',
       },
     ],
     scenario: 'cluster',
