@@ -4,7 +4,7 @@ import { zoneOffsets } from './settings/row-settings.ts';
 /** How a transaction is sent again after an applier has refused it. */
 export interface CarefulForm {
   /** Deletes that missed their row after a cascade, by the position that their event was given. */
-  readonly omitted: readonly number[];
+  readonly missed: readonly number[];
   /** Whether rows of keyless tables are found by SQL. */
   readonly sql: 'where-needed' | 'always' | 'never';
   /** The time zone for functional indexes; null for the likeliest one. */
@@ -24,13 +24,13 @@ export interface RowRefusal {
   readonly position: number;
 }
 
-/** In a careful form, only a delete that may be omitted has a position above this one. */
+/** In a careful form, only a delete that may follow a cascade has a higher position. */
 export const ordinaryPosition = 4;
-export const firstCarefulForm: CarefulForm = { omitted: [], sql: 'where-needed', zone: null };
+export const firstCarefulForm: CarefulForm = { missed: [], sql: 'where-needed', zone: null };
 
 const rowNotFound = 1032;
 const duplicateKey = 1062;
-const omittedMax = 64;
+const missedMax = 64;
 const zones = [...new Set([...zoneOffsets(60), '+05:30', '+05:45', '+09:30', '+03:30', '-03:30'])];
 
 /** The form to try after `form` was refused; null if there is none. */
@@ -39,11 +39,11 @@ export function nextCarefulForm(
   { number, position }: RowRefusal,
   choices: CarefulChoices,
 ): CarefulForm | null {
-  const { omitted } = form;
+  const { missed } = form;
   const isMissedDelete =
-    number === rowNotFound && position > ordinaryPosition && !omitted.includes(position);
-  if (isMissedDelete && omitted.length < omittedMax)
-    return { ...form, omitted: [...omitted, position] };
+    number === rowNotFound && position > ordinaryPosition && !missed.includes(position);
+  if (isMissedDelete && missed.length < missedMax)
+    return { ...form, missed: [...missed, position] };
   if (number === rowNotFound && choices.hasKeylessRows && form.sql === 'where-needed')
     return { ...form, sql: 'always' };
   // The row is really missing. The applier's own error says so better than that of our statement.
@@ -55,10 +55,10 @@ export function nextCarefulForm(
 }
 
 /** For the node's log. */
-export function carefulFormText({ omitted, sql, zone }: CarefulForm): string {
+export function carefulFormText({ missed, sql, zone }: CarefulForm): string {
   return [
     'rows in the order of the primary',
-    ...(omitted.length > 0 ? [`deletes left to a cascade: ${omitted.length}`] : []),
+    ...(missed.length > 0 ? [`deletes left to a cascade: ${missed.length}`] : []),
     ...(sql === 'always' ? ['keyless rows found by SQL'] : []),
     ...(zone === null ? [] : [`time zone ${zone}`]),
   ].join('; ');

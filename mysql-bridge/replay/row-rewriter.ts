@@ -26,7 +26,7 @@ import {
 import type { FedTable, RowsHead } from './fed-table.ts';
 import { isUnordered, orderOf } from './row-order.ts';
 import { type ImageSettings, isSameSettings, type RowSettings } from './settings/row-settings.ts';
-import { UnloggedCascades } from './unlogged-cascades.ts';
+import { type PossibleCascade, possibleCascade, UnloggedCascades } from './unlogged-cascades.ts';
 
 /** A row event of the log, with its rows. */
 export interface ReadRows extends RowsHead {
@@ -56,8 +56,8 @@ interface Statement {
   readonly tables: FedTable[];
   logged: StaleRows | null;
   unlogged: UnloggedCascades | null;
-  /** The ids of the tables from which it has deleted. Kept only in a careful form. */
-  readonly deletedFrom: number[];
+  /** The tables from which it has deleted. Kept only in a careful form. */
+  readonly deletedFrom: string[];
 }
 
 /** At a pause, the caller lets other work run: one event may have a million rows. */
@@ -137,15 +137,15 @@ export class RowRewriter {
     const sent = { ...read, flags: this.flagsFor(read) & ~RowsFlag.endOfStatement };
     const fateOf = this.#fatesOf(read);
     const startsEvent = orderOf(sent, rows, this.#careful !== null);
-    const mayBeOmitted = this.#noteChoices(sent);
-    const isRowByRow = mayBeOmitted || this.#isBySql(sent);
+    const cascade = this.#noteChoices(sent);
+    const isRowByRow = cascade !== null || this.#isBySql(sent);
     let first = 0;
     for (let row = 0; row < rows.count; row += 1) {
       if (row % rowsBetweenPauses === rowsBetweenPauses - 1) yield 'pause';
       const fate = fateOf(row);
       if (isRowByRow || fate !== 'as-logged' || needsTwoSettings(sent, row)) {
         yield* this.#together(sent, first, row);
-        yield* this.#alone(sent, row, fate, mayBeOmitted);
+        yield* this.#alone(sent, row, fate, cascade);
         first = row + 1;
       } else if (
         startsEvent(row) ||
@@ -177,11 +177,12 @@ export class RowRewriter {
     yield this.#event(sent, sent.rows.bytes(first, end), ordinaryPosition);
   }
 
-  *#alone(sent: ReadRows, row: number, fate: RowFate, mayBeOmitted: boolean): Events {
+  *#alone(sent: ReadRows, row: number, known: RowFate, cascade: PossibleCascade | null): Events {
     const { rows } = sent;
-    this.#position += Number(mayBeOmitted);
-    const position = mayBeOmitted ? this.#position : ordinaryPosition;
-    if (this.#careful?.form.omitted.includes(position) === true) return;
+    if (cascade !== null) this.#position += 1;
+    const position = cascade === null ? ordinaryPosition : this.#position;
+    const hasMissed = cascade !== null && this.#careful?.form.missed.includes(position) === true;
+    const fate = hasMissed ? cascade(rows.values(row, 0)) : known;
     const images = imagesOf(rows, row, fate);
     const [before, after] = images;
     const half = after ? { ...sent, flags: sent.flags | RowsFlag.noForeignKeyChecks } : sent;
@@ -223,20 +224,17 @@ export class RowRewriter {
     return rowsEvent(event, [rows.head, bytes], changes);
   }
 
-  /** Returns whether a cascade of this statement may have deleted these rows already. */
-  #noteChoices(sent: RowsHead): boolean {
-    if (this.#careful === null) return false;
+  /** Returns what a cascade of this statement may have done to these rows, in a careful form. */
+  #noteChoices(sent: RowsHead): PossibleCascade | null {
+    if (this.#careful === null) return null;
     const { choices } = this.#careful;
-    const { id, definition, computed } = sent.table;
+    const { definition, computed } = sent.table;
     choices.hasKeylessRows ||= mayDeleteBySql(sent);
     choices.hasHiddenValues ||= computed?.hasHiddenValues === true;
-    if (sent.type !== EventType.deleteRows || definition === null) return false;
+    if (sent.type !== EventType.deleteRows || definition === null) return null;
     const { deletedFrom } = this.#statement;
-    if (!deletedFrom.includes(id)) deletedFrom.push(id);
-    return definition.foreignKeys.some(
-      ({ onDelete, parent }) =>
-        onDelete === 'CASCADE' && (deletedFrom.length > 1 || parent === definition.name),
-    );
+    if (!deletedFrom.includes(definition.name)) deletedFrom.push(definition.name);
+    return possibleCascade(definition, deletedFrom);
   }
 
   #isBySql(head: RowsHead): boolean {

@@ -1,7 +1,12 @@
 import { EventType } from '../binlog/event-types.ts';
 import { type EventRows, RowsFlag, type RowValues, valuesText } from '../rows/rows-event.ts';
 import { imagesOf, type RowFate } from '../rows/stale-rows.ts';
-import { type AppliedForeignKey, changesRows, columnsIn } from './applied-table.ts';
+import {
+  type AppliedForeignKey,
+  type AppliedTable,
+  changesRows,
+  columnsIn,
+} from './applied-table.ts';
 import type { FedTable, RowsHead } from './fed-table.ts';
 
 /** A foreign key that changes rows, between two tables of the statement. */
@@ -61,6 +66,28 @@ export class UnloggedCascades {
     for (const link of this.#links) if (link.parent.id === id) remember(link, before, after);
     return fate;
   }
+}
+
+/** Gives the fate of a row that its delete has missed. */
+export type PossibleCascade = (values: RowValues) => RowFate;
+
+/**
+ * What a cascade can have done that no comparison of bytes shows: by a collation, or through a
+ * third table. `deletedFrom` has the tables from which the statement has deleted, this one too.
+ */
+export function possibleCascade(
+  { name, key, foreignKeys }: AppliedTable,
+  deletedFrom: readonly string[],
+): PossibleCascade | null {
+  const nulled = foreignKeys
+    .filter(({ onDelete, parent }) => onDelete === 'SET NULL' && deletedFrom.includes(parent))
+    .flatMap(({ columns }) => columns);
+  if (key.length === 0 && nulled.length > 0)
+    return (values) => values.map((value, at) => (nulled.includes(at) ? null : value));
+  const mayBeGone = foreignKeys.some(
+    ({ onDelete, parent }) => onDelete === 'CASCADE' && (deletedFrom.length > 1 || parent === name),
+  );
+  return mayBeGone ? () => 'gone' : null;
 }
 
 function joins({ parent, child }: Link, { id }: FedTable): boolean {

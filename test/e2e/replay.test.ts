@@ -159,8 +159,14 @@ test('a refused transaction is retried in a careful form, without a primary', as
 
   await settle(nodes, left);
   for (const id of left) expect(nodes.outputOf(id)).toContain('"event":"applier-retries"');
+  const isUncompared = async () => {
+    const statuses = await Promise.all(left.map((id) => nodes.status(id)));
+    return statuses.some(({ verification }) => verification?.retried);
+  };
+  expect(await isUncompared()).toBe(true);
   nodes.start(lost);
   await settle(nodes);
+  await eventually(async () => !(await isUncompared()) || null, 'the table is compared');
   const sql = 'SELECT MIN(code), MAX(code), COUNT(*) FROM shop.seat';
   for (const id of ids) expect(await rowsOn(nodes, id, sql)).toEqual([['A101', 'A300', 200]]);
   expectNoRebuild(nodes);

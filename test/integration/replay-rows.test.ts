@@ -238,6 +238,20 @@ describe('careful forms', () => {
     expect(result).toEqual(logsCascades() ? atOnce : careful([1032, 1032], 'p', 'g'));
   });
 
+  test.each(['CASCADE', 'SET NULL'])(
+    'a keyless child matches by collation, with %s',
+    async (action) => {
+      const result = await run(
+        'CREATE TABLE p (id CHAR(1) PRIMARY KEY)',
+        `CREATE TABLE c (n INT, p CHAR(1), FOREIGN KEY (p) REFERENCES p (id) ON DELETE ${action})`,
+        "INSERT INTO p VALUES ('a')",
+        "INSERT INTO c VALUES (1, 'A'), (2, 'A')",
+        "DELETE p, c FROM p LEFT JOIN c ON c.p = p.id WHERE p.id = 'a'",
+      );
+      expect(result).toEqual(logsCascades() ? atOnce : careful([1032, 1032], 'p', 'c'));
+    },
+  );
+
   test('rows that cannot be prepared are passed on and compared', async ({ onTestFinished }) => {
     pair.faults.endsSession = /^REPLACE/;
     onTestFinished(() => {

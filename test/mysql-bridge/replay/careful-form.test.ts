@@ -12,7 +12,7 @@ test('only a delete that was marked as a possible cascade is left out, and only 
   const next = (number: number, position: number) =>
     nextCarefulForm(firstCarefulForm, { number, position }, none);
 
-  expect(next(1032, 9)).toEqual({ ...firstCarefulForm, omitted: [9] });
+  expect(next(1032, 9)).toEqual({ ...firstCarefulForm, missed: [9] });
   expect(next(1032, ordinaryPosition)).toBeNull();
   expect(next(1451, 9)).toBeNull();
 });
