@@ -58,6 +58,8 @@ const repairs: readonly Repair[] = [
     kinds: [stopKind(1032)],
     causes: [/r\d+ \w*char.*ON DELETE CASCADE/i, /DELETE (?:IGNORE )?\w, \w/, /left to a cascade/],
   },
+  // The log has neither the values of a functional index nor always the time zone that gave them.
+  { kinds: [stopKind(1062)], causes: [/functional_index.*retried with .*time zone/] },
   // MySQL logs a VECTOR with more dimensions than it accepts.
   { kinds: [reseedKind, stopKind(6137)], causes: [/VECTOR/, /CREATE TABLE .* UNION/] },
 ];

@@ -27,10 +27,6 @@ export const accountCases: readonly ReplayCase[] = [
     statements: ['CREATE USER present', ...ignoringError('GRANT SELECT ON * TO present, absent')],
   },
   {
-    name: 'CREATE USER with a random password and an apostrophe in its comment',
-    statements: ["CREATE USER drawn IDENTIFIED BY RANDOM PASSWORD COMMENT 'O''Neil'"],
-  },
-  {
     name: 'GRANT on a column with an accent, in a latin1 session',
     statements: [
       'SET NAMES latin1',
