@@ -56,7 +56,7 @@ const repairs: readonly Repair[] = [
   // Before MySQL 9.6, a joined DELETE of a child that matches its parent only by the collation.
   {
     kinds: [stopKind(1032)],
-    causes: [/r\d+ \w*char.*ON DELETE CASCADE/i, /DELETE (?:IGNORE )?\w, \w/, /left to a cascade/],
+    causes: [/r\d+ \w*char.*ON DELETE (?:CASCADE|SET NULL)/i, /DELETE (?:IGNORE )?\w, \w/, /left to a cascade/],
   },
   // The log has neither the values of a functional index nor always the time zone that gave them.
   { kinds: [stopKind(1062)], causes: [/functional_index.*retried with .*time zone/] },
