@@ -178,6 +178,16 @@ describe('definitions', () => {
     expect(result).toEqual(atOnce);
   });
 
+  test('a row is found although both its time zone and its locale were others', async () => {
+    const result = await run(
+      "CREATE TABLE t (n INT, at TIMESTAMP, label TEXT AS (DATE_FORMAT(at, '%M %H')) STORED)",
+      "INSERT INTO t (n, at) VALUES (1, '2026-03-01 01:00')",
+      "SET time_zone = '+05:30', lc_time_names = 'de_DE'",
+      'UPDATE t SET n = 2',
+    );
+    expect(result).toEqual(atOnce);
+  });
+
   test('CREATE TABLE … SELECT computes its columns as the primary did', async () => {
     const result = await run(
       'CREATE TABLE s (id INT PRIMARY KEY, at TIMESTAMP NULL)',

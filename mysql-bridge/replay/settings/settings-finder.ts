@@ -3,12 +3,12 @@ import type { EventRows } from '../../rows/rows-event.ts';
 import { textOf } from '../../server/server-facts.ts';
 import type { AppliedTable } from '../applied-table.ts';
 import { type ApplierSql, isRefusal } from '../applier-sql.ts';
+import { candidatesFor } from './candidates.ts';
 import type { ComputedValues } from './computed-values.ts';
 import {
   type ImageSettings,
   isPlainZone,
-  localeCount,
-  otherModes,
+  isSameSettings,
   type RowSettings,
   settingsText,
   zoneOffsets,
@@ -66,6 +66,8 @@ export class SettingsFinder {
   readonly #probes = new Map<AppliedTable, OpenProbe>();
   readonly #hints: ZoneHints;
   #defaultZone: string | null = null;
+  /** The settings of recent rows of any table, the newest first. */
+  #used: readonly RowSettings[] = [];
   #serial = 0;
 
   constructor(ask: ApplierSql, hints: ZoneHints, clock: Clock) {
@@ -97,6 +99,7 @@ export class SettingsFinder {
     }
     while (answer.settings.length < rows.count)
       answer.settings.push({ before: likely, after: likely });
+    this.#noteUsed(answer.settings.at(-1)?.after ?? likely);
     return answer;
   }
 
@@ -170,18 +173,19 @@ export class SettingsFinder {
     return null;
   }
 
-  /** Varies one setting at a time, the likelier values first. */
   async *#candidates(likely: RowSettings, computed: ComputedValues): AsyncGenerator<RowSettings> {
-    const inZones = (zones: readonly string[]): readonly RowSettings[] =>
-      computed.usesZone ? Array.from(new Set(zones), (zone) => ({ ...likely, zone })) : [];
-    yield* inZones([...this.#hints.all, ...zoneOffsets(60), ...zoneOffsets(15)]);
-    yield* otherModes(likely.sqlMode).map((sqlMode) => ({ ...likely, sqlMode }));
-    if (computed.usesLocale)
-      yield* Array.from({ length: localeCount }, (_, locale) => ({ ...likely, locale }));
+    const inZone = (zone: string): RowSettings => ({ ...likely, zone });
+    yield* candidatesFor(computed, likely, [likely, ...this.#used, ...this.#hints.all.map(inZone)]);
+    if (!computed.usesZone) return;
     // A name is needed only for a row with times on both sides of a daylight saving change.
     const named = await this.#ask('SELECT Name AS name FROM mysql.time_zone_name LIMIT 2000');
     const names = named.map((row) => textOf(row, 'name')).filter(isPlainZone);
-    yield* inZones([...names, ...zoneOffsets(1)]);
+    yield* [...names, ...zoneOffsets(1)].map(inZone);
+  }
+
+  #noteUsed(settings: RowSettings): void {
+    const others = this.#used.filter((one) => !isSameSettings(one, settings));
+    this.#used = [settings, ...others].slice(0, foundMax);
   }
 
   async #probeOf({ definition, computed }: SettingsQuestion): Promise<OpenProbe> {

@@ -1,0 +1,34 @@
+import type { ComputedValues } from './computed-values.ts';
+import { localeCount, otherModes, type RowSettings, zoneOffsets } from './row-settings.ts';
+
+const knownMax = 4;
+
+/**
+ * The settings to try for a row, the likelier ones first. `known` has settings that were seen in
+ * use, and begins with `likely`. A row that another session wrote may differ in several settings,
+ * so each setting is varied beside the known values of the others.
+ */
+export function* candidatesFor(
+  { usesZone, usesLocale }: ComputedValues,
+  likely: RowSettings,
+  known: readonly RowSettings[],
+): Generator<RowSettings> {
+  const firstOf = <Value>(values: readonly Value[]): readonly Value[] =>
+    [...new Set(values)].slice(0, knownMax);
+  const zones = usesZone ? firstOf([...known.map(({ zone }) => zone), '+00:00']) : [likely.zone];
+  const locales = usesLocale ? firstOf([...known.map(({ locale }) => locale), 0]) : [likely.locale];
+  const modes = firstOf(known.map(({ sqlMode }) => sqlMode));
+  yield* combined(zones, modes, locales);
+  if (usesZone) yield* combined(new Set([...zoneOffsets(60), ...zoneOffsets(15)]), modes, locales);
+  yield* combined(zones, otherModes(likely.sqlMode), locales);
+  if (usesLocale) yield* combined(zones, [likely.sqlMode], [...Array(localeCount).keys()]);
+}
+
+function* combined(
+  zones: Iterable<string>,
+  modes: readonly bigint[],
+  locales: readonly number[],
+): Generator<RowSettings> {
+  for (const zone of zones)
+    for (const sqlMode of modes) for (const locale of locales) yield { zone, sqlMode, locale };
+}
