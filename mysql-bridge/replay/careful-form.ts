@@ -7,6 +7,8 @@ export interface CarefulForm {
   readonly missed: readonly number[];
   /** Whether rows of keyless tables are found by SQL. */
   readonly sql: 'where-needed' | 'always' | 'never';
+  /** See `UnloggedCascades`. */
+  readonly assumesStale: boolean;
   /** The time zone for functional indexes; null for the likeliest one. */
   readonly zone: string | null;
 }
@@ -15,6 +17,7 @@ export interface CarefulForm {
 export interface CarefulChoices {
   hasKeylessRows: boolean;
   hasHiddenValues: boolean;
+  mayHaveStaleRows: boolean;
 }
 
 /** An applier's error about a row event. */
@@ -26,9 +29,15 @@ export interface RowRefusal {
 
 /** In a careful form, only a delete that may follow a cascade has a higher position. */
 export const ordinaryPosition = 4;
-export const firstCarefulForm: CarefulForm = { missed: [], sql: 'where-needed', zone: null };
+export const firstCarefulForm: CarefulForm = {
+  missed: [],
+  sql: 'where-needed',
+  assumesStale: false,
+  zone: null,
+};
 
 const rowNotFound = 1032;
+const parentNotFound = 1452;
 const duplicateKey = 1062;
 const missedMax = 64;
 const zones = [...new Set([...zoneOffsets(60), '+05:30', '+05:45', '+09:30', '+03:30', '-03:30'])];
@@ -51,15 +60,17 @@ export function nextCarefulForm(
   const zone = zones[zones.indexOf(form.zone ?? '') + 1];
   if (number === duplicateKey && choices.hasHiddenValues && zone !== undefined)
     return { ...form, zone };
-  return null;
+  const mayBeStale = choices.mayHaveStaleRows && [rowNotFound, parentNotFound].includes(number);
+  return mayBeStale && !form.assumesStale ? { ...form, assumesStale: true } : null;
 }
 
 /** For the node's log. */
-export function carefulFormText({ missed, sql, zone }: CarefulForm): string {
+export function carefulFormText({ missed, sql, assumesStale, zone }: CarefulForm): string {
   return [
     'rows in the order of the primary',
     ...(missed.length > 0 ? [`deletes left to a cascade: ${missed.length}`] : []),
     ...(sql === 'always' ? ['keyless rows found by SQL'] : []),
+    ...(assumesStale ? ['children follow the changed keys of their parents'] : []),
     ...(zone === null ? [] : [`time zone ${zone}`]),
   ].join('; ');
 }

@@ -102,7 +102,10 @@ export class Replay {
         : nextCarefulForm(tried.form, { number, position: position ?? 0 }, tried.choices);
     if (form === null) return false;
     if (tried === undefined && this.#careful.size >= carefulMax) this.#careful.clear();
-    this.#careful.set(gtid, { form, choices: { hasKeylessRows: false, hasHiddenValues: false } });
+    this.#careful.set(gtid, {
+      form,
+      choices: { hasKeylessRows: false, hasHiddenValues: false, mayHaveStaleRows: false },
+    });
     logger.warn('applier-retries', { gtid, number, error, form: carefulFormText(form) });
     return true;
   }

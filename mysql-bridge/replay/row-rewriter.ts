@@ -229,6 +229,8 @@ export class RowRewriter {
     if (this.#careful === null) return null;
     const { choices } = this.#careful;
     const { definition, computed } = sent.table;
+    const isLinked = this.#unlogged(sent)?.needs(sent) === true;
+    choices.mayHaveStaleRows ||= isLinked && sent.type === EventType.updateRows;
     choices.hasKeylessRows ||= mayDeleteBySql(sent);
     choices.hasHiddenValues ||= computed?.hasHiddenValues === true;
     if (sent.type !== EventType.deleteRows || definition === null) return null;
@@ -255,7 +257,10 @@ export class RowRewriter {
   #unlogged({ flags }: RowsHead): UnloggedCascades | null {
     const { tables } = this.#statement;
     if ((flags & RowsFlag.hasCascadedRows) !== 0 || !tables.some(isChild)) return null;
-    this.#statement.unlogged ??= new UnloggedCascades(tables);
+    this.#statement.unlogged ??= new UnloggedCascades(
+      tables,
+      this.#careful?.form.assumesStale === true,
+    );
     return this.#statement.unlogged;
   }
 

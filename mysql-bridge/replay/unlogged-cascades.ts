@@ -20,6 +20,7 @@ interface Link {
 }
 
 const lostMax = 4096;
+const followedMax = 64;
 
 /**
  * As `StaleRows`, for sources that do not log cascades: MySQL before 9.6. There a row is stale if
@@ -27,8 +28,14 @@ const lostMax = 4096;
  */
 export class UnloggedCascades {
   readonly #links: readonly Link[];
+  readonly #assumesStale: boolean;
 
-  constructor(tables: readonly FedTable[]) {
+  /**
+   * A key that was changed and then used again leaves open which parent a child means. Normally it
+   * is the new one. With `assumesStale`, each child was read just after the child before it.
+   */
+  constructor(tables: readonly FedTable[], assumesStale: boolean) {
+    this.#assumesStale = assumesStale;
     this.#links = tables.flatMap((child) =>
       (child.definition?.foreignKeys ?? []).filter(changesRows).flatMap((foreignKey) => {
         const parent = tables.find(({ definition }) => definition?.name === foreignKey.parent);
@@ -49,7 +56,7 @@ export class UnloggedCascades {
 
   /** Takes every row event. Unread rows may bring a key back, as may a third table's cascade. */
   note({ type, table }: RowsHead, isRead: boolean): void {
-    if (type === EventType.deleteRows) return;
+    if (type === EventType.deleteRows || this.#assumesStale) return;
     for (const link of this.#links) {
       const mayCascade = type !== EventType.writeRows && hasOtherCascades(link);
       if (joins(link, table) ? !isRead : mayCascade) link.lost.clear();
@@ -61,9 +68,12 @@ export class UnloggedCascades {
     const asChild = this.#links.filter(({ child }) => child.id === id);
     const fate = afterCascades(rows.values(row, 0), asChild, definition?.key ?? []);
     const [before, after] = imagesOf(rows, row, fate);
-    if (after !== undefined)
-      for (const { lost, foreignKey } of asChild) lost.delete(textAt(after, foreignKey.columns));
-    for (const link of this.#links) if (link.parent.id === id) remember(link, before, after);
+    for (const { lost, foreignKey } of asChild) {
+      if (this.#assumesStale) lost.clear();
+      else if (after !== undefined) lost.delete(textAt(after, foreignKey.columns));
+    }
+    const noteChange = this.#assumesStale ? follow : remember;
+    for (const link of this.#links) if (link.parent.id === id) noteChange(link, before, after);
     return fate;
   }
 }
@@ -117,15 +127,37 @@ function afterCascades(values: RowValues, links: readonly Link[], key: readonly 
 }
 
 function remember(link: Link, before: RowValues, after: RowValues | undefined): void {
-  const { parentColumns, foreignKey, lost } = link;
-  const action = after === undefined ? foreignKey.onDelete : foreignKey.onUpdate;
+  const { parentColumns, lost } = link;
+  const now = childrenGet(link, before, after);
   if (lost.size >= lostMax) lost.clear();
-  if (action !== null && !valuesAt(before, parentColumns).includes(null)) {
-    // The values are views, which would keep their whole event in memory.
-    const cascaded = after && valuesAt(after, parentColumns).map((one) => one && Buffer.from(one));
-    lost.set(textAt(before, parentColumns), action === 'CASCADE' ? (cascaded ?? 'gone') : []);
-  }
+  if (now !== null) lost.set(textAt(before, parentColumns), now);
   if (after !== undefined) lost.delete(textAt(after, parentColumns));
+}
+
+/** As `remember`, but children stay with their parent through every further change. */
+function follow(link: Link, before: RowValues, after: RowValues | undefined): void {
+  const { parentColumns, lost } = link;
+  const now = childrenGet(link, before, after);
+  if (now === null) return;
+  const old = textAt(before, parentColumns);
+  for (const [key, value] of lost)
+    if (value !== 'gone' && valuesText(value) === old) lost.set(key, now);
+  if (!lost.has(old) && lost.size < followedMax) lost.set(old, now);
+}
+
+/** What this change of a parent gives its children; null if it leaves them alone. */
+function childrenGet(
+  { parentColumns, foreignKey }: Link,
+  before: RowValues,
+  after: RowValues | undefined,
+): RowValues | 'gone' | null {
+  const action = after === undefined ? foreignKey.onDelete : foreignKey.onUpdate;
+  const isKept =
+    after !== undefined && textAt(after, parentColumns) === textAt(before, parentColumns);
+  if (action === null || isKept || valuesAt(before, parentColumns).includes(null)) return null;
+  if (action !== 'CASCADE') return [];
+  // The values are views, which would keep their whole event in memory.
+  return after ? valuesAt(after, parentColumns).map((one) => one && Buffer.from(one)) : 'gone';
 }
 
 function valuesAt(values: RowValues, columns: readonly number[]): RowValues {

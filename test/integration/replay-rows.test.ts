@@ -262,6 +262,19 @@ describe('careful forms', () => {
     },
   );
 
+  test('a child follows its parent although the old key is used again', async () => {
+    const result = await run(
+      'CREATE TABLE p (id INT PRIMARY KEY)',
+      'CREATE TABLE c (n INT, p INT, FOREIGN KEY (p) REFERENCES p (id) ON UPDATE CASCADE)',
+      'INSERT INTO p VALUES (1)',
+      'INSERT INTO c VALUES (1, 1)',
+      `CREATE TRIGGER t BEFORE UPDATE ON c FOR EACH ROW
+        BEGIN UPDATE p SET id = 2; INSERT INTO p VALUES (1); END`,
+      'UPDATE c SET n = 2',
+    );
+    expect(result).toEqual(logsCascades() ? atOnce : careful([1032, 1032, 1242, 1032], 'p', 'c'));
+  });
+
   test('rows that cannot be prepared are passed on and compared', async ({ onTestFinished }) => {
     pair.faults.endsSession = /^REPLACE/;
     onTestFinished(() => {

@@ -56,7 +56,16 @@ const repairs: readonly Repair[] = [
   // Before MySQL 9.6, a joined DELETE of a child that matches its parent only by the collation.
   {
     kinds: [stopKind(1032)],
-    causes: [/r\d+ \w*char.*ON DELETE (?:CASCADE|SET NULL)/i, /DELETE (?:IGNORE )?\w, \w/, /left to a cascade/],
+    causes: [
+      /r\d+ \w*char.*ON DELETE (?:CASCADE|SET NULL)/i,
+      /DELETE (?:IGNORE )?\w, \w/,
+      /left to a cascade/,
+    ],
+  },
+  // Before MySQL 9.6, a program changes the keys of parents while their children are updated.
+  {
+    kinds: [1032, 1242, 1452].map(stopKind),
+    causes: [/retried with .*children follow the changed keys/],
   },
   // The log has neither the values of a functional index nor always the time zone that gave them.
   { kinds: [stopKind(1062)], causes: [/functional_index.*retried with .*time zone/] },

@@ -6,7 +6,7 @@ import {
   ordinaryPosition,
 } from '../../../mysql-bridge/replay/careful-form.ts';
 
-const none = { hasKeylessRows: false, hasHiddenValues: false };
+const none = { hasKeylessRows: false, hasHiddenValues: false, mayHaveStaleRows: false };
 
 test('only a delete that was marked as a possible cascade is left out, and only if it misses', () => {
   const next = (number: number, position: number) =>
@@ -18,7 +18,7 @@ test('only a delete that was marked as a possible cascade is left out, and only 
 });
 
 test.each([1032, 1062, 1242])('the forms for error %i come to an end', (number) => {
-  const all = { hasKeylessRows: true, hasHiddenValues: true };
+  const all = { hasKeylessRows: true, hasHiddenValues: true, mayHaveStaleRows: true };
   let form: CarefulForm | null = firstCarefulForm;
 
   for (let position = 5; form !== null && position < 100; position += 1)
