@@ -48,11 +48,13 @@ export async function readApplierFailure(
     const number = Number(textOf(row, 'number'));
     return applierFailureOf({ gtid: textOf(row, 'gtid'), number, message: textOf(row, 'message') });
   };
-  // The coordinator repeats a worker's error without what it was about. It is asked first, so that
-  // a worker that fails between the two questions is not missed.
-  const ofCoordinator = await failureIn(coordinator);
-  return (await failureIn(workers)) ?? ofCoordinator;
+  const failure = (await failureIn(workers)) ?? (await failureIn(coordinator));
+  // The coordinator repeats a worker's error without what it was about. The worker's own row is
+  // missing for a moment while the applier stops, so the next call will have it.
+  return failure?.error.startsWith(stoppedByWorker) === true ? null : failure;
 }
+
+const stoppedByWorker = 'Coordinator stopped because there were error(s) in the worker';
 
 type ApplierTable = readonly [name: string, transactionColumn: string];
 const workers: ApplierTable = ['replication_applier_status_by_worker', 'APPLYING_TRANSACTION'];
