@@ -7,7 +7,7 @@ import {
   type RowValues,
 } from '../rows/rows-event.ts';
 import { imagesOf, type KeyedRows, type RowFate, StaleRows } from '../rows/stale-rows.ts';
-import { changesRows } from './applied-table.ts';
+import { changesRows, isUnique } from './applied-table.ts';
 import {
   endOfStatement,
   literalFlags,
@@ -164,7 +164,7 @@ export class RowRewriter {
   #fatesOf(read: ReadRows): (row: number) => RowFate {
     const { rows, table } = read;
     const [logged, unlogged] = [this.#logged(read), this.#unlogged(read)];
-    const event = { ...keyed(read), rows };
+    const event = { ...keyed(read), uniqueKeys: uniqueKeysOf(table), rows };
     unlogged?.note(read, unlogged.needs(read));
     if (logged?.needs(event) === true) return (row) => logged.take(event, row);
     if (unlogged?.needs(read) === true) return (row) => unlogged.take(table, rows, row);
@@ -314,6 +314,11 @@ function endsStatement({ flags }: RowsHead): boolean {
 
 function isChild({ definition }: FedTable): boolean {
   return definition?.foreignKeys.some(changesRows) === true;
+}
+
+function uniqueKeysOf({ definition }: FedTable): readonly (readonly number[])[] {
+  const indexes = definition?.indexes.filter((one) => isUnique(one) && one.expression === null);
+  return indexes?.map(({ columns }) => columns) ?? [];
 }
 
 function keyed({ type, flags, table }: RowsHead): Omit<KeyedRows, 'rows'> {

@@ -7,6 +7,8 @@ export interface KeyedRows {
   readonly flags: number;
   readonly tableId: number;
   readonly key: readonly number[];
+  /** The columns of each nullable unique key, if they are known. */
+  readonly uniqueKeys?: readonly (readonly number[])[];
   readonly rows: EventRows;
 }
 
@@ -44,7 +46,7 @@ export class StaleRows {
   }
 
   /** Takes each row of the events that it needs, in order. */
-  take({ type, flags, tableId, key, rows }: KeyedRows, row: number): RowFate {
+  take({ type, flags, tableId, key, uniqueKeys = [], rows }: KeyedRows, row: number): RowFate {
     const known = this.#known.get(tableId) ?? new Map<string, RowFate>();
     this.#known.set(tableId, known);
     const logged = rows.values(row, 0);
@@ -55,7 +57,8 @@ export class StaleRows {
     }
     // A keyless table may have equal rows. A cascade changes all of them, and logs each.
     const isKeylessCascade = key.length === 0 && isCascade(flags);
-    const fate = isKeylessCascade ? 'as-logged' : fateOf(logged, known.get(identity));
+    const mayRepeat = uniqueKeys.every((columns) => columns.some((at) => logged[at] === null));
+    const fate = isKeylessCascade && mayRepeat ? 'as-logged' : fateOf(logged, known.get(identity));
     const [, after] = imagesOf(rows, row, fate);
     if (isKeylessCascade) this.#remember(known, identity, after);
     else if (key.length > 0) this.#remember(known, identity, undefined);

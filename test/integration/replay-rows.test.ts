@@ -90,6 +90,16 @@ describe('keyless parents', () => {
     expect(result).toEqual(atOnce);
   });
 
+  test('rows that refer to each other are deleted once', async () => {
+    const result = await run(
+      'CREATE TABLE t (id INT UNIQUE, other INT, FOREIGN KEY (other) REFERENCES t (id) ON DELETE CASCADE)',
+      'INSERT INTO t VALUES (1, NULL), (2, 1)',
+      'UPDATE t SET other = 2 WHERE id = 1',
+      'DELETE FROM t WHERE id = 1',
+    );
+    expect(result).toEqual(atOnce);
+  });
+
   test('an update in another time zone still cascades', async () => {
     const result = await run(
       'CREATE TABLE p (id INT UNIQUE, at TIMESTAMP NULL, hour INT AS (HOUR(at)) STORED)',
