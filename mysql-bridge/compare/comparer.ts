@@ -77,19 +77,20 @@ export class Comparer {
 
   /** Never rejects for what is expected: a fault is an answer. */
   async reply(request: CompareRequest): Promise<CompareReply> {
-    this.#stopIdleTimer();
+    // A new primary that keeps asking must not keep the comparison of a dead one alive.
+    const isOfCurrent = (): boolean => this.#current?.id === request.session;
+    if (isOfCurrent()) this.#stopIdleTimer();
     try {
       return { answer: await this.#answer(request) };
     } catch (thrown) {
       if (!(thrown instanceof CompareError)) throw thrown;
       return { fault: { kind: thrown.kind, message: thrown.message } };
     } finally {
-      this.#armIdleTimer();
+      if (isOfCurrent()) this.#armIdleTimer();
     }
   }
 
   close(): void {
-    this.#stopIdleTimer();
     this.#end();
   }
 
@@ -249,11 +250,11 @@ export class Comparer {
 
   #armIdleTimer(): void {
     this.#stopIdleTimer();
-    if (this.#current === null) return;
     this.#stopIdleTimer = after(this.#parts.clock, idleMsMax, () => this.#end());
   }
 
   #end(): void {
+    this.#stopIdleTimer();
     this.#parts.valve.release();
     this.#current?.session.close();
     this.#current = null;
