@@ -7,6 +7,8 @@ import { createServer } from 'node:net';
 const lowest = 4_000;
 const portsPerWorker = 125;
 const workersMax = 16;
+/** The ports of this range that `fetch` and browsers refuse to connect to. */
+const blocked: readonly number[] = [4045, 4190, 5060, 5061];
 
 /** Tests that run beside each other never look at the same port. */
 const worker = Number(process.env['VITEST_POOL_ID'] ?? 0) % workersMax;
@@ -17,7 +19,7 @@ export async function lowPort(): Promise<number> {
   for (let attempt = 0; attempt < portsPerWorker; attempt += 1) {
     taken = (taken + 1) % portsPerWorker;
     const port = lowest + worker * portsPerWorker + taken;
-    if (await isFree(port)) return port;
+    if (!blocked.includes(port) && (await isFree(port))) return port;
   }
   throw new Error('no free port found');
 }
