@@ -14,7 +14,7 @@ export function renderCheck(report: CheckReport, options: { readonly colours: bo
   const isLong = tables.length > equalShownMax;
   const shown = isLong ? tables.filter(({ result }) => result !== 'equal') : tables;
   const rows = shown.map(({ name, rows: count, result }): Cell[] => [
-    plainText(name),
+    name,
     count.toLocaleString('en'),
     { text: result, style: result === 'equal' ? 'green' : 'red' },
   ]);
@@ -24,12 +24,12 @@ export function renderCheck(report: CheckReport, options: { readonly colours: bo
     ...differences.flatMap(differenceLines),
     ...notCompared.map(({ name, node, reason }) => {
       const what = [name, node].filter((part) => part !== null).join(' on ');
-      return `  not compared: ${plainText(what || 'anything')}: ${plainText(reason)}`;
+      return `  not compared: ${what || 'anything'}: ${reason}`;
     }),
     ...report.rebuilds.map(({ node, refusal }) =>
       refusal === null
         ? `  ${node} rebuilds its server from the log; its old data is kept in mysql/data.previous`
-        : `  ${node} is not rebuilt: ${plainText(refusal)}; manual repair is needed, see docs/operating/check.md`,
+        : `  ${node} is not rebuilt: ${refusal}; manual repair is needed, see docs/operating/check.md`,
     ),
   ];
   return [...table, ...lines.flatMap((line) => wrap(line, '    '))].join('\n');
@@ -61,14 +61,9 @@ const consequences: Readonly<Record<CheckDifference['verdict'], string>> = {
 function differenceLines(difference: CheckDifference): string[] {
   const { kind, name, what, keys, rows = [], odd, verdict } = difference;
   return [
-    `  ${kind} ${plainText(name)}: other ${what} on ${odd.join(', ')}`,
-    ...(keys === null ? [] : [`    first at ${plainText(keys)}`]),
-    ...rows.map((row) => `    ${plainText(row)}`),
+    `  ${kind} ${name}: other ${what} on ${odd.join(', ')}`,
+    ...(keys === null ? [] : [`    first at ${keys}`]),
+    ...rows.map((row) => `    ${row}`),
     `    ${odd.join(', ')}: ${consequences[verdict]}`,
   ];
-}
-
-/** Names and keys are users' text: nothing in them moves the cursor. */
-export function plainText(text: string): string {
-  return text.replaceAll(/\p{Cc}/gu, (character) => JSON.stringify(character).slice(1, -1));
 }

@@ -10,6 +10,7 @@ import type { Terminal } from '../tools/text/terminal.ts';
 import { parseTime } from '../tools/text/time-text.ts';
 import { type AskingArguments, askedAddress, asking } from './asking.ts';
 import { wholeNumber } from './numbers.ts';
+import { isOutputOpen, outputColumns, standardError } from './standard-streams.ts';
 import { untilStopped } from './until-stopped.ts';
 
 interface HistoryArguments extends AskingArguments {
@@ -58,7 +59,7 @@ async function runHistory(
   { terminal, clock, signal }: Shell & { readonly signal: AbortSignal },
 ): Promise<void> {
   const { since = 0, json, follow } = options;
-  const look = { colours: terminal.hasColours, columns: process.stdout.columns ?? null };
+  const look = { colours: terminal.hasColours, columns: outputColumns() };
   const print = (event: TimelineEvent): void =>
     terminal.line(json ? JSON.stringify(event) : eventLine(event, look));
   const first = await requestHistory(admin);
@@ -85,7 +86,7 @@ async function followHistory(
   let seen = first.events.map(({ id }) => id);
   let { cursor } = first;
   let isAnswering = true;
-  while (!signal.aborted && process.stdout.writable) {
+  while (!signal.aborted && isOutputOpen()) {
     try {
       const next = await requestHistory(admin, cursor);
       const fresh = next.events.filter(({ id }) => !seen.includes(id));
@@ -104,5 +105,5 @@ async function followHistory(
 
 /** Standard output has only the events. */
 function remark(text: string): void {
-  process.stderr.write(`binraft: ${text}\n`);
+  standardError.line(`binraft: ${text}`);
 }

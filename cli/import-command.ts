@@ -7,7 +7,7 @@ import { sqlFileName } from '../tools/import/input/open-inputs.ts';
 import { type OldServerAddress, parseSource } from '../tools/import/old-server.ts';
 import { type ImportShell, runImport } from '../tools/import/run-import.ts';
 import { findTarget, type TargetOptions } from '../tools/import/target.ts';
-import { askSecret } from './ask-secret.ts';
+import { askSecret } from './standard-streams.ts';
 
 /** The options of `binraft import`, besides those of every command that connects to a node. */
 export interface ImportArguments {

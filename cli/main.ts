@@ -21,7 +21,6 @@ import { runJoin } from '../tools/hosts/join.ts';
 import { locateMySql, terminalLogger } from '../tools/install/locate-mysql.ts';
 import { defaultBasePort } from '../tools/local/local-cluster.ts';
 import { runUp } from '../tools/local/up.ts';
-import { createTerminal, type Terminal } from '../tools/text/terminal.ts';
 import { runStatus, runTransfer } from './admin-commands.ts';
 import { type AskingArguments, askedAddress, asking } from './asking.ts';
 import { addBackup } from './backup-commands.ts';
@@ -44,6 +43,7 @@ import { addRestart } from './restart.ts';
 import { addRestore } from './restore-command.ts';
 import { runSessions } from './sessions.ts';
 import { runSnapshot } from './snapshot.ts';
+import { operatorTerminal, standardError, standardOutput as terminal } from './standard-streams.ts';
 import { previewTransfer } from './transfer-preview.ts';
 import { untilStopped } from './until-stopped.ts';
 
@@ -53,7 +53,6 @@ const exitUsage = 2;
 const lingerMs = 1000;
 
 const clock = new SystemClock();
-const terminal = createTerminal(process.stdout, { noColor: environment.noColor });
 
 process.exitCode = await main(process.argv);
 // The process normally exits by itself here. This timer ends it if a handle was left open.
@@ -63,6 +62,10 @@ async function main(argv: readonly string[]): Promise<number> {
   const program = new Command('binraft')
     .description('Highly available, unmodified MySQL whose binlog lives in a Raft log.')
     .version(packageVersion)
+    .configureOutput({
+      writeOut: (text) => terminal.line(text.replace(/\n$/, '')),
+      writeErr: (text) => standardError.line(text.replace(/\n$/, '')),
+    })
     .exitOverride();
   addUp(program);
   addNode(program);
@@ -289,12 +292,6 @@ function addDoctor(program: Command, end: (exitStatus: number) => void): void {
     });
 }
 
-/** Standard output carries the log, so messages for a person go to standard error. */
-function operatorTerminal(): Terminal | null {
-  if (process.stderr.isTTY !== true) return null;
-  return createTerminal(process.stderr, { noColor: environment.noColor });
-}
-
 function addStatus(program: Command, end: (exitStatus: number) => void): void {
   asking(
     program
@@ -466,13 +463,12 @@ function addImport(program: Command): void {
 
 function report(thrown: unknown): number {
   if (thrown instanceof CommanderError) return thrown.exitCode === 0 ? 0 : exitUsage;
-  const complaints: Terminal = createTerminal(process.stderr, { noColor: environment.noColor });
   if (thrown instanceof OperationalError) {
-    complaints.line(`binraft: ${thrown.code}: ${thrown.message}`);
+    standardError.line(`binraft: ${thrown.code}: ${thrown.message}`);
     return thrown instanceof FatalError ? thrown.exitStatus : exitFailed;
   }
   const trace = thrown instanceof Error ? (thrown.stack ?? thrown.message) : messageOf(thrown);
-  complaints.line(
+  standardError.line(
     `binraft: INTERNAL${codeOf(thrown) === undefined ? '' : ` ${codeOf(thrown)}`}: ${trace}`,
   );
   return exitFailed;

@@ -22,10 +22,10 @@ import {
   withMySqlOptions,
   withServer,
 } from './backup-arguments.ts';
-import { confirmAtTerminal } from './confirm.ts';
 import { type DecisionArguments, decisionsOf, withDecisions } from './decision-arguments.ts';
 import { addDrainCommands } from './drain-commands.ts';
 import { portNumber } from './numbers.ts';
+import { confirmAtTerminal } from './standard-streams.ts';
 import { untilStopped } from './until-stopped.ts';
 
 type AddArguments = AskingArguments & { readonly host?: MemberAddress };

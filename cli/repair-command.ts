@@ -11,8 +11,7 @@ import { wrap } from '../tools/text/status-text.ts';
 import type { Terminal } from '../tools/text/terminal.ts';
 import { runTransfer } from './admin-commands.ts';
 import { type AskingArguments, askedAddress, asking } from './asking.ts';
-import { plainText } from './check-table.ts';
-import { confirmAtTerminal } from './confirm.ts';
+import { confirmAtTerminal } from './standard-streams.ts';
 
 const shownCodes: readonly ProblemCode[] = ['nodes-differ', 'stands-still'];
 
@@ -88,5 +87,5 @@ function openPoints({ notCompared, rebuilds }: CheckReport): readonly string[] {
 }
 
 function print(terminal: Terminal, lines: readonly string[]): void {
-  terminal.line(lines.flatMap((line) => wrap(plainText(line), '  ')).join('\n'));
+  terminal.line(lines.flatMap((line) => wrap(line, '  ')).join('\n'));
 }

@@ -3,8 +3,8 @@ import type { Clock } from '../base/clock.ts';
 import { decideReplay, showReplay } from '../tools/members/replay-transaction.ts';
 import type { Terminal } from '../tools/text/terminal.ts';
 import { type AskingArguments, askedAddress, asking } from './asking.ts';
-import { confirmAtTerminal } from './confirm.ts';
 import { type DecisionArguments, decisionRequestsOf, withDecisions } from './decision-arguments.ts';
+import { confirmAtTerminal } from './standard-streams.ts';
 
 interface ReplayArguments extends AskingArguments, DecisionArguments {
   readonly json: boolean;

@@ -1,6 +1,7 @@
+import { type Paint, paintOf } from '../../base/paint.ts';
+import { visibleLine } from '../../base/visible-text.ts';
 import type { Operation } from '../history.ts';
 import type { Anomaly } from '../verdict.ts';
-import { type Paint, paintOf } from './colours.ts';
 import { describe, lines } from './describe.ts';
 import type { Report } from './report.ts';
 
@@ -12,15 +13,18 @@ const outcomeStyle = { ok: 'green', fail: 'red', info: 'yellow' } as const;
  * The verdict for a person at a terminal: what was found, and the operations it takes to see it.
  */
 export function textReport(report: Report, options: { readonly hasColours: boolean }): string {
-  const paint = paintOf(options.hasColours);
+  return reportLines(report, paintOf(options.hasColours)).map(visibleLine).join('\n');
+}
+
+function reportLines(report: Report, paint: Paint): string[] {
   const { verdict, model, isGuessed } = report;
   const about = `${report.file} · model ${model}${isGuessed ? ' (guessed from the operations; --model names another)' : ''}`;
   if (verdict.kind === 'undecided') {
-    return [paint(['bold', 'yellow'], 'UNDECIDED'), about, '', `  ${verdict.reason}`].join('\n');
+    return [paint(['bold', 'yellow'], 'UNDECIDED'), about, '', `  ${verdict.reason}`];
   }
   const counts = [...verdict.counts].map(([name, count]) => `${name} ${count}`).join(' · ');
   if (verdict.kind === 'valid') {
-    return [paint(['bold', 'green'], 'VALID'), about, '', `  ${counts}`].join('\n');
+    return [paint(['bold', 'green'], 'VALID'), about, '', `  ${counts}`];
   }
   const told = verdict.anomalies.slice(0, anomaliesToldMax);
   const left = verdict.anomalies.length - told.length;
@@ -31,7 +35,7 @@ export function textReport(report: Report, options: { readonly hasColours: boole
     ...(left > 0 ? ['', `  and ${left} more: --json and --html tell them`] : []),
     '',
     `  ${counts}`,
-  ].join('\n');
+  ];
 }
 
 function anomalyLines(anomaly: Anomaly, paint: Paint): string[] {

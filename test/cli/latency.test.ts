@@ -1,6 +1,7 @@
 import { stripVTControlCharacters } from 'node:util';
 import { expect, test } from 'vitest';
 import type { HistogramSnapshot } from '../../base/histogram-snapshot.ts';
+import { withColours } from '../../base/paint.ts';
 import { latencyBetween } from '../../cli/latency.ts';
 import { renderLatency } from '../../cli/latency-table.ts';
 import type { ClusterLatency, MemberLatency } from '../../cluster/status/latency-report.ts';
@@ -56,8 +57,9 @@ test('the tables line up: stages of the primary with bars to p50 and p99, and th
 
 test('colours change no letter, and are there only when asked for', () => {
   const plain = renderLatency(cluster, { seconds: 0, colours: false });
-  const coloured = renderLatency(cluster, { seconds: 0, colours: true });
+  const coloured = withColours(renderLatency(cluster, { seconds: 0, colours: true }));
   expect(plain).not.toContain('\u001b');
+  expect(coloured).toContain('\u001b[1m');
   expect(stripVTControlCharacters(coloured)).toBe(plain);
 });
 

@@ -9,6 +9,7 @@ import { type Connection, createConnection, escapeId, type RowDataPacket } from 
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { SystemClock } from '../../base/clock.ts';
 import { codeOf, messageOf } from '../../base/errors.ts';
+import { visibleText } from '../../base/visible-text.ts';
 import type { ImportTarget } from '../../tools/import/cluster-connection.ts';
 import type { ImportChoices } from '../../tools/import/import-plan.ts';
 import { runImport } from '../../tools/import/run-import.ts';
@@ -74,7 +75,7 @@ async function importFiles(
     { from: { paths }, schemas: [], ...defaults, ...choices },
     { terminal, clock: new SystemClock(), target, findMySql: testInstallation },
   ).catch((thrown: unknown) => lines.push(`${codeOf(thrown)}: ${messageOf(thrown)}`));
-  return lines.join('\n');
+  return visibleText(lines.join('\n'));
 }
 
 function importText(schema: string, text: string | Uint8Array, choices?: Partial<ImportChoices>) {
@@ -291,7 +292,7 @@ test('text that is not UTF-8 needs the name of its character set', async () => {
 test.each([
   ['INSERT INTO a VALUES (1;', 'error 1064'],
   ['CREATE PROCEDURE p() BEGIN SELEC 1 END;', 'error 1064'],
-  ["nonsense '\u001b[2J';", '\\x1b[2J'],
+  ["nonsense '\u001b[2J';", '\\u001b[2J'],
   ['CREATE TABLE b (a TEXT, UNIQUE (a));', 'error 1170'],
   ['CREATE TABLE b (a VARCHAR(3000) PRIMARY KEY) CHARSET utf8mb4;', 'error 1071'],
   ['CREATE TABLE b (a TEXT COLLATE klingon_ci);', 'error 1273'],

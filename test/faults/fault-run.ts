@@ -2,6 +2,7 @@ import { mkdirSync, mkdtempSync, realpathSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
+import { withColours } from '../../base/paint.ts';
 import { unlessAborted } from '../support/unless-aborted.ts';
 import { type ConductOptions, conduct } from './conduct.ts';
 import { BackupTrial } from './judge/backup-trial.ts';
@@ -250,7 +251,7 @@ async function judge(
 ): Promise<boolean> {
   const { out, given, control } = run;
   const judged = await judgeRun(record);
-  print(verdictTable(judged, { colours: process.stdout.isTTY === true }));
+  print(withColours(verdictTable(judged, { colours: process.stdout.isTTY === true })));
   const title = `${given.nodes} nodes, ${lengthText(given)}, ${given.workloads.join(' ')}, ${given.ratePerSecond} ops/s, seed ${given.seed}`;
   const { page } = await writeReport(judged, { out, title, about: { options: given, control } });
   print(page);

@@ -1,6 +1,7 @@
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { BackupError } from '../../backup/errors.ts';
+import { visibleLine } from '../../base/visible-text.ts';
 import { GtidSet } from '../../mysql-bridge/binlog/gtid-set.ts';
 import { nameOf } from '../../mysql-bridge/compare/check-run.ts';
 import { objectKey } from '../../mysql-bridge/compare/compare-protocol.ts';
@@ -52,7 +53,7 @@ export async function proveArchive(
   terminal.line(
     `proven restorable at log index ${last}: ${counted(tables.size, 'table')} and ${counted(definitions, 'definition')} equal the cluster's`,
   );
-  for (const text of skipped) terminal.line(`not compared: ${text}`);
+  for (const text of skipped) terminal.line(`not compared: ${visibleLine(text)}`);
 }
 
 async function compare(

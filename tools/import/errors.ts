@@ -1,5 +1,5 @@
 import { OperationalError } from '../../base/errors.ts';
-import { printable } from './core/findings.ts';
+import { oneLine } from './core/findings.ts';
 
 type ImportErrorCode =
   | 'IMPORT_INCOMPLETE'
@@ -12,6 +12,6 @@ export class ImportError extends OperationalError {
   override readonly name = 'ImportError';
 
   constructor(code: ImportErrorCode, message: string, cause?: unknown) {
-    super(code, printable(message), { cause, retryable: code === 'IMPORT_INTERRUPTED' });
+    super(code, oneLine(message), { cause, retryable: code === 'IMPORT_INTERRUPTED' });
   }
 }

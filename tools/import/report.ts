@@ -1,5 +1,5 @@
 import type { Terminal } from '../text/terminal.ts';
-import { findingLines, type ImportFinding, printable } from './core/findings.ts';
+import { findingLines, type ImportFinding, oneLine } from './core/findings.ts';
 
 /** A failure that repeats for every statement would otherwise fill the screen. */
 const linesMax = 50;
@@ -17,7 +17,7 @@ export class ImportReport {
   /** Prints values in a column beside their label. */
   field(label: string, ...values: readonly string[]): void {
     for (const [index, value] of values.entries())
-      this.#terminal.line((index === 0 ? `${label}:` : '').padEnd(labelWidth) + printable(value));
+      this.#terminal.line((index === 0 ? `${label}:` : '').padEnd(labelWidth) + oneLine(value));
   }
 
   /** Prints the notes that are new, and everything that is missing under this heading. */

@@ -1,5 +1,6 @@
 import { scaledDeadline } from '../../base/deadline.ts';
 import { OperationalError } from '../../base/errors.ts';
+import { visibleLine } from '../../base/visible-text.ts';
 import { reachedOf } from '../../cluster/status/node-status.ts';
 import {
   type DecisionRequest,
@@ -9,7 +10,7 @@ import {
 } from '../../cluster/stuck-transactions.ts';
 import { parseDecision } from '../../mysql-bridge/replay/decisions/decision.ts';
 import { type AdminAddress, answerOf, askNode, fetchCluster } from '../client/admin-client.ts';
-import { choicesText, printable, stuckTransactionText } from '../text/replay-text.ts';
+import { choicesText, stuckTransactionText } from '../text/replay-text.ts';
 import type { Terminal } from '../text/terminal.ts';
 import { type MemberShell, requestTimeoutMs } from './member-request.ts';
 
@@ -64,7 +65,7 @@ async function untilApplied(
       if (status !== undefined && hasApplied(status, gtid)) break;
       const now = status?.mysql.standstill;
       if (now?.gtid === gtid && now.error !== error) {
-        const why = `error ${now.number}, ${printable(now.error)}`;
+        const why = `error ${now.number}, ${visibleLine(now.error)}`;
         throw failed(`${node} refuses the replacement too: ${why}. Decide again`);
       }
       if (clock.monotonicMs() > deadlineMs)

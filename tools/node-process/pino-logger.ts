@@ -1,5 +1,6 @@
 import { type Logger as Pino, pino } from 'pino';
 import type { LogFields, Logger } from '../../base/logger.ts';
+import { visibleText } from '../../base/visible-text.ts';
 
 /** Of lines that found no room on the disk; more than that is lost. */
 const unwrittenBytesMax = 1024 * 1024;
@@ -17,6 +18,7 @@ export function createLogger(level: string, fields: LogFields): Logger {
     base: fields,
     messageKey: 'event',
     timestamp: pino.stdTimeFunctions.isoTime,
+    hooks: { streamWrite: visibleText },
     formatters: { level: (label: string) => ({ level: label }) },
   };
   return wrap(pino(options, output));

@@ -3,6 +3,7 @@ import { arch, availableParallelism, release, totalmem } from 'node:os';
 import type { Clock } from '../../base/clock.ts';
 import { messageOf, OperationalError } from '../../base/errors.ts';
 import { sizeText } from '../../base/size-text.ts';
+import { visibleText } from '../../base/visible-text.ts';
 import { summarize } from '../../cluster/status/cluster-summary.ts';
 import type { ClusterStatus } from '../../cluster/status/node-status.ts';
 import { EventTimeline } from '../../cluster/timeline/timeline.ts';
@@ -63,10 +64,12 @@ export async function writeBugReport(
   }
   const secrets = configs.flatMap(secretsOf);
   const report = secrets.reduce((all, one) => all.replaceAll(one, removed), parts.join('\n\n'));
-  await writeFile(output, `${report}\n`, { mode: 0o600, flag: 'wx' }).catch((cause) => {
-    const message = `cannot write the report: ${messageOf(cause)}; give another file with --output`;
-    throw new OperationalError('REPORT_NOT_WRITTEN', message, { cause });
-  });
+  await writeFile(output, `${visibleText(report)}\n`, { mode: 0o600, flag: 'wx' }).catch(
+    (cause) => {
+      const message = `cannot write the report: ${messageOf(cause)}; give another file with --output`;
+      throw new OperationalError('REPORT_NOT_WRITTEN', message, { cause });
+    },
+  );
   const nodes = configs.map(({ node }) => node).join(', ') || 'no node';
   terminal.line(`Wrote ${output}, with the settings and logs of ${nodes}.`);
   terminal.line('Passwords, statements and values of rows are removed. Names of hosts, accounts');

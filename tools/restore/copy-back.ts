@@ -4,6 +4,7 @@ import type { Clock } from '../../base/clock.ts';
 import { messageOf } from '../../base/errors.ts';
 import { addressText } from '../../base/host.ts';
 import { quoteName } from '../../base/quote-name.ts';
+import { visibleLine } from '../../base/visible-text.ts';
 import { isTableSql, type TableName } from '../../mysql-bridge/compare/core/table-sql.ts';
 import { readColumns, type SqlAsk } from '../../mysql-bridge/compare/table-shape.ts';
 import { textOf } from '../../mysql-bridge/server/server-facts.ts';
@@ -73,9 +74,11 @@ export async function copyBack(
   await runSwap([...statements.changes, 'UNLOCK TABLES', dropCopy], cluster);
   const { triggerCount } = statements;
   const triggers = triggerCount === 0 ? '' : `, with ${counted(triggerCount, 'trigger')}`;
-  shell.terminal.line(`${shown} is restored in the cluster${triggers}.`);
+  shell.terminal.line(`${visibleLine(shown)} is restored in the cluster${triggers}.`);
   if (kept !== null)
-    shell.terminal.line(`The table that it replaced is kept as ${kept.schema}.${kept.name}.`);
+    shell.terminal.line(
+      visibleLine(`The table that it replaced is kept as ${kept.schema}.${kept.name}.`),
+    );
 }
 
 async function fillCopy(

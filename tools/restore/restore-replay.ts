@@ -1,5 +1,6 @@
 import { BackupError } from '../../backup/errors.ts';
 import { silentLogger } from '../../base/logger.ts';
+import { visibleLine } from '../../base/visible-text.ts';
 import { parseOneGtid, type ReplayDecision } from '../../mysql-bridge/replay/decisions/decision.ts';
 import {
   type DecisionLog,
@@ -8,7 +9,7 @@ import {
 import { listTransaction } from '../../mysql-bridge/replay/decisions/transaction-listing.ts';
 import { Replay, type ReplayOptions } from '../../mysql-bridge/replay/replay.ts';
 import type { ApplierFailure } from '../../mysql-bridge/role/core/applier-errors.ts';
-import { indentedLines, printable } from '../text/replay-text.ts';
+import { indentedLines } from '../text/replay-text.ts';
 
 export interface RestoreReplayOptions
   extends DecisionLog,
@@ -27,7 +28,7 @@ export async function restoreReplay(options: RestoreReplayOptions): Promise<Repl
   for (const decision of options.decisions) decisions.known.set(decision.gtid, decision);
   const reported = new Set<string>();
   const report = (line: string): Promise<void> => {
-    if (!reported.has(line)) onNotice(printable(line));
+    if (!reported.has(line)) onNotice(line);
     reported.add(line);
     return Promise.resolve();
   };
@@ -51,7 +52,7 @@ export async function stoppedAt(log: DecisionLog, failure: ApplierFailure): Prom
   const { gtid, number, error } = failure;
   const listing = await listTransaction(log, parseOneGtid(gtid));
   const lines = [
-    `the server has not got everything: ${gtid}: ${number} ${printable(error)}`,
+    `the server has not got everything: ${gtid}: ${number} ${visibleLine(error)}`,
     indentedLines('The transaction:', listing),
     `Repeat the command with one of these options. It continues at this transaction:\n  --replace ${gtid} --with SQL\n  --skip ${gtid}`,
   ];

@@ -1,11 +1,12 @@
 import type { ArchivedTransaction } from '../../backup/archived-transactions.ts';
+import { visibleLine } from '../../base/visible-text.ts';
 import { renderTable } from '../text/table.ts';
 import { timeText } from '../text/time-text.ts';
 
 const statementLengthMax = 120;
 const changesMax = 4;
 
-/** What a transaction did, on one line that is safe to print on a terminal. */
+/** What a transaction did, on one line. */
 export function effectText({ statement, changes }: ArchivedTransaction): string {
   const parts = changes.slice(0, changesMax).map(({ operation, schema, table, rows }) => {
     const count = rows === null ? '' : ` (${counted(rows, 'row')})`;
@@ -17,7 +18,7 @@ export function effectText({ statement, changes }: ArchivedTransaction): string 
     const cut = text.length > statementLengthMax ? `${text.slice(0, statementLengthMax)}…` : text;
     parts.unshift(statement.schema === '' ? cut : `${cut} (in ${statement.schema})`);
   }
-  return parts.join(', ').replaceAll(/\p{Cc}/gu, '?') || 'no changes';
+  return visibleLine(parts.join(', ')) || 'no changes';
 }
 
 export function transactionTable(transactions: readonly ArchivedTransaction[]): string {

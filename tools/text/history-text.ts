@@ -1,4 +1,5 @@
-import { styleText } from 'node:util';
+import { paintOf } from '../../base/paint.ts';
+import { visibleLine } from '../../base/visible-text.ts';
 import type { TimelineEvent } from '../../cluster/timeline/timeline-event.ts';
 import { timeText } from './time-text.ts';
 
@@ -15,17 +16,16 @@ export interface HistoryLook {
 /** The first line of `binraft history`. It names the time zone of this host. */
 export function historyHeader(nowMs: number, { colours }: HistoryLook): string {
   const line = prefixOf(`time (${timeText(nowMs).slice(-6)})`, 'term', 'kind').concat('event');
-  return colours ? styleText('bold', line) : line;
+  return paintOf(colours)('bold', line);
 }
 
 export function eventLine(event: TimelineEvent, { colours, columns }: HistoryLook): string {
   const { at, term, kind, level, text, by } = event;
   const prefix = prefixOf(timeText(at).slice(0, 19), term === 0 ? '-' : String(term), kind);
-  // Events quote names that users chose, which must not be able to control the terminal.
-  const sentence = `${text}${by === undefined ? '' : ` (by ${by})`}`.replaceAll(/\p{C}/gu, '?');
+  const sentence = visibleLine(`${text}${by === undefined ? '' : ` (by ${by})`}`);
   const width = Math.max(30, (columns ?? Number.POSITIVE_INFINITY) - prefix.length);
   const line = prefix + wrapped(sentence, width).join(`\n${' '.repeat(prefix.length)}`);
-  return colours && level in styles ? styleText(styles[level as keyof typeof styles], line) : line;
+  return level in styles ? paintOf(colours)(styles[level as keyof typeof styles], line) : line;
 }
 
 function prefixOf(time: string, term: string, kind: string): string {

@@ -4,13 +4,8 @@ import type { StuckTransaction } from '../../cluster/stuck-transactions.ts';
 import type { AdminAddress } from '../client/admin-client.ts';
 import { asTyped } from './own-command.ts';
 
-/** Errors and names can hold any text of an application. */
-export function printable(text: string): string {
-  return text.replaceAll(/[^\P{Cc}\n\t]/gu, '?');
-}
-
 export function indentedLines(title: string, lines: readonly string[]): string {
-  return `${title}\n${printable(lines.join('\n').trimEnd()).replaceAll(/^/gm, '  ')}`;
+  return `${title}\n  ${lines.join('\n').trimEnd().replaceAll('\n', '\n  ')}`;
 }
 
 export function stuckTransactionText(stuck: StuckTransaction): string {

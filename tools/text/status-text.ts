@@ -1,4 +1,5 @@
-import { styleText } from 'node:util';
+import { paintOf } from '../../base/paint.ts';
+import { visibleLine } from '../../base/visible-text.ts';
 import type { ClusterSummary } from '../../cluster/status/cluster-summary.ts';
 import type { NodeNotice } from '../../cluster/status/notices.ts';
 import type { Problem } from '../../cluster/status/problems.ts';
@@ -19,7 +20,7 @@ interface RenderOptions {
 export function renderHeadline(summary: ClusterSummary, look: RenderOptions): string {
   const isWell = summary.areWritesPossible && summary.leaders.length < 2;
   const text = wrap(headline(summary, look.nowMs)).join('\n');
-  return look.colours ? styleText(isWell ? 'green' : 'red', text) : text;
+  return paintOf(look.colours)(isWell ? 'green' : 'red', text);
 }
 
 /** Each problem with what to do about it. Empty when there is none. */
@@ -39,7 +40,8 @@ function headline(summary: ClusterSummary, nowMs: number): string {
     return `${leaders.length} nodes lead, ${leaders.join(' and ')}: possible split brain, see below.`;
   }
   const since = sinceText(summary.since, nowMs);
-  if (!areWritesPossible) return `No writes${since}: ${reason ?? 'the reason is unknown'}.`;
+  if (!areWritesPossible)
+    return `No writes${since}: ${oneLine(reason ?? 'the reason is unknown')}.`;
   return `Writes are possible on ${primary}${since}. ${mayFail(failuresSurvived)}${zonesText(summary)}${slowFailover(summary)}`;
 }
 
@@ -77,9 +79,8 @@ function sinceText(since: string | null, nowMs: number): string {
 function renderProblem({ nodes, text, advice, command }: Problem, look: RenderOptions): string {
   const who = nodes.join(', ');
   const [first = '', ...others] = wrap(`${who}: ${oneLine(text)}.`, '  ');
-  const painted = look.colours
-    ? `${styleText('yellow', first.slice(0, who.length))}${first.slice(who.length)}`
-    : first;
+  const painted =
+    paintOf(look.colours)('yellow', first.slice(0, who.length)) + first.slice(who.length);
   const steps = wrap(`  ${advice}`, '  ');
   return [painted, ...others, ...steps, ...wrapCommand(asTyped(command))].join('\n');
 }
@@ -90,12 +91,12 @@ function oneLine(text: string): string {
 }
 
 /**
- * Wraps text between words. A long word, such as a path, stays whole so that it can be copied.
+ * Wraps one line between words. A long word, such as a path, stays whole so that it can be copied.
  */
 export function wrap(text: string, indent = ''): string[] {
   const lines: string[] = [];
   let line = '';
-  for (const word of text.split(/(?<=\S) /)) {
+  for (const word of visibleLine(text).split(/(?<=\S) /)) {
     const longer = line === '' ? word : `${line} ${word}`;
     if (longer.length <= columnsMax || line === '') {
       line = longer;
@@ -113,7 +114,7 @@ const commandIndent = '    ';
 function wrapCommand(command: string): string[] {
   const lines: string[] = [];
   let line = commandIndent;
-  for (const word of command.split(' ')) {
+  for (const word of visibleLine(command).split(' ')) {
     const isFirst = line.trim() === '';
     // Leave space for the trailing backslash.
     if (!isFirst && line.length + word.length + 3 > columnsMax) {

@@ -1,6 +1,6 @@
-import { styleText } from 'node:util';
+import { paintOf, type Style } from '../../base/paint.ts';
+import { visibleLine } from '../../base/visible-text.ts';
 
-export type Style = Parameters<typeof styleText>[0];
 /** A cell's text and, on a terminal, its colour. */
 export type Cell = string | { readonly text: string; readonly style: Style };
 
@@ -15,31 +15,37 @@ export function renderTable(
   rows: readonly (readonly Cell[])[],
   options: { readonly colours: boolean },
 ): string {
-  const widths = headers.map((header, column) =>
-    Math.max(header.length, ...rows.map((row) => textOf(row[column]).length)),
+  const widths = headers.map((_, column) =>
+    Math.max(...[headers, ...rows].map((row) => widthOf(textOf(row[column])))),
   );
   const isNumeric = headers.map((_, column) =>
     rows.every((row) => /^(-|[\d,]+(\.\d+)?( ?m?s)?)$/.test(textOf(row[column]))),
   );
-  const line = (cells: readonly Cell[], paint: (cell: Cell, padded: string) => string): string =>
+  const paint = paintOf(options.colours);
+  const line = (cells: readonly Cell[]): string =>
     headers
       .map((_, column) => {
         const cell = cells[column] ?? '';
         const text = textOf(cell);
-        const width = widths[column] ?? 0;
-        const padded = isNumeric[column] ? text.padStart(width) : text.padEnd(width);
-        return paint(cell, padded);
+        const padding = ' '.repeat((widths[column] ?? 0) - widthOf(text));
+        const painted = typeof cell === 'string' || text === '' ? text : paint(cell.style, text);
+        return isNumeric[column] ? padding + painted : painted + padding;
       })
       .join(gap)
       .trimEnd();
-  const bold = (_: Cell, padded: string): string =>
-    options.colours ? styleText('bold', padded) : padded;
-  const plain = (cell: Cell, padded: string): string =>
-    options.colours && typeof cell !== 'string' ? styleText(cell.style, padded) : padded;
-  return [line(headers, bold), ...rows.map((row) => line(row, plain))].join('\n');
+  const heading = headers.map((text): Cell => ({ text, style: 'bold' }));
+  return [heading, ...rows].map(line).join('\n');
 }
 
 function textOf(cell: Cell | undefined): string {
   if (cell === undefined) return '';
-  return typeof cell === 'string' ? cell : cell.text;
+  return visibleLine(typeof cell === 'string' ? cell : cell.text);
+}
+
+const zeroWidth = /[\p{Mn}\p{Me}\p{Join_Control}]/gu;
+const doubleWidth = /[\p{sc=Han}\p{Emoji_Presentation}\u3000-\u30ff\uac00-\ud7a3\uff01-\uff60]/gu;
+
+/** The columns that `text` takes on a terminal. */
+function widthOf(text: string): number {
+  return [...text.replaceAll(zeroWidth, '').replaceAll(doubleWidth, '  ')].length;
 }

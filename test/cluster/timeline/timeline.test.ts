@@ -177,5 +177,5 @@ test('names in an event cannot control the terminal', () => {
   const timeline = timelineOf('n1');
   timeline.record({ ...plain, text: 'a\u001b[2Jb', by: '\u202eme' });
   const lines = timeline.events.map((event) => eventLine(event, { colours: false, columns: null }));
-  expect(lines).toEqual([expect.stringMatching(/ node +a\?\[2Jb \(by \?me\)$/)]);
+  expect(lines).toEqual([expect.stringMatching(/ node +a\\u001b\[2Jb \(by \\u202eme\)$/)]);
 });

@@ -1,4 +1,5 @@
-import { renderTable, type Style } from '../../../tools/text/table.ts';
+import type { Style } from '../../../base/paint.ts';
+import { renderTable } from '../../../tools/text/table.ts';
 import type { Check } from '../judge/check.ts';
 import type { JudgedRun } from '../judge/judge-run.ts';
 import { faultsByNemesis, gapsText, outcomeWord, type RunSummary, summaryOf } from './summary.ts';

@@ -1,5 +1,6 @@
 import { stripVTControlCharacters } from 'node:util';
 import { expect, test } from 'vitest';
+import { withColours } from '../../../base/paint.ts';
 import type { ClusterStatus } from '../../../cluster/status/node-status.ts';
 import { logIndex } from '../../../raft/core/types.ts';
 import { duration, renderStatus } from '../../../tools/text/status-table.ts';
@@ -85,8 +86,9 @@ test('a follower that is no voter is called by what it is', () => {
 
 test('colours change no letter, and are there only when asked for', () => {
   const plain = renderStatus(cluster, { colours: false, nowMs });
-  const coloured = renderStatus(cluster, { colours: true, nowMs });
+  const coloured = withColours(renderStatus(cluster, { colours: true, nowMs }));
   expect(plain).not.toContain('\u001b');
+  expect(coloured).toContain('\u001b[1m');
   expect(stripVTControlCharacters(coloured)).toBe(plain);
 });
 

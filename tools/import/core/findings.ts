@@ -53,13 +53,11 @@ export function findingLines(
   }
   return [...byReason].map(([why, things]) => {
     const more = things.size > namesMax ? ` and ${things.size - namesMax} more` : '';
-    return printable(`${[...things].slice(0, namesMax).join(', ')}${more}: ${why}`);
+    return oneLine(`${[...things].slice(0, namesMax).join(', ')}${more}: ${why}`);
   });
 }
 
-/** Makes text from the input safe for a terminal: control characters become escapes. */
-export function printable(text: string): string {
-  return text
-    .replaceAll(/\s*[\n\t]\s*/g, ' ')
-    .replaceAll(/\p{Cc}/gu, (one) => `\\x${one.charCodeAt(0).toString(16).padStart(2, '0')}`);
+/** Statements and MySQL's errors can have several lines. */
+export function oneLine(text: string): string {
+  return text.replaceAll(/\s*[\n\t]\s*/g, ' ');
 }
