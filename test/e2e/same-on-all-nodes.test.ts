@@ -280,9 +280,22 @@ const rows: readonly Row[] = [
     gives: [[0]],
   },
   {
-    name: 'a permanent table of another engine',
-    sql: ['CREATE TABLE t (v INT) ENGINE = MEMORY'],
-    refused: /MEMORY is disabled/,
+    name: 'permanent tables of other engines',
+    sql: [
+      'CREATE TABLE t (v INT) ENGINE = MEMORY',
+      'CREATE TABLE u (g INT, id INT AUTO_INCREMENT, KEY (g, id)) ENGINE = MyISAM ROW_FORMAT = FIXED',
+      'INSERT INTO t VALUES (2), (1)',
+      'ALTER TABLE t ADD id SERIAL, ENGINE = MyISAM',
+      "SET sql_mode = '', @sql = 'CREATE TABLE dynamic (v INT) ENGINE = MyISAM'",
+      'PREPARE s FROM @sql; EXECUTE s',
+      'SELECT DISTINCT ENGINE FROM information_schema.TABLES WHERE TABLE_SCHEMA = DATABASE()',
+    ],
+    gives: [['InnoDB']],
+  },
+  {
+    name: 'an engine that stores no rows',
+    sql: ['CREATE TABLE t (v INT) ENGINE = BLACKHOLE'],
+    refused: /BLACKHOLE is disabled/,
   },
   // Settings of a session.
   {

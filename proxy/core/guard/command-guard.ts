@@ -120,12 +120,15 @@ export class CommandGuard {
     }
     if (run.code === CommandCode.resetConnection) this.#restart(this.#serverCollation);
     const text = this.textOf(run);
-    const refusal =
-      this.#reportedRefusal(run, text) ??
-      (text && this.#statements.begin(text, { isWhole: run.isLast, hasEscapes }));
+    const reported = this.#reportedRefusal(run, text);
+    if (reported !== null) return toldOf(reported);
+    const refusal = text && this.#statements.begin(text, { isWhole: run.isLast, hasEscapes });
     if (refusal === null) return verdict;
-    this.#mayLeaveOut = run.code === CommandCode.query && this.#statements.mayLeaveOut(refusal);
-    return toldOf(refusal);
+    if (run.code !== CommandCode.query) return toldOf(refusal);
+    this.#mayLeaveOut = this.#statements.mayLeaveOut(refusal);
+    // The server's own node judges the statement again, and runs the script.
+    const isLeftToScript = !this.#mayLeaveOut && this.#plans.asksServer(refusal);
+    return isLeftToScript ? verdict : toldOf(refusal);
   }
 
   #reportedRefusal(run: Run, text: Uint8Array | null): Refusal | null {

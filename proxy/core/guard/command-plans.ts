@@ -2,18 +2,22 @@ import { ByteReader, fromLatin1 } from '../../../base/bytes.ts';
 import { CommandCode } from '../../../mysql-bridge/protocol/constants.ts';
 import type { Script } from '../own-statements.ts';
 import type { Run } from '../wire/wire-cutter.ts';
+import { engineConversion } from './engine-rewrites.ts';
 import { keyScript, type SentKeyChange } from './key-script.ts';
 import { loggingScriptOf } from './logging-script.ts';
+import type { Refusal } from './refusal.ts';
+import { answerOf, withCommand, withWarning } from './script-steps.ts';
+import { ignoredTrustChange } from './setting-rules.ts';
 import { settingScript } from './setting-script.ts';
-import type {
-  PlacedRewrite,
-  SessionReading,
-  StatementGuard,
-  TokenSpan,
-} from './statement-guard.ts';
+import type { Statement } from './statement.ts';
+import type { SessionReading, StatementGuard } from './statement-guard.ts';
+import { rewritten, writtenTextOf } from './text-edits.ts';
+import { doubtfulAssignments, unchangedScript } from './unchanged-script.ts';
 
 /** Drivers execute DDL right after they prepare it, so only the newest statements are kept. */
 const preparedMax = 64;
+/** ER_WARN_USING_OTHER_HANDLER, which MySQL gives when it substitutes an engine. */
+const otherEngineUsed = 1266;
 
 /** Starts the script for one execution of a statement. */
 type Plan = (inTransaction: boolean) => Script;
@@ -45,7 +49,13 @@ export class CommandPlans {
       this.#preparing = { plan, reading: dialect };
     const first = plan === null || this.#preparing !== null ? null : plan(inTransaction);
     if (text === null || rewrites.length === 0) return first;
-    return thenSend(first, rewritten(fromLatin1(text), rewrites));
+    return withCommand(first, rewritten(fromLatin1(text), rewrites));
+  }
+
+  /** Whether the script of the latest command decides about this refusal. */
+  asksServer({ code }: Refusal): boolean {
+    const sole = this.#statements.soleStatement;
+    return code === 'PROXY_SETTING_REFUSED' && sole !== null && isDoubtful(sole.statement);
   }
 
   /** The server has prepared the latest command under this number. */
@@ -64,7 +74,7 @@ export class CommandPlans {
 
   #settingScript({ code }: Run, text: Uint8Array, inTransaction: boolean): Script {
     // MySQL cannot prepare SIGNAL, and answers with the error that tells a driver to send text.
-    if (code === CommandCode.stmtPrepare) return thenSend(null, "SIGNAL SQLSTATE '42000'");
+    if (code === CommandCode.stmtPrepare) return withCommand(null, "SIGNAL SQLSTATE '42000'");
     const changes = this.#statements.settings.map(({ name, start, end }) => ({
       name,
       expression: fromLatin1(text.subarray(start, end)),
@@ -82,15 +92,27 @@ export class CommandPlans {
   }
 
   #planFor(text: Uint8Array): Plan | null {
-    const { reading: dialect, soleDefinition } = this.#statements;
+    const plan = this.#workFor(text);
+    const statement = this.#statements.soleStatement?.statement;
+    // Applications create temporary tables all the time, and some treat a warning as an error.
+    const conversion = statement?.word(1) === 'table' ? engineConversion(statement) : null;
+    if (conversion === null) return plan;
+    return function* (inTransaction) {
+      const answer = yield* answerOf(plan?.(inTransaction) ?? null);
+      return yield* withWarning(answer, conversion.warning, otherEngineUsed);
+    };
+  }
+
+  #workFor(text: Uint8Array): Plan | null {
+    const { reading: dialect, soleStatement } = this.#statements;
     const change = this.#changeIn(text);
     if (change !== null) return (inTransaction) => keyScript(change, { inTransaction, dialect });
-    if (soleDefinition === null) return null;
-    const { statement, spans } = soleDefinition;
-    // Comments between the tokens are left out, because a part of one would not be valid SQL.
-    const written = ({ start, end }: TokenSpan, at: number, all: readonly TokenSpan[]): string =>
-      ((all[at - 1]?.end ?? start) < start ? ' ' : '') + fromLatin1(text.subarray(start, end));
-    return loggingScriptOf(statement, (from, to) => spans.slice(from, to).map(written).join(''));
+    if (soleStatement === null) return null;
+    const { statement, spans } = soleStatement;
+    if (!/^(?:create|set)$/.test(statement.word(0))) return null;
+    const written = writtenTextOf(fromLatin1(text), spans);
+    if (isDoubtful(statement)) return () => unchangedScript(statement, written);
+    return loggingScriptOf(statement, written);
   }
 
   #changeIn(text: Uint8Array): SentKeyChange | null {
@@ -116,14 +138,6 @@ function isSameReading(one: SessionReading, other: SessionReading): boolean {
   return fields.every((field) => one[field] === other[field]);
 }
 
-function* thenSend(first: Script | null, sql: string): Script {
-  return (first && (yield* first)) ?? sql;
-}
-
-function rewritten(sql: string, rewrites: readonly PlacedRewrite[]): string {
-  return rewrites.reduceRight(
-    (text, { start, end, write }) =>
-      text.slice(0, start) + write(text.slice(start, end)) + text.slice(end),
-    sql,
-  );
+function isDoubtful(statement: Statement): boolean {
+  return doubtfulAssignments(statement).length > 0 && ignoredTrustChange(statement) === null;
 }

@@ -2,20 +2,18 @@ import type { Script } from '../own-statements.ts';
 import { likeScript } from './like-script.ts';
 import { withoutAnsiMode } from './script-steps.ts';
 import type { Statement } from './statement.ts';
+import type { WrittenText } from './text-edits.ts';
 
 // For some forms of CREATE TABLE, MySQL logs a text of its own that lacks table options, so that no
 // applier can get the same result. These scripts make MySQL log the whole result.
-
-/** Gives the client's text of the tokens from `from` up to, but not including, `to`. */
-export type WrittenText = (from: number, to: number) => string;
 
 /** The options of tables, indexes and partitions that MySQL does not log under the mode ANSI. */
 const optionWords =
   /^(?:auto_increment|autoextend_size|avg_row_length|character|charset|checksum|collate|comment|compression|delay_key_write|encryption|invisible|key_block_size|m(?:ax|in)_rows|pack_keys|row_format|stats_\w+|tablespace|using|\w*engine_attribute)$/;
 
-/** Null for a CREATE that needs no script. A prepared statement starts its script many times. */
+/** Null for a statement that needs no script. A prepared statement starts its script many times. */
 export function loggingScriptOf(statement: Statement, written: WrittenText): (() => Script) | null {
-  if (statement.word(1) !== 'table') return null;
+  if (statement.word(0) !== 'create' || statement.word(1) !== 'table') return null;
   const nameAt = statement.behind(2, 'if', 'not', 'exists');
   const afterName = statement.behindName(nameAt);
   const brackets = statement.mark(afterName) === '(' ? 1 : 0;

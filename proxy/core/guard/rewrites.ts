@@ -2,31 +2,15 @@ import { fromLatin1, latin1 } from '../../../base/bytes.ts';
 import { SecondByteMask } from '../../../mysql-bridge/sql/double-byte-sets.ts';
 import type { SqlDialect } from '../../../mysql-bridge/sql/sql-lexer.ts';
 import { emptyPasswordClauses, writtenTwice } from './empty-password.ts';
+import { engineConversion, preparedEngineRewrites } from './engine-rewrites.ts';
 import { type Refusal, refuse } from './refusal.ts';
+import { settingRewrites } from './setting-rewrites.ts';
 import type { Statement } from './statement.ts';
+import type { Rewrite } from './text-edits.ts';
 
-// Two settings of the nodes' servers would break ordinary statements, so one token of these
-// statements is replaced:
-//
-// - `partial_revokes` keeps accounts out of the schema `mysql`. It also makes the database name in
-//   a GRANT literal, so `x\_dev` would name a database with a backslash.
-// - `disabled_storage_engines` keeps tables in InnoDB. It has no exception for temporary tables.
-//
-// `empty-password.ts` explains the third rewrite.
-
-export interface Rewrite {
-  /** The place of the token. */
-  readonly at: number;
-  /** The place of an earlier token, if the text from there on is replaced too. */
-  readonly from?: number;
-  /** Gives the new text for the token as it was written, with one character for each byte. */
-  readonly write: (written: string) => string;
-  /** The answer where the token cannot be replaced; null if the server refuses by itself. */
-  readonly otherwise: Refusal | null;
-}
+// Which tokens of a statement are replaced before it reaches the server.
 
 const patternEscape = /\\[_%\\]/g;
-const otherEngines = /^(?:memory|heap|myisam)$/i;
 
 export function rewritesOf(statement: Statement): readonly Rewrite[] {
   const verb = statement.word(0);
@@ -37,20 +21,9 @@ export function rewritesOf(statement: Statement): readonly Rewrite[] {
       write: writtenTwice,
       otherwise: null,
     }));
-  const isTemporary = verb === 'create' && statement.word(1) === 'temporary';
-  if (!isTemporary && verb !== 'set') return [];
-  const optionAt = statement.find(2, 'engine', 'select');
-  const nameAt = isTemporary
-    ? optionAt
-    : statement.tokens.findIndex(({ text }) => text === 'default_tmp_storage_engine');
-  const at = statement.mark(nameAt + 1) === '=' ? nameAt + 2 : nameAt + 1;
-  if (
-    nameAt === -1 ||
-    statement.word(nameAt) === 'select' ||
-    !otherEngines.test(statement.name(at))
-  )
-    return [];
-  return [{ at, write: () => 'InnoDB', otherwise: null }];
+  if (verb === 'set') return settingRewrites(statement);
+  if (verb === 'prepare') return preparedEngineRewrites(statement);
+  return engineConversion(statement)?.rewrites ?? [];
 }
 
 /** A GRANT on a pattern would succeed, and give access to nothing. */
@@ -65,6 +38,10 @@ export function grantRefusal(statement: Statement): Refusal | null {
   });
 }
 
+/**
+ * `partial_revokes` keeps accounts out of the schema `mysql`. It also makes the database name in a
+ * GRANT literal, so `x\_dev` would name a database with a backslash.
+ */
 function literalDatabase(statement: Statement): readonly Rewrite[] {
   const at = databaseAt(statement);
   const { dialect } = statement.context;

@@ -1,8 +1,18 @@
-import type { OwnAnswer } from '../own-statements.ts';
+import { ByteReader } from '../../../base/bytes.ts';
+import { wireHeaderBytes } from '../../../mysql-bridge/protocol/constants.ts';
+import { writeErr } from '../../../mysql-bridge/protocol/err-packet.ts';
+import { encodePacket } from '../../../mysql-bridge/protocol/packet-writer.ts';
+import type { OwnAnswer, Script } from '../own-statements.ts';
+import type { Refusal } from './refusal.ts';
 
 // Parts that several scripts share.
 
 export type ScriptSteps<Result> = Generator<string | null, Result, OwnAnswer>;
+
+export const accessDenied = 1227;
+const tableExists = '1050';
+/** ER_SIGNAL_WARN. */
+const ownWarning = 1642;
 
 /** KILL QUERY, `lock_wait_timeout`, a deadlock: the client's statement would have met them too. */
 const interruptions: readonly number[] = [1317, 1205, 1213];
@@ -22,4 +32,47 @@ export function* withoutAnsiMode(sql: string | null): ScriptSteps<OwnAnswer> {
   const answer = yield sql;
   if (isAnsi) yield `SET sql_mode = '${modes.join()}'`;
   return answer;
+}
+
+/** Runs a script, if there is one, with `sql` in place of the client's command. */
+export function* withCommand(script: Script | null, sql: string): Script {
+  if (script === null) return sql;
+  let step = script.next();
+  while (!step.done) step = script.next(yield step.value ?? sql);
+  return step.value ?? sql;
+}
+
+/** Runs a script, if there is one, and its last statement. Returns what the client would get. */
+export function* answerOf(script: Script | null): ScriptSteps<OwnAnswer> {
+  const last = script && (yield* script);
+  return last === null || typeof last === 'string' ? yield last : last;
+}
+
+export function refusedAnswer({ code, text }: Refusal): OwnAnswer {
+  const error = { number: accessDenied, sqlState: '42000', message: `${code}: ${text}` };
+  return { bytes: encodePacket(writeErr(error), 1), error: error.number, rows: [] };
+}
+
+/** MySQL allows 128 characters for the text, which must contain no quote. */
+export function warningStatement(text: string, number: number = ownWarning): string {
+  return `SIGNAL SQLSTATE '01000' SET MYSQL_ERRNO = ${number}, MESSAGE_TEXT = '${text}'`;
+}
+
+/** Replaces the warnings of a statement that has succeeded and has done something. */
+export function* withWarning(answer: OwnAnswer, text: string, number?: number): Script {
+  if (answer.error !== null) return answer;
+  if ((yield 'SHOW WARNINGS LIMIT 1024').rows.some(([, code]) => code === tableExists))
+    return answer;
+  if ((yield warningStatement(text, number)).error !== null) return answer;
+  const bytes = new Uint8Array(answer.bytes);
+  bytes.set([1, 0], statusOffset(bytes) + 2);
+  return { ...answer, bytes };
+}
+
+/** Where an OK packet has its two bytes of status. The number of warnings follows them. */
+export function statusOffset(packet: Uint8Array): number {
+  const reader = new ByteReader(packet, wireHeaderBytes + 1);
+  reader.lengthEncodedInteger();
+  reader.lengthEncodedInteger();
+  return reader.offset;
 }

@@ -28,13 +28,6 @@ export const sessionSettings: readonly SessionSetting[] = [
     instead: 'leave that line out; mysqlbinlog does with --skip-gtids',
   },
   {
-    name: 'pseudo_thread_id',
-    standard: 'default',
-    reason:
-      "after a failover, the commits of a session are found in the log by the connection's id",
-    instead: 'leave that line out',
-  },
-  {
     name: 'default_week_format',
     standard: '0',
     reason:
@@ -80,8 +73,11 @@ export function isHarmless(
   value: string,
   serverSettings: Readonly<Record<string, string>> = {},
 ): boolean {
-  const [given, wanted] = [value, serverSettings[name] ?? standard]
-    .map((text) => text.toLowerCase())
-    .map((text) => synonyms.get(text) ?? text);
-  return given === 'default' || given === wanted;
+  return isSameValue(value, 'default') || isSameValue(value, serverSettings[name] ?? standard);
+}
+
+/** Whether two texts mean the same value of a system variable. */
+export function isSameValue(one: string, other: string): boolean {
+  const plain = (text: string): string => synonyms.get(text.toLowerCase()) ?? text.toLowerCase();
+  return plain(one) === plain(other);
 }

@@ -1,22 +1,19 @@
 import { clusterSettings } from '../../../mysql-bridge/protocol/cluster-settings.ts';
+import { trackedVariables } from '../../../mysql-bridge/protocol/tracked-variables.ts';
 import { doubleByteSetOf } from '../../../mysql-bridge/sql/double-byte-sets.ts';
 import type { SqlDialect } from '../../../mysql-bridge/sql/sql-lexer.ts';
+import { type Assignment, assignmentsOf, variableRead } from './assignments.ts';
 import { type Refusal, refuse } from './refusal.ts';
-import { isHarmless, restrictedSetting } from './session-settings.ts';
+import { isHarmless, isSameValue, restrictedSetting } from './session-settings.ts';
 import type { GuardContext, Statement } from './statement.ts';
 
-const globalScopes: ReadonlySet<string> = new Set(['global', 'persist', 'persist_only']);
-const sessionScopes: ReadonlySet<string> = new Set(['session', 'local']);
+const trustsCreators = 'log_bin_trust_function_creators';
 
 /**
  * What every server is configured with already: to set it again changes nothing, and scripts that
  * install something do.
  */
-const heldEverywhere: ReadonlyMap<string, readonly string[]> = new Map([
-  ['event_scheduler', ['1', 'on', 'true']],
-  ['local_infile', ['1', 'on', 'true']],
-  ['log_bin_trust_function_creators', ['1', 'on', 'true']],
-]);
+const onEverywhere: readonly string[] = ['event_scheduler', 'local_infile', trustsCreators];
 
 /**
  * What mysqldump keeps in variables of the session at the head of a file; the last line of it gives
@@ -36,29 +33,50 @@ const setVar = /set_var\s*\(\s*[`"]?(\w+)[`"]?\s*=\s*['"]?([^\s'")]*)/g;
 
 type Settings = Pick<GuardContext, 'serverSettings'>;
 
-export interface Assignment {
-  /** Empty for a variable of the session. */
-  readonly globalScope: string;
-  readonly name: string;
-  /** Null when it is more than one plain value. */
-  readonly value: string | null;
-  /** The places of the first and the last token of the value. */
-  readonly valueAt: { readonly first: number; readonly last: number };
-}
-
 /**
  * `SET` of variables: those of a whole server, and those of a session that others would have to
  * know of.
  */
 export function settingRefusal(statement: Statement): Refusal | null {
+  if (ignoredTrustChange(statement) !== null) return null;
   for (const assignment of assignmentsOf(statement)) {
-    const refusal =
-      assignment.globalScope === ''
-        ? refusedInSession(assignment, statement.context)
-        : refusedGlobally(assignment);
+    const refusal = assignmentRefusal(assignment, statement);
     if (refusal !== null) return refusal;
   }
   return null;
+}
+
+export function assignmentRefusal(assignment: Assignment, statement: Statement): Refusal | null {
+  const { globalScope, name, value } = assignment;
+  if (globalScope === '')
+    return isRestored(assignment, statement)
+      ? null
+      : refusedInSession(assignment, statement.context);
+  const isOnAlready = onEverywhere.includes(name) && isSameValue(value ?? '', 'on');
+  return isOnAlready && globalScope === 'global' ? null : globalRefusal(assignment);
+}
+
+/**
+ * Installers turn `log_bin_trust_function_creators` on, and off again afterwards. It stays on: no
+ * account without SUPER could create a trigger any more, and a replica could refuse a function.
+ */
+export function ignoredTrustChange(statement: Statement): Assignment | null {
+  const [first] = assignmentsOf(statement);
+  if (first?.name !== trustsCreators || first.globalScope === '') return null;
+  const isAlone = statement.listed({ from: 1, to: statement.tokens.length }).length === 1;
+  const configured = statement.context.serverSettings?.[trustsCreators] ?? 'on';
+  return isAlone && isSameValue(configured, 'on') ? first : null;
+}
+
+/**
+ * The value is the setting's own, or a user variable that was set to it. If other SQL has changed
+ * that variable meanwhile, the server reports the new value to `reported-settings.ts`.
+ */
+function isRestored({ name, valueAt }: Assignment, statement: Statement): boolean {
+  if (!trackedVariables.includes(name) || statement.mark(valueAt.first) !== '@') return false;
+  if (valueAt.last > valueAt.first + 1) return variableRead(statement, valueAt) === name;
+  const variable = statement.name(valueAt.last).toLowerCase();
+  return statement.context.variables.get(variable)?.savedSetting === name;
 }
 
 /** The assignments of a `SET` that changes cluster-wide settings and nothing else; or none. */
@@ -133,8 +151,8 @@ function refusedInSession(
   return refuse('PROXY_SETTING_REFUSED', { what: `SET ${name}`, ...setting });
 }
 
-function refusedGlobally(assignment: Assignment): Refusal | null {
-  const { globalScope, name, value } = assignment;
+export function globalRefusal(assignment: Assignment): Refusal {
+  const { globalScope, name } = assignment;
   const what = `SET ${globalScope.toUpperCase()} ${name}`;
   if (name === 'gtid_purged') {
     return refuse('PROXY_SETTING_REFUSED', {
@@ -150,76 +168,10 @@ function refusedGlobally(assignment: Assignment): Refusal | null {
       instead: 'send it to the read-write port by itself, without other statements or variables',
     });
   }
-  const isHeld = value !== null && heldEverywhere.get(name)?.includes(value) === true;
-  if (isHeld && globalScope === 'global') return null;
   const refusal = refuse('PROXY_SETTING_REFUSED', {
     what,
     reason: 'it would apply to only one server, and be lost in a failover',
     instead: 'set it under mysql.options in the node.yaml of every node, and do a rolling restart',
   });
   return { ...refusal, isSkippedInDumps: name === setByDumps };
-}
-
-function assignmentsOf(statement: Statement): readonly Assignment[] {
-  const end = statement.tokens.length;
-  const begins = statement.listed({ from: 1, to: end });
-  const assignments: Assignment[] = [];
-  // GLOBAL or SESSION counts for what follows without one, too (MySQL manual, "SET Syntax for
-  // Variable Assignment").
-  let scope = '';
-  for (const [index, from] of begins.entries()) {
-    const target = readTarget(statement, from, scope);
-    scope = target.lasting;
-    if (target.name === null) continue;
-    const to = (begins[index + 1] ?? end + 1) - 1;
-    assignments.push({
-      globalScope: target.scope,
-      ...readAssignment(statement, { from: target.name, to }),
-    });
-  }
-  return assignments;
-}
-
-/** Whose variable is set, and where its name stands; null for one of the user's own. */
-function readTarget(
-  statement: Statement,
-  from: number,
-  lasting: string,
-): { readonly scope: string; readonly lasting: string; readonly name: number | null } {
-  const word = statement.word(from);
-  if (statement.mark(from) === '@') {
-    if (statement.mark(from + 1) !== '@') return { scope: '', lasting, name: null };
-    const named = statement.word(from + 2);
-    const isScoped = statement.mark(from + 3) === '.' && isScope(named);
-    return { scope: globalPart(named), lasting, name: isScoped ? from + 4 : from + 2 };
-  }
-  const begins = isScope(word) && statement.mark(from + 1) === '';
-  if (!begins) return { scope: lasting, lasting, name: from };
-  return { scope: globalPart(word), lasting: globalPart(word), name: from + 1 };
-}
-
-function globalPart(scope: string): string {
-  return globalScopes.has(scope) ? scope : '';
-}
-
-function isScope(word: string): boolean {
-  return globalScopes.has(word) || sessionScopes.has(word);
-}
-
-/** `name = value`, `name := value`, and `component.name = value`. */
-function readAssignment(
-  statement: Statement,
-  range: { readonly from: number; readonly to: number },
-): Omit<Assignment, 'globalScope'> {
-  let at = range.from;
-  let name = statement.name(at).toLowerCase();
-  at += 1;
-  if (statement.mark(at) === '.') {
-    name += `.${statement.name(at + 1).toLowerCase()}`;
-    at += 2;
-  }
-  while (statement.mark(at) === ':' || statement.mark(at) === '=') at += 1;
-  const isPlain = range.to - at === 1 && statement.mark(at) === '';
-  const value = isPlain ? statement.name(at).toLowerCase() : null;
-  return { name, value, valueAt: { first: at, last: range.to - 1 } };
 }

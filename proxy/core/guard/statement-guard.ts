@@ -9,13 +9,22 @@ import {
 import { type KeyChange, keyChangeOf } from './key-change.ts';
 import { ProgramReader, programBodyOf } from './program-reader.ts';
 import type { Refusal } from './refusal.ts';
-import { type Rewrite, rewritesOf } from './rewrites.ts';
+import { rewritesOf } from './rewrites.ts';
 import { clusterAssignments, dumpEdge, hintRefusal, readingChanges } from './setting-rules.ts';
-import { type GuardContext, Statement } from './statement.ts';
+import { type GuardContext, type NotedVariable, Statement } from './statement.ts';
 import { isJudged, judgeStatement } from './statement-rules.ts';
+import {
+  type PlacedRewrite,
+  type PlacedStatement,
+  placed,
+  refusalWithout,
+  type TokenSpan,
+} from './text-edits.ts';
 
 /** How much of one statement is kept. Those that matter show by their beginning what they are. */
 const tokensMax = 4096;
+/** The engine of a table stands behind its columns, of which there may be a thousand. */
+const createTokensMax = 32 * 1024;
 /** The rows of an INSERT begin at these tokens, and are not read. */
 const rowWords: ReadonlySet<string> = new Set(['(', 'values', 'value', 'select', 'set']);
 const semicolon = 0x3b;
@@ -29,12 +38,6 @@ export interface SessionReading extends SqlDialect {
   readonly schema: string;
 }
 
-/** Where a token stands in the text of its command, quotes included. */
-export interface TokenSpan {
-  readonly start: number;
-  readonly end: number;
-}
-
 /** The first key change of a command. */
 export interface FoundKeyChange {
   readonly change: KeyChange;
@@ -43,16 +46,8 @@ export interface FoundKeyChange {
   readonly isFirst: boolean;
 }
 
-/** A statement, and where each of its tokens stands. */
-export interface PlacedStatement {
-  readonly statement: Statement;
-  readonly spans: readonly TokenSpan[];
-}
-
 /** Where the value for a cluster-wide setting stands in its command. */
 export type PlacedSetting = TokenSpan & { readonly name: string };
-
-export type PlacedRewrite = TokenSpan & Pick<Rewrite, 'write'>;
 
 /**
  * Judges the statements of one session by their tokens, as they pass: several in one command, in
@@ -74,7 +69,7 @@ export class StatementGuard {
   #statements = 0;
   #isWhole = false;
   #keyChange: FoundKeyChange | null = null;
-  #definition: PlacedStatement | null = null;
+  #latest: PlacedStatement | null = null;
   #rewrites: PlacedRewrite[] = [];
   #settings: PlacedSetting[] = [];
   /** The refusal of a `SET GLOBAL` that passes only if no other statement follows it. */
@@ -82,9 +77,9 @@ export class StatementGuard {
   /** Reads the stored program that the current statement defines. */
   #program: ProgramReader | null = null;
   #isLoadingDump = false;
-  readonly #sessionTexts = new Map<string, Refusal>();
+  readonly #sessionVariables = new Map<string, NotedVariable>();
   /** A stored program sets its variables only when it runs, so it gets a map of its own. */
-  #texts = this.#sessionTexts;
+  #variables = this.#sessionVariables;
   /** What the server has reported, or has accepted a command for. */
   #known: SessionReading = { ...usualDialect, schema: '' };
   /** What holds if the statements of the current command so far succeed. */
@@ -102,9 +97,9 @@ export class StatementGuard {
     return this.#keyChange;
   }
 
-  /** Null unless the current command is a single CREATE. */
-  get soleDefinition(): PlacedStatement | null {
-    return this.#isWhole && this.#statements === 1 ? this.#definition : null;
+  /** Null unless the current command is one statement, all of which was read. */
+  get soleStatement(): PlacedStatement | null {
+    return this.#isWhole && this.#statements === 1 ? this.#latest : null;
   }
 
   /** What must be replaced in the current command, in the order of its text. */
@@ -135,7 +130,7 @@ export class StatementGuard {
   /** The variables of the session are gone. `collation` names its character set from now on. */
   restart(collation: number): void {
     this.#isLoadingDump = false;
-    this.#sessionTexts.clear();
+    this.#sessionVariables.clear();
     this.learn({ characterSet: doubleByteSetOf(collation), hasAnsiQuotes: false });
   }
 
@@ -193,7 +188,7 @@ export class StatementGuard {
     this.#refusal = null;
     this.#statements = 0;
     this.#keyChange = null;
-    this.#definition = null;
+    this.#latest = null;
     this.#rewrites = [];
     this.#settings = [];
     this.#unlessAlone = null;
@@ -215,7 +210,7 @@ export class StatementGuard {
     if (this.#tokens.length === 0 && this.#program === null) this.#statements += 1;
     this.#tokens.push(token);
     this.#spans.push(span);
-    if (this.#tokens.length >= tokensMax) this.#judgeEarly();
+    if (this.#isFull) this.#judgeEarly();
     const [first] = this.#tokens;
     if (first === undefined || this.#program !== null) return;
     const isInsert = first.text === 'insert' || first.text === 'replace';
@@ -223,8 +218,15 @@ export class StatementGuard {
     else if (isInsert && token.kind !== 'name' && rowWords.has(token.text)) this.#judgeEarly();
   }
 
+  get #isFull(): boolean {
+    return (
+      this.#tokens.length >= (this.#tokens[0]?.text === 'create' ? createTokensMax : tokensMax)
+    );
+  }
+
   #judgeEarly(): void {
     if (!this.#lexer.isSkipping) this.#judge();
+    this.#latest = null;
     // Between two statements there is nothing to skip.
     this.#lexer.isSkipping = this.#tokens.length > 0;
   }
@@ -240,7 +242,7 @@ export class StatementGuard {
 
   #endProgram(): void {
     this.#program = null;
-    this.#texts = this.#sessionTexts;
+    this.#variables = this.#sessionVariables;
   }
 
   /** Reads a text as this session would, without judging it. */
@@ -261,7 +263,7 @@ export class StatementGuard {
       schema: this.#expected.schema,
       dialect: this.#expected,
       isLoadingDump: this.#isLoadingDump,
-      texts: this.#texts,
+      variables: this.#variables,
     };
   }
 
@@ -275,18 +277,22 @@ export class StatementGuard {
     if (this.#noteSettings(statement)) return;
     const bodyAt = programBodyOf(statement);
     if (bodyAt !== null) this.#program = new ProgramReader();
-    this.#refusal = judgeStatement(statement) ?? this.#rewrite(statement, 0);
+    this.#latest = { statement, spans: this.#spans };
+    const refusal = judgeStatement(statement);
+    // A refused statement is rewritten too, because its script may still let it pass.
+    const unrewritten = this.#rewrite(statement, 0);
+    this.#refusal = refusal ?? unrewritten;
     if (this.#refusal !== null) return;
     if (this.#program === null) this.#note(statement);
     else {
-      this.#texts = new Map();
+      this.#variables = new Map();
       this.#judgeProgramPart(this.#program, bodyAt ?? 0);
     }
   }
 
   /** Whether the statement changes cluster-wide settings, and a script can take its place. */
   #noteSettings(statement: Statement): boolean {
-    if (!this.#isWhole || this.#statements > 1 || this.#tokens.length >= tokensMax) return false;
+    if (!this.#isWhole || this.#statements > 1 || this.#isFull) return false;
     this.#settings = clusterAssignments(statement).map(({ name, valueAt }) => ({
       name,
       start: this.#spans[valueAt.first]?.start ?? 0,
@@ -307,12 +313,9 @@ export class StatementGuard {
 
   /** A command that is passed on in pieces cannot be rewritten. `from`: the statement's place. */
   #rewrite(statement: Statement, from: number): Refusal | null {
-    for (const { at, from: first = at, write, otherwise } of rewritesOf(statement)) {
-      const span = this.#spans[from + at];
-      if (!this.#isWhole || span === undefined) return otherwise;
-      const { start } = this.#spans[from + first] ?? span;
-      this.#rewrites.push({ start, end: span.end, write });
-    }
+    const rewrites = rewritesOf(statement);
+    if (!this.#isWhole || rewrites.length === 0) return refusalWithout(rewrites);
+    this.#rewrites.push(...placed(rewrites, this.#spans.slice(from)));
     return null;
   }
 
@@ -322,8 +325,6 @@ export class StatementGuard {
     if (statement.word(0) === 'set') this.#expect(readingChanges(statement));
     const edge = dumpEdge(statement);
     if (edge !== null) this.#isLoadingDump = edge === 'begins';
-    if (statement.word(0) === 'create' && this.#tokens.length < tokensMax)
-      this.#definition = { statement, spans: this.#spans };
     const change = keyChangeOf(statement);
     // After a USE in the same command, the table's name means another table than it does now.
     if (change === null || !this.#isWhole || this.#expected.schema !== this.#known.schema) return;

@@ -1,16 +1,19 @@
 import { type SqlToken, tokensOf, unquoted } from '../../../mysql-bridge/sql/sql-lexer.ts';
 import { accountRefusal, definerRefusal } from './account-rules.ts';
+import { variableRead } from './assignments.ts';
 import { computedRefusal } from './computed-rules.ts';
 import { fixedRefusal, fixedWords } from './fixed-rules.ts';
 import { maintenanceRefusal, maintenanceWords } from './maintenance-rules.ts';
 import { type Refusal, refuse } from './refusal.ts';
 import { grantRefusal, rewritesOf } from './rewrites.ts';
+import { restrictedSetting } from './session-settings.ts';
 import { hintRefusal, settingRefusal } from './setting-rules.ts';
 import { type GuardContext, Statement } from './statement.ts';
 import { tableRefusal, writers } from './table-rules.ts';
+import { refusalWithout } from './text-edits.ts';
 
-/** Variables with refused texts that are remembered in one session. */
-const textsMax = 100;
+/** How many user variables are remembered in one session. */
+const variablesMax = 100;
 
 type Rule = (statement: Statement) => Refusal | null;
 
@@ -54,7 +57,7 @@ function judgeText(text: string, context: GuardContext): Refusal | null {
     ofHint ??= hintRefusal(hint, context);
   });
   const statement = new Statement(tokens, context);
-  return judgeStatement(statement) ?? ofHint ?? rewritesOf(statement)[0]?.otherwise ?? null;
+  return judgeStatement(statement) ?? ofHint ?? refusalWithout(rewritesOf(statement));
 }
 
 function firstOf(list: readonly Rule[], statement: Statement): Refusal | null {
@@ -68,15 +71,15 @@ function firstOf(list: readonly Rule[], statement: Statement): Refusal | null {
 function setRefusal(statement: Statement): Refusal | null {
   const isAboutAccount = /^(?:password|default)$/.test(statement.word(1));
   if (isAboutAccount) return accountRefusal(statement);
-  rememberTexts(statement);
+  noteVariables(statement);
   return settingRefusal(statement);
 }
 
 /**
  * `SET @sql = '…'`, and texts put together there: what they say is judged now, and refused where
- * they are prepared.
+ * they are prepared. `SET @old = @@setting` is remembered too.
  */
-function rememberTexts(statement: Statement): void {
+function noteVariables(statement: Statement): void {
   const { tokens, context } = statement;
   const begins = statement.listed({ from: 1, to: tokens.length });
   for (const [index, from] of begins.entries()) {
@@ -86,8 +89,12 @@ function rememberTexts(statement: Statement): void {
       .map((text) => judgeText(text, context))
       .find((found) => found !== null);
     const name = statement.name(from + 1).toLowerCase();
-    if (refusal === undefined) context.texts.delete(name);
-    else if (context.texts.size < textsMax) context.texts.set(name, refusal);
+    const last = (begins[index + 1] ?? tokens.length + 1) - 2;
+    const saved = restrictedSetting(variableRead(statement, { first: valueAt, last }) ?? '');
+    context.variables.delete(name);
+    if (context.variables.size >= variablesMax) continue;
+    if (refusal !== undefined) context.variables.set(name, { refusal });
+    else if (saved !== undefined) context.variables.set(name, { savedSetting: saved.name });
   }
 }
 
@@ -142,7 +149,7 @@ function behindWith(statement: Statement): Refusal | null {
 function preparedRefusal(statement: Statement): Refusal | null {
   const at = statement.find(1, 'from') + 1;
   if (statement.mark(at) !== '@') return textRefusal(statement, at);
-  return statement.context.texts.get(statement.name(at + 1).toLowerCase()) ?? null;
+  return statement.context.variables.get(statement.name(at + 1).toLowerCase())?.refusal ?? null;
 }
 
 /**

@@ -13,11 +13,15 @@ export interface GuardContext {
   readonly reservedUsers: readonly string[];
   /** A file of mysqldump is being loaded. */
   readonly isLoadingDump: boolean;
-  /**
-   * The user's variables that hold what would be refused, by name: kept up by the rules for SET,
-   * asked by that for PREPARE.
-   */
-  readonly texts: Map<string, Refusal>;
+  /** The user variables that matter to a rule, by name. The rule for SET keeps them up to date. */
+  readonly variables: Map<string, NotedVariable>;
+}
+
+export interface NotedVariable {
+  /** The variable holds SQL that must not be prepared. */
+  readonly refusal?: Refusal;
+  /** It holds the value of this restricted setting. */
+  readonly savedSetting?: string;
 }
 
 export interface TableReference {

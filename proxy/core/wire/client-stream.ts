@@ -1,4 +1,4 @@
-import { concatBytes } from '../../../base/bytes.ts';
+import { concatBytes, fromLatin1 } from '../../../base/bytes.ts';
 import { hasText, statementHeadBytesMax } from '../guard/command-guard.ts';
 import { namesStatement } from './command-table.ts';
 import { type Run, WireCutter } from './wire-cutter.ts';
@@ -11,6 +11,15 @@ function isReadWhole(code: number): boolean {
   return hasText(code) || namesStatement(code);
 }
 
+/** A schema file may be sent as one command, and only a whole command can be rewritten. */
+const schemaBytesMax = 1024 * 1024;
+
+function beginsSchema({ bytes, code, isLast, length }: Run): boolean {
+  if (isLast || !hasText(code) || length > schemaBytesMax) return false;
+  const head = fromLatin1(bytes.subarray(0, statementHeadBytesMax));
+  return /(?:create|alter|temporary)\s+table\b/i.test(head);
+}
+
 /** What a client has sent and its session has not taken yet. */
 export class ClientStream {
   readonly #cutter: WireCutter;
@@ -20,6 +29,8 @@ export class ClientStream {
   #command: Uint8Array[] | null = null;
   #commandBytes = 0;
   #isCommandWhole = true;
+  /** The size of the next command if all of it is waited for; otherwise 0. */
+  #awaitedBytes = 0;
 
   constructor(queuedBytesMax: number) {
     this.#queuedBytesMax = queuedBytesMax;
@@ -40,8 +51,17 @@ export class ClientStream {
 
   /** Where a command begins, the first run has as much of a statement as it is judged by. */
   next(place: { readonly beginsCommand: boolean }): Run | null {
+    if (this.#cutter.queuedBytes < this.#awaitedBytes) return null;
+    if (this.#awaitedBytes > 0) this.#cutter.join();
+    this.#awaitedBytes = 0;
     const run = this.#cutter.next((head) => !place.beginsCommand || !isReadWhole(head[0] ?? -1));
-    if (run !== null) this.#keep(run, place.beginsCommand);
+    if (run === null) return null;
+    if (place.beginsCommand && beginsSchema(run)) {
+      this.#cutter.rewind([run.bytes]);
+      this.#awaitedBytes = run.headerBytes + run.length;
+      return this.next(place);
+    }
+    this.#keep(run, place.beginsCommand);
     return run;
   }
 
@@ -76,7 +96,7 @@ export class ClientStream {
    * Whether the client, which may send too far ahead, is to be read from now on; null: as it is.
    */
   balance(): boolean | null {
-    const isFull = this.#cutter.queuedBytes > this.#queuedBytesMax;
+    const isFull = this.#cutter.queuedBytes > Math.max(this.#queuedBytesMax, this.#awaitedBytes);
     if (isFull === this.#isPaused) return null;
     this.#isPaused = isFull;
     return !isFull;
@@ -84,5 +104,6 @@ export class ClientStream {
 
   clear(): void {
     this.#cutter.clear();
+    this.#awaitedBytes = 0;
   }
 }

@@ -66,6 +66,11 @@ export class WireCutter {
     this.#isInside = false;
   }
 
+  /** Joins what is queued, so that the next run is a whole packet if all of it has arrived. */
+  join(): void {
+    this.#queue = [concatBytes(this.#queue)];
+  }
+
   clear(): void {
     this.#queue = [];
     this.#queuedBytes = 0;

@@ -153,7 +153,8 @@ async function otherEngine(strike: Strike, leader: ServingLeader): Promise<Struc
   await session.query(engineDatabase);
   return await refused(strike, {
     session,
-    statements: engines,
+    // The proxy turns the engines that store rows into InnoDB.
+    statements: engines.filter((text) => text.endsWith('BLACKHOLE')),
     errno: disabledEngine,
     detail: `tables of other engines are refused by ${leader.id}`,
   });

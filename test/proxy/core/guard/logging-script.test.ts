@@ -40,8 +40,8 @@ function ownStatements(
   answers: Readonly<Record<string, readonly string[]>>,
 ): readonly string[] {
   const guard = guardAfter(sql);
-  if (guard.soleDefinition === null) return [];
-  const { statement, spans } = guard.soleDefinition;
+  if (guard.soleStatement === null) return [];
+  const { statement, spans } = guard.soleStatement;
   const script = loggingScriptOf(statement, (from, to) =>
     sql.slice(spans[from]?.start, spans[to - 1]?.end),
   )?.();

@@ -1,0 +1,163 @@
+import { latin1 } from '../../../base/bytes.ts';
+import { SqlLexer, type SqlToken } from '../../../mysql-bridge/sql/sql-lexer.ts';
+import { Statement } from './statement.ts';
+import { placed, type Rewrite, replacing, rewritten, type TokenSpan } from './text-edits.ts';
+
+// Turns the definition of a table of another engine into that of an InnoDB table. MySQL can
+// substitute an engine by itself, but only without the SQL mode NO_ENGINE_SUBSTITUTION. It then
+// logs the client's text, from which an external replica would create a MyISAM table.
+
+/** The engines that store rows. MySQL refuses the others, such as BLACKHOLE and MERGE. */
+export const convertedEngines: RegExp = /^(?:archive|csv|heap|memory|myisam)$/i;
+
+/** InnoDB refuses these options of other engines, or takes them as an order to compress. */
+const neutralValues: ReadonlyMap<string, string> = new Map([
+  ['row_format', 'DEFAULT'],
+  ['key_block_size', '0'],
+]);
+const keyWords = /^(?:constraint|foreign|index|key|primary|unique)$/;
+/** A column's name follows these words in an ALTER TABLE. */
+const beforeColumn = /^(?:add|change|column|drop|modify)$/;
+
+export interface EngineConversion {
+  readonly rewrites: readonly Rewrite[];
+  /** At most 128 characters. */
+  readonly warning: string;
+}
+
+/** The tokens of a column, key or constraint, up to but not including `to`. */
+interface Element {
+  readonly from: number;
+  readonly to: number;
+}
+
+/** Null unless the statement is a CREATE TABLE or ALTER TABLE that names a converted engine. */
+export function engineConversion(statement: Statement): EngineConversion | null {
+  if (!/^(?:create|alter)$/.test(statement.word(0)) || statement.kind !== 'table') return null;
+  const engines = optionValues(statement, 'engine').filter((at) =>
+    convertedEngines.test(statement.name(at)),
+  );
+  if (engines.length === 0) return null;
+  const replace = (at: number, text: string): readonly Rewrite[] =>
+    replacing({ first: at, last: at }, statement.word(at) === '' ? ` ${text} ` : text);
+  const elements = elementsOf(statement);
+  const addedKey = autoIncrementKey(statement, elements);
+  const rewrites = [
+    ...engines.flatMap((at) => replace(at, 'InnoDB')),
+    ...[...neutralValues].flatMap(([option, value]) =>
+      optionValues(statement, option).flatMap((at) => replace(at, value)),
+    ),
+    ...elements.flatMap((element) => foreignKeyAsIndex(statement, element)),
+    ...addedKey,
+  ];
+  const remark =
+    addedKey.length === 0
+      ? ', because binraft replicates no other engine'
+      : '; AUTO_INCREMENT counts for the whole table, not for each group of rows';
+  return { rewrites, warning: `Using storage engine InnoDB for this table${remark}` };
+}
+
+/** Converts the table in `PREPARE name FROM 'text'`. */
+export function preparedEngineRewrites(statement: Statement): readonly Rewrite[] {
+  const at = 3;
+  const { context, tokens } = statement;
+  const isOneString = tokens.length === at + 1 && /^(?:text|either)$/.test(tokens[at]?.kind ?? '');
+  // In a double-byte character set, the second byte of a character may look like a backslash.
+  if (!isOneString || context.dialect.characterSet !== null) return [];
+  if (!/table[\s\S]+engine/i.test(statement.name(at))) return [];
+  return [{ at, write: (literal) => convertedLiteral(literal, statement), otherwise: null }];
+}
+
+function convertedLiteral(literal: string, { context }: Statement): string {
+  const quote = literal.charAt(0);
+  const escaped = context.dialect.hasEscapes ? '\\\\.|' : '';
+  // Each match is one character of the string's value.
+  const characters = [
+    ...literal.slice(1, -1).matchAll(new RegExp(`${escaped}${quote}{2}|.`, 'gs')),
+  ];
+  const value = characters.map(([text]) => (/^\\[nrt]$/.test(text) ? '\n' : text.slice(-1)));
+  const offsetOf = (at: number): number => 1 + (characters[at]?.index ?? literal.length - 2);
+  const tokens: SqlToken[] = [];
+  const spans: TokenSpan[] = [];
+  const lexer = new SqlLexer((token, start, end) => {
+    tokens.push(token);
+    spans.push({ start: offsetOf(start), end: offsetOf(end) });
+  });
+  lexer.dialect = context.dialect;
+  lexer.push(latin1(value.join('')));
+  lexer.end();
+  const rewrites = engineConversion(new Statement(tokens, context))?.rewrites ?? [];
+  return rewritten(literal, placed(rewrites, spans));
+}
+
+/** The places of an option's values, for the table and its partitions. */
+function optionValues(statement: Statement, option: string): readonly number[] {
+  const { behindObject, tokens } = statement;
+  const queryAt = tokens.findIndex(
+    (_, at) => at >= behindObject && /^(?:select|table)$/.test(statement.word(at)),
+  );
+  const end = queryAt === -1 ? tokens.length : queryAt;
+  const partitionsAt = statement.find(behindObject, 'partition');
+  const places: number[] = [];
+  for (let at = behindObject; at < end; ) {
+    if (statement.word(at) === option && !beforeColumn.test(statement.word(at - 1)))
+      places.push(at + (statement.mark(at + 1) === '=' ? 2 : 1));
+    at = statement.mark(at) === '(' && at < partitionsAt ? statement.behindBrackets(at) : at + 1;
+  }
+  return places.filter((at) => statement.name(at) !== '');
+}
+
+function elementsOf(statement: Statement): readonly Element[] {
+  const open = statement.behindObject;
+  if (statement.mark(open) !== '(') return [];
+  const behind = statement.behindBrackets(open);
+  const starts = statement.listed({ from: open + 1, to: behind - 1 });
+  return starts.map((from, index) => ({ from, to: (starts[index + 1] ?? behind) - 1 }));
+}
+
+/** The place of one of these keywords in an element, outside of brackets; null if there is none. */
+function findIn(statement: Statement, { from, to }: Element, ...words: string[]): number | null {
+  const part = new Statement(statement.tokens.slice(from, to), statement.context);
+  const at = from + part.find(0, ...words);
+  return at < to ? at : null;
+}
+
+/** Other engines ignore a foreign key, apart from its index. InnoDB would enforce it. */
+function foreignKeyAsIndex(statement: Statement, element: Element): readonly Rewrite[] {
+  const references = findIn(statement, element, 'references');
+  if (references === null) return [];
+  const removal = replacing({ first: references, last: element.to - 1 }, '');
+  const foreign = findIn(statement, element, 'foreign');
+  if (foreign === null) return removal;
+  // `CONSTRAINT name FOREIGN KEY other (` becomes `KEY name (`, as MySQL names the index.
+  const hasName = foreign === element.from + 2;
+  const head = hasName
+    ? [
+        ...replacing({ first: element.from, last: element.from }, 'KEY'),
+        ...replacing({ first: foreign, last: bracketIn(statement, element) - 1 }, ''),
+      ]
+    : replacing({ first: element.from, last: foreign }, '');
+  return [...head, ...removal];
+}
+
+/** InnoDB needs a key that begins with the AUTO_INCREMENT column. For MyISAM, any key will do. */
+function autoIncrementKey(statement: Statement, elements: readonly Element[]): readonly Rewrite[] {
+  const column = elements.find(
+    ({ from, to }) => findIn(statement, { from: from + 1, to }, 'auto_increment') !== null,
+  );
+  if (column === undefined || findIn(statement, column, 'key', 'unique') !== null) return [];
+  const name = statement.name(column.from);
+  const positions = elements
+    .filter((one) => keyWords.test(statement.word(one.from)))
+    .map((key) => statement.listed({ from: bracketIn(statement, key) + 1, to: key.to }))
+    .map((parts) => parts.findIndex((at) => statement.name(at) === name));
+  const isOnlyLater = !positions.includes(0) && positions.some((position) => position > 0);
+  if (!isOnlyLater) return [];
+  return [{ at: column.from, write: (written) => `KEY (${written}), ${written}`, otherwise: null }];
+}
+
+function bracketIn(statement: Statement, { from, to }: Element): number {
+  let at = from;
+  while (at < to && statement.mark(at) !== '(') at += 1;
+  return at;
+}
