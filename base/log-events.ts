@@ -48,7 +48,11 @@ export const logEvents = {
   warn: {
     abdicating:
       'This leader is giving up leadership, for example because its MySQL failed. A failover follows.',
+    'account-settings-restored':
+      'The limits of `account` were changed together with its password, and not by an administrator. The primary restored them.',
     'accounts-not-read': "The proxy could not read a user's accounts from MySQL during a login.",
+    'administrator-locked':
+      'The account `user` is locked or dropped in MySQL, so the admin, binlog and gRPC ports refuse its password.',
     'app-account-failed':
       'The primary could not create or update an account that `node.yaml` names. It retries.',
     'applier-retries':
@@ -56,6 +60,10 @@ export const logEvents = {
     'applier-stands-still':
       "Replication stopped: this node's MySQL cannot apply the transaction `gtid`. `binraft status` says what to do.",
     'applier-unknown': 'The node could not read the replication status of its MySQL.',
+    'consumer-refused':
+      'The binlog or gRPC port refused the login of `user` from `address`, for this `reason`.',
+    'login-refused':
+      'The login of `user` from `address` failed because of how binraft treats the hosts of accounts. `reason` says what to change.',
     'transaction-replaced':
       'As an operator has decided, this node applies `statements` other statements in place of the transaction `gtid`. With none, the transaction is skipped.',
     'binlog-cut':
@@ -180,13 +188,17 @@ export const logEvents = {
       'During a MySQL upgrade, this primary tried a switchover to `target`, because an older MySQL cannot replicate from a newer one.',
     'verification-failed':
       'The verification of DDL and account statements, or saving its progress, failed. The node tries again.',
-    'wrong-password': 'The admin port received a wrong password from `address`.',
+    'wrong-password': 'The admin or gRPC port received a wrong password from `address`.',
   },
   info: {
+    'administrator-unlocked':
+      'The admin, binlog and gRPC ports accept the password of `user` again.',
     'applier-goes-on': 'Replication resumed: the transaction at which it had stopped is applied.',
     backup: 'A line of output from the backup process of this node, in `text`.',
     'certificates-renewed':
       'The node renewed its certificates, because they were due or their files or the cluster secret changed.',
+    'consumer-ended':
+      'The node ended the session of `user` from `client` at the binlog or gRPC port, for this `reason`.',
     'drain-before-stop':
       'The node drained itself before shutting down. `reason` says whether it still led or ran commands.',
     'event-resumed':
