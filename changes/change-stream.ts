@@ -1,4 +1,5 @@
 import type { GtidSet } from '../mysql-bridge/binlog/gtid-set.ts';
+import type { ReadScope } from '../mysql-bridge/consumers/read-scope.ts';
 import { isConsumerName } from '../mysql-bridge/source/consumer-place.ts';
 import type { ChangeBatch } from './batcher.ts';
 import { copyTables } from './copy/initial-copy.ts';
@@ -30,6 +31,8 @@ export interface ClusterAccess extends TurnOptions {
   readonly binlog: NodePorts;
   /** For an initial copy; see `CopyAccess`. Null if there is no account for it. */
   readonly primary: NodePorts | null;
+  /** The tables that the consumer may read, if those are fewer than the accounts above may. */
+  readonly scope?: ReadScope | null;
 }
 
 /** The stream of one consumer. Rejects with a ChangesError, or with the reason of the signal. */
@@ -42,7 +45,8 @@ export async function* streamChanges(
     const message = `the name ${JSON.stringify(name.slice(0, 80))} must be 1 to 64 letters, digits, dots, dashes and underscores`;
     throw new ChangesError('CHANGES_BAD_REQUEST', message);
   }
-  const wanted = { tables: new TableChoice(request.tables), eventBytesMax, isGrouped };
+  const tables = new TableChoice(request.tables, false, cluster.scope);
+  const wanted = { tables, eventBytesMax, isGrouped };
   const access = { ...cluster, name };
   let after: GtidSet;
   if (request.cursor !== '') after = parseCursor(request.cursor);

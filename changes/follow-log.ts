@@ -107,7 +107,7 @@ function openDump(endpoint: NodeEndpoint, { binlog, name, clock }: LogAccess): P
   const digest = hash('sha256', `binraft consumer ${name || randomUUID()}`, 'buffer');
   return DumpClient.open({
     endpoint,
-    account: binlog.account,
+    account: endpoint.account ?? binlog.account,
     serverId: digest.readUInt32BE(16) || 1,
     replicaUuid: decodeServerUuid(digest.subarray(0, 16)),
     consumer: name,

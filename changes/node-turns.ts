@@ -8,7 +8,10 @@ import { ErrorNumber } from '../mysql-bridge/protocol/constants.ts';
 import type { InternalAccount } from '../mysql-bridge/server/mysql-server.ts';
 import { ChangesError } from './errors.ts';
 
-export type NodeEndpoint = Extract<MySqlEndpoint, { readonly kind: 'tcp' }>;
+export type NodeEndpoint = Extract<MySqlEndpoint, { readonly kind: 'tcp' }> & {
+  /** The account for this binlog port, if it is not the one for all ports. */
+  readonly account?: InternalAccount;
+};
 
 /** A kind of port on the nodes, and the account to use there. */
 export interface NodePorts {
@@ -121,7 +124,7 @@ export class NodeTurns {
  */
 function refusalOf(error: OperationalError): ChangesError | null {
   if (codeOf(error) === 'MYSQL_ACCESS_DENIED') {
-    const message = `${error.message}; use the account binlog or administrator, with its password`;
+    const message = `${error.message}; use binlog, administrator or an account with REPLICATION SLAVE, and its password`;
     return new ChangesError('CHANGES_ACCESS_DENIED', message, error);
   }
   const number = error instanceof MySqlConnectionError ? error.serverErrorNumber : null;

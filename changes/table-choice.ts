@@ -1,3 +1,4 @@
+import { isInScope, type ReadScope } from '../mysql-bridge/consumers/read-scope.ts';
 import { ChangesError } from './errors.ts';
 
 /** The server's own schemas. `mysql` holds the hashes of passwords. */
@@ -10,14 +11,20 @@ export const hiddenSchemas: readonly string[] = [
 
 const namesMax = 1000;
 
-/** The tables that a consumer has asked for. */
+type SchemaAndTable = readonly [schema: string, table: string];
+
+/** The tables that a consumer has asked for, as far as its account may read them. */
 export class TableChoice {
   /** Each is `schema` or `schema.table`. None means all tables. */
   readonly names: readonly string[];
   readonly #isLowerCase: boolean;
+  readonly #scope: ReadScope | null;
 
-  /** `isLowerCase`: the server has `lower_case_table_names`. Throws CHANGES_BAD_REQUEST. */
-  constructor(names: readonly string[], isLowerCase = false) {
+  /**
+   * `isLowerCase`: the server has `lower_case_table_names`. Without a `scope`, every table may be
+   * read. Throws CHANGES_BAD_REQUEST.
+   */
+  constructor(names: readonly string[], isLowerCase = false, scope: ReadScope | null = null) {
     if (names.length > namesMax)
       throw badRequest(`${names.length} tables are named, and at most ${namesMax} may be`);
     for (const name of names) {
@@ -28,6 +35,16 @@ export class TableChoice {
     }
     this.#isLowerCase = isLowerCase;
     this.names = names.map((name) => this.stored(name));
+    this.#scope = scope;
+  }
+
+  /** Whether the privileges of an account limit the choice. */
+  get isRestricted(): boolean {
+    return this.#scope !== null;
+  }
+
+  withLowerCase(isLowerCase: boolean): TableChoice {
+    return new TableChoice(this.names, isLowerCase, this.#scope);
   }
 
   /** The name of a table or schema as the server stores it, which is how row events spell it. */
@@ -37,16 +54,55 @@ export class TableChoice {
     return Array.from(name, (character) => character.toLowerCase().charAt(0)).join('');
   }
 
+  /** Whether the consumer gets this table. An empty `table` stands for the whole schema. */
   has(schema: string, table: string): boolean {
-    if (hiddenSchemas.includes(schema)) return false;
     const { names } = this;
-    return names.length === 0 || names.includes(schema) || names.includes(`${schema}.${table}`);
+    const isAskedFor =
+      names.length === 0 || names.includes(schema) || names.includes(`${schema}.${table}`);
+    return isAskedFor && this.mayRead(schema, table);
   }
 
-  /** Whether any table of this schema is chosen. */
-  touches(schema: string): boolean {
-    return this.has(schema, '') || this.names.some((name) => name.startsWith(`${schema}.`));
+  /** Whether the consumer may read this table, even if it has not asked for it. */
+  mayRead(schema: string, table: string): boolean {
+    if (hiddenSchemas.includes(schema)) return false;
+    return this.#scope === null || isInScope(this.#scope, schema, table);
   }
+
+  /** Whether the consumer gets any table of this schema. */
+  touches(schema: string): boolean {
+    if (this.has(schema, '')) return true;
+    return this.#mentioned().some((one) => one[0] === schema && this.has(...one));
+  }
+
+  /** The first of `names` of which the account may read nothing. */
+  firstForbidden(): string | undefined {
+    const { schemas = [], tables = [] } = this.#scope ?? {};
+    const granted = new Set([...schemas, ...tables.map(([schema]) => schema)]);
+    return this.names.find(
+      (name) => !(granted.has(name) || readingsOf(name).some((one) => this.mayRead(...one))),
+    );
+  }
+
+  /** Whether this choice has every table that the other one has, now or in the future. */
+  includes(other: TableChoice): boolean {
+    const anyOtherTable: SchemaAndTable = ['', ''];
+    const samples = [anyOtherTable, ...this.#mentioned(), ...other.#mentioned()];
+    return samples.every((one) => this.has(...one) || !other.has(...one));
+  }
+
+  /** The schemas and tables that the request or the privileges name. */
+  #mentioned(): readonly SchemaAndTable[] {
+    const { revokedSchemas = [], schemas = [], tables = [] } = this.#scope ?? {};
+    const whole = [...revokedSchemas, ...schemas].map((schema): SchemaAndTable => [schema, '']);
+    return [...this.names.flatMap(readingsOf), ...whole, ...tables];
+  }
+}
+
+/** The name of a schema or a table may itself contain a dot. */
+function readingsOf(name: string): readonly SchemaAndTable[] {
+  const dots = Array.from(name.matchAll(/\./g), ({ index }) => index);
+  if (dots.length === 0) return [[name, '']];
+  return dots.map((at) => [name.slice(0, at), name.slice(at + 1)]);
 }
 
 function badRequest(message: string): ChangesError {

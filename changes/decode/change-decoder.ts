@@ -18,7 +18,7 @@ import { type ChangeBatch, ChangeBatcher } from '../batcher.ts';
 import { cursorText } from '../cursor.ts';
 import { RowEnvelope, statementEvent, tableFields } from '../envelope.ts';
 import { ChangesError, notDecodable } from '../errors.ts';
-import { TableChoice } from '../table-choice.ts';
+import type { TableChoice } from '../table-choice.ts';
 import { CurrentRows } from './current-rows.ts';
 import { type ImageColumn, imageColumnsOf, RowImages } from './row-images.ts';
 import { schemaChangeOf } from './statements.ts';
@@ -96,7 +96,7 @@ export class ChangeDecoder {
 
   /** The next events come from a new dump, which sends an unfinished transaction again. */
   restart({ hasLowerCaseNames }: { readonly hasLowerCaseNames: boolean }): void {
-    this.#choice = new TableChoice(this.#choice.names, hasLowerCaseNames);
+    this.#choice = this.#choice.withLowerCase(hasLowerCaseNames);
     this.#boundaries = new TransactionBoundaries();
   }
 
