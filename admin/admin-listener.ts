@@ -1,11 +1,9 @@
 import { createServer as createHttpServer, type RequestListener, type Server } from 'node:http';
 import { createServer as createHttpsServer } from 'node:https';
 import { createServer, type Server as Listener, type Socket } from 'node:net';
-import { scaledDeadline } from '../base/deadline.ts';
+import type { PendingLogins } from '../base/pending-logins.ts';
 import { beginsTls } from '../base/tls-acceptor.ts';
 import { type AdminTls, nodesServerName } from './admin-tls.ts';
-
-const greetingTimeoutMs = scaledDeadline(10_000);
 
 /** One port for HTTP with and without TLS: the first byte of a connection tells which it is. */
 export class AdminListener {
@@ -17,14 +15,15 @@ export class AdminListener {
   #shown: AdminTls['identity'];
   readonly #sockets = new Set<Socket>();
 
-  constructor(handler: RequestListener, tls: AdminTls | null) {
+  constructor(handler: RequestListener, tls: AdminTls | null, pending: PendingLogins) {
     this.#plain = createHttpServer(handler);
     this.#tls = tls;
     this.#shown = tls?.identity ?? null;
     this.#secure = tls && createHttpsServer(httpsOptions(tls), handler);
-    this.#listener = createServer({ allowHalfOpen: true, noDelay: true }, (socket) =>
-      this.#connected(socket),
-    );
+    this.#listener = createServer({ allowHalfOpen: true, noDelay: true }, (socket) => {
+      pending.add(socket);
+      this.#connected(socket);
+    });
   }
 
   async open(at: { readonly host: string; readonly port: number }): Promise<void> {
@@ -46,11 +45,8 @@ export class AdminListener {
     socket.once('close', () => this.#sockets.delete(socket));
     const hangUp = (): void => void socket.destroy();
     socket.on('error', hangUp);
-    socket.setTimeout(greetingTimeoutMs, hangUp);
     socket.once('end', hangUp);
     socket.once('data', (bytes: Buffer) => {
-      socket.setTimeout(0, hangUp);
-      socket.off('timeout', hangUp);
       socket.off('end', hangUp);
       socket.pause();
       socket.unshift(bytes);
@@ -79,7 +75,6 @@ function httpsOptions(tls: AdminTls): Parameters<typeof createHttpsServer>[0] {
     ca: [...tls.authorities],
     minVersion: 'TLSv1.2',
     rejectUnauthorized: false,
-    handshakeTimeout: greetingTimeoutMs,
     SNICallback: (name, found) => {
       if (name === nodesServerName) forNodes?.(name, found);
       else found(null);

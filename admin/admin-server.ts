@@ -2,6 +2,7 @@ import Fastify, { type FastifyError, type FastifyInstance } from 'fastify';
 import { codeOf } from '../base/errors.ts';
 import { FatalError } from '../base/fatal.ts';
 import { addressText } from '../base/host.ts';
+import { PendingLogins } from '../base/pending-logins.ts';
 import { AdminListener } from './admin-listener.ts';
 import { type AdminAccess, RequestGuard } from './request-guard.ts';
 import { recordRequests } from './request-record.ts';
@@ -19,6 +20,7 @@ const defaultBodyBytesMax = 16 * 1024;
 export class AdminServer {
   readonly #options: AdminServerOptions;
   readonly #http: FastifyInstance;
+  readonly #pending: PendingLogins;
   #listener: AdminListener | null = null;
 
   constructor(options: AdminServerOptions) {
@@ -28,7 +30,8 @@ export class AdminServer {
     // A browser lets a page of another site send plain text without asking for permission.
     this.#http.removeContentTypeParser('text/plain');
     const names = members.map(({ host }) => host);
-    const guard = new RequestGuard(access, { names, clock, logger });
+    this.#pending = new PendingLogins(clock);
+    const guard = new RequestGuard(access, { names, pending: this.#pending, clock, logger });
     const served: string[] = [];
     this.#handleErrors(served);
     recordRequests(this.#http, guard, logger);
@@ -44,7 +47,7 @@ export class AdminServer {
   async open(): Promise<void> {
     const { host, port } = this.#options.listen;
     await this.#http.ready();
-    this.#listener = new AdminListener(this.#http.routing, this.#options.access.tls);
+    this.#listener = new AdminListener(this.#http.routing, this.#options.access.tls, this.#pending);
     try {
       await this.#listener.open({ host, port });
     } catch (cause) {

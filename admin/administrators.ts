@@ -12,13 +12,15 @@ export interface AdministratorsOptions {
   readonly passwords?: () => readonly string[];
   /** Of people, as `accounts.administrator` has it now; null: there is none. */
   readonly account: () => { readonly user: string; readonly password: string } | null;
+  /** Whether that account is locked or dropped in MySQL, as far as this node knows. */
+  readonly isLocked?: (() => boolean) | undefined;
   readonly clock: Pick<Clock, 'monotonicMs'>;
   readonly logger: Logger;
 }
 
 /** What the `Authorization` of a request is worth. */
 export type Credentials =
-  | { readonly kind: 'cluster-secret' | 'account' | 'none' | 'wrong' }
+  | { readonly kind: 'cluster-secret' | 'account' | 'locked' | 'none' | 'wrong' }
   /** Too many were wrong: it was not looked at. */
   | { readonly kind: 'too-many'; readonly waitMs: number };
 
@@ -29,6 +31,7 @@ export type Credentials =
 export class Administrators {
   readonly #passwords: () => readonly string[];
   readonly #account: AdministratorsOptions['account'];
+  readonly #isLocked: AdministratorsOptions['isLocked'];
   readonly #wrongTries: WrongTries;
   readonly #logger: Logger;
 
@@ -36,6 +39,7 @@ export class Administrators {
     const { password, passwords = () => [password], account, clock, logger } = options;
     this.#passwords = passwords;
     this.#account = account;
+    this.#isLocked = options.isLocked;
     this.#wrongTries = new WrongTries(clock);
     this.#logger = logger;
   }
@@ -54,7 +58,8 @@ export class Administrators {
     const waitMs = this.#wrongTries.waitMs(address);
     if (waitMs > 0) return { kind: 'too-many', waitMs };
     const expected = digestOf(`${account.user}:${account.password}`);
-    if (timingSafeEqual(digestOf(login), expected)) return { kind: 'account' };
+    if (timingSafeEqual(digestOf(login), expected))
+      return { kind: this.#isLocked?.() === true ? 'locked' : 'account' };
     this.#wrongTries.add(address);
     this.#logger.warn('wrong-password', { address });
     return { kind: 'wrong' };

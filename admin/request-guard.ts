@@ -1,7 +1,10 @@
+import type { Socket } from 'node:net';
 import { hostname } from 'node:os';
 import { TLSSocket } from 'node:tls';
 import type { FastifyReply, FastifyRequest, onRequestHookHandler } from 'fastify';
+import type { Clock } from '../base/clock.ts';
 import { plainAddress } from '../base/ip-address.ts';
+import type { PendingLogins } from '../base/pending-logins.ts';
 import { Administrators, type AdministratorsOptions, type Credentials } from './administrators.ts';
 import type { PeerAccess } from './client/peer-request.ts';
 import {
@@ -14,7 +17,7 @@ import {
 /** Whom the admin port answers. */
 export interface AdminAccess
   extends PeerAccess,
-    Pick<AdministratorsOptions, 'account' | 'passwords'> {
+    Pick<AdministratorsOptions, 'account' | 'isLocked' | 'passwords'> {
   /** Who may read without a password: everybody, or who is on this machine. */
   readonly openReads: 'everywhere' | 'loopback';
   /**
@@ -30,33 +33,70 @@ export interface AdminAccess
  */
 export type RouteAccess = 'public' | 'read' | 'administrator' | 'transfer' | 'node';
 
+const recheckMs = 500;
+
 /** Lets a request pass to its route, or refuses it before its body is read. */
 export class RequestGuard {
   readonly #access: AdminAccess;
   readonly #administrators: Administrators;
   readonly #names: readonly string[];
+  readonly #pending: PendingLogins;
+  readonly #clock: Clock;
 
   /** `names`: what other nodes know this port by. */
   constructor(
     access: AdminAccess,
-    options: Pick<AdministratorsOptions, 'clock' | 'logger'> & {
+    options: Pick<AdministratorsOptions, 'logger'> & {
+      readonly clock: Clock;
+      readonly pending: PendingLogins;
       readonly names: readonly string[];
     },
   ) {
     this.#access = access;
     this.#administrators = new Administrators({ ...access, ...options });
     this.#names = [...options.names, 'localhost', hostname()];
+    this.#pending = options.pending;
+    this.#clock = options.clock;
   }
 
   for(purpose: RouteAccess): onRequestHookHandler {
     return (request, reply, pass) => {
       if (request.method === 'POST' && isFromOtherSite(request.headers)) return refuseSite(reply);
-      if (purpose === 'public' || this.#isOpen(purpose, originOf(request))) return pass();
+      if (purpose === 'public' || this.#isOpen(purpose, originOf(request))) {
+        this.#serveWithoutLogin(request, reply);
+        return pass();
+      }
       const credentials = this.#judge(request);
-      const isAdmitted = credentials.kind === 'account' && purpose !== 'node';
-      if (isAdmitted || credentials.kind === 'cluster-secret') return pass();
-      refuse(reply, purpose, credentials);
+      const isAccount = credentials.kind === 'account' && purpose !== 'node';
+      if (!isAccount && credentials.kind !== 'cluster-secret')
+        return refuse(reply, purpose, credentials);
+      this.#pending.loggedIn(request.socket);
+      if (isAccount) this.#endWithAccess(reply);
+      pass();
     };
+  }
+
+  /** The answer may be an endless stream. Afterwards the next request has its own deadline. */
+  #serveWithoutLogin({ socket }: FastifyRequest, reply: FastifyReply): void {
+    if (this.#hasNodeCertificate(socket)) this.#pending.loggedIn(socket);
+    this.#pending.suspendDeadline(socket);
+    reply.raw.once('close', () => this.#pending.restartDeadline(socket));
+  }
+
+  /** Cuts an answer that still runs when the account is locked or gets a new password. */
+  #endWithAccess({ raw, request }: FastifyReply): void {
+    const { account, isLocked } = this.#access;
+    const { socket } = request;
+    const password = account()?.password;
+    const stop = this.#clock.every(recheckMs, () => {
+      if (isLocked?.() === true || account()?.password !== password) socket.destroy();
+      if (socket.destroyed) stop();
+    });
+    raw.once('close', stop);
+  }
+
+  #hasNodeCertificate(socket: Socket): boolean {
+    return socket instanceof TLSSocket && this.#access.tls?.isNode(socket) === true;
   }
 
   isNode(request: FastifyRequest): boolean {
@@ -73,8 +113,7 @@ export class RequestGuard {
 
   #judge(request: FastifyRequest): Credentials {
     const { socket } = request;
-    if (socket instanceof TLSSocket && this.#access.tls?.isNode(socket) === true)
-      return { kind: 'cluster-secret' };
+    if (this.#hasNodeCertificate(socket)) return { kind: 'cluster-secret' };
     const address = socket.remoteAddress ?? '';
     return this.#administrators.judge(request.headers.authorization, address);
   }
@@ -110,13 +149,19 @@ function refuse(reply: FastifyReply, purpose: RouteAccess, credentials: Credenti
       .send({ code: 'ADMIN_TOO_MANY_TRIES', message });
     return;
   }
-  const what = credentials.kind === 'none' ? 'this needs a password' : 'the password is wrong';
+  void reply
+    .code(401)
+    .header('www-authenticate', 'Basic realm="binraft", charset="UTF-8"')
+    .send({ code: 'ADMIN_UNAUTHORIZED', message: reasonOf(purpose, credentials) });
+}
+
+function reasonOf(purpose: RouteAccess, { kind }: Credentials): string {
+  if (kind === 'locked')
+    return "the administrator's account is locked or dropped in MySQL: run the command on a node's host without a password, or see docs/operating/security.md";
+  const what = kind === 'none' ? 'this needs a password' : 'the password is wrong';
   const whose =
     purpose === 'node'
       ? 'only nodes of this cluster may say this'
       : 'give that of accounts.administrator as HTTP Basic, or the header Authorization: Bearer with the one derived from the cluster secret';
-  void reply
-    .code(401)
-    .header('www-authenticate', 'Basic realm="binraft", charset="UTF-8"')
-    .send({ code: 'ADMIN_UNAUTHORIZED', message: `${what}: ${whose}` });
+  return `${what}: ${whose}`;
 }

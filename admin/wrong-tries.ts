@@ -1,6 +1,5 @@
-import { isIPv6 } from 'node:net';
 import type { Clock } from '../base/clock.ts';
-import { ipv6Bytes, plainAddress } from '../base/ip-address.ts';
+import { networkOf } from '../base/ip-address.ts';
 
 /** So many wrong passwords at once are typing errors. */
 const triesMax = 10;
@@ -37,10 +36,4 @@ export class WrongTries {
     if (this.#forgottenAtMs.size > networksMax && oldest !== undefined)
       this.#forgottenAtMs.delete(oldest);
   }
-}
-
-/** An IPv4 address; of IPv6 the first 64 bits, as one host may have all that begin with them. */
-function networkOf(address: string): string {
-  const plain = plainAddress(address);
-  return isIPv6(plain) ? ipv6Bytes(plain).subarray(0, 8).join('.') : plain;
 }

@@ -24,3 +24,9 @@ export function plainAddress(address: string): string {
   const mapped = withoutZone.replace(/^::ffff:(?=\d+\.)/, '');
   return ipv4Number(mapped) === null ? withoutZone : mapped;
 }
+
+/** Names a client: its IPv4 address, or the first 64 bits of IPv6, which one host may own. */
+export function networkOf(address: string): string {
+  const plain = plainAddress(address);
+  return plain.includes(':') ? ipv6Bytes(plain).subarray(0, 8).join('.') : plain;
+}

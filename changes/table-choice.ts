@@ -1,4 +1,8 @@
-import { isInScope, type ReadScope } from '../mysql-bridge/consumers/read-scope.ts';
+import {
+  type ReadScope,
+  type TableTest,
+  testOfScope,
+} from '../mysql-bridge/consumers/read-scope.ts';
 import { ChangesError } from './errors.ts';
 
 /** The server's own schemas. `mysql` holds the hashes of passwords. */
@@ -19,6 +23,7 @@ export class TableChoice {
   readonly names: readonly string[];
   readonly #isLowerCase: boolean;
   readonly #scope: ReadScope | null;
+  readonly #isInScope: TableTest;
 
   /**
    * `isLowerCase`: the server has `lower_case_table_names`. Without a `scope`, every table may be
@@ -36,6 +41,7 @@ export class TableChoice {
     this.#isLowerCase = isLowerCase;
     this.names = names.map((name) => this.stored(name));
     this.#scope = scope;
+    this.#isInScope = scope === null ? () => true : testOfScope(scope);
   }
 
   /** Whether the privileges of an account limit the choice. */
@@ -64,8 +70,7 @@ export class TableChoice {
 
   /** Whether the consumer may read this table, even if it has not asked for it. */
   mayRead(schema: string, table: string): boolean {
-    if (hiddenSchemas.includes(schema)) return false;
-    return this.#scope === null || isInScope(this.#scope, schema, table);
+    return !hiddenSchemas.includes(schema) && this.#isInScope(schema, table);
   }
 
   /** Whether the consumer gets any table of this schema. */

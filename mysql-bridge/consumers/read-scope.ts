@@ -10,8 +10,15 @@ export interface ReadScope {
 }
 
 /** An empty `table` stands for every table of the schema. */
-export function isInScope(scope: ReadScope, schema: string, table: string): boolean {
-  if (scope.isGlobal && !scope.revokedSchemas.includes(schema)) return true;
-  if (scope.schemas.includes(schema)) return true;
-  return scope.tables.some((one) => one[0] === schema && one[1] === table);
+export type TableTest = (schema: string, table: string) => boolean;
+
+export function testOfScope(scope: ReadScope): TableTest {
+  const revoked = new Set(scope.revokedSchemas);
+  const schemas = new Set(scope.schemas);
+  // No name contains a zero byte.
+  const tables = new Set(scope.tables.map((name) => name.join('\0')));
+  return (schema, table) =>
+    (scope.isGlobal && !revoked.has(schema)) ||
+    schemas.has(schema) ||
+    tables.has(`${schema}\0${table}`);
 }

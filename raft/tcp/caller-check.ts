@@ -1,17 +1,13 @@
 import type { Socket } from 'node:net';
 import type { TLSSocket } from 'node:tls';
-import { after, type Clock } from '../../base/clock.ts';
 import { codeOf, messageOf } from '../../base/errors.ts';
 import type { Logger } from '../../base/logger.ts';
 import { beginsTls, TlsAcceptor } from '../../base/tls-acceptor.ts';
-import type { TransportLimits } from './limits.ts';
 import type { Channel, LinkSecurity } from './link-security.ts';
 
 export interface CallerCheckOptions {
   readonly security: LinkSecurity;
-  readonly clock: Clock;
   readonly logger: Logger;
-  readonly limits: Pick<TransportLimits, 'handshakeTimeoutMs'>;
 }
 
 type Admit = (socket: Socket, channel: Channel) => void;
@@ -25,12 +21,10 @@ export class CallerCheck {
   readonly #acceptor: TlsAcceptor;
 
   constructor(options: CallerCheckOptions) {
-    const { security, logger, limits } = options;
+    const { security, logger } = options;
     this.#options = options;
-    const tls = { ...security.acceptOptions, handshakeTimeout: limits.handshakeTimeoutMs };
-    this.#acceptor = new TlsAcceptor(tls, (error, socket) => {
+    this.#acceptor = new TlsAcceptor(security.acceptOptions, (error, socket) => {
       const { authorizationError, remoteAddress } = socket;
-      // Whoever is silent would stay otherwise.
       socket.destroy();
       // Whoever hangs up has seen why.
       if (codeOf(error) === 'ECONNRESET' && !authorizationError) return;
@@ -41,12 +35,9 @@ export class CallerCheck {
 
   /** Called back once, when it is known who speaks: everything said is still to be read then. */
   admit(socket: Socket, onAdmitted: Admit): void {
-    const { clock, limits, security } = this.#options;
-    const settled = after(clock, limits.handshakeTimeoutMs, () => socket.destroy());
+    const { security } = this.#options;
     socket.on('error', () => socket.destroy());
-    socket.once('close', settled);
     socket.once('data', (bytes: Buffer) => {
-      settled();
       socket.pause();
       socket.unshift(bytes);
       if (beginsTls(bytes)) {

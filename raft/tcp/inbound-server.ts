@@ -1,9 +1,10 @@
 import { createServer, type Server, type Socket } from 'node:net';
-import { after, type Clock } from '../../base/clock.ts';
+import type { Clock } from '../../base/clock.ts';
 import { codeOf, messageOf } from '../../base/errors.ts';
 import { FatalError } from '../../base/fatal.ts';
 import { addressText } from '../../base/host.ts';
 import type { Logger } from '../../base/logger.ts';
+import { PendingLogins } from '../../base/pending-logins.ts';
 import type { MemberAddress } from '../core/membership.ts';
 import type { Message } from '../core/messages.ts';
 import type { LogIndex, NodeId } from '../core/types.ts';
@@ -42,6 +43,7 @@ type Caller =
   | { readonly kind: 'done' };
 
 interface Accepted {
+  readonly socket: Socket;
   readonly connection: FrameConnection;
   readonly channel: Channel;
   caller: Caller;
@@ -64,15 +66,19 @@ export class InboundServer {
   readonly #options: InboundServerOptions;
   readonly #listener: Server;
   readonly #callerCheck: CallerCheck | null;
+  readonly #pending: PendingLogins;
   readonly #sockets = new Set<Socket>();
   readonly #streams = new Map<NodeId, FrameConnection>();
 
   constructor(options: InboundServerOptions) {
     this.#options = options;
     const { limits, security, clock, logger } = options;
-    this.#callerCheck =
-      security === null ? null : new CallerCheck({ security, clock, logger, limits });
+    this.#callerCheck = security === null ? null : new CallerCheck({ security, logger });
     this.#listener = createServer({ noDelay: true }, (socket) => this.#connected(socket));
+    this.#pending = new PendingLogins(clock, {
+      deadlineMs: limits.handshakeTimeoutMs,
+      connectionsMax: Math.ceil(limits.connectionsMax / 2),
+    });
     this.#listener.maxConnections = limits.connectionsMax;
   }
 
@@ -102,6 +108,7 @@ export class InboundServer {
   }
 
   #connected(socket: Socket): void {
+    this.#pending.add(socket);
     this.#sockets.add(socket);
     socket.once('close', () => this.#sockets.delete(socket));
     if (this.#callerCheck === null) this.#accept(socket, { kind: 'plain', isAllowed: true });
@@ -109,8 +116,9 @@ export class InboundServer {
   }
 
   #accept(socket: Socket, channel: Channel): void {
-    const { clock, limits } = this.#options;
+    const { clock } = this.#options;
     const accepted: Accepted = {
+      socket,
       connection: new FrameConnection({
         socket,
         clock,
@@ -121,11 +129,6 @@ export class InboundServer {
       channel,
       caller: { kind: 'unknown' },
     };
-    // Whoever does not say who it is gives its place to others (HAZARDS S6).
-    const settled = after(clock, limits.handshakeTimeoutMs, () => {
-      if (accepted.caller.kind === 'unknown') accepted.connection.destroy('no hello');
-    });
-    socket.once('close', settled);
   }
 
   #take(accepted: Accepted, kind: number, content: Uint8Array): void {
@@ -158,6 +161,7 @@ export class InboundServer {
     }
     const { membershipIndex } = verdict;
     accepted.caller = { kind: 'peer', id: verdict.from, membershipIndex };
+    this.#pending.loggedIn(accepted.socket);
     connection.allow(limits.frameBytesMax);
     connection.keepAlive(limits.keepaliveMs);
     const older = this.#streams.get(verdict.from);

@@ -24,7 +24,7 @@ export interface TransportLimits {
   readonly reconnectMsMax: number;
   /** A connection on which nothing of the peer came for less than twice as long is kept. */
   readonly keepaliveMs: number;
-  /** TCP connections at once, strangers included. */
+  /** TCP connections at once. At most half of them may be waiting to say their hello. */
   readonly connectionsMax: number;
   /** Nodes that are no members here, and called: so many are answered at once, */
   readonly strangersMax: number;

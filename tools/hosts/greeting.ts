@@ -33,7 +33,7 @@ export class PortGreeter implements AsyncDisposable {
   ): Promise<void> {
     const server = createServer((socket) => {
       socket.on('error', () => undefined).resume();
-      socket.end(greeting);
+      socket.end(greeting, () => socket.destroy());
     });
     server.listen(at);
     await once(server, 'listening');

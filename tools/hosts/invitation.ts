@@ -4,8 +4,10 @@ import type { Socket } from 'node:net';
 import { createServer, type Server } from 'node:tls';
 import type { z } from 'zod';
 import { peerPorts } from '../../admin/reach-route.ts';
+import { SystemClock } from '../../base/clock.ts';
 import { scaledDeadline } from '../../base/deadline.ts';
 import { messageOf } from '../../base/errors.ts';
+import { PendingLogins } from '../../base/pending-logins.ts';
 import { authorityCertificate, newAuthority, pemOf } from '../../base/x509.ts';
 import type { MemberConfig } from '../../node/config/config-schema.ts';
 import { dialGreeter } from './greeting.ts';
@@ -38,7 +40,6 @@ export interface InvitationOptions {
 const keyTimeoutMs = scaledDeadline(10_000);
 /** Long enough for a guest to check its host between two messages. */
 const messageTimeoutMs = scaledDeadline(120_000);
-const connectionsMax = 16;
 
 /**
  * Waits for hosts that show the key of one join token. The key and the certificate live in this
@@ -49,6 +50,7 @@ export class Invitation implements AsyncDisposable {
   readonly #key = randomBytes(keyBytes);
   readonly #joined = new Set<string>();
   readonly #sockets = new Set<Socket>();
+  readonly #pending = new PendingLogins(new SystemClock(), { deadlineMs: keyTimeoutMs });
   readonly #server: Server;
   readonly #fingerprint: Buffer;
 
@@ -58,13 +60,10 @@ export class Invitation implements AsyncDisposable {
     const cert = authorityCertificate(self);
     this.#fingerprint = fingerprintOf(new X509Certificate(cert).raw);
     const key = pemOf(self.privateKey);
-    this.#server = createServer(
-      { cert, key, minVersion: 'TLSv1.3', handshakeTimeout: keyTimeoutMs },
-      (socket) => {
-        void this.#serve(socket);
-      },
-    );
-    this.#server.maxConnections = connectionsMax;
+    this.#server = createServer({ cert, key, minVersion: 'TLSv1.3' }, (socket) => {
+      void this.#serve(socket);
+    });
+    this.#server.on('connection', (socket: Socket) => this.#pending.add(socket));
   }
 
   static async open(
@@ -89,6 +88,8 @@ export class Invitation implements AsyncDisposable {
     socket.on('error', () => undefined);
     const line = new MessageLine(socket, keyTimeoutMs);
     try {
+      await this.#checkKey(line);
+      this.#pending.loggedIn(socket);
       await this.#admit(line, address);
     } catch (thrown) {
       const reason = messageOf(thrown);
@@ -99,12 +100,15 @@ export class Invitation implements AsyncDisposable {
     }
   }
 
-  async #admit(line: MessageLine, address: string): Promise<void> {
-    const { guests, welcome, files, onSecretsSent, onJoined } = this.#options;
+  async #checkKey(line: MessageLine): Promise<void> {
     const { key } = await line.receive(helloMessage);
     const shown = Buffer.from(key, 'base64url');
     if (shown.length !== keyBytes || !timingSafeEqual(shown, this.#key))
       throw new Error('the join token is from an earlier invitation: use the newest one');
+  }
+
+  async #admit(line: MessageLine, address: string): Promise<void> {
+    const { guests, welcome, files, onSecretsSent, onJoined } = this.#options;
     line.waitFor(messageTimeoutMs);
     // A guest that chose the challenge could choose what the member's ports say anyway.
     const challenge = randomUUID();
@@ -135,6 +139,7 @@ export class Invitation implements AsyncDisposable {
   async [Symbol.asyncDispose](): Promise<void> {
     const closed = new Promise((resolve) => this.#server.close(resolve));
     for (const socket of this.#sockets) socket.destroySoon();
+    this.#pending.closeAll();
     await closed;
   }
 }
