@@ -1,17 +1,18 @@
+import type { RevokeOrder } from './node-requests.ts';
+
 /**
  * The role whose attribute stores the cluster-wide settings. An attribute is changed by an ordinary
  * replicated statement that needs an administrator, and is part of every snapshot and backup.
  */
 export const settingsRole = 'binraft-settings';
 
-/** The user variable in which a node's own session lists the revisions that its server has. */
-export const appliedRevisionsVariable = 'binraft_applied_revisions';
-
 /** The attribute of `settingsRole`. Each change of a setting gives it a new revision. */
 export interface SettingsAttribute {
   /** Null removes a setting, because MySQL merges an attribute as a JSON merge patch. */
   readonly settings: Readonly<Record<string, string | null>>;
   readonly revisions: Readonly<Record<string, string>>;
+  /** The orders that wait for the primary's node, by ticket. */
+  readonly revokes: Readonly<Record<string, RevokeOrder | null>>;
 }
 
 export interface SettingType {

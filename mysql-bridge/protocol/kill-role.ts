@@ -4,3 +4,9 @@
  * So the role is no default role, and the proxy activates it right after the login.
  */
 export const killRole = 'binraft-kill';
+
+/**
+ * The role that may apply row events, and also choose GTIDs. It is active only in `binraft import
+ * --follow`, and in a session that loads the output of mysqlbinlog.
+ */
+export const importRole = 'binraft-import';

@@ -3,7 +3,7 @@ import { isDeepStrictEqual, promisify } from 'node:util';
 import { escape as quote } from 'mysql2';
 import type { Clock } from '../../base/clock.ts';
 import { scaledDeadline } from '../../base/deadline.ts';
-import { killRole } from '../protocol/kill-role.ts';
+import { importRole, killRole } from '../protocol/kill-role.ts';
 import { MySqlServerError } from './errors.ts';
 import { SqlConnection } from './sql-connection.ts';
 import type { OpenSqlSession, SqlRow } from './sql-session.ts';
@@ -45,8 +45,8 @@ const privileges = [
 
 /**
  * What an administrator has besides. Left out is what a server could be taken from its cluster
- * with, within a stored program too: settings, replication, binlogs, GTIDs, plugins, shutdown, and
- * SYSTEM_USER, without which nobody touches the accounts of the nodes.
+ * with, within a stored program too: settings, replication, GTIDs, plugins, shutdown, RELOAD,
+ * which allows RESET BINARY LOGS, and SYSTEM_USER, which protects the accounts of the nodes.
  */
 const administrativePrivileges = [
   'CREATE USER',
@@ -69,10 +69,17 @@ const dynamicPrivileges: readonly string[] = [
   'SHOW_ROUTINE',
 ];
 /**
- * Whoever takes this role may apply row events, as `binraft import --follow` does, and also choose
- * GTIDs. No session has it by itself.
+ * What the administrators of earlier releases lack, and get once. The attribute notes that, so that
+ * a privilege which a DBA then revokes stays revoked. It is outside the attribute `binraft`, whose
+ * unknown keys those releases report as wrong limits.
  */
-const importRole = "'binraft-import'@'%'";
+const addedPrivileges = 'REPLICATION SLAVE';
+const addedDynamicPrivileges: readonly string[] = [
+  'APPLICATION_PASSWORD_ADMIN',
+  'BACKUP_ADMIN',
+  'OPTIMIZE_LOCAL_TABLE',
+];
+const addedAttribute = { binraftPrivileges: 1 } as const;
 /** What it may do in `mysql`, as a dump of all databases reads it, events too. */
 const readingPrivileges = ['SELECT', 'LOCK TABLES', 'SHOW VIEW', 'EVENT'].join(', ');
 /** Who fills them may empty them first, as `mysql_tzinfo_to_sql` does. */
@@ -110,6 +117,8 @@ export interface FoundAccount {
   readonly isLocked: boolean;
   /** It has the exception for `mysql.*`, which it gets last but for being unlocked. */
   readonly isComplete: boolean;
+  /** It lacks `addedAttribute`, and nobody has taken away its right to administer accounts. */
+  readonly isDuePrivileges: boolean;
   readonly passwordChangedMs: number;
 }
 
@@ -126,6 +135,10 @@ export async function ensureAppAccount(options: EnsureOptions): Promise<void> {
   const run = async (sql: string): Promise<void> => {
     await control.query(sql, { timeoutMs: statementTimeoutMs });
   };
+  const grant = async (fixed: readonly string[], dynamic: readonly string[]): Promise<void> => {
+    const names = [...fixed, ...(await knownPrivileges(control, dynamic))];
+    await run(`GRANT ${names.join(', ')} ON *.* TO ${name} WITH GRANT OPTION`);
+  };
   const found = await findAccount(options);
   if (found === null || isUnfinished(found)) {
     // The password comes last: under `password_history` it could not be set twice.
@@ -134,7 +147,10 @@ export async function ensureAppAccount(options: EnsureOptions): Promise<void> {
     );
     // Without seeing `mysql`, mysqldump leaves out all databases, and says nothing.
     await run(`GRANT ${privileges}, SHOW DATABASES ON *.* TO ${name}`);
-    if (account.isAdministrator === true) await run(await administrativeGrant(options, name));
+    if (account.isAdministrator === true) {
+      const dynamic = [...dynamicPrivileges, ...addedDynamicPrivileges];
+      await grant([administrativePrivileges, addedPrivileges], dynamic);
+    }
     // Accounts and replication live there; `partial_revokes` lets an exception stand against a
     // grant on everything.
     await run(`REVOKE ${privileges} ON \`mysql\`.* FROM ${name}`);
@@ -142,13 +158,17 @@ export async function ensureAppAccount(options: EnsureOptions): Promise<void> {
       await run(`GRANT ${readingPrivileges} ON \`mysql\`.* TO ${name}`);
       for (const table of timeZoneTables)
         await run(`GRANT INSERT, DROP ON \`mysql\`.${table} TO ${name}`);
-      await run(`CREATE ROLE IF NOT EXISTS ${importRole}, '${killRole}'`);
+      await run(`CREATE ROLE IF NOT EXISTS '${importRole}', '${killRole}'`);
       await run(`GRANT CONNECTION_ADMIN ON *.* TO '${killRole}' WITH GRANT OPTION`);
-      await run(`GRANT REPLICATION_APPLIER ON *.* TO ${importRole}`);
-      await run(`GRANT ${importRole}, '${killRole}' TO ${name}`);
+      await run(`GRANT REPLICATION_APPLIER ON *.* TO '${importRole}'`);
+      await run(`GRANT '${importRole}', '${killRole}' TO ${name}`);
     }
     await run(`ALTER USER ${name} ${identified} ACCOUNT UNLOCK ${await noteOf(account)}`);
     return;
+  }
+  if (account.isAdministrator === true && found.isDuePrivileges) {
+    await grant([addedPrivileges], addedDynamicPrivileges);
+    await run(`ALTER USER ${name} ATTRIBUTE '${JSON.stringify(addedAttribute)}'`);
   }
   if (found.mark !== null && (await isMarkOf(found.mark, options))) return;
   if (found.mark !== null || (await isFileNews(found, options))) {
@@ -164,13 +184,16 @@ export async function previewAppAccount(options: EnsureOptions): Promise<void> {
   if (mark !== null) await isMarkOf(mark, options);
 }
 
-async function administrativeGrant({ control }: EnsureOptions, name: string): Promise<string> {
+/** Those of the dynamic privileges that this version of MySQL has. */
+async function knownPrivileges(
+  control: SqlConnection,
+  names: readonly string[],
+): Promise<readonly string[]> {
   const rows = await control.query(
     'SELECT DISTINCT PRIV AS name FROM mysql.global_grants WHERE FIND_IN_SET(PRIV, ?)',
-    { values: [dynamicPrivileges.join(',')], timeoutMs: statementTimeoutMs },
+    { values: [names.join(',')], timeoutMs: statementTimeoutMs },
   );
-  const known = rows.map((row) => String(row['name']));
-  return `GRANT ${[administrativePrivileges, ...known].join(', ')} ON *.* TO ${name} WITH GRANT OPTION`;
+  return rows.map((row) => String(row['name']));
 }
 
 /** Its making was interrupted. Whoever locks an account on purpose locks a complete one. */
@@ -191,6 +214,8 @@ async function findAccount({ account, control }: EnsureOptions): Promise<FoundAc
   const [row] = await control.query(
     `SELECT User_attributes->>'$.metadata.binraft.applied' AS mark, account_locked AS locked,
        JSON_CONTAINS_PATH(User_attributes, 'one', '$.Restrictions') AS complete,
+       Create_user_priv = 'Y' AND Grant_priv = 'Y'
+         AND User_attributes->'$.metadata.binraftPrivileges' IS NULL AS due,
        UNIX_TIMESTAMP(password_last_changed) AS changed
      FROM mysql.user WHERE User = ? AND Host = '%'`,
     { values: [account.user], timeoutMs: statementTimeoutMs },
@@ -198,11 +223,12 @@ async function findAccount({ account, control }: EnsureOptions): Promise<FoundAc
   return row === undefined ? null : foundAccountOf(row);
 }
 
-function foundAccountOf({ mark, locked, complete, changed }: SqlRow): FoundAccount {
+function foundAccountOf({ mark, locked, complete, due, changed }: SqlRow): FoundAccount {
   return {
     mark: typeof mark === 'string' && mark !== '' ? mark : null,
     isLocked: locked === 'Y',
     isComplete: Number(complete) === 1,
+    isDuePrivileges: Number(due) === 1,
     passwordChangedMs: Number(changed) * 1000,
   };
 }
@@ -216,11 +242,11 @@ const digestOf = promisify(scrypt) as (
 const saltBytes = 12;
 const digestBytes = 24;
 
-async function noteOf({ password }: AppAccount): Promise<string> {
+async function noteOf({ password, isAdministrator }: AppAccount): Promise<string> {
   const salt = randomBytes(saltBytes);
   const digest = await digestOf(password, salt, digestBytes);
   const applied = `${salt.toString('base64url')}.${digest.toString('base64url')}`;
-  return `ATTRIBUTE ${quote(JSON.stringify({ binraft: { applied } }))}`;
+  return `ATTRIBUTE ${quote(JSON.stringify({ binraft: { applied }, ...(isAdministrator && addedAttribute) }))}`;
 }
 
 async function isMarkOf(mark: string, { account, matches }: EnsureOptions): Promise<boolean> {

@@ -5,13 +5,11 @@ import { scaledDeadline } from '../../base/deadline.ts';
 import { codeOf, messageOf } from '../../base/errors.ts';
 import type { Logger } from '../../base/logger.ts';
 import { poll } from '../../base/poll.ts';
-import {
-  appliedRevisionsVariable,
-  clusterSettings,
-  settingsRole,
-} from '../protocol/cluster-settings.ts';
+import { clusterSettings, settingsRole } from '../protocol/cluster-settings.ts';
+import { bellLock, receiptLock, ticketForm } from '../protocol/node-requests.ts';
 import type { InternalAccount, MySqlServer } from '../server/mysql-server.ts';
 import { SqlConnection } from '../server/sql-connection.ts';
+import { RequestDesk } from './request-desk.ts';
 
 const periodMs = 500;
 const timeoutMs = scaledDeadline(5000);
@@ -40,12 +38,16 @@ interface Applied {
   readonly isRefused: boolean;
 }
 
-/** Gives this node's server the cluster-wide settings that its own data holds. */
+/**
+ * Gives this node's server the cluster-wide settings that its own data holds, and serves the
+ * requests of its sessions.
+ */
 export class SettingsKeeper {
   readonly #options: SettingsKeeperOptions;
   readonly #connection: SqlConnection;
   readonly #stop: () => void;
   readonly #applied = new Map<string, Applied>();
+  readonly #desk = new RequestDesk((sql) => this.#connection.query(sql, { timeoutMs }));
   #pid: number | null = null;
 
   constructor(options: SettingsKeeperOptions) {
@@ -67,31 +69,40 @@ export class SettingsKeeper {
     if (server.pid !== this.#pid) this.#applied.clear();
     this.#pid = server.pid;
     try {
-      await this.#applyAll();
+      await this.#poll();
     } catch (thrown) {
       logger.debug('settings-not-read', { reason: messageOf(thrown) });
     }
   }
 
-  async #applyAll(): Promise<void> {
+  async #poll(): Promise<void> {
     const [row] = await this.#connection.query(
-      `SELECT User_attributes->>'$.metadata' AS attribute, @${appliedRevisionsVariable} AS reported
-       FROM mysql.user WHERE User = ? AND Host = '%'`,
-      { values: [settingsRole], timeoutMs },
+      `SELECT IS_USED_LOCK(?) IS NOT NULL AS is_rung, @receipts AS receipts,
+         (SELECT User_attributes->>'$.metadata' FROM mysql.user WHERE User = ? AND Host = '%')
+         AS attribute`,
+      { values: [bellLock, settingsRole], timeoutMs },
     );
-    const stored: unknown = JSON.parse(String(row?.['attribute'] ?? null));
-    const { settings, revisions } = attributeSchema.parse(stored);
-    const done: string[] = [];
+    const applied = await this.#applyAll(JSON.parse(String(row?.['attribute'] ?? null)));
+    const receipts =
+      Number(row?.['is_rung']) === 1 ? [...applied, ...(await this.#desk.serve())] : [];
+    if (String(row?.['receipts'] ?? '') === receipts.join()) return;
+    // The variable lists the locks that this connection holds, and is lost together with them.
+    const locks = receipts.map((name) => `, GET_LOCK(${quote(name)}, 0)`).join('');
+    await this.#connection.query(`DO RELEASE_ALL_LOCKS()${locks}`, { timeoutMs });
+    await this.#connection.query('SET @receipts = ?', { values: [receipts.join()], timeoutMs });
+  }
+
+  /** Returns a receipt for each revision. */
+  async #applyAll(attribute: unknown): Promise<readonly string[]> {
+    const { settings, revisions } = attributeSchema.parse(attribute);
     for (const name of clusterSettings.keys()) {
       if (settings[name] !== this.#applied.get(name)?.wanted)
         await this.#apply(name, settings[name]);
-      const revision = revisions[name];
-      if (revision !== undefined && this.#applied.get(name)?.isRefused !== true)
-        done.push(revision);
     }
-    if (row === undefined || String(row['reported']) === done.join()) return;
-    const report = `SET @${appliedRevisionsVariable} = ?`;
-    await this.#connection.query(report, { values: [done.join()], timeoutMs });
+    const isRefused = (name: string): boolean => this.#applied.get(name)?.isRefused === true;
+    return [...Map.groupBy(clusterSettings.keys(), (name) => revisions[name] ?? '')]
+      .filter(([revision]) => ticketForm.test(revision))
+      .map(([revision, names]) => receiptLock(names.some(isRefused) ? 'failed' : 'done', revision));
   }
 
   /** Without `wanted`, the setting returns to its original value. */

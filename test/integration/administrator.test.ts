@@ -27,6 +27,22 @@ test('the administrator has accounts and data in hand, and by privileges alone n
   await admin.ensureAppAccount(account);
   expect(await admin.executedGtids()).toBe(executed);
 
+  // An administrator of an earlier release gets the new privileges once, and nothing else.
+  const grantsAfter = async (sql: string): Promise<string> => {
+    await root.query(sql);
+    await admin.ensureAppAccount(account);
+    return JSON.stringify((await root.query('SHOW GRANTS FOR administrator'))[0]);
+  };
+  const revoke = (names: string): string => `REVOKE ${names} ON *.* FROM administrator`;
+  const added = 'REPLICATION SLAVE, BACKUP_ADMIN';
+  const withoutTrigger = await grantsAfter(revoke('TRIGGER'));
+  const released = `ALTER USER administrator ATTRIBUTE '{"binraftPrivileges": null}'`;
+  expect(await grantsAfter(revoke(added))).not.toContain('BACKUP_ADMIN');
+  expect(await grantsAfter(`${revoke('CREATE USER')}; ${released}`)).not.toContain('BACKUP_ADMIN');
+  expect(await grantsAfter('GRANT CREATE USER ON *.* TO administrator')).toBe(withoutTrigger);
+  expect(await grantsAfter(revoke(added))).not.toContain('BACKUP_ADMIN');
+  await root.query('GRANT TRIGGER ON *.* TO administrator');
+
   const { user, password } = account;
   const session = await createConnection({ user, password, socketPath });
   for (const sql of [
@@ -59,11 +75,10 @@ test('the administrator has accounts and data in hand, and by privileges alone n
     'DROP TABLE mysql.slave_worker_info',
     'SET GLOBAL super_read_only = ON',
     "SET gtid_next = 'aaaaaaaa-aaaa-aaaa-aaaa-aaaaaaaaaaaa:1'",
-    'RESET BINARY LOGS AND GTIDS',
+    version.startsWith('8.0') ? 'RESET MASTER' : 'RESET BINARY LOGS AND GTIDS',
     "CHANGE REPLICATION SOURCE TO SOURCE_HOST = 'h'",
     'STOP REPLICA',
     'SHUTDOWN',
-    'LOCK INSTANCE FOR BACKUP',
     "INSTALL PLUGIN mysql_no_login SONAME 'mysql_no_login.so'",
   ]) {
     await expect(session.query(sql), sql).rejects.toThrow(/denied|Access/);

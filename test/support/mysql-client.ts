@@ -9,7 +9,7 @@ import type { Ended } from './run-command.ts';
  * `<` and `>`.
  */
 export async function runMySqlClient(
-  name: 'mysql' | 'mysqldump',
+  name: 'mysql' | 'mysqldump' | 'mysqlbinlog',
   args: readonly string[],
   files: { readonly input?: string; readonly output?: string } = {},
 ): Promise<Ended> {

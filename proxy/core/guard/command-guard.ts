@@ -114,6 +114,7 @@ export class CommandGuard {
     this.#mayLeaveOut = false;
     this.#isReading = hasText(run.code) && !run.isLast;
     if (typeof verdict === 'string') return { code: verdict };
+    if (isReset(run)) return { code: 'PROXY_COMMAND_REFUSED' };
     if (run.code === CommandCode.initDb) {
       const nameAt = run.headerBytes + 1;
       this.#statements.chooseSchema(fromLatin1(run.bytes.subarray(nameAt, nameAt + 255)));
@@ -207,6 +208,11 @@ export class CommandGuard {
       throw thrown;
     }
   }
+}
+
+/** Two flags of COM_REFRESH mean RESET REPLICA and RESET BINARY LOGS. */
+function isReset({ bytes, code, headerBytes }: Run): boolean {
+  return code === CommandCode.refresh && ((bytes[headerBytes + 1] ?? 0) & 0xc0) !== 0;
 }
 
 function toldOf({ code, text }: Refusal): ToldError {

@@ -2,11 +2,14 @@ import { ByteReader, fromLatin1 } from '../../../base/bytes.ts';
 import { CommandCode } from '../../../mysql-bridge/protocol/constants.ts';
 import type { Script } from '../own-statements.ts';
 import type { Run } from '../wire/wire-cutter.ts';
+import { denialScriptOf } from './denial-scripts.ts';
 import { engineConversion } from './engine-rewrites.ts';
+import { flushScript } from './flush-script.ts';
 import { keyScript, type SentKeyChange } from './key-script.ts';
 import { loggingScriptOf } from './logging-script.ts';
 import type { Refusal } from './refusal.ts';
 import { answerOf, withCommand, withWarning } from './script-steps.ts';
+import { seriesScript } from './series-script.ts';
 import { ignoredTrustChange } from './setting-rules.ts';
 import { settingScript } from './setting-script.ts';
 import type { Statement } from './statement.ts';
@@ -18,6 +21,8 @@ import { doubtfulAssignments, unchangedScript } from './unchanged-script.ts';
 const preparedMax = 64;
 /** ER_WARN_USING_OTHER_HANDLER, which MySQL gives when it substitutes an engine. */
 const otherEngineUsed = 1266;
+/** The argument of COM_REFRESH with which the mysqldump of MySQL 8.0 flushes the logs. */
+const refreshLogs = 2;
 
 /** Starts the script for one execution of a statement. */
 type Plan = (inTransaction: boolean) => Script;
@@ -42,6 +47,8 @@ export class CommandPlans {
   scriptFor(run: Run, text: Uint8Array | null, inTransaction: boolean): Script | null {
     const { reading: dialect, rewrites } = this.#statements;
     this.#preparing = null;
+    if (run.code === CommandCode.refresh)
+      return run.bytes.at(-1) === refreshLogs ? flushScript(['logs']) : null;
     if (text !== null && this.#statements.settings.length > 0)
       return this.#settingScript(run, text, inTransaction);
     const plan = text === null ? this.#executedPlan(run) : this.#planFor(text);
@@ -107,12 +114,28 @@ export class CommandPlans {
     const { reading: dialect, soleStatement } = this.#statements;
     const change = this.#changeIn(text);
     if (change !== null) return (inTransaction) => keyScript(change, { inTransaction, dialect });
-    if (soleStatement === null) return null;
+    if (soleStatement === null) return this.#seriesPlan(text);
     const { statement, spans } = soleStatement;
-    if (!/^(?:create|set)$/.test(statement.word(0))) return null;
+    if (!/^(?:alter|create|flush|grant|revoke|set)$/.test(statement.word(0))) return null;
     const written = writtenTextOf(fromLatin1(text), spans);
     if (isDoubtful(statement)) return () => unchangedScript(statement, written);
-    return loggingScriptOf(statement, written);
+    return loggingScriptOf(statement, written) ?? denialScriptOf(statement, written);
+  }
+
+  #seriesPlan(text: Uint8Array): Plan | null {
+    const { rewrites, series } = this.#statements;
+    if (series.length === 0) return null;
+    const sql = fromLatin1(text);
+    const parts = series.map(({ statement, spans, end = sql.length }, index) => {
+      const start = (series[index - 1]?.end ?? -1) + 1;
+      const own = rewrites.filter((one) => start <= one.start && one.end <= end);
+      return {
+        sql: rewritten(sql.slice(0, end), own).slice(start),
+        script: denialScriptOf(statement, writtenTextOf(sql, spans)),
+      };
+    });
+    if (parts.every(({ script }) => script === null)) return null;
+    return () => seriesScript(parts.map((part) => withCommand(part.script?.() ?? null, part.sql)));
   }
 
   #changeIn(text: Uint8Array): SentKeyChange | null {

@@ -1,11 +1,13 @@
 import type { ClientErrorCode } from '../client-error.ts';
 import { type Refusal, refuse } from './refusal.ts';
-import type { Statement } from './statement.ts';
+import type { GuardContext, Statement } from './statement.ts';
 
 /** Statements that are refused by the words they begin with, whatever follows. */
 interface FixedRule {
   /** Alternatives for each word are parted by `|`. */
   readonly begins: string;
+  /** The only port on which the rule applies. */
+  readonly access?: GuardContext['access'];
   readonly code: ClientErrorCode;
   readonly reason: string;
   readonly instead: string;
@@ -46,9 +48,10 @@ export const fixedRules: readonly FixedRule[] = [
   },
   {
     begins: 'lock instance',
+    access: 'read-only',
     code: 'PROXY_STATEMENT_REFUSED',
-    reason: 'it would stop every change of schema, and the nodes that follow',
-    instead: 'back up with mysqldump --single-transaction',
+    reason: 'on the read-only port it would keep the node from managing its replica',
+    instead: 'use the read-write port, or turn off the DDL lock of the backup tool',
   },
   {
     begins: 'alter instance',
@@ -94,7 +97,8 @@ export function fixedRefusal(statement: Statement): Refusal | null {
     ?.find(({ words }) =>
       words.every((alternatives, at) => alternatives.includes(statement.word(at))),
     );
-  if (found === undefined) return null;
+  const { access } = statement.context;
+  if (found === undefined || (found.rule.access ?? access) !== access) return null;
   const what = found.words.map((_, at) => statement.word(at).toUpperCase()).join(' ');
   return refuse(found.rule.code, { ...found.rule, what });
 }

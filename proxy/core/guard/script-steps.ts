@@ -1,6 +1,6 @@
 import { ByteReader } from '../../../base/bytes.ts';
 import { wireHeaderBytes } from '../../../mysql-bridge/protocol/constants.ts';
-import { writeErr } from '../../../mysql-bridge/protocol/err-packet.ts';
+import { type ErrPacket, writeErr } from '../../../mysql-bridge/protocol/err-packet.ts';
 import { encodePacket } from '../../../mysql-bridge/protocol/packet-writer.ts';
 import type { OwnAnswer, Script } from '../own-statements.ts';
 import type { Refusal } from './refusal.ts';
@@ -49,7 +49,10 @@ export function* answerOf(script: Script | null): ScriptSteps<OwnAnswer> {
 }
 
 export function refusedAnswer({ code, text }: Refusal): OwnAnswer {
-  const error = { number: accessDenied, sqlState: '42000', message: `${code}: ${text}` };
+  return errorAnswer({ number: accessDenied, sqlState: '42000', message: `${code}: ${text}` });
+}
+
+export function errorAnswer(error: ErrPacket): OwnAnswer {
   return { bytes: encodePacket(writeErr(error), 1), error: error.number, rows: [] };
 }
 
@@ -75,4 +78,13 @@ export function statusOffset(packet: Uint8Array): number {
   reader.lengthEncodedInteger();
   reader.lengthEncodedInteger();
   return reader.offset;
+}
+
+/** Adds a role to the active roles. Returns false if the account does not have it. */
+export function* activateRole(role: string): ScriptSteps<boolean> {
+  const { rows } = yield `SELECT CURRENT_ROLE() FROM information_schema.applicable_roles
+    WHERE role_name = '${role}' LIMIT 1`;
+  const active = rows[0]?.[0];
+  if (active === undefined) return false;
+  return (yield `SET ROLE '${role}'${active === 'NONE' ? '' : `, ${active}`}`).error === null;
 }

@@ -8,7 +8,7 @@ import type { Statement } from './statement.ts';
 import { type Rewrite, replacing } from './text-edits.ts';
 
 /** An assignment that changes nothing and needs no privilege. */
-const noChange = 'sql_quote_show_create = @@sql_quote_show_create';
+export const noChange = 'sql_quote_show_create = @@sql_quote_show_create';
 
 const threadIdRefusal = refuse('PROXY_SETTING_REFUSED', {
   what: 'SET pseudo_thread_id in a string or in a command above 16 KiB',

@@ -153,7 +153,7 @@ function refusedInSession(
 
 export function globalRefusal(assignment: Assignment): Refusal {
   const { globalScope, name } = assignment;
-  const what = `SET ${globalScope.toUpperCase()} ${name}`;
+  const what = `SET ${globalScope.toUpperCase()} ${name === 'transaction' ? 'TRANSACTION' : name}`;
   if (name === 'gtid_purged') {
     return refuse('PROXY_SETTING_REFUSED', {
       what,

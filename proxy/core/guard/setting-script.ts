@@ -1,10 +1,7 @@
-import {
-  appliedRevisionsVariable,
-  clusterSettings,
-  type SettingsAttribute,
-  settingsRole,
-} from '../../../mysql-bridge/protocol/cluster-settings.ts';
-import type { OwnAnswer, Script } from '../own-statements.ts';
+import { clusterSettings } from '../../../mysql-bridge/protocol/cluster-settings.ts';
+import type { Script } from '../own-statements.ts';
+import { awaitReceipt, newTicket, storeAttribute } from './request-steps.ts';
+import { accessDenied, type ScriptSteps, warningStatement } from './script-steps.ts';
 
 /** One assignment of a `SET GLOBAL` to a cluster-wide setting. */
 export interface SettingChange {
@@ -13,14 +10,7 @@ export interface SettingChange {
   readonly expression: string;
 }
 
-type Steps<Result> = Generator<string, Result, OwnAnswer>;
-
-const accessDenied = 1227;
 const wrongValue = 1231;
-const noSuchAccount = 1396;
-/** The session waits about five seconds for its own node to apply the change. */
-const looksMax = 100;
-const lookPauseSeconds = 0.05;
 
 /**
  * What a session runs in place of `SET GLOBAL`: it stores the values by a replicated statement, and
@@ -45,43 +35,23 @@ export function* settingScript(changes: readonly SettingChange[], inTransaction:
     settings[name] = value;
   }
 
-  const revision = (yield 'SELECT UUID() LIMIT 1').rows[0]?.[0]?.replaceAll(/\W/g, '') ?? '';
+  const revision = yield* newTicket();
   const revisions = Object.fromEntries(changes.map(({ name }) => [name, revision]));
-  const stored = yield* store({ settings, revisions });
+  const stored = yield* storeAttribute({ settings, revisions });
   if (stored.error === accessDenied)
     return refusal(accessDenied, 'only an administrator may use SET GLOBAL');
   if (stored.error !== null) return stored;
-  if (yield* isApplied(revision, Object.keys(revisions).length)) return 'DO 0';
-  return `SIGNAL SQLSTATE '01000' SET MESSAGE_TEXT = 'The setting is stored, but this server has not confirmed it; look for setting-refused in the log of the node'`;
+  if ((yield* awaitReceipt(revision)) === 'done') return 'DO 0';
+  return warningStatement(
+    'The setting is stored, but this server has not confirmed it; look for setting-refused in the log of the node',
+  );
 }
 
-function* allowedValue(name: string, text: string): Steps<string | null> {
+function* allowedValue(name: string, text: string): ScriptSteps<string | null> {
   const value = clusterSettings.get(name)?.parse(text) ?? null;
   if (value === null || name !== 'time_zone') return value;
   const { rows } = yield `SELECT CONVERT_TZ('2000-01-01', '+00:00', '${value}') IS NULL LIMIT 1`;
   return rows[0]?.[0] === '0' ? value : null;
-}
-
-function* store(patch: SettingsAttribute): Steps<OwnAnswer> {
-  const alter = `ALTER USER '${settingsRole}' ATTRIBUTE '${JSON.stringify(patch)}'`;
-  const altered = yield alter;
-  if (altered.error !== noSuchAccount) return altered;
-  const created = yield `CREATE ROLE IF NOT EXISTS '${settingsRole}'`;
-  return created.error === null ? yield alter : created;
-}
-
-/** The node lists a revision once for each setting that it has applied. */
-function* isApplied(revision: string, count: number): Steps<boolean> {
-  for (let look = 0; look < looksMax; look += 1) {
-    const { error, rows } =
-      yield `SELECT VARIABLE_VALUE FROM performance_schema.user_variables_by_thread
-      WHERE VARIABLE_NAME = '${appliedRevisionsVariable}' LIMIT 1`;
-    if (error !== null) return false;
-    const applied = rows[0]?.[0]?.split(',') ?? [];
-    if (applied.filter((one) => one === revision).length === count) return true;
-    yield `DO SLEEP(${lookPauseSeconds})`;
-  }
-  return false;
 }
 
 /** A statement that fails with this error. MySQL allows 128 characters for its text. */

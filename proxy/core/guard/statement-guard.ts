@@ -10,6 +10,7 @@ import { type KeyChange, keyChangeOf } from './key-change.ts';
 import { ProgramReader, programBodyOf } from './program-reader.ts';
 import type { Refusal } from './refusal.ts';
 import { rewritesOf } from './rewrites.ts';
+import { fitsSeries } from './series-script.ts';
 import { clusterAssignments, dumpEdge, hintRefusal, readingChanges } from './setting-rules.ts';
 import { type GuardContext, type NotedVariable, Statement } from './statement.ts';
 import { isJudged, judgeStatement } from './statement-rules.ts';
@@ -46,6 +47,9 @@ export interface FoundKeyChange {
   readonly isFirst: boolean;
 }
 
+/** `end` is the offset of the statement's semicolon, if it has one. */
+export type SeriesPart = PlacedStatement & { readonly end: number | undefined };
+
 /** Where the value for a cluster-wide setting stands in its command. */
 export type PlacedSetting = TokenSpan & { readonly name: string };
 
@@ -70,6 +74,7 @@ export class StatementGuard {
   #isWhole = false;
   #keyChange: FoundKeyChange | null = null;
   #latest: PlacedStatement | null = null;
+  #series: SeriesPart[] = [];
   #rewrites: PlacedRewrite[] = [];
   #settings: PlacedSetting[] = [];
   /** The refusal of a `SET GLOBAL` that passes only if no other statement follows it. */
@@ -100,6 +105,11 @@ export class StatementGuard {
   /** Null unless the current command is one statement, all of which was read. */
   get soleStatement(): PlacedStatement | null {
     return this.#isWhole && this.#statements === 1 ? this.#latest : null;
+  }
+
+  /** Empty unless the current command has several statements, which can be sent one by one. */
+  get series(): readonly SeriesPart[] {
+    return this.#statements > 1 && this.#series.length === this.#statements ? this.#series : [];
   }
 
   /** What must be replaced in the current command, in the order of its text. */
@@ -189,6 +199,7 @@ export class StatementGuard {
     this.#statements = 0;
     this.#keyChange = null;
     this.#latest = null;
+    this.#series = [];
     this.#rewrites = [];
     this.#settings = [];
     this.#unlessAlone = null;
@@ -202,7 +213,7 @@ export class StatementGuard {
 
   #take(token: SqlToken, span: TokenSpan): void {
     if (token.kind === 'mark' && token.text === ';') {
-      this.#endStatement();
+      this.#endStatement(span.start);
       return;
     }
     // Only SELECT stands in brackets.
@@ -231,9 +242,11 @@ export class StatementGuard {
     this.#lexer.isSkipping = this.#tokens.length > 0;
   }
 
-  #endStatement(): void {
+  #endStatement(end?: number): void {
     // A statement that was judged by its beginning is not judged again.
     if (!this.#lexer.isSkipping) this.#judge();
+    if (this.#isWhole && this.#latest?.spans === this.#spans && fitsSeries(this.#latest.statement))
+      this.#series.push({ ...this.#latest, end });
     this.#lexer.isSkipping = false;
     this.#tokens = [];
     this.#spans = [];

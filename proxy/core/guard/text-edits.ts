@@ -28,8 +28,8 @@ export interface PlacedStatement {
 
 export type PlacedRewrite = TokenSpan & Pick<Rewrite, 'write'>;
 
-/** Gives the client's text of the tokens from `from` up to, but not including, `to`. */
-export type WrittenText = (from: number, to: number) => string;
+/** Gives the client's text of the tokens from `from` up to, but not including, `to` or the end. */
+export type WrittenText = (from: number, to?: number) => string;
 
 /** Replaces the tokens one by one, because a versioned comment may begin or end between them. */
 export function replacing(

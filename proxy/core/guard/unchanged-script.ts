@@ -38,7 +38,8 @@ export function doubtfulAssignments(statement: Statement): readonly Assignment[]
 export function* unchangedScript(statement: Statement, written: WrittenText): Script {
   const assignments = doubtfulAssignments(statement);
   for (const assignment of assignments) {
-    if (yield* isUnchanged(assignment, written)) continue;
+    const current = sessionOnlyValues.get(assignment.name) ?? `@@GLOBAL.${assignment.name}`;
+    if (yield* isUnchanged(assignment, written, current)) continue;
     const refusal = [assignment, ...assignments]
       .map((one) => assignmentRefusal(one, statement))
       .find((one) => one !== null);
@@ -49,11 +50,15 @@ export function* unchangedScript(statement: Statement, written: WrittenText): Sc
   return assignments.some(({ globalScope }) => globalScope !== '') ? 'DO 0' : null;
 }
 
-function* isUnchanged({ name, valueAt }: Assignment, written: WrittenText): ScriptSteps<boolean> {
+/** Whether the assigned value equals that of the expression `current`. */
+export function* isUnchanged(
+  { valueAt }: Assignment,
+  written: WrittenText,
+  current: string,
+): ScriptSteps<boolean> {
   const expression = written(valueAt.first, valueAt.last + 1);
   // A bare word, such as ON or utf8mb4, is its own value.
   const wanted = /^[a-z_]\w*$/i.test(expression) ? `'${expression}'` : `(${expression})`;
-  const current = sessionOnlyValues.get(name) ?? `@@GLOBAL.${name}`;
   const { rows } = yield `SELECT CAST(${wanted} AS BINARY), CAST(${current} AS BINARY) LIMIT 1`;
   const [one, other] = rows[0] ?? [];
   return one !== undefined && other !== undefined && isSameValue(one, other);

@@ -2,6 +2,7 @@ import { expect, test } from 'vitest';
 import { latin1 } from '../../../../base/bytes.ts';
 import { loggingScriptOf } from '../../../../proxy/core/guard/logging-script.ts';
 import { StatementGuard } from '../../../../proxy/core/guard/statement-guard.ts';
+import { writtenTextOf } from '../../../../proxy/core/guard/text-edits.ts';
 
 // Which statements the proxy changes. `test/e2e/replay-statements.test.ts` runs them on servers.
 
@@ -42,9 +43,7 @@ function ownStatements(
   const guard = guardAfter(sql);
   if (guard.soleStatement === null) return [];
   const { statement, spans } = guard.soleStatement;
-  const script = loggingScriptOf(statement, (from, to) =>
-    sql.slice(spans[from]?.start, spans[to - 1]?.end),
-  )?.();
+  const script = loggingScriptOf(statement, writtenTextOf(sql, spans))?.();
   const sent: string[] = [];
   for (let step = script?.next(); step?.done === false; ) {
     const text = step.value;

@@ -31,7 +31,6 @@ const refused = {
     'SHUTDOWN',
     'RESTART',
     "CLONE LOCAL DATA DIRECTORY = '/tmp/x'",
-    'LOCK INSTANCE FOR BACKUP',
     'ALTER INSTANCE DISABLE INNODB REDO_LOG',
     // However it is written.
     '  \n\tShutdown ;',
@@ -277,6 +276,13 @@ test.each(maintenance)('on a read-only port %s is refused, and %s passes', (writ
   expect(codeOf(writing, { access: 'read-only' })).toBe('PROXY_READ_ONLY');
   expect(codeOf(other, { access: 'read-only' })).toBe(null);
   expect(codeOf(writing)).toBe(null);
+});
+
+test('LOCK INSTANCE is refused on the read-only port alone', () => {
+  expect(codeOf('LOCK INSTANCE FOR BACKUP')).toBe(null);
+  expect(codeOf('LOCK INSTANCE FOR BACKUP', { access: 'read-only' })).toBe(
+    'PROXY_STATEMENT_REFUSED',
+  );
 });
 
 test('names without a schema are of the one that was chosen, if the server agreed', () => {

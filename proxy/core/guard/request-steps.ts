@@ -1,0 +1,68 @@
+import {
+  type SettingsAttribute,
+  settingsRole,
+} from '../../../mysql-bridge/protocol/cluster-settings.ts';
+import {
+  bellLock,
+  type NodeRequestKind,
+  type ReceiptOutcome,
+  receiptLock,
+  requestLock,
+} from '../../../mysql-bridge/protocol/node-requests.ts';
+import type { OwnAnswer } from '../own-statements.ts';
+import { errorAnswer, type ScriptSteps } from './script-steps.ts';
+
+// The session's side of mysql-bridge/protocol/node-requests.ts.
+
+const noSuchAccount = 1396;
+/** The session waits about ten seconds for its own node. */
+const looksMax = 200;
+const lookPauseSeconds = 0.05;
+
+export function* newTicket(): ScriptSteps<string> {
+  return (yield 'SELECT UUID() LIMIT 1').rows[0]?.[0]?.replaceAll(/\W/g, '') ?? '';
+}
+
+/** Needs the privilege CREATE USER. The patch must contain no quote and no backslash. */
+export function* storeAttribute(patch: Partial<SettingsAttribute>): ScriptSteps<OwnAnswer> {
+  const alter = `ALTER USER '${settingsRole}' ATTRIBUTE '${JSON.stringify(patch)}'`;
+  const altered = yield alter;
+  if (altered.error !== noSuchAccount) return altered;
+  const created = yield `CREATE ROLE IF NOT EXISTS '${settingsRole}'`;
+  return created.error === null ? yield alter : created;
+}
+
+/** Returns null if the node has not answered in time. */
+export function* askNode(
+  kind: NodeRequestKind,
+  ticket: string,
+  holderTest?: string,
+): ScriptSteps<ReceiptOutcome | null> {
+  const request = requestLock(kind, ticket);
+  yield `DO GET_LOCK('${request}', 0)`;
+  const outcome = yield* awaitReceipt(ticket, holderTest);
+  yield `DO RELEASE_LOCK('${request}')`;
+  return outcome;
+}
+
+/** `holderTest` is an SQL condition for the id of the connection that holds the receipt. */
+export function* awaitReceipt(
+  ticket: string,
+  holderTest = '> 0',
+): ScriptSteps<ReceiptOutcome | null> {
+  const outcomes = ['done', 'failed'] as const;
+  const tests = outcomes.map((one) => `IS_USED_LOCK('${receiptLock(one, ticket)}') ${holderTest}`);
+  let outcome: ReceiptOutcome | undefined;
+  for (let look = 0; look < looksMax && outcome === undefined; look += 1) {
+    yield `DO IS_FREE_LOCK('${bellLock}') AND GET_LOCK('${bellLock}', 0), SLEEP(${lookPauseSeconds})`;
+    const { rows } = yield `SELECT ${tests.join(', ')} LIMIT 1`;
+    outcome = outcomes[rows[0]?.indexOf('1') ?? -1];
+  }
+  yield `DO RELEASE_LOCK('${bellLock}')`;
+  return outcome ?? null;
+}
+
+export function unconfirmedAnswer(verb: string): OwnAnswer {
+  const message = `PROXY_NOT_CONFIRMED: the node has not confirmed this ${verb}, which may or may not have taken effect; it is safe to repeat`;
+  return errorAnswer({ number: 1105, sqlState: 'HY000', message });
+}
