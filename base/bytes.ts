@@ -241,9 +241,10 @@ export class ByteWriter {
     return this;
   }
 
-  nulTerminated(text: string): this {
-    assert(!text.includes('\0'), 'a zero byte would end the text early');
-    return this.bytes(utf8(text)).u8(0);
+  nulTerminated(text: string | Uint8Array): this {
+    const bytes = typeof text === 'string' ? utf8(text) : text;
+    assert(!bytes.includes(0), 'a zero byte would end the text early');
+    return this.bytes(bytes).u8(0);
   }
 
   lengthEncodedInteger(value: number | bigint): this {

@@ -101,6 +101,9 @@ export class NodeParts {
       host: { readIndex: () => raft.readIndex(), leaseUntilMs: () => raft.leaseUntilMs() },
       killConnections: (ids) => this.bridge.killConnections(ids),
       readAccounts: (users) => this.bridge.readAccounts(users),
+      readPasswordKey: async () => (await this.bridge.accountAdmin?.readPasswordKey?.()) ?? null,
+      // A simulated server has no accounts.
+      serverSocket: world.tlsIdentity ? this.server.socketPath : undefined,
       admission: {
         readAttributes: async () => (await this.bridge.accountAdmin?.readAttributes()) ?? null,
         killQuery: async (id) => await this.bridge.accountAdmin?.killQuery(id),

@@ -50,6 +50,8 @@ export type ProxyBackend = Pick<
   | 'killConnections'
   | 'readAccounts'
   | 'readHoldings'
+  | 'readPasswordKey'
+  | 'serverSocket'
   | 'onStatement'
   | 'passwords'
   | 'serverTrust'

@@ -1,58 +1,75 @@
+import { bytesEqual } from '../base/bytes.ts';
 import { messageOf } from '../base/errors.ts';
-import type { Logger } from '../base/logger.ts';
 import type { Account } from './core/login/account-hosts.ts';
+import type { ProxyOptions } from './options.ts';
 
-/** Users of one question to the server; those of others wait for the next. */
+/** The most users in one query. The others wait for the next one. */
 const usersMax = 200;
+/** Past these, the passwords that were heard longest ago are forgotten. */
+const rememberedUsersMax = 10_000;
+const passwordsEachMax = 8;
 
-type Answer = (accounts: readonly Account[] | null) => void;
-
-export interface AccountLookupsOptions {
-  /** What the local server has of these users now, for everybody, and one that asks for TLS. */
-  readonly read: (users: readonly string[]) => Promise<readonly Account[]>;
-  readonly logger: Logger;
+/** What a worker needs for the login of one user. */
+export interface UserLookup {
+  /** The user's accounts, the anonymous ones, and one that asks for TLS if there is any. */
+  readonly accounts: readonly Account[];
+  /** The passwords with which the user has logged in at this node's server. */
+  readonly passwords: readonly Uint8Array[];
+  /** See `ProxyOptions.readPasswordKey`. */
+  readonly passwordKey: string | null;
 }
 
+type Answer = (lookup: UserLookup | null) => void;
+type LookupSources = Pick<ProxyOptions, 'logger' | 'readAccounts' | 'readPasswordKey'>;
+
 /**
- * Main thread: asks the local server for accounts, one question at a time for all log-ins that came
- * before it. Nothing is kept: an account counts as soon as it was made.
+ * Main thread: asks the local server for accounts, with one query for all logins that came before
+ * it. No account is cached, so each counts as soon as it is created. Passwords stay in memory only.
  */
 export class AccountLookups {
-  readonly #options: AccountLookupsOptions;
+  readonly #sources: LookupSources;
   readonly #waiting: { readonly user: string; readonly answer: Answer }[] = [];
+  readonly #passwords = new Map<string, readonly Uint8Array[]>();
   #isAsking = false;
 
-  constructor(options: AccountLookupsOptions) {
-    this.#options = options;
+  constructor(sources: LookupSources) {
+    this.#sources = sources;
   }
 
-  /** `answer` gets null when the server does not say. */
-  ask(user: string, answer: Answer): void {
-    this.#waiting.push({ user, answer });
-    if (!this.#isAsking) void this.#askAll();
+  /** Returns null if the server does not answer. */
+  ask(user: string): Promise<UserLookup | null> {
+    return new Promise((answer) => {
+      this.#waiting.push({ user, answer });
+      if (!this.#isAsking) void this.#askAll();
+    });
+  }
+
+  /** The server has accepted this password. */
+  remember(user: string, password: Uint8Array): void {
+    const others = (this.#passwords.get(user) ?? []).filter((one) => !bytesEqual(one, password));
+    this.#passwords.delete(user);
+    this.#passwords.set(user, [password, ...others].slice(0, passwordsEachMax));
+    const [oldest = ''] = this.#passwords.keys();
+    if (this.#passwords.size > rememberedUsersMax) this.#passwords.delete(oldest);
   }
 
   async #askAll(): Promise<void> {
+    const { logger, readAccounts, readPasswordKey } = this.#sources;
     this.#isAsking = true;
     while (this.#waiting.length > 0) {
       const asked = this.#waiting.splice(0, usersMax);
-      const accounts = await this.#read([...new Set(asked.map(({ user }) => user))]);
-      for (const { user, answer } of asked) {
-        answer(
-          accounts?.filter((each) => each.user === user || each.user === '' || each.needsTls) ??
-            null,
-        );
+      try {
+        const all = await readAccounts([...new Set(asked.map(({ user }) => user))]);
+        const passwordKey = (await readPasswordKey?.()) ?? null;
+        for (const { user, answer } of asked) {
+          const accounts = all.filter((each) => [user, ''].includes(each.user) || each.needsTls);
+          answer({ accounts, passwordKey, passwords: this.#passwords.get(user) ?? [] });
+        }
+      } catch (thrown) {
+        logger.warn('accounts-not-read', { reason: messageOf(thrown) });
+        for (const { answer } of asked) answer(null);
       }
     }
     this.#isAsking = false;
-  }
-
-  async #read(users: readonly string[]): Promise<readonly Account[] | null> {
-    try {
-      return await this.#options.read(users);
-    } catch (thrown) {
-      this.#options.logger.warn('accounts-not-read', { reason: messageOf(thrown) });
-      return null;
-    }
   }
 }

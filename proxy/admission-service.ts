@@ -2,8 +2,9 @@ import { assertNever } from '../base/assert.ts';
 import { messageOf } from '../base/errors.ts';
 import { AccountLimits } from './account-limits.ts';
 import type { AdmissionNews, AdmissionRequest } from './admission-messages.ts';
+import type { Account } from './core/login/account-hosts.ts';
 import type { ProxyOptions } from './options.ts';
-import type { AdmissionBackend } from './proxy-api.ts';
+import type { AccountAttribute, AdmissionBackend } from './proxy-api.ts';
 
 /** Sessions that are logged in already get changed settings within this time. */
 const settingsPollMs = 1000;
@@ -22,6 +23,7 @@ export class AdmissionService {
   readonly #staleWorkers = new Set<number>();
   /** Each is called after a read of the settings that begins after it was added. */
   readonly #afterRead: (() => void)[] = [];
+  #attributes: readonly AccountAttribute[] = [];
   #isReading = false;
   #hasRead = false;
   #stopPolls: () => void = () => undefined;
@@ -62,6 +64,17 @@ export class AdmissionService {
     this.#afterRead.push(resolve);
     if (!this.#isReading) void this.#read();
     return promise;
+  }
+
+  /** The settings of this account as of the latest read, as JSON; null if it had none. */
+  settingsOf({ user, host }: Pick<Account, 'user' | 'host'>): string | null {
+    return this.#attributes.find((one) => one.user === user && one.host === host)?.json ?? null;
+  }
+
+  /** Reads all settings again, unless the workers have those that these accounts have now. */
+  async catchUpWith(accounts: readonly Account[]): Promise<void> {
+    const isCurrent = accounts.every((account) => account.settings === this.settingsOf(account));
+    if (!isCurrent || !this.#hasRead) await this.readSettings();
   }
 
   /** Never rejects. */
@@ -108,6 +121,7 @@ export class AdmissionService {
       });
       this.#hasRead ||= attributes !== null;
       if (this.#isClosed || !this.#hasRead) break;
+      this.#attributes = attributes ?? this.#attributes;
       if (attributes !== null) this.limits.update(attributes);
       for (const callback of this.#afterRead.splice(0, served)) callback();
     } while (this.#afterRead.length > 0);

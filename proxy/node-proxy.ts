@@ -88,9 +88,14 @@ export class NodeProxy implements ProxyContract {
       logger: options.logger,
       onConfirmed: () => this.#tellWaitingWorkers(),
     });
-    const accounts = new AccountLookups({ read: options.readAccounts, logger: options.logger });
+    const accounts = new AccountLookups(options);
     this.#services = {
-      accountsOf: (user) => new Promise((resolve) => accounts.ask(user, resolve)),
+      lookUpUser: async (user) => {
+        const lookup = await accounts.ask(user);
+        await this.#admission?.catchUpWith(lookup?.accounts ?? []);
+        return lookup;
+      },
+      rememberPassword: async ({ user, password }) => accounts.remember(user, password),
       holdings: async () => (await options.readHoldings?.().catch(() => null)) ?? null,
       findCommit: async (question) => (await options.findCommit?.(question)) ?? 'unknown',
       readSettings: async () => await this.#admission?.readSettings(),
@@ -136,6 +141,7 @@ export class NodeProxy implements ProxyContract {
       addresses: this.#addresses,
       tls: tls ?? null,
       serverTrust: serverTrust ?? null,
+      serverSocket: this.#options.serverSocket,
       nodeCredentials: nodeCredentials ?? null,
       passwords: passwords ?? new Map<string, string>(),
       balancers,

@@ -120,6 +120,10 @@ export interface ProxyOptions extends ConfirmationLists {
   readonly killConnections: (connectionIds: readonly number[]) => Promise<void>;
   /** The accounts that the local server has of these users, and those without a name. */
   readonly readAccounts: (users: readonly string[]) => Promise<readonly Account[]>;
+  /** The private RSA key with which the local server receives passwords, as PEM. */
+  readonly readPasswordKey?: () => Promise<string | null>;
+  /** The local server's Unix socket, which leads to the accounts at `localhost`. */
+  readonly serverSocket?: string | undefined;
   /** Searches this node's log, and never rejects. Without it such outcomes stay unknown. */
   readonly findCommit?: (question: CommitQuestion) => Promise<CommitVerdict>;
   /** Accounts have no settings when this is left out. */
@@ -138,7 +142,7 @@ export interface ProxyOptions extends ConfirmationLists {
   readonly nodeCredentials?: NodeCredentials | null;
   /**
    * Passwords by user, as the settings of the node have them. These users log in with any client at
-   * a server that does not remember them yet, and their sessions move in a switchover.
+   * a server that does not remember them yet.
    */
   readonly passwords?: ReadonlyMap<string, string>;
   /**

@@ -212,7 +212,7 @@ const remedies: Readonly<Record<ProblemCode, Remedy>> = {
   },
   'account-hosts': {
     advice:
-      "Rename the accounts that are in use: 'localhost' to '127.0.0.1', other hosts to a network that also contains the nodes (docs/operating/status.md). Then check again:",
+      'Rename the accounts that are in use to a network that also contains the nodes (docs/operating/status.md). Then check again:',
     command: ask('status'),
   },
   'account-settings': {

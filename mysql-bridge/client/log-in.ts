@@ -1,12 +1,21 @@
-import { bytesEqual, fromUtf8, utf8 } from '../../base/bytes.ts';
+import { bytesEqual, fromUtf8 } from '../../base/bytes.ts';
+import { sha1 } from '../../base/sha1.ts';
 import { sha256 } from '../../base/sha256.ts';
 import {
   cachingSha2Password,
   FastAuthResult,
   fastAuthProof,
   maskPassword,
+  type Password,
+  passwordBytes,
   publicKeyRequest,
 } from '../protocol/auth/caching-sha2-password.ts';
+import {
+  nativePassword,
+  nativeProof,
+  sha256KeyRequest,
+  sha256Password,
+} from '../protocol/auth/older-passwords.ts';
 import { readAuthMoreData, readAuthSwitchRequest } from '../protocol/auth-packets.ts';
 import {
   Capability,
@@ -25,7 +34,6 @@ import {
   writeHandshakeResponse,
 } from '../protocol/handshake.ts';
 import type { Packet } from '../protocol/packet-framer.ts';
-import type { InternalAccount } from '../server/mysql-server.ts';
 import { MySqlConnectionError, type MySqlConnectionErrorCode, serverError } from './errors.ts';
 import { sealPassword } from './seal-password.ts';
 
@@ -33,9 +41,19 @@ import { sealPassword } from './seal-password.ts';
 export type SessionChoices = Pick<HandshakeResponse, 'capabilities' | 'characterSet' | 'database'> &
   Partial<Pick<HandshakeResponse, 'attributes'>>;
 
+export interface LoginAccount {
+  /** Bytes are in the character set of the session. */
+  readonly user: string | Uint8Array;
+  readonly password: Password;
+  /** Whether the two older password plugins are answered too. That needs a link without TLS. */
+  readonly takesOlderPlugins?: boolean;
+  /** SHA1(password), which serves for `mysql_native_password` in place of the password. */
+  readonly nativeHash?: Uint8Array | undefined;
+}
+
 /** A connection on which nothing has been said yet. */
 export interface LogInOptions {
-  readonly account: InternalAccount;
+  readonly account: LoginAccount;
   /** Of a client whose session this is to be; else those that `MySqlConnection` reads by. */
   readonly choices?: SessionChoices | undefined;
   /** Nobody between the two ends can read along: the password may be sent as it is. */
@@ -121,7 +139,7 @@ export async function logIn(options: LogInOptions): Promise<number> {
 function handshakeResponse(
   greeting: Greeting,
   choices: SessionChoices,
-  account: InternalAccount,
+  account: LoginAccount,
 ): Uint8Array {
   return writeHandshakeResponse({
     ...choices,
@@ -141,10 +159,15 @@ async function authenticate(options: LogInOptions, firstNonce: Uint8Array): Prom
     switch (payload[0]) {
       case ResponseHeader.ok:
         return;
-      case ResponseHeader.eof:
-        nonce = nonceOfSwitch(payload);
-        options.send(fastAuthProof(options.account.password, nonce, sha256), sequence + 1);
+      case ResponseHeader.eof: {
+        const { plugin, initialBytes } = readAuthSwitchRequest(payload);
+        nonce = initialBytes.slice(0, nonceBytes);
+        const answer = answerToSwitch(plugin, options.account, nonce);
+        if (nonce.length < nonceBytes)
+          throw new MalformedPacketError(`a nonce of ${nonce.length} bytes, not ${nonceBytes}`);
+        options.send(answer, sequence + 1);
         break;
+      }
       case ResponseHeader.authMoreData: {
         const message = readAuthMoreData(payload);
         if (bytesEqual(message, Uint8Array.of(FastAuthResult.success))) break;
@@ -169,16 +192,19 @@ function fullAuthMessage(
 ): Uint8Array {
   const { password } = options.account;
   if (bytesEqual(message, Uint8Array.of(FastAuthResult.fullAuthRequired))) {
-    return options.isPrivate ? utf8(`${password}\0`) : publicKeyRequest;
+    return options.isPrivate ? Uint8Array.of(...passwordBytes(password), 0) : publicKeyRequest;
   }
   return sealPassword(fromUtf8(message), maskPassword(password, nonce));
 }
 
-function nonceOfSwitch(payload: Uint8Array): Uint8Array {
-  const { plugin, initialBytes } = readAuthSwitchRequest(payload);
-  if (plugin === cachingSha2Password) {
-    if (initialBytes.length >= nonceBytes) return initialBytes.slice(0, nonceBytes);
-    throw new MalformedPacketError(`a nonce of ${initialBytes.length} bytes, not ${nonceBytes}`);
+function answerToSwitch(plugin: string, account: LoginAccount, nonce: Uint8Array): Uint8Array {
+  const { nativeHash, password, takesOlderPlugins = false } = account;
+  if (plugin === cachingSha2Password) return fastAuthProof(password, nonce, sha256);
+  if (takesOlderPlugins && plugin === sha256Password)
+    return password.length === 0 ? Uint8Array.of(0) : sha256KeyRequest;
+  if (takesOlderPlugins && plugin === nativePassword) {
+    if (nativeHash === undefined && password.length === 0) return new Uint8Array(0);
+    return nativeProof(nativeHash ?? sha1([passwordBytes(password)]), nonce, sha1);
   }
   throw new MySqlConnectionError(
     'MYSQL_AUTH_UNSUPPORTED',

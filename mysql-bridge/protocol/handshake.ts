@@ -128,7 +128,9 @@ export function readGreetingAnswer(payload: Uint8Array): GreetingAnswer {
 /**
  * `database`, `authPlugin` and `attributes` are written as far as the capabilities include them.
  */
-export function writeHandshakeResponse(response: HandshakeResponse): Uint8Array {
+export function writeHandshakeResponse(
+  response: Omit<HandshakeResponse, 'user'> & { readonly user: string | Uint8Array },
+): Uint8Array {
   const { capabilities } = response;
   const writer = new ByteWriter()
     .u32(capabilities)
@@ -209,7 +211,7 @@ export function filterResponseCapabilities(payload: Uint8Array, allowed: number)
   });
 }
 
-function readAuthResponse(reader: ByteReader, capabilities: number): Uint8Array {
+export function readAuthResponse(reader: ByteReader, capabilities: number): Uint8Array {
   if (hasCapability(capabilities, Capability.pluginAuthLengthEncoded)) {
     return reader.lengthEncodedBytes();
   }

@@ -88,6 +88,8 @@ export interface ServerAdmin {
   readHoldings?(): Promise<ServerHoldings>;
   /** See `readOpenAccounts` of `account-rows.ts`. */
   readOpenAccounts(ownUsers: readonly string[]): Promise<readonly AccountRow[]>;
+  /** See `password-key.ts`. */
+  readPasswordKey?(): Promise<string | null>;
   /** See `readAttributes` of `account-rows.ts`. */
   readAttributes(): Promise<readonly AttributeRow[]>;
   /** Drops every connection at once. */

@@ -98,8 +98,8 @@ export class Bridge {
     return this.#machine.state;
   }
 
-  /** What the limits of accounts need of the server; null while none runs. */
-  get accountAdmin(): Pick<ServerAdmin, 'killQuery' | 'readAttributes'> | null {
+  /** What logins and the limits of accounts need of the server; null while none runs. */
+  get accountAdmin(): Pick<ServerAdmin, 'killQuery' | 'readAttributes' | 'readPasswordKey'> | null {
     return this.#server.admin;
   }
 

@@ -1,6 +1,9 @@
 import { escape as quote } from 'mysql2';
+import { cachingSha2Password } from '../protocol/auth/caching-sha2-password.ts';
+import { nativePassword, sha256Password } from '../protocol/auth/older-passwords.ts';
 import { textOf } from './server-facts.ts';
 import type { SqlConnection } from './sql-connection.ts';
+import type { SqlRow } from './sql-session.ts';
 
 export interface AccountRow {
   readonly user: string;
@@ -9,10 +12,28 @@ export interface AccountRow {
   readonly needsTls: boolean;
   readonly needsCertificate: boolean;
   readonly needsCipher: boolean;
+  /** It is at `localhost`, and is `root`, anonymous, or not protected by a password. */
+  readonly isSocketOnly: boolean;
+  readonly plugin: string;
+  /** Its `authentication_string`, which is empty if it has no password. */
+  readonly storedPassword: string;
+  /** It has FAILED_LOGIN_ATTEMPTS. */
+  readonly countsFailures: boolean;
+  /** See `AttributeRow`; null if it has no settings. */
+  readonly settings: string | null;
 }
 
 /** More than anybody can oversee. */
 const rowsMax = 10_000;
+const passwordPlugins: readonly string[] = [cachingSha2Password, nativePassword, sha256Password];
+
+/**
+ * The key `binraft` of the account `a`, without `applied`, which is the node's own note about a
+ * password. A value that is too large becomes a text, which is reported as wrong.
+ */
+const settingsSql = `COALESCE(IF(JSON_STORAGE_SIZE(a.User_attributes->'$.metadata.binraft') > 4096,
+  '"a value of more than 4 KiB"',
+  CAST(JSON_REMOVE(a.User_attributes->'$.metadata.binraft', '$.applied') AS CHAR)), '{}')`;
 
 /**
  * The accounts of these users, and those for everybody, who have no name. If any account asks for
@@ -25,22 +46,19 @@ export async function readAccounts(
 ): Promise<readonly AccountRow[]> {
   const names = [...users, ''].map((user) => quote(user)).join(', ');
   const withTls = "SELECT MIN(User) FROM mysql.user WHERE ssl_type <> ''";
-  return await readRows(connection, `User IN (${names}) OR User = (${withTls})`, options);
+  return await readRows(connection, `k.User IN (${names}) OR k.User = (${withTls})`, options);
 }
 
-/**
- * All that somebody may want to log in with. `root` is left out where it is for the server's own
- * socket, and so is whoever is locked, as roles are.
- */
+/** The accounts that are meant for the ports. Locked ones, such as roles, are left out. */
 export async function readOpenAccounts(
   connection: SqlConnection,
   ownUsers: readonly string[],
   options: { readonly timeoutMs: number },
 ): Promise<readonly AccountRow[]> {
   const names = ownUsers.map((user) => quote(user)).join(', ');
-  const isRoot = "User = 'root' AND Host = 'localhost'";
-  const condition = `account_locked = 'N' AND User NOT IN (${names}) AND NOT (${isRoot})`;
-  return await readRows(connection, condition, options);
+  const condition = `k.account_locked = 'N' AND k.User NOT IN (${names})`;
+  const rows = await readRows(connection, condition, options);
+  return rows.filter(({ isSocketOnly }) => !isSocketOnly);
 }
 
 /** The key `binraft` in the attributes of an account. */
@@ -50,16 +68,13 @@ export interface AttributeRow {
   readonly json: string;
 }
 
-/**
- * The accounts with settings. `applied` is the node's own note about a password, and is left out.
- */
+/** The accounts with settings. */
 export async function readAttributes(
   connection: SqlConnection,
   options: { readonly timeoutMs: number },
 ): Promise<readonly AttributeRow[]> {
-  const sql = `SELECT User AS user, Host AS host,
-      CAST(JSON_REMOVE(User_attributes->'$.metadata.binraft', '$.applied') AS CHAR) AS settings
-    FROM mysql.user WHERE User_attributes IS NOT NULL
+  const sql = `SELECT User AS user, Host AS host, ${settingsSql} AS settings
+    FROM mysql.user a WHERE User_attributes IS NOT NULL
     HAVING settings <> '{}' ORDER BY User, Host LIMIT ${rowsMax}`;
   const rows = await connection.query(sql, options);
   return rows.map((row) => ({
@@ -74,20 +89,38 @@ async function readRows(
   condition: string,
   options: { readonly timeoutMs: number },
 ): Promise<readonly AccountRow[]> {
-  const sql = `SELECT User AS user, Host AS host, ssl_type,
-      IF(ssl_cipher = '', '', 'CIPHER') AS cipher FROM mysql.user
+  // The scan of `k` reads no attributes, so the large ones of one account slow no other login.
+  const sql = `SELECT a.User AS user, a.Host AS host, a.ssl_type, a.plugin,
+      IF(a.ssl_cipher = '', '', 'CIPHER') AS cipher, ${settingsSql} AS settings,
+      COALESCE(a.authentication_string, '') AS password,
+      IF(a.User_attributes->'$.Password_locking.failed_login_attempts' > 0, 'Y', 'N') AS counts
+    FROM mysql.user k STRAIGHT_JOIN mysql.user a FORCE INDEX (PRIMARY)
+      ON a.Host = k.Host AND a.User = k.User
     WHERE ${condition} LIMIT ${rowsMax}`;
   const rows = await connection.query(sql, options);
   if (rows.length === rowsMax) throw new RangeError(`there are ${rowsMax} such accounts or more`);
-  return rows.map((row) => {
-    const wanted = textOf(row, 'ssl_type');
-    const needsCipher = textOf(row, 'cipher') !== '';
-    return {
-      user: textOf(row, 'user'),
-      host: textOf(row, 'host'),
-      needsTls: wanted !== '',
-      needsCertificate: wanted === 'X509' || (wanted === 'SPECIFIED' && !needsCipher),
-      needsCipher,
-    };
-  });
+  return rows.map(accountOf);
+}
+
+function accountOf(row: SqlRow): AccountRow {
+  const user = textOf(row, 'user');
+  const host = textOf(row, 'host');
+  const plugin = textOf(row, 'plugin');
+  const storedPassword = textOf(row, 'password');
+  const hasPassword = passwordPlugins.includes(plugin) && storedPassword !== '';
+  const wanted = textOf(row, 'ssl_type');
+  const needsCipher = textOf(row, 'cipher') !== '';
+  const settings = textOf(row, 'settings');
+  return {
+    user,
+    host,
+    needsTls: wanted !== '',
+    needsCertificate: wanted === 'X509' || (wanted === 'SPECIFIED' && !needsCipher),
+    needsCipher,
+    isSocketOnly: host === 'localhost' && (user === 'root' || user === '' || !hasPassword),
+    plugin,
+    storedPassword,
+    countsFailures: textOf(row, 'counts') === 'Y',
+    settings: settings === '{}' ? null : settings,
+  };
 }

@@ -25,6 +25,7 @@ import { MySqlServerError } from './errors.ts';
 import type { InternalAccount } from './mysql-server.ts';
 import { type MySqlVersion, parseVersion } from './mysql-version.ts';
 import { chosenOptions } from './option-names.ts';
+import { readPasswordKey } from './password-key.ts';
 import { channelStatements, mayTakeRowsOnly, startStatement } from './replica-channel.ts';
 import {
   type ReplicaStatus,
@@ -93,6 +94,7 @@ export class MySqlAdmin implements ServerAdmin, AsyncDisposable {
   readonly #waits: SqlConnection;
   /** For logins and the limits of accounts. Leadership does not depend on it, so it opens late. */
   readonly #accounts: SqlConnection;
+  #passwordKey: string | null = null;
   /** For fresh reads, and also opened on demand. */
   readonly #readerWaits: SqlConnection;
   /** For `syncToDisk`, which waits for commits. Opened by its first call. */
@@ -356,6 +358,11 @@ export class MySqlAdmin implements ServerAdmin, AsyncDisposable {
 
   async readOpenAccounts(ownUsers: readonly string[]): Promise<readonly AccountRow[]> {
     return await readOpenAccounts(this.#accounts, ownUsers, { timeoutMs: statementTimeoutMs });
+  }
+
+  async readPasswordKey(): Promise<string | null> {
+    this.#passwordKey ??= await readPasswordKey(this.#accounts, { timeoutMs: statementTimeoutMs });
+    return this.#passwordKey;
   }
 
   async readAttributes(): Promise<readonly AttributeRow[]> {

@@ -72,9 +72,11 @@ export class AccountWatch {
   }
 }
 
+export type AccountNeeds = Pick<AccountRow, 'user' | 'host' | 'needsCertificate' | 'needsCipher'>;
+
 /** Describes the accounts that cannot log in; null if all can. Pure. */
 export function lostAccounts(
-  accounts: readonly AccountRow[],
+  accounts: readonly AccountNeeds[],
   options: { readonly addresses: readonly string[]; readonly takesCertificates: boolean },
 ): string | null {
   const { addresses, takesCertificates } = options;
@@ -95,7 +97,7 @@ export function lostAccounts(
   return reasons.length === 0 ? null : `nobody can log in with ${reasons.join(', nor with ')}`;
 }
 
-function lostBy(reason: string, lost: readonly AccountRow[]): string | null {
+function lostBy(reason: string, lost: readonly AccountNeeds[]): string | null {
   if (lost.length === 0) return null;
   const names = lost.slice(0, namedMax).map(({ user, host }) => `'${user}'@'${host}'`);
   const others = lost.length > namedMax ? [`${lost.length - namedMax} others`] : [];

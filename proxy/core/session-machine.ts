@@ -4,7 +4,6 @@ import type { ToldError } from './client-error.ts';
 import { ClientHalf } from './client-half.ts';
 import { headOf, noHead } from './commit-forecast.ts';
 import { CommandGuard } from './guard/command-guard.ts';
-import { administratorScript } from './login/administrator-script.ts';
 import { type LoginFacts, LoginMachine, type LoginStep } from './login/login-machine.ts';
 import { killScript } from './move/kill-script.ts';
 import type { OwnAnswer, Script } from './own-statements.ts';
@@ -46,8 +45,6 @@ export class SessionMachine {
   #refusal: ToldError = { code: 'PROXY_COMMAND_UNKNOWN' };
   /** The proxy's own statements that run for the client's command, which waits meanwhile. */
   #script: { readonly steps: Script; readonly command: Run | null } | null = null;
-  /** The end of the current login is held back for `administratorScript`. */
-  #isAdministratorLogin = false;
   #isLoggedIn = false;
   /** The command of this turn has not been passed to its end. */
   #isSending = false;
@@ -123,10 +120,11 @@ export class SessionMachine {
   }
 
   get record(): SessionRecord {
-    const { attributes, connectionId, facts, greetedId, user } = this.login;
+    const { attributes, connectionId, facts, greetedId, name, user } = this.login;
     const capabilities = facts.capabilities | Capability.sessionTrack;
     return {
       user,
+      name,
       choices: { attributes, capabilities, characterSet: facts.collation & 0xff, database: null },
       connectionId: connectionId ?? 0,
       greetedId: greetedId ?? 0,
@@ -211,11 +209,12 @@ export class SessionMachine {
     if (this.#script !== null) {
       const answer = this.#server.gather(bytes);
       if (answer !== null) this.#runScript(gate, answer);
-    } else if (this.#isAdministratorLogin && isAnswered && !hasFailed) {
-      this.#isAdministratorLogin = false;
-      this.#script = { steps: administratorScript(bytes), command: null };
-      this.#runScript(gate);
-    } else this.#respond(bytes, gate);
+      return;
+    }
+    const steps = isAnswered && !hasFailed ? this.login.scriptAfter(bytes) : null;
+    this.#script = steps && { steps, command: null };
+    if (steps === null) this.#respond(bytes, gate);
+    else this.#runScript(gate);
   }
 
   /** The server speaks first; only what both it and this proxy can do is offered to the client. */
@@ -366,8 +365,6 @@ export class SessionMachine {
       return;
     }
     if (this.#phase === 'answer') this.#server = this.#newServer(step.facts);
-    const { administrator, isLocal } = this.#options;
-    this.#isAdministratorLogin = this.login.user === administrator && isLocal?.() === true;
     this.#guard.logIn(step.facts);
     this.#server.cursors.clear();
     this.#commands.logIn(step.facts.capabilities);

@@ -1,6 +1,8 @@
 import type { HandshakeResponse } from '../../mysql-bridge/protocol/handshake.ts';
 import type { ClientErrorCode, ToldError } from './client-error.ts';
 import type { ClientTls } from './login/client-tls.ts';
+import type { LoginName } from './login/login-machine.ts';
+import type { LoginJudge } from './login/login-script.ts';
 import type { LogVerdict } from './outcome.ts';
 import type { Suspects } from './suspects.ts';
 import type { Confirming } from './transaction-steps.ts';
@@ -60,6 +62,8 @@ export type SessionInput =
 /** What a session brings to a new server, besides the state that is read from the old one. */
 export interface SessionRecord {
   readonly user: string;
+  /** The user name as the client has sent it. */
+  readonly name: Uint8Array;
   /** What the client chose when it logged in. */
   readonly choices: Pick<
     HandshakeResponse,
@@ -178,6 +182,10 @@ export interface SessionMachineOptions {
   readonly administrator?: string | undefined;
   /** Whether the server is this node's own. It is not when this is left out. */
   readonly isLocal?: () => boolean;
+  /** The user name that MySQL makes of a login name. It is read as UTF-8 if this is left out. */
+  readonly userOf?: (name: LoginName) => string;
+  /** Judges the login under way at the local server. */
+  readonly loginJudge?: () => LoginJudge | null;
   /** When the transactions of this account are confirmed; `each` when this is left out. */
   readonly confirming?: (user: string) => Confirming;
   /**

@@ -54,11 +54,11 @@ function isHeld(client: ClientStream, hold: Hold): boolean {
   }
 }
 
-function mayTakeInTurn({ client, response, isLoggedIn, isSending }: Turn): boolean {
+function mayTakeInTurn({ client, response, isSending }: Turn): boolean {
   if (isSending) return true;
   if (response.wantsFile) return response.isReleased;
   if (!response.isLogin) return false;
-  if (!isLoggedIn || client.isInsidePacket) return true;
+  if (client.isInsidePacket) return true;
   // Numbers go on within an exchange and start again with a command, which waits for its end.
   const next = client.peek();
   return next !== null && next.sequence !== 0;

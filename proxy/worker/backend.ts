@@ -77,7 +77,16 @@ export class Backend {
   /** Null unless the server is a primary whose node tells where its log stands. */
   get mark(): LogMark | null {
     if (this.#mark === null || !this.isLocal) return this.#mark;
-    return { term: this.#mark.term, index: this.#host.gate.commitIndex };
+    const { otherConnectionId = null } = this.socket;
+    if (otherConnectionId === 'undecided') return null;
+    const mark = { term: this.#mark.term, index: this.#host.gate.commitIndex };
+    return otherConnectionId === null ? mark : { ...mark, connectionId: otherConnectionId };
+  }
+
+  /** After the login: the server's id of the connection, if it is not that of the greeting. */
+  get otherConnectionId(): number | null {
+    const id = this.socket.otherConnectionId ?? this.#mark?.connectionId;
+    return typeof id === 'number' ? id : null;
   }
 
   /**

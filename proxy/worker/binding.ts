@@ -42,8 +42,6 @@ export function bind(
   const kind = access === 'read-write' ? 'gate' : 'read-only';
   const epoch = gate.epoch(kind);
   if (epoch === 0 || (kind === 'gate' && gate.hold !== 'nothing')) return null;
-  // Not by the unix socket: there the server asks for passwords in clear, which clients without TLS
-  // do not send, and everybody would be `localhost`.
   return { host: '127.0.0.1', port: target.port, nodeId: null, permission: { kind, epoch } };
 }
 

@@ -1,4 +1,4 @@
-import { addressAtServer } from '../core/login/client-place.ts';
+import { placesFor } from '../core/login/client-place.ts';
 
 /** A machine seldom gets or loses an address. */
 const refreshMs = 1000;
@@ -15,12 +15,12 @@ export class ClientPlaces {
     this.#readAddresses = readAddresses;
   }
 
-  seenAddress(client: string, nowMs: number): string {
+  of(client: string, nowMs: number): readonly [string, ...string[]] {
     if (nowMs >= this.#refreshAtMs) {
       this.#ownAddresses = this.#readAddresses();
       this.#refreshAtMs = nowMs + refreshMs;
     }
     const { accountHosts } = this;
-    return addressAtServer(client, { ownAddresses: this.#ownAddresses, accountHosts });
+    return placesFor(client, { ownAddresses: this.#ownAddresses, accountHosts });
   }
 }

@@ -6,6 +6,7 @@ export abstract class LayeredSocket extends EventEmitter {
   /** What is spoken over: the socket itself, or TLS on it. */
   protected stream: SessionSocket;
   protected isPaused = false;
+  #replaced: SessionSocket | null = null;
 
   constructor(socket: SessionSocket) {
     super();
@@ -45,10 +46,21 @@ export abstract class LayeredSocket extends EventEmitter {
     this.#listen(secured);
   }
 
+  /** Closes the socket, and goes on with another one. Nobody hears of the end of the first. */
+  protected replace(socket: SessionSocket): void {
+    this.#replaced = this.stream;
+    this.stream.destroy();
+    this.stream = socket;
+    this.#listen(socket);
+  }
+
   #listen(stream: SessionSocket): void {
-    stream.on('drain', () => this.emit('drain'));
-    stream.on('end', () => this.emit('end'));
-    stream.on('error', (error) => this.emit('error', error));
-    stream.on('close', () => this.emit('close'));
+    const relay = (event: string, error?: Error): void => {
+      if (stream !== this.#replaced) this.emit(event, error);
+    };
+    stream.on('drain', () => relay('drain'));
+    stream.on('end', () => relay('end'));
+    stream.on('error', (error) => relay('error', error));
+    stream.on('close', () => relay('close'));
   }
 }

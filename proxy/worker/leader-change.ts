@@ -62,8 +62,7 @@ export class LeaderChange {
   get obstacle(): string | null {
     const { frontend, isForwarded, machine } = this.#session;
     if (isForwarded && !frontend.isFramed) return 'it comes through a node of an earlier version';
-    const hasPassword = this.#host.passwordOf(machine.login.user) !== null;
-    return hasPassword ? machine.moveObstacle : 'node.yaml does not name its account';
+    return machine.moveObstacle;
   }
 
   /** See `SessionMachineOptions.inquirer`. */
@@ -75,9 +74,12 @@ export class LeaderChange {
 
   loggedIn(): void {
     this.#announceSwitchover();
-    const { connectionId, greetedId } = this.#session.machine.login;
+    const { login } = this.#session.machine;
+    const server = this.#session.server();
+    login.connectionId = server?.otherConnectionId ?? login.connectionId;
+    const { connectionId, greetedId } = login;
     if (connectionId === null || greetedId === null || greetedId === connectionId) return;
-    if (this.#isOnPrimary) this.#forgetMovedId = this.#host.movedIds.add(greetedId, connectionId);
+    if (server?.isLocal) this.#forgetMovedId = this.#host.movedIds.add(greetedId, connectionId);
   }
 
   commandBegun(): void {

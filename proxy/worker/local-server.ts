@@ -1,78 +1,76 @@
 import { assertNever } from '../../base/assert.ts';
+import { ByteReader } from '../../base/bytes.ts';
 import { sha256 } from '../../base/sha256.ts';
 import { ResponseHeader, wireHeaderBytes } from '../../mysql-bridge/protocol/constants.ts';
+import { encodePacket } from '../../mysql-bridge/protocol/packet-writer.ts';
 import { tlsRequestFor, withTls } from '../../mysql-bridge/protocol/tls-request.ts';
-import type { Account } from '../core/login/account-hosts.ts';
-import {
-  type Caller,
-  hasOwnAccount,
-  mayUseAccount,
-  needsTls,
-  strangerAddress,
-} from '../core/login/client-place.ts';
+import { localhost } from '../core/login/account-hosts.ts';
 import type { ClientTls } from '../core/login/client-tls.ts';
 import { KnownPassword } from '../core/login/known-password.ts';
-import { readAnswer, readChangeUser } from '../core/login/login.ts';
+import { GreetingReader } from '../core/login/login.ts';
+import { type LoginPacket, readChangeUser, readFirstLogin } from '../core/login/login-packet.ts';
+import { routeLogin } from '../core/login/login-route.ts';
 import { ServerLogin, type ServerLoginEffect } from '../core/login/server-login.ts';
-import { accessDeniedText, encodeClientError } from '../mysql-errors.ts';
 import { LayeredSocket } from './layered-socket.ts';
+import { LocalLogin, type LoginHost } from './local-login.ts';
 import { sealOrNull } from './seal-or-null.ts';
 import type { ServerTls } from './server-tls.ts';
 import type { SessionSocket } from './session-socket.ts';
 
 export interface LocalServerOptions {
-  readonly socket: SessionSocket;
-  /** The client's real address, and the address that the server sees. */
+  /** The client's real address. */
   readonly address: string;
-  readonly seenAddress: string;
+  /** Where the server can be made to see the client come from, the likeliest place first. */
+  readonly places: readonly [string, ...string[]];
+  readonly connectFrom: (place: string) => SessionSocket;
   /** The client's TLS; asked once it has answered the greeting. */
   readonly tls: () => ClientTls | null;
-  /** Largest packet of a log-in (HAZARDS S6). */
-  readonly packetBytesMax: number;
   /** Null: the server has no TLS. */
   readonly serverTls: ServerTls | null;
-  /** What the server has of a user now. Null: it does not say. */
-  readonly accountsOf: (user: string) => Promise<readonly Account[] | null>;
-  /** What the settings of the node say; null for users that they do not name. */
-  readonly passwordOf: (user: string) => string | null;
 }
 
 /**
- * The local server, as the session of a client sees it that is on another machine or has TLS: it
- * lets in whom it would let in if the client had come to it by itself.
+ * A session's connection to the local server. It admits whom the server would admit if the client
+ * had connected to it directly.
  */
 export class LocalServer extends LayeredSocket implements SessionSocket {
+  login: LocalLogin | null = null;
+  otherConnectionId: number | 'undecided' | null = 'undecided';
   readonly #options: LocalServerOptions;
-  readonly #login: ServerLogin;
-  /** Null: the password of the client is its own affair. */
+  readonly #host: LoginHost;
+  #place: string;
+  #exchange: ServerLogin;
+  /** Null unless a password file has the user's password. */
   #known: KnownPassword | null = null;
-  /** The next packet of the session names an account. */
-  #isNaming = false;
-  #user = '';
+  /** The user that the session's next packet names; null if that is no such packet. */
+  #namedUser: string | null = null;
+  #capabilities = 0;
   /** What the session has written while it is not clear whether the account may be used. */
   #waiting: Uint8Array[] | null = null;
 
-  constructor(options: LocalServerOptions) {
-    const { address, packetBytesMax, seenAddress, socket } = options;
-    super(socket);
+  constructor(options: LocalServerOptions, host: LoginHost) {
+    const [place] = options.places;
+    super(options.connectFrom(place));
     this.#options = options;
-    this.#login = new ServerLogin({ address, seenAddress, packetBytesMax });
-    socket.on('data', this.#onBytes);
+    this.#host = host;
+    this.#place = place;
+    this.#exchange = this.#newExchange();
+    this.#read(this.stream);
   }
 
   get writableNeedDrain(): boolean {
     return this.#waiting !== null || this.stream.writableNeedDrain;
   }
 
-  logInStarted(): void {
-    this.#isNaming = true;
-    this.#login.begin();
+  logInStarted(user: string): void {
+    this.#namedUser = user;
+    this.#exchange.begin();
   }
 
   write(bytes: Uint8Array): boolean {
     if (this.#waiting !== null) this.#waiting.push(bytes);
-    else if (this.#isNaming) this.#name(bytes);
-    else if (this.#login.isPassing) return this.stream.write(bytes);
+    else if (this.#namedUser !== null) void this.#route(this.#namedUser, bytes);
+    else if (this.#exchange.isPassing) return this.stream.write(bytes);
     else this.#logIn(bytes);
     return !this.writableNeedDrain;
   }
@@ -89,10 +87,28 @@ export class LocalServer extends LayeredSocket implements SessionSocket {
     this.stream.setTimeout(ms, callback);
   }
 
-  readonly #onBytes = (bytes: Uint8Array): void => {
-    if (this.#login.isPassing) this.emit('data', bytes);
-    else this.#carryOut(this.#login.fromServer(bytes));
-  };
+  get #packetBytesMax(): number {
+    return this.#host.limits.preAuthPacketBytesMax;
+  }
+
+  #newExchange(): ServerLogin {
+    return new ServerLogin({
+      address: this.#options.address,
+      seenAddress: this.#place,
+      packetBytesMax: this.#packetBytesMax,
+      isUnixSocket: this.#place === localhost,
+      key: () => this.login?.key ?? null,
+      onPassword: (message, nonce) => this.login?.password?.hear(message, nonce),
+    });
+  }
+
+  #read(stream: SessionSocket): void {
+    stream.on('data', (bytes) => {
+      if (this.#exchange.isPassing) this.emit('data', bytes);
+      else this.#carryOut(this.#exchange.fromServer(bytes));
+    });
+    if (this.isPaused) stream.pause();
+  }
 
   #carryOut(effects: readonly ServerLoginEffect[]): void {
     for (const effect of effects) {
@@ -114,123 +130,127 @@ export class LocalServer extends LayeredSocket implements SessionSocket {
 
   #logIn(bytes: Uint8Array): void {
     this.#known?.fromSession(bytes);
-    this.#carryOut(this.#login.fromSession(bytes));
+    this.#carryOut(this.#exchange.fromSession(bytes));
   }
 
-  /** During a log-in: one packet of the server. */
+  /** Takes one packet of the server during a login. */
   #answer(bytes: Uint8Array): void {
+    if (bytes[wireHeaderBytes] === ResponseHeader.ok) this.login?.accepted();
     const known = this.#known;
-    if (known === null || known.isOver) {
-      this.#toSession(bytes);
+    const effects: readonly ServerLoginEffect[] =
+      known === null || known.isOver ? [{ kind: 'to-session', bytes }] : known.fromServer(bytes);
+    for (const effect of effects) {
+      // The session may be in the middle of a step.
+      if (effect.kind === 'to-session') queueMicrotask(() => this.emit('data', effect.bytes));
+      else if (effect.kind === 'abort') this.stream.destroy();
+      else this.#carryOut(this.#exchange.fromSession(effect.bytes));
+    }
+  }
+
+  /** The user's accounts decide whether the packet that names the user passes, and which way. */
+  async #route(user: string, packet: Uint8Array): Promise<void> {
+    const { address, places, tls } = this.#options;
+    this.#namedUser = null;
+    this.#waiting = [];
+    const lookup = await this.#host.main.ask('lookUpUser', user);
+    if (lookup === null || this.destroyed) {
+      this.destroy();
       return;
     }
-    for (const effect of known.fromServer(bytes)) {
-      if (effect.kind === 'to-session') this.#toSession(effect.bytes);
-      else if (effect.kind === 'abort') this.stream.destroy();
-      else this.#carryOut(this.#login.fromSession(effect.bytes));
+    const caller = { user, address, hasTls: tls() !== null };
+    const isChange = sequenceOf(packet) === 0;
+    const route = routeLogin(lookup.accounts, caller, isChange ? [this.#place] : places);
+    if (route.obstacle !== null)
+      this.#host.log('login-refused', { user, address, reason: route.obstacle });
+    this.login = new LocalLogin(caller, lookup, this.#host);
+    if (route.place === null) {
+      this.emit('data', this.login.refusal((sequenceOf(packet) + 1) & 0xff));
+      this.destroy();
+      return;
     }
-  }
-
-  #toSession(bytes: Uint8Array): void {
-    const { address, seenAddress } = this.#options;
-    const isLetIn = bytes[wireHeaderBytes] === ResponseHeader.ok;
-    if (isLetIn && seenAddress !== address && seenAddress !== strangerAddress) {
-      void this.#admit(bytes);
-      // The session may be in the middle of a step.
-    } else queueMicrotask(() => this.emit('data', bytes));
+    let passed = packet;
+    if (!isChange) {
+      passed = await this.#connectAt(route.place, packet);
+      // This is decided once, and the session may change to any account later.
+      if (lookup.accounts.some(({ needsTls }) => needsTls)) passed = await this.#startTls(passed);
+    }
+    this.#known = isChange ? null : this.#knownPassword(user);
+    this.#pass(passed);
   }
 
   /**
-   * The server may have got an account for this machine's own address since it was asked, and taken
-   * that one.
+   * Replaces the connection if the server sees it at another place. Returns the answer to the
+   * greeting of the connection that stays. Never settles if that connection fails.
    */
-  async #admit(bytes: Uint8Array): Promise<void> {
-    const accounts = await this.#options.accountsOf(this.#user);
-    if (accounts === null) this.stream.destroy();
-    else if (hasOwnAccount(accounts, this.#caller)) this.emit('data', bytes);
-    else this.#refuse(bytes[3] ?? 0);
+  async #connectAt(place: string, answer: Uint8Array): Promise<Uint8Array> {
+    this.#capabilities = new ByteReader(answer, wireHeaderBytes).u32();
+    if (place === this.#place) {
+      this.otherConnectionId = null;
+      return answer;
+    }
+    this.#place = place;
+    this.#exchange = this.#newExchange();
+    this.replace(this.#options.connectFrom(place));
+    this.otherConnectionId = await this.#awaitGreeting(sequenceOf(answer) + 1);
+    this.#read(this.stream);
+    // The client's proof is for the nonce of the first greeting.
+    return encodePacket(this.#fieldsOf(answer).withoutProof(), sequenceOf(answer));
   }
 
-  get #caller(): Caller {
-    const { address, seenAddress } = this.#options;
-    return { user: this.#user, address, seenAddress };
+  /** Returns the id of the connection. A refusal goes to the session, with this number. */
+  #awaitGreeting(sequence: number): Promise<number> {
+    let reader: GreetingReader | null = new GreetingReader(this.#packetBytesMax);
+    return new Promise((resolve) => {
+      this.stream.on('data', (bytes) => {
+        const greeting = reader?.take(bytes) ?? null;
+        if (greeting === null) return;
+        reader = null;
+        if (greeting.kind === 'refused') this.emit('data', greeting.packet.with(3, sequence));
+        if (greeting.kind === 'offered') resolve(greeting.connectionId);
+        else this.destroy();
+      });
+    });
   }
 
-  /** A server keeps passwords in memory that it has heard once: a change of user needs no help. */
-  #knownPassword(packet: Uint8Array, user: string): KnownPassword | null {
-    const { packetBytesMax, passwordOf } = this.#options;
-    const password = isCommand(packet) ? null : passwordOf(user);
+  /** Returns the answer to the greeting as it is to be sent. Never settles if TLS fails. */
+  async #startTls(answer: Uint8Array): Promise<Uint8Array> {
+    const { serverTls } = this.#options;
+    const tls = this.#options.tls();
+    if (serverTls === null || tls === null || this.destroyed) return answer;
+    this.stream.write(tlsRequestFor(answer));
+    await new Promise<void>((resolve) => {
+      this.secure(serverTls.start(this.stream, tls.certificate, resolve));
+      this.#read(this.stream);
+    });
+    this.#exchange.secured();
+    return withTls(answer);
+  }
+
+  #knownPassword(user: string): KnownPassword | null {
+    const password = this.#host.passwordOf(user);
     if (password === null) return null;
-    const { nonce } = this.#login;
+    const { nonce } = this.#exchange;
+    const packetBytesMax = this.#packetBytesMax;
     return new KnownPassword({ password, nonce, packetBytesMax, sha256, seal: sealOrNull });
   }
 
-  /** The account decides whether the packet passes, and how. */
-  #name(packet: Uint8Array): void {
-    const { address, seenAddress, tls } = this.#options;
-    this.#isNaming = false;
-    this.#user = userOf(packet);
-    this.#known = this.#knownPassword(packet, this.#user);
-    this.#waiting = [packet];
-    const isAsked = tls() !== null || seenAddress !== address;
-    if (isAsked) void this.#judge(packet);
-    else this.#pass();
-  }
-
-  async #judge(packet: Uint8Array): Promise<void> {
-    const { accountsOf, serverTls } = this.#options;
-    const tls = this.#options.tls();
-    const accounts = await accountsOf(this.#user);
-    if (accounts === null) this.stream.destroy();
-    else if (!mayUseAccount(accounts, this.#caller)) {
-      this.#refuse(((packet[3] ?? 0) + 1) & 0xff);
-    } else if (serverTls !== null && tls !== null && !isCommand(packet) && needsTls(accounts)) {
-      await this.#startTls(serverTls, tls, packet);
-    } else this.#pass();
-  }
-
-  async #startTls(
-    serverTls: ServerTls,
-    { certificate }: ClientTls,
-    packet: Uint8Array,
-  ): Promise<void> {
-    const key = await serverTls.passwordKey();
-    const plain = this.#options.socket;
-    if (plain.destroyed) return;
-    plain.write(tlsRequestFor(packet));
-    this.#waiting?.splice(0, 1, withTls(packet));
-    const secured = serverTls.start(plain, certificate, () => {
-      this.#login.secured(key);
-      this.#pass();
-    });
-    this.secure(secured);
-    secured.on('data', this.#onBytes);
-    if (this.isPaused) secured.pause();
-  }
-
-  #pass(): void {
+  #pass(packet: Uint8Array): void {
+    this.login?.password?.hear(this.#fieldsOf(packet).proof, this.#exchange.nonce);
     const waiting = this.#waiting ?? [];
     this.#waiting = null;
-    for (const bytes of waiting) this.#logIn(bytes);
+    for (const bytes of [packet, ...waiting]) this.#logIn(bytes);
     if (!this.stream.writableNeedDrain) this.emit('drain');
   }
 
-  /** In place of the server, which ends a connection after it. */
-  #refuse(sequence: number): void {
-    const detail = accessDeniedText(this.#user, this.#options.address);
-    this.emit('data', encodeClientError({ code: 'PROXY_ACCESS_DENIED', sequence, detail }));
-    this.stream.destroy();
+  /** The session has read the same packet before, so it is well-formed. */
+  #fieldsOf(packet: Uint8Array): LoginPacket {
+    const payload = packet.subarray(wireHeaderBytes);
+    return sequenceOf(packet) === 0
+      ? readChangeUser(payload, this.#capabilities)
+      : readFirstLogin(payload);
   }
 }
 
-/** It begins a new row of numbers. */
-function isCommand(packet: Uint8Array): boolean {
-  return packet[3] === 0;
-}
-
-/** Its session has read the same packet before. */
-function userOf(packet: Uint8Array): string {
-  if (isCommand(packet)) return readChangeUser(packet)?.user ?? '';
-  const answer = readAnswer(packet.subarray(wireHeaderBytes));
-  return answer.kind === 'answered' ? answer.user : '';
+function sequenceOf(packet: Uint8Array): number {
+  return packet[3] ?? 0;
 }

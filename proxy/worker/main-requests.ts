@@ -1,11 +1,12 @@
 import type { CommitQuestion, CommitVerdict } from '../../mysql-bridge/ledger/commit-search.ts';
 import type { ServerHoldings } from '../../mysql-bridge/protocol/holdings.ts';
-import type { Account } from '../core/login/account-hosts.ts';
+import type { UserLookup } from '../account-lookups.ts';
 
 /** What a worker can ask the main thread: each request with its answer. */
 export interface MainServices {
-  /** The accounts of this user on the local server; null if the server does not say. */
-  accountsOf(user: string): Promise<readonly Account[] | null>;
+  /** Settles once the workers have the user's settings too; null if the server does not say. */
+  lookUpUser(user: string): Promise<UserLookup | null>;
+  rememberPassword(heard: { readonly user: string; readonly password: Uint8Array }): Promise<void>;
   /** Null if the server does not say. */
   holdings(none: null): Promise<ServerHoldings | null>;
   findCommit(question: CommitQuestion): Promise<CommitVerdict>;

@@ -1,6 +1,6 @@
 import { concatBytes } from '../../base/bytes.ts';
 import { MySqlConnectionError, serverError } from '../../mysql-bridge/client/errors.ts';
-import { logIn, type SessionChoices } from '../../mysql-bridge/client/log-in.ts';
+import { type LoginAccount, logIn, type SessionChoices } from '../../mysql-bridge/client/log-in.ts';
 import { wireHeaderBytes } from '../../mysql-bridge/protocol/constants.ts';
 import { readErr } from '../../mysql-bridge/protocol/err-packet.ts';
 import { readGreeting } from '../../mysql-bridge/protocol/handshake.ts';
@@ -19,7 +19,9 @@ import type { Backend, BackendEvents } from './backend.ts';
 const loginPacketBytesMax = 64 * 1024;
 
 export interface DialogueLogin {
-  readonly account: { readonly user: string; readonly password: string };
+  readonly account: LoginAccount;
+  /** The user name as MySQL reads it. */
+  readonly user: string;
   readonly choices: SessionChoices;
   /** Turns the answer to the greeting into the bytes to send. It may throw. */
   readonly answer: (payload: Uint8Array, sequence: number) => Uint8Array;
@@ -68,7 +70,7 @@ export class ServerDialogue implements BackendEvents {
   }
 
   /** Returns the id of the connection. */
-  async logIn({ account, choices, answer }: DialogueLogin): Promise<number> {
+  async logIn({ account, choices, answer, user }: DialogueLogin): Promise<number> {
     const { socket } = this.#backend;
     const framer = new PacketFramer({ packetBytesMax: loginPacketBytesMax });
     const collector = new PacketCollector({ payloadBytesMax: loginPacketBytesMax });
@@ -87,7 +89,7 @@ export class ServerDialogue implements BackendEvents {
       }
     };
     const send = (payload: Uint8Array, sequence: number): void => {
-      if (read === 1) socket.logInStarted?.();
+      if (read === 1) socket.logInStarted?.(user);
       socket.write(read === 1 ? answer(payload, sequence) : encodePacket(payload, sequence));
     };
     await logIn({ account, choices, isPrivate: false, next, send });

@@ -1,7 +1,5 @@
-import { constants, generateKeyPair, privateDecrypt } from 'node:crypto';
 import { Socket } from 'node:net';
 import { connect } from 'node:tls';
-import { promisify } from 'node:util';
 import { assert } from '../../base/assert.ts';
 import type { CertificateNames } from '../../base/certificate-names.ts';
 import {
@@ -11,13 +9,8 @@ import {
   pemOf,
   withoutEnd,
 } from '../../base/x509.ts';
-import type { PasswordKey } from '../core/login/server-login.ts';
 import type { ServerTrust } from '../options.ts';
 import type { SessionSocket } from './session-socket.ts';
-
-const keyBits = 2048;
-const generate = promisify(generateKeyPair);
-const padding = constants.RSA_PKCS1_OAEP_PADDING;
 
 /** TLS to the local server, for accounts that ask for it. */
 export class ServerTls {
@@ -25,16 +18,9 @@ export class ServerTls {
   /** The keys of the local signers of client certificates, and of those certificates. */
   readonly #signing = newKeys();
   readonly #keys = newKeys();
-  #key: Promise<PasswordKey> | null = null;
 
   constructor(trust: ServerTrust) {
     this.#trust = trust;
-  }
-
-  /** Made when it is first needed, and only ever used within this machine or between nodes. */
-  passwordKey(): Promise<PasswordKey> {
-    this.#key ??= makePasswordKey();
-    return this.#key;
   }
 
   /**
@@ -70,18 +56,4 @@ export class ServerTls {
     const chain = `${certificate}${authorityCertificate(signer, this.#trust.voucher)}`;
     return { cert: chain, key: pemOf(privateKey) };
   }
-}
-
-async function makePasswordKey(): Promise<PasswordKey> {
-  const { publicKey, privateKey } = await generate('rsa', { modulusLength: keyBits });
-  return {
-    publicPem: publicKey.export({ type: 'spki', format: 'pem' }).toString(),
-    open: (sealed) => {
-      try {
-        return privateDecrypt({ key: privateKey, padding }, sealed);
-      } catch {
-        return null;
-      }
-    },
-  };
 }

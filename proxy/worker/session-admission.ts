@@ -56,7 +56,9 @@ export class SessionAdmission implements Admission {
   /** The settings are read while the login goes on, so that they hold from the first command. */
   loginStarted(): void {
     this.#staleMs = null;
-    if (this.#session.server()?.isLocal !== true) return;
+    const server = this.#session.server();
+    // A connection that looks the user up gets the settings with that.
+    if (server?.isLocal !== true || server.socket.login !== undefined) return;
     this.#requests += 1;
     this.#host.admission.readSettings(() => this.#requestDone());
   }

@@ -9,7 +9,9 @@ import type { Confirming } from '../core/transaction-steps.ts';
 import type { PortName, ProxyLimits } from '../options.ts';
 import type { SharedGate } from '../shared-gate.ts';
 import type { SharedMovedIds } from '../shared-moved-ids.ts';
+import type { Backend } from './backend.ts';
 import { accessOf, type Binding, isForwarding } from './binding.ts';
+import { userOf } from './login-name.ts';
 import type { MainRequests } from './main-requests.ts';
 import type { RoundWaiter } from './round-queue.ts';
 import type { SessionClient } from './session-client.ts';
@@ -85,8 +87,12 @@ export interface SessionHost {
   log(event: LogEvent<'warn'>, fields: Readonly<Record<string, unknown>>): void;
 }
 
-/** The options of a session's machine that are the same for all sessions of its port. */
-export function machineSettings(port: PortName, host: SessionHost): SessionMachineOptions {
+/** The options of a session's machine that follow from its port and its server. */
+export function machineSettings(
+  port: PortName,
+  host: SessionHost,
+  server: () => Backend | null,
+): SessionMachineOptions {
   const { administrator, confirming, limits, reservedUsers, serverSettings, suspects } = host;
   return {
     access: accessOf(port),
@@ -99,5 +105,9 @@ export function machineSettings(port: PortName, host: SessionHost): SessionMachi
     administrator,
     suspects,
     confirming,
+    userOf,
+    isLocal: () => server()?.isLocal === true,
+    loginJudge: () => server()?.socket.login ?? null,
+    movedIdsOf: (id) => (server()?.isLocal ? host.movedIds.find(id) : []),
   };
 }

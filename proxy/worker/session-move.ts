@@ -11,6 +11,7 @@ import {
 import type { SessionRecord } from '../core/session-types.ts';
 import { Backend } from './backend.ts';
 import { type Binding, toldTls } from './binding.ts';
+import { movedLogin } from './moved-account.ts';
 import { ServerDialogue } from './server-dialogue.ts';
 import type { SessionClient } from './session-client.ts';
 import type { SessionHost } from './session-host.ts';
@@ -112,9 +113,11 @@ export class SessionMove implements QueuedMove {
     const state = await this.#inTurn(this.#host.departures, () =>
       dialogue.run(readState(own, holdings.defaults)),
     );
+    const secret = (await server.socket.login?.secretForMove()) ?? undefined;
     this.#hangUp();
     // An error has no status, so it can hide a transaction that a procedure has begun.
-    return dialogue.inTransaction ? 'it has an open transaction' : state;
+    if (dialogue.inTransaction) return 'it has an open transaction';
+    return typeof state === 'string' ? state : { ...state, secret };
   }
 
   async #arrive(state: SessionState): Promise<MoveResult> {
@@ -136,10 +139,12 @@ export class SessionMove implements QueuedMove {
 
   async #enter(binding: Binding, state: SessionState): Promise<MoveResult> {
     const { client, record } = this.#session;
+    const login = movedLogin(record, state.secret, this.#host);
+    if (login === null) return { kind: 'failed', reason: 'its password has changed or is unknown' };
     const server = new Backend({ binding, client }, this.#host);
     const dialogue = this.#talkTo(server);
     const connectionId = await dialogue.logIn({
-      account: { user: record.user, password: this.#host.passwordOf(record.user) ?? '' },
+      ...login,
       choices: record.choices,
       answer: (payload, sequence) => {
         if (!server.isLocal && !server.isFramed)

@@ -1,5 +1,7 @@
 import type { CommitForecast } from '../core/commit-forecast.ts';
 import type { ClientTls } from '../core/login/client-tls.ts';
+import type { LoginSecret } from '../core/login/heard-password.ts';
+import type { LoginJudge } from '../core/login/login-script.ts';
 
 /**
  * What a session uses of a socket of `node:net`, so that a simulation can carry sessions without
@@ -30,7 +32,14 @@ export interface SessionSocket {
    * What passes from now on, up to an OK or ERR, belongs to a log-in or a change of user. It begins
    * with one whole packet of the client.
    */
-  logInStarted?(): void;
+  logInStarted?(user: string): void;
+  /** Of the local server: the latest login. */
+  readonly login?: (LoginJudge & { secretForMove(): Promise<LoginSecret | null> }) | null;
+  /**
+   * Of the local server: the id of the connection that has replaced the one of the greeting, or
+   * null. That is undecided until the client has named its user.
+   */
+  readonly otherConnectionId?: number | 'undecided' | null;
 }
 
 export interface ServerAddress {
@@ -38,6 +47,8 @@ export interface ServerAddress {
   readonly port: number;
   /** Where the server sees the connection come from; any of this machine's when left out. */
   readonly localAddress?: string;
+  /** The server's Unix socket, which is used in place of the port. */
+  readonly path?: string;
 }
 
 /**

@@ -4,6 +4,7 @@ import type { LogFields } from '../../base/logger.ts';
 import type { ServerHoldings } from '../../mysql-bridge/protocol/holdings.ts';
 import type { ClientErrorCode } from '../core/client-error.ts';
 import type { DrainStage } from '../core/drain-rule.ts';
+import { localhost } from '../core/login/account-hosts.ts';
 import type { ClientOrigin } from '../core/login/proxy-header.ts';
 import { Lull } from '../core/lull.ts';
 import { MoveQueue } from '../core/move/move-queue.ts';
@@ -311,19 +312,17 @@ export class SessionTable implements SessionHost {
       return this.links?.dial({ host, port, nodeId }, origin) ?? this.world.connect({ host, port });
     }
     const { address } = origin;
-    const seenAddress = this.#places.seenAddress(address, this.#nowMs);
-    const socket = this.world.connect({ host, port, localAddress: seenAddress });
-    if (seenAddress === address && this.#settings.tls === null) return socket;
-    return new LocalServer({
-      socket,
-      seenAddress,
-      tls,
-      serverTls: this.#serverTls,
-      address,
-      packetBytesMax: this.limits.preAuthPacketBytesMax,
-      accountsOf: (user) => this.main.ask('accountsOf', user),
-      passwordOf: (user) => this.passwordOf(user),
-    });
+    const { serverSocket: path } = this.#settings;
+    const places = this.#places.of(address, this.#nowMs);
+    const connectFrom = (place: string): SessionSocket =>
+      this.world.connect(
+        place === localhost
+          ? { host, port, path: path ?? '' }
+          : { host, port, localAddress: place },
+      );
+    const isDirect = path === undefined && places[0] === address && this.#settings.tls === null;
+    if (isDirect) return connectFrom(address);
+    return new LocalServer({ address, places, connectFrom, tls, serverTls: this.#serverTls }, this);
   }
 
   /** Other nodes may forward sessions without TLS. */

@@ -230,10 +230,8 @@ export class Session {
 
   #newMachine({ hasRoomFor }: Arrival): SessionMachine {
     return new SessionMachine({
-      ...machineSettings(this.port, this.#host),
-      isLocal: () => this.#server?.isLocal === true,
+      ...machineSettings(this.port, this.#host, () => this.#server),
       inquirer: () => this.#leaderChange.inquirer,
-      movedIdsOf: (id) => (this.#isOnPrimary ? this.#host.movedIds.find(id) : []),
       admission: this.#admission,
       hasRoomFor,
       tellsTls: () => toldTls(this.binding, this.#tls),
@@ -391,8 +389,8 @@ export class Session {
       case 'turn-started':
         if (effect.isLogin) {
           this.#admission.loginStarted();
-          this.#client.socket.logInStarted?.();
-          this.#server?.socket.logInStarted?.();
+          this.#client.socket.logInStarted?.(this.#machine.login.user);
+          this.#server?.socket.logInStarted?.(this.#machine.login.user);
         }
         this.#startTurn(effect);
         break;

@@ -24,6 +24,7 @@ export interface WorkerSettings extends ProxyCertificates, ConfirmationLists {
   readonly timingsBuffer: SharedArrayBuffer;
   readonly addresses: Readonly<Record<PortName, ListenAddress>>;
   readonly serverTrust: ServerTrust | null;
+  readonly serverSocket?: string | undefined;
   readonly passwords: ReadonlyMap<string, string>;
   readonly balancers: readonly string[];
   readonly limits: ProxyLimits;

@@ -38,7 +38,7 @@ const addresses = {
 
 test('hosts of accounts mean the address of the client, as at the server itself', async () => {
   await using server = await startAppServer(1);
-  await using proxy = await startProxy({ addresses, readAccounts: server.readAccounts });
+  await using proxy = await startProxy({ addresses, ...server.logins });
   serve(proxy, server);
   const root = await server.connect();
   const accounts = ['near@127.0.0.1', 'near2@127.0.0.0/30', 'all@%', 'both@%', 'both@127.0.0.1'];
@@ -89,13 +89,13 @@ test('an address of the node stands for its neighbours, and lets nobody else in'
     subnet from 10.78.0.5: Access denied for user 'subnet'@'10.78.0.5' (using password: YES)
     subnet from 192.168.1.7: Access denied for user 'subnet'@'192.168.1.7' (using password: YES)
     both from 10.77.0.5: both@10.77.0.%
-    both from 10.78.0.5: Access denied for user 'both'@'10.78.0.5' (using password: YES)
+    both from 10.78.0.5: both@%
     both from 192.168.1.7: both@%
     node from 10.77.0.5: Access denied for user 'node'@'10.77.0.5' (using password: YES)
     node from 10.78.0.5: Access denied for user 'node'@'10.78.0.5' (using password: YES)
     node from 192.168.1.7: Access denied for user 'node'@'192.168.1.7' (using password: YES)
-    split from 10.77.0.5: Access denied for user 'split'@'10.77.0.5' (using password: YES)
-    split from 10.78.0.5: Access denied for user 'split'@'10.78.0.5' (using password: YES)
+    split from 10.77.0.5: split@%
+    split from 10.78.0.5: split@%
     split from 192.168.1.7: split@%
     other from 10.77.0.5: Access denied for user 'other'@'10.77.0.5' (using password: YES)
     other from 10.78.0.5: Access denied for user 'other'@'10.78.0.5' (using password: YES)

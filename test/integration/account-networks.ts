@@ -17,7 +17,7 @@ const clients = ['10.77.0.5', '10.78.0.5', '192.168.1.7'];
 
 await using server = await startAppServer(1);
 await using proxy = await startProxy({
-  readAccounts: server.readAccounts,
+  ...server.logins,
   balancers: ['127.0.0.7/32'],
 });
 serve(proxy, server);
@@ -40,6 +40,6 @@ async function tryAll(users: readonly string[]): Promise<void> {
 }
 
 await tryAll(Object.keys(hosts));
-// `split` needs another address than `near`: one that only the other hosts tell of.
+// With the hosts of the accounts, the proxy's first connection is the right one for `split`.
 proxy.proxy.setAccountHosts(['%', '10.77.0.1']);
 await tryAll(['split']);

@@ -51,7 +51,7 @@ test('accounts that ask for TLS let in whom the server itself lets in', async ()
   await using server = await startAppServer(1);
   const authority = await clusterAuthority('secret', '12345678');
   await using proxy = await startProxy({
-    readAccounts: server.readAccounts,
+    ...server.logins,
     tls: tlsIdentity({ node: 'n1', tls: null, members: [] }, authority),
     serverTrust: testServerIdentity.trust,
   });

@@ -57,7 +57,7 @@ beforeAll(async () => {
     clientAuthorities,
   };
   local = await startProxy({
-    readAccounts: server.readAccounts,
+    ...server.logins,
     tls: identity,
     serverTrust: testServerIdentity.trust,
     nodeCredentials: await makeNodeCredentials({ ...cluster, node: 'n1' }),

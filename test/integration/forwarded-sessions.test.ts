@@ -45,7 +45,7 @@ beforeAll(async () => {
 
 function startLeader(server: TestMySql, options: Partial<ProxyOptions> = {}): Promise<TestProxy> {
   return startProxy({
-    readAccounts: server.readAccounts,
+    ...server.logins,
     tls: identity,
     serverTrust: testServerIdentity.trust,
     nodeCredentials: leaderCredentials,

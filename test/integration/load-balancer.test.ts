@@ -23,7 +23,7 @@ async function accountOf(stream: Socket, user: string): Promise<string> {
 test('a load balancer says for whom it connects, and nobody else may', async () => {
   await using server = await startAppServer(1);
   await using proxy = await startProxy({
-    readAccounts: server.readAccounts,
+    ...server.logins,
     balancers: [`${balancer}/32`],
     limits: { ...defaultProxyLimits, loginTimeoutMs: scaledDeadline(1000) },
   });

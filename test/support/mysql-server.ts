@@ -11,6 +11,7 @@ import { type AccountRow, readAccounts } from '../../mysql-bridge/server/account
 import { pathExists } from '../../mysql-bridge/server/machine.ts';
 import type { InternalAccount, MySqlInstallation } from '../../mysql-bridge/server/mysql-server.ts';
 import { MysqldProcess } from '../../mysql-bridge/server/mysqld-process.ts';
+import { readPasswordKey } from '../../mysql-bridge/server/password-key.ts';
 import { defaultTuning, type ServerTuning } from '../../mysql-bridge/server/server-config.ts';
 import { SqlConnection } from '../../mysql-bridge/server/sql-connection.ts';
 import { derivePassword } from '../../node/identity/secrets.ts';
@@ -42,8 +43,12 @@ export interface TestMySql extends AsyncDisposable {
   readonly directory: string;
   /** An ordinary connection over the unix socket; closed with the server. */
   connect(): Promise<Connection>;
-  /** As a node reads them for its proxy. */
-  readonly readAccounts: (users: readonly string[]) => Promise<readonly AccountRow[]>;
+  /** What a node gives its proxy for logins. */
+  readonly logins: {
+    readonly readAccounts: (users: readonly string[]) => Promise<readonly AccountRow[]>;
+    readonly readPasswordKey: () => Promise<string | null>;
+    readonly serverSocket: string;
+  };
 }
 
 /** Of clusters whose servers were initialised beforehand. */
@@ -124,7 +129,11 @@ function handle(parts: {
   return {
     ...parts,
     account: testAccount,
-    readAccounts: (users) => readAccounts(control, users, { timeoutMs: 60_000 }),
+    logins: {
+      readAccounts: (users) => readAccounts(control, users, { timeoutMs: 60_000 }),
+      readPasswordKey: () => readPasswordKey(control, { timeoutMs: 60_000 }),
+      serverSocket: parts.server.socketPath,
+    },
     async connect() {
       const connection = await createConnection({
         ...testAccount,

@@ -14,6 +14,13 @@ export const cachingSha2Password = 'caching_sha2_password';
  */
 export type Sha256 = (parts: readonly Uint8Array[]) => Uint8Array;
 
+/** A text stands for its UTF-8. MySQL compares the bytes, in whatever character set they are. */
+export type Password = string | Uint8Array;
+
+export function passwordBytes(password: Password): Uint8Array {
+  return typeof password === 'string' ? utf8(password) : password;
+}
+
 /** What one `AuthMoreData` byte of this plug-in means. */
 export const FastAuthResult = { success: 0x03, fullAuthRequired: 0x04 } as const;
 
@@ -21,17 +28,17 @@ export const FastAuthResult = { success: 0x03, fullAuthRequired: 0x04 } as const
 export const publicKeyRequest: Uint8Array = Uint8Array.of(0x02);
 
 /** SHA256(SHA256(password)): what a server keeps to check fast authentication. */
-export function passwordDigest(password: string, sha256: Sha256): Uint8Array {
-  return sha256([sha256([utf8(password)])]);
+export function passwordDigest(password: Password, sha256: Sha256): Uint8Array {
+  return sha256([sha256([passwordBytes(password)])]);
 }
 
 /**
  * The client's proof: SHA256(password) XOR SHA256(SHA256(SHA256(password)), nonce); empty without a
  * password.
  */
-export function fastAuthProof(password: string, nonce: Uint8Array, sha256: Sha256): Uint8Array {
-  if (password === '') return new Uint8Array(0);
-  const once = sha256([utf8(password)]);
+export function fastAuthProof(password: Password, nonce: Uint8Array, sha256: Sha256): Uint8Array {
+  if (password.length === 0) return new Uint8Array(0);
+  const once = sha256([passwordBytes(password)]);
   return xorRepeating(once, sha256([sha256([once]), nonce]));
 }
 
@@ -52,8 +59,8 @@ export function isFastAuthProof(options: {
  * The password with its closing zero byte, XOR the nonce: what is then encrypted with the server's
  * public key.
  */
-export function maskPassword(password: string, nonce: Uint8Array): Uint8Array {
-  return maskClearPassword(utf8(`${password}\0`), nonce);
+export function maskPassword(password: Password, nonce: Uint8Array): Uint8Array {
+  return maskClearPassword(Uint8Array.of(...passwordBytes(password), 0), nonce);
 }
 
 /**
@@ -64,7 +71,7 @@ export function maskClearPassword(clear: Uint8Array, nonce: Uint8Array): Uint8Ar
   return xorRepeating(clear, nonce);
 }
 
-function xorRepeating(bytes: Uint8Array, mask: Uint8Array): Uint8Array {
+export function xorRepeating(bytes: Uint8Array, mask: Uint8Array): Uint8Array {
   return bytes.map((byte, index) => byte ^ (mask[index % mask.length] ?? 0));
 }
 

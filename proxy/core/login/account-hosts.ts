@@ -6,7 +6,19 @@ export interface Account {
   readonly host: string;
   /** It wants something of the client's TLS: `REQUIRE SSL`, `X509`, `SUBJECT`, … */
   readonly needsTls: boolean;
+  /** It is at `localhost`, and must not be reached through a port. */
+  readonly isSocketOnly: boolean;
+  readonly plugin: string;
+  /** Its `authentication_string`, which is empty if it has no password. */
+  readonly storedPassword: string;
+  /** It has FAILED_LOGIN_ATTEMPTS. */
+  readonly countsFailures: boolean;
+  /** Its limits as JSON; null if it has none. */
+  readonly settings: string | null;
 }
+
+/** Where the server sees a connection by its Unix socket come from. */
+export const localhost = 'localhost';
 
 type Name = Pick<Account, 'user' | 'host'>;
 
@@ -41,15 +53,16 @@ export function matchesHost(host: string, address: string): boolean {
  * The account that a server takes for a user who comes from this address: of those that match, the
  * one with the most specific host part. More than one where MySQL's manual leaves open which
  * (MySQL manual, "Access Control, Stage 1: Connection Verification"). The server resolves no names.
+ * With `isLocalhost`, the address also has the name `localhost`.
  */
 export function accountsFor<Row extends Name>(
   accounts: readonly Row[],
-  { user, address }: { readonly user: string; readonly address: string },
+  client: { readonly user: string; readonly address: string; readonly isLocalhost?: boolean },
 ): readonly Row[] {
-  const matching = accounts.filter(
-    (account) =>
-      (account.user === user || account.user === '') && matchesHost(account.host, address),
-  );
+  const { address, isLocalhost = false } = client;
+  const matching = accounts
+    .filter(({ user }) => user === client.user || user === '')
+    .filter(({ host }) => matchesHost(host, address) || (isLocalhost && host === localhost));
   const [best] = matching.toSorted(compareAccounts);
   return best === undefined ? [] : matching.filter((each) => compareAccounts(each, best) === 0);
 }

@@ -1,5 +1,6 @@
 import { ipv4Number } from '../../../base/ip-address.ts';
-import { type Account, accountsFor, matchesHost } from './account-hosts.ts';
+import { localhost, matchesHost } from './account-hosts.ts';
+import { isLocalhost } from './login-route.ts';
 
 /**
  * The address that the server sees for a remote client when no address of this machine matches the
@@ -15,14 +16,6 @@ export interface Surroundings {
   readonly ownAddresses: readonly string[];
   /** Host parts of the server's accounts, as far as they are known. */
   readonly accountHosts: readonly string[];
-}
-
-/** A client who logs in. */
-export interface Caller {
-  readonly user: string;
-  readonly address: string;
-  /** Where the server sees the client come from. */
-  readonly seenAddress: string;
 }
 
 /**
@@ -53,46 +46,28 @@ export function addressAtServer(
 }
 
 /**
- * Whether a client with TLS gets TLS to the server too. That is decided once, and the session may
- * change to any account later.
+ * All places at which the server can be made to see this client. The first is the likeliest to be
+ * right, because the connection is made before the client names its user.
  */
-export function needsTls(accounts: readonly Account[]): boolean {
-  return accounts.some((account) => account.needsTls);
-}
-
-/**
- * Whether the account that the server takes for this client is the one that is for the client's own
- * address. `accounts`: all of the user's, and those for everybody.
- */
-export function hasOwnAccount(
-  accounts: readonly Pick<Account, 'user' | 'host'>[],
-  caller: Caller,
-): boolean {
-  const taken = accountsTaken(accounts, caller);
-  const own = accountsFor(accounts, caller);
-  return taken.length > 0 && taken.every((account) => own.includes(account));
-}
-
-/** Whether the server may be asked to let this client in. */
-export function mayUseAccount(
-  accounts: readonly Pick<Account, 'user' | 'host'>[],
-  caller: Caller,
-): boolean {
-  // It refuses by itself whom it has no account for, and takes as long as with any other user.
-  return accountsTaken(accounts, caller).length === 0 || hasOwnAccount(accounts, caller);
+export function placesFor(client: string, around: Surroundings): readonly [string, ...string[]] {
+  const addresses = [
+    addressAtServer(client, around),
+    ...around.ownAddresses,
+    strangerAddress,
+  ] as const;
+  if (!isLocalhost(client)) return addresses;
+  const needsAddress = (host: string): boolean =>
+    matchesHost(host, client) && !matchesHost(host, localhost);
+  const { accountHosts } = around;
+  const prefersSocket = accountHosts.includes(localhost) && !accountHosts.some(needsAddress);
+  return prefersSocket ? [localhost, ...addresses] : [...addresses, localhost];
 }
 
 /** Whether nobody who comes through the proxy of this machine gets an account with this host. */
 export function isOutOfReach(host: string, ownAddresses: readonly string[]): boolean {
   const seen = [strangerAddress, ...ownAddresses];
+  if (host === localhost) return false;
   return !seen.some((address) => matchesHost(host, address)) && !mayBeLoopback(host);
-}
-
-function accountsTaken<Row extends Pick<Account, 'user' | 'host'>>(
-  accounts: readonly Row[],
-  { user, seenAddress }: Caller,
-): readonly Row[] {
-  return accountsFor(accounts, { user, address: seenAddress });
 }
 
 /** Whether some address that begins with 127 may match; true in doubt. */

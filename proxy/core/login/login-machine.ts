@@ -1,17 +1,21 @@
+import { fromUtf8 } from '../../../base/bytes.ts';
 import { Capability, wireHeaderBytes } from '../../../mysql-bridge/protocol/constants.ts';
 import type { HandshakeResponse } from '../../../mysql-bridge/protocol/handshake.ts';
 import type { ClientErrorCode } from '../client-error.ts';
 import { type CloseDetection, closeDetectionOf } from '../close-detection.ts';
+import type { Script } from '../own-statements.ts';
 import type { SessionMachineOptions } from '../session-types.ts';
 import type { Run } from '../wire/wire-cutter.ts';
 import { type ClientTls, readCertificateNote, withNote } from './client-tls.ts';
 import {
   GreetingReader,
+  orMalformed,
   PacketGatherer,
   type PassedGreeting,
   readAnswer,
-  readChangeUser,
 } from './login.ts';
+import { type LoginPacket, readChangeUser, readFirstLogin } from './login-packet.ts';
+import { loginScript } from './login-script.ts';
 import { readMovedNote } from './moved-login.ts';
 
 /** What the two sides have agreed on in a login. */
@@ -29,11 +33,21 @@ export interface LoginFacts {
   readonly serverVersion: number;
 }
 
+/** A user name as a client has sent it. */
+export interface LoginName {
+  readonly bytes: Uint8Array;
+  readonly collation: number;
+  /** Whether it is in a COM_CHANGE_USER. */
+  readonly isChange: boolean;
+}
+
 /** What becomes of a packet in which the client names its account. Null while more is needed. */
 export type LoginStep =
   | { readonly kind: 'pass'; readonly packet: Uint8Array; readonly facts: LoginFacts }
   | { readonly kind: 'refuse'; readonly code: ClientErrorCode }
   | null;
+
+const malformed: LoginStep = { kind: 'refuse', code: 'PROXY_PACKET_MALFORMED' };
 
 /**
  * The packets of a session that say who logs in: the server's greeting, the client's answer, and a
@@ -42,7 +56,10 @@ export type LoginStep =
 export class LoginMachine {
   /** What the client says of its TLS. Only another node is believed. */
   saysTls: ClientTls | null = null;
+  /** The user that the client has named, and after a local login that of its account. */
   user = '';
+  /** The name as the client has sent it. */
+  name: Uint8Array = new Uint8Array(0);
   /** The server's own number of this connection, as KILL takes it. */
   connectionId: number | null = null;
   /** The id that the client knows. It differs from `connectionId` once the session has moved. */
@@ -53,6 +70,7 @@ export class LoginMachine {
   readonly #greeting: GreetingReader;
   readonly #gatherer: PacketGatherer;
   #offered = 0;
+  #isScriptDue = false;
   #facts: LoginFacts = {
     capabilities: 0,
     isTracked: false,
@@ -90,6 +108,8 @@ export class LoginMachine {
     const packet = this.#gatherer.add(run);
     if (packet === null) return null;
     if (packet === 'too-large') return { kind: 'refuse', code: 'PROXY_PACKET_TOO_LARGE' };
+    // The number 0 begins a command.
+    if (run.sequence === 0) return malformed;
     const payload = packet.subarray(wireHeaderBytes);
     if (this.#options.isForwarded === true && this.#takeNote(payload)) return null;
     const told = this.#options.tellsTls?.() ?? null;
@@ -98,11 +118,9 @@ export class LoginMachine {
     if (answer.saysTls) this.saysTls ??= { certificate: null };
     this.attributes = answer.attributes;
     this.closeDetection = closeDetectionOf(answer.attributes);
-    return this.#admit(answer.user, withNote(told, answer.payload, run.sequence), {
-      capabilities: answer.capabilities & this.#offered,
-      schema: answer.schema ?? '',
-      collation: answer.collation,
-    });
+    this.#facts = { ...this.#facts, capabilities: answer.capabilities & this.#offered };
+    const passed = withNote(told, answer.payload, run.sequence);
+    return this.#admit(readFirstLogin(payload), passed, { isChange: false });
   }
 
   /** Takes more of a COM_CHANGE_USER. */
@@ -110,10 +128,23 @@ export class LoginMachine {
     const packet = this.#gatherer.add(run);
     if (packet === null) return null;
     if (packet === 'too-large') return { kind: 'refuse', code: 'PROXY_PACKET_TOO_LARGE' };
-    const change = readChangeUser(packet);
-    if (change === null) return { kind: 'refuse', code: 'PROXY_PACKET_MALFORMED' };
-    const collation = change.collation ?? this.#facts.serverCollation;
-    return this.#admit(change.user, packet, { schema: change.schema, collation });
+    const change = orMalformed(
+      () => readChangeUser(packet.subarray(wireHeaderBytes), this.#facts.capabilities),
+      () => null,
+    );
+    if (change === null || run.sequence !== 0) return malformed;
+    return this.#admit(change, packet, { isChange: true });
+  }
+
+  /** Takes the server's OK. Returns the script that must run first, once after each login. */
+  scriptAfter(loginEnd: Uint8Array): Script | null {
+    if (!this.#isScriptDue) return null;
+    this.#isScriptDue = false;
+    const { administrator, loginJudge } = this.#options;
+    const judge = loginJudge?.() ?? null;
+    if (judge === null && this.user !== administrator) return null;
+    const admits = (user: string): boolean => this.#refusalOf(user) === null;
+    return loginScript(loginEnd, { login: this, judge, admits, administrator });
   }
 
   /** Returns whether the packet is a note that another node has put ahead of the answer. */
@@ -125,13 +156,24 @@ export class LoginMachine {
     return certificate !== null || greetedId !== null;
   }
 
-  #admit(user: string, packet: Uint8Array, facts: Partial<LoginFacts>): LoginStep {
-    this.user = user;
-    if (this.#options.reservedUsers.includes(user))
-      return { kind: 'refuse', code: 'PROXY_ACCESS_DENIED' };
-    if (this.#options.hasRoomFor?.(user) === false)
-      return { kind: 'refuse', code: 'PROXY_TOO_MANY_SESSIONS' };
-    this.#facts = { ...this.#facts, ...facts };
+  #admit(
+    fields: LoginPacket,
+    packet: Uint8Array,
+    { isChange }: Pick<LoginName, 'isChange'>,
+  ): LoginStep {
+    const { isLocal, userOf } = this.#options;
+    const collation = fields.collation ?? this.#facts.serverCollation;
+    this.name = fields.name;
+    this.user = userOf?.({ bytes: fields.name, collation, isChange }) ?? fromUtf8(fields.name);
+    const code = this.#refusalOf(this.user);
+    if (code !== null) return { kind: 'refuse', code };
+    this.#isScriptDue = isLocal?.() === true;
+    this.#facts = { ...this.#facts, collation, schema: fromUtf8(fields.schema) };
     return { kind: 'pass', packet, facts: this.#facts };
+  }
+
+  #refusalOf(user: string): ClientErrorCode | null {
+    if (this.#options.reservedUsers.includes(user)) return 'PROXY_ACCESS_DENIED';
+    return this.#options.hasRoomFor?.(user) === false ? 'PROXY_TOO_MANY_SESSIONS' : null;
   }
 }

@@ -1,4 +1,4 @@
-import { ByteReader, BytesError, concatBytes, fromUtf8 } from '../../../base/bytes.ts';
+import { concatBytes } from '../../../base/bytes.ts';
 import {
   Capability,
   ResponseHeader,
@@ -50,9 +50,6 @@ export type LoginAnswer =
       readonly kind: 'answered';
       readonly payload: Uint8Array;
       readonly capabilities: number;
-      readonly user: string;
-      readonly schema: string | null;
-      readonly collation: number;
       readonly attributes: HandshakeResponse['attributes'];
       /** The client says that it has TLS. Only another node is believed. */
       readonly saysTls: boolean;
@@ -76,9 +73,6 @@ export function readAnswer(payload: Uint8Array, tellsTls = false, added = 0): Lo
         kind: 'answered',
         payload: passed,
         capabilities: answer.response.capabilities & passedCapabilities,
-        user: answer.response.user,
-        schema: answer.response.database,
-        collation: answer.response.characterSet,
         attributes: answer.response.attributes,
         saysTls: (answer.response.capabilities & Capability.ssl) !== 0,
       };
@@ -87,7 +81,10 @@ export function readAnswer(payload: Uint8Array, tellsTls = false, added = 0): Lo
   );
 }
 
-function orMalformed<Value>(decode: () => Value, malformed: (reason: string) => Value): Value {
+export function orMalformed<Value>(
+  decode: () => Value,
+  malformed: (reason: string) => Value,
+): Value {
   try {
     return decode();
   } catch (thrown) {
@@ -162,26 +159,4 @@ function greetingOf(packet: Uint8Array, sequence: number): PassedGreeting {
     },
     (reason) => ({ kind: 'malformed', reason }),
   );
-}
-
-/** What a COM_CHANGE_USER packet names, wire header included; null when there is no account. */
-export function readChangeUser(
-  packet: Uint8Array,
-): { readonly user: string; readonly schema: string; readonly collation: number | null } | null {
-  try {
-    const reader = new ByteReader(packet, wireHeaderBytes + 1);
-    const user = fromUtf8(reader.nulTerminated());
-    const schema = schemaBehindUser(reader);
-    return { user, schema, collation: reader.left >= 2 ? reader.u16() : null };
-  } catch (thrown) {
-    if (thrown instanceof BytesError) return null;
-    throw thrown;
-  }
-}
-
-/** A packet may end before it: the server takes that as "none". */
-function schemaBehindUser(reader: ByteReader): string {
-  if (reader.left === 0) return '';
-  reader.bytes(reader.u8());
-  return reader.left === 0 ? '' : fromUtf8(reader.nulTerminated());
 }

@@ -7,6 +7,10 @@ import {
   publicKeyRequest,
 } from '../../../mysql-bridge/protocol/auth/caching-sha2-password.ts';
 import {
+  sha256KeyRequest,
+  sha256Password,
+} from '../../../mysql-bridge/protocol/auth/older-passwords.ts';
+import {
   readAuthMoreData,
   readAuthSwitchRequest,
 } from '../../../mysql-bridge/protocol/auth-packets.ts';
@@ -20,15 +24,8 @@ import { nonceBytes } from '../../../mysql-bridge/protocol/handshake.ts';
 import { encodePacket } from '../../../mysql-bridge/protocol/packet-writer.ts';
 import type { ClientErrorCode } from '../client-error.ts';
 import { type Run, WireCutter } from '../wire/wire-cutter.ts';
-import {
-  changeUserWithoutClearPassword,
-  sendsProof,
-  withoutClearPassword,
-} from './clear-password.ts';
 import { PacketGatherer } from './login.ts';
-
-const sha256Password = 'sha256_password';
-const sha256KeyRequest = Uint8Array.of(0x01);
+import { type LoginPacket, readChangeUser, readFirstLogin, sendsProof } from './login-packet.ts';
 
 /** Where bytes go, in this order. */
 export type SecureLoginEffect =
@@ -164,9 +161,15 @@ export class SecureLogin {
     if (this.#phase === 'response') {
       this.#phase = 'log-in';
       this.#capabilities = new DataView(packet.buffer).getUint32(wireHeaderBytes, true);
-      this.#toSession(withoutClearPassword(payload), sequence - this.#ahead);
+      this.#toSession(
+        withoutClearPassword(payload, readFirstLogin(payload)),
+        sequence - this.#ahead,
+      );
     } else if (sequence === 0 && !this.#isFirst) {
-      this.#toSession(changeUserWithoutClearPassword(payload, this.#capabilities), 0);
+      this.#toSession(
+        withoutClearPassword(payload, readChangeUser(payload, this.#capabilities)),
+        0,
+      );
     } else if (this.#password !== null) {
       this.#refuse('PROXY_PACKET_MALFORMED', sequence + 1);
     } else if (this.#keyRequest === null || isEmptyPassword(payload)) {
@@ -270,6 +273,10 @@ export class SecureLogin {
     const text = detail === undefined ? {} : { detail };
     this.#effects.push({ kind: 'refuse', code, sequence: sequence & 0xff, ...text });
   }
+}
+
+function withoutClearPassword(payload: Uint8Array, fields: LoginPacket): Uint8Array {
+  return sendsProof(fields.plugin) ? payload : fields.withoutProof();
 }
 
 /** An empty password needs no key, because it hides nothing. */

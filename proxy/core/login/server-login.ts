@@ -1,5 +1,8 @@
 import { concatBytes, utf8 } from '../../../base/bytes.ts';
-import { maskClearPassword } from '../../../mysql-bridge/protocol/auth/caching-sha2-password.ts';
+import {
+  FastAuthResult,
+  maskClearPassword,
+} from '../../../mysql-bridge/protocol/auth/caching-sha2-password.ts';
 import {
   readAuthSwitchRequest,
   writeAuthMoreData,
@@ -17,9 +20,14 @@ export interface ServerLoginOptions {
   readonly address: string;
   /** Largest packet of a log-in (HAZARDS S6). */
   readonly packetBytesMax: number;
+  /** On its Unix socket, as over TLS, `caching_sha2_password` wants the password as it is. */
+  readonly isUnixSocket?: boolean;
+  readonly key?: () => PasswordKey | null;
+  /** Gets each message of the client after the first, and may change it in place. */
+  readonly onPassword?: (message: Uint8Array, nonce: Uint8Array) => void;
 }
 
-/** An RSA key that stands for the one that a server with TLS does not need. */
+/** The RSA key with which the server receives passwords. */
 export interface PasswordKey {
   readonly publicPem: string;
   /** Null when it was not sealed under this key. */
@@ -34,10 +42,12 @@ export type ServerLoginEffect =
 
 /** With either of them a client asks for the key, of `caching_sha2_password` or its predecessor. */
 const keyRequests: readonly (number | undefined)[] = [0x01, 0x02];
+/** A client that has the server's key already sends its sealed password without asking for it. */
+const sealedBytesMin = 128;
 
 /**
  * Stands between a session and its server during log-ins. Errors name the client's own address. If
- * the link to the server has TLS, the session sees none: it gets a key to seal the password with,
+ * the link to the server is private, the session does not notice: it seals the password as usual,
  * and the server gets the password as it is. After a login, all bytes pass as they are.
  *
  * ```text
@@ -51,6 +61,7 @@ const keyRequests: readonly (number | undefined)[] = [0x01, 0x02];
  * ```
  */
 export class ServerLogin {
+  readonly #options: ServerLoginOptions;
   readonly #fromServer = new WireCutter();
   readonly #serverPacket: PacketGatherer;
   readonly #fromSession = new WireCutter();
@@ -60,13 +71,16 @@ export class ServerLogin {
   #effects: ServerLoginEffect[] = [];
   #isLoggingIn = true;
   #nonce: Uint8Array = new Uint8Array(nonceBytes);
-  /** Null: the link has no TLS. */
-  #key: PasswordKey | null = null;
+  #hasTls = false;
+  #isNamed = false;
+  #isPasswordAsked = false;
   #isSealing = false;
   /** How far the server's sequence numbers are ahead of the session's. */
   #ahead = 0;
 
-  constructor({ seenAddress, address, packetBytesMax }: ServerLoginOptions) {
+  constructor(options: ServerLoginOptions) {
+    const { seenAddress, address, packetBytesMax } = options;
+    this.#options = options;
     this.#serverPacket = new PacketGatherer(packetBytesMax);
     this.#sessionPacket = new PacketGatherer(packetBytesMax);
     this.#seen = utf8(`'${seenAddress}'`);
@@ -76,12 +90,13 @@ export class ServerLogin {
   /** The client has begun to log in, or to change its user. */
   begin(): void {
     this.#isLoggingIn = true;
+    this.#isNamed = false;
     this.#isSealing = false;
   }
 
   /** From now on the server hears by TLS, which it was asked for by a packet of its own. */
-  secured(key: PasswordKey): void {
-    this.#key = key;
+  secured(): void {
+    this.#hasTls = true;
     this.#ahead = 1;
   }
 
@@ -97,15 +112,13 @@ export class ServerLogin {
   }
 
   fromSession(bytes: Uint8Array): readonly ServerLoginEffect[] {
-    if (!this.#isLoggingIn || this.#key === null) return [{ kind: 'to-server', bytes }];
+    if (!this.#isLoggingIn) return [{ kind: 'to-server', bytes }];
     this.#effects = [];
     this.#fromSession.push(bytes);
     for (let run = this.#fromSession.next(); run !== null; run = this.#fromSession.next()) {
       const packet = this.#sessionPacket.add(run);
       if (packet === 'too-large') return [{ kind: 'abort' }];
-      if (packet !== null) {
-        this.#sessionSays(packet.subarray(wireHeaderBytes), run.sequence, this.#key);
-      }
+      if (packet !== null) this.#sessionSays(packet.subarray(wireHeaderBytes), run.sequence);
     }
     return this.#effects;
   }
@@ -125,8 +138,18 @@ export class ServerLogin {
     return this.#effects;
   }
 
-  #sessionSays(payload: Uint8Array, sequence: number, key: PasswordKey): void {
-    if (this.#isSealing) {
+  #sessionSays(payload: Uint8Array, sequence: number): void {
+    const { isUnixSocket = false, key: readKey, onPassword } = this.#options;
+    const isPrivate = this.#hasTls || (isUnixSocket && this.#isPasswordAsked);
+    const key = isPrivate && this.#isNamed ? (readKey?.() ?? null) : null;
+    if (this.#isNamed) onPassword?.(payload, this.#nonce);
+    this.#isNamed = true;
+    if (key === null) this.#toServer(payload, sequence);
+    else this.#unseal(payload, sequence, key);
+  }
+
+  #unseal(payload: Uint8Array, sequence: number, key: PasswordKey): void {
+    if (this.#isSealing || payload.length >= sealedBytesMin) {
       this.#isSealing = false;
       const masked = key.open(payload);
       if (masked === null) this.#effects.push({ kind: 'abort' });
@@ -145,6 +168,8 @@ export class ServerLogin {
 
   #serverSays(payload: Uint8Array, sequence: number): void {
     const number = (sequence - this.#ahead) & 0xff;
+    this.#isPasswordAsked =
+      payload[0] === ResponseHeader.authMoreData && payload[1] === FastAuthResult.fullAuthRequired;
     const isError = payload[0] === ResponseHeader.err;
     const passed = isError ? replace(payload, this.#seen, this.#own) : payload;
     this.#effects.push({ kind: 'to-session', bytes: encodePacket(passed, number) });
@@ -155,8 +180,10 @@ export class ServerLogin {
   }
 
   #toServer(payload: Uint8Array, sequence: number): void {
-    const bytes = encodePacket(payload, (sequence + this.#ahead) & 0xff);
-    this.#effects.push({ kind: 'to-server', bytes });
+    const number = (sequence + this.#ahead) & 0xff;
+    // The server would take it for a command, which no guard has seen.
+    if (number === 0 && sequence !== 0) this.#effects.push({ kind: 'abort' });
+    else this.#effects.push({ kind: 'to-server', bytes: encodePacket(payload, number) });
   }
 }
 

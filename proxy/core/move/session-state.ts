@@ -1,5 +1,6 @@
 import { quoteName } from '../../../base/quote-name.ts';
 import type { SessionHoldings } from '../../../mysql-bridge/protocol/holdings.ts';
+import type { LoginSecret } from '../login/heard-password.ts';
 import {
   type Dialogue,
   hasAutocommit,
@@ -18,6 +19,8 @@ import { userAssignment, userValueBytesMax, userVariablesMax } from './user-vari
 export interface SessionState {
   /** `CURRENT_USER()`, which must be the same on the new server. */
   readonly account: string;
+  /** What the client has logged in with. A node of version 0.2.0 does not send it. */
+  readonly secret?: LoginSecret | undefined;
   /** `CURRENT_ROLE()` and `LAST_INSERT_ID()`. */
   readonly roles: string;
   readonly insertId: string;

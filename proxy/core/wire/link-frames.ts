@@ -8,7 +8,7 @@ import type { SessionState } from '../move/session-state.ts';
 /** The ALPN name by which the forwarding node says that it reads frames. */
 export const framedLinkProtocol = 'binraft-session/2';
 
-const Kind = { bytes: 1, mark: 2, switchover: 3, state: 4 } as const;
+const Kind = { bytes: 1, mark: 2, switchover: 3, state: 4, markWithId: 9 } as const;
 const headerBytes = 4;
 const bodyBytesMax = 0xff_ffff;
 
@@ -17,6 +17,11 @@ export interface LogMark {
   /** The term in which the session's server is the primary. */
   readonly term: number;
   readonly index: number;
+  /**
+   * The id of the session's connection, if it is not that of the greeting. Such a mark has a kind
+   * of its own, which version 0.2.0 skips: it would search the log for the wrong id.
+   */
+  readonly connectionId?: number;
 }
 
 export type LinkItem =
@@ -41,7 +46,7 @@ export class LinkWriter {
     const writer = new ByteWriter(bytes.length + 32);
     if (mark !== null && mark.index !== this.#index) {
       this.#index = mark.index;
-      writeHeader(writer, Kind.mark, 16).u64(BigInt(mark.term)).u64(BigInt(mark.index));
+      writeMark(writer, mark);
     }
     for (let at = 0; at < bytes.length; at += bodyBytesMax) {
       const part = bytes.subarray(at, at + bodyBytesMax);
@@ -56,6 +61,12 @@ export function noticeFrame(notice: LinkNotice): Uint8Array | null {
   const body = notice.kind === 'state' ? utf8(JSON.stringify(notice.state)) : new Uint8Array();
   if (body.length > bodyBytesMax) return null;
   return writeHeader(new ByteWriter(), Kind[notice.kind], body.length).bytes(body).finish();
+}
+
+function writeMark(writer: ByteWriter, { connectionId, index, term }: LogMark): void {
+  if (connectionId === undefined) writeHeader(writer, Kind.mark, 16);
+  else writeHeader(writer, Kind.markWithId, 20).u32(connectionId);
+  writer.u64(BigInt(term)).u64(BigInt(index));
 }
 
 function writeHeader(writer: ByteWriter, kind: number, length: number): ByteWriter {
@@ -113,7 +124,9 @@ export class LinkReader {
 function itemOf(kind: number | undefined, body: Uint8Array): LinkItem | null {
   if (kind === Kind.switchover) return { kind: 'switchover' };
   if (kind === Kind.state) return { kind: 'state', state: JSON.parse(fromUtf8(body)) };
-  if (kind !== Kind.mark || body.length < 16) return null;
+  const hasId = kind === Kind.markWithId && body.length >= 20;
+  if (!hasId && (kind !== Kind.mark || body.length < 16)) return null;
   const reader = new ByteReader(body);
-  return { kind: 'mark', mark: { term: Number(reader.u64()), index: Number(reader.u64()) } };
+  const id = hasId ? { connectionId: reader.u32() } : {};
+  return { kind: 'mark', mark: { ...id, term: Number(reader.u64()), index: Number(reader.u64()) } };
 }

@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
 import type { AccountRow } from '../../../mysql-bridge/server/account-rows.ts';
-import { lostAccounts } from '../../../node/status/account-watch.ts';
+import { type AccountNeeds, lostAccounts } from '../../../node/status/account-watch.ts';
 
 const options = { addresses: ['10.0.0.1'], takesCertificates: false };
 
-function account(host: string, needs: Partial<AccountRow> = {}): AccountRow {
+function account(host: string, needs: Partial<AccountRow> = {}): AccountNeeds {
   const none = { needsTls: false, needsCertificate: false, needsCipher: false };
   return { user: 'app', host, ...none, ...needs };
 }

@@ -2,11 +2,11 @@ import { expect, test } from 'vitest';
 import { plainAddress } from '../../../../base/ip-address.ts';
 import {
   addressAtServer,
-  hasOwnAccount,
   isOutOfReach,
-  mayUseAccount,
+  placesFor,
   strangerAddress,
 } from '../../../../proxy/core/login/client-place.ts';
+import { mayKeep, routeLogin } from '../../../../proxy/core/login/login-route.ts';
 
 const alone = { ownAddresses: [], accountHosts: [] };
 
@@ -40,8 +40,8 @@ const caller = { user: 'app', address: '10.0.0.5' };
 
 /** Whether `app` may log in from 10.0.0.5 when it has accounts with these hosts. */
 function mayLogIn(seenAddress: string, ...hosts: readonly string[]): boolean {
-  const accounts = hosts.map((host) => ({ user: 'app', host }));
-  return mayUseAccount(accounts, { ...caller, seenAddress });
+  const accounts = hosts.map((host) => ({ user: 'app', host, isSocketOnly: false }));
+  return routeLogin(accounts, caller, [seenAddress]).place !== null;
 }
 
 test('a client gets the account that is for its own address, or none', () => {
@@ -60,10 +60,27 @@ test('a client gets the account that is for its own address, or none', () => {
   expect(mayLogIn('10.0.0.1', '%', '10.0.0.5')).toBe(false);
 });
 
-test('whom the server has let in must have an account', () => {
-  const account = { user: 'app', host: '10.%' };
-  expect(hasOwnAccount([account], { ...caller, seenAddress: '10.0.0.1' })).toBe(true);
-  expect(hasOwnAccount([], { ...caller, seenAddress: '10.0.0.1' })).toBe(false);
+test('a client keeps only an account that is for its own name and address', () => {
+  const chosen = { user: 'app', host: '10.%', loginName: 'app' };
+  expect(mayKeep(chosen, [], caller)).toBe(true);
+  expect(mayKeep({ ...chosen, host: '10.0.0.1' }, [], caller)).toBe(false);
+  expect(mayKeep({ ...chosen, loginName: 'other' }, [], caller)).toBe(false);
+
+  const local = { ...chosen, host: 'localhost' };
+  const near = { user: 'app', address: '127.0.0.1' };
+  expect(mayKeep(local, [{ ...local, isSocketOnly: false }], near)).toBe(true);
+  expect(mayKeep(local, [{ ...local, isSocketOnly: false }], caller)).toBe(false);
+  expect(mayKeep(local, [{ ...local, isSocketOnly: true }], near)).toBe(false);
+  expect(mayKeep(local, [], near)).toBe(false);
+});
+
+test('the socket is for loopback clients, and comes first if no account needs their address', () => {
+  const places = (client: string, ...accountHosts: string[]) =>
+    placesFor(client, { ownAddresses: [], accountHosts });
+  expect(places('10.0.0.5', '%', 'localhost')).not.toContain('localhost');
+  expect(places('127.0.0.1', '%', 'localhost')[0]).toBe('localhost');
+  expect(places('127.0.0.1', '%').at(-1)).toBe('localhost');
+  expect(places('127.0.0.1', '127.%', 'localhost')[0]).toBe('127.0.0.1');
 });
 
 test.each([
@@ -77,7 +94,7 @@ test.each([
   ['10.9.%', true],
   ['192.168.1.7', true],
   ['2001:db8::1', true],
-  ['localhost', true],
+  ['localhost', false],
   ['%.example.com', true],
 ])('nobody can reach an account with the host %j: %s', (host, isLost) => {
   expect(isOutOfReach(host, ['10.0.0.1'])).toBe(isLost);

@@ -27,6 +27,10 @@ function newLogin(): ServerLogin {
     seenAddress: '127.255.255.254',
     address: '10.0.0.5',
     packetBytesMax: 1000,
+    key: () => ({
+      publicPem: 'PEM',
+      open: (bytes) => (bytes[0] === 0x53 ? bytes.subarray(1) : null),
+    }),
   });
 }
 
@@ -64,10 +68,7 @@ test('a server with TLS hears the password as it is, and its session sees no TLS
   const login = newLogin();
   login.fromServer(greeting());
   const nonce = new Uint8Array(20).fill(7);
-  login.secured({
-    publicPem: 'PEM',
-    open: (bytes) => (bytes[0] === 0x53 ? bytes.subarray(1) : null),
-  });
+  login.secured();
   const lines: string[] = [];
   const note = (effects: readonly ServerLoginEffect[]): void => {
     for (const effect of effects) {
@@ -91,9 +92,17 @@ test('a server with TLS hears the password as it is, and its session sees no TLS
   expect(login.isPassing).toBe(true);
 });
 
+test('no packet of a login is renumbered into a command', () => {
+  const login = newLogin();
+  login.secured();
+  login.fromSession(encodePacket(utf8('response'), 1));
+  expect(login.fromSession(encodePacket(utf8('\u0003DO 1'), 255))).toEqual([{ kind: 'abort' }]);
+});
+
 test('a password that was sealed for somebody else ends the log-in', () => {
   const login = newLogin();
-  login.secured({ publicPem: 'PEM', open: () => null });
+  login.secured();
+  login.fromSession(encodePacket(utf8('response'), 1));
   login.fromSession(encodePacket(Uint8Array.of(2), 3));
   expect(login.fromSession(encodePacket(utf8('X'), 5))).toEqual([{ kind: 'abort' }]);
 });

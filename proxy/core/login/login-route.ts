@@ -1,0 +1,93 @@
+import { type Account, accountsFor, localhost, matchesHost } from './account-hosts.ts';
+
+// The server chooses an account by where it sees a connection come from. These rules find a place
+// at which it chooses the account that is meant for the client's real address.
+
+/** A client who logs in. */
+export interface Caller {
+  readonly user: string;
+  readonly address: string;
+}
+
+export type HostedAccount = Pick<Account, 'user' | 'host' | 'isSocketOnly'>;
+
+export interface LoginRoute {
+  /** Where the server is to see the client. Null if the proxy must refuse the login itself. */
+  readonly place: string | null;
+  /** Why the login fails although a plain MySQL might admit it; else null. */
+  readonly obstacle: string | null;
+}
+
+/** What the server says after a login: `CURRENT_USER()`, and the user of `USER()`. */
+export interface ChosenAccount extends Pick<Account, 'user' | 'host'> {
+  readonly loginName: string;
+}
+
+/**
+ * `accounts` include all of the user's, and the anonymous ones. The first of the `places` is that
+ * of the present connection.
+ */
+export function routeLogin(
+  accounts: readonly HostedAccount[],
+  caller: Caller,
+  places: readonly [string, ...string[]],
+): LoginRoute {
+  const own = ownAccounts(accounts, caller);
+  const takenAt = (address: string): readonly HostedAccount[] =>
+    accountsFor(accounts, { user: caller.user, address });
+  const place = places.find((candidate) => {
+    const taken = takenAt(candidate);
+    return taken.length > 0 && taken.every((account) => own.includes(account));
+  });
+  if (place !== undefined) return { place, obstacle: null };
+  // The server refuses an unknown user by itself, and takes as long as for a wrong password.
+  const [present] = places;
+  return {
+    place: takenAt(present).length === 0 ? present : null,
+    obstacle: obstacleOf(accounts, caller),
+  };
+}
+
+/** Whether the client may keep the account that the server has given it. */
+export function mayKeep(
+  chosen: ChosenAccount,
+  accounts: readonly HostedAccount[],
+  caller: Caller,
+): boolean {
+  if (chosen.loginName !== caller.user) return false;
+  const isChosen = ({ user, host }: HostedAccount): boolean =>
+    user === chosen.user && host === chosen.host;
+  // Any other account was created during the login, or is reached by GRANT PROXY.
+  return ownAccounts(accounts, caller).some(isChosen) || matchesHost(chosen.host, caller.address);
+}
+
+/** The accounts that a plain MySQL may choose for this client, without those for the socket. */
+export function ownAccounts<Row extends HostedAccount>(
+  accounts: readonly Row[],
+  caller: Caller,
+): readonly Row[] {
+  const open = accounts.filter(({ isSocketOnly }) => !isSocketOnly);
+  return accountsFor(open, { ...caller, isLocalhost: isLocalhost(caller.address) });
+}
+
+/** Whether MySQL gives this address the name `localhost`. */
+export function isLocalhost(address: string): boolean {
+  return address === '127.0.0.1' || address === '::1';
+}
+
+function obstacleOf(accounts: readonly HostedAccount[], caller: Caller): string | null {
+  const [own] = ownAccounts(accounts, caller);
+  if (own !== undefined)
+    return `this node cannot connect to MySQL from an address that selects ${nameOf(own)}; give the account a network that contains the nodes, and do not reach it by a change of user`;
+  const named = accounts.filter(({ user }) => user === caller.user);
+  const local = named.find(({ host }) => host === localhost);
+  if (local !== undefined && isLocalhost(caller.address))
+    return `${nameOf(local)} can log in only on MySQL's Unix socket, like root and every account at localhost without a password; use another account`;
+  const byName = named.find(({ host }) => host !== localhost && /^[^:]*[a-z][^:]*$/i.test(host));
+  if (byName === undefined) return null;
+  return `${nameOf(byName)} has a host name, and binraft resolves no names; give the account a network that contains the nodes`;
+}
+
+function nameOf({ user, host }: HostedAccount): string {
+  return `'${user}'@'${host}'`;
+}

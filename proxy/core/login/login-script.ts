@@ -1,0 +1,59 @@
+import { fromUtf8, latin1 } from '../../../base/bytes.ts';
+import { killRole } from '../../../mysql-bridge/protocol/kill-role.ts';
+import { activateRole } from '../guard/script-steps.ts';
+import type { OwnAnswer, Script } from '../own-statements.ts';
+import type { ChosenAccount } from './login-route.ts';
+
+/** Decides whether a client that the local server has admitted may stay. */
+export interface LoginJudge {
+  /**
+   * Returns the user of the account, or null to refuse. `chosen` is null if the session cannot run
+   * a statement yet.
+   */
+  judge(chosen: ChosenAccount | null): string | null;
+  /** The wire packet that refuses the login. */
+  refusal(sequence: number): Uint8Array;
+}
+
+export interface LoginScriptContext {
+  /** Its `user` is replaced with that of the account which the server has chosen. */
+  readonly login: { user: string };
+  readonly judge: LoginJudge | null;
+  /** Whether the proxy lets this user in now. */
+  readonly admits: (user: string) => boolean;
+  readonly administrator: string | undefined;
+}
+
+/** The password has expired, or the account has used up its MAX_QUERIES_PER_HOUR. */
+const restrictions: readonly number[] = [1820, 1226];
+
+/** Runs between the server's OK to a login, which is `loginEnd`, and the answer to the client. */
+export function* loginScript(loginEnd: Uint8Array, context: LoginScriptContext): Script {
+  const { administrator, admits, judge, login } = context;
+  const sequence = loginEnd[3] ?? 0;
+  if (judge !== null) {
+    const asked = yield 'SELECT CAST(CURRENT_USER() AS BINARY), CAST(USER() AS BINARY) LIMIT 1';
+    if (asked.error !== null && !restrictions.includes(asked.error))
+      return answerOf(asked.bytes.with(3, sequence));
+    const user = judge.judge(chosenIn(asked));
+    if (user === null || !admits(user)) return answerOf(judge.refusal(sequence));
+    login.user = user;
+  }
+  if (login.user === administrator) yield* activateRole(killRole);
+  return answerOf(loginEnd);
+}
+
+function chosenIn({ rows: [row] }: OwnAnswer): ChosenAccount | null {
+  const [account, named] = (row ?? []).map((value) => {
+    const text = fromUtf8(latin1(value));
+    const at = text.lastIndexOf('@');
+    return { user: text.slice(0, at), host: text.slice(at + 1) };
+  });
+  return account === undefined || named === undefined
+    ? null
+    : { ...account, loginName: named.user };
+}
+
+function answerOf(bytes: Uint8Array): OwnAnswer {
+  return { bytes, error: null, rows: [] };
+}

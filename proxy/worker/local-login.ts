@@ -1,0 +1,83 @@
+import { utf8 } from '../../base/bytes.ts';
+import { sha1 } from '../../base/sha1.ts';
+import { sha256 } from '../../base/sha256.ts';
+import type { UserLookup } from '../account-lookups.ts';
+import type { Account } from '../core/login/account-hosts.ts';
+import { HeardPassword, type LoginSecret } from '../core/login/heard-password.ts';
+import {
+  type Caller,
+  type ChosenAccount,
+  mayKeep,
+  ownAccounts,
+} from '../core/login/login-route.ts';
+import type { LoginJudge } from '../core/login/login-script.ts';
+import type { PasswordKey } from '../core/login/server-login.ts';
+import { accessDeniedText, encodeClientError } from '../mysql-errors.ts';
+import { passwordKeyOf } from './password-key.ts';
+import type { SessionHost } from './session-host.ts';
+
+export type LoginHost = Pick<SessionHost, 'limits' | 'log' | 'main' | 'passwordOf'>;
+
+export interface LocalCaller extends Caller {
+  readonly hasTls: boolean;
+}
+
+/** One login or change of user at the local server: its account, and its password. */
+export class LocalLogin implements LoginJudge {
+  readonly key: PasswordKey | null;
+  /** Null if the user has no account for this client. */
+  readonly password: HeardPassword | null;
+  readonly #caller: Caller;
+  readonly #accounts: readonly Account[];
+  readonly #expected: Account | undefined;
+  readonly #host: LoginHost;
+
+  constructor(caller: LocalCaller, lookup: UserLookup, host: LoginHost) {
+    const [account] = ownAccounts(lookup.accounts, caller);
+    const ofFile = host.passwordOf(caller.user);
+    const known = ofFile === null ? lookup.passwords : [utf8(ofFile), ...lookup.passwords];
+    this.#caller = caller;
+    this.#accounts = lookup.accounts;
+    this.#expected = account;
+    this.#host = host;
+    this.key = lookup.passwordKey === null ? null : passwordKeyOf(lookup.passwordKey);
+    this.password = account
+      ? new HeardPassword({ account, known, hasTls: caller.hasTls, sha1, sha256 })
+      : null;
+  }
+
+  /** The server has admitted the client. */
+  accepted(): void {
+    const password = this.password?.accepted(this.key) ?? null;
+    const { user } = this.#caller;
+    if (password !== null) void this.#host.main.ask('rememberPassword', { user, password });
+  }
+
+  judge(chosen: ChosenAccount | null): string | null {
+    const { address, user } = this.#caller;
+    // Without the server's word, only a name that is the same in all character sets is certain.
+    if (chosen === null) return /^[\w.@-]+$/.test(user) ? (this.#expected?.user ?? null) : null;
+    if (mayKeep(chosen, this.#accounts, this.#caller)) return chosen.user;
+    const reason = `MySQL chose '${chosen.user}'@'${chosen.host}', which is not for this name and address`;
+    this.#host.log('login-refused', { user, address, reason });
+    return null;
+  }
+
+  refusal(sequence: number): Uint8Array {
+    const detail = accessDeniedText(this.#caller.user, this.#caller.address);
+    return encodeClientError({ code: 'PROXY_ACCESS_DENIED', sequence, detail });
+  }
+
+  /** What the session logs in with at the new primary; null if this node cannot tell. */
+  async secretForMove(): Promise<LoginSecret | null> {
+    const { user } = this.#caller;
+    const lookup = await this.#host.main.ask('lookUpUser', user);
+    const [account] = ownAccounts(lookup?.accounts ?? [], this.#caller);
+    if (lookup === null || account === undefined) return null;
+    // A former password may still hold. But a password file is newer, and the failed logins of a
+    // whole pool must not lock the account.
+    const isChanged = account.storedPassword !== this.#expected?.storedPassword;
+    if (isChanged && (account.countsFailures || this.#host.passwordOf(user) !== null)) return null;
+    return this.password?.secret(lookup.passwords) ?? null;
+  }
+}
