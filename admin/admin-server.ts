@@ -4,14 +4,13 @@ import { FatalError } from '../base/fatal.ts';
 import { addressText } from '../base/host.ts';
 import { PendingLogins } from '../base/pending-logins.ts';
 import { AdminListener } from './admin-listener.ts';
-import { type AdminAccess, RequestGuard } from './request-guard.ts';
+import { RequestGuard } from './request-guard.ts';
 import { recordRequests } from './request-record.ts';
 import { refused } from './route.ts';
 import { adminRoutes, type RouteParts } from './routes.ts';
 
 export interface AdminServerOptions extends Omit<RouteParts, 'guard'> {
   readonly listen: { readonly host: string; readonly port: number };
-  readonly access: AdminAccess;
 }
 
 const defaultBodyBytesMax = 16 * 1024;

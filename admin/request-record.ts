@@ -15,6 +15,7 @@ const requestNames: Readonly<Record<string, (body: Fields) => string | null>> = 
   '/drain': ({ node }) => `Drain of ${nameOf(node)}`,
   '/undrain': ({ node }) => `Return of ${nameOf(node)} to service`,
   '/restart': ({ node }) => `Restart of ${nameOf(node)}`,
+  '/sessions/end': ({ node }) => `End of a consumer on ${nameOf(node)}`,
   '/replay': ({ decision }) => {
     const { gtid, sql }: Fields = Object(decision);
     const what = sql === null ? 'Skipping' : 'Replacement';

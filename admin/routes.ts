@@ -6,6 +6,12 @@ import type { ClusterMonitor } from '../cluster/timeline/monitor.ts';
 import { TopologyFeed, type TopologyFeedOptions } from '../cluster/topology-feed.ts';
 import { backupLeaseRoute, checksumsRoute } from './backup-routes.ts';
 import { type CheckHost, checkRoute, compareRoute, repairRoute } from './check-routes.ts';
+import {
+  accessBytesMax,
+  accessRoute,
+  type ConsumerHost,
+  endConsumerRoute,
+} from './consumer-routes.ts';
 import { drainRoute } from './drain-route.ts';
 import { clusterHistoryRoute, historyRoute, samplesRoute } from './history-routes.ts';
 import { backupRoute, logRoute } from './log-route.ts';
@@ -23,7 +29,7 @@ import { pageFileRoute, pageRoute } from './page-routes.ts';
 import { type DialledPeer, reachRoute } from './reach-route.ts';
 import { readyRoute } from './ready-route.ts';
 import { replayBytesMax, replayRoute } from './replay-route.ts';
-import type { RouteAccess } from './request-guard.ts';
+import type { AdminAccess, RouteAccess } from './request-guard.ts';
 import { type RetireOptions, retireRoute } from './retire-route.ts';
 import type { Handler } from './route.ts';
 import { type SnapshotLender, snapshotFilesRoute } from './snapshot-transfer.ts';
@@ -34,6 +40,8 @@ import { watchRoute } from './watch-route.ts';
 export interface RouteParts extends OperationParts, RetireOptions {
   readonly self: string;
   readonly members: readonly (OperationParts['members'][number] | DialledPeer)[];
+  readonly access: AdminAccess;
+  readonly consumers?: ConsumerHost | undefined;
   readonly comparison?: CheckHost | undefined;
   readonly snapshots?: SnapshotLender | undefined;
   readonly watch?: TopologyFeedOptions['watch'];
@@ -61,7 +69,7 @@ const compareBytesMax = 1024 * 1024;
 /** Every route of the admin port. docs/reference/admin-port.md describes them for users. */
 export function adminRoutes(parts: RouteParts): readonly AdminRoute[] {
   const { local, peers, comparison, snapshots, backups, log, onRetire, clock, logger } = parts;
-  const { monitor } = parts;
+  const { consumers, monitor } = parts;
   return [
     ['GET', '/', 'public', pageRoute()],
     ['GET', '/page/:file', 'public', pageFileRoute()],
@@ -86,6 +94,7 @@ export function adminRoutes(parts: RouteParts): readonly AdminRoute[] {
     ['POST', '/transfer', 'transfer', transferRoute(parts)],
     ['POST', '/drain', 'administrator', drainRoute(parts, true)],
     ['POST', '/undrain', 'administrator', drainRoute(parts, false)],
+    ['POST', '/sessions/end', 'administrator', endConsumerRoute(parts)],
     ['POST', '/members', 'administrator', membersRoute(parts)],
     ['POST', '/replay', 'administrator', replayRoute(parts), replayBytesMax],
     ['POST', '/require-tls', 'administrator', requireTlsRoute(parts)],
@@ -98,6 +107,7 @@ export function adminRoutes(parts: RouteParts): readonly AdminRoute[] {
     ['POST', '/backup', 'administrator', snapshots && backupRoute(snapshots)],
     ['POST', '/backup/lease', 'administrator', backups && backupLeaseRoute(backups)],
     ['POST', '/backup/checksums', 'administrator', comparison && checksumsRoute(comparison)],
+    ['POST', '/access', 'node', consumers && accessRoute(consumers), accessBytesMax],
     ['POST', '/compare', 'node', comparison && compareRoute(comparison), compareBytesMax],
     ['POST', '/last-words', 'node', exitReasonRoute(parts)],
     ['POST', '/retire', 'node', onRetire && retireRoute(local, onRetire)],

@@ -1,3 +1,4 @@
+import { constants } from 'node:crypto';
 import type { Socket } from 'node:net';
 import { createServer, type Server, type TLSSocket, type TlsOptions } from 'node:tls';
 import { messageOf } from './errors.ts';
@@ -14,6 +15,32 @@ export function beginsTls(bytes: Uint8Array): boolean {
 /** Whether a handshake failed because the other side speaks no TLS. */
 export function foundNoTls(thrown: unknown): boolean {
   return otherThanTls.test(messageOf(thrown));
+}
+
+/** What a port shows to clients, in PEM. */
+export interface PortCertificate {
+  readonly certificate: string;
+  readonly key: string;
+  /** The authorities that sign client certificates. Without them, clients are asked for none. */
+  readonly clientAuthorities?: string;
+}
+
+/** A client may have no certificate, or a wrong one: look at `authorized` after the handshake. */
+export function clientPortOptions({
+  certificate,
+  key,
+  clientAuthorities,
+}: PortCertificate): TlsOptions {
+  if (clientAuthorities === undefined) return { cert: certificate, key };
+  return {
+    cert: certificate,
+    key,
+    ca: clientAuthorities,
+    requestCert: true,
+    rejectUnauthorized: false,
+    // A resumed session would count by a certificate that nobody looks at again.
+    secureOptions: constants.SSL_OP_NO_TICKET,
+  };
 }
 
 /** Ends TLS on connections that somebody else has accepted. */

@@ -55,7 +55,7 @@ export async function* streamChanges(
     after = yield* copyTables(wanted, { ...access, primary: cluster.primary });
   else {
     const message =
-      'an initial copy needs an administrator: set accounts.administrator in node.yaml';
+      'an initial copy needs an administrator: set accounts.administrator in node.yaml, and do not lock that account';
     throw new ChangesError('CHANGES_ACCESS_DENIED', message);
   }
   const until = request.endsWhenCaughtUp ? await committedNow(access) : null;

@@ -95,7 +95,10 @@ const examples: Readonly<Record<string, readonly Example[]>> = {
     ['history --follow --json', 'Stream events to a program'],
   ],
   doctor: [['doctor', 'Check this host; exit status 1 if a check fails']],
-  sessions: [['sessions', 'List the client sessions of all nodes']],
+  sessions: [
+    ['sessions', 'List the client sessions and the consumers of all nodes'],
+    ['sessions --end n2:17', 'End a consumer of the binlog port or of gRPC'],
+  ],
   latency: [
     ['latency', 'Measure the commits of the next five seconds'],
     ['latency --seconds 0', 'Show all commits since each node started'],

@@ -41,7 +41,7 @@ import { addReport } from './report-command.ts';
 import { runRequireTls } from './require-tls.ts';
 import { addRestart } from './restart.ts';
 import { addRestore } from './restore-command.ts';
-import { runSessions } from './sessions.ts';
+import { consumerId, runSessions } from './sessions.ts';
 import { runSnapshot } from './snapshot.ts';
 import { operatorTerminal, standardError, standardOutput as terminal } from './standard-streams.ts';
 import { previewTransfer } from './transfer-preview.ts';
@@ -321,6 +321,7 @@ function addLatency(program: Command): void {
 function addSessions(program: Command): void {
   asking(program.command('sessions').description('list the client sessions of all nodes'))
     .option('--json', 'print the sessions as JSON', false)
+    .option('--end <id>', 'end a consumer of the binlog port or of gRPC, such as n2:17', consumerId)
     .action((options: AskingArguments & { readonly json: boolean }) =>
       runSessions({ ...options, admin: askedAddress(options) }, terminal),
     );

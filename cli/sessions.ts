@@ -1,5 +1,9 @@
+import { InvalidArgumentError } from 'commander';
+import type { EndConsumerReport } from '../admin/consumer-routes.ts';
 import { scaledDeadline } from '../base/deadline.ts';
+import { OperationalError } from '../base/errors.ts';
 import type { ClusterSessions, MemberSessions } from '../cluster/status/session-report.ts';
+import type { ListedConsumer } from '../mysql-bridge/consumers/consumer-list.ts';
 import type { AdminAddress } from '../tools/client/admin-client.ts';
 import { answerOf, askNode } from '../tools/client/admin-client.ts';
 import { duration } from '../tools/text/status-table.ts';
@@ -8,15 +12,51 @@ import type { Terminal } from '../tools/text/terminal.ts';
 
 const timeoutMs = scaledDeadline(5000);
 const headers = ['node', 'port', 'account', 'client', 'TLS', 'since', 'id'];
+const consumerHeaders = [...headers, 'activity'];
+
+interface ConsumerId {
+  readonly node: string;
+  readonly id: number;
+}
+
+/** A witness has no consumers, and a node of version 0.2.0 does not list them. */
+type ReachedNode = MemberSessions & {
+  readonly kind: 'reached';
+  readonly report: { readonly consumers?: readonly ListedConsumer[] };
+};
+
+/** Parses the argument of `--end`. */
+export function consumerId(text: string): ConsumerId {
+  const [, node, id] = /^(.+):(\d{1,15})$/.exec(text) ?? [];
+  if (node !== undefined) return { node, id: Number(id) };
+  throw new InvalidArgumentError(
+    'A consumer has an id such as n2:17. End a SQL session with KILL.',
+  );
+}
 
 /** `binraft sessions`: who is connected from where, on every node. */
 export async function runSessions(
-  options: { readonly admin: AdminAddress; readonly json: boolean },
+  options: { readonly admin: AdminAddress; readonly json: boolean; readonly end?: ConsumerId },
   terminal: Terminal,
 ): Promise<void> {
+  if (options.end !== undefined) {
+    const report = await endConsumer(options.admin, options.end);
+    terminal.line(
+      options.json ? JSON.stringify(report, null, 2) : `The consumer was ended: ${report.reason}.`,
+    );
+    return;
+  }
   const cluster = await fetchSessions(options.admin);
   const look = { colours: terminal.hasColours };
   terminal.line(options.json ? JSON.stringify(cluster, null, 2) : renderSessions(cluster, look));
+}
+
+async function endConsumer(admin: AdminAddress, body: ConsumerId): Promise<EndConsumerReport> {
+  const response = await askNode(admin, '/sessions/end', { body, timeoutMs });
+  const report = (await answerOf(response)) as EndConsumerReport;
+  if (report.outcome === 'ended') return report;
+  const code = report.outcome === 'unknown' ? 'ADMIN_UNREACHABLE' : 'ADMIN_REFUSED';
+  throw new OperationalError(code, `${report.reason}; binraft sessions shows who is connected`);
 }
 
 export async function fetchSessions(admin: AdminAddress): Promise<ClusterSessions> {
@@ -29,14 +69,26 @@ export function renderSessions(
   { nodes }: ClusterSessions,
   look: { readonly colours: boolean },
 ): string {
-  const rows = nodes.flatMap((node) => (node.kind === 'reached' ? rowsOf(node) : []));
-  const table = rows.length === 0 ? 'Nobody is connected.' : renderTable(headers, rows, look);
-  return [table, ...nodes.flatMap(remarkOn)].join('\n');
+  const reached = nodes.filter((node) => node.kind === 'reached');
+  const rows = reached.flatMap(rowsOf);
+  const consumers = reached.flatMap(consumerRowsOf);
+  const tables = [
+    ...(rows.length === 0 ? [] : [renderTable(headers, rows, look)]),
+    ...(consumers.length === 0 ? [] : [renderTable(consumerHeaders, consumers, look)]),
+  ];
+  return [tables.join('\n\n') || 'Nobody is connected.', ...nodes.flatMap(remarkOn)].join('\n');
 }
 
-function rowsOf({ id, report }: MemberSessions & { readonly kind: 'reached' }): string[][] {
+function consumerRowsOf({ id: node, report }: ReachedNode): string[][] {
+  return (report.consumers ?? []).map(({ activity, ageMs, client, id, isSecure, port, user }) => [
+    ...[node, port, user, client, isSecure ? 'yes' : 'no'],
+    ...[duration(ageMs), `${node}:${id}`, activity],
+  ]);
+}
+
+function rowsOf({ id, report }: ReachedNode): string[][] {
   return report.sessions.map(({ ageMs, client, connectionId, isSecure, port, user }) => [
-    ...[id, port, printable(user), client, isSecure ? 'yes' : 'no'],
+    ...[id, port, user, client, isSecure ? 'yes' : 'no'],
     ...[duration(ageMs), String(connectionId)],
   ]);
 }

@@ -41,8 +41,19 @@ export async function startNode(options: NodeOptions, lifetime: Lifetime): Promi
     const text = stageText(state);
     if (text !== null) onProgress(text);
   });
-  await shell.openAdminPort(control, { comparison, snapshots: snapshots?.forAdmin, log: raft });
-  await openGrpcPort({ shell, control, raft });
+  await shell.openAdminPort(control, {
+    comparison,
+    consumers: parts.buildConsumerHost(),
+    snapshots: snapshots?.forAdmin,
+    log: raft,
+  });
+  await openGrpcPort({
+    shell,
+    control,
+    raft,
+    logins: parts.logins,
+    replicaPassword: parts.replicaPassword,
+  });
   await raft.open();
   shell.startPolling(control);
 
@@ -64,12 +75,14 @@ async function openClientPorts(shell: NodeShell, parts: NodeParts): Promise<void
     if (identity !== null) source.setCertificate?.(identity);
   };
   showCertificate(shell.certificates);
+  shell.accessWatch.onChange(() =>
+    source.setAccounts?.(sourceAccounts(shell.accessWatch.fileAccounts, replicaPassword)),
+  );
   await shell.lifetime.open(source);
   await shell.openClientPorts(proxy, {
     onCertificates: showCertificate,
     onAccounts: (accounts) => {
       proxy.setPasswords(knownPasswords(accounts));
-      source.setAccounts?.(sourceAccounts(accounts, replicaPassword));
       bridge.setAccounts({ appAccount: accounts.app, administrator: accounts.administrator });
     },
   });

@@ -1,9 +1,11 @@
 import { randomBytes } from 'node:crypto';
+import type { ConsumerHost } from '../admin/consumer-routes.ts';
 import type { LocalMember, TransferReport } from '../cluster/local-member.ts';
 import { otherServers } from '../cluster/other-servers.ts';
 import { StatementWatch } from '../cluster/statement-watch.ts';
 import type { NodeStatus } from '../cluster/status/node-status.ts';
 import { FeedValve } from '../mysql-bridge/compare/feed-valve.ts';
+import type { ConsumerLogins } from '../mysql-bridge/consumers/consumer-logins.ts';
 import { CommitFinder } from '../mysql-bridge/ledger/commit-finder.ts';
 import { Bridge } from '../mysql-bridge/role/bridge.ts';
 import { isServerUp } from '../mysql-bridge/role/core/role-servers.ts';
@@ -27,12 +29,13 @@ import { nodeStatus } from './status/node-status-view.ts';
 import { bridgeOptions } from './wiring/bridge-options.ts';
 import { bridgeParts, type IntakeHolder } from './wiring/bridge-wiring.ts';
 import { NodeComparison } from './wiring/compare-wiring.ts';
+import { buildConsumerHost, buildConsumerLogins } from './wiring/consumer-wiring.ts';
 import { NodeGate } from './wiring/gate.ts';
 import { internalUser, knownPasswords } from './wiring/proxy-options.ts';
 import { linkStatus, requireTls } from './wiring/raft-wiring.ts';
 import { buildReplay, type NodeReplay } from './wiring/replay-wiring.ts';
 import { extraOptions, serverOptions } from './wiring/server-options.ts';
-import { buildSource, sourceAccounts } from './wiring/source-wiring.ts';
+import { buildSource, type SourceAccess, sourceAccounts } from './wiring/source-wiring.ts';
 import type { NodeStorage } from './wiring/storage-wiring.ts';
 import { buildVerification, type RepairNotes, repairNotes } from './wiring/verify-wiring.ts';
 import { noSnapshots } from './without-server.ts';
@@ -54,6 +57,7 @@ export class NodeParts {
   readonly replicaPassword: string = randomBytes(24).toString('base64url');
   /** The binlog port. */
   readonly source: NodeSource;
+  readonly logins: ConsumerLogins;
   readonly server: MySqlServer;
   readonly proxy: NodeProxy;
   readonly bridge: Bridge;
@@ -82,9 +86,14 @@ export class NodeParts {
     this.#account = account;
     const valve = new FeedValve({ ledger, raft, clock });
     const wiring = { config, world, logger, raft, ledger, valve, intake: this.#intake };
-    const accounts = sourceAccounts(shell.accounts.current, this.replicaPassword);
+    this.logins = buildConsumerLogins(shell);
     this.#replay = this.#buildReplay();
-    this.source = buildSource({ ...wiring, installation, accounts, replay: this.#replay.feed });
+    this.source = buildSource({
+      ...wiring,
+      ...this.#sourceAccess(),
+      installation,
+      replay: this.#replay.feed,
+    });
 
     const serverIdentity = world.tlsIdentity ? makeServerIdentity() : null;
     const identity = serverIdentity?.pem ?? null;
@@ -141,6 +150,25 @@ export class NodeParts {
     this.#disk = lifetime.own(new DiskSpaceWatch({ read, clock, logger }));
     this.#buildSnapshots();
     this.verification = this.#buildVerification();
+  }
+
+  #sourceAccess(): SourceAccess {
+    const { consumers, fileAccounts } = this.#foundation.shell.accessWatch;
+    const accounts = sourceAccounts(fileAccounts, this.replicaPassword);
+    return { accounts, consumers, logins: this.logins };
+  }
+
+  /** For the admin port. */
+  buildConsumerHost(): ConsumerHost {
+    const { shell, storage } = this.#foundation;
+    const connection = shell.lifetime.own(this.#connect());
+    return buildConsumerHost({
+      shell,
+      raft: storage.raft,
+      bridge: this.bridge,
+      gate: this.#gate,
+      connection,
+    });
   }
 
   #buildSnapshots(): void {
@@ -279,7 +307,10 @@ export class NodeParts {
     return {
       status: () => this.#status(),
       latency: () => shell.latency(raft.status, timings, this.proxy),
-      sessions: () => this.proxy.sessions(),
+      sessions: async () => ({
+        ...(await this.proxy.sessions()),
+        consumers: shell.accessWatch.consumers.listed,
+      }),
       transfer: (target) => this.#transfer(target),
       verifyNow: async (msMax) => await this.verification?.verifyNow(msMax),
       drain: shell.drain,

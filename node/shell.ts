@@ -17,6 +17,7 @@ import type { EventTimeline } from '../cluster/timeline/timeline.ts';
 import type { CommitTimings } from '../mysql-bridge/intake/commit-timings.ts';
 import { createProxy, type NodeProxy, type ProxyOptions } from '../proxy/index.ts';
 import type { RaftStatus } from '../raft/raft-api.ts';
+import { AccessWatch } from './access-watch.ts';
 import { AccountFiles, type NamedAccounts } from './config/account-files.ts';
 import type { MemberConfig, NodeConfig } from './config/config-schema.ts';
 import { dataPath } from './directory/layout.ts';
@@ -79,6 +80,7 @@ export class NodeShell {
   readonly book: MemberBook;
   readonly self: MemberConfig;
   readonly accounts: AccountFiles;
+  readonly accessWatch: AccessWatch;
   readonly certificates: OwnCertificates;
   readonly lifetime: Lifetime;
   readonly drain: NodeDrain;
@@ -119,6 +121,13 @@ export class NodeShell {
     const { dataDirectory, drain, members } = this.config;
     const mark = world.openDrainMark?.(dataDirectory);
     this.drain = new NodeDrain({ ...drain, mark, clock: this.clock, logger: this.logger });
+    this.accessWatch = new AccessWatch({
+      members,
+      files: this.accounts,
+      mark: world.openLockMark?.(dataDirectory),
+      clock: this.clock,
+      logger: this.logger,
+    });
     const probe = world.openSyncProbe?.([
       dataPath(dataDirectory, 'log'),
       dataPath(dataDirectory, 'mysql'),
@@ -144,6 +153,7 @@ export class NodeShell {
     const { config, clock, logger } = this;
     const access = adminAccess(config, this.certificates, {
       administrator: () => this.accounts.current.administrator,
+      isLocked: () => this.accessWatch.isAdministratorLocked,
       hasLeft,
     });
     const link = this.#options.world.createClusterLink(access);
@@ -176,13 +186,18 @@ export class NodeShell {
         listeners.onCertificates?.(renewed);
       }),
     );
-    this.lifetime.defer(this.accounts.keepFresh((accounts) => listeners.onAccounts?.(accounts)));
+    this.lifetime.defer(
+      this.accounts.keepFresh((accounts) => {
+        listeners.onAccounts?.(accounts);
+        this.accessWatch.announceChange();
+      }),
+    );
   }
 
   /** Rejects with FatalError PORT_TAKEN. */
   async openAdminPort(
     control: ControlPlane,
-    services: Pick<AdminServerOptions, 'comparison' | 'log' | 'snapshots'> = {},
+    services: Pick<AdminServerOptions, 'comparison' | 'consumers' | 'log' | 'snapshots'> = {},
   ): Promise<void> {
     const { config, clock, logger } = this;
     const { world, onRetire } = this.#options;
@@ -207,8 +222,9 @@ export class NodeShell {
     this.lifetime.drainFirst(() => this.drain.stop());
   }
 
-  /** Starts polling the status of all members. */
-  startPolling({ watch }: ControlPlane): void {
+  /** Starts polling the status of all members, and the primary for the access of accounts. */
+  startPolling({ watch, access }: ControlPlane): void {
+    this.lifetime.defer(this.accessWatch.start(watch, access));
     watch.subscribe((cluster) => void this.#halfOpen.look(cluster));
     watch.subscribe((cluster) => this.#monitor?.look(cluster));
     void this.lifetime.own(watch).run();

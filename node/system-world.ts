@@ -24,8 +24,8 @@ import { checkMembers } from './config/known-members.ts';
 import { readMembersFile, writeMembersFile } from './config/members-file.ts';
 import { readSecrets } from './config/secret-files.ts';
 import { formatOf, raiseFormat } from './directory/data-folder.ts';
-import { openDrainMark } from './directory/drain-mark.ts';
 import { dataPath } from './directory/layout.ts';
+import { openMarkFile } from './directory/mark-file.ts';
 import { authoritiesOf } from './identity/authorities.ts';
 import { makeNodeCredentials } from './identity/node-credentials.ts';
 import { deriveSecretCheck } from './identity/secrets.ts';
@@ -96,7 +96,8 @@ function shellWorld(clock: Clock, keepAuthority: typeof writeAuthority | null): 
     proxyPlatform: systemPlatform,
     createAdmin: (options) => new AdminServer(options),
     createClusterLink: (access) => new HttpClusterLink(access, clock),
-    openDrainMark,
+    openDrainMark: (dataDirectory) => openMarkFile(dataDirectory, 'drained'),
+    openLockMark: (dataDirectory) => openMarkFile(dataDirectory, 'administratorLocked'),
     readAccount: readAppAccount,
     readSecrets,
     secretCheck: deriveSecretCheck,

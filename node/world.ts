@@ -38,6 +38,7 @@ import type {
 } from '../raft/index.ts';
 import type { AccountConfig, NodeConfig } from './config/config-schema.ts';
 import type { ClusterSecrets } from './config/secret-files.ts';
+import type { MarkFile } from './directory/mark-file.ts';
 import type { NodeCredentials } from './identity/node-credentials.ts';
 import type { DiskUse } from './status/disk-space-watch.ts';
 import type { SyncProbe } from './status/disk-sync-watch.ts';
@@ -85,6 +86,8 @@ export interface World {
   diskUse?(dataDirectory: string): Promise<DiskUse>;
   /** Without it a drain is forgotten at a restart. */
   openDrainMark?(dataDirectory: string): DrainMark;
+  /** Without it the node does not ask the primary whether accounts are locked. */
+  openLockMark?(dataDirectory: string): MarkFile;
   /** Without it the speed of the disks under these directories is unknown. */
   openSyncProbe?(directories: readonly string[]): SyncProbe;
   readonly findHalfOpenCallers?: FindHalfOpenCallers;
@@ -147,6 +150,7 @@ export type ShellWorld = Pick<
   | 'keepServerPassword'
   | 'nodeCredentials'
   | 'openDrainMark'
+  | 'openLockMark'
   | 'openSyncProbe'
   | 'proxyPlatform'
   | 'readAccount'

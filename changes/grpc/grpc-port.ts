@@ -7,21 +7,25 @@ import { codeOf, messageOf } from '../../base/errors.ts';
 import { FatalError } from '../../base/fatal.ts';
 import { addressText } from '../../base/host.ts';
 import type { Logger } from '../../base/logger.ts';
+import { PendingLogins } from '../../base/pending-logins.ts';
 import type { Peers } from '../../cluster/peers.ts';
 import type { TopologyFeed } from '../../cluster/topology-feed.ts';
-import type { FromService, ServiceSettings, ToService } from './service-messages.ts';
+import type { ConsumerCaller } from '../../mysql-bridge/consumers/consumer-access.ts';
+import type { ConsumerList } from '../../mysql-bridge/consumers/consumer-list.ts';
+import type { ConsumerLogins } from '../../mysql-bridge/consumers/consumer-logins.ts';
+import type { FromService, ServedStream, ServiceSettings, ToService } from './service-messages.ts';
 
 export interface GrpcPortOptions {
   readonly listen: { readonly host: string; readonly port: number };
   readonly settings: () => ServiceSettings;
+  readonly logins: Pick<ConsumerLogins, 'check'>;
+  readonly consumers: Pick<ConsumerList, 'add'>;
   readonly peers: Pick<Peers, 'status'>;
   readonly topology: Pick<TopologyFeed, 'subscribe'>;
   readonly clock: Clock;
   readonly logger: Logger;
 }
 
-/** Connections that wait for the service to take them. */
-const pendingMax = 256;
 /** A service that has died is not started again sooner. */
 const restartMs = 1000;
 /**
@@ -41,14 +45,20 @@ const heapOptions: readonly string[] = [
 export class GrpcPort {
   readonly #options: GrpcPortOptions;
   readonly #listener: Server;
+  /** Connections that wait for the service to take them, the oldest first. */
+  readonly #waiting = new Set<Socket>();
+  readonly #pending: PendingLogins;
+  /** For each open stream, the function that takes it off the list of consumers. */
+  readonly #streams = new Map<number, () => void>();
   #service: ChildProcess | null = null;
   #sentSettings = '';
-  #pending = 0;
+  #isHandingOver = false;
   #diedMs = Number.NEGATIVE_INFINITY;
   #unwatch: () => void = () => undefined;
 
   constructor(options: GrpcPortOptions) {
     this.#options = options;
+    this.#pending = new PendingLogins(options.clock);
     this.#listener = createServer({ pauseOnConnect: true, noDelay: true }, (socket) =>
       this.#accept(socket),
     );
@@ -89,15 +99,31 @@ export class GrpcPort {
     socket.on('error', () => undefined);
     const isResting = this.#options.clock.monotonicMs() - this.#diedMs < restartMs;
     if (!isResting) this.#service ??= this.#startService();
-    if (this.#service?.connected !== true || this.#pending >= pendingMax) {
+    if (this.#service?.connected !== true) {
       socket.destroy();
       return;
     }
     this.refresh();
-    this.#pending += 1;
-    this.#service.send({ kind: 'connection' } satisfies ToService, socket, (error) => {
-      this.#pending = Math.max(0, this.#pending - 1);
+    this.#pending.add(socket);
+    this.#waiting.add(socket);
+    socket.once('close', () => this.#waiting.delete(socket));
+    this.#handOver();
+  }
+
+  /** One at a time, because a socket in the channel's own queue could no longer be closed. */
+  #handOver(): void {
+    const service = this.#service;
+    const socket = this.#waiting.values().find(({ destroyed }) => !destroyed);
+    if (this.#isHandingOver || service === null || socket === undefined) return;
+    this.#isHandingOver = true;
+    this.#waiting.delete(socket);
+    // From here on, the service holds it to a deadline and a limit.
+    this.#pending.loggedIn(socket);
+    service.send({ kind: 'connection' } satisfies ToService, socket, (error) => {
       if (error !== null) socket.destroy();
+      if (this.#service !== service) return;
+      this.#isHandingOver = false;
+      this.#handOver();
     });
   }
 
@@ -114,6 +140,8 @@ export class GrpcPort {
     try {
       const service = spawn(process.execPath, [...heapOptions, program], {
         stdio: ['ignore', 'ignore', 'inherit', 'ipc'],
+        // The names in a client's certificate are bytes.
+        serialization: 'advanced',
       });
       const isCurrent = (): boolean => this.#service === service;
       service.on('message', (message: FromService) => isCurrent() && this.#receive(message));
@@ -132,12 +160,25 @@ export class GrpcPort {
     this.#unwatch();
     this.#service = null;
     this.#sentSettings = '';
-    this.#pending = 0;
+    this.#isHandingOver = false;
+    this.#pending.closeAll();
+    for (const remove of this.#streams.values()) remove();
+    this.#streams.clear();
   }
 
   #receive(message: FromService): void {
     const { peers, topology: feed, logger } = this.#options;
     switch (message.kind) {
+      case 'check-login':
+        void this.#checkLogin(message.id, message.caller);
+        break;
+      case 'stream-opened':
+        this.#addStream(message.id, message.stream);
+        break;
+      case 'stream-closed':
+        this.#streams.get(message.id)?.();
+        this.#streams.delete(message.id);
+        break;
       case 'watch':
         this.#unwatch();
         this.#unwatch = feed.subscribe((topology) => this.#send({ kind: 'topology', topology }));
@@ -158,6 +199,32 @@ export class GrpcPort {
         this.#logFailure(message.message);
         break;
     }
+  }
+
+  async #checkLogin(id: number, caller: ConsumerCaller): Promise<void> {
+    const send = this.#senderToCurrent();
+    send({ kind: 'verdict', id, verdict: await this.#options.logins.check(caller, 'grpc') });
+  }
+
+  #addStream(id: number, stream: ServedStream): void {
+    const send = this.#senderToCurrent();
+    const remove = this.#options.consumers.add({
+      ...stream,
+      port: 'grpc',
+      isSecure: true,
+      activity: () => stream.activity,
+      confirm: (access) => send({ kind: 'confirm-stream', id, access }),
+      end: (refusal) => send({ kind: 'end-stream', id, refusal }),
+    });
+    this.#streams.set(id, remove);
+  }
+
+  /** A service that is started later gives the same ids to other clients. */
+  #senderToCurrent(): (message: ToService) => void {
+    const service = this.#service;
+    return (message) => {
+      if (this.#service === service) this.#send(message);
+    };
   }
 
   /** A message to a service that is dying is lost, and its exit is reported anyway. */

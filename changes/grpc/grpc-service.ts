@@ -1,9 +1,12 @@
 import { addAbortListener } from 'node:events';
 import type { Socket } from 'node:net';
+import { isDeepStrictEqual } from 'node:util';
 import {
   type ConnectionInjector,
   Server,
   ServerCredentials,
+  ServerInterceptingCall,
+  type ServerInterceptor,
   type ServerUnaryCall,
   type ServerWritableStream,
   type ServiceDefinition,
@@ -17,10 +20,11 @@ import type { Clock } from '../../base/clock.ts';
 import { messageOf } from '../../base/errors.ts';
 import { summarize } from '../../cluster/status/cluster-summary.ts';
 import { type Topology, topologyOf } from '../../cluster/topology.ts';
-import type { InternalAccount } from '../../mysql-bridge/server/mysql-server.ts';
+import { type ConsumerLogin, userOfLogin } from '../../mysql-bridge/consumers/consumer-list.ts';
 import { type ClusterAccess, type ConsumerRequest, streamChanges } from '../change-stream.ts';
 import { ChangesError } from '../errors.ts';
-import { Callers, type IncomingCall } from './callers.ts';
+import type { NodeEndpoint } from '../node-turns.ts';
+import { type AdmittedCall, Callers, type IncomingCall } from './callers.ts';
 import {
   changesDefinition,
   changesService,
@@ -30,11 +34,12 @@ import {
   loadReflected,
   statusOfError,
 } from './contract.ts';
+import { GrpcConnections, tooMany } from './grpc-connections.ts';
 import type { NodeLink } from './node-link.ts';
 import type { ServiceSettings } from './service-messages.ts';
+import { StreamAccess } from './stream-access.ts';
 
 const mebibyte = 1024 * 1024;
-const connectionsMax = 256;
 /** Each takes one of the binlog port's 64 sessions. */
 const consumersMax = 32;
 const watchersMax = 100;
@@ -52,27 +57,39 @@ const serverOptions = {
   'grpc.max_connection_idle_ms': 300_000,
 };
 
+/** A streaming call whose caller has logged in. */
+interface OpenStream extends AdmittedCall {
+  readonly signal: AbortSignal;
+  readonly end: (error: ChangesError) => void;
+}
+
 /** Serves `binraft.proto`, health and reflection on the sockets that it is given. */
 export class GrpcService {
-  readonly #server = new Server(serverOptions);
+  readonly #server: Server;
   readonly #health = new HealthImplementation();
   readonly #node: NodeLink;
   readonly #clock: Clock;
   readonly #callers: Callers;
+  readonly #connections: GrpcConnections;
+  readonly #injector: ConnectionInjector;
+  readonly #consumers = new Set<{ readonly name: string; readonly user: string }>();
   #settings: ServiceSettings;
-  #injector: ConnectionInjector;
-  #connections = 0;
-  #consumers = 0;
 
   constructor(settings: ServiceSettings, node: NodeLink, clock: Clock) {
     this.#settings = settings;
     this.#node = node;
     this.#clock = clock;
-    this.#callers = new Callers(clock, (address) => node.send({ kind: 'wrong-password', address }));
+    this.#connections = new GrpcConnections(settings.identity, clock);
+    this.#callers = new Callers(node, this.#connections, clock);
+    const noteCall: ServerInterceptor = ({ path }, call) => {
+      this.#connections.noteCall(call.getPeer(), path);
+      return new ServerInterceptingCall(call);
+    };
+    this.#server = new Server({ ...serverOptions, interceptors: [noteCall] });
     const contract = loadContract();
     this.#server.addService(changesDefinition(contract), {
       Follow: (call: ServerWritableStream<FollowRequest, object>) =>
-        this.#serveStream(call, (signal) => this.#follow(call, signal)),
+        this.#serveStream(call, (stream) => this.#follow(call, stream)),
     });
     this.#server.addService(contract[clusterService] as ServiceDefinition, {
       GetStatus: (call: ServerUnaryCall<object, object>, answer: sendUnaryData<object>) =>
@@ -81,82 +98,103 @@ export class GrpcService {
           (thrown: unknown) => answer(this.#statusOf(thrown)),
         ),
       Watch: (call: ServerWritableStream<object, object>) =>
-        this.#serveStream(call, (signal) => this.#watch(call, signal)),
+        this.#serveStream(call, (stream) => this.#watch(call, stream)),
     });
     this.#health.addToServer(this.#server);
     new ReflectionService(loadReflected()).addToServer(this.#server);
-    this.#injector = this.#injectorFor(settings);
+    // It gets only sockets that already have TLS.
+    this.#injector = this.#server.createConnectionInjector(ServerCredentials.createInsecure());
   }
 
-  /** Open connections keep the certificate with which they began. */
   apply(settings: ServiceSettings): void {
-    if (settings.certificate !== this.#settings.certificate)
-      this.#injector = this.#injectorFor(settings);
+    if (!isDeepStrictEqual(settings.identity, this.#settings.identity))
+      this.#connections.setIdentity(settings.identity);
     this.#settings = settings;
     for (const name of ['', changesService, clusterService])
       this.#health.setStatus(name, settings.hasLeader ? 'SERVING' : 'NOT_SERVING');
   }
 
   accept(socket: Socket): void {
-    socket.on('error', () => undefined);
-    if (this.#connections >= connectionsMax) {
-      socket.destroy();
-      return;
-    }
-    this.#connections += 1;
-    socket.once('close', () => {
-      this.#connections -= 1;
-    });
-    this.#injector.injectConnection(socket);
+    this.#connections.accept(socket, (secured) => this.#injector.injectConnection(secured));
   }
 
-  #injectorFor({ certificate, key }: ServiceSettings): ConnectionInjector {
-    const pair = { cert_chain: Buffer.from(certificate), private_key: Buffer.from(key) };
-    return this.#server.createConnectionInjector(ServerCredentials.createSsl(null, [pair]));
-  }
-
-  #admit(call: IncomingCall): InternalAccount {
+  #admit(call: IncomingCall): Promise<AdmittedCall> {
     return this.#callers.admit(call, [this.#settings.binlogAccount, this.#settings.administrator]);
   }
 
   /** Never rejects. */
   async #serveStream<Request>(
     call: ServerWritableStream<Request, object>,
-    serve: (signal: AbortSignal) => Promise<void>,
+    serve: (stream: OpenStream) => Promise<void>,
   ): Promise<void> {
     const cancel = new AbortController();
     call.once('cancelled', () => cancel.abort());
     try {
-      await serve(cancel.signal);
+      const { signal } = cancel;
+      await serve({ ...(await this.#admit(call)), signal, end: (error) => cancel.abort(error) });
+      signal.throwIfAborted();
       call.end();
     } catch (thrown) {
-      if (!cancel.signal.aborted) call.emit('error', this.#statusOf(thrown));
+      if (!call.cancelled) call.emit('error', this.#statusOf(cancel.signal.reason ?? thrown));
     }
+  }
+
+  /** Until the result is disposed of, the stream is listed, and ends when its access does. */
+  #register(
+    { login, client, end }: OpenStream,
+    activity: string,
+    tables: readonly string[] | null,
+  ): Disposable {
+    const stack = new DisposableStack();
+    const access = stack.use(new StreamAccess({ login, tables, end, clock: this.#clock }));
+    stack.use(this.#node.register({ login, client, activity }, access));
+    return stack;
   }
 
   async #follow(
     call: ServerWritableStream<FollowRequest, object>,
-    signal: AbortSignal,
+    stream: OpenStream,
   ): Promise<void> {
-    const account = this.#admit(call);
-    if (this.#consumers >= consumersMax) throw tooMany(`${consumersMax} consumers`);
-    this.#consumers += 1;
-    try {
-      const batches = streamChanges(requestOf(call.request), this.#accessFor(account, signal));
-      const send = senderOf(call, signal);
-      for await (const batch of batches) await send(batch);
-    } finally {
-      this.#consumers -= 1;
-    }
+    const { login, signal } = stream;
+    const { name, tables } = call.request;
+    using _place = this.#takePlace(name, login);
+    using _listed = this.#register(stream, `consumer ${name.slice(0, 64)}`.trim(), tables);
+    const batches = streamChanges(requestOf(call.request), this.#accessFor(login, signal));
+    const send = senderOf(call, signal);
+    for await (const batch of batches) await send(batch);
   }
 
-  /** Whoever may read all changes may also copy the tables, which takes the administrator. */
-  #accessFor(caller: InternalAccount, signal: AbortSignal): ClusterAccess {
-    const { binlogAccount, administrator, readWritePort } = this.#settings;
+  #takePlace(name: string, login: ConsumerLogin): Disposable {
+    if (this.#consumers.size >= consumersMax) throw tooMany(`${consumersMax} consumers`);
+    const consumer = { name, user: userOfLogin(login) };
+    // The newer of two consumers with one name ends the older, which not every account may do.
+    const isTaken = this.#consumers
+      .values()
+      .some((one) => one.name === name && one.user !== consumer.user);
+    if (isTaken && name !== '' && login.kind !== 'file') {
+      const message = 'a consumer of another account has this name; give each its own name';
+      throw new ChangesError('CHANGES_NAME_TAKEN', message);
+    }
+    this.#consumers.add(consumer);
+    return { [Symbol.dispose]: () => this.#consumers.delete(consumer) };
+  }
+
+  /** Other nodes know only the accounts of the password files. */
+  #binlogPortsFor(login: ConsumerLogin): readonly NodeEndpoint[] {
+    const { binlogAccount, administrator, ownBinlogPort, otherBinlogPorts } = this.#settings;
+    const account = login.kind === 'file' ? login : (binlogAccount ?? administrator);
+    if (account === null) return [ownBinlogPort];
+    return [ownBinlogPort, ...otherBinlogPorts.map((port) => ({ ...port, account }))];
+  }
+
+  /** The service reads with accounts that see everything, so only `scope` limits the caller. */
+  #accessFor(login: ConsumerLogin, signal: AbortSignal): ClusterAccess {
+    const { ownAccount, administrator, readWritePort } = this.#settings;
     return {
+      scope: login.kind === 'file' ? null : login.access.scope,
       binlog: {
-        account: binlogAccount ?? caller,
-        endpoints: () => Promise.resolve(this.#settings.binlogPorts),
+        account: ownAccount,
+        endpoints: () => Promise.resolve(this.#binlogPortsFor(login)),
       },
       primary: administrator && {
         account: administrator,
@@ -169,7 +207,9 @@ export class GrpcService {
   }
 
   async #status(call: IncomingCall): Promise<object> {
-    const isAdministrator = this.#admit(call) === this.#settings.administrator;
+    const { login } = await this.#admit(call);
+    const isAdministrator =
+      login.kind === 'file' && login.user === this.#settings.administrator?.user;
     const cluster = await this.#node.status();
     if (cluster === null)
       throw new ChangesError('CHANGES_UNAVAILABLE', 'this node has no status; use another node');
@@ -182,9 +222,10 @@ export class GrpcService {
   }
 
   /** A client that reads slowly skips to the newest state. */
-  async #watch(call: ServerWritableStream<object, object>, signal: AbortSignal): Promise<void> {
-    this.#admit(call);
+  async #watch(call: ServerWritableStream<object, object>, stream: OpenStream): Promise<void> {
+    const { signal } = stream;
     if (this.#node.watcherCount >= watchersMax) throw tooMany(`${watchersMax} watchers`);
+    using _listed = this.#register(stream, 'watch', null);
     const send = senderOf(call, signal);
     const unsent: Topology[] = [];
     let news = Promise.withResolvers<void>();
@@ -243,8 +284,4 @@ function senderOf<Request>(
     await sent.promise;
     signal.throwIfAborted();
   };
-}
-
-function tooMany(what: string): ChangesError {
-  return new ChangesError('CHANGES_TOO_MANY', `this node already serves ${what}; use another node`);
 }

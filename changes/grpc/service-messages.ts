@@ -1,5 +1,13 @@
+import type { PortCertificate } from '../../base/tls-acceptor.ts';
 import type { ClusterStatus } from '../../cluster/status/node-status.ts';
 import type { Topology } from '../../cluster/topology.ts';
+import type {
+  ConsumerCaller,
+  ConsumerRefusal,
+  ConsumerVerdict,
+  OpenAccess,
+} from '../../mysql-bridge/consumers/consumer-access.ts';
+import type { ConsumerSession } from '../../mysql-bridge/consumers/consumer-list.ts';
 import type { InternalAccount } from '../../mysql-bridge/server/mysql-server.ts';
 import type { NodeEndpoint } from '../node-turns.ts';
 
@@ -7,26 +15,42 @@ import type { NodeEndpoint } from '../node-turns.ts';
 
 /** All that the service knows about its node. It is sent again whenever it changes. */
 export interface ServiceSettings {
-  /** PEM. */
-  readonly certificate: string;
-  readonly key: string;
+  readonly identity: PortCertificate;
   readonly binlogAccount: InternalAccount | null;
+  /** Null also while its account is locked. */
   readonly administrator: InternalAccount | null;
-  /** This node's comes first. */
-  readonly binlogPorts: readonly NodeEndpoint[];
+  /** It is valid only at `ownBinlogPort`. */
+  readonly ownAccount: InternalAccount;
+  readonly ownBinlogPort: NodeEndpoint;
+  readonly otherBinlogPorts: readonly NodeEndpoint[];
   readonly readWritePort: NodeEndpoint;
   readonly hasLeader: boolean;
+}
+
+/** An open stream, for the node's list of consumers. */
+export interface ServedStream extends Pick<ConsumerSession, 'client' | 'login'> {
+  readonly activity: string;
 }
 
 export type ToService =
   | { readonly kind: 'settings'; readonly settings: ServiceSettings }
   /** A client's socket comes with it. */
   | { readonly kind: 'connection' }
+  | ToLink;
+
+/** What the service has asked for. It chooses the `id` of a login or a stream. */
+export type ToLink =
+  | { readonly kind: 'verdict'; readonly id: number; readonly verdict: ConsumerVerdict }
+  | { readonly kind: 'confirm-stream'; readonly id: number; readonly access: OpenAccess }
+  | { readonly kind: 'end-stream'; readonly id: number; readonly refusal: ConsumerRefusal }
   | { readonly kind: 'topology'; readonly topology: Topology }
   /** Null if the node failed to collect it. */
   | { readonly kind: 'status'; readonly status: ClusterStatus | null };
 
 export type FromService =
+  | { readonly kind: 'check-login'; readonly id: number; readonly caller: ConsumerCaller }
+  | { readonly kind: 'stream-opened'; readonly id: number; readonly stream: ServedStream }
+  | { readonly kind: 'stream-closed'; readonly id: number }
   | { readonly kind: 'watch' | 'unwatch' | 'ask-status' }
   | { readonly kind: 'wrong-password'; readonly address: string }
   | { readonly kind: 'failure'; readonly message: string };

@@ -63,6 +63,13 @@ export interface LogInOptions {
   send(payload: Uint8Array, sequence: number): void;
   /** If given, the server must offer TLS, and this begins it. */
   readonly startTls?: (() => Promise<void>) | undefined;
+  /** Given if the login is made for another client. */
+  readonly forwarded?:
+    | {
+        readonly isClientSecure: boolean;
+        sendResponse(response: Uint8Array, sequence: number): void;
+      }
+    | undefined;
 }
 
 const loginCapabilities =
@@ -120,13 +127,17 @@ export async function logIn(options: LogInOptions): Promise<number> {
   }
   const { account, choices = ownChoices } = options;
   const capabilities = (greeting.capabilities & (loginCapabilities | choices.capabilities)) >>> 0;
-  if (options.startTls === undefined) {
-    const response = handshakeResponse(greeting, { ...choices, capabilities }, account);
+  const plain = { ...choices, capabilities };
+  const secure = { ...choices, capabilities: (capabilities | Capability.ssl) >>> 0 };
+  if (options.forwarded !== undefined) {
+    const told = options.forwarded.isClientSecure ? secure : plain;
+    options.forwarded.sendResponse(handshakeResponse(greeting, told, account), first.sequence + 1);
+  } else if (options.startTls === undefined) {
+    const response = handshakeResponse(greeting, plain, account);
     options.send(response, first.sequence + 1);
   } else {
     if ((greeting.capabilities & Capability.ssl) === 0)
       throw new MySqlConnectionError('MYSQL_AUTH_UNSUPPORTED', 'the server does not offer TLS');
-    const secure = { ...choices, capabilities: (capabilities | Capability.ssl) >>> 0 };
     const response = handshakeResponse(greeting, secure, account);
     options.send(response.subarray(0, tlsRequestBytes), first.sequence + 1);
     await options.startTls();

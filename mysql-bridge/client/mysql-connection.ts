@@ -13,7 +13,7 @@ import { PacketWriter } from '../protocol/packet-writer.ts';
 import { type QueryAnswer, QueryAnswerReader } from '../protocol/result-set.ts';
 import type { InternalAccount } from '../server/mysql-server.ts';
 import { MySqlConnectionError, serverError } from './errors.ts';
-import { logIn, type SessionChoices } from './log-in.ts';
+import { type LogInOptions, logIn, type SessionChoices } from './log-in.ts';
 
 /**
  * Where a server listens. On a unix socket the password may travel in clear, as nobody else can
@@ -29,6 +29,14 @@ export type MySqlEndpoint =
       readonly tls?:
         | Pick<ConnectionOptions, 'allowPartialTrustChain' | 'ca' | 'rejectUnauthorized'>
         | undefined;
+    }
+  /** A node's forwarding port, at which this process speaks for another client. */
+  | {
+      readonly kind: 'forwarded';
+      readonly isClientSecure: boolean;
+      connect(): Socket;
+      /** The answer to the greeting on the wire, with whatever must go ahead of it. */
+      encodeResponse(response: Uint8Array, sequence: number): Uint8Array;
     };
 
 export interface MySqlConnectionOptions {
@@ -97,11 +105,7 @@ export class MySqlConnection implements AsyncDisposable {
    */
   static async open(options: MySqlConnectionOptions): Promise<MySqlConnection> {
     const { endpoint, loginTimeoutMs } = options;
-    const socket =
-      endpoint.kind === 'unix'
-        ? connect({ path: endpoint.path })
-        : connect({ host: endpoint.host, port: endpoint.port, noDelay: true });
-    const connection = new MySqlConnection(socket);
+    const connection = new MySqlConnection(dial(endpoint));
     const timer = new AbortController();
     const timeout = options.clock.delay(loginTimeoutMs, { signal: timer.signal }).then(
       () => connection.#fail(loginTimeout(loginTimeoutMs)),
@@ -186,14 +190,24 @@ export class MySqlConnection implements AsyncDisposable {
       endpoint.tls && { ...endpoint.tls, host: endpoint.host };
     this.#capabilities = await this.#answer(() =>
       logIn({
-        account,
+        account: { takesOlderPlugins: endpoint.kind === 'forwarded', ...account },
         choices,
         isPrivate: endpoint.kind === 'unix',
         next: () => this.#next(),
         send: (payload, sequence) => this.#write(payload, sequence),
         startTls: secure ? () => this.#startTls(secure) : undefined,
+        forwarded: this.#forwardingAt(endpoint),
       }),
     );
+  }
+
+  #forwardingAt(endpoint: MySqlEndpoint): LogInOptions['forwarded'] {
+    if (endpoint.kind !== 'forwarded') return undefined;
+    return {
+      isClientSecure: endpoint.isClientSecure,
+      sendResponse: (response, sequence) =>
+        this.#socket.write(endpoint.encodeResponse(response, sequence)),
+    };
   }
 
   /** Settles only after the server's certificate was verified, so that no proof is sent before. */
@@ -303,6 +317,12 @@ export class MySqlConnection implements AsyncDisposable {
     this.#stream = null;
     stream?.onEnd(this.#isClosing ? null : error);
   }
+}
+
+function dial(endpoint: MySqlEndpoint): Socket {
+  if (endpoint.kind === 'forwarded') return endpoint.connect();
+  if (endpoint.kind === 'unix') return connect({ path: endpoint.path });
+  return connect({ host: endpoint.host, port: endpoint.port, noDelay: true });
 }
 
 /**

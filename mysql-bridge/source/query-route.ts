@@ -26,20 +26,20 @@ const variableList = /^select @@[\w.]+(?: ?, ?@@[\w.]+)+$/;
 const replicaUpdates = /@@(?:global\.)?log_(?:replica|slave)_updates\b/i;
 const endQuestion = /^show (?:binary log status|master status|(?:binary|master) logs)$/;
 const grantsQuestion = /^show grants(?: for current_user(?: ?\(\))?)?$/;
-/** Tools look for the rights to read and flush a binlog. The account has them only here. */
+/** Tools want the rights to read and flush a binlog. An administrator may have them only here. */
 const grantsHere = `SELECT CONCAT('GRANT RELOAD, REPLICATION SLAVE, ', GROUP_CONCAT(privilege_type SEPARATOR ', '),
     ' ON *.* TO ', grantee) AS Grants
   FROM information_schema.user_privileges
   WHERE REPLACE(grantee, '''', '') = CURRENT_USER() GROUP BY grantee`;
 
-export function routeOf(sql: string): QueryRoute {
+export function routeOf(sql: string, { hasOwnGrants = false } = {}): QueryRoute {
   const words = plainStatement(sql)?.toLowerCase().split(/\s+/).join(' ') ?? '';
   if (ownQuestion.test(words)) return { kind: 'source' };
   if (Number(killed.exec(words)?.[1]) >= ownConnectionIds.first) return { kind: 'source' };
   if (endQuestion.test(words)) return { kind: 'end-of-log' };
   if (variableList.test(words) && replicaUpdates.test(words))
     return { kind: 'primary-instead', sql: sql.replace(replicaUpdates, '1 AS `$&`') };
-  return grantsQuestion.test(words)
+  return grantsQuestion.test(words) && !hasOwnGrants
     ? { kind: 'primary-instead', sql: grantsHere }
     : { kind: 'primary' };
 }

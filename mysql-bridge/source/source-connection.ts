@@ -1,11 +1,13 @@
 import type { Socket } from 'node:net';
 import { AssertionFailure, assertNever } from '../../base/assert.ts';
-import { concatBytes } from '../../base/bytes.ts';
+import { concatBytes, utf8 } from '../../base/bytes.ts';
 import { after, type Clock } from '../../base/clock.ts';
 import { messageOf } from '../../base/errors.ts';
 import { endOnAssertion } from '../../base/fatal.ts';
 import type { Logger } from '../../base/logger.ts';
 import type { TlsAcceptor } from '../../base/tls-acceptor.ts';
+import { type ConnectionFacts, connectionFacts } from '../consumers/connection-facts.ts';
+import { writeAuthMoreData } from '../protocol/auth-packets.ts';
 import { ServerStatus } from '../protocol/constants.ts';
 import { writeEof } from '../protocol/eof-packet.ts';
 import { type ErrPacket, writeErr } from '../protocol/err-packet.ts';
@@ -22,6 +24,7 @@ import {
   retryableDumpError,
 } from './source-error.ts';
 import type { SourceLimits } from './source-limits.ts';
+import type { SentPassword } from './source-login.ts';
 import type { DumpRequest, RelayLogin, SourceEffect, SourceSession } from './source-session.ts';
 
 export interface SourceConnectionOptions {
@@ -34,6 +37,11 @@ export interface SourceConnectionOptions {
   readonly logger: Logger;
   /** The stream for a request; null when this node cannot serve one yet. */
   createDump(parts: Pick<DumpStreamOptions, 'request' | 'sink' | 'signal'>): DumpStream | null;
+  /** The RSA key with which clients encrypt their passwords, in PEM. */
+  publicKey(): Promise<string>;
+  /** Settles with null if the client may log in. */
+  checkPassword(password: SentPassword, facts: ConnectionFacts): Promise<ErrPacket | null>;
+  onLogin(user: string, facts: ConnectionFacts): void;
   /** Logged in at a read-write port. */
   openPrimary(login: RelayLogin): Promise<Socket>;
   /** Settles when the ledger has everything that is committed now. */
@@ -68,7 +76,6 @@ export class SourceConnection {
     else this.#awaitAnswer(options.tls, new Uint8Array(0));
     this.#socket.on('error', (error) => this.#end(error.message));
     this.#socket.on('close', () => this.#onClose());
-    this.#armTimer(options.limits.loginTimeoutMs, 'the log-in took too long');
     this.#carryOut([this.#session.greeting()]);
   }
 
@@ -97,7 +104,7 @@ export class SourceConnection {
    * Ends its dump with an error behind the transaction that is being sent. Who does not read it in
    * time is gone.
    */
-  replace(err: ErrPacket): void {
+  dismiss(err: ErrPacket): void {
     if (this.#dump === null) {
       this.destroy(err.message);
       return;
@@ -157,7 +164,14 @@ export class SourceConnection {
         case 'send':
           this.#send(effect.payloads, effect.sequence);
           break;
+        case 'send-key':
+          this.#inTurn(() => this.#sendKey(effect.sequence));
+          break;
+        case 'check-password':
+          this.#inTurn(() => this.#checkPassword(effect.password, effect.sequence));
+          break;
         case 'logged-in':
+          this.#options.onLogin(effect.user, connectionFacts(this.#socket));
           this.#collector = new PacketCollector({
             payloadBytesMax: this.#options.limits.commandBytesMax,
           });
@@ -204,6 +218,16 @@ export class SourceConnection {
       if (this.#turns === turn) this.#socket.resume();
     });
     this.#turns = turn;
+  }
+
+  async #sendKey(sequence: number): Promise<void> {
+    const key = await this.#options.publicKey();
+    if (!this.#isEnding) this.#send([writeAuthMoreData(utf8(key))], sequence);
+  }
+
+  async #checkPassword(password: SentPassword, sequence: number): Promise<void> {
+    const err = await this.#options.checkPassword(password, connectionFacts(this.#socket));
+    if (!this.#isEnding) this.#carryOut(this.#session.passwordChecked(err, sequence));
   }
 
   async #pass(payload: Uint8Array, login: RelayLogin): Promise<void> {

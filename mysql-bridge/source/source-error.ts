@@ -1,3 +1,4 @@
+import type { ConsumerRefusal } from '../consumers/consumer-access.ts';
 import { ErrorNumber } from '../protocol/constants.ts';
 import type { ErrPacket } from '../protocol/err-packet.ts';
 
@@ -11,8 +12,14 @@ export function accessDenied(user: string): ErrPacket {
   return {
     number: ErrorNumber.accessDenied,
     sqlState: '28000',
-    message: `Access denied for user '${user}' on the binlog port`,
+    message: `Access denied for user '${user.slice(0, 32)}' on the binlog port`,
   };
+}
+
+export function loginRefused(user: string, { kind, reason }: ConsumerRefusal): ErrPacket {
+  if (kind === 'try-again') return retryableDumpError(`Try again, because ${reason}`);
+  const denied = accessDenied(user);
+  return { ...denied, message: `${denied.message}: ${reason}` };
 }
 
 export function handshakeRefused(reason: string): ErrPacket {

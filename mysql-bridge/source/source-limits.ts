@@ -3,7 +3,7 @@ import { scaledDeadline } from '../../base/deadline.ts';
 
 /** The maxima of the binlog port (HAZARDS S6, H31). */
 export interface SourceLimits {
-  /** Connections at a time; a further one is answered with 1040. */
+  /** Sessions that have logged in; a further one is answered with 1040. */
   readonly sessionsMax: number;
   readonly loginTimeoutMs: number;
   /** Of one packet before the log-in succeeded. */

@@ -3,16 +3,22 @@ import { createServer, type Server, type Socket } from 'node:net';
 import { assert } from '../../base/assert.ts';
 import type { Clock } from '../../base/clock.ts';
 import { messageOf } from '../../base/errors.ts';
+import { addressText } from '../../base/host.ts';
 import type { Logger } from '../../base/logger.ts';
+import { PendingLogins } from '../../base/pending-logins.ts';
 import { sha256 } from '../../base/sha256.ts';
-import { TlsAcceptor } from '../../base/tls-acceptor.ts';
+import { clientPortOptions, type PortCertificate, TlsAcceptor } from '../../base/tls-acceptor.ts';
 import type { LogIndex } from '../../raft/core/types.ts';
 import type { GtidSet } from '../binlog/gtid-set.ts';
 import { MySqlConnection, type MySqlEndpoint } from '../client/mysql-connection.ts';
+import type { ConnectionFacts } from '../consumers/connection-facts.ts';
+import type { AdmittedAccount, ConsumerCaller } from '../consumers/consumer-access.ts';
+import type { ConsumerList } from '../consumers/consumer-list.ts';
+import { type ConsumerLogins, wrongPassword } from '../consumers/consumer-logins.ts';
 import type { ReadableLog } from '../ledger/log-reader.ts';
 import { passwordDigest } from '../protocol/auth/caching-sha2-password.ts';
 import { firstBinlogOffset, isOneShot } from '../protocol/commands.ts';
-import { writeErr } from '../protocol/err-packet.ts';
+import { type ErrPacket, writeErr } from '../protocol/err-packet.ts';
 import { nonceBytes } from '../protocol/handshake.ts';
 import { encodePacket } from '../protocol/packet-writer.ts';
 import type { InternalAccount } from '../server/mysql-server.ts';
@@ -22,16 +28,18 @@ import { DumpTimeline } from './dump-timeline.ts';
 import type { OpenFeed } from './event-feed.ts';
 import { forOtherServers } from './for-other-servers.ts';
 import { fileAt } from './log-place.ts';
+import { PasswordReader } from './password-reader.ts';
 import { ownConnectionIds } from './query-route.ts';
 import { SourceConnection } from './source-connection.ts';
-import { replicaReplaced, tooManySessions } from './source-error.ts';
-import { checkSourceLimits, defaultSourceLimits, type SourceLimits } from './source-limits.ts';
 import {
-  type DumpRequest,
-  type RelayLogin,
-  type SourceAccount,
-  SourceSession,
-} from './source-session.ts';
+  loginRefused,
+  replicaReplaced,
+  retryableDumpError,
+  tooManySessions,
+} from './source-error.ts';
+import { checkSourceLimits, defaultSourceLimits, type SourceLimits } from './source-limits.ts';
+import type { SentPassword, SourceAccount } from './source-login.ts';
+import { type DumpRequest, type RelayLogin, SourceSession } from './source-session.ts';
 import { sourceVariables } from './source-variables.ts';
 
 /** No other host gets them: the node's own server must always find room. */
@@ -45,11 +53,29 @@ export interface SourceLedger extends DumpLedger {
   readonly settledIndex: LogIndex;
 }
 
+/** An account whose password the node knows. The password is never empty. */
+interface KnownAccount extends InternalAccount, Pick<SourceAccount, 'isRelayed'> {
+  /** False for the account of the node's own parts, whose sessions are not listed. */
+  readonly isConsumer?: boolean;
+}
+
+/** Who is behind one connection. */
+interface Client {
+  readonly socket: Socket;
+  /** As they were when it connected. */
+  readonly accounts: readonly (KnownAccount & SourceAccount)[];
+  /** After the login, exactly one of these two is set. */
+  known?: KnownAccount | undefined;
+  checked?: { readonly caller: ConsumerCaller; readonly admitted: AdmittedAccount };
+}
+
 export interface SourceServerOptions {
   /** Port 0 takes a free one. */
   readonly listen: { readonly host: string; readonly port: number };
-  /** Who may attach; a password is never empty. */
-  readonly accounts: readonly (InternalAccount & Pick<SourceAccount, 'isRelayed'>)[];
+  readonly accounts: readonly KnownAccount[];
+  /** Without it, no other account gets in. */
+  readonly logins?: Pick<ConsumerLogins, 'check' | 'primaryFor'>;
+  readonly consumers?: Pick<ConsumerList, 'add'>;
   /** Needed for accounts that are relayed. */
   readonly primary?: {
     /** A read-write port. */
@@ -62,9 +88,7 @@ export interface SourceServerOptions {
   readonly internalUser: string;
   readonly raft: ReadableLog;
   readonly ledger: SourceLedger;
-  /**
-   * What this node's own server is fed, if that is not simply all; it is known by its server id.
-   */
+  /** What this node's own server is fed, if that is not simply all. */
   readonly ownFeed?: {
     readonly serverId: number;
     readonly ledger: DumpLedger;
@@ -118,10 +142,13 @@ export class SourceServer implements AsyncDisposable {
   readonly #limits: SourceLimits;
   readonly #listener: Server;
   readonly #connections = new Set<SourceConnection>();
+  readonly #pending: PendingLogins;
+  readonly #loggedIn = new Map<SourceConnection, Client>();
+  readonly #passwords = new PasswordReader();
   readonly #dumps = new Map<SourceConnection, DumpRequest>();
   /** Named consumers that have left, by name. */
   readonly #departed = new Map<string, SourceReader>();
-  #accounts: readonly (SourceAccount & InternalAccount)[] = [];
+  #accounts: Client['accounts'] = [];
   #relayCount = 0;
   #tls: TlsAcceptor | null = null;
   #connectionCount = 0;
@@ -129,6 +156,7 @@ export class SourceServer implements AsyncDisposable {
   constructor(options: SourceServerOptions) {
     this.#options = options;
     this.#limits = checkSourceLimits({ ...defaultSourceLimits, ...options.limits });
+    this.#pending = new PendingLogins(options.clock, { deadlineMs: this.#limits.loginTimeoutMs });
     this.setAccounts(options.accounts);
     this.#listener = createServer({ noDelay: true, keepAlive: true }, (socket) =>
       this.#accept(socket),
@@ -158,15 +186,20 @@ export class SourceServer implements AsyncDisposable {
   }
 
   #readerOf(connection: SourceConnection, request: DumpRequest): readonly SourceReader[] {
-    const { consumer, serverId } = request;
-    const isOwn = serverId === this.#options.ownFeed?.serverId;
+    const { consumer } = request;
+    const isOwn = this.#isOwnServer(connection, request);
     const first = consumer === undefined ? connection.nextIndex : connection.resumeIndex;
     if (isOwn || isOneShot(request) || consumer === '' || first === null) return [];
-    const name = consumer === undefined ? `replica ${serverId}` : `consumer ${consumer}`;
-    return [{ name, index: first - 1 }];
+    return [{ name: activityOf(request), index: first - 1 }];
   }
 
-  /** Who may attach from now on. Sessions that are there stay. */
+  /** Any client can claim a server id, so the account counts too. */
+  #isOwnServer(connection: SourceConnection, { serverId }: DumpRequest): boolean {
+    const known = this.#loggedIn.get(connection)?.known;
+    return isInternal(known) && serverId === this.#options.ownFeed?.serverId;
+  }
+
+  /** Applies to new connections. The list of consumers ends those that have lost their access. */
   setAccounts(accounts: SourceServerOptions['accounts']): void {
     this.#accounts = accounts.map((account) => ({
       ...account,
@@ -174,15 +207,9 @@ export class SourceServer implements AsyncDisposable {
     }));
   }
 
-  /** From now on clients are offered TLS, with this certificate. Both are PEM. */
-  setCertificate({
-    certificate,
-    key,
-  }: {
-    readonly certificate: string;
-    readonly key: string;
-  }): void {
-    this.#tls = new TlsAcceptor({ cert: certificate, key }, (error) =>
+  /** From now on clients are offered TLS, with this certificate. */
+  setCertificate(identity: PortCertificate): void {
+    this.#tls = new TlsAcceptor(clientPortOptions(identity), (error) =>
       this.#options.logger.debug('source-tls-failed', { reason: messageOf(error) }),
     );
   }
@@ -214,24 +241,29 @@ export class SourceServer implements AsyncDisposable {
   }
 
   #accept(socket: Socket): void {
-    const reserved = socket.remoteAddress === socket.localAddress ? 0 : ownSessions;
-    if (this.#connections.size + reserved >= this.#limits.sessionsMax) {
+    this.#pending.add(socket);
+    const refusal = this.#refusalIfFull(socket);
+    if (refusal !== null) {
       socket.on('error', () => {});
-      socket.end(encodePacket(writeErr(tooManySessions(this.#limits.sessionsMax)), 0));
+      socket.end(encodePacket(writeErr(refusal), 0));
       return;
     }
+    const client: Client = { socket, accounts: this.#accounts };
     const connectionId = ownConnectionIds.first + (this.#connectionCount % ownConnectionIds.count);
     this.#connectionCount += 1;
     const logger = this.#options.logger.child({ connectionId, peer: socket.remoteAddress });
     const connection: SourceConnection = new SourceConnection({
       socket,
-      session: this.#newSession(connectionId, socket.localPort ?? 0),
+      session: this.#newSession(connectionId, client),
       tls: this.#tls,
       limits: this.#limits,
       clock: this.#options.clock,
       logger,
-      createDump: (parts) => this.#createDump(parts),
-      openPrimary: (login) => this.#openPrimary(login),
+      createDump: (parts) => this.#createDump(parts, this.#isOwnServer(connection, parts.request)),
+      publicKey: () => this.#passwords.publicPem(),
+      checkPassword: (password, facts) => this.#checkPassword(client, password, facts),
+      onLogin: (user, facts) => this.#onLogin(connection, client, { user, ...facts }),
+      openPrimary: (login) => this.#openPrimary(client, login),
       catchUp: async (signal) =>
         await this.#options.ledger.caughtUpTo(await this.#primary.readIndex(), { signal }),
       onDump: (dumping, request) => this.#onDump(dumping, request, logger),
@@ -242,8 +274,53 @@ export class SourceServer implements AsyncDisposable {
       if (request?.consumer !== undefined && this.#departed.size < this.#limits.sessionsMax)
         for (const one of this.#readerOf(connection, request)) this.#departed.set(one.name, one);
       this.#connections.delete(connection);
+      this.#loggedIn.delete(connection);
       this.#dumps.delete(connection);
     });
+  }
+
+  #refusalIfFull(socket: Socket): ErrPacket | null {
+    const { sessionsMax } = this.#limits;
+    const reserved = socket.remoteAddress === socket.localAddress ? 0 : ownSessions;
+    return this.#loggedIn.size + reserved >= sessionsMax ? tooManySessions(sessionsMax) : null;
+  }
+
+  async #checkPassword(
+    client: Client,
+    sent: SentPassword,
+    facts: ConnectionFacts,
+  ): Promise<ErrPacket | null> {
+    const { logins } = this.#options;
+    const { user } = sent;
+    const password = await this.#passwords.read(sent, facts.tls !== null);
+    if (password === null || logins === undefined) return loginRefused(user, wrongPassword);
+    const caller = { user, password, ...facts };
+    const verdict = await logins.check(caller, 'binlog');
+    if (verdict.kind !== 'admitted') return loginRefused(user, verdict);
+    client.checked = { caller, admitted: verdict };
+    return null;
+  }
+
+  #onLogin(
+    connection: SourceConnection,
+    client: Client,
+    { user, origin, tls }: Omit<ConsumerCaller, 'password'>,
+  ): void {
+    client.known = client.accounts.find((account) => account.user === user);
+    this.#pending.loggedIn(client.socket);
+    this.#loggedIn.set(connection, client);
+    const { known, checked } = client;
+    if (isInternal(known)) return;
+    const remove = this.#options.consumers?.add({
+      port: 'binlog',
+      login: checked?.admitted ?? { kind: 'file', user, password: known?.password ?? '' },
+      client: addressText(origin.address, origin.port),
+      isSecure: tls !== null,
+      activity: () => activityOf(this.#dumps.get(connection)),
+      // As after KILL on a MySQL source, a replica tries again, and its next login decides.
+      end: ({ reason }) => connection.dismiss(retryableDumpError(`The dump ends: ${reason}`)),
+    });
+    void connection.closed.then(remove);
   }
 
   get #primary(): NonNullable<SourceServerOptions['primary']> {
@@ -252,9 +329,9 @@ export class SourceServer implements AsyncDisposable {
   }
 
   /** Half of all sessions at most: a pool of a tool leaves room for replicas. */
-  async #openPrimary({ user, ...choices }: RelayLogin): Promise<Socket> {
-    const account = this.#accounts.find((one) => one.user === user);
-    assert(account !== undefined, 'accounts change their passwords, and nothing else');
+  async #openPrimary({ known, checked }: Client, choices: RelayLogin): Promise<Socket> {
+    const account = checked?.caller ?? known;
+    assert(account !== undefined, 'only a client that has logged in is relayed');
     if (2 * this.#relayCount >= this.#limits.sessionsMax)
       throw new Error(`${this.#relayCount} of its sessions have one: use the read-write port`);
     const release = (): void => {
@@ -262,8 +339,15 @@ export class SourceServer implements AsyncDisposable {
     };
     this.#relayCount += 1;
     try {
-      const { clock } = this.#options;
-      const connection = await MySqlConnection.open({ ...this.#primary, account, choices, clock });
+      const { clock, logins } = this.#options;
+      const endpoint = (checked && logins?.primaryFor(checked.caller)) ?? this.#primary.endpoint;
+      const connection = await MySqlConnection.open({
+        ...this.#primary,
+        endpoint,
+        account,
+        choices,
+        clock,
+      });
       return connection.detach().once('close', release);
     } catch (thrown) {
       release();
@@ -271,9 +355,12 @@ export class SourceServer implements AsyncDisposable {
     }
   }
 
-  #newSession(connectionId: number, port: number): SourceSession {
+  #newSession(connectionId: number, { socket, accounts }: Client): SourceSession {
+    const port = socket.localPort ?? 0;
     return new SourceSession({
-      accounts: this.#accounts,
+      accounts,
+      admitsOthers: this.#options.logins !== undefined,
+      refusalIfFull: () => this.#refusalIfFull(socket),
       connectionId,
       // Seven bits and no zero: a nonce ends at a zero byte for some clients.
       nonce: randomBytes(nonceBytes).map((byte) => byte & 0x7f || 1),
@@ -286,10 +373,11 @@ export class SourceServer implements AsyncDisposable {
 
   #createDump(
     parts: Pick<ConstructorParameters<typeof DumpStream>[0], 'request' | 'sink' | 'signal'>,
+    isOwnServer: boolean,
   ): DumpStream | null {
     const { raft, clock, serverId, internalUser, ownFeed } = this.#options;
     const { request } = parts;
-    const isOwn = request.serverId === ownFeed?.serverId;
+    const isOwn = isOwnServer && ownFeed !== undefined;
     const ledger = isOwn ? ownFeed.ledger : this.#options.ledger;
     const formatDescription = this.#options.formatDescription();
     if (formatDescription === null) return null;
@@ -323,8 +411,10 @@ export class SourceServer implements AsyncDisposable {
   #onDump(connection: SourceConnection, request: DumpRequest, logger: Logger): void {
     const { replicaUuid, serverId } = request;
     logger.info('source-dump-started', { replicaUuid, replicaServerId: serverId });
-    for (const [other, { replicaUuid: otherUuid }] of this.#dumps) {
-      if (replicaUuid !== null && otherUuid === replicaUuid) other.replace(replicaReplaced);
+    const isOwn = this.#isOwnServer(connection, request);
+    for (const [other, its] of this.#dumps) {
+      const isSame = replicaUuid !== null && its.replicaUuid === replicaUuid;
+      if (isSame && this.#isOwnServer(other, its) === isOwn) other.dismiss(replicaReplaced);
     }
     this.#dumps.set(connection, request);
   }
@@ -350,4 +440,14 @@ export class SourceServer implements AsyncDisposable {
       files: [...indexes].map((index) => ({ file: fileAt(index), offset })),
     };
   }
+}
+
+function isInternal(account: KnownAccount | undefined): boolean {
+  return account !== undefined && account.isConsumer !== true;
+}
+
+function activityOf(request: DumpRequest | undefined): string {
+  if (request === undefined) return 'queries';
+  const { consumer, serverId } = request;
+  return consumer === undefined ? `replica ${serverId}` : `consumer ${consumer}`.trim();
 }

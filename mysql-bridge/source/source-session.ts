@@ -1,13 +1,8 @@
 import { assert, assertNever } from '../../base/assert.ts';
 import { GtidSet } from '../binlog/gtid-set.ts';
 import type { SessionChoices } from '../client/log-in.ts';
-import {
-  cachingSha2Password,
-  FastAuthResult,
-  isFastAuthProof,
-  type Sha256,
-} from '../protocol/auth/caching-sha2-password.ts';
-import { writeAuthMoreData, writeAuthSwitchRequest } from '../protocol/auth-packets.ts';
+import { cachingSha2Password, FastAuthResult } from '../protocol/auth/caching-sha2-password.ts';
+import { writeAuthMoreData } from '../protocol/auth-packets.ts';
 import { integerColumn, textColumn } from '../protocol/column-definition.ts';
 import {
   type BinlogDump,
@@ -22,43 +17,29 @@ import {
 import { Capability, CommandCode, ServerStatus, utf8mb4GeneralCi } from '../protocol/constants.ts';
 import { type ErrPacket, writeErr } from '../protocol/err-packet.ts';
 import { MalformedPacketError } from '../protocol/errors.ts';
-import {
-  type HandshakeResponse,
-  readGreetingAnswer,
-  writeGreeting,
-} from '../protocol/handshake.ts';
+import { writeGreeting } from '../protocol/handshake.ts';
 import { plainOk, writeOk } from '../protocol/ok-packet.ts';
 import type { Packet } from '../protocol/packet-framer.ts';
 import { writeTextResultSet } from '../protocol/result-set.ts';
 import { isConsumerName } from './consumer-place.ts';
 import { indexOfFile, type LogPlace, startOfLog } from './log-place.ts';
 import { routeOf } from './query-route.ts';
+import { fatalDumpError, malformedPacket, unknownCommand } from './source-error.ts';
 import {
-  accessDenied,
-  fatalDumpError,
-  handshakeRefused,
-  malformedPacket,
-  unknownCommand,
-} from './source-error.ts';
+  type SentPassword,
+  type SourceAccount,
+  SourceLogin,
+  type SourceLoginOptions,
+} from './source-login.ts';
 import { answerQuery, type SourceFacts } from './source-query.ts';
 
-/** Who may attach: the double hash of a password, as the server side of the plug-in keeps it. */
-export interface SourceAccount {
-  readonly user: string;
-  readonly passwordDigest: Uint8Array;
-  /** The primary has this account too, and answers what is not about the binlog. */
-  readonly isRelayed?: boolean;
-}
-
-export interface SourceSessionOptions {
-  readonly accounts: readonly SourceAccount[];
+export interface SourceSessionOptions extends SourceLoginOptions {
   readonly connectionId: number;
-  /** 20 random bytes, none of them zero, never used before. */
-  readonly nonce: Uint8Array;
   readonly version: string;
   /** Whoever offers it ends it in front of the session, which sees no request for it. */
   readonly offersTls?: boolean;
-  readonly sha256: Sha256;
+  /** Asked when a login has succeeded: the refusal if the port is full, or else null. */
+  refusalIfFull?(): ErrPacket | null;
   /** Asked at each statement. */
   facts(): Pick<SourceFacts, 'systemVariables' | 'files'>;
 }
@@ -86,6 +67,9 @@ export interface RelayLogin extends SessionChoices {
 /** What a session orders. `send`: packets in order, numbered from `sequence` on. */
 export type SourceEffect =
   | { readonly kind: 'send'; readonly payloads: readonly Uint8Array[]; readonly sequence: number }
+  | { readonly kind: 'send-key'; readonly sequence: number }
+  /** To be answered with `passwordChecked`. */
+  | { readonly kind: 'check-password'; readonly password: SentPassword; readonly sequence: number }
   | { readonly kind: 'logged-in'; readonly user: string }
   /** A command for the primary, whose answer goes to the client as it is. */
   | { readonly kind: 'relay'; readonly payload: Uint8Array; readonly login: RelayLogin }
@@ -96,7 +80,6 @@ export type SourceEffect =
 
 type State =
   | { readonly kind: 'greeted' }
-  | { readonly kind: 'switching'; readonly response: HandshakeResponse }
   | { readonly kind: 'ready'; readonly login: RelayLogin; readonly isRelayed: boolean }
   | { readonly kind: 'dumping' }
   | { readonly kind: 'closed' };
@@ -131,11 +114,15 @@ const relayedCommands: ReadonlySet<number | undefined> = new Set([
 export class SourceSession {
   readonly #options: SourceSessionOptions;
   readonly #variables = new Map<string, string>();
+  readonly #login: SourceLogin;
+  /** MySQL has checked the login, so the account has the privileges that tools look for. */
+  #hasOwnGrants = false;
   #state: State = { kind: 'greeted' };
   #unixSeconds = 0;
 
   constructor(options: SourceSessionOptions) {
     this.#options = options;
+    this.#login = new SourceLogin(options);
   }
 
   get isLoggedIn(): boolean {
@@ -171,6 +158,12 @@ export class SourceSession {
     }
   }
 
+  /** The primary has accepted the password, or has refused it with `err`. */
+  passwordChecked(err: ErrPacket | null, sequence: number): readonly SourceEffect[] {
+    if (this.#state.kind !== 'greeted') return [];
+    return err === null ? this.#admit(null, sequence) : this.refuse(err, sequence);
+  }
+
   /** Answers with an error and ends the session. */
   refuse(err: ErrPacket, sequence: number): readonly SourceEffect[] {
     this.#state = { kind: 'closed' };
@@ -181,9 +174,7 @@ export class SourceSession {
     const state = this.#state;
     switch (state.kind) {
       case 'greeted':
-        return this.#receiveResponse(packet);
-      case 'switching':
-        return this.#authenticate(state.response, packet.payload, packet.sequence);
+        return this.#receiveLogin(packet.payload, packet.sequence + 1);
       case 'ready':
         return this.#receiveCommand(packet, state);
       case 'dumping':
@@ -199,46 +190,38 @@ export class SourceSession {
     }
   }
 
-  #receiveResponse({ payload, sequence }: Packet): readonly SourceEffect[] {
-    const answer = readGreetingAnswer(payload);
-    if (answer.kind === 'tls-request') {
-      return this.refuse(handshakeRefused('TLS is not offered on this port'), sequence + 1);
+  #receiveLogin(payload: Uint8Array, sequence: number): readonly SourceEffect[] {
+    const step = this.#login.receive(payload);
+    switch (step.kind) {
+      case 'ask':
+        return [send(sequence, step.payload)];
+      case 'send-key':
+      case 'check-password':
+        return [{ ...step, sequence }];
+      case 'proved':
+        return this.#admit(step.account, sequence);
+      case 'refuse':
+        return this.refuse(step.err, sequence);
+      default:
+        return assertNever(step);
     }
-    const { response } = answer;
-    const isOwnPlugin = response.authPlugin === null || response.authPlugin === cachingSha2Password;
-    if (isOwnPlugin) return this.#authenticate(response, response.authResponse, sequence);
-    // The client's default is another plug-in: its response says nothing about the password.
-    this.#state = { kind: 'switching', response };
-    const initialBytes = new Uint8Array([...this.#options.nonce, 0]);
-    const request = writeAuthSwitchRequest({ plugin: cachingSha2Password, initialBytes });
-    return [send(sequence + 1, request)];
   }
 
-  /**
-   * The digest is at hand for every account, so the fast way always suffices and no key is ever
-   * needed.
-   */
-  #authenticate(
-    response: HandshakeResponse,
-    proof: Uint8Array,
-    sequence: number,
-  ): readonly SourceEffect[] {
-    const { accounts, nonce, sha256 } = this.#options;
-    const account = accounts.find((one) => one.user === response.user);
-    // An unknown user costs as much as a wrong password (HAZARDS S5).
-    const digest = account?.passwordDigest ?? new Uint8Array(32);
-    const isRight = isFastAuthProof({ proof, nonce, digest, sha256 });
-    if (account === undefined || !isRight) {
-      return this.refuse(accessDenied(response.user.slice(0, 32)), sequence + 1);
-    }
+  /** `known` is null for an account whose password the primary has checked. */
+  #admit(known: SourceAccount | null, sequence: number): readonly SourceEffect[] {
+    const refusal = this.#options.refusalIfFull?.() ?? null;
+    if (refusal !== null) return this.refuse(refusal, sequence);
+    const { response } = this.#login;
     const capabilities = (response.capabilities & offered) >>> 0;
     const { user, characterSet, database } = response;
     const login = { user, capabilities, characterSet, database };
-    this.#state = { kind: 'ready', login, isRelayed: account.isRelayed === true };
-    const fastAuth = writeAuthMoreData(Uint8Array.of(FastAuthResult.success));
+    this.#hasOwnGrants = known === null;
+    this.#state = { kind: 'ready', login, isRelayed: known === null || known.isRelayed === true };
+    const fastAuth =
+      known === null ? [] : [writeAuthMoreData(Uint8Array.of(FastAuthResult.success))];
     return [
-      send(sequence + 1, fastAuth, writeOk(plainOk, capabilities)),
-      { kind: 'logged-in', user: account.user },
+      send(sequence, ...fastAuth, writeOk(plainOk, capabilities)),
+      { kind: 'logged-in', user },
     ];
   }
 
@@ -296,7 +279,7 @@ export class SourceSession {
   #route(sql: string, { payload, sequence }: Packet, login: RelayLogin): SourceEffect {
     const { capabilities, user } = login;
     const answer = (): SourceEffect => send(sequence + 1, ...this.#answer(sql, capabilities, user));
-    const route = routeOf(sql);
+    const route = routeOf(sql, { hasOwnGrants: this.#hasOwnGrants });
     switch (route.kind) {
       case 'source':
         return answer();

@@ -31,6 +31,8 @@ export const dataLayout = {
   members: 'members.json',
   /** Exists while this node is drained. */
   drained: 'drained',
+  /** Exists while the administrator's account is known to be locked or dropped. */
+  administratorLocked: 'administrator-locked',
   /** The certificate authority with which clients verify the nodes. */
   authority: 'ca.pem',
   /** Whether this node still accepts links without TLS from other nodes. */

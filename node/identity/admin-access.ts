@@ -29,6 +29,7 @@ export interface AdminCredentials {
 
 export interface AroundAdmin {
   readonly administrator: AdminAccess['account'];
+  readonly isLocked?: AdminAccess['isLocked'];
   /** Whether a node was removed from the cluster. Omitted where that is not known. */
   readonly hasLeft?: (id: string) => boolean;
 }
@@ -46,6 +47,7 @@ export function adminAccess(
         .filter((secret) => secret !== null)
         .map((secret) => derivePassword(secret, 'admin')),
     account: around.administrator,
+    isLocked: around.isLocked,
     openReads: config.admin.openReads,
     areTransfersGuarded: () => areTransfersGuarded(config),
   };

@@ -7,21 +7,28 @@ import type { NodeEndpoint } from '../../changes/node-turns.ts';
 import { witnessRole } from '../../cluster/status/cluster-summary.ts';
 import { reachedOf } from '../../cluster/status/node-status.ts';
 import { TopologyFeed } from '../../cluster/topology-feed.ts';
+import type { ConsumerLogins } from '../../mysql-bridge/consumers/consumer-logins.ts';
 import type { NodeConfig } from '../config/config-schema.ts';
 import { dataPath } from '../directory/layout.ts';
 import type { ControlPlane, NodeShell } from '../shell.ts';
 import type { NodeRaft } from '../world.ts';
+import { replicaUser } from './proxy-options.ts';
+
+interface GrpcParts {
+  readonly shell: NodeShell;
+  readonly control: ControlPlane;
+  readonly raft: NodeRaft;
+  readonly logins: ConsumerLogins;
+  /** Opens this node's binlog port, and no other. */
+  readonly replicaPassword: string;
+}
 
 /**
  * Opens the gRPC port if `node.yaml` has one; a simulated node never does. Rejects with FatalError
  * PORT_TAKEN.
  */
-export async function openGrpcPort(parts: {
-  readonly shell: NodeShell;
-  readonly control: ControlPlane;
-  readonly raft: NodeRaft;
-}): Promise<void> {
-  const { shell, control, raft } = parts;
+export async function openGrpcPort(parts: GrpcParts): Promise<void> {
+  const { shell, control, logins } = parts;
   const { config, clock, logger, lifetime } = shell;
   const { host, grpcPort } = config.listen;
   if (grpcPort === null) return;
@@ -29,13 +36,16 @@ export async function openGrpcPort(parts: {
   const otherPorts = new Map<string, number>();
   const port = new GrpcPort({
     listen: { host, port: grpcPort },
-    settings: () => settingsOf(shell, otherPorts, raft.status.leaderId !== null),
+    settings: () => settingsOf(parts, otherPorts),
+    logins,
+    consumers: shell.accessWatch.consumers,
     peers: control.peers,
     topology: new TopologyFeed({ peers: control.peers, watch: control.watch, clock, logger }),
     clock,
     logger,
   });
-  // Each poll also picks up new passwords and certificates.
+  shell.accessWatch.onChange(() => port.refresh());
+  // Each poll also picks up new certificates.
   control.watch.subscribe((cluster) => {
     for (const { node, mysql, ports } of reachedOf(cluster))
       if (node !== config.node && mysql.role !== witnessRole) otherPorts.set(node, ports.binlog);
@@ -45,12 +55,12 @@ export async function openGrpcPort(parts: {
 }
 
 function settingsOf(
-  { config, certificates, accounts }: NodeShell,
+  { shell, raft, replicaPassword }: GrpcParts,
   otherPorts: ReadonlyMap<string, number>,
-  hasLeader: boolean,
 ): ServiceSettings {
+  const { config, certificates, accessWatch } = shell;
   assert(certificates.identity !== null, 'a node that serves gRPC has a certificate');
-  const { certificate, key } = certificates.identity;
+  const { certificate } = certificates.identity;
   const own = { kind: 'tcp', host: ownAddress(config.listen.host) } as const;
   // With certificates of the user's own, another node must share an issuer with this node's chain.
   const tls =
@@ -62,13 +72,14 @@ function settingsOf(
     return port === undefined ? [] : [{ kind: 'tcp', host, port, tls }];
   });
   return {
-    certificate,
-    key,
-    binlogAccount: accounts.current.binlog,
-    administrator: accounts.current.administrator,
-    binlogPorts: [{ ...own, port: config.listen.binlogPort }, ...others],
+    identity: certificates.identity,
+    binlogAccount: accessWatch.fileAccounts.binlog,
+    administrator: accessWatch.fileAccounts.administrator,
+    ownAccount: { user: replicaUser, password: replicaPassword },
+    ownBinlogPort: { ...own, port: config.listen.binlogPort },
+    otherBinlogPorts: others,
     readWritePort: { ...own, port: config.listen.readWritePort },
-    hasLeader,
+    hasLeader: raft.status.leaderId !== null,
   };
 }
 

@@ -15,22 +15,28 @@ import type { IntakeHolder } from './bridge-wiring.ts';
 import { internalUser, replicaUser } from './proxy-options.ts';
 import { extraOptions } from './server-options.ts';
 
+/** Who may use the binlog port. */
+export type SourceAccess = Required<Pick<SourceServerOptions, 'accounts' | 'consumers' | 'logins'>>;
+
 /** The binlog port of a node. */
-export function buildSource(wiring: {
-  readonly config: NodeConfig;
-  readonly world: World;
-  readonly logger: Logger;
-  readonly raft: NodeRaft;
-  readonly ledger: TransactionLedger;
-  readonly valve: FeedValve;
-  readonly replay: Replay | undefined;
-  readonly intake: IntakeHolder;
-  readonly installation: MySqlInstallation;
-  readonly accounts: SourceServerOptions['accounts'];
-}): NodeSource {
+export function buildSource(
+  wiring: SourceAccess & {
+    readonly config: NodeConfig;
+    readonly world: World;
+    readonly logger: Logger;
+    readonly raft: NodeRaft;
+    readonly ledger: TransactionLedger;
+    readonly valve: FeedValve;
+    readonly replay: Replay | undefined;
+    readonly intake: IntakeHolder;
+    readonly installation: MySqlInstallation;
+  },
+): NodeSource {
   const { config, logger, world, raft, ledger, valve, intake, accounts } = wiring;
   return world.createSource({
     accounts,
+    logins: wiring.logins,
+    consumers: wiring.consumers,
     internalUser,
     raft,
     ledger,
@@ -78,16 +84,14 @@ function chosenVariablesOf(config: NodeConfig): Readonly<Record<string, string>>
   };
 }
 
-/**
- * The accounts of the binlog port: the node's own MySQL, external replicas and the administrator.
- */
+/** The accounts whose passwords the binlog port knows. The node's own parts share the first. */
 export function sourceAccounts(
-  { administrator, binlog }: NamedAccounts,
+  { administrator, binlog }: Pick<NamedAccounts, 'administrator' | 'binlog'>,
   replicaPassword: string,
 ): SourceServerOptions['accounts'] {
   return [
     { user: replicaUser, password: replicaPassword },
-    ...(binlog === null ? [] : [binlog]),
-    ...(administrator === null ? [] : [{ ...administrator, isRelayed: true }]),
+    ...(binlog === null ? [] : [{ ...binlog, isConsumer: true }]),
+    ...(administrator === null ? [] : [{ ...administrator, isConsumer: true, isRelayed: true }]),
   ];
 }

@@ -22,9 +22,9 @@ test('sessions are listed with the address of the client, and what is missing is
     `\n${renderSessions({ askedNode: 'n1', nodes }, { colours: false })}`,
   ).toMatchInlineSnapshot(`
     "
-    node  port        account  client          TLS  since    id
-    n1    read-write  app      10.0.0.5:50312  yes  50 min   12
-    n1    read-write  a?[2J    [::1]:9         no   4 s     140
+    node  port        account     client          TLS  since    id
+    n1    read-write  app         10.0.0.5:50312  yes  50 min   12
+    n1    read-write  a\\u001b[2J  [::1]:9         no   4 s     140
     n1 has 3 more sessions, which are newer.
     n3 does not answer: no answer in time"
   `);

@@ -87,8 +87,11 @@ export async function askNode(
   if (response.status !== 401) return response;
   await response.body?.cancel();
   const again = await send(address, path, question, await loginAt(address));
-  if (again.status === 401) throw new UnauthorizedError('the node does not know this password');
-  return again;
+  if (again.status !== 401) return again;
+  const { message } = await refusalOf(again);
+  throw new UnauthorizedError(
+    message.includes('locked') ? message : 'the node does not know this password',
+  );
 }
 
 /** The node at this address if it runs on this machine, and otherwise null. */

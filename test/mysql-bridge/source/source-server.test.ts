@@ -157,8 +157,8 @@ test('a dump is put off while the format of the binlog is not known', async () =
 
 test('a connection past the maximum is told so, and one that leaves makes room (HAZARDS S6)', async () => {
   await using running = await startServer({ limits: { sessionsMax: 2 } });
-  const open = [0, 1].map(() => connect(running.port, '127.0.0.1'));
-  await Promise.all(open.map((socket) => new Promise((resolve) => socket.once('data', resolve))));
+  const login = { host: '127.0.0.1', port: running.port, ...account };
+  const open = [await createConnection(login), await createConnection(login)];
 
   const refused = received(connect(running.port, '127.0.0.1'));
   await refused.closed;
@@ -293,7 +293,8 @@ test('other hosts cannot take the room that the server of the node needs', async
       ),
     );
   };
-  expect(await greet('127.0.0.2')).toContain('9.7.4');
+  const stream = connect({ host: '127.0.0.1', port: running.port, localAddress: '127.0.0.2' });
+  (await createConnection({ stream, ...account })).on('error', () => undefined);
   expect(await greet('127.0.0.2')).toContain('Too many connections');
   expect(await greet('127.0.0.1')).toContain('9.7.4');
 });

@@ -1,0 +1,136 @@
+import type { PeerAccess } from '../admin/client/peer-request.ts';
+import { type AccessReport, requestAccess } from '../admin/consumer-routes.ts';
+import { assert } from '../base/assert.ts';
+import type { Clock } from '../base/clock.ts';
+import { endOnAssertion } from '../base/fatal.ts';
+import type { Logger } from '../base/logger.ts';
+import { poll } from '../base/poll.ts';
+import type { ClusterWatch } from '../cluster/cluster-watch.ts';
+import { type ClusterStatus, reachedOf } from '../cluster/status/node-status.ts';
+import type {
+  ConsumerAccess,
+  ConsumerIdentity,
+} from '../mysql-bridge/consumers/consumer-access.ts';
+import { ConsumerList } from '../mysql-bridge/consumers/consumer-list.ts';
+import type { AccountFiles, NamedAccounts } from './config/account-files.ts';
+import type { MemberConfig } from './config/config-schema.ts';
+import type { MarkFile } from './directory/mark-file.ts';
+
+export interface AccessWatchOptions {
+  readonly members: readonly MemberConfig[];
+  readonly files: Pick<AccountFiles, 'current'>;
+  /** Remembers a locked administrator over a restart. Without it, nothing is watched. */
+  readonly mark: MarkFile | undefined;
+  readonly clock: Clock;
+  readonly logger: Logger;
+}
+
+const everyMs = 1000;
+
+/**
+ * Keeps asking the primary whether the administrator and this node's consumers still have access.
+ * It needs no MySQL on this node. While no primary answers, the administrator stays as it was.
+ */
+export class AccessWatch {
+  readonly consumers: ConsumerList;
+  readonly #options: AccessWatchOptions;
+  readonly #listeners: (() => void)[] = [];
+  #access: PeerAccess | null = null;
+  #leaderId: string | null = null;
+  #isLocked: boolean;
+  #isMarked: boolean;
+
+  constructor(options: AccessWatchOptions) {
+    this.#options = options;
+    this.consumers = new ConsumerList(options.clock, options.logger);
+    this.#isMarked = options.mark?.wasSetAtStart ?? false;
+    this.#isLocked = this.#isMarked;
+  }
+
+  /** True also if its account was dropped. */
+  get isAdministratorLocked(): boolean {
+    return this.#isLocked;
+  }
+
+  /** The accounts whose password files open the binlog port and the gRPC port now. */
+  get fileAccounts(): Pick<NamedAccounts, 'administrator' | 'binlog'> {
+    const { administrator, binlog } = this.#options.files.current;
+    return { binlog, administrator: this.#isLocked ? null : administrator };
+  }
+
+  /** Calls back whenever `fileAccounts` may have changed. */
+  onChange(listener: () => void): void {
+    this.#listeners.push(listener);
+  }
+
+  announceChange(): void {
+    for (const listener of this.#listeners) listener();
+    this.#sweep();
+  }
+
+  /** Watches until the returned function is called. */
+  start(watch: Pick<ClusterWatch, 'subscribe'>, access: PeerAccess): () => void {
+    const { clock, mark } = this.#options;
+    if (mark === undefined) return () => undefined;
+    this.#access = access;
+    watch.subscribe((cluster) => {
+      this.#leaderId = newestLeaderOf(cluster);
+    });
+    const stopSweeps = clock.every(everyMs, () => this.#sweep());
+    // The status explains why no primary answers, and the next poll asks again.
+    const stopPolls = poll(clock, { everyMs }, () => this.#review(mark).catch(endOnAssertion));
+    return () => {
+      stopSweeps();
+      stopPolls();
+    };
+  }
+
+  /** Throws if none is known. */
+  leader(): MemberConfig {
+    const leader = this.#options.members.find(({ id }) => id === this.#leaderId);
+    if (leader === undefined) throw new Error('this node knows no leader');
+    return leader;
+  }
+
+  async readAccess(identity: ConsumerIdentity): Promise<ConsumerAccess> {
+    const [access] = (await this.#ask([identity])).accounts;
+    if (access === undefined) throw new Error('the answer lacks the account');
+    return access;
+  }
+
+  async #ask(identities: readonly ConsumerIdentity[]): Promise<AccessReport> {
+    const leader = this.leader();
+    assert(this.#access !== null, 'a leader is known only after the start');
+    return await requestAccess(leader, identities, this.#access);
+  }
+
+  async #review(mark: MarkFile): Promise<void> {
+    await this.consumers.review(async (identities) => {
+      const { administrator, accounts } = await this.#ask(identities);
+      if (administrator !== null) this.#noteAdministrator(administrator);
+      return accounts;
+    });
+    if (this.#isMarked === this.#isLocked) return;
+    await mark.write(this.#isLocked);
+    this.#isMarked = this.#isLocked;
+  }
+
+  #noteAdministrator({ user, isLocked }: NonNullable<AccessReport['administrator']>): void {
+    const { files, logger } = this.#options;
+    if (user !== files.current.administrator?.user || isLocked === this.#isLocked) return;
+    this.#isLocked = isLocked;
+    if (isLocked) logger.warn('administrator-locked', { user });
+    else logger.info('administrator-unlocked', { user });
+    this.announceChange();
+  }
+
+  #sweep(): void {
+    this.consumers.sweep(Object.values(this.fileAccounts).filter((account) => account !== null));
+  }
+}
+
+function newestLeaderOf(cluster: ClusterStatus): string | null {
+  const views = reachedOf(cluster).filter(({ raft }) => raft.leaderId !== null);
+  const [newest] = views.toSorted((one, other) => other.raft.term - one.raft.term);
+  return newest?.raft.leaderId ?? null;
+}

@@ -1,0 +1,28 @@
+import { existsSync } from 'node:fs';
+import { rm } from 'node:fs/promises';
+import { replaceFile, syncFolder } from '../../base/durable-files.ts';
+import { dataPath } from './layout.ts';
+
+/** What each file says to a person who finds it. */
+const texts = {
+  drained: 'This node is drained: see `binraft undrain`.\n',
+  administratorLocked: "The administrator's account is locked or dropped in MySQL.\n",
+} as const;
+
+/** A file whose existence keeps one fact over a restart. */
+export interface MarkFile {
+  readonly wasSetAtStart: boolean;
+  write(isSet: boolean): Promise<void>;
+}
+
+export function openMarkFile(dataDirectory: string, name: keyof typeof texts): MarkFile {
+  const path = dataPath(dataDirectory, name);
+  return {
+    wasSetAtStart: existsSync(path),
+    async write(isSet: boolean): Promise<void> {
+      if (isSet) await replaceFile(path, texts[name]);
+      else await rm(path, { force: true });
+      await syncFolder(dataDirectory);
+    },
+  };
+}

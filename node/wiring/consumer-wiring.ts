@@ -1,0 +1,77 @@
+import { connect } from 'node:tls';
+import type { ConsumerHost } from '../../admin/consumer-routes.ts';
+import { dialOptions } from '../../base/node-tls.ts';
+import type { MySqlEndpoint } from '../../mysql-bridge/client/mysql-connection.ts';
+import type { ConsumerCaller } from '../../mysql-bridge/consumers/consumer-access.ts';
+import { ConsumerLogins } from '../../mysql-bridge/consumers/consumer-logins.ts';
+import { isLockedOrDropped, readAccess } from '../../mysql-bridge/consumers/read-access.ts';
+import type { Bridge } from '../../mysql-bridge/role/bridge.ts';
+import type { SqlConnection } from '../../mysql-bridge/server/sql-connection.ts';
+import { withNote } from '../../proxy/core/login/client-tls.ts';
+import { writeProxyHeader } from '../../proxy/core/login/proxy-header.ts';
+import type { NodeShell } from '../shell.ts';
+import type { NodeRaft } from '../world.ts';
+import type { NodeGate } from './gate.ts';
+import { internalUser, replicaUser } from './proxy-options.ts';
+
+/** Checks the logins of MySQL accounts at the binlog port and the gRPC port. */
+export function buildConsumerLogins(shell: NodeShell): ConsumerLogins {
+  return new ConsumerLogins({
+    primaryFor: (caller) => forwardingPortFor(caller, shell),
+    readAccess: (identity) => shell.accessWatch.readAccess(identity),
+    reservedUsers: ['root', internalUser, replicaUser],
+    clock: shell.clock,
+    logger: shell.logger,
+  });
+}
+
+/** The leader treats the caller like a client whose session this node's proxy has forwarded. */
+function forwardingPortFor(
+  { origin, tls }: ConsumerCaller,
+  { accessWatch, certificates: { credentials } }: NodeShell,
+): MySqlEndpoint {
+  const { id, host, forwardReadWritePort: port } = accessWatch.leader();
+  if (credentials === null) throw new Error('this node has no certificate');
+  if (origin.address === '') throw new Error('the client has left');
+  return {
+    kind: 'forwarded',
+    connect: () => {
+      const socket = connect({ host, port, ...dialOptions(credentials, id) }).setNoDelay(true);
+      socket.write(writeProxyHeader(origin));
+      return socket;
+    },
+    isClientSecure: tls !== null,
+    encodeResponse: (response, sequence) => withNote(tls, response, sequence),
+  };
+}
+
+/** What the admin port does for consumers. */
+export function buildConsumerHost(parts: {
+  readonly shell: NodeShell;
+  readonly raft: NodeRaft;
+  readonly bridge: Bridge;
+  readonly gate: NodeGate;
+  readonly connection: SqlConnection;
+}): ConsumerHost {
+  const { shell, raft, bridge, gate, connection } = parts;
+  const user = shell.config.accounts.administrator?.user;
+  return {
+    report: async (identities) => {
+      // A leader that was replaced, or whose MySQL still catches up, may not know of a lock.
+      await raft.readIndex();
+      if (!gate.isOpen) throw new Error('this node is not the primary');
+      // The account is locked while the node creates it.
+      const administrator =
+        user !== undefined && bridge.status.isAppAccountReady
+          ? { user, isLocked: await isLockedOrDropped(connection, { user, host: '%' }) }
+          : null;
+      const accounts = await Array.fromAsync(identities, (one) => readAccess(connection, one));
+      return { administrator, accounts };
+    },
+    end: (id) =>
+      shell.accessWatch.consumers.end(id, {
+        kind: 'try-again',
+        reason: 'an administrator has ended this session',
+      }),
+  };
+}
