@@ -74,11 +74,7 @@ const dynamicPrivileges: readonly string[] = [
  * unknown keys those releases report as wrong limits.
  */
 const addedPrivileges = 'REPLICATION SLAVE';
-const addedDynamicPrivileges: readonly string[] = [
-  'APPLICATION_PASSWORD_ADMIN',
-  'BACKUP_ADMIN',
-  'OPTIMIZE_LOCAL_TABLE',
-];
+const addedDynamicPrivileges: readonly string[] = ['APPLICATION_PASSWORD_ADMIN', 'BACKUP_ADMIN'];
 const addedAttribute = { binraftPrivileges: 1 } as const;
 /** What it may do in `mysql`, as a dump of all databases reads it, events too. */
 const readingPrivileges = ['SELECT', 'LOCK TABLES', 'SHOW VIEW', 'EVENT'].join(', ');

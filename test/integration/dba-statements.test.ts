@@ -96,9 +96,7 @@ const dailyWork = [
   'FLUSH HOSTS',
   'FLUSH TABLES d.t FOR EXPORT; UNLOCK TABLES',
   'LOCK INSTANCE FOR BACKUP; SELECT * FROM performance_schema.log_status; UNLOCK INSTANCE',
-  ...['ANALYZE', 'CHECK', 'CHECKSUM', 'OPTIMIZE', 'OPTIMIZE LOCAL'].map(
-    (verb) => `${verb} TABLE d.t`,
-  ),
+  ...['ANALYZE', 'CHECK', 'CHECKSUM', 'OPTIMIZE'].map((verb) => `${verb} TABLE d.t`),
   'ALTER DATABASE d READ ONLY = 1; ALTER DATABASE d READ ONLY = 0',
   'SHOW BINARY LOGS; SHOW BINLOG EVENTS LIMIT 1; SHOW REPLICAS; SHOW REPLICA STATUS',
   'SHOW ENGINE INNODB STATUS; SHOW FULL PROCESSLIST; SELECT * FROM sys.innodb_lock_waits',
@@ -152,27 +150,23 @@ test.for([
   },
 );
 
-test.for([['--lock-tables'], ['--single-transaction', '--source-data=2']])(
-  'mysqldump --flush-logs %s begins a new binlog file',
-  async (options) => {
-    const before = await columnOf(root, 'SHOW BINARY LOGS');
-    const place = ['--host=127.0.0.1', `--port=${proxy.proxy.ports.readWrite}`];
-    const account = [
-      `--user=${login.user}`,
-      `--password=${login.password}`,
-      '--get-server-public-key',
-    ];
-    const dump = await runMySqlClient('mysqldump', [
-      ...place,
-      ...account,
-      '--flush-logs',
-      ...options,
-      'd',
-    ]);
-    expect(dump.status, dump.output).toBe(0);
-    expect((await columnOf(root, 'SHOW BINARY LOGS')).length).toBeGreaterThan(before.length);
-  },
-);
+test.for([
+  ['--user=administrator'],
+  ['--user=mysqldump', '--single-transaction', '--source-data=2'],
+])('mysqldump --flush-logs %s begins a new binlog file', async (options) => {
+  const before = await columnOf(root, 'SHOW BINARY LOGS');
+  const place = ['--host=127.0.0.1', `--port=${proxy.proxy.ports.readWrite}`];
+  const account = [`--password=${login.password}`, '--get-server-public-key'];
+  const dump = await runMySqlClient('mysqldump', [
+    ...place,
+    ...account,
+    '--flush-logs',
+    ...options,
+    'd',
+  ]);
+  expect(dump.status, dump.output).toBe(0);
+  expect((await columnOf(root, 'SHOW BINARY LOGS')).length).toBeGreaterThan(before.length);
+});
 
 test('SET GLOBAL is confirmed beside a user variable whose name overflows the Performance Schema', async () => {
   await root.query(`SET @\`${'日'.repeat(60)}\` = 1`);

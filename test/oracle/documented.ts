@@ -142,7 +142,7 @@ export function asTheProxySends(statement: Statement): Statement {
   return { ...statement, sql };
 }
 
-/** The proxy cannot replace the engine in SQL that stands inside a string, so MySQL refuses it. */
+/** The proxy cannot replace the engine in a string that is prepared from a variable. */
 export function namesEngineInString({ sql }: Statement): boolean {
   return /'CREATE TEMPORARY TABLE \w+ ENGINE = MEMORY/.test(sql);
 }

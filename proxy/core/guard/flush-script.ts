@@ -8,7 +8,7 @@ import type { Statement } from './statement.ts';
 
 /**
  * These have nothing to do: the grant tables change only by account statements, no host name is
- * looked up, and the relay log is the node's own. MySQL 8.0 asks for RELOAD for all of them.
+ * looked up, and the relay log is the node's own.
  */
 const needless = /^(?:privileges|hosts|relay)$/;
 const logs = /^(?:logs|binary|engine|error|general|slow)$/;

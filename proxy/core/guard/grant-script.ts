@@ -20,10 +20,12 @@ export function globalPrivileges(statement: Statement): readonly string[] | null
 }
 
 /** RELOAD without RESET and without FLUSH LOGS, which `flush-script.ts` makes up for. */
-export function reloadSubstitutes({ context }: Statement): readonly string[] {
-  const names = ['FLUSH_OPTIMIZER_COSTS', 'FLUSH_STATUS', 'FLUSH_TABLES', 'FLUSH_USER_RESOURCES'];
-  return context.dialect.serverVersion >= 80400 ? [...names, 'FLUSH_PRIVILEGES'] : names;
-}
+export const reloadSubstitutes: readonly string[] = [
+  'FLUSH_OPTIMIZER_COSTS',
+  'FLUSH_STATUS',
+  'FLUSH_TABLES',
+  'FLUSH_USER_RESOURCES',
+];
 
 /** What the session's account may grant on `*.*`; nothing unless it administers accounts. */
 export function* grantablePrivileges(): ScriptSteps<readonly string[]> {
@@ -56,7 +58,7 @@ export function* grantScript(statement: Statement, written: WrittenText): Script
   const isAll = wanted.includes('ALL');
   const granted = isAll
     ? own
-    : wanted.flatMap((name) => (name === 'RELOAD' ? reloadSubstitutes(statement) : name));
+    : wanted.flatMap((name) => (name === 'RELOAD' ? reloadSubstitutes : name));
   const rest = written(statement.find(1, 'on'), statement.tokens.length);
   const warning = isAll
     ? 'ALL was granted as all privileges of your own account; see SHOW GRANTS'

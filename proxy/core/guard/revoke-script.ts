@@ -59,7 +59,7 @@ function* orderOf(statement: Statement, written: WrittenText): ScriptSteps<Revok
     accounts.push({ user, host });
   }
   const privileges = (globalPrivileges(statement) ?? [])
-    .flatMap((name) => (name === 'RELOAD' ? [name, ...reloadSubstitutes(statement)] : name))
+    .flatMap((name) => (name === 'RELOAD' ? [name, ...reloadSubstitutes] : name))
     .join(', ');
   return { privileges, accounts, ignoresUnknown: to < statement.tokens.length };
 }
