@@ -1,14 +1,16 @@
 import { JsonBytes } from '../base/json-bytes.ts';
 import { sizeText } from '../base/size-text.ts';
-import { appendCursor } from './envelope.ts';
 import { ChangesError } from './errors.ts';
+import type { EventFormat } from './event-format.ts';
 
 /** Events for a consumer, in order. */
 export interface ChangeBatch {
-  /** Each event is a JSON object and a line feed. */
+  /** Each event is one line, with its line feed. */
   readonly lines: Buffer;
   /** Where to go on after these events. Null if their transaction or initial copy continues. */
   readonly cursor: string | null;
+  /** For the person who runs the consumer. */
+  readonly warnings?: readonly string[];
 }
 
 /** A batch is at most about this large, unless it is a single event. */
@@ -21,6 +23,7 @@ const batchBytesMax = 256 * 1024;
 export class ChangeBatcher {
   /** Holds whole transactions, and then events of the one that has not ended. */
   readonly out: JsonBytes = new JsonBytes();
+  readonly #format: EventFormat;
   readonly #eventBytesMax: number;
   #wholeEnd = 0;
   #eventsEnd = 0;
@@ -28,7 +31,8 @@ export class ChangeBatcher {
   #cursor = '';
   #ready: ChangeBatch[] = [];
 
-  constructor(eventBytesMax: number) {
+  constructor(format: EventFormat, eventBytesMax: number) {
+    this.#format = format;
     this.#eventBytesMax = eventBytesMax;
   }
 
@@ -58,7 +62,7 @@ export class ChangeBatcher {
   /** Ends the transaction whose events were written. */
   commit(cursor: string): void {
     if (!this.isInTransaction) return;
-    appendCursor(this.out, cursor);
+    this.#format.appendCursor(this.out, cursor);
     this.#wholeEnd = this.out.length;
     this.#eventsEnd = this.out.length;
     this.#cursor = cursor;
@@ -70,6 +74,12 @@ export class ChangeBatcher {
     this.#ready.push({ lines: this.out.take(this.#wholeEnd), cursor: this.#cursor });
     this.#eventsEnd -= this.#wholeEnd;
     this.#wholeEnd = 0;
+  }
+
+  /** Makes a batch without events ready, after all whole transactions. */
+  reportCursor(cursor: string): void {
+    this.flush();
+    this.#ready.push({ lines: Buffer.alloc(0), cursor });
   }
 
   takeReady(): readonly ChangeBatch[] {

@@ -3,9 +3,12 @@ import type { ReadScope } from '../mysql-bridge/consumers/read-scope.ts';
 import { isConsumerName } from '../mysql-bridge/source/consumer-place.ts';
 import type { ChangeBatch } from './batcher.ts';
 import { copyTables } from './copy/initial-copy.ts';
+import { missingTableWarnings } from './copy/missing-tables.ts';
 import { parseCursor } from './cursor.ts';
+import { DebeziumFormat, type DebeziumOptions } from './debezium/debezium-format.ts';
+import { defaultFormat } from './envelope.ts';
 import { ChangesError } from './errors.ts';
-import { committedNow, followLog } from './follow-log.ts';
+import { committedNow, type FollowedRange, followLog } from './follow-log.ts';
 import type { NodePorts, TurnOptions } from './node-turns.ts';
 import { TableChoice } from './table-choice.ts';
 
@@ -25,6 +28,8 @@ export interface ConsumerRequest {
   readonly eventBytesMax: number;
   /** Whether rows that follow each other share an event. */
   readonly isGrouped: boolean;
+  /** Asks for Debezium's format in place of the default one. */
+  readonly debezium?: DebeziumOptions | undefined;
 }
 
 export interface ClusterAccess extends TurnOptions {
@@ -40,14 +45,33 @@ export async function* streamChanges(
   request: ConsumerRequest,
   cluster: ClusterAccess,
 ): AsyncGenerator<ChangeBatch, void> {
-  const { name, eventBytesMax, isGrouped } = request;
+  const { name, eventBytesMax, isGrouped, debezium } = request;
   if (name !== '' && !isConsumerName(name)) {
     const message = `the name ${JSON.stringify(name.slice(0, 80))} must be 1 to 64 letters, digits, dots, dashes and underscores`;
     throw new ChangesError('CHANGES_BAD_REQUEST', message);
   }
   const tables = new TableChoice(request.tables, false, cluster.scope);
-  const wanted = { tables, eventBytesMax, isGrouped };
-  const access = { ...cluster, name };
+  const warnings: string[] = [];
+  const format =
+    debezium === undefined
+      ? defaultFormat(isGrouped)
+      : new DebeziumFormat(debezium, (warning) => warnings.push(warning));
+  // An initial copy refuses a table that does not exist.
+  let areNamesChecked = request.wantsCopy && request.cursor === '';
+  for await (const batch of copyAndFollow(request, { tables, eventBytesMax, format }, cluster)) {
+    if (!areNamesChecked)
+      warnings.push(...(await missingTableWarnings(tables, cluster.primary, cluster.clock)));
+    areNamesChecked = true;
+    yield { ...batch, warnings: warnings.splice(0) };
+  }
+}
+
+async function* copyAndFollow(
+  request: ConsumerRequest,
+  wanted: Omit<FollowedRange, 'after' | 'until'>,
+  cluster: ClusterAccess,
+): AsyncGenerator<ChangeBatch, void> {
+  const access = { ...cluster, name: request.name };
   let after: GtidSet;
   if (request.cursor !== '') after = parseCursor(request.cursor);
   else if (!request.wantsCopy) after = await committedNow(access);

@@ -1,22 +1,15 @@
 import type { JsonBytes } from '../base/json-bytes.ts';
+import type { SchemaChange } from './decode/statements.ts';
+import type {
+  EventFormat,
+  EventOrigin,
+  EventPlace,
+  Images,
+  RowEventWriter,
+  RowOp,
+} from './event-format.ts';
 
-// Change events in Debezium's envelope. Each is one line of JSON.
-
-/** Where and when the events of a transaction happened. */
-export interface EventOrigin {
-  /** Null in the initial copy. */
-  readonly gtid: string | null;
-  readonly timeMs: number;
-}
-
-export type RowOp = 'c' | 'u' | 'd' | 'r';
-
-/** The rows that are to be written. An update has two images for each row, the old one first. */
-export interface Images {
-  readonly hasMore: boolean;
-  /** Writes the next image as a JSON object. */
-  write(out: JsonBytes): void;
-}
+// The default format of events. Each is one line of JSON, with the values that SELECT returns.
 
 const eventEnd = '}\n';
 const pairStart = Buffer.from('{"before":');
@@ -24,20 +17,34 @@ const betweenImages = Buffer.from(',"after":');
 /** A group takes no more rows when it has this size. */
 const groupBytesMax = 32 * 1024;
 
+/** `isGrouped`: rows that follow each other share an event, which has them in `rows`. */
+export function defaultFormat(isGrouped: boolean): EventFormat {
+  return {
+    forTable: ({ schema, name, key }) => {
+      const fields = tableFields(schema, name, key);
+      return (op, origin) => new RowEnvelope(op, fields, origin, isGrouped);
+    },
+    writeStatement: (out, change, place) => {
+      out.text(statementEvent(change, place));
+      return true;
+    },
+    appendCursor: (out, cursor) => insertCursor(out, cursor, eventEnd),
+  };
+}
+
 /** The part of `source` that is the same for all events of a table. */
 export function tableFields(schema: string, table: string | null, key?: readonly string[]): string {
   return JSON.stringify({ connector: 'binraft', db: schema, table, key }).slice(1, -1);
 }
 
 /** What the events of one operation on one table in one transaction have in common. */
-export class RowEnvelope {
+class RowEnvelope implements RowEventWriter {
   readonly #hasTwoImages: boolean;
   readonly #isGrouped: boolean;
   readonly #head: Buffer;
   readonly #source: Buffer;
   readonly #tail: Buffer;
 
-  /** `isGrouped`: an event has several rows, in `rows`. */
   constructor(op: RowOp, table: string, origin: EventOrigin, isGrouped: boolean) {
     const noBefore = op === 'c' || op === 'r' ? 'null,"after":' : '';
     const noAfter = op === 'd' ? ',"after":null' : '';
@@ -45,10 +52,9 @@ export class RowEnvelope {
     this.#isGrouped = isGrouped;
     this.#head = Buffer.from(`{"op":"${op}",${isGrouped ? '"rows":[' : `"before":${noBefore}`}`);
     this.#source = Buffer.from(`${isGrouped ? ']' : noAfter},${sourceHead(table, origin)}`);
-    this.#tail = Buffer.from(sourceTail(origin));
+    this.#tail = Buffer.from(sourceTail(origin) + eventEnd);
   }
 
-  /** Writes one event, whose first row has this number. Returns how many rows it has. */
   write(out: JsonBytes, row: number, images: Images): number {
     let count = 1;
     out.bytes(this.#head);
@@ -81,25 +87,27 @@ export class RowEnvelope {
 }
 
 /** TRUNCATE is also a row event, of Debezium's kind `t`. */
-export function statementEvent(
-  statement: { readonly ddl: string; readonly schema: string; readonly isTruncate: boolean },
-  table: string,
-  place: EventOrigin & { readonly row: number },
-): string {
-  const { ddl, schema, isTruncate } = statement;
+function statementEvent(change: SchemaChange, place: EventPlace): string {
+  const { ddl, schema, isTruncate, target } = change;
+  const source = sourceMembers(tableFields(target.schema, target.table), place);
   const op = isTruncate ? '"op":"t","before":null,"after":null,' : '';
   const fields = `"ddl":${JSON.stringify(ddl)},"databaseName":${JSON.stringify(schema)}`;
-  return `{${op}${fields},${sourceHead(table, place)}${place.row}${sourceTail(place)}`;
+  return `{${op}${fields},${source}${eventEnd}`;
 }
 
 export function hasStatementEvent(lines: Buffer): boolean {
   return /(?:^|\n)\{"(?:ddl"|op":"t")/.test(lines.toString('latin1'));
 }
 
-/** Marks the event that was written last as the end of a transaction, or of the initial copy. */
-export function appendCursor(out: JsonBytes, cursor: string): void {
-  out.length -= eventEnd.length;
-  out.text(`,"cursor":"${cursor}"${eventEnd}`);
+/** Adds the member `cursor` in front of `tail`, with which `out` ends. */
+export function insertCursor(out: JsonBytes, cursor: string, tail: string): void {
+  out.length -= Buffer.byteLength(tail);
+  out.text(`,"cursor":"${cursor}"${tail}`);
+}
+
+/** The members `source` and `ts_ms` of an event. `table` comes from `tableFields`. */
+export function sourceMembers(table: string, place: EventPlace): string {
+  return `${sourceHead(table, place)}${place.row}${sourceTail(place)}`;
 }
 
 /** The number of the change follows it. */
@@ -110,5 +118,5 @@ function sourceHead(table: string, { gtid }: EventOrigin): string {
 }
 
 function sourceTail({ timeMs }: EventOrigin): string {
-  return `,"ts_ms":${timeMs}},"ts_ms":${timeMs}${eventEnd}`;
+  return `,"ts_ms":${timeMs}},"ts_ms":${timeMs}`;
 }

@@ -1,12 +1,13 @@
 import { resolve } from 'node:path';
-import { type Command, InvalidArgumentError } from 'commander';
+import { type Command, InvalidArgumentError, Option } from 'commander';
 import type { Clock } from '../base/clock.ts';
 import { readAddress } from '../base/host.ts';
+import type { DebeziumOptions } from '../changes/debezium/debezium-format.ts';
 import { environment } from '../node/config/config.ts';
 import { readExactPassword } from '../node/config/secret-files.ts';
 import type { PortSearch } from '../tools/changes/find-ports.ts';
-import { createTerminal } from '../tools/text/terminal.ts';
 import { type AskingArguments, askedAddress, asking } from './asking.ts';
+import { jsonOutput, standardError } from './standard-streams.ts';
 import { untilStopped } from './until-stopped.ts';
 
 interface ChangesArguments extends AskingArguments {
@@ -16,6 +17,10 @@ interface ChangesArguments extends AskingArguments {
   readonly name?: string;
   readonly exit: boolean;
   readonly nodes?: PortSearch['nodes'];
+  readonly format: 'binraft' | 'debezium';
+  readonly withSchema?: true;
+  readonly withKeys?: true;
+  readonly keepGoing?: true;
 }
 
 /** `binraft changes`. */
@@ -29,10 +34,21 @@ export function addChanges(program: Command, clock: Clock): void {
     .option('--cursor-file <file>', 'keep the cursor in this file, and continue from it', notEmpty)
     .option('--name <name>', 'make the nodes keep the log for this consumer while it is offline')
     .option('--exit', 'exit after everything that is committed now', false)
-    .option('--nodes <host:port,...>', 'binlog ports to read (default: ask --admin)', addresses);
-  asking(command).action((tables: readonly string[], options: ChangesArguments) =>
-    run(tables, options, clock),
-  );
+    .option('--nodes <host:port,...>', 'binlog ports to read (default: ask --admin)', addresses)
+    .addOption(
+      new Option('--format <format>', 'the format of events')
+        .choices(['binraft', 'debezium'])
+        .default('binraft'),
+    )
+    .option('--with-schema', 'debezium: add the Kafka Connect schema to each event')
+    .option('--with-keys', 'debezium: begin each line with the key and a tab')
+    .option('--keep-going', 'debezium: only warn when TRUNCATE or other DDL removes rows');
+  asking(command).action((tables: readonly string[], options: ChangesArguments) => {
+    const { format, withSchema, withKeys, keepGoing } = options;
+    if (format !== 'debezium' && (withSchema || withKeys || keepGoing))
+      command.error('error: --with-schema, --with-keys and --keep-going need --format debezium');
+    return run(tables, options, clock);
+  });
 }
 
 async function run(
@@ -49,15 +65,23 @@ async function run(
     wantsCopy: options.copy,
     name: options.name ?? '',
     endsWhenCaughtUp: options.exit,
+    debezium: options.format === 'debezium' ? debeziumOptions(options) : undefined,
     cursorFile: cursorFile === undefined ? null : resolve(cursorFile),
     admin: askedAddress(options),
     nodes: options.nodes ?? [],
     account: passwordFile ? { user, password: readExactPassword(resolve(passwordFile)) } : null,
   };
-  const notices = createTerminal(process.stderr, { noColor: environment.noColor });
   await untilStopped(clock, (signal) =>
-    printChanges(order, { output: process.stdout, notices, clock, signal }),
+    printChanges(order, { output: jsonOutput, notices: standardError, clock, signal }),
   );
+}
+
+function debeziumOptions({ withKeys, withSchema, keepGoing }: ChangesArguments): DebeziumOptions {
+  return {
+    layout: withKeys ? 'key-value' : 'value',
+    hasSchema: withSchema === true,
+    keepsGoing: keepGoing === true,
+  };
 }
 
 /** An unset shell variable must not make the stream start now, and skip changes. */

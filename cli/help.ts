@@ -176,6 +176,10 @@ const examples: Readonly<Record<string, readonly Example[]>> = {
   changes: [
     ['changes shop.orders', 'Print the changes of one table from now on'],
     [
+      'changes shop.orders --copy --format debezium',
+      'Print events for Flink and other consumers of Debezium',
+    ],
+    [
       'changes shop --copy --name search --cursor-file search.cursor',
       'Print all rows of a schema, then its changes; the next run continues from there',
     ],

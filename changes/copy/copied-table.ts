@@ -3,34 +3,40 @@ import { sizeText } from '../../base/size-text.ts';
 import { tableSql } from '../../mysql-bridge/compare/core/table-sql.ts';
 import { doubleText, floatText } from '../../mysql-bridge/rows/numbers.ts';
 import { binlogEventBytesMax } from '../binlog-events.ts';
-import { tableFields } from '../envelope.ts';
 import { ChangesError } from '../errors.ts';
+import {
+  type StreamedColumn,
+  type StreamedTable,
+  type StreamedType,
+  streamedTypes,
+} from '../event-format.ts';
 import { hiddenSchemas, type TableChoice } from '../table-choice.ts';
 import type { CopySession, RawRow } from './copy-session.ts';
+import { missingNames, storedChoice } from './missing-tables.ts';
 
 // Reads a table with SELECT, and gives each value the same JSON text as the binlog's decoder does.
 
 export interface CopiedTable {
   /** Quoted for SQL. */
   readonly name: string;
-  /** See `tableFields`. */
-  readonly fields: string;
   readonly selectSql: string;
+  /** The definition of the table must be locked. */
+  describe(session: CopySession): Promise<StreamedTable>;
   /** A row of `selectSql` as a JSON object. Throws CHANGES_TOO_LARGE. */
   imageOf(row: RawRow): string;
 }
 
-interface ListedColumn {
+interface ListedColumn extends Omit<StreamedColumn, 'type'> {
   readonly schema: string;
   readonly table: string;
-  readonly name: string;
   readonly type: string;
   readonly isText: boolean;
   readonly isKey: boolean;
 }
 
 const columnsSql = `SELECT c.TABLE_SCHEMA, c.TABLE_NAME, c.COLUMN_NAME, c.DATA_TYPE,
-    c.CHARACTER_SET_NAME, c.COLUMN_KEY
+    c.CHARACTER_SET_NAME, c.COLUMN_KEY, c.IS_NULLABLE, c.COLUMN_TYPE LIKE '% unsigned%',
+    c.NUMERIC_PRECISION, IFNULL(c.NUMERIC_SCALE, c.DATETIME_PRECISION)
   FROM information_schema.COLUMNS c JOIN information_schema.TABLES t USING (TABLE_SCHEMA, TABLE_NAME)
   WHERE t.TABLE_TYPE = 'BASE TABLE' AND c.TABLE_SCHEMA NOT IN ('${hiddenSchemas.join("', '")}')
   ORDER BY c.TABLE_SCHEMA, c.TABLE_NAME, c.ORDINAL_POSITION`;
@@ -38,23 +44,36 @@ const columnsSql = `SELECT c.TABLE_SCHEMA, c.TABLE_NAME, c.COLUMN_NAME, c.DATA_T
 /** The chosen tables, by name. Rejects with CHANGES_BAD_REQUEST if one does not exist. */
 export async function listTables(
   session: CopySession,
-  choice: TableChoice,
+  requested: TableChoice,
 ): Promise<readonly CopiedTable[]> {
-  const columns = (await session.query(columnsSql))
-    .map(([schema = '', table = '', name = '', type = '', characterSet = '', key]) => {
-      const isText = characterSet !== '' && characterSet !== 'binary';
-      return { schema, table, name, type, isText, isKey: key === 'PRI' };
-    })
-    .filter(({ schema, table }) => choice.has(schema, table));
-  const schemas = await session.query('SELECT SCHEMA_NAME FROM information_schema.SCHEMATA');
-  const known = new Set([...schemas.flat(), ...columns.map((one) => `${one.schema}.${one.table}`)]);
-  const missing = choice.names.find((name) => !known.has(name));
+  const choice = await storedChoice(session, requested);
+  const [missing] = await missingNames(session, choice);
   if (missing !== undefined) {
     const message = `there is no table or schema ${missing} to copy; write schema.table, or schema`;
     throw new ChangesError('CHANGES_BAD_REQUEST', message);
   }
+  const columns = (await session.query(columnsSql))
+    .map(listedColumn)
+    .filter(({ schema, table }) => choice.has(schema, table));
   const byTable = Map.groupBy(columns, ({ schema, table }) => tableSql({ schema, name: table }));
   return [...byTable].map(([name, own]) => copiedTable(name, own));
+}
+
+function listedColumn(row: readonly string[]): ListedColumn {
+  const [schema = '', table = '', name = '', type = '', ...details] = row;
+  const [characterSet, key, nullable, unsigned, precision, scale] = details;
+  return {
+    schema,
+    table,
+    name,
+    type,
+    isText: characterSet !== '' && characterSet !== 'binary',
+    isKey: key === 'PRI',
+    isNullable: nullable === 'YES',
+    isUnsigned: unsigned === '1',
+    precision: Number(precision),
+    scale: Number(scale),
+  };
 }
 
 function copiedTable(name: string, columns: readonly ListedColumn[]): CopiedTable {
@@ -66,14 +85,21 @@ function copiedTable(name: string, columns: readonly ListedColumn[]): CopiedTabl
   const values = columns.map((column) =>
     sizeSql(column) === null ? valueSql(column) : `IF(${isOversize}, NULL, ${valueSql(column)})`,
   );
+  // The driver refuses some names of columns, such as __proto__.
+  const list = values.map((value, at) => `${value} AS c${at}`);
   const writers = columns.map((column, at) => ({
     label: `${at === 0 ? '' : ','}${JSON.stringify(column.name)}:`,
     write: writerOf(column),
   }));
   return {
     name,
-    fields: tableFields(schema, table, key),
-    selectSql: `SELECT ${values.join(', ')}, ${isOversize} FROM ${name}`,
+    describe: async (session) => ({
+      schema,
+      name: table,
+      columns: columns.map((column) => ({ ...column, type: streamedTypeOf(column) })),
+      key: key.length > 1 ? await orderedKey(session, name) : key,
+    }),
+    selectSql: `SELECT ${list.join(', ')}, ${isOversize} FROM ${name}`,
     imageOf: (row) => {
       if (row[columns.length]?.toString() === '1') {
         const message = `a row of ${schema}.${table} is larger than ${sizeText(binlogEventBytesMax)}; leave this table out`;
@@ -87,6 +113,18 @@ function copiedTable(name: string, columns: readonly ListedColumn[]): CopiedTabl
       return `${text}}`;
     },
   };
+}
+
+/** MySQL lists the primary key first, or the unique key that takes its place. */
+async function orderedKey(session: CopySession, table: string): Promise<readonly string[]> {
+  const rows = await session.query(`SHOW INDEX FROM ${table}`);
+  const parts = rows.map(([, , index, , column = '']) => ({ index, column }));
+  return parts.filter(({ index }) => index === parts[0]?.index).map(({ column }) => column);
+}
+
+function streamedTypeOf({ type, isText }: ListedColumn): StreamedType {
+  if (/^(?:multi|geom|linestring|polygon)/.test(type)) return 'geometry';
+  return streamedTypes.find((known) => known === type) ?? (isText ? 'text' : 'blob');
 }
 
 /** Null for a type whose values are never very large. */

@@ -48,12 +48,15 @@ export class CopySession implements Disposable {
     this.#connection.on('error', (error) => this.end(errorOf(error)));
   }
 
+  /** The session ends when `deadline` aborts. */
   static async open(
     endpoint: NodeEndpoint,
     account: InternalAccount,
     clock: Clock,
+    deadline?: AbortSignal,
   ): Promise<CopySession> {
     const session = new CopySession(endpoint, account, clock);
+    deadline?.addEventListener('abort', () => session.end(lost('the primary is too slow')));
     await session.query(settings);
     return session;
   }

@@ -3,8 +3,9 @@ import { messageOf } from '../../base/errors.ts';
 import { GtidSet } from '../../mysql-bridge/binlog/gtid-set.ts';
 import { type ChangeBatch, ChangeBatcher } from '../batcher.ts';
 import { cursorText } from '../cursor.ts';
-import { hasStatementEvent, type Images, RowEnvelope } from '../envelope.ts';
+import { defaultFormat, hasStatementEvent } from '../envelope.ts';
 import { ChangesError } from '../errors.ts';
+import type { Images } from '../event-format.ts';
 import { type FollowedRange, followLog, type LogAccess } from '../follow-log.ts';
 import { type NodeEndpoint, type NodePorts, NodeTurns } from '../node-turns.ts';
 import { type CopiedTable, listTables } from './copied-table.ts';
@@ -16,7 +17,7 @@ export interface CopyAccess extends LogAccess {
   readonly primary: NodePorts;
 }
 
-type CopyRequest = Pick<FollowedRange, 'tables' | 'eventBytesMax' | 'isGrouped'>;
+type CopyRequest = Pick<FollowedRange, 'tables' | 'eventBytesMax' | 'format'>;
 
 /** A snapshot in which the definition of a chosen table cannot change until it is copied. */
 interface OpenCopy extends Disposable {
@@ -39,15 +40,16 @@ export async function* copyTables(
 ): AsyncGenerator<ChangeBatch, GtidSet> {
   const turns = new NodeTurns(access.primary, access);
   using copy = await turns.untilDone((endpoint) => openCopy(endpoint, request, access));
-  const batcher = new ChangeBatcher(request.eventBytesMax);
+  const batcher = new ChangeBatcher(request.format, request.eventBytesMax);
   const origin = { gtid: null, timeMs: access.clock.wallMs() };
   let count = 0;
   try {
-    for (const [place, { selectSql, fields, imageOf }] of copy.tables.entries()) {
-      const envelope = new RowEnvelope('r', fields, origin, request.isGrouped);
+    for (const [place, { selectSql, describe, imageOf }] of copy.tables.entries()) {
+      const events = request.format.forTable(await describe(copy.session));
+      const writer = events('r', origin);
       for await (const rows of copy.session.rows(selectSql)) {
         for (const images = imagesOf(rows, imageOf); images.hasMore; ) {
-          count += envelope.write(batcher.out, count, images);
+          count += writer.write(batcher.out, count, images);
           batcher.endEvent();
         }
         yield* batcher.takeReady();
@@ -92,7 +94,9 @@ async function openCopy(
   const tables = await listTables(session, request.tables);
   await lockDefinitions(session, tables);
   const [locked = ''] = (await session.query('SELECT @@GLOBAL.gtid_executed')).flat();
-  const range = { ...request, after: point, until: GtidSet.parse(locked) };
+  // Only the default format has events for DDL.
+  const format = defaultFormat(false);
+  const range = { ...request, format, after: point, until: GtidSet.parse(locked) };
   // This also makes the nodes keep the log for a named consumer during its copy.
   for await (const { lines } of followLog(range, access)) {
     if (hasStatementEvent(lines))

@@ -13,13 +13,15 @@ import {
   headBytesOf,
   TransactionBoundaries,
 } from '../../mysql-bridge/binlog/transaction-boundary.ts';
+import { readLoggedSql } from '../../mysql-bridge/replay/statements/logged-sql.ts';
 import { parseTableMap, type TableMap } from '../../mysql-bridge/rows/table-map.ts';
 import { type ChangeBatch, ChangeBatcher } from '../batcher.ts';
 import { cursorText } from '../cursor.ts';
-import { RowEnvelope, statementEvent, tableFields } from '../envelope.ts';
 import { ChangesError, notDecodable } from '../errors.ts';
+import type { EventFormat, TableEvents } from '../event-format.ts';
 import type { TableChoice } from '../table-choice.ts';
 import { CurrentRows } from './current-rows.ts';
+import { loggedTable } from './logged-table.ts';
 import { type ImageColumn, imageColumnsOf, RowImages } from './row-images.ts';
 import { schemaChangeOf } from './statements.ts';
 
@@ -29,8 +31,7 @@ export interface ChangeDecoderOptions {
   readonly tables: TableChoice;
   /** The largest JSON text of one event. */
   readonly eventBytesMax: number;
-  /** Whether rows that follow each other share an event. */
-  readonly isGrouped: boolean;
+  readonly format: EventFormat;
 }
 
 interface DecodedTable {
@@ -39,8 +40,8 @@ interface DecodedTable {
   readonly name: string;
   readonly map: TableMap;
   readonly columns: readonly ImageColumn[];
-  /** See `tableFields`. Null if the table is not chosen. */
-  readonly fields: string | null;
+  /** Null if the table is not chosen. */
+  readonly events: TableEvents | null;
 }
 
 interface OpenTransaction {
@@ -52,6 +53,8 @@ interface OpenTransaction {
   /** Changes below this number were passed on before the connection was lost. */
   firstNew: number;
   readonly rows: CurrentRows;
+  /** Whether it has DDL of a chosen table, for which the format has no event. */
+  hasOmittedDdl: boolean;
 }
 
 const operations: ReadonlyMap<number, 'c' | 'u' | 'd'> = new Map([
@@ -76,15 +79,15 @@ export class ChangeDecoder {
   readonly seen: GtidSet;
   readonly #batcher: ChangeBatcher;
   readonly #tables = new Map<number, DecodedTable>();
-  readonly #isGrouped: boolean;
+  readonly #format: EventFormat;
   #choice: TableChoice;
   #boundaries = new TransactionBoundaries();
   #transaction: OpenTransaction | null = null;
 
   constructor(options: ChangeDecoderOptions) {
-    this.#isGrouped = options.isGrouped;
+    this.#format = options.format;
     this.#choice = options.tables;
-    this.#batcher = new ChangeBatcher(options.eventBytesMax);
+    this.#batcher = new ChangeBatcher(options.format, options.eventBytesMax);
     this.seen = options.after.clone();
   }
 
@@ -124,7 +127,8 @@ export class ChangeDecoder {
       const body = event.subarray(eventHeaderBytes, -eventChecksumBytes);
       if (event.length < header.eventSize) this.#takeOversize(body, header, transaction);
       else if (operations.has(header.type)) yield* this.#takeRows(body, header.type, transaction);
-      else this.#takeOther(body, header.type, transaction);
+      else if (header.type === EventType.query) this.#takeStatement(event, body, transaction);
+      else this.#takeOther(body, header.type);
     } catch (thrown) {
       throw this.#explained(thrown, transaction);
     }
@@ -138,31 +142,41 @@ export class ChangeDecoder {
     if (unfinished !== null && unfinished.gtid !== gtid)
       throw notDecodable(`a node sent ${gtid} where another had begun ${unfinished.gtid}`);
     const firstNew = Math.max(unfinished?.row ?? 0, unfinished?.firstNew ?? 0);
-    this.#transaction = { id, gtid, timeMs, row: 0, firstNew, rows: new CurrentRows() };
+    this.#transaction = {
+      id,
+      gtid,
+      timeMs,
+      row: 0,
+      firstNew,
+      rows: new CurrentRows(),
+      hasOmittedDdl: false,
+    };
     if (this.#tables.size > cachedTablesMax) this.#tables.clear();
   }
 
-  #commit({ id }: OpenTransaction): void {
+  #commit({ id, hasOmittedDdl }: OpenTransaction): void {
     this.seen.add(id);
     if (this.#batcher.isInTransaction) this.#batcher.commit(cursorText(this.seen));
+    // The format may have a warning, which travels with the next batch.
+    if (hasOmittedDdl) this.#batcher.reportCursor(cursorText(this.seen));
     this.#transaction = null;
   }
 
   *#takeRows(body: Buffer, type: number, transaction: OpenTransaction): Generator<ChangeBatch> {
     const op = operations.get(type) ?? 'c';
-    const { columns, fields, map } = this.#tableOf(body);
+    const { columns, events, map } = this.#tableOf(body);
     const current = transaction.rows.corrected(type, body, map);
     const images = new RowImages(current, columns, op === 'u' ? 2 : 1);
-    while (images.hasMore && (fields === null || transaction.row < transaction.firstNew)) {
+    while (images.hasMore && (events === null || transaction.row < transaction.firstNew)) {
       images.write(null);
       if (op === 'u') images.write(null);
       transaction.row += 1;
     }
-    if (fields === null) return;
-    const envelope = new RowEnvelope(op, fields, transaction, this.#isGrouped);
+    if (events === null) return;
+    const writer = events(op, transaction);
     const batcher = this.#batcher;
     while (images.hasMore) {
-      transaction.row += envelope.write(batcher.out, transaction.row, images);
+      transaction.row += writer.write(batcher.out, transaction.row, images);
       batcher.endEvent();
       if (batcher.hasReady) yield* batcher.takeReady();
     }
@@ -177,7 +191,7 @@ export class ChangeDecoder {
     if (type === EventType.rowsQuery) return;
     const table = operations.has(type) ? this.#tableOf(head) : null;
     transaction.rows.reset();
-    if (table?.fields === null) transaction.row += 1;
+    if (table?.events === null) transaction.row += 1;
     else {
       const what = table === null ? 'a statement' : `a row of ${table.name}`;
       const message = `${what} takes ${sizeText(eventSize)} in the binlog, too much to be decoded`;
@@ -185,9 +199,8 @@ export class ChangeDecoder {
     }
   }
 
-  #takeOther(body: Buffer, type: number, transaction: OpenTransaction): void {
+  #takeOther(body: Buffer, type: number): void {
     if (type === EventType.tableMap) this.#takeTableMap(body);
-    else if (type === EventType.query) this.#takeStatement(body, transaction);
     else if (!ignoredTypes.includes(type))
       throw notDecodable(`binlog events of the kind ${eventTypeName(type)} are not supported`);
   }
@@ -204,29 +217,27 @@ export class ChangeDecoder {
         `the binlog has no column names for ${name}, because the primary ran with binlog_row_metadata=MINIMAL or was of a version before 0.2.0. Correct that on all nodes, and start with a new initial copy`,
       );
     }
-    const key = table.key.map((column) => column.name ?? '');
-    const fields = isChosen ? tableFields(table.schema, table.name, key) : null;
     this.#tables.set(id, {
       body,
       name,
-      fields,
+      events: isChosen ? this.#format.forTable(loggedTable(table)) : null,
       map: table,
       columns: imageColumnsOf(table, isChosen),
     });
   }
 
-  #takeStatement(body: Buffer, transaction: OpenTransaction): void {
+  #takeStatement(event: Buffer, body: Buffer, transaction: OpenTransaction): void {
     const query = readQueryEvent(new ByteReader(body));
     const head = String.fromCharCode(...query.statement.subarray(0, 10));
     if (/^(?:BEGIN|COMMIT|SAVEPOINT)/.test(head)) return;
     // MySQL logs a rollback only after a change to a table that is not InnoDB.
     if (/^(?:ROLLBACK|XA )/.test(head))
       throw notDecodable('it has a rollback or is an XA transaction, so its rows may not be final');
-    const change = schemaChangeOf(query, this.#choice);
+    const change = schemaChangeOf(readLoggedSql(event), this.#choice);
     if (change !== null && transaction.row >= transaction.firstNew) {
-      const fields = tableFields(change.target.schema, change.target.table);
-      this.#batcher.out.text(statementEvent(change, fields, transaction));
-      this.#batcher.endEvent();
+      const isWritten = this.#format.writeStatement(this.#batcher.out, change, transaction);
+      if (isWritten) this.#batcher.endEvent();
+      else transaction.hasOmittedDdl = true;
     }
     transaction.row += 1;
   }

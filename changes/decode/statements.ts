@@ -1,8 +1,21 @@
-import { readQueryStatus } from '../../mysql-bridge/binlog/query-status.ts';
-import type { QueryEvent } from '../../mysql-bridge/binlog/statement-events.ts';
 import { readUtf8, textReaderOf } from '../../mysql-bridge/charsets/character-sets.ts';
-import { SqlLexer, usualDialect } from '../../mysql-bridge/sql/sql-lexer.ts';
-import { hiddenSchemas, type TableChoice } from '../table-choice.ts';
+import type { LoggedSql } from '../../mysql-bridge/replay/statements/logged-sql.ts';
+import {
+  edited,
+  isToken,
+  loggedTokens,
+  type TextEdit,
+} from '../../mysql-bridge/replay/statements/statement-text.ts';
+import { correctStoredObject } from '../../mysql-bridge/replay/statements/stored-objects.ts';
+import { correctCreateTable } from '../../mysql-bridge/replay/statements/tables.ts';
+import type { TableChoice } from '../table-choice.ts';
+import {
+  type DdlItem,
+  type DdlObject,
+  type DdlToken,
+  type RowEffect,
+  readDdl,
+} from './ddl-objects.ts';
 
 // Decides which logged statements a consumer gets. Only known kinds of DDL pass, so that no
 // statement about accounts can, whatever its form.
@@ -12,98 +25,83 @@ export interface SchemaChange {
   /** The schema in which the statement ran; empty if there was none. */
   readonly schema: string;
   readonly isTruncate: boolean;
-  /** The first object that the statement names. `table` is null unless that is a table. */
+  readonly effect: RowEffect;
+  /** The first object that `ddl` names. `table` is null unless that is a table. */
   readonly target: { readonly schema: string; readonly table: string | null };
 }
 
-interface Token {
-  /** In lower case; empty for anything that is quoted. */
-  readonly word: string;
-  /** Null if the token cannot be a name. */
-  readonly name: string | null;
+/** Null for a statement that is not DDL, or that changes none of the chosen tables. */
+export function schemaChangeOf(logged: LoggedSql, tables: TableChoice): SchemaChange | null {
+  // The parts that MySQL prints by itself are not in the session's character set.
+  const statement = correctCreateTable(correctStoredObject(logged), null);
+  const tokens = tokensOf(statement, tables);
+  const schema = tables.stored(statement.schema);
+  const ddl = readDdl(tokens, schema);
+  if (ddl === null) return null;
+  const { verb, kind, head, items, effect } = ddl;
+  // The privilege SELECT does not show the text of views and stored programs.
+  if (tables.isRestricted && !['schema', 'table', 'index'].includes(kind)) return null;
+  const isChosen = (object: DdlObject): boolean =>
+    kind === 'schema' ? tables.touches(object.schema) : tables.has(object.schema, object.table);
+  const chosen = items.filter(({ objects }) => objects.some(isChosen));
+  const first = chosen[0]?.objects[0];
+  if (first === undefined) return null;
+  const edits = verb === 'create' && kind === 'table' ? withoutTransaction(tokens) : [];
+  const whole = decoded(edited(statement, edits).text, statement);
+  const table = kind === 'table' || kind === 'index' ? first.table : null;
+  return {
+    ddl: chosen.length === items.length ? whole : shortened(head, chosen),
+    schema,
+    isTruncate: verb === 'truncate',
+    effect,
+    target: { schema: first.schema, table },
+  };
 }
 
-const verbs: readonly string[] = ['create', 'alter', 'drop', 'rename', 'truncate'];
-const tableKinds: readonly string[] = ['table', 'tables', 'index', 'truncate'];
-const schemaKinds: readonly string[] = ['database', 'schema'];
-const accountKinds: readonly string[] = ['user', 'role'];
-const kinds: readonly string[] = [
-  ...tableKinds,
-  ...schemaKinds,
-  ...accountKinds,
-  'view',
-  'procedure',
-  'function',
-  'trigger',
-  'event',
-];
-const SqlMode = { ansiQuotes: 1n << 2n, noBackslashEscapes: 1n << 20n } as const;
+/** MySQL logs CREATE TABLE … SELECT with the option START TRANSACTION, which is for replicas. */
+function withoutTransaction(tokens: readonly DdlToken[]): readonly TextEdit[] {
+  return tokens.flatMap(({ word, depth, end }, at) => {
+    const previous = tokens[at - 1];
+    if (depth > 0 || previous?.word !== 'start' || word !== 'transaction') return [];
+    return [{ start: previous.start - ' '.length, end, text: '' }];
+  });
+}
 
-/** Null for a statement that is not DDL, or that names none of the chosen tables. */
-export function schemaChangeOf(
-  query: Pick<QueryEvent, 'statement' | 'schema' | 'statusVariables'>,
-  tables: TableChoice,
-): SchemaChange | null {
-  const { sqlMode, clientCollation } = readQueryStatus(query.statusVariables);
-  const bytes = Buffer.from(query.statement);
-  const readText = (clientCollation === 0 ? null : textReaderOf(clientCollation)) ?? readUtf8;
-  const ddl = readText(bytes, 0, bytes.length);
-  const tokens = tokensOf(ddl, sqlMode).map((token) => ({
-    ...token,
-    name: token.name && tables.stored(token.name),
-  }));
-  if (!verbs.includes(tokens[0]?.word ?? '')) return null;
-  // The name of a definer follows `=`, and its host follows `@`.
-  const kindAt = tokens.findIndex(
-    ({ word }, at) => kinds.includes(word) && !['=', '@'].includes(tokens[at - 1]?.word ?? ''),
+/** A consumer could not run a statement that also drops or renames tables that it does not have. */
+function shortened(head: readonly DdlToken[], items: readonly DdlItem[]): string {
+  return `${textOf(head)} ${items.map(({ tokens }) => textOf(tokens)).join(', ')}`;
+}
+
+/** One space stands for any spaces and comments between two tokens. */
+function textOf(tokens: readonly DdlToken[]): string {
+  const parts = tokens.map(({ written, start }, at) =>
+    at === 0 || tokens[at - 1]?.end === start ? written : ` ${written}`,
   );
-  const kind = tokens[kindAt]?.word;
-  if (kind === undefined || accountKinds.includes(kind)) return null;
-  const schema = tables.stored(Buffer.from(query.schema).toString());
-  const isTruncate = kind === 'truncate';
-  // MySQL logs such a statement with the schema that it is about.
-  if (schemaKinds.includes(kind))
-    return tables.touches(schema)
-      ? { ddl, schema, isTruncate, target: { schema, table: null } }
-      : null;
-  const [targetSchema, name] = nameAt(tokens, targetIndex(tokens, kindAt), schema);
-  const isChosen = tokens.some((token, at) => {
-    const isFirstPart = at > kindAt && token.name !== null && tokens[at - 1]?.word !== '.';
-    return isFirstPart && tables.has(...nameAt(tokens, at, schema));
+  return parts.join('');
+}
+
+function tokensOf(statement: LoggedSql, tables: TableChoice): readonly DdlToken[] {
+  return loggedTokens(statement).map((token, at, all) => {
+    const written = decoded(statement.text.slice(token.start, token.end), statement);
+    const isQuoted = token.kind !== 'word' && token.kind !== 'mark';
+    // Even a reserved word is a name when it stands next to a dot.
+    const isQualified = isToken(all[at - 1], '.') || isToken(all[at + 1], '.');
+    return {
+      ...token,
+      written,
+      word: isQuoted || isQualified ? '' : token.text,
+      name: tables.stored(isQuoted ? unquoted(written) : written),
+    };
   });
-  if (!isChosen || hiddenSchemas.includes(targetSchema)) return null;
-  const table = tableKinds.includes(kind) ? name : null;
-  // A consumer would empty its copy of a table that it did not ask for.
-  if (isTruncate && !tables.has(targetSchema, name)) return null;
-  return { ddl, schema, isTruncate, target: { schema: targetSchema, table } };
 }
 
-function targetIndex(tokens: readonly Token[], kindAt: number): number {
-  if (tokens[kindAt]?.word === 'index') return tokens.findIndex(({ word }) => word === 'on') + 1;
-  const skipped = ['table', 'if', 'not', 'exists'];
-  return tokens.findIndex(({ word }, at) => at > kindAt && !skipped.includes(word));
+function unquoted(written: string): string {
+  const quote = written.charAt(0);
+  return written.slice(1, -1).replaceAll(quote + quote, quote);
 }
 
-function nameAt(tokens: readonly Token[], at: number, schema: string): [string, string] {
-  const first = tokens[at]?.name ?? '';
-  return tokens[at + 1]?.word === '.' ? [first, tokens[at + 2]?.name ?? ''] : [schema, first];
-}
-
-function tokensOf(text: string, sqlMode: bigint): readonly Token[] {
-  const bytes = Buffer.from(text);
-  const hasAnsiQuotes = (sqlMode & SqlMode.ansiQuotes) !== 0n;
-  const tokens: Token[] = [];
-  const lexer = new SqlLexer(({ kind, text: word }, start, end) => {
-    const written = bytes.toString('utf8', start, end);
-    const quote = written.charAt(0);
-    if (kind === 'name' || (kind === 'either' && hasAnsiQuotes))
-      tokens.push({ word: '', name: written.slice(1, -1).replaceAll(quote + quote, quote) });
-    else if (kind === 'word') tokens.push({ word, name: written });
-    else tokens.push({ word: kind === 'mark' ? word : '', name: null });
-  });
-  const hasEscapes = (sqlMode & SqlMode.noBackslashEscapes) === 0n;
-  lexer.dialect = { ...usualDialect, hasAnsiQuotes, hasEscapes };
-  lexer.push(bytes);
-  lexer.end();
-  return tokens;
+/** `part` has one character for each byte. */
+function decoded(part: string, { clientCollation }: LoggedSql): string {
+  const read = textReaderOf(clientCollation) ?? readUtf8;
+  return read(Buffer.from(part, 'latin1'), 0, part.length);
 }

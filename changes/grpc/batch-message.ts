@@ -4,20 +4,29 @@ import type { ChangeBatch } from '../batcher.ts';
 // takes as long as decoding them.
 
 /** A field's number, and that its value follows its length. */
-const tags = { events: (1 << 3) | 2, cursor: (2 << 3) | 2 } as const;
+const tags = { events: (1 << 3) | 2, cursor: (2 << 3) | 2, warnings: (3 << 3) | 2 } as const;
 const lineFeed = 0x0a;
 const comma = 0x2c;
 const [arrayStart, arrayEnd] = [0x5b, 0x5d];
 
-export function encodeBatch({ lines, cursor }: ChangeBatch): Buffer {
+export function encodeBatch({ lines, cursor, warnings = [] }: ChangeBatch): Buffer {
   const events = lines.subarray(0, -1);
-  const cursorBytes = Buffer.from(cursor ?? '');
   const head = Uint8Array.from([...fieldHead(tags.events, events.length + 2), arrayStart]);
-  const middle = Uint8Array.from([arrayEnd, ...fieldHead(tags.cursor, cursorBytes.length)]);
-  const message = Buffer.concat([head, events, middle, cursorBytes]);
+  const message = Buffer.concat([
+    head,
+    events,
+    Uint8Array.of(arrayEnd),
+    textField(tags.cursor, cursor ?? ''),
+    ...warnings.map((warning) => textField(tags.warnings, warning)),
+  ]);
   for (let end = events.indexOf(lineFeed); end >= 0; end = events.indexOf(lineFeed, end + 1))
     message[head.length + end] = comma;
   return message;
+}
+
+function textField(tag: number, text: string): Buffer {
+  const bytes = Buffer.from(text);
+  return Buffer.concat([Uint8Array.from(fieldHead(tag, bytes.length)), bytes]);
 }
 
 /** A tag, and a length of seven bits per byte. */

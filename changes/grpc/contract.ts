@@ -2,6 +2,8 @@ import { fileURLToPath } from 'node:url';
 import { type ServiceDefinition as ServedDefinition, status } from '@grpc/grpc-js';
 import { loadSync, type PackageDefinition, type ServiceDefinition } from '@grpc/proto-loader';
 import { assert } from '../../base/assert.ts';
+import type { ChangeBatch } from '../batcher.ts';
+import { readRecordLines } from '../debezium/record-lines.ts';
 import type { ChangesErrorCode } from '../errors.ts';
 import { encodeBatch } from './batch-message.ts';
 
@@ -18,6 +20,8 @@ export interface FollowRequest {
   readonly endWhenCaughtUp: boolean;
   readonly maxMessageBytes: number;
   readonly groupRows: boolean;
+  readonly withSchema: boolean;
+  readonly keepGoing: boolean;
 }
 
 export const statusOfError: Readonly<Record<ChangesErrorCode, status>> = {
@@ -28,6 +32,7 @@ export const statusOfError: Readonly<Record<ChangesErrorCode, status>> = {
   CHANGES_CURSOR_UNKNOWN: status.OUT_OF_RANGE,
   CHANGES_NAME_TAKEN: status.ALREADY_EXISTS,
   CHANGES_NOT_DECODABLE: status.FAILED_PRECONDITION,
+  CHANGES_ROWS_REMOVED: status.FAILED_PRECONDITION,
   CHANGES_TOO_LARGE: status.FAILED_PRECONDITION,
   CHANGES_TOO_MANY: status.RESOURCE_EXHAUSTED,
   CHANGES_UNAVAILABLE: status.UNAVAILABLE,
@@ -38,11 +43,18 @@ export function loadContract(): PackageDefinition {
   return loadSync(pathOf('binraft.proto'), { defaults: true, longs: Number });
 }
 
-/** The service Changes, whose handler writes each `ChangeBatch` as it is. */
+/** The service Changes, whose handlers write each `ChangeBatch` as it is. */
 export function changesDefinition(contract: PackageDefinition): ServedDefinition {
-  const follow = (contract[changesService] as ServiceDefinition)['Follow'];
-  assert(follow !== undefined, 'binraft.proto has the call Follow');
-  return { Follow: { ...follow, responseSerialize: encodeBatch } };
+  const { Follow: follow, FollowDebezium: debezium } = contract[
+    changesService
+  ] as ServiceDefinition;
+  assert(follow !== undefined && debezium !== undefined, 'binraft.proto has both calls');
+  const encodeRecords = ({ lines, cursor, warnings }: ChangeBatch): Buffer =>
+    debezium.responseSerialize({ records: readRecordLines(lines), cursor, warnings });
+  return {
+    Follow: { ...follow, responseSerialize: encodeBatch },
+    FollowDebezium: { ...debezium, responseSerialize: encodeRecords },
+  };
 }
 
 /** With fields as they are written, and with the health service. */

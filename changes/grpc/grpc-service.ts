@@ -21,7 +21,7 @@ import { messageOf } from '../../base/errors.ts';
 import { summarize } from '../../cluster/status/cluster-summary.ts';
 import { type Topology, topologyOf } from '../../cluster/topology.ts';
 import { type ConsumerLogin, userOfLogin } from '../../mysql-bridge/consumers/consumer-list.ts';
-import { type ClusterAccess, type ConsumerRequest, streamChanges } from '../change-stream.ts';
+import { type ClusterAccess, streamChanges } from '../change-stream.ts';
 import { ChangesError } from '../errors.ts';
 import type { NodeEndpoint } from '../node-turns.ts';
 import { type AdmittedCall, Callers, type IncomingCall } from './callers.ts';
@@ -34,18 +34,15 @@ import {
   loadReflected,
   statusOfError,
 } from './contract.ts';
+import { type FollowRequestReader, readFollow, readFollowDebezium } from './follow-request.ts';
 import { GrpcConnections, tooMany } from './grpc-connections.ts';
 import type { NodeLink } from './node-link.ts';
 import type { ServiceSettings } from './service-messages.ts';
 import { StreamAccess } from './stream-access.ts';
 
-const mebibyte = 1024 * 1024;
 /** Each takes one of the binlog port's 64 sessions. */
 const consumersMax = 32;
 const watchersMax = 100;
-const messageBytes = { usual: 4 * mebibyte, min: mebibyte, max: 128 * mebibyte } as const;
-/** Room in a message for its cursor, which the last event repeats. */
-const cursorBytesMax = 64 * 1024;
 
 const serverOptions = {
   'grpc.enable_channelz': 0,
@@ -89,7 +86,9 @@ export class GrpcService {
     const contract = loadContract();
     this.#server.addService(changesDefinition(contract), {
       Follow: (call: ServerWritableStream<FollowRequest, object>) =>
-        this.#serveStream(call, (stream) => this.#follow(call, stream)),
+        this.#serveStream(call, (stream) => this.#follow(call, stream, readFollow)),
+      FollowDebezium: (call: ServerWritableStream<FollowRequest, object>) =>
+        this.#serveStream(call, (stream) => this.#follow(call, stream, readFollowDebezium)),
     });
     this.#server.addService(contract[clusterService] as ServiceDefinition, {
       GetStatus: (call: ServerUnaryCall<object, object>, answer: sendUnaryData<object>) =>
@@ -154,6 +153,7 @@ export class GrpcService {
   async #follow(
     call: ServerWritableStream<FollowRequest, object>,
     stream: OpenStream,
+    requestOf: FollowRequestReader,
   ): Promise<void> {
     const { login, signal } = stream;
     const { name, tables } = call.request;
@@ -248,23 +248,6 @@ export class GrpcService {
     this.#node.send({ kind: 'failure', message: stack ?? messageOf(thrown) });
     return { code: status.INTERNAL, details: `INTERNAL: ${messageOf(thrown)}` };
   }
-}
-
-function requestOf(request: FollowRequest): ConsumerRequest {
-  const bytesMax = request.maxMessageBytes || messageBytes.usual;
-  if (bytesMax < messageBytes.min || bytesMax > messageBytes.max) {
-    const message = `max_message_bytes is ${bytesMax}; allowed: ${messageBytes.min} to ${messageBytes.max}`;
-    throw new ChangesError('CHANGES_BAD_REQUEST', message);
-  }
-  return {
-    cursor: request.after,
-    wantsCopy: request.copy,
-    tables: request.tables,
-    name: request.name,
-    endsWhenCaughtUp: request.endWhenCaughtUp,
-    eventBytesMax: bytesMax - cursorBytesMax,
-    isGrouped: request.groupRows,
-  };
 }
 
 /**

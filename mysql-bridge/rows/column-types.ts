@@ -35,13 +35,16 @@ export interface MappedColumn {
   readonly valueBytes: number;
   /** The length in front of a value takes this many bytes; 0 if the value has a fixed size. */
   readonly lengthBytes: number;
-  /** Digits of a DECIMAL; bytes of a CHAR or BINARY. */
+  /** Digits of a DECIMAL; bytes of a CHAR or BINARY; bits of a BIT. */
   readonly precision: number;
   /** Digits after the point, or after the second. */
   readonly scale: number;
+  readonly isNullable: boolean;
   // The server writes the rest only with `binlog_row_metadata=FULL`.
   name: string | null;
   isUnsigned: boolean;
+  /** Whether a spatial column is declared as POINT. */
+  isPoint: boolean;
   collation: number;
   /** The members of an ENUM or SET, in the column's character set. */
   members: readonly Buffer[];

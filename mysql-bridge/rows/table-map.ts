@@ -1,6 +1,7 @@
 import { ByteReader, BytesError } from '../../base/bytes.ts';
 import { BinlogType, type MappedColumn } from './column-types.ts';
 import { decimalBytes } from './numbers.ts';
+import { isBitSet } from './rows-event.ts';
 import { fractionBytes } from './times.ts';
 
 // Reads the event that describes a table before its rows. The layout is that of Table_map_event in
@@ -10,7 +11,7 @@ export interface TableMap {
   readonly schema: string;
   readonly name: string;
   readonly columns: readonly MappedColumn[];
-  /** The columns of the primary key, in the order of the table. */
+  /** The columns of the primary key, in the order of the key. */
   readonly key: readonly MappedColumn[];
 }
 
@@ -21,6 +22,7 @@ const Field = {
   names: 4,
   setMembers: 5,
   enumMembers: 6,
+  spatialTypes: 7,
   key: 8,
   keyWithPrefixes: 9,
   defaultMemberCollation: 10,
@@ -60,6 +62,7 @@ const textTypes: readonly number[] = [
   BinlogType.vector,
 ];
 const memberTypes: readonly number[] = [BinlogType.enum, BinlogType.set];
+const pointType = 1;
 
 /** `body` is the event without its header and checksum. The result keeps views on it. */
 export function parseTableMap(body: Buffer): TableMap {
@@ -70,8 +73,8 @@ export function parseTableMap(body: Buffer): TableMap {
   reader.u8();
   const types = reader.lengthEncodedBytes();
   const sizes = new ByteReader(reader.lengthEncodedBytes());
-  const columns = Array.from(types, (type) => columnOf(type, sizes));
-  reader.bytes(Math.ceil(columns.length / 8));
+  const nullable = Buffer.from(reader.bytes(Math.ceil(types.length / 8)));
+  const columns = Array.from(types, (type, at) => columnOf(type, sizes, isBitSet(nullable, 0, at)));
   let key: readonly MappedColumn[] = [];
   while (reader.left > 0) {
     const field = reader.u8();
@@ -79,21 +82,23 @@ export function parseTableMap(body: Buffer): TableMap {
     if (field === Field.key || field === Field.keyWithPrefixes) {
       const stride = field === Field.key ? 1 : 2;
       const indexes = numbersOf(value).filter((_, at) => at % stride === 0);
-      key = columns.filter((_, index) => indexes.includes(index));
+      key = indexes.flatMap((index) => columns[index] ?? []);
     } else describe(columns, field, value);
   }
   return { schema, name, columns, key };
 }
 
-function columnOf(type: number, sizes: ByteReader): MappedColumn {
+function columnOf(type: number, sizes: ByteReader, isNullable: boolean): MappedColumn {
   return {
     type,
     valueBytes: 0,
     lengthBytes: 0,
     precision: 0,
     scale: 0,
+    isNullable,
     name: null,
     isUnsigned: false,
+    isPoint: false,
     collation: 0,
     members: [],
     ...storageOf(type, sizes),
@@ -112,8 +117,10 @@ function storageOf(type: number, sizes: ByteReader): Partial<MappedColumn> {
     case BinlogType.float:
     case BinlogType.double:
       return { valueBytes: sizes.u8() };
-    case BinlogType.bit:
-      return { valueBytes: Math.ceil(sizes.u8() / 8) + sizes.u8() };
+    case BinlogType.bit: {
+      const precision = sizes.u8() + 8 * sizes.u8();
+      return { precision, valueBytes: Math.ceil(precision / 8) };
+    }
     case BinlogType.decimal: {
       const shape = { precision: sizes.u8(), scale: sizes.u8() };
       return { ...shape, valueBytes: decimalBytes(shape) };
@@ -164,6 +171,10 @@ function describe(columns: readonly MappedColumn[], field: number, value: ByteRe
       break;
     case Field.names:
       for (const column of columns) column.name = bytesOf(value).toString();
+      break;
+    case Field.spatialTypes:
+      for (const column of of([BinlogType.geometry]))
+        column.isPoint = numberOf(value) === pointType;
       break;
     case Field.setMembers:
       setMembers(of([BinlogType.set]), value);

@@ -2,6 +2,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Client, type ClientReadableStream, credentials, Metadata } from '@grpc/grpc-js';
 import type { MethodDefinition, ServiceDefinition } from '@grpc/proto-loader';
+import type { ChangeRecord } from '../../changes/debezium/record-lines.ts';
 import {
   changesService,
   clusterService,
@@ -15,6 +16,11 @@ import type { ChangeEvent } from './change-event.ts';
 export interface GrpcBatch {
   readonly events: readonly ChangeEvent[];
   readonly cursor: string;
+  readonly warnings: readonly string[];
+}
+
+export interface GrpcRecords extends Omit<GrpcBatch, 'events'> {
+  readonly records: readonly ChangeRecord[];
 }
 
 const contract = loadContract();
@@ -37,12 +43,16 @@ export class GrpcClient implements Disposable {
   }
 
   async *follow(request: Partial<FollowRequest>): AsyncGenerator<GrpcBatch> {
-    const batches = this.#stream<Record<keyof GrpcBatch, string>>(
+    const batches = this.#stream<Omit<GrpcBatch, 'events'> & { readonly events: string }>(
       changesService,
       'Follow',
       request,
     );
-    for await (const { events, cursor } of batches) yield { events: JSON.parse(events), cursor };
+    for await (const batch of batches) yield { ...batch, events: JSON.parse(batch.events) };
+  }
+
+  followDebezium(request: Partial<FollowRequest>): AsyncIterableIterator<GrpcRecords> {
+    return this.#stream(changesService, 'FollowDebezium', request);
   }
 
   watch(): AsyncIterableIterator<Topology> {

@@ -103,9 +103,5 @@ test('only the files that clean their output can write to standard output or err
     const code = readFileSync(root + path, 'utf8');
     return waysToTheTerminal.some((way) => way.test(code));
   });
-  expect(writers.sort()).toEqual([
-    'cli/changes-command.ts',
-    'cli/standard-streams.ts',
-    'tools/node-process/pino-logger.ts',
-  ]);
+  expect(writers.sort()).toEqual(['cli/standard-streams.ts', 'tools/node-process/pino-logger.ts']);
 });

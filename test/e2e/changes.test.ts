@@ -144,6 +144,46 @@ test('the command reads over verified TLS as the account binlog, and says what i
   expect(rows).toEqual([{ value: 'FULL' }]);
 });
 
+test("the command and gRPC give the same records in Debezium's format, and the same warning", async () => {
+  await runAsApp(cluster, [
+    'CREATE TABLE IF NOT EXISTS shop.flags (a INT, b INT, flag BIT(1), PRIMARY KEY (b, a))',
+    'REPLACE INTO shop.flags VALUES (1, 2, 1)',
+  ]);
+  const args = [
+    '--format',
+    'debezium',
+    '--with-keys',
+    '--exit',
+    '--admin',
+    `${cluster.node('n1').adminPort}`,
+  ];
+  using copier = RunningProgram.changes(['shop.flags', '--copy', ...args]);
+  expect(await copier.ended).toBe(0);
+  const [key, copied = ''] = copier.lines.join().split('\t');
+  const { after: row, cursor: after = '' } = parseEvent(copied);
+  expect([key, row]).toEqual(['{"b":2,"a":1}', { a: 1, b: 2, flag: true }]);
+
+  await runAsApp(cluster, ['DELETE FROM shop.flags', 'TRUNCATE shop.flags']);
+  const request = { tables: ['shop.flags', 'shop.nothing'], after, endWhenCaughtUp: true };
+  using command = RunningProgram.changes([...request.tables, '--after', after, ...args]);
+  expect(await command.ended).toBe(1);
+  expect(command.errors).toMatch(
+    /Warning: there is no table or schema shop.nothing .*CHANGES_ROWS_REMOVED/s,
+  );
+  using client = new GrpcClient(cluster.directory, grpcPortOf('n1'));
+  const batches = await Array.fromAsync(client.followDebezium({ ...request, keepGoing: true }));
+  const records = batches.flatMap((batch) => batch.records);
+  expect(records).toMatchObject([
+    { table: 'shop.flags', key },
+    { key, value: '' },
+  ]);
+  expect(records.map((record) => `${record.key}\t${record.value}`)).toEqual(command.lines);
+  const refusal = await refusalOf(Array.fromAsync(client.followDebezium(request)));
+  expect(refusal).toEqual([status.FAILED_PRECONDITION, 'CHANGES_ROWS_REMOVED']);
+  for (const [first] of [batches, await Array.fromAsync(client.follow(request))])
+    expect(first?.warnings).toEqual(['there is no table or schema shop.nothing at present']);
+});
+
 test('gRPC refuses with a status and a code, and shows details only to the administrator', async () => {
   const port = grpcPortOf((await cluster.leader()).node);
   using client = new GrpcClient(cluster.directory, port);
@@ -160,6 +200,7 @@ test('gRPC refuses with a status and a code, and shows details only to the admin
     { tables: ['shop.missing'], copy: true },
     { name: "it's" },
     { maxMessageBytes: 5 },
+    { withSchema: true },
   ];
   for (const request of requests) {
     const refusal = await refusalOf(client.follow(request).next());

@@ -3,13 +3,13 @@ import { type AddressInfo, connect, createServer } from 'node:net';
 import fc from 'fast-check';
 import type { RowDataPacket } from 'mysql2/promise';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { SystemClock } from '../../base/clock.ts';
 import type { ChangeBatch } from '../../changes/batcher.ts';
-import { type ConsumerRequest, streamChanges } from '../../changes/change-stream.ts';
+import type { ConsumerRequest } from '../../changes/change-stream.ts';
 import { textReaderOf } from '../../mysql-bridge/charsets/character-sets.ts';
 import { type ChangeEvent, type EventRow, parseEvent } from '../changes/change-event.ts';
 import { type ColumnKind, columnKinds } from '../changes/column-arbitraries.ts';
 import { startPlainPrimary } from '../changes/plain-primary.ts';
+import { plainStream, portsOf } from '../changes/plain-stream.ts';
 import { characterSetsOf, charactersOf } from '../changes/server-characters.ts';
 import '../support/property-seed.ts';
 
@@ -94,7 +94,7 @@ test('generated, invisible and key columns are the same in events and in the cop
   expect(events.slice(0, 3)).toEqual([
     ['generated_key', ['my_row_id'], { my_row_id: '1', a: 1 }],
     ['no_key', [], { a: 1, b: 2, c: 3, d: 4, j: '[5]' }],
-    ['prefix_key', ['a', 'b'], { a: 1, b: 'text' }],
+    ['prefix_key', ['b', 'a'], { a: 1, b: 'text' }],
   ]);
   expect((await eventsOf({ wantsCopy: true, tables: ['kinds'] })).map(shapeOf)).toEqual(events);
 });
@@ -142,6 +142,49 @@ test('DDL comes as events, and account statements and the schema mysql never do'
     ...ofCrm,
     'DROP DATABASE crm.null',
   ]);
+});
+
+test.each([
+  'PRIMARY KEY (b, a), UNIQUE (a, b)',
+  'KEY (a), UNIQUE (c), UNIQUE z (b, a), UNIQUE y (a, b)',
+])('the key has the order of its definition: %s', async (keys) => {
+  await run(
+    `DROP TABLE IF EXISTS t; CREATE TABLE t (a INT NOT NULL, b INT NOT NULL, c INT, ${keys})`,
+  );
+  const cursor = await now();
+  await run('INSERT INTO t VALUES (1, 2, 3)');
+  for (const request of [{ cursor }, { wantsCopy: true, tables: ['shop.t'] }])
+    expect(await eventsOf(request)).toMatchObject([{ source: { key: ['b', 'a'] } }]);
+});
+
+test.each(['utf8mb4', 'latin1'])('a consumer can run the DDL of its table (%s)', async (set) => {
+  const cursor = await now();
+  await run(`SET character_set_client = ${set}`);
+  await run(`CREATE TABLE other (tä INT); CREATE TABLE tä SELECT 1 AS a; DROP TABLE other, tä;
+    CREATE TABLE tä (a INT) PARTITION BY HASH (a) SELECT 1 AS a; DROP TABLE tä; SET NAMES utf8mb4`);
+  const events = await eventsOf({ cursor, tables: ['shop.tä'] });
+  const statements = events.flatMap(({ ddl }) => ddl ?? []);
+  expect(statements).toHaveLength(4);
+  expect(statements.join()).not.toMatch(/other|START TRANSACTION/);
+  for (const ddl of statements) await run(ddl);
+});
+
+test('a name that stands for no table gives a warning, and a silent primary stops no stream', async () => {
+  await run('CREATE TABLE named (a INT); CREATE VIEW viewed AS SELECT 1');
+  const warningsOf = async (tables: string[], primary = portsOf(mysql)): Promise<string> => {
+    const batches = await Array.fromAsync(plainStream(mysql, { tables }, { primary }));
+    return batches.flatMap(({ warnings = [] }) => warnings).join();
+  };
+  expect(await warningsOf(['shop', 'shop.named'])).toBe('');
+  expect(await warningsOf(['shop.named', 'shop.Named', 'shop.viewed', "it's"])).toBe(
+    "there is no table or schema shop.Named, shop.viewed, it's at present",
+  );
+  expect(await warningsOf(['shop.n*'])).toContain('shop.n* at present. Wildcards are not');
+
+  await using silent = createServer((client) => client.on('error', () => undefined).resume());
+  await once(silent.listen(0, '127.0.0.1'), 'listening');
+  const silentPorts = portsOf(mysql, (silent.address() as AddressInfo).port);
+  expect(await warningsOf(['shop.named'], silentPorts)).toContain('shop.named was not checked');
 });
 
 test('a change has the same number whichever tables are chosen, and rolled-back rows have none', async () => {
@@ -342,23 +385,5 @@ function batchesOf(
   request: Partial<ConsumerRequest>,
   port = mysql.server.port,
 ): Promise<ChangeBatch[]> {
-  // A stream pauses only after it has tried all nodes.
-  const nodes = Array.from(
-    { length: 5 },
-    () => ({ kind: 'tcp', host: '127.0.0.1', port }) as const,
-  );
-  const ports = { account: mysql.account, endpoints: () => Promise.resolve(nodes) };
-  const usual = { cursor: '', wantsCopy: false, tables: [], name: '', endsWhenCaughtUp: true };
-  return Array.fromAsync(
-    streamChanges(
-      { ...usual, eventBytesMax: 2 ** 30, isGrouped: false, ...request },
-      {
-        binlog: ports,
-        primary: ports,
-        clock: new SystemClock(),
-        signal: new AbortController().signal,
-        isPatient: false,
-      },
-    ),
-  );
+  return Array.fromAsync(plainStream(mysql, request, { binlog: portsOf(mysql, port) }));
 }

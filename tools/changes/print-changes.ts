@@ -2,6 +2,7 @@ import { addAbortListener } from 'node:events';
 import type { Writable } from 'node:stream';
 import { after, type Clock } from '../../base/clock.ts';
 import { codeOf, messageOf } from '../../base/errors.ts';
+import { visibleLine } from '../../base/visible-text.ts';
 import type { ChangeBatch } from '../../changes/batcher.ts';
 import { type ConsumerRequest, streamChanges } from '../../changes/change-stream.ts';
 import { ChangesError } from '../../changes/errors.ts';
@@ -60,7 +61,8 @@ async function printBatches(
   const { notices } = shell;
   let printed: string | null = null;
   try {
-    for await (const { lines, cursor } of batches) {
+    for await (const { lines, cursor, warnings = [] } of batches) {
+      for (const warning of warnings) notices.line(`Warning: ${visibleLine(warning)}`);
       if (lines.length > 0) await write(lines, shell);
       if (cursor === null) continue;
       if (printed === null) notices.line(`Following the changes after ${cursor}`);
