@@ -1,5 +1,7 @@
 import type { Clock } from '../base/clock.ts';
 import { OperationalError } from '../base/errors.ts';
+import type { TransferReport } from '../cluster/local-member.ts';
+import type { MovedSessions } from '../cluster/moved-sessions.ts';
 import { summarize } from '../cluster/status/cluster-summary.ts';
 import { type AdminAddress, fetchCluster } from '../tools/client/admin-client.ts';
 import { requestTransfer } from '../tools/client/request-transfer.ts';
@@ -43,18 +45,12 @@ export async function runTransfer(
   admin: AdminAddress,
   target: string | null,
   terminal: Terminal,
+  options: { readonly json?: boolean } = {},
 ): Promise<void> {
   const report = await requestTransfer(admin, target);
-  if (report.outcome === 'handed-over' && report.isServing === false) {
-    terminal.line(`${report.from} gave up leadership; ${report.reason}`);
-    return;
-  }
-  if (report.outcome === 'handed-over') {
-    terminal.line(
-      `${report.from} handed over to ${report.to ?? 'a follower'} in ${Math.round(report.durationMs)} ms`,
-    );
-    return;
-  }
+  if (options.json === true) terminal.line(JSON.stringify(report, null, 2));
+  else if (report.outcome === 'handed-over') terminal.line(renderHandOver(report));
+  if (report.outcome === 'handed-over') return;
   const what =
     report.outcome === 'unknown'
       ? 'whether leadership was handed over is unknown'
@@ -62,4 +58,26 @@ export async function runTransfer(
   throw new OperationalError('ADMIN_TRANSFER_FAILED', `${what}: ${report.reason}`, {
     retryable: report.outcome === 'aborted',
   });
+}
+
+export function renderHandOver(report: TransferReport): string {
+  const { from, to, durationMs, sessions } = report;
+  if (report.isServing === false) return `${from} gave up leadership; ${report.reason}`;
+  return [
+    `${from} handed over to ${to ?? 'a follower'} in ${Math.round(durationMs)} ms`,
+    ...(sessions === undefined ? [] : sessionLines(sessions)),
+  ].join('\n');
+}
+
+function sessionLines({ moved, ended, moving, uncountedNodes }: MovedSessions): string[] {
+  const lines = [
+    `sessions: ${moved} moved, ${ended} ended${moving > 0 ? `, ${moving} still moving` : ''}`,
+  ];
+  if (ended > 0)
+    lines.push('The logs of the nodes name each ended session under session-not-moved.');
+  for (const node of uncountedNodes)
+    lines.push(
+      `The clients of ${node} are not counted: it does not answer, or runs an earlier version.`,
+    );
+  return lines;
 }

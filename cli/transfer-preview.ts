@@ -4,7 +4,7 @@ import type { AdminAddress } from '../tools/client/admin-client.ts';
 import { duration } from '../tools/text/status-table.ts';
 import { renderTable } from '../tools/text/table.ts';
 import type { Terminal } from '../tools/text/terminal.ts';
-import { fetchSessions, printable, remarkOn } from './sessions.ts';
+import { fetchSessions, remarkOn } from './sessions.ts';
 
 const headers = ['id', 'account', 'client', 'in a switchover'];
 /** Work that has run this long is worth naming, because a switchover waits for it. */
@@ -25,7 +25,7 @@ export function renderTransferPreview(
     .filter(({ port }) => port === 'read-write');
   const rows = sessions.flatMap((session) => {
     const remarks = remarksOn(session);
-    const who = [String(session.connectionId), printable(session.user), session.client];
+    const who = [String(session.connectionId), session.user, session.client];
     return remarks.length === 0 ? [] : [[...who, remarks.join('; ')]];
   });
   const moving = sessions.filter(({ endsBecause }) => endsBecause === null).length;

@@ -4,6 +4,7 @@ import type { RequireTlsReport } from '../raft/index.ts';
 import type { NodeDrain } from './drain.ts';
 import type { FormatSwitch } from './format-switch.ts';
 import type { MemberReport, MemberRequest } from './member-change.ts';
+import type { MovedSessions } from './moved-sessions.ts';
 import type { LatencyReport } from './status/latency-report.ts';
 import type { NodeStatus } from './status/node-status.ts';
 import type { StatementRequest, SuspectStatement } from './status/statement-news.ts';
@@ -21,6 +22,8 @@ export interface TransferReport {
    * Set after `handed-over`: whether `to` accepts writes. If not, `reason` says what is pending.
    */
   readonly isServing?: boolean;
+  /** Set if `isServing`, unless the former leader runs version 0.2.0 or earlier. */
+  readonly sessions?: MovedSessions;
 }
 
 /** How a request to take a snapshot ended. */

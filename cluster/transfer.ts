@@ -1,8 +1,9 @@
 import type { Clock } from '../base/clock.ts';
 import { scaledDeadline } from '../base/deadline.ts';
 import type { LocalMember, TransferReport } from './local-member.ts';
+import { awaitMoves } from './moved-sessions.ts';
 import type { Peers } from './peers.ts';
-import { type NodeStatus, reachedOf } from './status/node-status.ts';
+import { type ClusterStatus, type NodeStatus, reachedOf } from './status/node-status.ts';
 import { chooseSuccessor, type Successor } from './status/successor.ts';
 
 const pollMs = 50;
@@ -23,7 +24,7 @@ export interface TransferOptions {
 
 /**
  * Transfers leadership from this node to one that can serve soon, and reports when that node
- * accepts writes. Clients are not paused until a successor has been found.
+ * accepts writes and the sessions have moved. Clients are not paused until a successor is found.
  */
 export async function transferLeadership(
   target: string | null,
@@ -33,7 +34,7 @@ export async function transferLeadership(
   const { raft } = local.status();
   // A node that does not lead refuses, and gives its own reason.
   if (raft.role !== 'leader') return await local.transfer(target);
-  const successor = await awaitSuccessor(target, options);
+  const { successor, nodes } = await awaitSuccessor(target, options);
   if (successor.kind === 'none') {
     const { reason } = successor;
     return { outcome: 'refused', reason, from: self, to: target, durationMs: 0 };
@@ -46,7 +47,10 @@ export async function transferLeadership(
   if (serving.kind === 'nobody') {
     return { ...report, durationMs, isServing: false, reason: serving.reason };
   }
-  if (serving.id !== self) return { ...report, durationMs, isServing: true, to: serving.id };
+  if (serving.id !== self) {
+    const sessions = await awaitMoves(nodes, options);
+    return { ...report, durationMs, isServing: true, to: serving.id, sessions };
+  }
   const reason = `${report.to ?? 'the other node'} gave leadership back before it could serve`;
   return { ...report, durationMs, outcome: 'aborted', reason };
 }
@@ -54,7 +58,7 @@ export async function transferLeadership(
 async function awaitSuccessor(
   target: string | null,
   { self, clock, local, peers }: TransferOptions,
-): Promise<Successor> {
+): Promise<{ readonly successor: Successor; readonly nodes: ClusterStatus['nodes'] }> {
   let { nodes } = await peers.status();
   if (reachedOf({ nodes }).some(({ verification }) => verification?.unverifiedStatements)) {
     await local.verifyNow?.(verifyWaitMs);
@@ -63,7 +67,7 @@ async function awaitSuccessor(
   const untilMs = clock.monotonicMs() + readyWaitMs;
   for (;;) {
     const successor = chooseSuccessor(nodes, { self, target, takeOverMsMax });
-    if (successor.kind === 'ready' || clock.monotonicMs() >= untilMs) return successor;
+    if (successor.kind === 'ready' || clock.monotonicMs() >= untilMs) return { successor, nodes };
     await clock.delay(pollMs);
     ({ nodes } = await peers.status());
   }

@@ -15,6 +15,7 @@ export type {
   BlockingSession,
   HoldOutcome,
   ListedSession,
+  MoveCounts,
   Proxy,
   ProxyCounts,
   ProxyHost,

@@ -6,6 +6,7 @@ import { AdmissionService } from './admission-service.ts';
 import { claimPorts } from './claim-ports.ts';
 import { CommitRounds } from './commit-rounds.ts';
 import type { Suspect } from './core/suspects.ts';
+import { HoldingsService } from './holdings-service.ts';
 import { LeadershipRounds } from './leadership-rounds.ts';
 import { awaitLongWork } from './long-work.ts';
 import { type PortName, type ProxyCertificates, type ProxyOptions, portNames } from './options.ts';
@@ -20,7 +21,7 @@ import {
   type SessionList,
 } from './proxy-api.ts';
 import { SessionDrain } from './session-drain.ts';
-import { SessionLists, withHoldings } from './session-lists.ts';
+import { SessionLists } from './session-lists.ts';
 import { SharedGate } from './shared-gate.ts';
 import { SharedMovedIds } from './shared-moved-ids.ts';
 import { SharedTimings } from './shared-timings.ts';
@@ -61,6 +62,7 @@ export class NodeProxy implements ProxyContract {
   readonly drain: SessionDrain;
   readonly #rounds: LeadershipRounds;
   readonly #hold: StatementHold;
+  readonly #holdings: HoldingsService;
   readonly #lists: SessionLists;
   readonly #services: MainServices;
   readonly #admission: AdmissionService | null;
@@ -88,6 +90,7 @@ export class NodeProxy implements ProxyContract {
       logger: options.logger,
       onConfirmed: () => this.#tellWaitingWorkers(),
     });
+    this.#holdings = new HoldingsService(options.readHoldings);
     const accounts = new AccountLookups(options);
     this.#services = {
       lookUpUser: async (user) => {
@@ -96,7 +99,8 @@ export class NodeProxy implements ProxyContract {
         return lookup;
       },
       rememberPassword: async ({ user, password }) => accounts.remember(user, password),
-      holdings: async () => (await options.readHoldings?.().catch(() => null)) ?? null,
+      survey: () => this.#holdings.survey(),
+      holdings: (connectionId) => this.#holdings.session(connectionId),
       findCommit: async (question) => (await options.findCommit?.(question)) ?? 'unknown',
       readSettings: async () => await this.#admission?.readSettings(),
       killQuery: async (connectionId) => await this.#admission?.killQuery(connectionId),
@@ -278,6 +282,7 @@ export class NodeProxy implements ProxyContract {
     const sessions = waitsFirst ? await awaitLongWork(() => this.#listSessions(), wait) : [];
     if (sessions.length > 0 || epoch !== this.#gate.epoch('gate'))
       return { kind: 'blocked', sessions };
+    this.#holdings.prepare();
     // Without workers there is nothing to wait for, and nobody who could say so.
     return this.#pool === null ? { kind: 'quiet' } : await this.#hold.begin(deadlineMs);
   }
@@ -290,9 +295,7 @@ export class NodeProxy implements ProxyContract {
 
   /** Lists the sessions of clients on this node's server. */
   async sessions(): Promise<SessionList> {
-    const list = await this.#listSessions();
-    const mayMove = list.sessions.some(({ endsBecause }) => endsBecause === null);
-    return mayMove ? withHoldings(list, await this.#services.holdings(null)) : list;
+    return await this.#holdings.addObstacles(await this.#listSessions());
   }
 
   async #listSessions(): Promise<SessionList> {
@@ -312,6 +315,7 @@ export class NodeProxy implements ProxyContract {
       readOnlySessions: gate.sessions('readOnly') + gate.sessions('forwardReadOnly'),
       refusedSessions: gate.refusedSessions,
       heldResponses: gate.heldResponses,
+      moves: gate.moves,
     };
   }
 

@@ -108,6 +108,8 @@ export interface ListedSession {
    * Why a switchover would end this read-write session; null if it would move. Absent before 0.2.0.
    */
   readonly endsBecause?: string | null;
+  /** How many statements its driver has prepared on the primary. Absent up to 0.2.0. */
+  readonly preparedStatements?: number;
 }
 
 export interface SessionList {
@@ -128,11 +130,21 @@ export type HoldOutcome =
   | { readonly kind: 'quiet' }
   | { readonly kind: 'blocked'; readonly sessions: readonly BlockingSession[] };
 
+/** What switchovers have done to sessions. Each session counts on only one node. */
+export interface MoveCounts {
+  readonly moved: number;
+  readonly ended: number;
+  /** The sessions that are on their way now. */
+  readonly moving: number;
+}
+
 export interface ProxyCounts {
   readonly readWriteSessions: number;
   readonly readOnlySessions: number;
   readonly refusedSessions: number;
   readonly heldResponses: number;
+  /** Since the node started. */
+  readonly moves: MoveCounts;
 }
 
 /** An account of the server that has the key `binraft` in its attributes. */

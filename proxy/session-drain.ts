@@ -5,7 +5,10 @@ import type { SharedGate } from './shared-gate.ts';
 import type { ToWorker } from './worker/worker-messages.ts';
 
 const pollMs = 20;
-const leavingMs = scaledDeadline(5000);
+/** Forwarded sessions are waited for until none has left for this long. */
+const stalledMs = scaledDeadline(5000);
+/** It leaves time to stop MySQL within the minute that the systemd unit allows. */
+const leavingMsMax = scaledDeadline(40_000);
 /** After the deadline, the sessions that are left get this long to be told that they end. */
 export const drainTailMs: number = drainIdleMs + 1000;
 
@@ -37,7 +40,8 @@ export class SessionDrain {
 
   /**
    * Settles when no session is left, `drainTailMs` after the deadline, or when `signal` aborts. The
-   * ports stay closed until `resume`, and commands that still run end their sessions later.
+   * ports stay closed until `resume`, and commands that still run end their sessions later. Soon
+   * after a switchover it also waits for the sessions of other nodes that have not left yet.
    */
   async run(deadlineMs: number, signal: AbortSignal): Promise<void> {
     const { clock, postAll } = this.#options;
@@ -52,8 +56,9 @@ export class SessionDrain {
       postAll({ kind: 'drain', stage });
       while (this.count > 0 && !signal.aborted && clock.monotonicMs() - begunMs < untilMs)
         await clock.delay(pollMs);
-      if (this.count === 0) return;
+      if (this.count === 0) break;
     }
+    if (this.#options.gate.moves.moving > 0 && !signal.aborted) await this.awaitForwarded();
   }
 
   /**
@@ -62,9 +67,16 @@ export class SessionDrain {
    */
   async awaitForwarded(): Promise<void> {
     const { clock, gate } = this.#options;
-    const untilMs = clock.monotonicMs() + leavingMs;
-    while (gate.sessions('forwardReadWrite') > 0 && clock.monotonicMs() < untilMs)
+    const endMs = clock.monotonicMs() + leavingMsMax;
+    let leftBefore = Number.POSITIVE_INFINITY;
+    let untilMs = endMs;
+    while (gate.sessions('forwardReadWrite') > 0 && clock.monotonicMs() < untilMs) {
+      // This node's own sessions stand in the same queue.
+      const left = gate.sessions('forwardReadWrite') + gate.moves.moving;
+      if (left !== leftBefore) untilMs = Math.min(clock.monotonicMs() + stalledMs, endMs);
+      leftBefore = left;
       await clock.delay(pollMs);
+    }
   }
 
   /** Opens the ports again. Abort the signal of `run` first. */

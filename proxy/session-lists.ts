@@ -1,5 +1,3 @@
-import type { ServerHoldings } from '../mysql-bridge/protocol/holdings.ts';
-import { holdingsObstacle } from './core/move/session-state.ts';
 import type { ListedSession, SessionList } from './proxy-api.ts';
 
 /** As many as one can look through; more are only counted. */
@@ -52,14 +50,4 @@ export class SessionLists {
       total: question.total,
     });
   }
-}
-
-/** Adds the obstacles to a move that only the server knows of. */
-export function withHoldings(list: SessionList, holdings: ServerHoldings | null): SessionList {
-  const sessions = list.sessions.map((session) =>
-    session.endsBecause === null
-      ? { ...session, endsBecause: holdingsObstacle(holdings?.sessions.get(session.connectionId)) }
-      : session,
-  );
-  return { ...list, sessions };
 }

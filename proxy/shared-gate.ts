@@ -1,6 +1,7 @@
 import { assert } from '../base/assert.ts';
 import { type Hold, holds } from './core/session-types.ts';
 import { type PortName, portNames } from './options.ts';
+import type { MoveCounts } from './proxy-api.ts';
 
 /**
  * The memory that the main thread and the workers share, and all that is done with it.
@@ -33,9 +34,13 @@ const Cell = {
   isWakePosted: 3,
   refusedSessions: 4,
   heldResponses: 5,
+  /** The three `MoveCounts`. */
+  moved: 6,
+  ended: 7,
+  moving: 8,
   /** One for each port. */
-  sessions: 6,
-  firstWorker: 6 + portNames.length,
+  sessions: 9,
+  firstWorker: 9 + portNames.length,
 } as const;
 
 const roundsOffset = 64;
@@ -242,6 +247,15 @@ export class SharedGate {
 
   get refusedSessions(): number {
     return Atomics.load(this.#cells, Cell.refusedSessions);
+  }
+
+  countMove(count: keyof MoveCounts, change: 1 | -1 = 1): void {
+    Atomics.add(this.#cells, Cell[count], change);
+  }
+
+  get moves(): MoveCounts {
+    const read = (count: keyof MoveCounts): number => Atomics.load(this.#cells, Cell[count]);
+    return { moving: read('moving'), moved: read('moved'), ended: read('ended') };
   }
 
   countHeld(change: 1 | -1): void {

@@ -2,7 +2,7 @@ import type { CheckSummary } from '../../mysql-bridge/compare/check-report.ts';
 import type { RepairStatus } from '../../mysql-bridge/repair/core/repair-types.ts';
 import type { SnapshotStatus } from '../../mysql-bridge/snapshot/core/snapshot-status.ts';
 import type { VerificationStatus } from '../../mysql-bridge/verify/verification-status.ts';
-import type { AccountStatus } from '../../proxy/index.ts';
+import type { AccountStatus, MoveCounts } from '../../proxy/index.ts';
 import type { RaftStatus } from '../../raft/raft-api.ts';
 import type { WatchedBackup } from './backup-report.ts';
 import type { NodeFiles } from './node-files.ts';
@@ -28,6 +28,8 @@ export interface NodeStatus {
     readonly readOnlySessions: number;
     readonly refusedSessions: number;
     readonly heldResponses: number;
+    /** Since the node started. Absent up to version 0.2.0. */
+    readonly moves?: MoveCounts;
     /** Whether this node's primary may send responses to clients. */
     readonly isGateOpen: boolean;
   };

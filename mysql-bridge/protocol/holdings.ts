@@ -1,16 +1,29 @@
 /** What a session holds on the server that it cannot see by itself without privileges. */
 export interface SessionHoldings {
-  /** The names of its user variables. */
-  readonly variables: readonly string[];
-  /** It has created a temporary table at some time. */
+  /** The number of its user variables. */
+  readonly variables: number;
+  /**
+   * The entries in its lists of prepared statements: one for each statement of a driver, two for
+   * each made by PREPARE, and one for each of the two lists that has ever been long.
+   */
+  readonly statementEntries: number;
   readonly hasTemporaryTables: boolean;
-  /** `lasting`: a user lock, LOCK TABLES or HANDLER. `some`: perhaps only a transaction's locks. */
-  readonly locks: 'none' | 'some' | 'lasting';
+  /** It has a table open with HANDLER, even if MySQL has taken the lock away for a while. */
+  readonly hasHandlers: boolean;
+  readonly hasResourceGroup: boolean;
+  /** Its open transaction, such as `READ COMMITTED` and `READ ONLY`; null if it has none. */
+  readonly transaction: { readonly isolation: string; readonly access: string } | null;
 }
 
-export interface ServerHoldings {
-  /** By connection id. A session that the server does not report on is missing. */
-  readonly sessions: ReadonlyMap<number, SessionHoldings>;
-  /** Each variable that sessions have, with the value that a new session gets. */
+/** `lasting`: a user lock, LOCK TABLES or HANDLER. `some`: perhaps only a transaction's locks. */
+export type HeldLocks = 'some' | 'lasting';
+
+/** What is the same for all sessions of a server. */
+export interface SessionEnvironment {
+  /** Each system variable that sessions have, with the value that a new session gets. */
   readonly defaults: ReadonlyMap<string, string>;
+  /** The user variables that stored programs and `init_connect` name. */
+  readonly programVariables: readonly string[];
+  /** The routines, views and tables with triggers that may ask about the previous statement. */
+  readonly backwardPrograms: readonly string[];
 }

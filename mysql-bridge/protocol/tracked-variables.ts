@@ -1,8 +1,8 @@
 /**
  * The session variables whose changes a node's server reports in its OK packets. The first five are
  * MySQL's default. The proxy needs the others to read SQL as the server does, to know the isolation
- * level, and to notice the settings of `proxy/core/guard/session-settings.ts` however they were
- * changed.
+ * level and whether a session can move, and to notice the settings of
+ * `proxy/core/guard/session-settings.ts` however they were changed.
  */
 export const trackedVariables: readonly string[] = [
   'time_zone',
@@ -10,6 +10,9 @@ export const trackedVariables: readonly string[] = [
   'character_set_client',
   'character_set_results',
   'character_set_connection',
+  'collation_connection',
+  'rand_seed1',
+  'rand_seed2',
   'sql_mode',
   'transaction_isolation',
   'default_week_format',

@@ -6,13 +6,13 @@ import type { Raft } from '../../raft/raft-api.ts';
 import type { Gtid } from '../binlog/gtid.ts';
 import type { GtidSet } from '../binlog/gtid-set.ts';
 import type { BinlogPosition } from '../binlog/position.ts';
-import type { ServerHoldings } from '../protocol/holdings.ts';
 import type { CopySource } from '../repair/copy-source.ts';
 import type { RepairPeer } from '../repair/core/repair-types.ts';
 import type { RepairRecords } from '../repair/repair-records.ts';
 import type { AccountRow, AttributeRow } from '../server/account-rows.ts';
 import type { AppAccount } from '../server/app-account.ts';
 import type { MySqlServer } from '../server/mysql-server.ts';
+import type { ServerHoldings } from '../server/session-holdings.ts';
 import type { ApplierFailure } from './core/applier-errors.ts';
 import type { SessionInTheWay } from './core/reader-holds.ts';
 import type { Bypasses } from './core/server-trust.ts';
@@ -85,7 +85,7 @@ export interface ServerAdmin {
   /** The accounts of these users, and those without a name. */
   readAccounts(users: readonly string[]): Promise<readonly AccountRow[]>;
   /** What the sessions of the server hold. Sessions do not move if this is left out. */
-  readHoldings?(): Promise<ServerHoldings>;
+  readHoldings?(): Promise<ServerHoldings | null>;
   /** See `readOpenAccounts` of `account-rows.ts`. */
   readOpenAccounts(ownUsers: readonly string[]): Promise<readonly AccountRow[]>;
   /** See `password-key.ts`. */

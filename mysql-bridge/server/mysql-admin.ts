@@ -4,7 +4,6 @@ import { scaledDeadline } from '../../base/deadline.ts';
 import { messageOf } from '../../base/errors.ts';
 import type { NewFormats } from '../../base/new-formats.ts';
 import type { BinlogPosition } from '../binlog/position.ts';
-import type { ServerHoldings } from '../protocol/holdings.ts';
 import type { Bypasses, ServerAdmin, SourceAddress } from '../role/bridge-parts.ts';
 import { type ApplierFailure, statementRefused } from '../role/core/applier-errors.ts';
 import type { SessionInTheWay } from '../role/core/reader-holds.ts';
@@ -36,7 +35,7 @@ import {
 import type { CheckedRole } from './required-settings.ts';
 import { roleStatement, schedulerStatement } from './role-settings.ts';
 import { readSemisyncCounters, readSemisyncStatus, readVariables, textOf } from './server-facts.ts';
-import { readHoldings } from './session-holdings.ts';
+import { readHoldings, type ServerHoldings } from './session-holdings.ts';
 import { readSessionsInTheWay } from './sessions-in-the-way.ts';
 import {
   checkBypass,
@@ -70,6 +69,8 @@ const connectTimeoutMs = scaledDeadline(5_000);
 const statementTimeoutMs = scaledDeadline(5_000);
 /** Setting up replication syncs many times, and must succeed on a slow disk too. */
 const followTimeoutMs = scaledDeadline(30_000);
+/** On an overloaded machine, a late answer is better than a session that cannot move. */
+const holdingsTimeoutMs = scaledDeadline(60_000);
 /** Stopping the applier waits for the transaction it is in. */
 const stopTimeoutMs = scaledDeadline(60_000);
 /** Beyond the server's own deadline, for its answer to arrive. */
@@ -95,6 +96,8 @@ export class MySqlAdmin implements ServerAdmin, AsyncDisposable {
   /** For logins and the limits of accounts. Leadership does not depend on it, so it opens late. */
   readonly #accounts: SqlConnection;
   #passwordKey: string | null = null;
+  /** For what the sessions of clients hold, and also opened on demand. */
+  readonly #holdings: SqlConnection;
   /** For fresh reads, and also opened on demand. */
   readonly #readerWaits: SqlConnection;
   /** For `syncToDisk`, which waits for commits. Opened by its first call. */
@@ -117,6 +120,7 @@ export class MySqlAdmin implements ServerAdmin, AsyncDisposable {
     this.#control = connection();
     this.#waits = connection();
     this.#accounts = connection();
+    this.#holdings = connection();
     this.#flushes = connection();
     this.#readerWaits = connection();
   }
@@ -350,10 +354,8 @@ export class MySqlAdmin implements ServerAdmin, AsyncDisposable {
     return await readAccounts(this.#accounts, users, { timeoutMs: statementTimeoutMs });
   }
 
-  async readHoldings(): Promise<ServerHoldings> {
-    return await readHoldings((sql) =>
-      this.#accounts.query(sql, { timeoutMs: statementTimeoutMs }),
-    );
+  async readHoldings(): Promise<ServerHoldings | null> {
+    return await readHoldings((sql) => this.#holdings.query(sql, { timeoutMs: holdingsTimeoutMs }));
   }
 
   async readOpenAccounts(ownUsers: readonly string[]): Promise<readonly AccountRow[]> {
@@ -371,6 +373,7 @@ export class MySqlAdmin implements ServerAdmin, AsyncDisposable {
 
   close(): void {
     this.#accounts.close();
+    this.#holdings.close();
     this.#flushes.close();
     this.#readerWaits.close();
     for (const connection of this.#connections) connection.close();

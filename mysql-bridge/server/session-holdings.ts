@@ -1,53 +1,105 @@
-import type { ServerHoldings, SessionHoldings } from '../protocol/holdings.ts';
+import type { HeldLocks, SessionEnvironment, SessionHoldings } from '../protocol/holdings.ts';
 import { textOf } from './server-facts.ts';
+import { readEnvironment } from './session-environment.ts';
 import type { SqlRow } from './sql-session.ts';
 
-// Temporary tables are all InnoDB, because the other engines are disabled. A server that does not
-// show the locks of this very statement has been told to hide locks, and reports no session.
-const sessionsSql = `
-  SELECT PROCESSLIST_ID AS id, 'session' AS kind, '' AS name
-    FROM performance_schema.threads WHERE TYPE = 'FOREGROUND' AND EXISTS (
-      SELECT 1 FROM performance_schema.metadata_locks WHERE OWNER_THREAD_ID = PS_CURRENT_THREAD_ID())
-  UNION ALL SELECT PROCESSLIST_ID, 'variable', VARIABLE_NAME
-    FROM performance_schema.user_variables_by_thread JOIN performance_schema.threads USING (THREAD_ID)
-  UNION ALL SELECT PROCESSLIST_ID, IF(LOCK_DURATION = 'EXPLICIT'
-      OR LOCK_TYPE IN ('SHARED_READ_ONLY', 'SHARED_NO_READ_WRITE'), 'lasting lock', 'lock'), ''
+// User variables are counted by their allocations, because MySQL's own list of them must never be
+// read: the server crashes if a session has a variable whose name is longer than 64 bytes.
+
+type Query = (sql: string) => Promise<readonly SqlRow[]>;
+
+/** Questions about the sessions of one running server. The maps are by connection id. */
+export interface ServerHoldings {
+  environment(): Promise<SessionEnvironment>;
+  locks(): Promise<ReadonlyMap<number, HeldLocks>>;
+  /** A session that the server does not report on is missing. */
+  sessions(connectionIds: readonly number[]): Promise<ReadonlyMap<number, SessionHoldings>>;
+}
+
+const variableMemory = 'memory/sql/user_var_entry';
+const statementMemory = 'memory/sql/Prepared_statement::infrastructure';
+const handlerMemory = 'memory/sql/THD::handler_tables_hash';
+/** A variable or a handler takes two allocations. Their list takes at most one more. */
+const allocationsPerEntry = 2;
+
+/** The instruments of `performance_schema` that this file needs, besides that of metadata locks. */
+export const holdingsInstruments: readonly string[] = [
+  variableMemory,
+  statementMemory,
+  handlerMemory,
+  'transaction',
+];
+
+/**
+ * Null if the server does not report what sessions hold. That is tried on the session of `query`,
+ * which nobody else may use.
+ */
+export async function readHoldings(query: Query): Promise<ServerHoldings | null> {
+  await query("PREPARE probe FROM 'DO 0'");
+  await query('SET @probe = 1');
+  const [row = {}] = await query('SELECT CONNECTION_ID() AS id');
+  const own = (await readSessions(query, [idOf(row)])).get(idOf(row));
+  const locks = await query(`SELECT 1 FROM performance_schema.metadata_locks
+    WHERE OWNER_THREAD_ID = PS_CURRENT_THREAD_ID()`);
+  if (own?.variables !== 1 || own.statementEntries < 2 || locks.length === 0) return null;
+  return {
+    environment: () => readEnvironment(query),
+    locks: () => readLocks(query),
+    sessions: (connectionIds) => readSessions(query, connectionIds),
+  };
+}
+
+/** Without autocommit, CALL and SHOW VARIABLES leave shared locks that protect no data. */
+async function readLocks(query: Query): Promise<ReadonlyMap<number, HeldLocks>> {
+  const rows = await query(`
+    SELECT PROCESSLIST_ID AS id, IF(MAX(LOCK_DURATION = 'EXPLICIT'
+      OR LOCK_TYPE IN ('SHARED_READ_ONLY', 'SHARED_NO_READ_WRITE')), 'lasting', 'some') AS kind
     FROM performance_schema.metadata_locks
-    JOIN performance_schema.threads ON THREAD_ID = OWNER_THREAD_ID
-  UNION ALL SELECT ID, 'temporary table', ''
-    FROM information_schema.INNODB_SESSION_TEMP_TABLESPACES
-    WHERE PURPOSE = 'USER' AND STATE = 'ACTIVE'`;
+    STRAIGHT_JOIN performance_schema.threads ON THREAD_ID = OWNER_THREAD_ID
+    WHERE LOCK_DURATION = 'EXPLICIT' OR (OBJECT_TYPE NOT IN ('SCHEMA', 'PROCEDURE', 'FUNCTION')
+      AND NOT (OBJECT_SCHEMA <=> 'performance_schema' AND LOCK_TYPE = 'SHARED_READ'))
+    GROUP BY PROCESSLIST_ID`);
+  return new Map(rows.map((row) => [idOf(row), textOf(row, 'kind') as HeldLocks]));
+}
 
-const defaultsSql = `
-  SELECT VARIABLE_NAME AS name, COALESCE(server.VARIABLE_VALUE, own.VARIABLE_VALUE, '') AS value
-  FROM performance_schema.session_variables AS own
-  LEFT JOIN performance_schema.global_variables AS server USING (VARIABLE_NAME)
-  WHERE server.VARIABLE_NAME IS NULL OR VARIABLE_NAME IN (
-    SELECT VARIABLE_NAME FROM performance_schema.variables_by_thread
-    WHERE THREAD_ID = PS_CURRENT_THREAD_ID())`;
+/** Temporary tables are all InnoDB, because the other engines are disabled. */
+async function readSessions(
+  query: Query,
+  connectionIds: readonly number[],
+): Promise<ReadonlyMap<number, SessionHoldings>> {
+  const rows = await query(`
+    SELECT PROCESSLIST_ID AS id, IFNULL(RESOURCE_GROUP, 'USR_default') AS resource_group,
+      IFNULL(ISOLATION_LEVEL, '') AS isolation, ACCESS_MODE AS access,
+      ${allocationsSql(variableMemory)} AS variables,
+      ${allocationsSql(statementMemory)} AS statements,
+      ${allocationsSql(handlerMemory)} AS handlers,
+      PROCESSLIST_ID IN (SELECT ID FROM information_schema.INNODB_SESSION_TEMP_TABLESPACES
+        JOIN information_schema.INNODB_TEMP_TABLE_INFO USING (SPACE)
+        WHERE PURPOSE = 'USER') AS has_temporary
+    FROM performance_schema.threads AS thread FORCE INDEX (PROCESSLIST_ID)
+    LEFT JOIN performance_schema.events_transactions_current AS latest FORCE INDEX (PRIMARY)
+      ON latest.THREAD_ID = thread.THREAD_ID AND latest.STATE = 'ACTIVE'
+    WHERE PROCESSLIST_ID IN (${connectionIds.join(', ')}) AND INSTRUMENTED = 'YES'`);
+  return new Map(rows.map((row) => [idOf(row), holdingsOf(row)]));
+}
 
-export async function readHoldings(
-  query: (sql: string) => Promise<readonly SqlRow[]>,
-): Promise<ServerHoldings> {
-  const byId = Map.groupBy(await query(sessionsSql), (row) => Number(textOf(row, 'id')));
-  const known = [...byId].filter(([, rows]) => has(rows, 'session'));
-  const defaults = await query(defaultsSql);
+function allocationsSql(instrument: string): string {
+  return `(SELECT CURRENT_COUNT_USED FROM performance_schema.memory_summary_by_thread_by_event_name
+    WHERE THREAD_ID = thread.THREAD_ID AND EVENT_NAME = '${instrument}')`;
+}
+
+function holdingsOf(row: SqlRow): SessionHoldings {
+  const isolation = textOf(row, 'isolation');
   return {
-    sessions: new Map(known.map(([id, rows]) => [id, holdingsOf(rows)])),
-    defaults: new Map(defaults.map((row) => [textOf(row, 'name'), textOf(row, 'value')])),
+    variables: Math.floor(Number(row['variables']) / allocationsPerEntry),
+    statementEntries: Number(row['statements']),
+    hasTemporaryTables: Number(row['has_temporary']) !== 0,
+    hasHandlers: Number(row['handlers']) >= allocationsPerEntry,
+    hasResourceGroup: textOf(row, 'resource_group') !== 'USR_default',
+    transaction: isolation === '' ? null : { isolation, access: textOf(row, 'access') },
   };
 }
 
-function holdingsOf(rows: readonly SqlRow[]): SessionHoldings {
-  const variables = rows.filter((row) => textOf(row, 'kind') === 'variable');
-  const someLocks = has(rows, 'lock') ? 'some' : 'none';
-  return {
-    variables: variables.map((row) => textOf(row, 'name')),
-    hasTemporaryTables: has(rows, 'temporary table'),
-    locks: has(rows, 'lasting lock') ? 'lasting' : someLocks,
-  };
-}
-
-function has(rows: readonly SqlRow[], kind: string): boolean {
-  return rows.some((row) => textOf(row, 'kind') === kind);
+function idOf(row: SqlRow): number {
+  return Number(row['id']);
 }

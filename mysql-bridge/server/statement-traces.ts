@@ -1,5 +1,6 @@
 import type { StatementTrace } from '../role/core/unlogged-writes.ts';
 import { textOf } from './server-facts.ts';
+import { holdingsInstruments } from './session-holdings.ts';
 import type { SettingFault } from './settings-check.ts';
 import type { SqlConnection } from './sql-connection.ts';
 import type { SqlRow } from './sql-session.ts';
@@ -15,7 +16,7 @@ import type { SqlRow } from './sql-session.ts';
 const digestsMax = 500;
 /** The newest statements, whole. */
 const historyMax = 1000;
-/** The server names its own kinds of memory first; `row-limit.ts` needs one of them. */
+/** The server names its own kinds of memory first, and the node needs only some of those. */
 const memoryKindsMax = 128;
 
 /**
@@ -41,7 +42,6 @@ const consumers: readonly string[] = [
 ];
 const unusedConsumers: readonly string[] = [
   'events_statements_history',
-  'events_transactions_current',
   'events_transactions_history',
 ];
 
@@ -93,6 +93,9 @@ export function traceOptions(isWhole: boolean): readonly (readonly [string, stri
     ['performance_schema_instrument', '%=OFF'],
     ...on,
     ['performance_schema_instrument', `${lockInstrument}=ON`],
+    ...holdingsInstruments.map(
+      (name) => ['performance_schema_instrument', `${name}=COUNTED`] as const,
+    ),
     ...unusedConsumers.map((name) => [consumerOption(name), 'OFF'] as const),
     ['performance_schema_digests_size', digestsMax],
     ['performance_schema_events_statements_history_long_size', historyMax],

@@ -25,10 +25,14 @@ const keptBytesMax = 4 * 1024 * 1024;
 const contextVariables: ReadonlySet<string> = new Set([
   'character_set_client',
   'character_set_connection',
+  'collation_connection',
   'sql_mode',
 ]);
-/** The server reports no collation, and a session may turn the reports of variables off. */
-const contextSetting = /\b(?:names|charset|character|collation_connection|sql_mode)/i;
+/** SET NAMES reports no collation, and a session may turn the reports of variables off. */
+const textSetting = /\b(?:names|charset|character|collation_connection)/i;
+const modeSetting = /\bsql_mode/i;
+/** The start of a SET statement in any text. A column's CHARACTER SET is none. */
+const setStatement = /(?:^|[;\n]|\*\/|\/\*!\d*)[ \t]*set\s/i;
 const schemaUnreported = /session_track_schema\W{1,8}(?:0|off|false)\b/i;
 
 /** Its SQLSTATE makes pools drop the connection, with the statement that they may have cached. */
@@ -46,6 +50,7 @@ interface Prepared {
   readonly context: string;
   /** The node of the server rewrites it, or runs statements of its own with it. */
   readonly isScripted: boolean;
+  /** 0 if a new server could not prepare it, for example because its table is gone. */
   serverId: number;
   /** As the client last sent them; null before it has. */
   types: Uint8Array | 'unreadable' | null;
@@ -74,6 +79,8 @@ export class PreparedStatements {
   readonly #contextValues = new Map<string, string>();
   #context = '';
   #isSchemaUnreported = false;
+  /** The command under way has set the character set, and with it a collation. */
+  #hasSetNames = false;
   #hasAttributes = false;
   #keptBytes = 0;
   #hasForgotten = false;
@@ -108,6 +115,29 @@ export class PreparedStatements {
     return [...this.#statements.values()].flatMap(({ packet }) => packet ?? []);
   }
 
+  get countOnServer(): number {
+    return [...this.#statements.values()].filter(({ serverId }) => serverId !== 0).length;
+  }
+
+  /** The command that must be sent again before the latest one; null if the server needs none. */
+  get missingPacket(): Uint8Array | null {
+    return this.#named?.serverId === 0 ? this.#named.packet : null;
+  }
+
+  /** The server has taken `missingPacket`. `preparedId` is as a client would get it. */
+  preparedAgain(preparedId: number): void {
+    if (this.#named !== undefined) this.#named.serverId = preparedId - this.#idOffset;
+  }
+
+  /** The command needs a statement that the server lacks, and that cannot be prepared for it. */
+  isLostFor(run: Run): boolean {
+    if (!namesStatement(run.code) || run.code === CommandCode.stmtClose) return false;
+    const statement = this.#statements.get(statementIdOf(run));
+    if (statement?.serverId !== 0) return false;
+    const isSameContext = statement.context === this.#context && !this.#isSchemaUnreported;
+    return !isSameContext || !run.isLast || run.code === CommandCode.stmtSendLongData;
+  }
+
   /** A login or a change of user has begun. */
   logIn(capabilities: number): void {
     this.#hasAttributes = (capabilities & Capability.queryAttributes) !== 0;
@@ -117,12 +147,16 @@ export class PreparedStatements {
   report(change: StateChange): void {
     if (change.kind === 'schema') this.#setContext('schema', change.name);
     else if (contextVariables.has(change.name)) this.#setContext(change.name, change.value);
+    this.#hasSetNames ||= change.kind === 'variable' && change.name === 'character_set_connection';
   }
 
-  /** The session has run this SET statement. */
-  noteSet(text: Uint8Array): void {
+  /** The session has run this statement. Several statements in one command count as `other`. */
+  noteStatement(text: Uint8Array, kind: StatementKind): void {
+    if (kind !== 'set' && kind !== 'other') return;
     const sql = fromLatin1(text);
-    if (contextSetting.test(sql)) this.#setContext('statement', sql);
+    if (kind === 'other' && !this.#hasSetNames && !setStatement.test(sql)) return;
+    if (this.#hasSetNames || textSetting.test(sql)) this.#setContext('text statement', sql);
+    if (modeSetting.test(sql)) this.#setContext('mode statement', sql);
     this.#isSchemaUnreported ||= schemaUnreported.test(sql);
   }
 
@@ -136,6 +170,7 @@ export class PreparedStatements {
     const kind = text === null ? 'none' : kindOf(text, run.isLast);
     this.#preparing = run.code === CommandCode.stmtPrepare ? kind : null;
     this.#isScripted = false;
+    this.#hasSetNames = false;
     this.#named = namesStatement(run.code) ? this.#statements.get(statementIdOf(run)) : undefined;
     if (run.code === CommandCode.resetConnection) this.#clear();
     if (run.code === CommandCode.stmtExecute) return this.#named?.kind ?? 'other';

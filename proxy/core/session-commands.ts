@@ -1,31 +1,31 @@
-import { fromUtf8 } from '../../base/bytes.ts';
 import { CommandCode } from '../../mysql-bridge/protocol/constants.ts';
-import { CarriedCommands } from './move/carried-commands.ts';
+import { looksBack } from './move/previous-statement.ts';
+import { SeenVariables } from './move/seen-variables.ts';
+import { UnreportedState } from './move/unreported-state.ts';
 import type { LostCommand } from './outcome.ts';
 import { isPoolReset } from './parted-client.ts';
 import { PreparedStatements } from './prepared-statements.ts';
+import type { CommandRecord, SessionArrival } from './session-types.ts';
 import { type Confirming, TransactionSteps } from './transaction-steps.ts';
 import type { ResponseStream } from './wire/response-stream.ts';
 import type { StateChange } from './wire/state-report.ts';
 import type { Run } from './wire/wire-cutter.ts';
 
-/** These ask about the previous statement, which a new server knows nothing of. */
-const looksBack =
-  /\b(?:found_rows|row_count)\s*\(|@@(?:\w+\.)?(?:warning|error)_count|\bshow\s+(?:count\(\*\)\s+)?(?:warnings|errors)\b|\bget\s+(?:\w+\s+)?diagnostics\b/i;
-
 /** What a session remembers of the commands that have passed. */
 export class SessionCommands {
   readonly prepared: PreparedStatements = new PreparedStatements();
-  readonly carried: CarriedCommands = new CarriedCommands();
+  readonly variables: SeenVariables = new SeenVariables();
   readonly steps: TransactionSteps;
   /** The latest command, as it was when it began. */
   latest: LostCommand = { kind: 'none', inTransaction: false };
   #code = -1;
   #text: Uint8Array | null = null;
-  /** No statement has run since the session moved. */
-  #hasJustMoved = false;
-  /** As far as the text says. The server is asked too, because a procedure can prepare as well. */
-  #hasUsedPrepare = false;
+  #isWhole = true;
+  readonly #unreported = new UnreportedState();
+  /** The latest COM_SET_OPTION, whose effect cannot be read from the server. */
+  #option: Uint8Array | null = null;
+  /** See `SessionArrival`. Null unless the session has moved, and has run no statement since. */
+  #backwardPrograms: readonly string[] | null = null;
 
   constructor(confirming: () => Confirming) {
     this.steps = new TransactionSteps(confirming);
@@ -33,15 +33,26 @@ export class SessionCommands {
 
   /** Why the session cannot move to another server; null if nothing here prevents it. */
   get obstacle(): string | null {
-    if (this.#hasUsedPrepare) return 'it has used PREPARE';
-    return this.prepared.obstacle ?? this.carried.obstacle;
+    return this.#unreported.hasSeededRandom
+      ? 'it has set rand_seed1 or rand_seed2'
+      : this.prepared.obstacle;
   }
 
-  /** The command that has just begun would get a wrong answer, because the session has moved. */
-  get needsFormerServer(): boolean {
-    if (!this.#hasJustMoved || this.latest.kind === 'none') return false;
-    const sql = this.#text ?? this.prepared.namedPacket;
-    return sql !== null && looksBack.test(fromUtf8(sql));
+  get record(): CommandRecord {
+    return {
+      prepares: this.prepared.packets,
+      statementsOnServer: this.prepared.countOnServer,
+      commands: this.#option === null ? [] : [this.#option],
+      variableNames: this.variables.names,
+      mayHaveSavepoint: this.#unreported.mayHaveSavepoint,
+      mayHaveSetTransaction: this.#unreported.mayHaveSetTransaction,
+    };
+  }
+
+  /** The command with this run would get a wrong answer, because the session has moved. */
+  needsFormerServer(run: Run): boolean {
+    if (this.#backwardPrograms === null || this.latest.kind === 'none') return false;
+    return looksBack(this.prepared.namedPacket ?? run.bytes, this.#backwardPrograms);
   }
 
   /** The command under way is what a pool sends when a connection comes back. */
@@ -52,13 +63,13 @@ export class SessionCommands {
   /** A login or a change of user has begun. */
   logIn(capabilities: number): void {
     this.prepared.logIn(capabilities);
-    this.#hasUsedPrepare = false;
-    this.carried.clear();
+    this.#reset();
     this.steps.clear();
   }
 
   report(change: StateChange): void {
     this.prepared.report(change);
+    this.#unreported.report(change);
     this.steps.report(change);
   }
 
@@ -66,8 +77,8 @@ export class SessionCommands {
   begin(run: Run, text: Uint8Array | null, before: ResponseStream): boolean {
     const kind = this.prepared.begin(run, text);
     this.latest = { kind, inTransaction: before.inTransaction };
-    this.#hasUsedPrepare =
-      kind === 'prepare' || (this.#hasUsedPrepare && run.code !== CommandCode.resetConnection);
+    if (text !== null) this.variables.note(text, kind);
+    this.#isWhole = run.isLast;
     this.#code = run.code;
     this.#text = text;
     return this.steps.begin({ code: run.code, kind, text }, before);
@@ -76,20 +87,29 @@ export class SessionCommands {
   /** `packet` returns a copy of the whole command, or null if it was too large to keep. */
   answered(response: ResponseStream, packet: () => Uint8Array | null): void {
     const text = this.#text ?? this.prepared.namedPacket;
-    const command = { code: this.#code, kind: this.latest.kind, text, packet };
-    if (command.kind === 'set' && text !== null) this.prepared.noteSet(text);
+    const { kind } = this.latest;
+    if (kind !== 'none' && text !== null) {
+      this.prepared.noteStatement(text, response.isSeries ? 'other' : kind);
+      this.#unreported.answered({ kind, text, isWhole: this.#isWhole }, response);
+    }
     this.prepared.answered(response, packet);
     this.steps.answered(response);
-    this.carried.answered(command, response);
-    if (command.kind !== 'none' || command.code === CommandCode.resetConnection)
-      this.#hasJustMoved = false;
+    if (kind !== 'none') this.#backwardPrograms = null;
+    if (this.#code === CommandCode.setOption && !response.hasFailed) this.#option = packet();
+    if (this.#code === CommandCode.resetConnection) this.#reset();
     this.#code = -1;
     this.#text = null;
   }
 
   /** See `PreparedStatements.moved`. */
-  moved(statementIds: readonly number[]): number {
-    this.#hasJustMoved = true;
+  moved({ backwardPrograms = [], statementIds }: SessionArrival): number {
+    this.#backwardPrograms = [...new Set([...(this.#backwardPrograms ?? []), ...backwardPrograms])];
     return this.prepared.moved(statementIds);
+  }
+
+  #reset(): void {
+    this.variables.clear();
+    this.#unreported.clear();
+    this.#backwardPrograms = null;
   }
 }

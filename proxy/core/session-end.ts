@@ -42,7 +42,8 @@ export class SessionEnd {
 
   /**
    * Ends an application's session without an error if the server says that it shuts down, either
-   * unasked or in answer to a pool's check. Returns whether it did.
+   * unasked or in answer to a pool's check. A command that is held meanwhile is answered with "not
+   * executed". Returns whether the session has ended.
    */
   endsSilently(bytes: Uint8Array): boolean {
     if (!isShutdown(bytes)) return false;
@@ -51,7 +52,8 @@ export class SessionEnd {
     const isCheck = turn.isCheck && turn.response.hasLastWord;
     if (!this.#isQuiet(turn) || (isAsked && !isCheck)) return false;
     if (isAsked) this.close();
-    else this.#part();
+    else if (this.#machine.client.isSilent) this.#part();
+    else this.say('moved');
     return true;
   }
 

@@ -6,13 +6,15 @@ import { headOf, noHead } from './commit-forecast.ts';
 import { CommandGuard } from './guard/command-guard.ts';
 import { type LoginFacts, LoginMachine, type LoginStep } from './login/login-machine.ts';
 import { killScript } from './move/kill-script.ts';
-import type { OwnAnswer, Script } from './own-statements.ts';
+import { OwnCommands } from './own-commands.ts';
+import type { Script } from './own-statements.ts';
 import { ServerHalf } from './server-half.ts';
 import { SessionCommands } from './session-commands.ts';
 import { SessionEnd } from './session-end.ts';
 import type {
   AdmissionVerdict,
   GateView,
+  SessionArrival,
   SessionEffect,
   SessionInput,
   SessionMachineOptions,
@@ -38,13 +40,12 @@ export class SessionMachine {
   readonly #commands = new SessionCommands(
     () => this.#options.confirming?.(this.login.user) ?? 'each',
   );
+  readonly #own: OwnCommands;
   readonly #end: SessionEnd;
   #effects: SessionEffect[] = [];
   #phase: SessionPhase = 'greeting';
   #rule: CommandRule | null = null;
   #refusal: ToldError = { code: 'PROXY_COMMAND_UNKNOWN' };
-  /** The proxy's own statements that run for the client's command, which waits meanwhile. */
-  #script: { readonly steps: Script; readonly command: Run | null } | null = null;
   #isLoggedIn = false;
   /** The command of this turn has not been passed to its end. */
   #isSending = false;
@@ -55,6 +56,13 @@ export class SessionMachine {
     this.#guard = new CommandGuard(options);
     this.#client = new ClientHalf(options.queuedBytesMax, (effect) => this.#effects.push(effect));
     this.#server = this.#newServer({ capabilities: 0, isTracked: false });
+    this.#own = new OwnCommands({
+      guard: this.#guard,
+      commands: this.#commands,
+      server: () => this.#server,
+      shape: () => this.#rule?.shape ?? 'login',
+      answer: (bytes, gate) => this.#serverBytes(bytes, gate),
+    });
     this.#end = new SessionEnd({
       options,
       login: this.login,
@@ -128,8 +136,7 @@ export class SessionMachine {
       choices: { attributes, capabilities, characterSet: facts.collation & 0xff, database: null },
       connectionId: connectionId ?? 0,
       greetedId: greetedId ?? 0,
-      prepares: this.#commands.prepared.packets,
-      commands: this.#commands.carried.packets,
+      ...this.#commands.record,
     };
   }
 
@@ -157,7 +164,7 @@ export class SessionMachine {
         this.#leave();
         break;
       case 'arrived':
-        this.#arrive(input.statementIds, gate);
+        this.#arrive(input, gate);
         break;
       case 'verdict':
         this.#end.conclude(input.verdict);
@@ -206,15 +213,13 @@ export class SessionMachine {
   /** A part of a response has come: to the client's command, or to a statement of a script. */
   #answered(bytes: Uint8Array, gate: GateView): void {
     const { hasFailed, isAnswered } = this.#response;
-    if (this.#script !== null) {
-      const answer = this.#server.gather(bytes);
-      if (answer !== null) this.#runScript(gate, answer);
+    if (this.#own.isRunning) {
+      this.#own.take(bytes, gate);
       return;
     }
     const steps = isAnswered && !hasFailed ? this.login.scriptAfter(bytes) : null;
-    this.#script = steps && { steps, command: null };
     if (steps === null) this.#respond(bytes, gate);
-    else this.#runScript(gate);
+    else this.#own.run(steps, null, gate);
   }
 
   /** The server speaks first; only what both it and this proxy can do is offered to the client. */
@@ -242,21 +247,6 @@ export class SessionMachine {
     this.#server.release(this.#pass);
     this.#pass(bytes);
     this.#afterPassing(gate);
-  }
-
-  /** Takes the script one step further: to its next statement, or to what it ends with. */
-  #runScript(gate: GateView, answer?: OwnAnswer): void {
-    assert(this.#script !== null, 'a script is running');
-    const { steps, command } = this.#script;
-    const { done, value } = answer === undefined ? steps.next() : steps.next(answer);
-    if (done) this.#script = null;
-    this.#response.begin(done ? (this.#rule?.shape ?? 'login') : queryRule.shape);
-    if (value !== null && typeof value !== 'string') this.#serverBytes(value.bytes, gate);
-    else if (!done && value !== null) this.#server.send(this.#guard.query(value));
-    else {
-      assert(command !== null, 'only the script of a command sends that command');
-      this.#server.send(value === null ? command.bytes : this.#guard.withText(command, value));
-    }
   }
 
   #releaseHeld(gate: GateView): void {
@@ -383,6 +373,10 @@ export class SessionMachine {
   #beginCommand(run: Run, gate: GateView): void {
     const { hasEscapes } = this.#response;
     const { prepared } = this.#commands;
+    if (prepared.isLostFor(run)) {
+      this.#end.fail({ code: 'PROXY_NOT_EXECUTED' });
+      return;
+    }
     const refusal = this.#client.refusal ?? prepared.refusalOf(run);
     const verdict = refusal ?? this.#guard.begin(run, { hasEscapes });
     if ('code' in verdict) {
@@ -406,21 +400,24 @@ export class SessionMachine {
     const text = this.#guard.textOf(run);
     const isStep = this.#commands.begin(run, text, this.#response);
     if (this.#guard.needsScript) this.#commands.prepared.noteScripted();
-    if (this.#commands.needsFormerServer) {
+    if (this.#commands.needsFormerServer(run)) {
       this.#end.fail({ code: 'PROXY_NOT_EXECUTED' });
       return;
     }
     const head = headOf(run.bytes.subarray(wireHeaderBytes), this.inTransaction);
     this.#beginTurn(rule, { head, isStep });
+    const { missingPacket } = this.#commands.prepared;
+    if (missingPacket === null) this.#sendCommand(run, text, gate);
+    else this.#own.prepareFor(run, missingPacket, (later) => this.#sendCommand(run, text, later));
+  }
+
+  #sendCommand(run: Run, text: Uint8Array | null, gate: GateView): void {
     const steps = this.#guard.scriptFor(run, this.inTransaction) ?? this.#killScript(run, text);
     const command = this.#commands.prepared.forServer(run);
     if (steps === null) {
       this.#isSending = true;
       this.#takeRun(command, gate);
-    } else {
-      this.#script = { steps, command };
-      this.#runScript(gate);
-    }
+    } else this.#own.run(steps, command, gate);
   }
 
   #killScript(run: Run, text: Uint8Array | null): Script | null {
@@ -432,6 +429,7 @@ export class SessionMachine {
 
   #leave(): void {
     if (this.#phase !== 'turn') return;
+    this.#own.cancel();
     this.#client.stream.rewindCommand();
     this.#guard.answered({ hasFailed: true, preparedId: 0 });
     this.#response.begin('none');
@@ -439,9 +437,9 @@ export class SessionMachine {
     this.#phase = 'idle';
   }
 
-  #arrive(statementIds: readonly number[], gate: GateView): void {
+  #arrive(arrival: SessionArrival, gate: GateView): void {
     this.#server.cursors.clear();
-    this.#response.offsetStatementIds(this.#commands.moved(statementIds));
+    this.#response.offsetStatementIds(this.#commands.moved(arrival));
     this.#takeClientBytes(gate);
   }
 
@@ -460,7 +458,10 @@ export class SessionMachine {
   }
 
   #takeInTurn(run: Run): void {
-    const refusal = this.#guard.goOn(run);
+    const looksBack = this.#isSending && this.#commands.needsFormerServer(run);
+    const refusal: ToldError | null = looksBack
+      ? { code: 'PROXY_NOT_EXECUTED' }
+      : this.#guard.goOn(run);
     if (refusal !== null) {
       this.#end.fail(refusal);
       return;

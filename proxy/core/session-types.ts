@@ -49,18 +49,22 @@ export type SessionInput =
    * The session has left its server in a switchover. A command that it had sent was not executed.
    */
   | { readonly kind: 'left' }
-  /** It is ready on another server, which has prepared `SessionRecord.prepares` under these ids. */
-  | {
-      readonly kind: 'arrived';
-      readonly statementIds: readonly number[];
-    }
+  /** It is ready on another server. */
+  | ({ readonly kind: 'arrived' } & SessionArrival)
   /** The answer to `inquire`. */
   | { readonly kind: 'verdict'; readonly verdict: LogVerdict }
   /** `unread`: what the client has sent and this machine was not given. */
   | { readonly kind: 'end'; readonly cause: EndCause; readonly unread?: Uint8Array };
 
+export interface SessionArrival {
+  /** The new server's ids for `CommandRecord.prepares`; 0 for one that it could not prepare. */
+  readonly statementIds: readonly number[];
+  /** The next statement must not use these: see `move/previous-statement.ts`. */
+  readonly backwardPrograms?: readonly string[];
+}
+
 /** What a session brings to a new server, besides the state that is read from the old one. */
-export interface SessionRecord {
+export interface SessionRecord extends CommandRecord {
   readonly user: string;
   /** The user name as the client has sent it. */
   readonly name: Uint8Array;
@@ -72,9 +76,20 @@ export interface SessionRecord {
   /** Its id on the server that it leaves, and the one that the client knows. */
   readonly connectionId: number;
   readonly greetedId: number;
+}
+
+/** What a move must know of the commands that a session has sent. */
+export interface CommandRecord {
   /** Whole commands: those that prepare its statements, and then the others to send again. */
   readonly prepares: readonly Uint8Array[];
   readonly commands: readonly Uint8Array[];
+  /** How many of its prepared statements the server has. */
+  readonly statementsOnServer: number;
+  /** See `SeenVariables`. */
+  readonly variableNames: readonly string[];
+  /** See `UnreportedState` for both. */
+  readonly mayHaveSavepoint: boolean;
+  readonly mayHaveSetTransaction: boolean;
 }
 
 /** Why the proxy itself ends a session. */

@@ -1,8 +1,11 @@
 import { scaledDeadline } from '../../base/deadline.ts';
+import { CommandCode } from '../../mysql-bridge/protocol/constants.ts';
+import { encodePacket } from '../../mysql-bridge/protocol/packet-writer.ts';
 import type { SessionState } from '../core/move/session-state.ts';
 import type { SessionMachine } from '../core/session-machine.ts';
 import type { Hold, SessionInput } from '../core/session-types.ts';
 import type { LinkNotice } from '../core/wire/link-frames.ts';
+import type { ListedSession } from '../proxy-api.ts';
 import type { Backend } from './backend.ts';
 import type { Frontend } from './frontend.ts';
 import type { SessionClient } from './session-client.ts';
@@ -11,6 +14,7 @@ import { type MoveResult, SessionMove } from './session-move.ts';
 
 /** A former leader has so long to say what became of a command that was forwarded to it. */
 const lastWordMs = scaledDeadline(300);
+const ping = encodePacket(Uint8Array.of(CommandCode.ping), 0);
 
 /** What `LeaderChange` needs of its session. */
 export interface LeaderChangeSession {
@@ -37,10 +41,14 @@ export class LeaderChange {
   readonly #session: LeaderChangeSession;
   readonly #host: SessionHost;
   #move: SessionMove | null = null;
-  /** When the session ends, unless it has moved or heard from the former leader by then. */
+  /** Null unless the session has lost its primary, and waits for a word from it or for its move. */
+  #wait: 'last-word' | 'state' | 'move' | null = null;
+  /** When the wait ends the session. In a switchover, only a client that waits sets a deadline. */
   #dueMs: number | null = null;
-  /** Until then, the node of the primary may send the state of the session. */
+  /** Until then, the node of the primary has promised to send the state of the session. */
   #switchoverUntilMs = 0;
+  /** When this node has last made that promise to the node that has forwarded the session. */
+  #announcedAtMs = Number.NEGATIVE_INFINITY;
   /** Takes the session out of the table of moved sessions; null if it is not in there. */
   #forgetMovedId: (() => void) | null = null;
   /** What the session has done since the draining before a switchover began. */
@@ -53,7 +61,7 @@ export class LeaderChange {
 
   /** What may not begin now, because the session is about to leave its server, or has left. */
   get hold(): Hold {
-    if (!this.#isOnPrimary) return this.#dueMs === null ? 'nothing' : 'statements';
+    if (!this.#isOnPrimary) return this.#wait === null ? 'nothing' : 'statements';
     // The main thread may close the gate and lift its hold just after the session found it open.
     return this.#host.isHandingOver ? 'statements' : this.#host.gate.hold;
   }
@@ -63,6 +71,12 @@ export class LeaderChange {
     const { frontend, isForwarded, machine } = this.#session;
     if (isForwarded && !frontend.isFramed) return 'it comes through a node of an earlier version';
     return machine.moveObstacle;
+  }
+
+  /** What a dry run of a switchover needs to know. */
+  get forecast(): Pick<ListedSession, 'endsBecause' | 'preparedStatements'> {
+    const preparedStatements = this.#session.machine.record.statementsOnServer;
+    return { endsBecause: this.obstacle, preparedStatements };
   }
 
   /** See `SessionMachineOptions.inquirer`. */
@@ -88,8 +102,9 @@ export class LeaderChange {
 
   /** The machine has taken an input. A session that waited only for an answer ends with it. */
   stepped(): void {
-    this.#move?.reconsider();
-    const isAnswered = this.#dueMs !== null && this.#session.machine.phase === 'idle';
+    if (this.#wait === null) return;
+    this.#hurryIfClientWaits();
+    const isAnswered = this.#session.machine.phase === 'idle';
     if (isAnswered && this.#move === null && !this.#mayMove) this.#end();
   }
 
@@ -101,20 +116,33 @@ export class LeaderChange {
   part(look: 'first' | 'next' | 'last'): void {
     const { machine } = this.#session;
     if (look === 'first') this.#latest = 'nothing';
-    if (!this.#isOnPrimary) return;
+    if (!this.#isOnPrimary || (look !== 'last' && this.#latest === 'nothing')) return;
     if (look === 'last') this.#announceSwitchover();
     if (!machine.mayPart || this.#mayMove) return;
-    if (look === 'last' || this.#latest === 'pause') this.#end();
+    if (look === 'last' || this.#latest === 'pause') this.#giveUp(this.#whyNotMovable);
     else if (this.#latest === 'command') this.#latest = 'pause';
+  }
+
+  /**
+   * Announces a switchover for an idle session before statements are held, which keeps that work
+   * out of the pause. Returns whether it did.
+   */
+  announceEarly(): boolean {
+    const isDue = this.#isAnnouncementDue && this.#latest === 'nothing' && this.#isOnPrimary;
+    if (!isDue || !this.#mayMove) return false;
+    this.#announce();
+    return true;
   }
 
   /** Begins the move if the local primary has handed over. Returns whether it has begun. */
   leavesLocalPrimary(): boolean {
     const server = this.#host.isHandingOver ? this.#session.server() : null;
     if (server?.isLocalPrimary !== true || server.hasPermission) return false;
-    if (this.#session.machine.phase !== 'idle' || !this.#mayMove) return false;
-    this.#leave(server);
-    return true;
+    const { isLoggedIn, phase } = this.#session.machine;
+    const moves = phase === 'idle' && this.#mayMove;
+    if (moves) this.#leave(server);
+    else if (isLoggedIn && phase !== 'quit') this.#reportEnd(this.#whyNotMovable);
+    return moves;
   }
 
   /**
@@ -123,16 +151,28 @@ export class LeaderChange {
    */
   awaitsFormerLeader(): boolean {
     const isAsked = this.#session.server() !== null && this.#session.machine.phase === 'turn';
-    if (!isAsked && !this.#mayMove) return false;
-    this.#dueMs ??= this.#host.nowMs + lastWordMs;
+    const isAnnounced = this.#host.nowMs < this.#switchoverUntilMs;
+    if (!isAsked && !this.#mayMove) {
+      if (isAnnounced) this.#reportEnd(this.#whyNotMovable);
+      return false;
+    }
+    if (this.#wait === null) this.#beginWait(isAnnounced ? 'state' : 'last-word');
     return true;
   }
 
   hear(notice: LinkNotice): void {
-    if (notice.kind === 'switchover')
+    if (notice.kind === 'switchover') {
       this.#switchoverUntilMs = this.#host.nowMs + this.#host.limits.failoverWaitMs;
-    else if (this.#mayMove) this.#leave(notice.state);
-    else this.#session.tell({ kind: 'server-lost' });
+      if (this.#wait === 'last-word') this.#beginWait('state');
+    } else if (this.#mayMove) this.#leave(notice.state);
+    else {
+      this.#reportEnd(this.#whyNotMovable);
+      this.#session.tell({ kind: 'server-lost' });
+    }
+  }
+
+  serverLost(): void {
+    if (this.#wait === 'state') this.#reportEnd('the former primary went away before its turn');
   }
 
   /** The server was lost during a command. Asks the log what became of it. */
@@ -154,8 +194,10 @@ export class LeaderChange {
 
   sweep(nowMs: number): void {
     this.#move?.reconsider();
+    if (this.#move !== null && this.#isAnnouncementDue) this.#announce();
     const isOverdue =
       this.#dueMs !== null && nowMs >= Math.max(this.#dueMs, this.#switchoverUntilMs);
+    if (isOverdue && this.#wait !== 'last-word') this.#reportEnd('its client has waited too long');
     // A node that is cut off would search its log in vain.
     const isInquiring = this.#session.machine.phase === 'inquiry';
     if (isOverdue || (isInquiring && this.#host.refusalOf('readWrite') !== null)) this.#end();
@@ -163,8 +205,10 @@ export class LeaderChange {
 
   /** The session has given up its server, or has ended. */
   release(): void {
+    if (this.#move !== null) this.#host.gate.countMove('moving', -1);
     this.#move?.cancel();
     this.#move = null;
+    this.#wait = null;
     this.#dueMs = null;
     this.#switchoverUntilMs = 0;
     this.#forgetMovedId?.();
@@ -180,10 +224,45 @@ export class LeaderChange {
     return isServed && this.#session.machine.isAtMovablePoint && this.obstacle === null;
   }
 
-  /** Makes the node that has forwarded the session wait for its state. */
+  get #whyNotMovable(): string {
+    return this.obstacle ?? 'it was in the middle of a command that cannot be sent again';
+  }
+
+  get #isClientWaiting(): boolean {
+    const { isClientSilent, phase } = this.#session.machine;
+    return !isClientSilent || phase === 'turn';
+  }
+
+  /** An announcement is repeated well before it expires. */
+  get #isAnnouncementDue(): boolean {
+    const { limits, nowMs } = this.#host;
+    return this.#session.isForwarded && nowMs - this.#announcedAtMs >= limits.failoverWaitMs / 4;
+  }
+
   #announceSwitchover(): void {
-    if (this.#host.isHandingOver && this.#mayMove)
-      this.#session.frontend.notify({ kind: 'switchover' });
+    if (this.#host.isHandingOver && this.#isAnnouncementDue && this.#mayMove) this.#announce();
+  }
+
+  /** Makes the node that has forwarded the session wait for its state. */
+  #announce(): void {
+    this.#announcedAtMs = this.#host.nowMs;
+    this.#session.frontend.notify({ kind: 'switchover' });
+  }
+
+  #beginWait(wait: 'last-word' | 'state' | 'move'): void {
+    this.#wait = wait;
+    this.#dueMs = wait === 'last-word' ? this.#host.nowMs + lastWordMs : null;
+    this.#hurryIfClientWaits();
+  }
+
+  #hurryIfClientWaits(): void {
+    if (this.#dueMs !== null || !this.#isClientWaiting) return;
+    const { limits, nowMs } = this.#host;
+    this.#dueMs = nowMs + (this.#wait === 'move' ? limits.failoverWaitMs : lastWordMs);
+    this.#move?.reconsider();
+    // The client's command stays here. The former primary's node never answers the ping, but it
+    // sends the state of a session at once when a command waits.
+    if (this.#session.machine.phase === 'idle') this.#session.server()?.socket.write(ping);
   }
 
   /** `from` is the local server, or the state that another node has read from its own. */
@@ -191,11 +270,12 @@ export class LeaderChange {
     const { client, isForwarded, machine } = this.#session;
     this.#session.detach({ isKept: from === this.#session.server() });
     this.#session.tell({ kind: 'left' });
-    const isClientWaiting = (): boolean => !machine.isClientSilent;
+    const isClientWaiting = (): boolean => this.#dueMs !== null;
     const { record } = machine;
     const move = new SessionMove({ client, isForwarded, isClientWaiting, record }, this.#host);
     this.#move = move;
-    this.#dueMs = this.#host.nowMs + this.#host.limits.failoverWaitMs;
+    this.#host.gate.countMove('moving');
+    this.#beginWait('move');
     void move.run(from).then((result) => {
       if (move === this.#move) this.#moved(result);
       else if (result.kind === 'arrived')
@@ -205,17 +285,27 @@ export class LeaderChange {
 
   #moved(result: MoveResult): void {
     const session = this.#session;
-    if (result.kind === 'failed') {
-      this.#host.log('session-not-moved', { reason: result.reason, peer: session.frontend.peer });
-      this.#end();
-    } else if (result.kind === 'read') {
+    if (result.kind === 'failed') this.#giveUp(result.reason);
+    else if (result.kind === 'read') {
       session.frontend.notify({ kind: 'state', state: result.state });
       session.close();
     } else {
+      this.#host.gate.countMove('moved');
       this.release();
       session.machine.login.connectionId = result.connectionId;
-      session.adopt(result.server, { kind: 'arrived', statementIds: result.statementIds });
+      session.adopt(result.server, { kind: 'arrived', ...result.arrival });
     }
+  }
+
+  #giveUp(reason: string): void {
+    this.#reportEnd(reason);
+    this.#end();
+  }
+
+  #reportEnd(reason: string): void {
+    const { frontend, machine } = this.#session;
+    this.#host.gate.countMove('ended');
+    this.#host.log('session-not-moved', { reason, peer: frontend.peer, user: machine.login.user });
   }
 
   #end(): void {

@@ -1,14 +1,16 @@
 import type { CommitQuestion, CommitVerdict } from '../../mysql-bridge/ledger/commit-search.ts';
-import type { ServerHoldings } from '../../mysql-bridge/protocol/holdings.ts';
+import type { SessionHoldings } from '../../mysql-bridge/protocol/holdings.ts';
 import type { UserLookup } from '../account-lookups.ts';
+import type { Survey } from '../holdings-service.ts';
 
 /** What a worker can ask the main thread: each request with its answer. */
 export interface MainServices {
   /** Settles once the workers have the user's settings too; null if the server does not say. */
   lookUpUser(user: string): Promise<UserLookup | null>;
   rememberPassword(heard: { readonly user: string; readonly password: Uint8Array }): Promise<void>;
-  /** Null if the server does not say. */
-  holdings(none: null): Promise<ServerHoldings | null>;
+  /** See `HoldingsService` for both. */
+  survey(nothing: null): Promise<Survey | null>;
+  holdings(connectionId: number): Promise<SessionHoldings | null>;
   findCommit(question: CommitQuestion): Promise<CommitVerdict>;
   /** Settles when the workers have been sent the settings that the accounts have now. */
   readSettings(nothing: null): Promise<void>;

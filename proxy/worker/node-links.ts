@@ -26,7 +26,6 @@ export interface Forwarded {
 
 export interface NodeLinksOptions {
   readonly credentials: NodeCredentials;
-  readonly timeoutMs: number;
   readonly log: (event: LogEvent<'warn'>, fields: Readonly<Record<string, string>>) => void;
 }
 
@@ -89,14 +88,10 @@ export class NodeLinks {
     onAccepted: (forwarded: Forwarded) => void,
   ): void {
     const destroy = (): void => void socket.destroy();
-    const timeout = setTimeout(destroy, this.#options.timeoutMs);
     const silence = setInterval(() => {
       if (isPlainAllowed()) settle({ socket, origin: null });
     }, silenceMs);
-    const forget = (): void => {
-      clearInterval(silence);
-      clearTimeout(timeout);
-    };
+    const forget = (): void => clearInterval(silence);
     const settle = (forwarded: Forwarded): void => {
       forget();
       socket.off('data', onFirst).off('end', destroy);

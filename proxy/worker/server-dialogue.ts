@@ -1,4 +1,5 @@
 import { concatBytes } from '../../base/bytes.ts';
+import { codeOf } from '../../base/errors.ts';
 import { MySqlConnectionError, serverError } from '../../mysql-bridge/client/errors.ts';
 import { type LoginAccount, logIn, type SessionChoices } from '../../mysql-bridge/client/log-in.ts';
 import { wireHeaderBytes } from '../../mysql-bridge/protocol/constants.ts';
@@ -113,11 +114,21 @@ export class ServerDialogue implements BackendEvents {
     return step.value;
   }
 
-  /** Sends a command that the client has sent before. Returns the id of what it has prepared. */
-  async repeat(packet: Uint8Array): Promise<number> {
+  /** Sends a command that the client has sent before. */
+  async repeat(packet: Uint8Array): Promise<void> {
     const rule = judgeCommand(packet[wireHeaderBytes] ?? -1);
     await this.#ask(packet, typeof rule === 'string' ? 'packet' : rule.shape);
-    return this.#response.preparedId;
+  }
+
+  /** Repeats a COM_STMT_PREPARE. Returns the id of the statement, or 0 if the server refuses it. */
+  async prepare(packet: Uint8Array): Promise<number> {
+    try {
+      await this.repeat(packet);
+      return this.#response.preparedId;
+    } catch (thrown) {
+      if (codeOf(thrown) === 'MYSQL_SERVER_ERROR') return 0;
+      throw thrown;
+    }
   }
 
   async #ask(packet: Uint8Array, shape: ResponseShape): Promise<readonly Uint8Array[]> {

@@ -1,11 +1,11 @@
 import type { LogEvent } from '../../base/log-events.ts';
-import type { ServerHoldings } from '../../mysql-bridge/protocol/holdings.ts';
 import type { ClientErrorCode } from '../core/client-error.ts';
 import type { DrainStage } from '../core/drain-rule.ts';
 import type { MoveQueue } from '../core/move/move-queue.ts';
 import type { SessionMachineOptions } from '../core/session-types.ts';
 import type { Suspects } from '../core/suspects.ts';
 import type { Confirming } from '../core/transaction-steps.ts';
+import type { Survey } from '../holdings-service.ts';
 import type { PortName, ProxyLimits } from '../options.ts';
 import type { SharedGate } from '../shared-gate.ts';
 import type { SharedMovedIds } from '../shared-moved-ids.ts';
@@ -80,8 +80,8 @@ export interface SessionHost {
   passwordOf(user: string): string | null;
   /** All sessions on the local primary are idle and held, and leadership is about to move. */
   readonly isHandingOver: boolean;
-  /** What these sessions hold, read once for each switchover. Null if the server does not say. */
-  holdings(): Promise<ServerHoldings | null>;
+  /** It is read once for each switchover. Null if the server does not say. */
+  survey(): Promise<Survey | null>;
   /** A command has ended, or the session. */
   settled(): void;
   log(event: LogEvent<'warn'>, fields: Readonly<Record<string, unknown>>): void;

@@ -1,14 +1,12 @@
 import { codeOf, messageOf } from '../../base/errors.ts';
 import { MySqlConnectionError } from '../../mysql-bridge/client/errors.ts';
+import type { SessionEnvironment } from '../../mysql-bridge/protocol/holdings.ts';
 import { movedAnswer } from '../core/login/moved-login.ts';
 import type { MoveQueue, QueuedMove } from '../core/move/move-queue.ts';
-import {
-  holdingsObstacle,
-  readState,
-  restoreState,
-  type SessionState,
-} from '../core/move/session-state.ts';
-import type { SessionRecord } from '../core/session-types.ts';
+import { lockObstacle, unreported } from '../core/move/obstacles.ts';
+import { beginTransaction, readFoundRows, readState } from '../core/move/read-state.ts';
+import { finishState, restoreState, type SessionState } from '../core/move/session-state.ts';
+import type { SessionArrival, SessionRecord } from '../core/session-types.ts';
 import { Backend } from './backend.ts';
 import { type Binding, toldTls } from './binding.ts';
 import { movedLogin } from './moved-account.ts';
@@ -16,8 +14,8 @@ import { ServerDialogue } from './server-dialogue.ts';
 import type { SessionClient } from './session-client.ts';
 import type { SessionHost } from './session-host.ts';
 
-/** An idle session lets others go first for at most this long, or a quarter of `failoverWaitMs`. */
-const queuedMsMax = 2000;
+/** Idle sessions stay where they are for this long, while the new primary is promoted. */
+const idleDelayMs = 300;
 
 export type MoveResult =
   /** The session is ready on the new primary. */
@@ -25,7 +23,7 @@ export type MoveResult =
       readonly kind: 'arrived';
       readonly server: Backend;
       readonly connectionId: number;
-      readonly statementIds: readonly number[];
+      readonly arrival: SessionArrival;
     }
   /** The node that has forwarded the session goes on with this state. */
   | { readonly kind: 'read'; readonly state: SessionState }
@@ -45,7 +43,6 @@ export interface MovingSession {
 export class SessionMove implements QueuedMove {
   readonly #session: MovingSession;
   readonly #host: SessionHost;
-  readonly #urgentAtMs: number;
   /** The conversation under way with the former or the new server. */
   #current: { readonly server: Backend; readonly dialogue: ServerDialogue } | null = null;
   #isEntering = false;
@@ -55,13 +52,10 @@ export class SessionMove implements QueuedMove {
   constructor(session: MovingSession, host: SessionHost) {
     this.#session = session;
     this.#host = host;
-    this.#urgentAtMs = host.nowMs + Math.min(queuedMsMax, host.limits.failoverWaitMs / 4);
   }
 
   get isUrgent(): boolean {
-    return (
-      this.#isCancelled || this.#host.nowMs >= this.#urgentAtMs || this.#session.isClientWaiting()
-    );
+    return this.#isCancelled || this.#session.isClientWaiting();
   }
 
   /** `from` is the connection to the former primary, or the state that its node has read there. */
@@ -70,6 +64,8 @@ export class SessionMove implements QueuedMove {
       const state = from instanceof Backend ? await this.#leave(from) : from;
       if (typeof state === 'string') return { kind: 'failed', reason: state };
       if (this.#session.isForwarded) return { kind: 'read', state };
+      if (state.previous === undefined && this.#session.record.mayHaveSetTransaction)
+        return { kind: 'failed', reason: 'SET TRANSACTION may still be in effect' };
       return await this.#inTurn(this.#host.arrivals, () => this.#arrive(state));
     } catch (thrown) {
       return { kind: 'failed', reason: messageOf(thrown) };
@@ -96,7 +92,7 @@ export class SessionMove implements QueuedMove {
 
   async #inTurn<Result>(queue: MoveQueue, work: () => Promise<Result>): Promise<Result> {
     try {
-      while (!queue.admits(this)) await this.#nextLook();
+      await this.#until(() => queue.admits(this));
       return await work();
     } finally {
       queue.remove(this);
@@ -105,19 +101,32 @@ export class SessionMove implements QueuedMove {
 
   async #leave(server: Backend): Promise<SessionState | string> {
     const dialogue = this.#talkTo(server);
-    const holdings = await this.#host.holdings();
-    if (holdings === null) return 'MySQL does not report what the session holds';
-    const own = holdings.sessions.get(this.#session.record.connectionId);
+    const dueMs = this.#host.nowMs + idleDelayMs;
+    const survey = await this.#host.survey();
+    if (survey === null) return unreported;
+    const locks = survey.locks.get(this.#session.record.connectionId);
     // A session with a lock ends without waiting, because the lock could hold up replication.
-    if (own?.locks !== 'none') return holdingsObstacle(own) ?? 'it holds a lock';
+    if (locks !== undefined) return lockObstacle(locks);
+    await this.#until(() => this.isUrgent || this.#host.nowMs >= dueMs);
     const state = await this.#inTurn(this.#host.departures, () =>
-      dialogue.run(readState(own, holdings.defaults)),
+      this.#read(dialogue, survey.environment),
     );
     const secret = (await server.socket.login?.secretForMove()) ?? undefined;
     this.#hangUp();
+    return typeof state === 'string' ? state : { ...state, secret };
+  }
+
+  async #read(
+    dialogue: ServerDialogue,
+    environment: SessionEnvironment,
+  ): Promise<SessionState | string> {
+    const { record } = this.#session;
+    const foundRows = await dialogue.run(readFoundRows());
     // An error has no status, so it can hide a transaction that a procedure has begun.
     if (dialogue.inTransaction) return 'it has an open transaction';
-    return typeof state === 'string' ? state : { ...state, secret };
+    await dialogue.run(beginTransaction());
+    const holdings = await this.#host.main.ask('holdings', record.connectionId);
+    return await dialogue.run(readState({ environment, foundRows, holdings, record }));
   }
 
   async #arrive(state: SessionState): Promise<MoveResult> {
@@ -156,12 +165,14 @@ export class SessionMove implements QueuedMove {
     const reason = await dialogue.run(restoreState(state));
     if (reason !== null) return { kind: 'failed', reason };
     const statementIds: number[] = [];
-    for (const packet of record.prepares) statementIds.push(await dialogue.repeat(packet));
+    for (const packet of record.prepares) statementIds.push(await dialogue.prepare(packet));
     for (const packet of record.commands) await dialogue.repeat(packet);
+    await dialogue.run(finishState(state));
     if (dialogue.isBroken)
       throw new MySqlConnectionError('MYSQL_CONNECTION_LOST', 'it was cut off');
     this.#current = null;
-    return { kind: 'arrived', server, connectionId, statementIds };
+    const backwardPrograms = state.previous?.backwardPrograms ?? ['found_rows'];
+    return { kind: 'arrived', server, connectionId, arrival: { backwardPrograms, statementIds } };
   }
 
   #talkTo(server: Backend): ServerDialogue {
@@ -174,6 +185,18 @@ export class SessionMove implements QueuedMove {
     this.#current?.server.release({ connectionId: null, hasQuit: false });
     this.#current?.dialogue.onLost();
     this.#current = null;
+  }
+
+  /** The condition is tested now, and at each call of `reconsider` until it holds. */
+  #until(condition: () => boolean): Promise<void> {
+    return new Promise((resolve) => {
+      this.#wake = (): void => {
+        if (!condition()) return;
+        this.#wake = null;
+        resolve();
+      };
+      this.#wake();
+    });
   }
 
   #nextLook(): Promise<void> {

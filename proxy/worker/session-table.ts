@@ -1,7 +1,6 @@
 import { assertNever } from '../../base/assert.ts';
 import type { LogEvent } from '../../base/log-events.ts';
 import type { LogFields } from '../../base/logger.ts';
-import type { ServerHoldings } from '../../mysql-bridge/protocol/holdings.ts';
 import type { ClientErrorCode } from '../core/client-error.ts';
 import type { DrainStage } from '../core/drain-rule.ts';
 import { localhost } from '../core/login/account-hosts.ts';
@@ -10,7 +9,7 @@ import { Lull } from '../core/lull.ts';
 import { MoveQueue } from '../core/move/move-queue.ts';
 import { ReplicaChoice } from '../core/replica-choice.ts';
 import { Suspects } from '../core/suspects.ts';
-import { encodeClientError } from '../mysql-errors.ts';
+import type { Survey } from '../holdings-service.ts';
 import { confirmingOf, type PortName, type ProxyLimits } from '../options.ts';
 import type { BlockingSession, ProxyView, SessionList } from '../proxy-api.ts';
 import { listedMax } from '../session-lists.ts';
@@ -24,12 +23,14 @@ import { LocalServer } from './local-server.ts';
 import { MainRequests } from './main-requests.ts';
 import { NodeLinks } from './node-links.ts';
 import { ReadOnlyServers } from './read-only-servers.ts';
+import { refuseClient } from './refuse-client.ts';
 import { RoundQueue, type RoundWaiter } from './round-queue.ts';
 import { ServerTls } from './server-tls.ts';
 import { Session } from './session.ts';
 import type { Arrival, SessionClient } from './session-client.ts';
 import type { SessionHost } from './session-host.ts';
 import type { SessionSocket, SessionWorld } from './session-socket.ts';
+import { UnfinishedLogins } from './unfinished-logins.ts';
 import { WorkerAdmission } from './worker-admission.ts';
 import type { FromWorker, ToWorker, WorkerSettings } from './worker-messages.ts';
 
@@ -42,6 +43,8 @@ const blockingMax = 20;
  * there (proxy/DESIGN.md).
  */
 const crowd = 4;
+/** A switchover is announced to few idle sessions at a time, so that busy ones are not delayed. */
+const announcedPerLookMax = 32;
 /** A full replica refuses a forwarded session before its greeting, so that it can try another. */
 const portsWithReserve: readonly PortName[] = ['readWrite', 'readOnly', 'forwardReadWrite'];
 
@@ -65,6 +68,7 @@ export class SessionTable implements SessionHost {
   readonly #post: (message: FromWorker) => void;
   readonly #sessions = new Set<Session>();
   readonly #sinceMs = new WeakMap<Session, number>();
+  readonly #unfinished = new UnfinishedLogins();
   /** To and from other nodes; null: they speak without TLS. */
   readonly links: NodeLinks | null;
   readonly #rounds: RoundQueue;
@@ -88,7 +92,7 @@ export class SessionTable implements SessionHost {
   #mustTellQuiet = false;
   /** This worker has been quiet since the hold began, so a closing gate means a switchover. */
   #isHandingOver = false;
-  #holdings: Promise<ServerHoldings | null> | null = null;
+  #survey: Promise<Survey | null> | null = null;
   #isEndingReadOnly = false;
 
   constructor(settings: WorkerSettings, post: (message: FromWorker) => void, world: SessionWorld) {
@@ -160,9 +164,20 @@ export class SessionTable implements SessionHost {
     // The node that forwards a read-only session then tries another replica.
     if (port === 'forwardReadOnly' && this.#drainStage !== 'none') client.destroy();
     else if (this.#isClosing) this.#refuse(arrival);
-    else if (this.gate.admitSession(port, this.limits.sessionsMax)) this.#start(arrival);
+    else if (this.#admit(port)) this.#start(arrival);
     else if (reserve === undefined) this.#refuse(arrival);
     else reserve.accept(arrival, this.#nowMs);
+  }
+
+  /** Counts a new session at its port, if there is room for it or room can be made. */
+  #admit(port: PortName): boolean {
+    if (this.gate.admitSession(port, this.limits.sessionsMax)) return true;
+    const displaced = this.#unfinished.nextToGiveWay(port, this.#nowMs);
+    if (displaced === null) return false;
+    // In this order, no other worker can take the place in between.
+    this.gate.admitSession(port, Number.POSITIVE_INFINITY);
+    displaced.displace();
+    return true;
   }
 
   /** The session has been counted at its port. */
@@ -175,6 +190,7 @@ export class SessionTable implements SessionHost {
       onClosed?.();
     });
     this.#sessions.add(session);
+    if (arrival.hasRoomFor === undefined) this.#unfinished.add(session, arrival, this.#nowMs);
     this.#sinceMs.set(session, this.#nowMs);
     if (arrival.port === 'readOnly') this.#replicas.countSession();
     session.attach();
@@ -182,7 +198,7 @@ export class SessionTable implements SessionHost {
 
   #refuse({ socket }: Arrival): void {
     this.gate.countRefused();
-    refuse(socket);
+    refuseClient(socket);
   }
 
   #newReserve(port: PortName): AdministratorReserve {
@@ -350,9 +366,9 @@ export class SessionTable implements SessionHost {
     return this.#isHandingOver;
   }
 
-  holdings(): Promise<ServerHoldings | null> {
-    this.#holdings ??= this.main.ask('holdings', null);
-    return this.#holdings;
+  survey(): Promise<Survey | null> {
+    this.#survey ??= this.main.ask('survey', null);
+    return this.#survey;
   }
 
   suspectEnded(digest: string): void {
@@ -389,12 +405,13 @@ export class SessionTable implements SessionHost {
     if (!this.#mustTellQuiet || this.#isBusyOnPrimary) return;
     this.#mustTellQuiet = false;
     this.#isHandingOver = true;
-    this.#holdings = null;
-    this.#forEach((session) => session.part('last'));
+    this.#survey = null;
+    this.#forEach((session) => session.leaderChange.part('last'));
     this.#post({ kind: 'quiet' });
   }
 
   #closed(session: Session): void {
+    this.#unfinished.delete(session);
     if (this.#sessions.delete(session)) this.gate.leaveSession(session.port);
   }
 
@@ -410,7 +427,11 @@ export class SessionTable implements SessionHost {
   #lookForLull(): void {
     const look = this.#lull.begin(this.#monotonicMs());
     if (look === null) return;
-    this.#forEach((session) => session.part(look));
+    let announced = 0;
+    this.#forEach(({ leaderChange }) => {
+      leaderChange.part(look);
+      if (announced < announcedPerLookMax && leaderChange.announceEarly()) announced += 1;
+    });
     const isBusy = this.#sessions
       .values()
       .some((session) => session.isBusyOnPrimary || session.isLoggingInOnPrimary);
@@ -470,18 +491,9 @@ export class SessionTable implements SessionHost {
 }
 
 function nodeLinks(
-  { limits, nodeCredentials }: WorkerSettings,
+  { nodeCredentials }: WorkerSettings,
   log: (event: LogEvent<'warn'>, fields: LogFields) => void,
 ): NodeLinks | null {
   if (nodeCredentials === null) return null;
-  return new NodeLinks({ credentials: nodeCredentials, timeoutMs: limits.loginTimeoutMs, log });
-}
-
-function refuse(client: SessionSocket): void {
-  client.on('error', () => client.destroy());
-  client.end(encodeClientError({ code: 'PROXY_TOO_MANY_SESSIONS', sequence: 0, isFirst: true }));
-  // Whoever does not read its refusal is not waited for.
-  client.setTimeout(1_000, () => client.destroy());
-  client.resume();
-  client.on('end', () => client.destroySoon());
+  return new NodeLinks({ credentials: nodeCredentials, log });
 }

@@ -18,14 +18,8 @@ import { LeaderChange, type LeaderChangeSession } from './leader-change.ts';
 import { SessionAdmission } from './session-admission.ts';
 import type { Arrival, SessionClient } from './session-client.ts';
 import { machineSettings, type SessionHost } from './session-host.ts';
+import { SessionTimes } from './session-times.ts';
 
-/** How long a client may take to read the last error and close. */
-const lingerMs = 2_000;
-/**
- * A client that sees the end of its session only by its next command has so long to send one that
- * is answered. Then the end is as quiet as that of any idle session.
- */
-const partedMs = scaledDeadline(2_000);
 /** The pause between two attempts to reach a server for a session that waits. */
 const retryMs = 100;
 /** A replica that has not greeted after this long is given up if there is another. */
@@ -39,6 +33,7 @@ type State = 'opening' | 'open' | 'parted' | 'closing' | 'closed';
  */
 export class Session {
   readonly port: PortName;
+  readonly leaderChange: LeaderChange;
   readonly #id: number;
   readonly #host: SessionHost;
   readonly #onClosed: () => void;
@@ -49,12 +44,8 @@ export class Session {
   readonly #confirmation: Confirmation;
   readonly #admission: SessionAdmission;
   readonly #flow = new FlowControl();
-  /** When this state must be over: waiting for a server, the log-in, being idle, lingering. */
-  #deadlineMs: number;
+  readonly #times: SessionTimes;
   #retryAtMs = 0;
-  #busySinceMs: number | null = null;
-  #activeAtMs = 0;
-  readonly #leaderChange: LeaderChange;
 
   constructor(id: number, arrival: Arrival, host: SessionHost, onClosed: () => void) {
     this.#id = id;
@@ -71,14 +62,14 @@ export class Session {
       host,
     );
     this.#machine = this.#newMachine(arrival);
-    this.#deadlineMs = host.nowMs + host.limits.failoverWaitMs;
+    this.#times = new SessionTimes(host);
     this.#client = new Frontend(arrival, {
       onBytes: (bytes) => this.#onClientBytes(bytes),
       onDrain: () => this.#balance(),
       onEnd: () => this.#onClientEnd(),
       onLost: () => this.#drop(),
     });
-    this.#leaderChange = this.#newLeaderChange();
+    this.leaderChange = this.#newLeaderChange();
   }
 
   get binding(): Binding | null {
@@ -88,6 +79,10 @@ export class Session {
   /** It runs a statement on the local primary, or has a transaction open there. */
   get isBusyOnPrimary(): boolean {
     return this.#isOnPrimary && this.#state === 'open' && this.#machine.isBusy;
+  }
+
+  get isLoggedIn(): boolean {
+    return this.#machine.isLoggedIn;
   }
 
   get isLoggingInOnPrimary(): boolean {
@@ -106,18 +101,16 @@ export class Session {
     const isLocal = this.#state === 'open' && this.#server?.isLocal === true;
     if (!isLocal || !this.#machine.isLoggedIn || connectionId === null) return null;
     const who = { connectionId, user, client: this.#client.peer, isSecure: this.#tls !== null };
-    const busyMs = this.#busySinceMs === null ? null : this.describe().inTransactionMs;
-    const fate = this.#isOnPrimary ? { endsBecause: this.#leaderChange.obstacle } : {};
-    return { ...who, ...fate, busyMs, port: accessOf(this.port) };
+    const fate = this.#isOnPrimary ? this.leaderChange.forecast : {};
+    return { ...who, ...fate, busyMs: this.#times.busyMs, port: accessOf(this.port) };
   }
 
   describe(): { id: number; user: string; peer: string; inTransactionMs: number } {
-    const since = this.#busySinceMs ?? this.#host.nowMs;
     return {
       id: this.#id,
       user: this.#machine.login.user,
       peer: this.#client.peer,
-      inTransactionMs: Math.round(this.#host.nowMs - since),
+      inTransactionMs: this.#times.busyMs ?? 0,
     };
   }
 
@@ -137,18 +130,13 @@ export class Session {
   /** The view, or a permission, has changed. */
   reconsider(): void {
     const { binding } = this;
-    this.#leaderChange.reconsider();
+    this.leaderChange.reconsider();
     if (binding === null) {
       this.attach();
       return;
     }
     if (this.#hasPermission() && this.#host.isStillWanted(binding, this.port)) return;
-    if (binding.permission !== null || !this.#leaderChange.awaitsFormerLeader()) this.end('moved');
-  }
-
-  /** See `LeaderChange.part`. */
-  part(look: 'first' | 'next' | 'last'): void {
-    this.#leaderChange.part(look);
+    if (binding.permission !== null || !this.leaderChange.awaitsFormerLeader()) this.end('moved');
   }
 
   /**
@@ -156,7 +144,7 @@ export class Session {
    * switchover, it looks for another server instead.
    */
   end(cause: EndCause): void {
-    if (cause === 'moved' && this.#leaderChange.leavesLocalPrimary()) return;
+    if (cause === 'moved' && this.leaderChange.leavesLocalPrimary()) return;
     if (this.#state === 'open') {
       this.#step({ kind: 'end', cause }, strictView);
     } else if (this.#state === 'parted' && cause === 'closing') {
@@ -169,6 +157,13 @@ export class Session {
     }
   }
 
+  /** Frees the place of a session that has not logged in, without waiting for its client. */
+  displace(): void {
+    if (this.#state === 'opening') this.#refuse('PROXY_TOO_MANY_SESSIONS');
+    else this.end('login-timeout');
+    this.#drop();
+  }
+
   /** The round that a held response waited for is confirmed. */
   confirmed(): void {
     if (this.#state === 'open' && this.#checkPermission()) {
@@ -177,7 +172,7 @@ export class Session {
   }
 
   holdEnded(): void {
-    this.#leaderChange.reconsider();
+    this.leaderChange.reconsider();
     if (this.#state === 'opening') this.attach();
     else if (this.#state === 'open' && this.#checkPermission()) {
       this.#step({ kind: 'hold-ended' }, this.#view());
@@ -189,10 +184,10 @@ export class Session {
     const now = this.#host.nowMs;
     if (this.#state === 'opening' && now >= this.#retryAtMs && !this.#triesNextReplica())
       this.attach();
-    this.#leaderChange.sweep(now);
+    this.leaderChange.sweep(now);
     this.#admission.sweep(now);
     this.#endIfDrained(null);
-    if (now < this.#deadlineMs) return;
+    if (!this.#times.isOverdue) return;
     switch (this.#state) {
       case 'opening':
         this.#refuse(accessOf(this.port) === 'read-write' ? 'PROXY_NO_LEADER' : 'PROXY_NO_REPLICA');
@@ -231,7 +226,7 @@ export class Session {
   #newMachine({ hasRoomFor }: Arrival): SessionMachine {
     return new SessionMachine({
       ...machineSettings(this.port, this.#host, () => this.#server),
-      inquirer: () => this.#leaderChange.inquirer,
+      inquirer: () => this.leaderChange.inquirer,
       admission: this.#admission,
       hasRoomFor,
       tellsTls: () => toldTls(this.binding, this.#tls),
@@ -260,14 +255,14 @@ export class Session {
     server.events = {
       onBytes: (bytes) => this.#onServerBytes(bytes),
       onDrain: () => this.#balance(),
-      onNotice: (notice) => this.#leaderChange.hear(notice),
+      onNotice: (notice) => this.leaderChange.hear(notice),
       onLost: () => this.#onServerLost(),
     };
   }
 
   #adopt(server: Backend, input: SessionInput): void {
     this.#use(server);
-    this.#leaderChange.loggedIn();
+    this.leaderChange.loggedIn();
     this.#endTurn();
     this.#step(input, strictView);
     this.reconsider();
@@ -279,10 +274,10 @@ export class Session {
     // Nobody speaks before the greeting: what does is no client (HAZARDS N12).
     if (this.#state === 'opening') this.#client.socket.destroy();
     if (this.#endIfDrained(bytes) === 'refuse') return;
-    this.#activeAtMs = this.#host.nowMs;
+    this.#times.clientSpoke();
     if (this.#state === 'parted' && this.#client.answerWithoutServer(bytes)) this.#close();
     if (this.#state !== 'open') return;
-    const goesOn = this.#hasPermission() || this.#leaderChange.leavesLocalPrimary();
+    const goesOn = this.#hasPermission() || this.leaderChange.leavesLocalPrimary();
     if (goesOn) this.#step({ kind: 'client-bytes', bytes }, this.#view());
     // A command among them is answered: it was not executed.
     else this.#step({ kind: 'end', cause: 'moved', unread: bytes }, strictView);
@@ -304,7 +299,7 @@ export class Session {
       if (!isRefusal && this.port === 'readOnly' && this.binding !== null)
         this.#host.replicaGreeted(this.binding);
       this.#state = 'open';
-      this.#deadlineMs = this.#host.nowMs + this.#host.limits.loginTimeoutMs;
+      this.#times.greeted();
     }
     if (!this.#admission.cutsAnswer()) this.#step({ kind: 'server-bytes', bytes }, this.#view());
     // After a mere cut, the other node would find the commit in its log and answer OK.
@@ -317,7 +312,10 @@ export class Session {
       if (this.#triesNextReplica()) return;
       this.#detach();
       this.#retryAtMs = this.#host.nowMs + retryMs;
-    } else this.#step({ kind: 'server-lost' }, strictView);
+    } else {
+      this.leaderChange.serverLost();
+      this.#step({ kind: 'server-lost' }, strictView);
+    }
   }
 
   /** The server has not let this session in. Returns whether another replica is tried. */
@@ -334,7 +332,7 @@ export class Session {
     const stage = this.#host.drainStageOf(this.port);
     if (stage === 'none' || this.#state !== 'open' || this.#machine.phase !== 'idle') return 'stay';
     const { inTransaction } = this.#machine;
-    const idleMs = this.#host.nowMs - this.#activeAtMs;
+    const { idleMs } = this.#times;
     const verdict = drainVerdict(stage, { inTransaction, idleMs, next });
     if (verdict === 'end') this.end('closing');
     if (verdict === 'refuse' && next !== null)
@@ -358,7 +356,7 @@ export class Session {
 
   #view(): GateView {
     const mayLeave = !this.#isOnPrimary || this.#machine.isReleased || this.#confirmation.isGiven;
-    return gateView(this.#leaderChange.hold, mayLeave);
+    return gateView(this.leaderChange.hold, mayLeave);
   }
 
   #step(input: SessionInput, view: GateView): void {
@@ -375,7 +373,7 @@ export class Session {
       this.#client.socket.uncork();
       server?.uncork();
     }
-    this.#leaderChange.stepped();
+    this.leaderChange.stepped();
   }
 
   #carryOut(effect: SessionEffect): void {
@@ -398,7 +396,7 @@ export class Session {
         this.#endTurn();
         break;
       case 'logged-in':
-        this.#leaderChange.loggedIn();
+        this.leaderChange.loggedIn();
         break;
       case 'suspect-ended':
         this.#host.suspectEnded(effect.digest);
@@ -408,7 +406,7 @@ export class Session {
         if (this.#server?.isLocal !== false) this.#host.statementCut(effect.digest);
         break;
       case 'inquire':
-        this.#leaderChange.inquire();
+        this.leaderChange.inquire();
         break;
       case 'held':
         this.#confirmation.await();
@@ -441,23 +439,17 @@ export class Session {
   }
 
   #startTurn({ head, isStep }: { readonly head: number; readonly isStep: boolean }): void {
-    this.#leaderChange.commandBegun();
+    this.leaderChange.commandBegun();
     this.#server?.beginCommand();
     if (this.#isOnPrimary) this.#confirmation.begin(head, { isStep });
-    if (!this.#machine.isLoggedIn) return;
-    this.#busySinceMs ??= this.#host.nowMs;
-    this.#deadlineMs = Number.POSITIVE_INFINITY;
+    if (this.#machine.isLoggedIn) this.#times.commandBegun();
   }
 
   #endTurn(): void {
-    this.#activeAtMs = this.#host.nowMs;
     this.#confirmation.end();
     const { connectionId } = this.#machine.login;
     if (this.#isOnPrimary && connectionId !== null) this.#confirmation.learn(connectionId);
-    if (!this.#machine.inTransaction) this.#busySinceMs = null;
-    const { idleTimeoutMs } = this.#host.limits;
-    const isIdle = this.#machine.phase === 'idle' && idleTimeoutMs > 0;
-    this.#deadlineMs = isIdle ? this.#host.nowMs + idleTimeoutMs : Number.POSITIVE_INFINITY;
+    this.#times.turnEnded(this.#machine);
     this.#host.settled();
   }
 
@@ -469,7 +461,7 @@ export class Session {
   #part(isBlind: boolean): void {
     this.#detach();
     this.#state = 'parted';
-    this.#deadlineMs = this.#host.nowMs + partedMs;
+    this.#times.parted();
     this.#host.settled();
     if (!isBlind) this.#host.world.whenRead(() => this.end('closing'));
   }
@@ -485,7 +477,7 @@ export class Session {
   #close(): void {
     this.#detach();
     this.#state = 'closing';
-    this.#deadlineMs = this.#host.nowMs + lingerMs;
+    this.#times.closing();
     this.#client.end();
     this.#host.settled();
   }
@@ -502,7 +494,7 @@ export class Session {
 
   #detach({ isKept = false } = {}): void {
     const server = this.#server;
-    this.#leaderChange.release();
+    this.leaderChange.release();
     if (server === null) return;
     this.#server = null;
     this.#confirmation.end();

@@ -1,7 +1,9 @@
 import { createServer, type Server, type Socket } from 'node:net';
 import { parentPort, workerData } from 'node:worker_threads';
 import { assert } from '../../base/assert.ts';
+import { SystemClock } from '../../base/clock.ts';
 import { plainAddress } from '../../base/ip-address.ts';
+import { defaultPendingLimits, PendingLogins } from '../../base/pending-logins.ts';
 import type { TlsAcceptor } from '../../base/tls-acceptor.ts';
 import type { ClientOrigin } from '../core/login/proxy-header.ts';
 import type { PortName, ProxyCertificates } from '../options.ts';
@@ -80,20 +82,29 @@ class ProxyWorker {
   }
 
   #createServer(name: PortName): Server {
+    const { loginTimeoutMs, sessionsMax } = this.#settings.limits;
+    // For connections that are no sessions yet, because a node or a balancer has to speak first.
+    const pending = new PendingLogins(new SystemClock(), {
+      deadlineMs: loginTimeoutMs,
+      connectionsMax: Math.max(sessionsMax, defaultPendingLimits.connectionsMax),
+    });
     return createServer(
       { allowHalfOpen: true, noDelay: true, keepAlive: true, keepAliveInitialDelay: 30_000 },
       (socket) => {
         this.#keepSweeping();
-        if (isForwarding(name)) this.#acceptForwarded(socket, name);
-        else if (this.#balancers.has(originOf(socket).address)) this.#acceptBalanced(socket, name);
+        if (isForwarding(name)) this.#acceptForwarded(socket, name, pending);
+        else if (this.#balancers.has(originOf(socket).address))
+          this.#acceptBalanced(socket, name, pending);
         else this.#table.accept(this.#client(socket), name, originOf(socket));
       },
     );
   }
 
-  #acceptForwarded(socket: Socket, name: PortName): void {
+  #acceptForwarded(socket: Socket, name: PortName, pending: PendingLogins): void {
+    pending.add(socket);
     const { links } = this.#table;
     const accept = ({ socket: client, origin, readsFrames }: Forwarded): void => {
+      pending.loggedIn(socket);
       this.#keepSweeping();
       this.#table.accept(client, name, origin, readsFrames);
     };
@@ -101,15 +112,12 @@ class ProxyWorker {
     else links.accept(socket, () => this.#table.hasPlainNodes, accept);
   }
 
-  #acceptBalanced(socket: Socket, name: PortName): void {
+  #acceptBalanced(socket: Socket, name: PortName, pending: PendingLogins): void {
+    pending.add(socket);
     const destroy = (): void => void socket.destroy();
-    const timeout = setTimeout(destroy, this.#settings.limits.loginTimeoutMs);
-    socket
-      .on('error', destroy)
-      .on('end', destroy)
-      .once('close', () => clearTimeout(timeout));
+    socket.on('error', destroy).on('end', destroy);
     readHeader(socket, (origin) => {
-      clearTimeout(timeout);
+      pending.loggedIn(socket);
       socket.off('end', destroy);
       this.#keepSweeping();
       this.#table.accept(this.#client(socket), name, origin ?? originOf(socket));

@@ -18,6 +18,7 @@ export const sessionStateSchema: readonly string[] = [
   'INSERT INTO moves.one VALUES (1)',
   "CREATE PROCEDURE moves.begins() BEGIN START TRANSACTION; SIGNAL SQLSTATE '45000'; END",
   "CREATE PROCEDURE moves.prepares() PREPARE s FROM 'SELECT 1'",
+  'CREATE PROCEDURE moves.protects() SET TRANSACTION READ ONLY',
   "CREATE PROCEDURE moves.sets() SET time_zone = '-03:00', @inside = 7",
 ];
 
@@ -135,18 +136,37 @@ export const sessionStateCases: readonly SessionStateCase[] = [
     setUp: ['SET NAMES utf8mb4 COLLATE utf8mb4_bin', compare],
     probe: [compare],
   },
-  { name: 'SET @@transaction_read_only', setUp: ['SET @@transaction_read_only = ON'] },
-  { name: 'SET TRANSACTION among statements', setUp: ['COMMIT; SET TRANSACTION READ ONLY'] },
-  { name: 'SET TRANSACTION behind a comment', setUp: ['-- a\nSET TRANSACTION READ ONLY'] },
-  { name: 'a prepared SET TRANSACTION', setUp: [{ prepared: 'SET TRANSACTION READ ONLY' }] },
+  ...[
+    ['SET @@transaction_read_only = ON'],
+    ['SET @a = 1; SET TRANSACTION /* report */ READ ONLY'],
+    ['-- a\nSET TRANSACTION READ ONLY'],
+    [{ prepared: 'SET TRANSACTION READ ONLY' }],
+    ['CALL protects()'],
+    ['SET TRANSACTION READ ONLY', 'INSERT INTO one VALUES (1)'],
+    ['SET TRANSACTION READ ONLY', 'SET SESSION TRANSACTION READ WRITE'],
+  ].map((setUp) => ({ name: JSON.stringify(setUp), setUp, probe: ['BEGIN', write, 'COMMIT'] })),
   {
-    name: 'SET TRANSACTION before a statement that failed',
-    setUp: ['SET TRANSACTION ISOLATION LEVEL READ UNCOMMITTED', 'INSERT INTO one VALUES (1)'],
+    name: 'FOUND_ROWS(), read two statements later',
+    setUp: ['SELECT SQL_CALC_FOUND_ROWS 1 FROM information_schema.COLLATIONS LIMIT 1'],
+    probe: ['SET @other = 1', 'SELECT FOUND_ROWS()'],
   },
   {
-    name: 'SET TRANSACTION that the level of the session has replaced',
-    setUp: ['SET TRANSACTION READ ONLY', 'SET SESSION TRANSACTION READ WRITE'],
+    name: 'a temporary table that was dropped',
+    setUp: ['CREATE TEMPORARY TABLE t (id INT)', 'DROP TEMPORARY TABLE t'],
+    probe: ['SELECT * FROM t'],
   },
+  {
+    name: 'a PREPARE that was deallocated',
+    setUp: [compare, 'CALL prepares()', 'DEALLOCATE PREPARE s'],
+    probe: [compare, 'EXECUTE s'],
+  },
+  {
+    name: 'a savepoint that a commit has ended',
+    setUp: ['SET autocommit = 0', 'SAVEPOINT a', 'COMMIT'],
+    probe: ['ROLLBACK TO a', 'COMMIT'],
+  },
+  { name: 'a savepoint before any table is used', setUp: ['SET autocommit = 0', 'SAVEPOINT a'] },
+  { name: 'profiles', setUp: ['SET profiling = 1'] },
   { name: 'a transaction behind an error', setUp: ['CALL begins()'] },
   {
     name: 'a prepared statement of another collation',

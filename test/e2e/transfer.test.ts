@@ -223,12 +223,13 @@ test('a dry run names the sessions that cannot move, and the switchover ends tho
     file,
   ]);
   expect(said).toContain('ends, because it holds a lock from GET_LOCK');
-  expect(said).toContain('ends, because it has created a temporary table');
-  expect(said).toContain('ends, because it has used PREPARE');
-  expect(said).toMatch(/guest .* ends, because node.yaml does not name its account/);
+  expect(said).toContain('ends, because it has a temporary table');
+  expect(said).toContain('ends, because it has a statement from PREPARE');
+  expect(said).not.toContain('guest');
 
   await switchOver();
-  for (const session of [...sessions, guest]) await expect(session.query('DO 1')).rejects.toThrow();
+  for (const session of sessions) await expect(session.query('DO 1')).rejects.toThrow();
+  expect(await rowOf(guest, 'SELECT CURRENT_USER() AS account')).toEqual({ account: 'guest@%' });
   expect(await rowOf(administrator, 'SELECT CURRENT_ROLE()')).toEqual(roles);
 });
 

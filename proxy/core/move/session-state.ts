@@ -1,19 +1,21 @@
-import { quoteName } from '../../../base/quote-name.ts';
-import type { SessionHoldings } from '../../../mysql-bridge/protocol/holdings.ts';
 import type { LoginSecret } from '../login/heard-password.ts';
+import { queryThatFinds } from './previous-statement.ts';
 import {
   type Dialogue,
   hasAutocommit,
-  readValues,
   restoreVariables,
   type SystemVariables,
-  variablesToCarry,
 } from './system-variables.ts';
-import { userAssignment, userValueBytesMax, userVariablesMax } from './user-variables.ts';
 
-// Reads the state of a session from the server that it leaves, and restores it on the next one. The
-// state is read, not replayed: a repeated `SET @id = UUID()` would give another value. All texts
-// have one character for each byte.
+// The state of a session that moves, and how it is restored on the next server. The state is read,
+// not replayed: a repeated `SET @id = UUID()` would give another value. All SQL has one character
+// for each byte.
+
+/**
+ * A pending SET TRANSACTION travels as a changed variable of this name. A node of version 0.2.0
+ * would overlook a new field, but it ends a session whose variables it cannot set.
+ */
+export const nextTransaction = 'next_transaction';
 
 /** What makes a new session equal to the old one, apart from its prepared statements. */
 export interface SessionState {
@@ -28,47 +30,8 @@ export interface SessionState {
   readonly statements: readonly string[];
   /** They are set last, because they change how statements are read. */
   readonly variables: SystemVariables;
-}
-
-/** Why a session with these holdings cannot move; null if they are no obstacle. */
-export function holdingsObstacle(holdings: SessionHoldings | undefined): string | null {
-  if (holdings === undefined) return 'MySQL does not report what it holds';
-  if (holdings.locks === 'lasting') return 'it holds a lock from GET_LOCK, LOCK TABLES or HANDLER';
-  if (holdings.hasTemporaryTables) return 'it has created a temporary table';
-  const isTooMany = holdings.variables.length > userVariablesMax;
-  return isTooMany ? `it has more than ${userVariablesMax} user variables` : null;
-}
-
-/**
- * Returns the state of an idle session without locks, or why it cannot move. The script leaves the
- * session changed. `defaults` are those of `ServerHoldings`.
- */
-export function* readState(
-  holdings: SessionHoldings,
-  defaults: ReadonlyMap<string, string>,
-): Dialogue<SessionState | string> {
-  const obstacle = holdingsObstacle(holdings);
-  if (obstacle !== null) return obstacle;
-  const values = yield* readValues();
-  const variables = variablesToCarry(values, defaults);
-  if (typeof variables === 'string') return `the value of ${variables} cannot be carried over`;
-
-  yield 'SET NAMES utf8mb4, sql_select_limit = DEFAULT';
-  const [[account = '', schema = '', roles = '', insertId = '', timestamp] = []] =
-    yield 'SELECT CURRENT_USER(), DATABASE(), CURRENT_ROLE(), LAST_INSERT_ID(), @@timestamp';
-  // The clock of the session stands still.
-  if (Number(timestamp) === Number(values.get('timestamp')) || values.get('insert_id') !== '0')
-    return 'it has set timestamp or insert_id';
-  const [[, prepares] = []] = yield "SHOW SESSION STATUS LIKE 'Com_prepare_sql'";
-  if (prepares !== '0') return 'it has used PREPARE';
-
-  const statements = schema === '' ? [] : [`USE ${quoteName(schema)}`];
-  for (const name of holdings.variables) {
-    const assignment = yield* userAssignment(name);
-    if (assignment === null) return `a user variable has more than ${userValueBytesMax} bytes`;
-    statements.push(assignment);
-  }
-  return { account, roles, insertId, statements, variables };
+  /** See `previous-statement.ts`. A node of version 0.2.0 does not send it. */
+  readonly previous?: { readonly foundRows: number; readonly backwardPrograms: readonly string[] };
 }
 
 /**
@@ -83,9 +46,16 @@ export function* restoreState(state: SessionState): Dialogue<string | null> {
   const statements = [...setRoles, ...state.statements];
   if (!statements.every((statement) => /^USE `\w+`$/.test(statement))) yield 'SET NAMES utf8mb4';
   for (const statement of statements) yield statement;
-  const refused = yield* restoreVariables(state.variables);
-  if (refused !== null) return `the new primary does not take its value of ${refused}`;
+  const changed = state.variables.changed.filter(([name]) => name !== nextTransaction);
+  const refused = yield* restoreVariables({ ...state.variables, changed });
+  return refused === null ? null : `the new primary does not take its value of ${refused}`;
+}
+
+/** Restores what other commands would disturb, so it runs after statements have been prepared. */
+export function* finishState({ previous, variables }: SessionState): Dialogue<void> {
+  if (previous !== undefined) yield queryThatFinds(previous.foundRows);
   // Without autocommit, the session would keep its lock on the table of variables.
-  if (!hasAutocommit(state.variables)) yield 'ROLLBACK AND NO CHAIN NO RELEASE';
-  return null;
+  if (!hasAutocommit(variables)) yield 'ROLLBACK AND NO CHAIN NO RELEASE';
+  const pending = variables.changed.find(([name]) => name === nextTransaction);
+  if (pending !== undefined) yield `SET TRANSACTION ${pending[1]}`;
 }

@@ -8,7 +8,7 @@ export type Rows = readonly (readonly string[])[];
 /** Yields each statement and gets its rows. An error of the server is thrown at the `yield`. */
 export type Dialogue<Result> = Generator<string, Result, Rows>;
 type Values = ReadonlyMap<string, string>;
-type Setting = readonly [name: string, value: string];
+export type Setting = readonly [name: string, value: string];
 
 export interface SystemVariables {
   /** The session cannot move without these. */
@@ -45,6 +45,12 @@ const neverCarried: ReadonlySet<string> = new Set([
   'warning_count',
 ]);
 
+/**
+ * A replica has another default for it, and a session that a pool has reset takes InnoDB's defaults
+ * only when it next needs them. Its value is therefore carried only if the session could set it.
+ */
+const dependsOnRole = 'innodb_strict_mode';
+
 /** They come as one value, because hundreds of rows for each session would lengthen the pause. */
 export function* readValues(): Dialogue<Values> {
   const [[json = '{}'] = []] =
@@ -57,12 +63,14 @@ export function* readValues(): Dialogue<Values> {
 /** Returns the name of a variable whose value cannot be carried, if there is one. */
 export function variablesToCarry(values: Values, defaults: Values): SystemVariables | string {
   const own = [...values].filter(([name]) => defaults.has(name) && !neverCarried.has(name));
-  const changed = own.filter(([name, value]) => value !== defaults.get(name));
+  const isChanged = ([name, value]: Setting): boolean =>
+    value !== defaults.get(name) && name !== dependsOnRole;
+  const changed = own.filter(isChanged);
   const unwritable = changed.find(([, value]) => !isWritable(value));
   if (unwritable !== undefined) return unwritable[0];
   // A restricted setting must have the value of the server that runs the session.
   const isDefault = ([name, value]: Setting): boolean =>
-    value === defaults.get(name) && isWritable(value) && restrictedSetting(name) === undefined;
+    !isChanged([name, value]) && isWritable(value) && restrictedSetting(name) === undefined;
   return { changed, defaults: own.filter(isDefault) };
 }
 

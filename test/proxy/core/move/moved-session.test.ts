@@ -68,6 +68,25 @@ test('statements prepared after a move get ids that the client has never had', (
   expect(session.toServer).toEqual(execution(0, { hasTypes: true }));
 });
 
+test('a statement that the new server lacks is prepared at its next execution', () => {
+  const session = withStatement();
+  move(session, [0]);
+  exchange(session, execution(7, { hasTypes: false }), prepared(3));
+  session.server(ok);
+  expect(session.toServer).toEqual(
+    concatBytes([prepare('DO ?'), execution(3, { hasTypes: true })]),
+  );
+  expect(session.toClient).toEqual(ok);
+});
+
+test('a statement that the new server lacks is not prepared under another SQL mode', () => {
+  const session = withStatement();
+  move(session, [0]);
+  exchange(session, query("SET sql_mode = 'ANSI'"));
+  session.client(execution(7, { hasTypes: false }));
+  expect(session.error?.code).toBe('PROXY_NOT_EXECUTED');
+});
+
 test('a command that the former primary had only held goes to the new one, whole', () => {
   const session = SessionUnderTest.loggedIn();
   const asked = query(`DO '${'x'.repeat(3000)}'`);
@@ -79,7 +98,9 @@ test('a command that the former primary had only held goes to the new one, whole
 });
 
 test.each([
-  ['SELECT FOUND_ROWS()', 'PROXY_NOT_EXECUTED'],
+  ['SELECT FOUND_ROWS()', undefined],
+  ['SELECT ROW_COUNT /* a */ ()', 'PROXY_NOT_EXECUTED'],
+  ['SELECT row_count, warnings FROM t', undefined],
   ['show warnings', 'PROXY_NOT_EXECUTED'],
   ['SELECT 1', undefined],
 ])('"%s" as the first statement after a move gets %s', (sql, code) => {
@@ -90,14 +111,14 @@ test.each([
   expect(session.error?.code).toBe(code);
 });
 
-test('SET TRANSACTION is carried to the new server until its transaction begins', () => {
+test('SET TRANSACTION counts as pending until its transaction begins', () => {
   const session = SessionUnderTest.loggedIn(modern);
   const set = query('SET TRANSACTION ISOLATION LEVEL SERIALIZABLE');
   exchange(session, set);
-  expect(session.machine.record.commands).toEqual([set]);
+  expect(session.machine.record.mayHaveSetTransaction).toBe(true);
   const open = ServerStatus.autocommit | ServerStatus.inTransaction;
   exchange(session, query('BEGIN'), new Response(modern).ok(open).bytes);
-  expect(session.machine.record.commands).toEqual([]);
+  expect(session.machine.record.mayHaveSetTransaction).toBe(false);
 });
 
 test.each([
@@ -105,8 +126,8 @@ test.each([
     'half of its parameters',
     [command(CommandCode.stmtSendLongData, concatBytes([idBytes(7), Uint8Array.of(0, 0, 1)]))],
   ],
-  ['SET TRANSACTION', [query('SET TRANSACTION READ ONLY'), query('SELECT 1')]],
-  ['PREPARE', [query("PREPARE s FROM 'DO 1'")]],
+  ['rand_seed1', [query('SET rand_seed1 = 1')]],
+  ['character set', [query('/*!40101 SET NAMES utf8mb4 COLLATE utf8mb4_bin */')]],
 ])('a session cannot move because of %s', (reason, commands) => {
   const session = SessionUnderTest.loggedIn(modern | Capability.sessionTrack);
   exchange(session, prepare('DO ?'), prepared(7));

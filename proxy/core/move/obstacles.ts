@@ -1,0 +1,26 @@
+import type { HeldLocks, SessionHoldings } from '../../../mysql-bridge/protocol/holdings.ts';
+
+// The reasons against a move that the node's own account learns from the server.
+
+const userVariablesMax = 200;
+
+export const unreported = 'MySQL does not report what it holds';
+
+export function lockObstacle(locks: HeldLocks): string {
+  return locks === 'lasting'
+    ? 'it holds a lock from GET_LOCK, LOCK TABLES or HANDLER'
+    : 'it holds a lock on a table';
+}
+
+/** `driverStatements` counts its statements from COM_STMT_PREPARE. Null if it can move. */
+export function holdingsObstacle(
+  holdings: SessionHoldings,
+  driverStatements: number,
+): string | null {
+  if (holdings.hasHandlers) return 'it has a table open with HANDLER';
+  if (holdings.hasTemporaryTables) return 'it has a temporary table';
+  if (holdings.statementEntries >= driverStatements + 2) return 'it has a statement from PREPARE';
+  if (holdings.hasResourceGroup) return 'it is in a resource group';
+  const isTooMany = holdings.variables > userVariablesMax;
+  return isTooMany ? `it has more than ${userVariablesMax} user variables` : null;
+}

@@ -1,0 +1,64 @@
+import { fromLatin1 } from '../../../base/bytes.ts';
+import type { StatementKind } from '../statement-kind.ts';
+import type { StateChange } from '../wire/state-report.ts';
+
+const maySetSavepoint = /savepoint|call\b|execute\b/i;
+const setsTransaction = /set(?:\s|\/\*[^*]*\*\/)+transaction\b/i;
+const setsSeed = /\brand_seed[12]`?\s*:?=/i;
+
+export interface AnsweredStatement {
+  readonly kind: StatementKind;
+  /** Its SQL, or that of the prepared statement that it executes. */
+  readonly text: Uint8Array;
+  /** `text` is all of it. */
+  readonly isWhole: boolean;
+}
+
+export interface StatementAnswer {
+  readonly hasFailed: boolean;
+  readonly inTransaction: boolean;
+  readonly isAutocommit: boolean;
+  /** More than one result came. */
+  readonly isSeries: boolean;
+}
+
+/**
+ * State that a session may have, and that cannot be read from its server. Nothing here is restored:
+ * a doubt can only end the session.
+ */
+export class UnreportedState {
+  /** Without autocommit, MySQL takes a savepoint before it says that a transaction has begun. */
+  mayHaveSavepoint = false;
+  /** SET TRANSACTION may be pending. A node of version 0.2.0 does not say so. */
+  mayHaveSetTransaction = false;
+  hasSeededRandom = false;
+
+  report(change: StateChange): void {
+    this.hasSeededRandom ||= change.kind === 'variable' && change.name.startsWith('rand_seed');
+  }
+
+  answered({ isWhole, kind, text }: AnsweredStatement, answer: StatementAnswer): void {
+    const { hasFailed, isAutocommit, isSeries } = answer;
+    const isOpaque = isSeries || kind === 'other' || kind === 'savepoint';
+    const sql = isOpaque || kind === 'set' || kind === 'rollback' ? fromLatin1(text) : '';
+    const isEnd = kind === 'commit' || (kind === 'rollback' && !/\bto\b/i.test(sql));
+    // A session in a transaction does not move, and the end of the transaction clears both.
+    if (!hasFailed && (isEnd || answer.inTransaction)) this.#endTransaction();
+    // An error has no status, so it can hide that autocommit was turned off.
+    if (isAutocommit && !hasFailed) this.mayHaveSavepoint = false;
+    else if (isOpaque) this.mayHaveSavepoint ||= !isWhole || maySetSavepoint.test(sql);
+    if (sql === '') return;
+    this.mayHaveSetTransaction ||= setsTransaction.test(sql);
+    this.hasSeededRandom ||= setsSeed.test(sql);
+  }
+
+  clear(): void {
+    this.#endTransaction();
+    this.hasSeededRandom = false;
+  }
+
+  #endTransaction(): void {
+    this.mayHaveSavepoint = false;
+    this.mayHaveSetTransaction = false;
+  }
+}

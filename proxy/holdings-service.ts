@@ -1,0 +1,93 @@
+import type {
+  HeldLocks,
+  SessionEnvironment,
+  SessionHoldings,
+} from '../mysql-bridge/protocol/holdings.ts';
+import type { ServerHoldings } from '../mysql-bridge/server/session-holdings.ts';
+import { holdingsObstacle, lockObstacle, unreported } from './core/move/obstacles.ts';
+import type { ListedSession, SessionList } from './proxy-api.ts';
+
+/** What a worker asks once in each switchover, when its sessions have stopped. */
+export interface Survey {
+  readonly environment: SessionEnvironment;
+  readonly locks: ReadonlyMap<number, HeldLocks>;
+}
+
+interface Batch {
+  readonly connectionIds: number[];
+  readonly answer: Promise<ReadonlyMap<number, SessionHoldings> | null>;
+}
+
+/**
+ * Main thread: asks the local server what its sessions hold. No method rejects; null means that the
+ * server does not say.
+ */
+export class HoldingsService {
+  readonly #open: () => Promise<ServerHoldings | null>;
+  #server: Promise<ServerHoldings | null> = Promise.resolve(null);
+  #environment: Promise<SessionEnvironment | null> = Promise.resolve(null);
+  /** The sessions that wait for the query under way, to be asked about together. */
+  #nextBatch: Batch | null = null;
+  #latestAnswer: Promise<unknown> = Promise.resolve();
+
+  constructor(open?: () => Promise<ServerHoldings | null>) {
+    this.#open = async () => (await open?.().catch(() => null)) ?? null;
+  }
+
+  /** A switchover begins. What can be read before clients are paused is read now. */
+  prepare(): void {
+    this.#server = this.#open();
+    this.#environment = this.#ask((server) => server.environment());
+  }
+
+  async survey(): Promise<Survey | null> {
+    if ((await this.#environment) === null) this.prepare();
+    const environment = await this.#environment;
+    const locks = await this.#ask((server) => server.locks());
+    return environment === null || locks === null ? null : { environment, locks };
+  }
+
+  /** The answer comes from a query that begins after this call. */
+  async session(connectionId: number): Promise<SessionHoldings | null> {
+    this.#nextBatch ??= this.#newBatch();
+    this.#nextBatch.connectionIds.push(connectionId);
+    return (await this.#nextBatch.answer)?.get(connectionId) ?? null;
+  }
+
+  /** Adds the obstacles to a move that only the server knows of. */
+  async addObstacles(list: SessionList): Promise<SessionList> {
+    const mayMove = ({ endsBecause }: ListedSession): boolean => endsBecause === null;
+    const ids = list.sessions.filter(mayMove).map(({ connectionId }) => connectionId);
+    if (ids.length === 0) return list;
+    const server = await this.#open();
+    const locks = await server?.locks().catch(() => null);
+    const holdings = await server?.sessions(ids).catch(() => null);
+    const obstacleOf = ({ connectionId, preparedStatements = 0 }: ListedSession): string | null => {
+      const own = holdings?.get(connectionId);
+      if (own === undefined || !locks) return unreported;
+      if (locks.get(connectionId) === 'lasting') return lockObstacle('lasting');
+      return holdingsObstacle(own, preparedStatements);
+    };
+    const sessions = list.sessions.map((session) =>
+      mayMove(session) ? { ...session, endsBecause: obstacleOf(session) } : session,
+    );
+    return { ...list, sessions };
+  }
+
+  #newBatch(): Batch {
+    const connectionIds: number[] = [];
+    const answer = this.#latestAnswer.then(() => {
+      this.#nextBatch = null;
+      return this.#ask((server) => server.sessions(connectionIds));
+    });
+    this.#latestAnswer = answer;
+    return { connectionIds, answer };
+  }
+
+  async #ask<Answer>(
+    question: (server: ServerHoldings) => Promise<Answer>,
+  ): Promise<Answer | null> {
+    const server = await this.#server;
+    return server === null ? null : await question(server).catch(() => null);
+  }
+}

@@ -1,0 +1,191 @@
+import { join } from 'node:path';
+import fc from 'fast-check';
+import type { Connection } from 'mysql2/promise';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { fetchSessions } from '../../cli/sessions.ts';
+import { connectApp } from '../support/app-connection.ts';
+import { BinraftCluster } from '../support/binraft-cluster.ts';
+import { basePortOf } from '../support/cluster-ports.ts';
+import { eventually } from '../support/eventually.ts';
+import { mustReach } from '../support/must-reach.ts';
+import { isDead, kill, lifeOf } from '../support/processes.ts';
+import '../support/property-seed.ts';
+import { mustSucceed } from '../support/run-command.ts';
+import { StockMySql } from '../support/stock-mysql.ts';
+import {
+  answerTo,
+  ended,
+  finalSteps,
+  type GeneratedSession,
+  generatedSchema,
+  generatedSession,
+  type SessionStep,
+} from './generated-sessions.ts';
+
+// Goal: in a switchover, a session keeps its whole state or is ended. Method: generated sessions
+// run on a plain MySQL, and then on a cluster that switches over in the middle of them.
+
+const rounds = 4;
+const sessionsPerRound = 100;
+let cluster: BinraftCluster;
+
+beforeAll(async () => {
+  cluster = await BinraftCluster.start({ basePort: basePortOf('session-moves'), isPatient: true });
+});
+
+afterAll(async () => {
+  await cluster?.[Symbol.asyncDispose]();
+});
+
+/** The numbers take turns at the nodes. */
+function connect(number: number): ReturnType<typeof connectApp> {
+  return connectApp(cluster, cluster.nodes[number % cluster.nodes.length]?.readWritePort ?? 0);
+}
+
+function adminArguments(): string[] {
+  const file = join(cluster.directory, 'administrator.password');
+  return ['--admin', `127.0.0.1:${cluster.node('n1').adminPort}`, '--password-file', file];
+}
+
+/** One generated session on the cluster, with all that it was asked and has answered. */
+class Trial {
+  readonly record: [SessionStep, unknown][] = [];
+  readonly session: Connection;
+  readonly number: number;
+  readonly plan: GeneratedSession;
+  hasEnded = false;
+
+  constructor(session: Connection, number: number, plan: GeneratedSession) {
+    this.session = session;
+    this.number = number;
+    this.plan = plan;
+  }
+
+  async run(steps: readonly SessionStep[]): Promise<void> {
+    for (const step of steps) {
+      const answer = this.hasEnded ? ended : await answerTo(this.session, step, this.number);
+      this.hasEnded = answer === ended;
+      if (!this.hasEnded) this.record.push([step, answer]);
+    }
+  }
+}
+
+/** The sessions that a switchover would wait for. */
+async function idsInTransaction(): Promise<ReadonlySet<number>> {
+  const { nodes } = await fetchSessions({ host: '127.0.0.1', port: cluster.node('n1').adminPort });
+  const sessions = nodes.flatMap((node) => (node.kind === 'reached' ? node.report.sessions : []));
+  return new Set(sessions.filter(({ busyMs }) => busyMs !== null).map((each) => each.connectionId));
+}
+
+async function runThroughSwitchovers(trials: readonly Trial[], switchovers: number): Promise<void> {
+  await Promise.all(trials.map((trial) => trial.run(trial.plan.steps.slice(0, trial.plan.cut))));
+  const open = await idsInTransaction();
+  const { node } = await cluster.leader();
+  const switched = (async () => {
+    for (let count = 0; count < switchovers; count += 1)
+      expect(await cluster.transfer(null)).toMatchObject({ outcome: 'handed-over' });
+  })();
+  const hasBegun = async () => (await cluster.nodeStatus(node)).mysql.role !== 'primary' || null;
+  await eventually(hasBegun, 'the switchover has begun');
+  const finish = async (trial: Trial): Promise<void> => {
+    const rest = trial.plan.steps.slice(trial.plan.cut);
+    const runsNow = trial.plan.isRacing || open.has(trial.session.threadId);
+    if (runsNow) await trial.run([...rest, 'COMMIT']);
+    await switched;
+    await trial.run([...(runsNow ? [] : rest), ...finalSteps]);
+  };
+  await Promise.all(trials.map(finish));
+}
+
+test('generated sessions answer as on a plain MySQL, or end; ordinary ones move', async () => {
+  const reach = mustReach({ 'ordinary moved': 150, 'unusual moved': 60, 'unusual ended': 20 });
+  await using plain = await StockMySql.start({ options: ['--default-time-zone=+00:00'] });
+  const root = await plain.connect();
+  await root.query('CREATE USER app IDENTIFIED BY ?', [cluster.appPassword]);
+  await root.query('GRANT ALL ON *.* TO app');
+  await using owner = await connect(0);
+  const plans = fc.sample(generatedSession, { numRuns: rounds * sessionsPerRound, unbiased: true });
+  const rows = `INSERT INTO own VALUES ${plans.map((_, number) => `(${number}, 0)`).join()}`;
+  for (const sql of [...generatedSchema, rows])
+    await Promise.all([root.query(sql), owner.query(sql)]);
+  const pids = (await cluster.settled()).map(({ mysql }) => mysql.pid);
+
+  for (let round = 0; round < rounds; round += 1) {
+    await using stack = new AsyncDisposableStack();
+    const trials: Trial[] = [];
+    for (const [number, plan] of plans.entries().filter(([at]) => at % rounds === round))
+      trials.push(new Trial(stack.use(await connect(trials.length)), number, plan));
+
+    await runThroughSwitchovers(trials, 1 + (round % 2));
+
+    for (const { hasEnded, number, plan, record } of trials) {
+      await using session = await connectApp(cluster, plain.port);
+      const oracle = new Trial(session, number, plan);
+      await oracle.run(record.map(([step]) => step));
+      expect.soft(record, JSON.stringify(plan)).toEqual(oracle.record);
+      expect.soft(hasEnded && plan.isOrdinary, `ended: ${JSON.stringify(plan)}`).toBe(false);
+      if (plan.isOrdinary) reach('ordinary moved');
+      else reach(hasEnded ? 'unusual ended' : 'unusual moved');
+    }
+  }
+  expect((await cluster.settled()).map(({ mysql }) => mysql.pid)).toEqual(pids);
+});
+
+test('a prepared statement whose table is gone fails as before, and works when it is back', async () => {
+  await using stack = new AsyncDisposableStack();
+  const owner = stack.use(await connect(0));
+  const create = 'CREATE TABLE gone.t (id INT PRIMARY KEY)';
+  const select = 'SELECT COUNT(*) + ? AS n FROM gone.t';
+  await owner.query(`CREATE DATABASE gone; ${create}`);
+  const sessions = (await Promise.all([0, 1, 2].map(connect))).map((each) => stack.use(each));
+  for (const session of sessions) await session.execute(select, [1]);
+  await owner.query('DROP TABLE gone.t');
+
+  for (const _ of [1, 2]) {
+    expect((await cluster.transfer(null)).sessions).toMatchObject({ moved: 4, ended: 0 });
+    for (const session of sessions)
+      await expect(session.execute(select, [2])).rejects.toMatchObject({ errno: 1146 });
+  }
+  await owner.query(create);
+  for (const session of [...sessions, ...sessions])
+    expect((await session.execute(select, [3]))[0]).toEqual([{ n: 3 }]);
+});
+
+test('transfer counts the sessions, and each one that ends is logged', async () => {
+  await using stack = new AsyncDisposableStack();
+  const logged = () =>
+    cluster.nodes
+      .flatMap(({ id }) => cluster.logOf(id))
+      .filter((event) => JSON.stringify(event).includes('session-not-moved')).length;
+  const states = [`SET @${'日'.repeat(60)} = 1`, 'DO GET_LOCK(UUID(), 0)', 'SET rand_seed1 = 1'];
+  for (const sql of states)
+    for (const number of [0, 1, 2]) await stack.use(await connect(number)).query(sql);
+  const loggedBefore = logged();
+
+  expect(await mustSucceed(['transfer', '--dry-run', ...adminArguments()])).toContain('3 of 9');
+  expect(await mustSucceed(['transfer', ...adminArguments()])).toContain('3 moved, 6 ended');
+  await expect.poll(logged).toBe(loggedBefore + 6);
+});
+
+test('idle sessions move although the former primary is stopped right after a switchover', async () => {
+  await using stack = new AsyncDisposableStack();
+  const { node, pid } = await cluster.leader();
+  const others = cluster.nodes.filter(({ id }) => id !== node);
+  const sessions: Connection[] = [];
+  for (let number = 0; number < 300; number += 1) {
+    const session = stack.use(await connectApp(cluster, others[number % 2]?.readWritePort ?? 0));
+    await session.query(`SET @number = ${number}`);
+    sessions.push(session);
+  }
+
+  const transfer = cluster.transfer(null).catch(() => null);
+  const hasLeft = async () => (await cluster.nodeStatus(node)).raft.role !== 'leader' || null;
+  await eventually(hasLeft, 'leadership has moved');
+  const life = lifeOf(pid);
+  kill(pid, 'SIGTERM');
+  await eventually(async () => isDead(life) || null, 'the former primary has stopped');
+  await transfer;
+
+  for (const [number, session] of sessions.entries())
+    expect((await session.query('SELECT @number AS number'))[0]).toEqual([{ number }]);
+});
