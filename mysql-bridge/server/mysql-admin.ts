@@ -48,6 +48,7 @@ import {
 import { SqlConnection } from './sql-connection.ts';
 import type { OpenSqlSession } from './sql-session.ts';
 import { StatementTraces, traceFaults } from './statement-traces.ts';
+import { stopReplica } from './stop-replica.ts';
 
 export interface MySqlAdminOptions {
   readonly adminPort: number;
@@ -198,7 +199,7 @@ export class MySqlAdmin implements ServerAdmin, AsyncDisposable {
   /** One statement: two would save some 2 ms, and could leave one half running. */
   async stopFollowing(): Promise<void> {
     this.#source = null;
-    await this.#control.query('STOP REPLICA', { timeoutMs: stopTimeoutMs });
+    await stopReplica(this.#control, stopTimeoutMs);
   }
 
   async applierFailure(): Promise<ApplierFailure | null> {

@@ -71,7 +71,7 @@ export const wiringMutations: readonly Mutation[] = [
     edits: [
       {
         file: admin,
-        find: "await this.#control.query('STOP REPLICA', { timeoutMs: stopTimeoutMs });\n  }",
+        find: 'await stopReplica(this.#control, stopTimeoutMs);\n  }',
         replace: '}',
       },
     ],
