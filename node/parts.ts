@@ -16,6 +16,7 @@ import type {
   MySqlServer,
 } from '../mysql-bridge/server/mysql-server.ts';
 import { SqlConnection } from '../mysql-bridge/server/sql-connection.ts';
+import { LimitsKeeper } from '../mysql-bridge/settings/limits-keeper.ts';
 import type { Verification } from '../mysql-bridge/verify/verification.ts';
 import type { NodeProxy } from '../proxy/index.ts';
 import { changeMembers } from './change-members.ts';
@@ -256,6 +257,13 @@ export class NodeParts {
     const { shell, storage, installation, world } = this.#foundation;
     const { config, logger } = shell;
     const { raft, ledger, timings } = storage;
+    const limits = new LimitsKeeper({
+      limits: () => this.proxy.admission?.attributes ?? [],
+      recentUserOf: (id) => this.proxy.admission?.recentUserOf(id) ?? null,
+      administrator: config.accounts.administrator?.user,
+      connect: () => this.#connect(),
+      logger,
+    });
     const parts = bridgeParts({
       raft,
       ledger,
@@ -267,7 +275,11 @@ export class NodeParts {
       world,
       logger,
       intake: this.#intake,
-      listeners: { timings, commitRounds: this.proxy.commitRounds },
+      listeners: {
+        timings,
+        commitRounds: this.proxy.commitRounds,
+        onTransaction: (transaction) => limits.hear(transaction),
+      },
       extraOptions: extraOptions(config),
       dataDirectory: config.dataDirectory,
       otherServers: async () =>

@@ -12,6 +12,7 @@ export interface SharedAccount {
 export type AdmissionRequest =
   /** A command waits for the replica. It is answered by `fresher`. */
   | { readonly kind: 'refresh' }
+  | { readonly kind: 'introduce'; readonly connectionId: number; readonly user: string }
   /** A place is free, and the command that has waited longest is in another worker. */
   | { readonly kind: 'offer-place'; readonly user: string; readonly worker: number };
 

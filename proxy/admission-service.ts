@@ -8,6 +8,7 @@ import type { AccountAttribute, AdmissionBackend } from './proxy-api.ts';
 
 /** Sessions that are logged in already get changed settings within this time. */
 const settingsPollMs = 1000;
+const recentUsersMax = 10_000;
 
 export interface AdmissionServiceOptions
   extends Pick<ProxyOptions, 'administrator' | 'allowsDrills' | 'clock' | 'logger' | 'workers'> {
@@ -23,6 +24,7 @@ export class AdmissionService {
   readonly #staleWorkers = new Set<number>();
   /** Each is called after a read of the settings that begins after it was added. */
   readonly #afterRead: (() => void)[] = [];
+  readonly #recentUsers = new Map<number, string>();
   #attributes: readonly AccountAttribute[] = [];
   #isReading = false;
   #hasRead = false;
@@ -66,14 +68,23 @@ export class AdmissionService {
     return promise;
   }
 
-  /** The settings of this account as of the latest read, as JSON; null if it had none. */
-  settingsOf({ user, host }: Pick<Account, 'user' | 'host'>): string | null {
+  /** The settings as of the latest read. */
+  get attributes(): readonly AccountAttribute[] {
+    return this.#attributes;
+  }
+
+  /** The user of one of the latest sessions on the primary, even if it has ended. */
+  recentUserOf(connectionId: number): string | null {
+    return this.#recentUsers.get(connectionId) ?? null;
+  }
+
+  #settingsOf({ user, host }: Pick<Account, 'user' | 'host'>): string | null {
     return this.#attributes.find((one) => one.user === user && one.host === host)?.json ?? null;
   }
 
   /** Reads all settings again, unless the workers have those that these accounts have now. */
   async catchUpWith(accounts: readonly Account[]): Promise<void> {
-    const isCurrent = accounts.every((account) => account.settings === this.settingsOf(account));
+    const isCurrent = accounts.every((account) => account.settings === this.#settingsOf(account));
     if (!isCurrent || !this.#hasRead) await this.readSettings();
   }
 
@@ -92,6 +103,11 @@ export class AdmissionService {
         this.#staleWorkers.add(worker);
         backend.refresh();
         break;
+      case 'introduce': {
+        const [oldest = 0] = this.#recentUsers.set(request.connectionId, request.user).keys();
+        if (this.#recentUsers.size > recentUsersMax) this.#recentUsers.delete(oldest);
+        break;
+      }
       case 'offer-place':
         post(request.worker, { kind: 'place-offered', user: request.user });
         break;

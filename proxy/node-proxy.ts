@@ -125,6 +125,11 @@ export class NodeProxy implements ProxyContract {
     });
   }
 
+  /** Null if the node has no server. */
+  get admission(): Pick<AdmissionService, 'attributes' | 'recentUserOf'> | null {
+    return this.#admission;
+  }
+
   /** The ports listened on, once open. */
   get ports(): Readonly<Record<PortName, number>> {
     const entries = portNames.map((name) => [name, this.#addresses[name].port]);

@@ -41,6 +41,15 @@ export interface BinlogIntakeOptions {
   readonly fragmentBytesMax?: number;
   readonly timings?: IntakeTimings;
   readonly commitRounds?: IntakeRounds;
+  /** Gets each transaction of a primary before it is acknowledged. */
+  readonly onTransaction?: (transaction: ReceivedTransaction) => void;
+}
+
+export interface ReceivedTransaction {
+  readonly gtid: Gtid;
+  readonly connectionId: number;
+  /** The payload of its first entry. */
+  readonly firstPayload: Uint8Array;
 }
 
 /** Who takes a commit for a confirmation of leadership. */
@@ -101,6 +110,7 @@ export class BinlogIntake implements Intake {
   #receivedEnd: BinlogPosition | null = null;
   readonly #unacked = new UnackedTransactions();
   readonly #gathering = new Gathering();
+  #firstPayload: Uint8Array = new Uint8Array(0);
   #isHoldingAcks = false;
   /** May be sent, and was not, as acks are held. It covers those before it. */
   #heldAck: BinlogPosition | null = null;
@@ -265,6 +275,7 @@ export class BinlogIntake implements Intake {
       return;
     }
     if (isFinal) this.#proposedGtids.add(gtid);
+    if (fragment === 0) this.#firstPayload = encoded;
     outbox.add(encoded);
   }
 
@@ -274,6 +285,7 @@ export class BinlogIntake implements Intake {
     this.#unacked.received(gtid, position);
     const receivedAtMs = this.#options.timings?.received(commitTimestampUs) ?? 0;
     outbox.endTransaction({ position, needsAck, connectionId, receivedAtMs });
+    this.#options.onTransaction?.({ gtid, connectionId, firstPayload: this.#firstPayload });
   }
 
   #refuseErrant(gtid: Gtid): void {

@@ -41,7 +41,7 @@ export interface BridgeWiring {
   readonly logger: Logger;
   readonly intake: IntakeHolder;
   /** Who listens to what the intake does, if anybody. */
-  readonly listeners: Pick<BinlogIntakeOptions, 'timings' | 'commitRounds'>;
+  readonly listeners: Pick<BinlogIntakeOptions, 'timings' | 'commitRounds' | 'onTransaction'>;
   /** The user's own options of the server. */
   readonly extraOptions?: Readonly<Record<string, string>>;
   /** The node's own. */

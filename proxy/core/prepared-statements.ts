@@ -177,6 +177,13 @@ export class PreparedStatements {
     return run.code === CommandCode.query ? kind : 'none';
   }
 
+  /** The kind that `begin` would return. */
+  kindOf(run: Run, text: Uint8Array | null): StatementKind {
+    if (run.code === CommandCode.stmtExecute) return this.#executedBy(run)?.kind ?? 'other';
+    if (run.code !== CommandCode.query) return 'none';
+    return text === null ? 'other' : kindOf(text, run.isLast);
+  }
+
   /** Why the command may not pass; null if it may. */
   refusalOf(run: Run): ToldError | null {
     const statement = this.#executedBy(run);

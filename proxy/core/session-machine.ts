@@ -53,7 +53,7 @@ export class SessionMachine {
   constructor(options: SessionMachineOptions) {
     this.#options = options;
     this.login = new LoginMachine(options);
-    this.#guard = new CommandGuard(options);
+    this.#guard = new CommandGuard(options, () => this.login.user);
     this.#client = new ClientHalf(options.queuedBytesMax, (effect) => this.#effects.push(effect));
     this.#server = this.#newServer({ capabilities: 0, isTracked: false });
     this.#own = new OwnCommands({
@@ -269,7 +269,7 @@ export class SessionMachine {
     this.#server.cursors.answered(this.#response);
     this.#commands.answered(this.#response, this.#client.stream.copyCommand);
     this.#client.stream.forgetCommand();
-    this.#options.admission?.answered(this.inTransaction);
+    this.#options.admission?.answered(this.#response, this.#commands.latest.kind);
     const isLoginEnd = this.#rule === null || this.#rule.shape === 'login';
     // After a refused log-in the server has nothing more to say; it closes, and so do we.
     const hasEnded = this.#server.isGone || this.#response.hasLastWord;
@@ -313,8 +313,11 @@ export class SessionMachine {
     if (this.#phase !== 'ended') this.#client.balance();
   }
 
-  readonly #admit = (run: Run): AdmissionVerdict =>
-    this.#options.admission?.admit(run, this.#guard.textOf(run), this.inTransaction) ?? 'pass';
+  readonly #admit = (run: Run): AdmissionVerdict => {
+    const text = this.#guard.textOf(run);
+    const { prepared } = this.#commands;
+    return this.#options.admission?.admit(run, text, () => prepared.kindOf(run, text)) ?? 'pass';
+  };
 
   #takeRun(run: Run, gate: GateView): void {
     this.#client.lastSequence = run.sequence;
@@ -449,7 +452,8 @@ export class SessionMachine {
     this.#phase = 'idle';
     if (replacement === null) {
       this.#client.sendError(this.#refusal);
-      this.#options.admission?.answered(this.inTransaction);
+      const refused = { inTransaction: this.inTransaction, hasFailed: true, isSeries: false };
+      this.#options.admission?.answered(refused, 'none');
     } else {
       this.#commands.latest = { kind: 'other', inTransaction: this.inTransaction };
       this.#beginTurn(queryRule);

@@ -1,11 +1,12 @@
 import type { HandshakeResponse } from '../../mysql-bridge/protocol/handshake.ts';
 import type { ClientErrorCode, ToldError } from './client-error.ts';
 import type { ClientTls } from './login/client-tls.ts';
-import type { LoginName } from './login/login-machine.ts';
+import type { LoginName } from './login/login-packet.ts';
 import type { LoginJudge } from './login/login-script.ts';
 import type { LogVerdict } from './outcome.ts';
+import type { StatementKind } from './statement-kind.ts';
 import type { Suspects } from './suspects.ts';
-import type { Confirming } from './transaction-steps.ts';
+import type { Confirming, StepAnswer } from './transaction-steps.ts';
 import type { Run } from './wire/wire-cutter.ts';
 
 /**
@@ -173,9 +174,9 @@ export type AdmissionVerdict = 'pass' | 'wait' | ToldError;
 /** Decides when the commands of a session may begin: see `admission/admission-step.ts`. */
 export interface Admission {
   /** `text` is the command's SQL, if any. After `wait`, the next step asks again. */
-  admit(run: Run, text: Uint8Array | null, inTransaction: boolean): AdmissionVerdict;
+  admit(run: Run, text: Uint8Array | null, kind: () => StatementKind): AdmissionVerdict;
   /** The latest command or login is over, also if it was refused after it had passed. */
-  answered(inTransaction: boolean): void;
+  answered(answer: Omit<StepAnswer, 'isAnswered'>, kind: StatementKind): void;
 }
 
 export interface SessionMachineOptions {

@@ -23,7 +23,7 @@ export type StatementKind =
   | 'other';
 
 /** Behind blanks, brackets and comments that the server does not carry out. */
-const firstWords = /^(?:[\s(]|\/\*[^!+*][^*]*\*\/)*([a-z]+)(\s+to\b)?/i;
+const firstWords = /^(?:[\s(]|\/\*[^!+*][^*]*\*\/)*([a-z]+)((?:\s+work)?\s+to\b)?/i;
 const wordBytesMax = 256;
 const kinds: ReadonlyMap<string, StatementKind> = new Map([
   ['begin', 'begin'],

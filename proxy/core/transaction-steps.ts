@@ -10,7 +10,7 @@ import type { StateChange } from './wire/state-report.ts';
 export type Confirming = 'snapshot' | 'once' | 'each';
 
 /** None of them can end a transaction and leave the next one open. */
-const inner: ReadonlySet<StatementKind> = new Set<StatementKind>([
+export const innerKinds: ReadonlySet<StatementKind> = new Set<StatementKind>([
   'table-read',
   'read',
   'locking-read',
@@ -101,7 +101,7 @@ export class TransactionSteps {
     // An error may have ended the transaction, and does not say so.
     if (!inTransaction || hasFailed || kind === 'begin') this.#confirmed = 'nothing';
     else if (kind === 'table-read') this.#confirmed = 'snapshot';
-    else if (this.#confirmed === 'nothing' && inner.has(kind)) this.#confirmed = 'statement';
+    else if (this.#confirmed === 'nothing' && innerKinds.has(kind)) this.#confirmed = 'statement';
   }
 
   /** The server has given the session its defaults again. */
@@ -125,7 +125,7 @@ export class TransactionSteps {
     if (kind === 'begin') return !inTransaction;
     const isPrepare = code === CommandCode.stmtPrepare;
     if (confirming === 'once')
-      return isPrepare ? inTransaction : inner.has(kind) && (inTransaction || !isAutocommit);
+      return isPrepare ? inTransaction : innerKinds.has(kind) && (inTransaction || !isAutocommit);
     if (!this.#isRepeatableRead || this.#isLevelInDoubt) return false;
     if (kind === 'table-read' || kind === 'read') return this.#confirmed === 'snapshot';
     const isTentative = isPrepare || kind === 'write' || kind === 'savepoint';

@@ -1,6 +1,6 @@
 import { BytesError } from '../../base/bytes.ts';
 import { readUtf8, textReaderOf } from '../../mysql-bridge/charsets/character-sets.ts';
-import type { LoginName } from '../core/login/login-machine.ts';
+import type { LoginName } from '../core/login/login-packet.ts';
 
 /**
  * The user name that MySQL makes of a login name. It only chooses the way to the server: after the

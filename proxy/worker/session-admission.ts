@@ -1,10 +1,12 @@
-import { CommandCode } from '../../mysql-bridge/protocol/constants.ts';
 import type { AccountSettings } from '../core/admission/account-settings.ts';
 import { admissionStep } from '../core/admission/admission-step.ts';
 import { type CommandWeight, weightOf } from '../core/admission/command-weight.ts';
-import { staleChoiceOf } from '../core/admission/stale-choice.ts';
+import { type NextCommand, OpenTransaction } from '../core/admission/open-transaction.ts';
+import { SessionStaleness } from '../core/admission/stale-choice.ts';
 import type { ToldError } from '../core/client-error.ts';
 import type { Admission, AdmissionVerdict } from '../core/session-types.ts';
+import type { StatementKind } from '../core/statement-kind.ts';
+import type { StepAnswer } from '../core/transaction-steps.ts';
 import type { Run } from '../core/wire/wire-cutter.ts';
 import type { AccountQueue, HeldSession } from './account-queue.ts';
 import type { Backend } from './backend.ts';
@@ -36,8 +38,10 @@ interface TimedStatement {
 export class SessionAdmission implements Admission {
   readonly #session: AdmittedSession;
   readonly #host: Pick<SessionHost, 'admission' | 'gate'>;
-  /** The session's own `staleMs`; null if it has not chosen one. */
-  #staleMs: number | null = null;
+  #staleness = new SessionStaleness();
+  readonly #transaction = new OpenTransaction();
+  /** Whether the main thread has been told the user of this connection. */
+  #isIntroduced = false;
   /** Requests to the main thread that the next command must wait for. */
   #requests = 0;
   /** When the command that waits arrived; null if none waits. */
@@ -55,7 +59,8 @@ export class SessionAdmission implements Admission {
 
   /** The settings are read while the login goes on, so that they hold from the first command. */
   loginStarted(): void {
-    this.#staleMs = null;
+    this.#staleness = new SessionStaleness();
+    this.#isIntroduced = false;
     const server = this.#session.server();
     // A connection that looks the user up gets the settings with that.
     if (server?.isLocal !== true || server.socket.login !== undefined) return;
@@ -63,17 +68,17 @@ export class SessionAdmission implements Admission {
     this.#host.admission.readSettings(() => this.#requestDone());
   }
 
-  admit(run: Run, text: Uint8Array | null, inTransaction: boolean): AdmissionVerdict {
+  admit(run: Run, text: Uint8Array | null, kind: () => StatementKind): AdmissionVerdict {
     if (this.#requests > 0) return 'wait';
-    return this.#session.server()?.isLocal === true
-      ? this.#decide(run, text, inTransaction)
-      : 'pass';
+    return this.#session.server()?.isLocal === true ? this.#decide(run, text, kind) : 'pass';
   }
 
-  answered(inTransaction: boolean): void {
+  answered(answer: Omit<StepAnswer, 'isAnswered'>, kind: StatementKind): void {
     const statement = this.#endStatement();
     if (statement?.hasTimedOut === false) statement.account.share.countStatement('inTime');
-    if (inTransaction) return;
+    this.#transaction.answered(answer, kind);
+    if (this.#staleness.answered(answer)) this.#transaction.doubt();
+    if (this.#transaction.isAdmitted) return;
     this.#place?.leavePlace();
     this.#place = null;
   }
@@ -110,6 +115,7 @@ export class SessionAdmission implements Admission {
    */
   release(): void {
     this.#decided('pass');
+    this.#isIntroduced = false;
     const place = this.#place;
     this.#place = null;
     const { running, statementTimeoutMs } = this.#endStatement()?.account.settings ?? {};
@@ -117,26 +123,39 @@ export class SessionAdmission implements Admission {
     else this.#killQuery(() => place?.leavePlace());
   }
 
-  #decide(run: Run, text: Uint8Array | null, inTransaction: boolean): Decision {
+  #decide(run: Run, text: Uint8Array | null, kind: () => StatementKind): Decision {
     const isReplica = this.#session.server()?.isLocalReplica === true;
-    const refusal = isReplica ? this.#noteStaleChoice(run, text) : null;
+    const refusal = isReplica ? this.#staleness.read(run, text) : null;
     if (refusal !== null) return refusal;
+    if (!isReplica && !this.#isIntroduced) this.#introduce();
     const account = this.#host.admission.accountOf(this.#session.login().user);
-    if (account === undefined && this.#staleMs === null) return this.#decided('pass');
-    const weight = weightOf(run, text);
-    if (weight === 'free') return 'pass';
-    const verdict = inTransaction ? this.#enterAnyway(account) : this.#judge(weight, account);
-    if (verdict === 'pass' && weight === 'work' && account !== undefined) this.#time(account);
-    return verdict;
+    if (account !== undefined || this.#staleness.isChosen)
+      return this.#weigh(weightOf(run, text), { kind: kind(), text, isWhole: run.isLast }, account);
+    this.#transaction.startWork();
+    return this.#decided('pass');
   }
 
-  /** Returns an error if the command sets the session's staleness to a value that is not clear. */
-  #noteStaleChoice(run: Run, text: Uint8Array | null): ToldError | null {
-    if (run.code === CommandCode.resetConnection) this.#staleMs = null;
-    const choice = staleChoiceOf(run, text);
-    if (choice === null || 'code' in choice) return choice;
-    this.#staleMs = choice.staleMs;
-    return null;
+  #weigh(weight: CommandWeight, command: NextCommand, account?: AccountQueue): Decision {
+    if (weight === 'free') {
+      // It may be a COMMIT behind a comment, which `completion_type` turns into a chain.
+      if (command.kind === 'other') this.#transaction.doubt();
+      return 'pass';
+    }
+    const need = this.#transaction.needOf(command);
+    // A lookup waits for freshness and for nothing else.
+    const verdict =
+      need === 'nothing' ? 'pass' : this.#judge(need === 'freshness' ? 'lookup' : weight, account);
+    if (verdict !== 'pass' || weight === 'lookup') return verdict;
+    this.#transaction.startWork();
+    if (account !== undefined) this.#enter(account, weight);
+    return 'pass';
+  }
+
+  /** See `AdmissionService.recentUserOf`. */
+  #introduce(): void {
+    const { connectionId, user } = this.#session.login();
+    this.#isIntroduced =
+      connectionId !== null && this.#host.admission.introduce(connectionId, user);
   }
 
   #judge(weight: Exclude<CommandWeight, 'free'>, account?: AccountQueue): Decision {
@@ -165,7 +184,8 @@ export class SessionAdmission implements Admission {
 
   #settingsOf(account?: AccountQueue): AccountSettings {
     const settings = account?.settings ?? {};
-    return this.#staleMs === null ? settings : { ...settings, staleMs: this.#staleMs };
+    const staleMs = this.#staleness.boundWith(settings.staleMs);
+    return staleMs === undefined ? settings : { ...settings, staleMs };
   }
 
   #takePlace(account: AccountQueue): boolean {
@@ -174,11 +194,10 @@ export class SessionAdmission implements Admission {
   }
 
   /** A transaction that began before its account had settings counts from its next statement. */
-  #enterAnyway(account?: AccountQueue): Decision {
-    if (account === undefined || this.#place !== null) return 'pass';
-    account.share.takePlace(Number.POSITIVE_INFINITY);
-    this.#place = account;
-    return 'pass';
+  #enter(account: AccountQueue, weight: CommandWeight): void {
+    if (this.#place === null) account.share.takePlace(Number.POSITIVE_INFINITY);
+    this.#place ??= account;
+    if (weight === 'work') this.#time(account);
   }
 
   #waitIn(queue: AccountQueue | null): void {

@@ -9,7 +9,6 @@ import type { Survey } from '../holdings-service.ts';
 import type { PortName, ProxyLimits } from '../options.ts';
 import type { SharedGate } from '../shared-gate.ts';
 import type { SharedMovedIds } from '../shared-moved-ids.ts';
-import type { Backend } from './backend.ts';
 import { accessOf, type Binding, isForwarding } from './binding.ts';
 import { userOf } from './login-name.ts';
 import type { MainRequests } from './main-requests.ts';
@@ -91,7 +90,7 @@ export interface SessionHost {
 export function machineSettings(
   port: PortName,
   host: SessionHost,
-  server: () => Backend | null,
+  server: () => { readonly isLocal: boolean; readonly socket: SessionSocket } | null,
 ): SessionMachineOptions {
   const { administrator, confirming, limits, reservedUsers, serverSettings, suspects } = host;
   return {

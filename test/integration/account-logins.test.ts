@@ -68,6 +68,7 @@ test.each([
   ["'near'", 'utf8mb4_general_ci', 'near'],
   ['jürgen', 'latin1_swedish_ci', 'jürgen'],
   ["'jürgen'", 'cp850_general_ci', 'jürgen'],
+  [longName, 'utf8mb4_general_ci', longName],
 ])('the name %s in %s counts as that of its account', async (name, charset, user) => {
   expect(await accountOf('10.0.0.5', name, { charset })).toEqual(denied);
   const session = await logIn('127.0.0.1', name, { charset });
@@ -77,7 +78,6 @@ test.each([
 });
 
 test('a name that MySQL cuts down to that of an account does not get the account', async () => {
-  expect(await accountOf('127.0.0.1', longName)).toBe(`${longName}@127.0.0.0/8`);
   expect(await accountOf('10.0.0.5', `${longName}more`)).toEqual(denied);
 });
 

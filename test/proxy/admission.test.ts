@@ -261,6 +261,61 @@ test('a session chooses its own staleness until it is reset', async () => {
   expect(await run(read)).toBe(true);
 });
 
+/** A reader with `staleMs: 0` inside a transaction, on a replica that has since fallen behind. */
+async function behindInTransaction(): Promise<[Worker, Pair]> {
+  const worker = new Worker({ staleMs: 0 });
+  const session = worker.reader();
+  worker.gate.setFreshAsOf(1000);
+  ask(session, read);
+  await worker.answer(session, inTransaction);
+  worker.pass(100);
+  return [worker, session];
+}
+
+test.each([
+  ['BEGIN', false],
+  ['COMMIT AND CHAIN', false],
+  ['ROLLBACK', false],
+  ['-- with completion_type\nCOMMIT', false],
+  ['ROLLBACK WORK TO a', true],
+  ['SET @a = 1', true],
+  [read, true],
+])('%j passes inside a transaction; the read after it does too: %s', async (sql, passes) => {
+  const [worker, session] = await behindInTransaction();
+  expect(ask(session, sql)).toBe(true);
+  await worker.answer(session, inTransaction);
+  expect(ask(session, read)).toBe(passes);
+});
+
+test.each(['COMMIT; BEGIN', 'CALL p()', 'START TRANSACTION WITH CONSISTENT SNAPSHOT'])(
+  '%j may read in a new transaction, so it waits for the replica',
+  async (sql) => {
+    const [, session] = await behindInTransaction();
+    expect(ask(session, sql)).toBe(false);
+  },
+);
+
+test('a chain of transactions gives its place back after each one', async () => {
+  const worker = new Worker({ running: 1 });
+  const [first, second] = [worker.login(), worker.login()];
+  for (const sql of ['BEGIN', 'COMMIT AND CHAIN']) {
+    ask(first, sql);
+    await worker.answer(first, inTransaction);
+  }
+  expect([ask(second, read), ask(first, read)]).toEqual([true, false]);
+});
+
+test('a command that is sent ahead of the end of the login waits for it, and is judged', () => {
+  const worker = new Worker({ running: 0 });
+  const client = worker.connect('readOnly');
+  const server = worker.newestServer;
+  server.say(greeting(modern));
+  client.say(concatBytes([answer(modern), query(read)]));
+  server.say(new Response(modern, 2).ok().bytes);
+  expect(fromUtf8(server.take())).not.toContain(read);
+  expect(fromUtf8(client.take())).toContain('PROXY_BUSY');
+});
+
 test('a drill delays a command without a place, and waitMs begins after the delay', () => {
   const worker = new Worker({ waitMs: 0, drill: { delayMs: 300, until: '2100-01-01T00:00Z' } });
   const session = worker.login();

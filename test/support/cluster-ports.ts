@@ -4,7 +4,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 // to outgoing connections (from 32768 on Linux): a connection of anything else could have one of
 // theirs when they start.
 
-const lowest = 8_000;
+const lowest = 7_500;
 /** Five nodes use `base + 101` to `base + 510`. */
 const portsEach = 500;
 
@@ -62,6 +62,7 @@ const users = [
   'replay-statements',
   'consumer-accounts',
   'session-moves',
+  'accounts',
 ] as const;
 
 export type ClusterUser = (typeof users)[number];

@@ -5,10 +5,8 @@ import type { ToldError } from '../client-error.ts';
 import type { Run } from '../wire/wire-cutter.ts';
 import { staleMsMax } from './account-settings.ts';
 
-/** A session's own bound on staleness; null goes back to the setting of its account. */
-export interface StaleChoice {
-  readonly staleMs: number | null;
-}
+/** A session's own bound on staleness; null stands for the setting of its account. */
+type Bound = number | null;
 
 const variable = 'binraft_stale_ms';
 const namesVariable = new RegExp(variable, 'i');
@@ -19,22 +17,58 @@ const unreadable: ToldError = {
 };
 
 /**
- * Reads `SET @binraft_stale_ms = N`. Returns null for a command that does not assign the variable,
- * and an error for a value that only the server could work out.
+ * Follows `SET @binraft_stale_ms = N`. After an error nobody knows which assignments of a command
+ * took effect, so the strictest of the possible bounds holds until the next assignment.
  */
-export function staleChoiceOf(run: Run, text: Uint8Array | null): StaleChoice | ToldError | null {
-  if (text === null || !text.includes(atSign)) return null;
+export class SessionStaleness {
+  #possible: readonly Bound[] = [null];
+  /** What the command under way assigns, in order. */
+  #assigned: readonly Bound[] = [];
+
+  get isChosen(): boolean {
+    return this.#assigned.length > 0 || this.#possible.some((bound) => bound !== null);
+  }
+
+  /** The bound for the command under way; undefined if there is none. */
+  boundWith(ofAccount: number | undefined): number | undefined {
+    const bounds = [...this.#possible, ...this.#assigned].flatMap((own) => own ?? ofAccount ?? []);
+    return bounds.length === 0 ? undefined : Math.min(...bounds);
+  }
+
+  /** Takes the next command. Returns an error for a value that only the server could work out. */
+  read(run: Run, text: Uint8Array | null): ToldError | null {
+    const assigned = run.code === CommandCode.resetConnection ? [null] : assignedBy(text);
+    const isPrepared = run.code === CommandCode.stmtPrepare && assigned?.length !== 0;
+    this.#assigned = isPrepared ? [] : (assigned ?? []);
+    return assigned === null || isPrepared ? unreadable : null;
+  }
+
+  /** Returns whether the command may have changed the bound. */
+  answered({ hasFailed }: { readonly hasFailed: boolean }): boolean {
+    if (this.#assigned.length === 0) return false;
+    const own = this.boundWith(undefined) ?? null;
+    const mayBeOfAccount = [...this.#possible, ...this.#assigned].includes(null);
+    this.#possible = hasFailed ? [own, mayBeOfAccount ? null : own] : this.#assigned.slice(-1);
+    this.#assigned = [];
+    return true;
+  }
+}
+
+/** Returns null if one of the values is not a literal in range. */
+function assignedBy(text: Uint8Array | null): readonly Bound[] | null {
+  if (text === null || !text.includes(atSign)) return [];
   const sql = fromLatin1(text);
-  if (!namesVariable.test(sql)) return null;
+  if (!namesVariable.test(sql)) return [];
   const words = tokensOf(sql).map((token) => unquoted(token).toLowerCase());
-  const at = words.findLastIndex((_, index) => isAssignment(words, index));
-  if (at === -1) return null;
-  const [value = '', end = ';'] = words.slice(words.indexOf('=', at) + 1);
-  if (run.code !== CommandCode.query || ![',', ';'].includes(end)) return unreadable;
-  if (value === 'null') return { staleMs: null };
-  return /^\d+$/.test(value) && Number(value) <= staleMsMax
-    ? { staleMs: Number(value) }
-    : unreadable;
+  const bounds: Bound[] = [];
+  for (const at of words.keys().filter((index) => isAssignment(words, index))) {
+    const valueAt = words.indexOf('=', at) + 1;
+    const [value = '', end = ';'] = words.slice(valueAt, valueAt + 2);
+    const isLiteral = value === 'null' || (/^\d+$/.test(value) && Number(value) <= staleMsMax);
+    if (!isLiteral || ![',', ';'].includes(end)) return null;
+    bounds.push(value === 'null' ? null : Number(value));
+  }
+  return bounds;
 }
 
 /** Whether a SET statement assigns the variable whose name stands at this index. */

@@ -28,7 +28,26 @@ export function accountRefusal(statement: Statement): Refusal | null {
     .listed({ from: 1, to: end }, ...openers, ...(isProxy ? ['on'] : []))
     .filter((at) => at < objects || at > subjects)
     .find((at) => isReserved(statement, at) || systemUsers.includes(statement.name(at)));
-  return found === undefined ? null : refusal(statement.name(found));
+  return found === undefined ? ownLimitsRefusal(statement) : refusal(statement.name(found));
+}
+
+/** MySQL asks for no privilege if an account changes its attributes together with its password. */
+function ownLimitsRefusal(statement: Statement): Refusal | null {
+  const { context, tokens } = statement;
+  const user = context.ordinaryUser?.() ?? null;
+  if (user === null || statement.word(0) !== 'alter') return null;
+  const at = statement.behind(2, 'if', 'exists');
+  const isOwn =
+    statement.word(at) === 'current_user' ||
+    statement.name(at).toLowerCase() === user.toLowerCase();
+  const attribute =
+    tokens[statement.find(statement.find(at, 'identified', 'discard'), 'attribute') + 1];
+  if (!isOwn || attribute?.text.includes('binraft') !== true) return null;
+  return refuse('PROXY_ACCOUNT_PROTECTED', {
+    what: 'a change of your own password and limits in one statement',
+    reason: 'only an administrator may change the limits of an account',
+    instead: 'change the password alone',
+  });
 }
 
 /** What is defined as an account of the nodes runs with all their privileges. */

@@ -43,11 +43,12 @@ export class CommandGuard {
   #isReading = false;
   #mayLeaveOut = false;
 
-  constructor(options: SessionMachineOptions) {
+  constructor(options: SessionMachineOptions, user: () => string) {
+    const ordinaryUser = (): string | null => (user() === options.administrator ? null : user());
     const { access, reservedUsers, serverSettings } = options;
     this.#options = options;
     this.#running = new RunningStatement(options.suspects);
-    this.#statements = new StatementGuard({ access, reservedUsers, serverSettings });
+    this.#statements = new StatementGuard({ access, ordinaryUser, reservedUsers, serverSettings });
     this.#reported = new ReportedSettings(serverSettings);
     this.#plans = new CommandPlans(this.#statements);
   }

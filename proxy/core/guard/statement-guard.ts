@@ -31,7 +31,10 @@ const rowWords: ReadonlySet<string> = new Set(['(', 'values', 'value', 'select',
 const semicolon = 0x3b;
 const plus = 0x2b;
 
-export type GuardOptions = Pick<GuardContext, 'access' | 'reservedUsers' | 'serverSettings'>;
+export type GuardOptions = Pick<
+  GuardContext,
+  'access' | 'ordinaryUser' | 'reservedUsers' | 'serverSettings'
+>;
 
 /** The state of a session that decides how its SQL is read. */
 export interface SessionReading extends SqlDialect {
@@ -268,9 +271,10 @@ export class StatementGuard {
   }
 
   get #context(): GuardContext {
-    const { access, reservedUsers, serverSettings } = this.#options;
+    const { access, ordinaryUser, reservedUsers, serverSettings } = this.#options;
     return {
       access,
+      ordinaryUser,
       reservedUsers,
       serverSettings,
       schema: this.#expected.schema,

@@ -11,6 +11,8 @@ export interface GuardContext {
   readonly serverSettings?: Readonly<Record<string, string>> | undefined;
   /** Accounts of the nodes themselves. */
   readonly reservedUsers: readonly string[];
+  /** The user of the session; null if that is the administrator. */
+  readonly ordinaryUser?: (() => string | null) | undefined;
   /** A file of mysqldump is being loaded. */
   readonly isLoadingDump: boolean;
   /** The user variables that matter to a rule, by name. The rule for SET keeps them up to date. */

@@ -14,7 +14,12 @@ import {
   type PassedGreeting,
   readAnswer,
 } from './login.ts';
-import { type LoginPacket, readChangeUser, readFirstLogin } from './login-packet.ts';
+import {
+  type LoginName,
+  type LoginPacket,
+  readChangeUser,
+  readFirstLogin,
+} from './login-packet.ts';
 import { loginScript } from './login-script.ts';
 import { readMovedNote } from './moved-login.ts';
 
@@ -31,14 +36,6 @@ export interface LoginFacts {
   readonly serverCollation: number;
   /** 80411 for MySQL 8.4.11. */
   readonly serverVersion: number;
-}
-
-/** A user name as a client has sent it. */
-export interface LoginName {
-  readonly bytes: Uint8Array;
-  readonly collation: number;
-  /** Whether it is in a COM_CHANGE_USER. */
-  readonly isChange: boolean;
 }
 
 /** What becomes of a packet in which the client names its account. Null while more is needed. */

@@ -12,6 +12,14 @@ import {
 // The two packets in which a client names its account. Their texts are in the client's character
 // set, so they are kept as bytes. All functions take payloads, and throw MalformedPacketError.
 
+/** A user name as a client has sent it. */
+export interface LoginName {
+  readonly bytes: Uint8Array;
+  readonly collation: number;
+  /** Whether it is in a COM_CHANGE_USER. */
+  readonly isChange: boolean;
+}
+
 export interface LoginPacket {
   readonly name: Uint8Array;
   /** What the client says about its password unasked. It is a view of the payload. */

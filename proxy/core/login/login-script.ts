@@ -49,9 +49,10 @@ function chosenIn({ rows: [row] }: OwnAnswer): ChosenAccount | null {
     const at = text.lastIndexOf('@');
     return { user: text.slice(0, at), host: text.slice(at + 1) };
   });
-  return account === undefined || named === undefined
-    ? null
-    : { ...account, loginName: named.user };
+  if (account === undefined || named === undefined) return null;
+  // CURRENT_USER() drops the last byte of the longest possible name.
+  const isCut = account.user === `${named.user.slice(0, -1)}\ufffd`;
+  return { user: isCut ? named.user : account.user, host: account.host, loginName: named.user };
 }
 
 function answerOf(bytes: Uint8Array): OwnAnswer {
