@@ -41,11 +41,21 @@ afterAll(async () => {
   await cluster?.[Symbol.asyncDispose]();
 });
 
-async function connectBoss(port: number): Promise<Connection & AsyncDisposable> {
+interface Login {
+  readonly user: string;
+  readonly password: string;
+}
+
+function administratorLogin(): Login {
+  const password = readSecret(join(cluster.directory, 'administrator.password'));
+  return { user: 'administrator', password };
+}
+
+async function connectAs(login: Login, port: number): Promise<Connection & AsyncDisposable> {
   const connection = await createConnection({
     host: '127.0.0.1',
     port,
-    ...boss,
+    ...login,
     multipleStatements: true,
   });
   connection.on('error', () => undefined);
@@ -88,7 +98,7 @@ test.for([
 ] as const)('%s is refused, and the session goes on (G2, G3, S1)', async ([sql, words]) => {
   const before = await lives();
   for (const node of cluster.nodes) {
-    await using session = await connectBoss(node.readWritePort);
+    await using session = await connectAs(boss, node.readWritePort);
     expect(await answerTo(session, sql)).toMatch(new RegExp(words, 's'));
     expect(await answerTo(session, 'SELECT 1')).toBe('done');
   }
@@ -99,7 +109,7 @@ test('maintenance on a read-only port costs no server', async () => {
   const before = await lives();
   const answers: Record<string, string> = {};
   for (const node of cluster.nodes) {
-    await using session = await connectBoss(node.readOnlyPort);
+    await using session = await connectAs(boss, node.readOnlyPort);
     for (const verb of ['REPAIR', 'ANALYZE', 'OPTIMIZE', 'CHECK', 'CHECKSUM']) {
       answers[verb] = await answerTo(session, `${verb} TABLE shop.t`);
     }
@@ -124,7 +134,7 @@ test('maintenance on a read-only port costs no server', async () => {
 
 test('what people do on one server works', async () => {
   const { ports } = await cluster.leader();
-  await using session = await connectBoss(ports.readWrite);
+  await using session = await connectAs(boss, ports.readWrite);
   for (const sql of [
     "CREATE USER clerk@'%' IDENTIFIED BY 'binraft'; GRANT SELECT ON shop.* TO clerk@'%'",
     'FLUSH PRIVILEGES',
@@ -168,6 +178,99 @@ test("the administrator's row above the size limit is refused, and it may still 
   expect(await lives()).toEqual(before);
 });
 
+/** The rows that a statement gives on each server. */
+async function onAllServers(sql: string): Promise<readonly string[]> {
+  await cluster.settled();
+  return await Promise.all(
+    cluster.nodes.map(async (node) => {
+      await using root = await connectRoot(node);
+      return String((await root.query({ sql, rowsAsArray: true }))[0]);
+    }),
+  );
+}
+
+test('the administrator revokes and rotates logs through every node, while writes go on', async () => {
+  const before = await lives();
+  await using app = await connectApp(cluster, (await cluster.leader()).ports.readWrite);
+  await app.query('CREATE TABLE shop.busy (id SERIAL) ENGINE = MyISAM');
+  const stop = new AbortController();
+  const write = async (): Promise<number> => {
+    let count = 0;
+    for (; !stop.signal.aborted; count += 1) await app.query('INSERT INTO shop.busy VALUES ()');
+    return count;
+  };
+  const writing = write();
+  for (const node of cluster.nodes) {
+    await using session = await connectAs(administratorLogin(), node.readWritePort);
+    await session.query(`CREATE USER IF NOT EXISTS tool; SET PASSWORD FOR tool = '';
+      GRANT ALL ON *.* TO tool; GRANT RELOAD ON *.* TO tool; REVOKE ALL ON *.* FROM tool; FLUSH LOGS`);
+    await using reader = await connectAs(administratorLogin(), node.readOnlyPort);
+    await reader.query('FLUSH LOGS');
+  }
+  stop.abort();
+
+  const count = String(await writing);
+  expect(await onAllServers('SELECT COUNT(*) FROM shop.busy')).toEqual([count, count, count]);
+  const grants = await onAllServers('SHOW GRANTS FOR tool');
+  expect(new Set(grants)).toEqual(new Set(['GRANT USAGE ON *.* TO `tool`@`%`']));
+  expect(await lives()).toEqual(before);
+});
+
+test('the administrator loads the output of mysqlbinlog --skip-gtids, under its own connection id', async () => {
+  const before = await lives();
+  const leader = cluster.node((await cluster.leader()).node);
+  await using root = await connectRoot(leader);
+  const file = join(cluster.directory, 'binlog.sql');
+  const connectionsLoggedBy = async (work: () => Promise<unknown>): Promise<readonly string[]> => {
+    await root.query('FLUSH BINARY LOGS');
+    await work();
+    const [logs] = await root.query<RowDataPacket[]>('SHOW BINARY LOGS');
+    const path = join(leader.directory, 'mysql', 'data', String(logs.at(-1)?.['Log_name']));
+    await runMySqlClient('mysqlbinlog', ['--skip-gtids', path], { output: file });
+    return [...new Set(readFileSync(file, 'latin1').match(/(?<=\tthread_id=)\d+/g))];
+  };
+  const source = await connectionsLoggedBy(async () => {
+    await root.query('CREATE TABLE shop.replayed (id INT PRIMARY KEY)');
+    await root.query('INSERT INTO shop.replayed VALUES (1), (2)');
+    await root.query('UPDATE shop.replayed SET id = 3 WHERE id = 1');
+  });
+  await root.query('DROP TABLE shop.replayed');
+
+  const follower = cluster.nodes.find(({ id }) => id !== leader.id) ?? leader;
+  const loader = await connectionsLoggedBy(async () => {
+    expect(await load(follower, file, { as: administratorLogin() })).toMatchObject({ status: 0 });
+  });
+
+  expect(source).toEqual([String(root.threadId)]);
+  expect(loader).toHaveLength(1);
+  expect(Number(loader[0])).toBeGreaterThan(root.threadId);
+  expect(await onAllServers('SELECT id FROM shop.replayed')).toEqual(['2,3', '2,3', '2,3']);
+  expect(await lives()).toEqual(before);
+});
+
+test.for(['FLUSH TABLES WITH READ LOCK', 'LOCK INSTANCE FOR BACKUP'])(
+  'a switchover ends a session that holds %s, and restarts no server',
+  async (sql) => {
+    const pids = async (): Promise<unknown> =>
+      (await cluster.settled()).map(({ mysql }) => mysql.pid);
+    const before = await pids();
+    const { node, ports } = await cluster.leader();
+    const target = cluster.nodes.find(({ id }) => id !== node) ?? cluster.node(node);
+    await using backup = await connectAs(administratorLogin(), ports.readWrite);
+    await using reader = await connectAs(administratorLogin(), target.readOnlyPort);
+    await backup.query(sql);
+    await reader.query('FLUSH TABLES WITH READ LOCK');
+
+    await cluster.transfer(target.id);
+
+    expect(await cluster.leader()).toMatchObject({ node: target.id });
+    await using app = await connectApp(cluster, target.readWritePort);
+    await app.query('CREATE TABLE shop.later (id INT); DROP TABLE shop.later');
+    expect(await pids()).toEqual(before);
+    await expect(backup.query('SELECT 1')).rejects.toThrow();
+  },
+);
+
 test('a dump with the defaults of mysqldump is refused at the line that would harm', async () => {
   const leader = cluster.node((await cluster.leader()).node);
   const before = await lives();
@@ -185,12 +288,11 @@ test('a dump of everything comes in, and the cluster lives, after a restart too'
   const file = await dumpOf(leader, ['--set-gtid-purged=OFF', '--routines', '--events']);
   const before = await lives();
   {
-    await using session = await connectBoss(leader.readWritePort);
+    await using session = await connectAs(boss, leader.readWritePort);
     await session.query('DROP DATABASE shop');
   }
 
-  const password = readSecret(join(cluster.directory, 'administrator.password'));
-  const administrator = { user: 'administrator', password };
+  const administrator = administratorLogin();
   const asMade = await load(leader, file, { as: administrator });
   expect(asMade.output).toContain('ERROR 1227');
   // As docs/developing/sql.md says.
@@ -241,7 +343,7 @@ async function dumpOf(node: TestNode, args: readonly string[]): Promise<string> 
 
 interface LoadOptions {
   readonly args?: readonly string[];
-  readonly as?: { readonly user: string; readonly password: string };
+  readonly as?: Login;
 }
 
 async function load(

@@ -101,7 +101,7 @@ test.for([
   ['SET GLOBAL log_bin_trust_function_creators = 1; DO 1'],
   ['SET GLOBAL local_infile = ON'],
   ['SET GLOBAL max_allowed_packet = 1024 * 1024 * 1024, binlog_format = ROW'],
-  ["SET @@global.character_set_server = 'utf8mb4'"],
+  ["SET @@global.default_storage_engine = 'innodb'"],
   ['SET @old = @@div_precision_increment; SET div_precision_increment = @old'],
   ['SELECT @@default_week_format INTO @old', 'SET @a = 1, default_week_format = @old'],
   ['SET @old = @@innodb_ft_user_stopword_table', 'SET innodb_ft_user_stopword_table = (@old)'],
