@@ -163,6 +163,8 @@ export async function ensureAppAccount(options: EnsureOptions): Promise<void> {
     return;
   }
   if (account.isAdministrator === true && found.isDuePrivileges) {
+    // Changes nothing here. An external replica without the account would stop at the GRANT.
+    await run(`CREATE ROLE IF NOT EXISTS ${name}`);
     await grant([addedPrivileges], addedDynamicPrivileges);
     await run(`ALTER USER ${name} ATTRIBUTE '${JSON.stringify(addedAttribute)}'`);
   }

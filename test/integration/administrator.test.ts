@@ -41,6 +41,9 @@ test('the administrator has accounts and data in hand, and by privileges alone n
   expect(await grantsAfter(`${revoke('CREATE USER')}; ${released}`)).not.toContain('BACKUP_ADMIN');
   expect(await grantsAfter('GRANT CREATE USER ON *.* TO administrator')).toBe(withoutTrigger);
   expect(await grantsAfter(revoke(added))).not.toContain('BACKUP_ADMIN');
+  // An external replica needs the account before it gets the GRANT.
+  const [events] = await root.query('SHOW BINLOG EVENTS');
+  expect(JSON.stringify(events)).toMatch(/CREATE ROLE IF NOT EXISTS 'administrator'.*BACKUP_ADMIN/);
   await root.query('GRANT TRIGGER ON *.* TO administrator');
 
   const { user, password } = account;

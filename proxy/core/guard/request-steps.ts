@@ -14,7 +14,6 @@ import { errorAnswer, type ScriptSteps } from './script-steps.ts';
 
 // The session's side of mysql-bridge/protocol/node-requests.ts.
 
-const noSuchAccount = 1396;
 /** The session waits about ten seconds for its own node. */
 const looksMax = 200;
 const lookPauseSeconds = 0.05;
@@ -26,8 +25,7 @@ export function* newTicket(): ScriptSteps<string> {
 /** Needs the privilege CREATE USER. The patch must contain no quote and no backslash. */
 export function* storeAttribute(patch: Partial<SettingsAttribute>): ScriptSteps<OwnAnswer> {
   const alter = `ALTER USER '${settingsRole}' ATTRIBUTE '${JSON.stringify(patch)}'`;
-  const altered = yield alter;
-  if (altered.error !== noSuchAccount) return altered;
+  // MySQL logs this even if the role exists, which helps an external replica that lacks it.
   const created = yield `CREATE ROLE IF NOT EXISTS '${settingsRole}'`;
   return created.error === null ? yield alter : created;
 }
