@@ -327,17 +327,23 @@ function addSessions(program: Command): void {
     );
 }
 
+interface TransferArguments extends AskingArguments {
+  readonly dryRun?: boolean;
+  readonly json?: boolean;
+}
+
 function addTransfer(program: Command): void {
   asking(
     program
       .command('transfer')
       .description('switch the primary over to another node (switchover)')
       .argument('[node]', 'the new primary (default: the best follower)')
-      .option('--dry-run', 'list the sessions that would not move; nothing is changed'),
-  ).action((node: string | undefined, options: AskingArguments & { readonly dryRun?: boolean }) =>
+      .option('--dry-run', 'list the sessions that would not move; nothing is changed')
+      .addOption(new Option('--json', 'print the report as JSON').conflicts('dryRun')),
+  ).action((node: string | undefined, options: TransferArguments) =>
     options.dryRun === true
       ? previewTransfer(askedAddress(options), terminal)
-      : runTransfer(askedAddress(options), node ?? null, terminal),
+      : runTransfer(askedAddress(options), node ?? null, terminal, options),
   );
 }
 
