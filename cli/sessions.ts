@@ -93,11 +93,6 @@ function rowsOf({ id, report }: ReachedNode): string[][] {
   ]);
 }
 
-/** Where an account is for everybody, clients choose their names. */
-export function printable(user: string): string {
-  return user.replace(/\p{C}/gu, '?');
-}
-
 export function remarkOn(node: MemberSessions): string[] {
   if (node.kind === 'unreachable') return [`${node.id} does not answer: ${node.reason}`];
   const { sessions, total } = node.report;
