@@ -29,6 +29,7 @@ export const longParts: Readonly<Record<string, readonly string[]>> = {
   'leader-kills': faults('--rounds 4 --nemesis kills'),
   // Debian 12 has no package of these two.
   clients: script('test:clients --optional gh-ost --optional Connector/Python'),
+  applications: script('test:applications'),
   pools: script('test:pools'),
   alerts: script('test:alerts'),
   'power-cuts': load('power-cuts/run'),

@@ -14,19 +14,16 @@ export class PhpServer implements AsyncDisposable {
     this.#child = child;
   }
 
-  static async start(folder: string): Promise<PhpServer> {
+  static async start(folder: string, settings: readonly string[] = []): Promise<PhpServer> {
     const port = await lowPort();
     const log = openSync(join(folder, 'php.log'), 'a');
-    const child = spawn(
-      'php',
-      ['-d', 'sendmail_path=true', '-S', `127.0.0.1:${port}`, '-t', folder],
-      {
-        // A group of its own, as its workers outlive it.
-        detached: true,
-        stdio: ['ignore', log, log],
-        env: { ...process.env, PHP_CLI_SERVER_WORKERS: '3' },
-      },
-    );
+    const defined = ['sendmail_path=true', ...settings].flatMap((setting) => ['-d', setting]);
+    const child = spawn('php', [...defined, '-S', `127.0.0.1:${port}`, '-t', folder], {
+      // A group of its own, as its workers outlive it.
+      detached: true,
+      stdio: ['ignore', log, log],
+      env: { ...process.env, PHP_CLI_SERVER_WORKERS: '3' },
+    });
     closeSync(log);
     const server = new PhpServer(port, child);
     await eventually(() => fetch(`http://127.0.0.1:${port}/robots.txt`), 'PHP serves pages');

@@ -1,0 +1,45 @@
+import assert from 'node:assert/strict';
+import { homedir } from 'node:os';
+import { join } from 'node:path';
+import { standardError, standardOutput } from '../../cli/standard-streams.ts';
+import { defaultCacheDirectory } from '../../tools/install/find-mysql.ts';
+import { fetchedPackage, fetchPackages, installClients } from '../clients/install.ts';
+import { testInstallation } from '../support/mysql-server.ts';
+import { applications, chosenApplications } from './applications.ts';
+import { runInNamespace } from './namespace.ts';
+
+const usage = `npm run test:applications -- [APPLICATION…]
+
+Installs applications from Debian's packages on a cluster, and uses them through switchovers and a
+leader kill. APPLICATION is one of ${applications.map(({ name }) => name).join(', ')}; default: all.
+
+It needs root on Debian 12. PHP and some libraries are installed on the machine. The applications
+exist only in a namespace without a network.
+
+Exit status: 0 all is well; 1 something failed; 2 wrong usage, or not root.`;
+
+process.exitCode = await main(process.argv.slice(2));
+
+async function main(names: readonly string[]): Promise<number> {
+  const chosen = chosenApplications(names);
+  if (chosen.length < names.length || process.getuid?.() !== 0) {
+    standardError.line(usage);
+    return 2;
+  }
+  // Everything is downloaded first, because the namespace has no network.
+  standardOutput.line(`MySQL ${(await testInstallation()).version}`);
+  const { XDG_CACHE_HOME: xdgCacheHome } = process.env;
+  const cache = join(defaultCacheDirectory({ xdgCacheHome, home: homedir() }), 'clients');
+  const folder = join(cache, 'packages');
+  const packages = chosen.flatMap((application) => application.packages);
+  await installClients(chosen, cache, (line) => standardOutput.line(line));
+  await fetchPackages(packages, folder);
+  const files = packages.map((name) => {
+    const found = fetchedPackage(name, folder);
+    assert(found !== null, `apt offers no package ${name}; run apt-get update`);
+    standardOutput.line(`${name} ${found.version}`);
+    return found.path;
+  });
+  const trial = join(import.meta.dirname, 'trial.ts');
+  return await runInNamespace(files, [process.execPath, trial, ...names]);
+}
