@@ -157,7 +157,7 @@ function refuse(reply: FastifyReply, purpose: RouteAccess, credentials: Credenti
 
 function reasonOf(purpose: RouteAccess, { kind }: Credentials): string {
   if (kind === 'locked')
-    return "the administrator's account is locked or dropped in MySQL: run the command on a node's host without a password, or see docs/operating/security.md";
+    return "the administrator's account is locked or dropped in MySQL (see docs/operating/security.md)";
   const what = kind === 'none' ? 'this needs a password' : 'the password is wrong';
   const whose =
     purpose === 'node'

@@ -18,7 +18,8 @@ interface Pending {
   readonly key: string;
   readonly socket: Socket;
   readonly network: string;
-  stopTimer: () => void;
+  /** Null while the deadline is suspended. */
+  stopTimer: (() => void) | null;
 }
 
 /**
@@ -43,10 +44,9 @@ export class PendingLogins {
     const key = keyOf(socket);
     // The client has reset that connection, or the system would not reuse its addresses.
     this.#close(this.#pending.get(key));
-    if (this.#pending.size >= this.#limits.connectionsMax)
-      this.#close(largestCrowd(this.#pending.values(), (one) => one.network)[0]);
+    if (this.#pending.size >= this.#limits.connectionsMax) this.#makeRoom();
     const network = networkOf(socket.remoteAddress ?? '');
-    const pending: Pending = { key, socket, network, stopTimer: () => undefined };
+    const pending: Pending = { key, socket, network, stopTimer: null };
     this.#pending.set(key, pending);
     socket.once('close', () => this.#forget(pending));
     this.restartDeadline(socket);
@@ -59,18 +59,27 @@ export class PendingLogins {
 
   /** For a request that needs no login. The connection still counts against the limit. */
   suspendDeadline(socket: Socket): void {
-    this.#pending.get(keyOf(socket))?.stopTimer();
+    const pending = this.#pending.get(keyOf(socket));
+    if (pending === undefined) return;
+    pending.stopTimer?.();
+    pending.stopTimer = null;
   }
 
   restartDeadline(socket: Socket): void {
     const pending = this.#pending.get(keyOf(socket));
     if (pending === undefined) return;
-    pending.stopTimer();
+    pending.stopTimer?.();
     pending.stopTimer = after(this.#clock, this.#limits.deadlineMs, () => this.#close(pending));
   }
 
   closeAll(): void {
     for (const pending of this.#pending.values()) this.#close(pending);
+  }
+
+  /** A connection that is being served gives way only after the silent ones of its client. */
+  #makeRoom(): void {
+    const crowd = largestCrowd(this.#pending.values(), ({ network }) => network);
+    this.#close(crowd.find(({ stopTimer }) => stopTimer !== null) ?? crowd[0]);
   }
 
   #close(pending: Pending | undefined): void {
@@ -80,7 +89,7 @@ export class PendingLogins {
 
   #forget(pending: Pending | undefined): void {
     if (pending === undefined || this.#pending.get(pending.key) !== pending) return;
-    pending.stopTimer();
+    pending.stopTimer?.();
     this.#pending.delete(pending.key);
   }
 }

@@ -6,7 +6,7 @@ import { FakeClock } from '../support/fake-clock.ts';
 
 test('the busiest client gives way at the limit, and the deadline spares who has logged in', async () => {
   const clock = new FakeClock();
-  const pending = new PendingLogins(clock, { connectionsMax: 3, deadlineMs: 1000 });
+  const pending = new PendingLogins(clock, { connectionsMax: 4, deadlineMs: 1000 });
   await using server = createServer((socket) => pending.add(socket)).listen(0, '127.0.0.1');
   await once(server, 'listening');
   using stack = new DisposableStack();
@@ -21,9 +21,10 @@ test('the busiest client gives way at the limit, and the deadline spares who has
   const stillOpen = (): number[] => accepted.flatMap(({ destroyed }, at) => (destroyed ? [] : at));
 
   pending.loggedIn(await arrive('127.0.0.3'));
-  pending.suspendDeadline(await arrive('127.0.0.2'));
+  pending.suspendDeadline(await arrive('127.0.0.3'));
+  await arrive('127.0.0.2');
   for (let count = 0; count < 4; count += 1) await arrive('127.0.0.3');
-  expect(stillOpen()).toEqual([0, 1, 4, 5]);
+  expect(stillOpen()).toEqual([0, 1, 2, 5, 6]);
 
   clock.advance(1000);
   expect(stillOpen()).toEqual([0, 1]);
