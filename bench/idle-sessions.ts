@@ -1,7 +1,10 @@
+import { setMaxListeners } from 'node:events';
 import { setTimeout as delay } from 'node:timers/promises';
 import { type Connection, createConnection } from 'mysql2/promise';
 
 const retryPauseMs = 50;
+/** Thousands of logins at once would time out. */
+const loginSpacingMs = 5;
 
 export interface IdleSessionsOptions {
   readonly count: number;
@@ -20,15 +23,22 @@ export class IdleSessions implements AsyncDisposable {
   readonly #stop = new AbortController();
   readonly #loops: Promise<void>[];
   #open = 0;
+  #ended = 0;
 
   constructor(options: IdleSessionsOptions) {
     this.#options = options;
+    setMaxListeners(0, this.#stop.signal);
     this.#loops = Array.from({ length: options.count }, (_, index) => this.#hold(index));
   }
 
   /** How many are logged in. */
   get open(): number {
     return this.#open;
+  }
+
+  /** How often one of them has lost its connection. */
+  get ended(): number {
+    return this.#ended;
   }
 
   /** Settles when all of them are logged in. */
@@ -47,12 +57,14 @@ export class IdleSessions implements AsyncDisposable {
 
   async #hold(index: number): Promise<void> {
     const { signal } = this.#stop;
+    await delay(index * loginSpacingMs, undefined, { signal }).catch(() => undefined);
     for (let attempt = index; !signal.aborted; attempt += 1) {
       const connection = await this.#connect(attempt);
       if (connection !== null) {
         this.#open += 1;
         await ended(connection, signal);
         this.#open -= 1;
+        this.#ended += 1;
         connection.destroy();
       } else {
         await delay(retryPauseMs, undefined, { signal }).catch(() => undefined);

@@ -6,6 +6,7 @@ import { growthComparison } from './growth.ts';
 import { neighboursComparison } from './neighbours.ts';
 import { raftComparison } from './raft.ts';
 import { readsComparison } from './reads.ts';
+import { switchoverComparison } from './switchover.ts';
 import { tlsComparison } from './tls.ts';
 
 /** Every comparison, by its name on the command line, in the order of a whole run. */
@@ -16,6 +17,7 @@ export const comparisons: ReadonlyMap<string, MakeComparison> = new Map([
   ['neighbours', neighboursComparison],
   ['raft', raftComparison],
   ['failover', failoverComparison],
+  ['switchover', switchoverComparison],
   ['growth', growthComparison],
   ['changes', changesComparison],
 ]);

@@ -78,6 +78,7 @@ const faults: Labels = {
 
 export const pageTables: readonly PageTable[] = [
   { name: 'failover', comparison: 'failover', make: writeGaps },
+  { name: 'switchover', comparison: 'switchover', make: idleSessionGaps },
   { name: 'ratios', comparison: 'commit', make: ratios },
   { name: 'inserts', comparison: 'commit', make: speeds(insert, writers) },
   { name: 'transactions', comparison: 'commit', make: speeds(readWrite, writers) },
@@ -171,6 +172,17 @@ function writeGaps(samples: Samples): Table {
       const gaps = [0.5, 1].map((share) => `${quantileText(samples, series, share)} ms`);
       const before = quantileText(samples, { ...series, contender: lastRelease.name }, 0.5);
       return [label, ...gaps, `${before} ms`, String(times)];
+    }),
+  };
+}
+
+function idleSessionGaps(samples: Samples): Table {
+  const measure = 'switchover';
+  return {
+    headers: ['idle sessions', 'median', 'longest'],
+    rows: sessionCounts(samples, measure).map((x) => {
+      const series = { contender: 'binraft', measure, x };
+      return [String(x), ...[0.5, 1].map((share) => `${quantileText(samples, series, share)} ms`)];
     }),
   };
 }

@@ -64,7 +64,10 @@ export async function startBinraft(turn: Turn, options: BinraftOptions): Promise
 /** The processes alone; their folder goes with the turn. */
 export async function startCluster(
   turn: Turn,
-  options: Pick<BinraftOptions, 'nodes' | 'reads'> & { readonly main?: string },
+  options: Pick<BinraftOptions, 'nodes' | 'reads'> & {
+    readonly main?: string;
+    readonly settings?: string;
+  },
 ): Promise<BinraftCluster> {
   try {
     return await BinraftCluster.start({
@@ -74,6 +77,7 @@ export async function startCluster(
       launcher: turn.launcher,
       signal: turn.signal,
       args: ['--reads', options.reads],
+      ...(options.settings !== undefined && { settings: options.settings }),
       ...(options.main !== undefined && { main: options.main }),
     });
   } catch (cause) {
