@@ -1,7 +1,6 @@
 import type { Clock } from '../base/clock.ts';
 import { scaledDeadline } from '../base/deadline.ts';
 import type { MoveCounts } from '../proxy/index.ts';
-import type { Peers } from './peers.ts';
 import { type ClusterStatus, reachedOf } from './status/node-status.ts';
 
 const pollMs = 100;
@@ -19,11 +18,13 @@ export interface MovedSessions extends MoveCounts {
 /** Waits until no session is moving. `before` is the status from before the switchover. */
 export async function awaitMoves(
   before: Nodes,
-  { clock, peers }: { readonly clock: Clock; readonly peers: Pick<Peers, 'status'> },
+  { clock, peers }: { readonly clock: Clock; readonly peers: { status(): Promise<ClusterStatus> } },
 ): Promise<MovedSessions> {
   const untilMs = clock.monotonicMs() + reportWaitMs;
   // One look could miss a session that is between two nodes.
-  let wasStill = reachedOf({ nodes: before }).every(({ proxy }) => proxy.readWriteSessions === 0);
+  let wasStill = reachedOf({ nodes: before }).every(
+    ({ proxy }) => proxy.moves === undefined || proxy.readWriteSessions === 0,
+  );
   for (;;) {
     const sessions = movesBetween(before, (await peers.status()).nodes);
     const isStill = sessions.moving === 0;

@@ -23,6 +23,11 @@ export class Lull {
     return sinceMs === Number.POSITIVE_INFINITY ? 'first' : 'next';
   }
 
+  /** The pause before the next look counts from here, or slow looks would leave no pause. */
+  end(nowMs: number): void {
+    this.#lookedAtMs = nowMs;
+  }
+
   /** `commandsEver`: that have begun. True once, when the lull is there. */
   look(commandsEver: number, isBusy: boolean): boolean {
     const isQuiet = commandsEver === this.#commandsSeen && !isBusy;

@@ -32,7 +32,7 @@ const contextVariables: ReadonlySet<string> = new Set([
 const textSetting = /\b(?:names|charset|character|collation_connection)/i;
 const modeSetting = /\bsql_mode/i;
 /** The start of a SET statement in any text. A column's CHARACTER SET is none. */
-const setStatement = /(?:^|[;\n]|\*\/|\/\*!\d*)[ \t]*set\s/i;
+const setStatement = /(?:^|;|\*\/|\/\*!\d*)\s*set\s/i;
 const schemaUnreported = /session_track_schema\W{1,8}(?:0|off|false)\b/i;
 
 /** Its SQLSTATE makes pools drop the connection, with the statement that they may have cached. */

@@ -125,13 +125,11 @@ export class LeaderChange {
 
   /**
    * Announces a switchover for an idle session before statements are held, which keeps that work
-   * out of the pause. Returns whether it did.
+   * out of the pause.
    */
-  announceEarly(): boolean {
+  announceEarly(): void {
     const isDue = this.#isAnnouncementDue && this.#latest === 'nothing' && this.#isOnPrimary;
-    if (!isDue || !this.#mayMove) return false;
-    this.#announce();
-    return true;
+    if (isDue && this.#mayMove) this.#announce();
   }
 
   /** Begins the move if the local primary has handed over. Returns whether it has begun. */

@@ -5,7 +5,6 @@ import type { ClientErrorCode } from '../core/client-error.ts';
 import type { DrainStage } from '../core/drain-rule.ts';
 import { localhost } from '../core/login/account-hosts.ts';
 import type { ClientOrigin } from '../core/login/proxy-header.ts';
-import { Lull } from '../core/lull.ts';
 import { MoveQueue } from '../core/move/move-queue.ts';
 import { ReplicaChoice } from '../core/replica-choice.ts';
 import { Suspects } from '../core/suspects.ts';
@@ -20,6 +19,7 @@ import { AdministratorReserve } from './administrator-reserve.ts';
 import { type Binding, bind, isStillWanted, refusalOf } from './binding.ts';
 import { ClientPlaces } from './client-places.ts';
 import { LocalServer } from './local-server.ts';
+import { LullWatch } from './lull-watch.ts';
 import { MainRequests } from './main-requests.ts';
 import { NodeLinks } from './node-links.ts';
 import { ReadOnlyServers } from './read-only-servers.ts';
@@ -43,8 +43,8 @@ const blockingMax = 20;
  * there (proxy/DESIGN.md).
  */
 const crowd = 4;
-/** A switchover is announced to few idle sessions at a time, so that busy ones are not delayed. */
-const announcedPerLookMax = 32;
+/** So many idle sessions leave the former primary at a time, and so many enter the new one. */
+const idleMovesMax = 4;
 /** A full replica refuses a forwarded session before its greeting, so that it can try another. */
 const portsWithReserve: readonly PortName[] = ['readWrite', 'readOnly', 'forwardReadWrite'];
 
@@ -62,8 +62,8 @@ export class SessionTable implements SessionHost {
   readonly main: MainRequests;
   readonly admission: WorkerAdmission;
   readonly movedIds: SharedMovedIds;
-  readonly departures: MoveQueue = new MoveQueue();
-  readonly arrivals: MoveQueue = new MoveQueue();
+  readonly departures: MoveQueue = new MoveQueue(idleMovesMax);
+  readonly arrivals: MoveQueue = new MoveQueue(idleMovesMax);
   readonly #settings: WorkerSettings;
   readonly #post: (message: FromWorker) => void;
   readonly #sessions = new Set<Session>();
@@ -85,7 +85,7 @@ export class SessionTable implements SessionHost {
   #sessionsEver = 0;
   #turns = 0;
   #turnsEver = 0;
-  #lull = new Lull();
+  lull: LullWatch = this.#newLullWatch();
   #isClosing = false;
   #drainStage: DrainStage = 'none';
   /** Statements are held, and the main thread has not been told yet that this worker is quiet. */
@@ -235,7 +235,7 @@ export class SessionTable implements SessionHost {
         this.#forEach((session) => session.reconsider());
         break;
       case 'look-for-lull':
-        this.#lookForLull();
+        if (this.lull.look(this.#turnsEver)) this.#post({ kind: 'lull' });
         break;
       case 'hold':
         this.#mustTellQuiet = true;
@@ -424,18 +424,8 @@ export class SessionTable implements SessionHost {
     return false;
   }
 
-  #lookForLull(): void {
-    const look = this.#lull.begin(this.#monotonicMs());
-    if (look === null) return;
-    let announced = 0;
-    this.#forEach(({ leaderChange }) => {
-      leaderChange.part(look);
-      if (announced < announcedPerLookMax && leaderChange.announceEarly()) announced += 1;
-    });
-    const isBusy = this.#sessions
-      .values()
-      .some((session) => session.isBusyOnPrimary || session.isLoggingInOnPrimary);
-    if (this.#lull.look(this.#turnsEver, isBusy)) this.#post({ kind: 'lull' });
+  #newLullWatch(): LullWatch {
+    return new LullWatch(this.#sessions, () => this.#monotonicMs());
   }
 
   #monotonicMs(): number {
@@ -468,7 +458,7 @@ export class SessionTable implements SessionHost {
   #endHold(isHandedOver: boolean): void {
     this.#mustTellQuiet = false;
     this.#isHandingOver &&= isHandedOver;
-    this.#lull = new Lull();
+    this.lull = this.#newLullWatch();
     this.#forEach((session) => {
       const isOnPrimary = session.binding?.permission?.kind === 'gate';
       if (isHandedOver && isOnPrimary) session.end('moved');

@@ -440,6 +440,7 @@ export class Session {
 
   #startTurn({ head, isStep }: { readonly head: number; readonly isStep: boolean }): void {
     this.leaderChange.commandBegun();
+    this.#host.lull.commandBegun(this);
     this.#server?.beginCommand();
     if (this.#isOnPrimary) this.#confirmation.begin(head, { isStep });
     if (this.#machine.isLoggedIn) this.#times.commandBegun();

@@ -73,6 +73,16 @@ describe.each([
     await expectNoLoss('back', (load) => restartAll('back', load, released.main));
   });
 
+  if (!release.hasOlderFormats) {
+    test('sessions keep their state or end when they move between the two versions', async () => {
+      await restart('n1');
+      await settled();
+      await runCommand(['transfer', 'n2', ...admin()]);
+      await expectMovesTo('n1');
+      await expectMovesTo('n3');
+    });
+  }
+
   test('a second upgrade, finished under load, loses no write', async () => {
     await expectNoLoss('again', async (load) => {
       await restartAll('again', load);
@@ -110,6 +120,31 @@ async function expectNoLoss(step: string, act: (load: Workload) => Promise<void>
   expect(violations).toEqual([]);
   await using app = await nodes.connect('n2');
   expect(await figuresOf(app)).toEqual(expected);
+}
+
+/** Both versions carry variables. A pending SET TRANSACTION must at least not get lost. */
+async function expectMovesTo(target: string): Promise<void> {
+  await using stack = new AsyncDisposableStack();
+  const pairs = [];
+  for (const id of ids) {
+    const [plain, pending] = [
+      stack.use(await nodes.connect(id)),
+      stack.use(await nodes.connect(id)),
+    ];
+    await plain.query('SET @kept = 7');
+    await pending.query('SET TRANSACTION READ ONLY');
+    pairs.push({ plain, pending });
+  }
+  await settled();
+
+  await mustSucceed(['transfer', target, ...admin()]);
+
+  for (const { plain, pending } of pairs) {
+    expect((await plain.query('SELECT @kept AS kept'))[0]).toEqual([{ kept: 7 }]);
+    await expect(pending.query('DELETE FROM shop.visits WHERE FALSE')).rejects.toThrow(
+      /READ ONLY|closed|PROXY_NOT_EXECUTED/,
+    );
+  }
 }
 
 /** Each mix of versions also replicates DDL on a table without a key. */

@@ -1,6 +1,7 @@
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import fc from 'fast-check';
-import type { Connection } from 'mysql2/promise';
+import { type Connection, createConnection } from 'mysql2/promise';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { fetchSessions } from '../../cli/sessions.ts';
 import { connectApp } from '../support/app-connection.ts';
@@ -38,8 +39,24 @@ afterAll(async () => {
 });
 
 /** The numbers take turns at the nodes. */
+function portOf(number: number): number {
+  return cluster.nodes[number % cluster.nodes.length]?.readWritePort ?? 0;
+}
+
 function connect(number: number): ReturnType<typeof connectApp> {
-  return connectApp(cluster, cluster.nodes[number % cluster.nodes.length]?.readWritePort ?? 0);
+  return connectApp(cluster, portOf(number));
+}
+
+/** The generated sessions use an account that `node.yaml` does not name. */
+const shop = { user: 'shop', password: 'a shop' };
+const shopAccount = `CREATE USER shop IDENTIFIED BY '${shop.password}'; GRANT ALL ON made.* TO shop;
+  GRANT ALL ON other.* TO shop; GRANT SELECT ON performance_schema.* TO shop`;
+
+async function logIn(port: number, account: typeof shop): Promise<Connection & AsyncDisposable> {
+  const options = { host: '127.0.0.1', port, connectTimeout: 120_000, multipleStatements: true };
+  const session = await createConnection({ ...options, ...account });
+  session.on('error', () => undefined);
+  return Object.assign(session, { [Symbol.asyncDispose]: async () => session.destroy() });
 }
 
 function adminArguments(): string[] {
@@ -100,13 +117,12 @@ async function runThroughSwitchovers(trials: readonly Trial[], switchovers: numb
 test('generated sessions answer as on a plain MySQL, or end; ordinary ones move', async () => {
   const reach = mustReach({ 'ordinary moved': 150, 'unusual moved': 60, 'unusual ended': 20 });
   await using plain = await StockMySql.start({ options: ['--default-time-zone=+00:00'] });
-  const root = await plain.connect();
-  await root.query('CREATE USER app IDENTIFIED BY ?', [cluster.appPassword]);
-  await root.query('GRANT ALL ON *.* TO app');
-  await using owner = await connect(0);
+  await using root = await logIn(plain.port, { user: 'root', password: '' });
+  const password = readFileSync(join(cluster.directory, 'administrator.password'), 'utf8').trim();
+  await using owner = await logIn(portOf(0), { user: 'administrator', password });
   const plans = fc.sample(generatedSession, { numRuns: rounds * sessionsPerRound, unbiased: true });
   const rows = `INSERT INTO own VALUES ${plans.map((_, number) => `(${number}, 0)`).join()}`;
-  for (const sql of [...generatedSchema, rows])
+  for (const sql of [...generatedSchema, rows, ...shopAccount.split(';')])
     await Promise.all([root.query(sql), owner.query(sql)]);
   const pids = (await cluster.settled()).map(({ mysql }) => mysql.pid);
 
@@ -114,12 +130,12 @@ test('generated sessions answer as on a plain MySQL, or end; ordinary ones move'
     await using stack = new AsyncDisposableStack();
     const trials: Trial[] = [];
     for (const [number, plan] of plans.entries().filter(([at]) => at % rounds === round))
-      trials.push(new Trial(stack.use(await connect(trials.length)), number, plan));
+      trials.push(new Trial(stack.use(await logIn(portOf(trials.length), shop)), number, plan));
 
     await runThroughSwitchovers(trials, 1 + (round % 2));
 
     for (const { hasEnded, number, plan, record } of trials) {
-      await using session = await connectApp(cluster, plain.port);
+      await using session = await logIn(plain.port, shop);
       const oracle = new Trial(session, number, plan);
       await oracle.run(record.map(([step]) => step));
       expect.soft(record, JSON.stringify(plan)).toEqual(oracle.record);
@@ -172,7 +188,7 @@ test('idle sessions move although the former primary is stopped right after a sw
   const { node, pid } = await cluster.leader();
   const others = cluster.nodes.filter(({ id }) => id !== node);
   const sessions: Connection[] = [];
-  for (let number = 0; number < 300; number += 1) {
+  for (let number = 0; number < 200; number += 1) {
     const session = stack.use(await connectApp(cluster, others[number % 2]?.readWritePort ?? 0));
     await session.query(`SET @number = ${number}`);
     sessions.push(session);

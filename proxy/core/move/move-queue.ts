@@ -6,16 +6,21 @@ export interface QueuedMove {
 }
 
 /**
- * Lets the sessions whose clients wait move first, and the idle ones after them, one at a time.
+ * Lets the sessions whose clients wait move first, and the idle ones after them, a few at a time.
  * Otherwise each idle connection of a pool would lengthen the pause of a switchover.
  */
 export class MoveQueue {
+  readonly #idleMax: number;
   readonly #running = new Set<QueuedMove>();
   readonly #waiting = new Set<QueuedMove>();
 
+  constructor(idleMax: number) {
+    this.#idleMax = idleMax;
+  }
+
   /** Whether the move may begin now. Either way, it stays in the queue until `remove`. */
   admits(move: QueuedMove): boolean {
-    if (!move.isUrgent && this.#running.size > 0) {
+    if (!move.isUrgent && !this.#hasRoom) {
       this.#waiting.add(move);
       return false;
     }
@@ -28,6 +33,11 @@ export class MoveQueue {
     this.#waiting.delete(move);
     this.#running.delete(move);
     const [next] = this.#waiting;
-    if (this.#running.size === 0) next?.reconsider();
+    if (this.#hasRoom) next?.reconsider();
+  }
+
+  get #hasRoom(): boolean {
+    const running = this.#running;
+    return running.size < this.#idleMax && !running.values().some(({ isUrgent }) => isUrgent);
   }
 }

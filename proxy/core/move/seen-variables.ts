@@ -25,8 +25,10 @@ export class SeenVariables {
     const head = text.subarray(0, textBytesMax);
     const decoded = fromUtf8(head);
     const sql = decoded.includes('\ufffd') ? fromLatin1(head) : decoded;
+    const names = variableNamesIn(sql, 'anywhere');
+    if (names.length === 0) return;
     add(this.#inCode, variableNamesIn(sql, 'outside-strings'));
-    if (kind !== 'write') add(this.#inStrings, variableNamesIn(sql, 'anywhere'));
+    if (kind !== 'write') add(this.#inStrings, names);
   }
 
   clear(): void {

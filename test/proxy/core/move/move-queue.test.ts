@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import { MoveQueue } from '../../../../proxy/core/move/move-queue.ts';
 
-function queueUnderTest() {
-  const queue = new MoveQueue();
+function queueUnderTest(idleMax = 1) {
+  const queue = new MoveQueue(idleMax);
   const begun: string[] = [];
   const add = (name: string, { isUrgent = false } = {}) => {
     const move = {
@@ -30,6 +30,16 @@ test('urgent moves begin at once, and idle ones after them, one at a time', () =
   expect(begun.splice(0)).toEqual(['idle 1']);
   queue.remove(idle);
   expect(begun).toEqual(['idle 2']);
+});
+
+test('several idle moves run together, but none begins beside an urgent one', () => {
+  const { queue, begun, add } = queueUnderTest(2);
+  const [first, second] = [add('idle 1'), add('idle 2'), add('idle 3')];
+  add('urgent', { isUrgent: true });
+
+  for (const move of [first, second]) queue.remove(move);
+
+  expect(begun).toEqual(['idle 1', 'idle 2', 'urgent']);
 });
 
 test('a waiting move that becomes urgent overtakes the others, and begins only once', () => {
