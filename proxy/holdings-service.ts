@@ -47,6 +47,11 @@ export class HoldingsService {
     return environment === null || locks === null ? null : { environment, locks };
   }
 
+  async lockHolders(): Promise<readonly number[]> {
+    const locks = (await this.#ask((server) => server.locks())) ?? [];
+    return [...locks].flatMap(([connectionId, kind]) => (kind === 'lasting' ? [connectionId] : []));
+  }
+
   /** The answer comes from a query that begins after this call. */
   async session(connectionId: number): Promise<SessionHoldings | null> {
     this.#nextBatch ??= this.#newBatch();

@@ -6,6 +6,7 @@ import { AdmissionService } from './admission-service.ts';
 import { claimPorts } from './claim-ports.ts';
 import { CommitRounds } from './commit-rounds.ts';
 import type { Suspect } from './core/suspects.ts';
+import { holdAtGoodMoment } from './hold-attempts.ts';
 import { HoldingsService } from './holdings-service.ts';
 import { LeadershipRounds } from './leadership-rounds.ts';
 import { awaitLongWork } from './long-work.ts';
@@ -74,6 +75,8 @@ export class NodeProxy implements ProxyContract {
     readonly done: PromiseWithResolvers<void>;
     readonly workers: Set<number>;
   } | null = null;
+  /** Counts the orders to hold and to release statements. Each one outdates those before it. */
+  #holdOrders = 0;
   #isKilling = false;
 
   constructor(options: ProxyOptions, platform: ProxyPlatform = systemPlatform) {
@@ -283,16 +286,23 @@ export class NodeProxy implements ProxyContract {
 
   async holdStatements({ deadlineMs, waitsFirst = false }: HoldOptions): Promise<HoldOutcome> {
     const epoch = this.#gate.epoch('gate');
+    this.#holdOrders += 1;
+    const order = this.#holdOrders;
+    const isGivenUp = (): boolean =>
+      order !== this.#holdOrders || epoch !== this.#gate.epoch('gate');
     const wait = { clock: this.#options.clock, deadlineMs };
     const sessions = waitsFirst ? await awaitLongWork(() => this.#listSessions(), wait) : [];
-    if (sessions.length > 0 || epoch !== this.#gate.epoch('gate'))
-      return { kind: 'blocked', sessions };
-    this.#holdings.prepare();
+    if (sessions.length > 0 || isGivenUp()) return { kind: 'blocked', sessions };
     // Without workers there is nothing to wait for, and nobody who could say so.
-    return this.#pool === null ? { kind: 'quiet' } : await this.#hold.begin(deadlineMs);
+    if (this.#pool === null) return { kind: 'quiet' };
+    this.#holdings.prepare();
+    if (!waitsFirst) return await this.#hold.begin(deadlineMs);
+    const lockHolders = (): Promise<readonly number[]> => this.#holdings.lockHolders();
+    return await holdAtGoodMoment({ ...wait, hold: this.#hold, lockHolders, isGivenUp });
   }
 
   releaseStatements(outcome: 'aborted' | 'handed-over'): void {
+    this.#holdOrders += 1;
     // Before statements are let go: a worker that has not heard of it yet would pass them.
     if (outcome === 'handed-over') this.closeGate('leadership is handed over');
     this.#hold.end({ isHandedOver: outcome === 'handed-over' });

@@ -23,6 +23,8 @@ interface Hold {
   readonly blocking: BlockingSession[];
   readonly restlessWorkers: Set<number>;
   readonly stopLooking: () => void;
+  /** The workers have been told so, and would not move their sessions any more. */
+  isPastDeadline: boolean;
   /** The timer runs first for the deadline, and then until the hold is forgotten. */
   stopTimer: () => void;
 }
@@ -46,6 +48,10 @@ export class StatementHold {
     this.#options = options;
   }
 
+  get isOn(): boolean {
+    return this.#hold !== null;
+  }
+
   /** A hold that is still on is given up first. */
   begin(deadlineMs: number): Promise<HoldOutcome> {
     this.end({ isHandedOver: false });
@@ -60,6 +66,7 @@ export class StatementHold {
       noisyWorkers: new Set(workers),
       unheardWorkers: new Set(workers),
       blocking: [],
+      isPastDeadline: false,
       restlessWorkers: new Set(workers),
       stopLooking: () => {
         stopLooks();
@@ -80,7 +87,7 @@ export class StatementHold {
 
   quiet(worker: number): void {
     const hold = this.#hold;
-    if (hold === null) return;
+    if (hold === null || hold.isPastDeadline) return;
     hold.noisyWorkers.delete(worker);
     if (hold.noisyWorkers.size > 0) return;
     hold.outcome.resolve({ kind: 'quiet' });
@@ -116,7 +123,9 @@ export class StatementHold {
 
   #askForBlocking(): void {
     this.#options.postAll({ kind: 'report-blocking' });
-    if (this.#hold !== null) this.#forgetLater(this.#hold);
+    if (this.#hold === null) return;
+    this.#hold.isPastDeadline = true;
+    this.#forgetLater(this.#hold);
   }
 
   #forgetLater(hold: Hold): void {

@@ -11,6 +11,7 @@ type Query = (sql: string) => Promise<readonly SqlRow[]>;
 /** Questions about the sessions of one running server. The maps are by connection id. */
 export interface ServerHoldings {
   environment(): Promise<SessionEnvironment>;
+  /** The locks of the node's own account are left out. */
   locks(): Promise<ReadonlyMap<number, HeldLocks>>;
   /** A session that the server does not report on is missing. */
   sessions(connectionIds: readonly number[]): Promise<ReadonlyMap<number, SessionHoldings>>;
@@ -37,7 +38,8 @@ export const holdingsInstruments: readonly string[] = [
 export async function readHoldings(query: Query): Promise<ServerHoldings | null> {
   await query("PREPARE probe FROM 'DO 0'");
   await query('SET @probe = 1');
-  const [row = {}] = await query('SELECT CONNECTION_ID() AS id');
+  const [row] = await query('SELECT CONNECTION_ID() AS id');
+  if (row === undefined) return null;
   const own = (await readSessions(query, [idOf(row)])).get(idOf(row));
   const locks = await query(`SELECT 1 FROM performance_schema.metadata_locks
     WHERE OWNER_THREAD_ID = PS_CURRENT_THREAD_ID()`);
@@ -56,6 +58,7 @@ async function readLocks(query: Query): Promise<ReadonlyMap<number, HeldLocks>> 
       OR LOCK_TYPE IN ('SHARED_READ_ONLY', 'SHARED_NO_READ_WRITE')), 'lasting', 'some') AS kind
     FROM performance_schema.metadata_locks
     STRAIGHT_JOIN performance_schema.threads ON THREAD_ID = OWNER_THREAD_ID
+      AND CAST(IFNULL(PROCESSLIST_USER, '') AS BINARY) <> SUBSTRING_INDEX(CURRENT_USER(), '@', 1)
     WHERE LOCK_DURATION = 'EXPLICIT' OR (OBJECT_TYPE NOT IN ('SCHEMA', 'PROCEDURE', 'FUNCTION')
       AND NOT (OBJECT_SCHEMA <=> 'performance_schema' AND LOCK_TYPE = 'SHARED_READ'))
     GROUP BY PROCESSLIST_ID`);

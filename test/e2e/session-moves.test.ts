@@ -183,6 +183,26 @@ test('transfer counts the sessions, and each one that ends is logged', async () 
   await expect.poll(logged).toBe(loggedBefore + 6);
 });
 
+test('a switchover lets a request finish whose transaction waits for its second connection', async () => {
+  await using first = await connect(0);
+  await using second = await connect(1);
+  let isOver = false;
+  const transfer = cluster.transfer(null).finally(() => {
+    isOver = true;
+  });
+
+  // Only a hold keeps a request waiting so long. Once it has met one, the requests end.
+  for (let wasHeld = false; !wasHeld && !isOver; ) {
+    const sentMs = performance.now();
+    await first.query('BEGIN');
+    for (let count = 0; count < 20; count += 1) await second.query('DO 1');
+    await first.query('COMMIT');
+    wasHeld = performance.now() - sentMs > 1000;
+  }
+
+  expect(await transfer).toMatchObject({ outcome: 'handed-over', sessions: { ended: 0 } });
+});
+
 test('idle sessions move although the former primary is stopped right after a switchover', async () => {
   await using stack = new AsyncDisposableStack();
   const { node, pid } = await cluster.leader();

@@ -87,6 +87,8 @@ const forms: readonly Form[] = [
     /^\s*SELECT @@GLOBAL\.rpl_semi_sync_source_wait_point/,
     () => facts({ kind: 'semisync-status' }, look),
   ],
+  // The simulated server does not report what sessions hold, so none of them moves.
+  [/^(?:PREPARE probe|SET @probe|SELECT CONNECTION_ID\(\) AS id$)/, () => done({ kind: 'ping' })],
   // Who it was is not remembered here: the session is gone.
   [/FROM performance_schema\.events_statements_history_long/, () => done({ kind: 'ping' })],
   [
