@@ -23,7 +23,8 @@ const codePattern =
 
 test('docs/reference/errors.md has a row for every code that an operator or an application can meet', () => {
   const source = textOf(productFolders.flatMap(sourceFiles));
-  const codes = namesOf(source, codePattern);
+  // BACKUP_ADMIN is a privilege of MySQL.
+  const codes = namesOf(source, codePattern).filter((name) => name !== 'BACKUP_ADMIN');
   const listed = tableRows('docs/reference/errors.md').flatMap(([first = '', second = '']) =>
     namesOf(/^\d+$/.test(first) ? second : first, /`([A-Z_]+)`/g),
   );

@@ -132,6 +132,16 @@ export function isDocumentedRefusal(sent: readonly Statement[], { aspects }: Ans
 }
 
 /**
+ * Where MySQL denies a SET for lack of a privilege, the proxy names the way out, or accepts the
+ * value that the variable has already. Neither server changes anything.
+ */
+export function replacesDenial({ sql }: Statement, plain: Answer, cluster: Answer): boolean {
+  if (!plain.aspects['message']?.includes('SESSION_VARIABLES_ADMIN')) return false;
+  if (cluster.outcome === 'OK') return sql.includes('sql_require_primary_key');
+  return cluster.aspects['message']?.includes('PROXY_SETTING_REFUSED') === true;
+}
+
+/**
  * The proxy takes an escaped name in a grant literally, and makes a temporary table an InnoDB
  * table. This returns the statement that has the same effect on the plain server.
  */

@@ -6,6 +6,7 @@ import {
   documentedRepairs,
   isDocumentedRefusal,
   namesEngineInString,
+  replacesDenial,
   withAccountOnce,
   withoutRepeatedWarnings,
   withoutRewrittenChecks,
@@ -124,6 +125,7 @@ function compareAnswers(
     const sent = statements.slice(0, place + 1);
     const isRefused = isDocumentedRefusal(sent, cluster) || namesEngineInString(statement);
     if (isRefused || statement.isRacing === true) return { finds, isFullyCompared: false };
+    if (replacesDenial(statement, plain, cluster)) continue;
     const find = answerFind(
       statement,
       withoutRepeatedWarnings(statement, plain),
