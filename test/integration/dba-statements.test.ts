@@ -219,6 +219,13 @@ test.for([
   await expect(session.query(sql)).rejects.toThrow(/^Access denied/);
 });
 
+test('an ordinary account is refused a SET GLOBAL that would change nothing', async () => {
+  const session = await proxy.connect({ user: 'other', password: 'second' });
+  await expect(session.query('SET GLOBAL super_read_only = 0')).rejects.toMatchObject({
+    errno: 1227,
+  });
+});
+
 test('a command is not split for a client that has not allowed several statements', async () => {
   const session = await proxy.connect({ ...login, multipleStatements: false });
   await expect(session.query('FLUSH LOGS; DROP USER other')).rejects.toMatchObject({ errno: 1064 });

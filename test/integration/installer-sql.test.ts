@@ -4,7 +4,7 @@ import type { TestMySql } from '../support/mysql-server.ts';
 import { scalarOf, serve, startAppServer, startProxy, type TestProxy } from './proxy-support.ts';
 
 // The engines and settings that installers and dumps ask for, sent through a proxy by an account
-// that has privileges on one schema only.
+// that has no privilege over the server.
 
 let mysql: TestMySql;
 let proxy: TestProxy;
@@ -14,6 +14,7 @@ beforeAll(async () => {
   mysql = await startAppServer(1);
   const root = await mysql.connect();
   await root.query('GRANT ALL ON app.* TO other; SET GLOBAL innodb_strict_mode = ON');
+  await root.query('GRANT CREATE USER ON *.* TO other, app WITH GRANT OPTION');
   proxy = await startProxy({ workers: 1 });
   serve(proxy, mysql);
 }, 240_000);

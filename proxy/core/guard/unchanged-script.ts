@@ -1,5 +1,6 @@
 import type { Script } from '../own-statements.ts';
 import { type Assignment, assignmentsOf } from './assignments.ts';
+import { grantablePrivileges } from './grant-script.ts';
 import { accessDenied, refusedAnswer, type ScriptSteps } from './script-steps.ts';
 import { isSameValue } from './session-settings.ts';
 import { assignmentRefusal, globalRefusal } from './setting-rules.ts';
@@ -37,9 +38,12 @@ export function doubtfulAssignments(statement: Statement): readonly Assignment[]
  */
 export function* unchangedScript(statement: Statement, written: WrittenText): Script {
   const assignments = doubtfulAssignments(statement);
+  const isGlobal = assignments.some(({ globalScope }) => globalScope !== '');
+  // As on a plain MySQL, an application's SET GLOBAL fails whatever the value is.
+  const isEntitled = !isGlobal || (yield* grantablePrivileges()).length > 0;
   for (const assignment of assignments) {
     const current = sessionOnlyValues.get(assignment.name) ?? `@@GLOBAL.${assignment.name}`;
-    if (yield* isUnchanged(assignment, written, current)) continue;
+    if (isEntitled && (yield* isUnchanged(assignment, written, current))) continue;
     const refusal = [assignment, ...assignments]
       .map((one) => assignmentRefusal(one, statement))
       .find((one) => one !== null);
@@ -47,7 +51,7 @@ export function* unchangedScript(statement: Statement, written: WrittenText): Sc
     const answer = yield null;
     return answer.error === accessDenied ? refusedAnswer(globalRefusal(assignment)) : answer;
   }
-  return assignments.some(({ globalScope }) => globalScope !== '') ? 'DO 0' : null;
+  return isGlobal ? 'DO 0' : null;
 }
 
 /** Whether the assigned value equals that of the expression `current`. */
