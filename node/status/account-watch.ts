@@ -83,7 +83,7 @@ export function lostAccounts(
   const reasons = [
     lostBy(
       'the host in the account',
-      accounts.filter(({ host }) => isOutOfReach(host, addresses)),
+      accounts.filter((one) => isOutOfReach(one.host, addresses) && !isSpare(one, accounts)),
     ),
     lostBy(
       'REQUIRE, as node.yaml has no clientAuthorityFile',
@@ -95,6 +95,15 @@ export function lostAccounts(
     ),
   ].filter((text) => text !== null);
   return reasons.length === 0 ? null : `nobody can log in with ${reasons.join(', nor with ')}`;
+}
+
+/** Installers create a user at several spellings of a host, and one that works is enough. */
+function isSpare({ user, host }: AccountNeeds, accounts: readonly AccountNeeds[]): boolean {
+  const has = (other: string): boolean =>
+    accounts.some((one) => one.user === user && one.host === other);
+  if (['::1', 'localhost.localdomain'].includes(host) && has('localhost')) return true;
+  const isNoAddress = /[g-z]|\..*:/i.test(host);
+  return isNoAddress && has('%');
 }
 
 function lostBy(reason: string, lost: readonly AccountNeeds[]): string | null {

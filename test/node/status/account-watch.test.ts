@@ -18,6 +18,16 @@ test('accounts that nobody can log in with are named, the first five of many', (
   expect(lostAccounts(many, options)).toContain("'app'@'10.0.1.4', 2 others, because");
 });
 
+test('the spare spellings of a host that installers add are no problem', () => {
+  const lost = (...hosts: string[]) =>
+    lostAccounts(
+      hosts.map((host) => account(host)),
+      options,
+    );
+  expect(lost('127.0.0.1:7101', 'localhost.localdomain', '::1', 'localhost', '%')).toBeNull();
+  expect(lost('web.example', 'localhost')).toContain('web.example');
+});
+
 test('accounts that ask for a certificate are lost while nobody is asked for one', () => {
   const certified = account('%', { needsTls: true, needsCertificate: true });
   expect(lostAccounts([certified], options)).toContain('clientAuthorityFile');
