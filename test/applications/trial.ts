@@ -1,10 +1,11 @@
 import assert from 'node:assert/strict';
+import { execFile } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { promisify } from 'node:util';
 import { standardOutput as terminal } from '../../cli/standard-streams.ts';
 import { BinraftCluster } from '../support/binraft-cluster.ts';
 import { eventually } from '../support/eventually.ts';
-import { mustSucceed } from '../support/run-command.ts';
 import { allNodesBack, strikeLeader } from '../support/strike-leader.ts';
 import type { Installation } from './application.ts';
 import { chosenApplications } from './applications.ts';
@@ -13,10 +14,11 @@ import { User } from './user.ts';
 
 // The program that run.ts starts inside the namespace. The applications connect to n1.
 
+const binraft = join(import.meta.dirname, '../../cli/main.ts');
 const errorsShownMax = 3;
 const repairEvent = /"event":"(?:server-condemned|reseed-wanted)"/;
-/** Zabbix loads 130,000 rows in one transaction. */
-const catchUpMsMax = 600_000;
+/** Applying or comparing the 130,000 rows of Zabbix can take minutes on a slow machine. */
+const slowStepMsMax = 600_000;
 const writesBetweenEvents = 5;
 /** The primary leaves n1, returns, leaves again, and moves between the two other nodes. */
 const switchoverTargets = ['n2', 'n1', 'n3', 'n2'];
@@ -44,8 +46,15 @@ async function main(names: readonly string[]): Promise<void> {
   assert.deepEqual((await Promise.all(users.map((user) => user.stop()))).flat(), []);
   terminal.line('no acknowledged write is lost');
 
-  terminal.line(await mustSucceed(['check', '--admin', String(cluster.node('n1').adminPort)]));
+  await compareNodes(cluster);
   assert.deepEqual(errorsBeforeKill, []);
+}
+
+async function compareNodes(cluster: BinraftCluster): Promise<void> {
+  await replicasCatchUp(cluster);
+  const check = [binraft, 'check', '--admin', String(cluster.node('n1').adminPort)];
+  const { stdout } = await promisify(execFile)(process.execPath, check, { timeout: slowStepMsMax });
+  terminal.line(stdout.trimEnd());
   // A repair would also end with equal nodes.
   const events = cluster.nodes.flatMap(({ id }) => cluster.logOf(id));
   assert.deepEqual(
@@ -75,7 +84,7 @@ async function replicasCatchUp(cluster: BinraftCluster): Promise<void> {
     await eventually(
       async () => (await cluster.nodeStatus(id)).mysql.appliedIndex >= commitIndex || null,
       `${id} has caught up`,
-      catchUpMsMax,
+      slowStepMsMax,
     );
 }
 
@@ -90,7 +99,7 @@ async function switchOver(cluster: BinraftCluster, target: string): Promise<void
       return null;
     },
     `${target} takes over`,
-    catchUpMsMax,
+    slowStepMsMax,
   );
 }
 
