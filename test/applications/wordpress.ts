@@ -46,6 +46,7 @@ define('DB_NAME', 'wordpress');
 define('DB_USER', 'wordpress');
 define('DB_PASSWORD', '${password}');
 define('DB_HOST', '127.0.0.1:${port}');
+define('DB_CHARSET', 'utf8mb4');
 define('WP_HTTP_BLOCK_EXTERNAL', true);
 `;
 }
