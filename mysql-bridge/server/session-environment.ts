@@ -1,3 +1,4 @@
+import { escape as quote } from 'mysql2';
 import type { SessionEnvironment } from '../protocol/holdings.ts';
 import { variableNamesIn } from '../protocol/variable-names.ts';
 import { textOf } from './server-facts.ts';
@@ -15,7 +16,7 @@ const defaultsSql = `
     SELECT VARIABLE_NAME FROM performance_schema.variables_by_thread
     WHERE THREAD_ID = PS_CURRENT_THREAD_ID())`;
 
-const programsSql = `
+const programsWhere = (condition: string): string => `
   SELECT DISTINCT name, body FROM (
     SELECT CONVERT(ROUTINE_NAME USING utf8mb4) AS name, ROUTINE_DEFINITION AS body
       FROM information_schema.ROUTINES
@@ -23,7 +24,7 @@ const programsSql = `
       FROM information_schema.TRIGGERS
     UNION ALL SELECT CONVERT(TABLE_NAME USING utf8mb4), VIEW_DEFINITION
       FROM information_schema.VIEWS WHERE TABLE_SCHEMA <> 'sys') AS programs
-  WHERE body LIKE '%@%' OR LOWER(body) LIKE '%row_count%' LIMIT ${programsMax}`;
+  WHERE ${condition} LIMIT ${programsMax}`;
 
 const rowCount = /\brow_count\s*\(/i;
 const setsRowCount = /\b(?:insert|update|delete|replace|execute)\b/i;
@@ -33,13 +34,29 @@ export async function readEnvironment(
   query: (sql: string) => Promise<readonly SqlRow[]>,
 ): Promise<SessionEnvironment> {
   const defaults = await query(defaultsSql);
-  const programs = await query(programsSql);
+  const programs = await query(programsWhere("body LIKE '%@%' OR LOWER(body) LIKE '%row_count%'"));
   const login = await query('SELECT @@GLOBAL.init_connect AS body');
   return {
     defaults: new Map(defaults.map((row) => [textOf(row, 'name'), textOf(row, 'value')])),
     programVariables: variablesOf([...login, ...programs]),
-    backwardPrograms: programs.filter(looksBack).map((row) => textOf(row, 'name')),
+    backwardPrograms: await withCallers(programs.filter(looksBack), query),
   };
+}
+
+/** The names of these programs, and of all that mention one of them, directly or not. */
+async function withCallers(
+  programs: readonly SqlRow[],
+  query: (sql: string) => Promise<readonly SqlRow[]>,
+): Promise<readonly string[]> {
+  const names = new Set<string>();
+  for (let found = programs; found.length > 0 && names.size < programsMax; ) {
+    const added = found.map((row) => textOf(row, 'name'));
+    for (const name of added) names.add(name);
+    const mentions = added.map((name) => `INSTR(LOWER(body), ${quote(name.toLowerCase())})`);
+    const callers = await query(programsWhere(mentions.join(' OR ')));
+    found = callers.filter((row) => !names.has(textOf(row, 'name')));
+  }
+  return [...names];
 }
 
 function variablesOf(programs: readonly SqlRow[]): readonly string[] {
