@@ -93,6 +93,7 @@ export class PreparedStatements {
 
   /** Why the statements cannot be prepared again on another server; null if they can. */
   get obstacle(): string | null {
+    if (this.#statements.size === 0 && !this.#hasForgotten) return null;
     const statements = [...this.#statements.values()];
     const isLost = ({ packet, types }: Prepared): boolean =>
       packet === null || types === 'unreadable';

@@ -148,6 +148,7 @@ export class LeaderChange {
    * to, which may still answer its command or send its state.
    */
   awaitsFormerLeader(): boolean {
+    if (this.#wait === 'state') return true;
     const isAsked = this.#session.server() !== null && this.#session.machine.phase === 'turn';
     const isAnnounced = this.#host.nowMs < this.#switchoverUntilMs;
     if (!isAsked && !this.#mayMove) {
@@ -269,8 +270,7 @@ export class LeaderChange {
     this.#session.detach({ isKept: from === this.#session.server() });
     this.#session.tell({ kind: 'left' });
     const isClientWaiting = (): boolean => this.#dueMs !== null;
-    const { record } = machine;
-    const move = new SessionMove({ client, isForwarded, isClientWaiting, record }, this.#host);
+    const move = new SessionMove({ client, isForwarded, isClientWaiting, machine }, this.#host);
     this.#move = move;
     this.#host.gate.countMove('moving');
     this.#beginWait('move');

@@ -1,12 +1,14 @@
 import { codeOf, messageOf } from '../../base/errors.ts';
 import { MySqlConnectionError } from '../../mysql-bridge/client/errors.ts';
+import { Capability } from '../../mysql-bridge/protocol/constants.ts';
 import type { SessionEnvironment } from '../../mysql-bridge/protocol/holdings.ts';
 import { movedAnswer } from '../core/login/moved-login.ts';
 import type { MoveQueue, QueuedMove } from '../core/move/move-queue.ts';
 import { lockObstacle, unreported } from '../core/move/obstacles.ts';
 import { beginTransaction, readFoundRows, readState } from '../core/move/read-state.ts';
 import { finishState, restoreState, type SessionState } from '../core/move/session-state.ts';
-import type { SessionArrival, SessionRecord } from '../core/session-types.ts';
+import type { SessionMachine } from '../core/session-machine.ts';
+import type { SessionArrival } from '../core/session-types.ts';
 import { Backend } from './backend.ts';
 import { type Binding, toldTls } from './binding.ts';
 import { movedLogin } from './moved-account.ts';
@@ -16,6 +18,9 @@ import type { SessionHost } from './session-host.ts';
 
 /** Idle sessions stay where they are for this long, while the new primary is promoted. */
 const idleDelayMs = 300;
+/** A crowd of them needs seconds anyway, so it also waits until the busy sessions have arrived. */
+const crowd = 100;
+const crowdDelayMs = 1500;
 
 export type MoveResult =
   /** The session is ready on the new primary. */
@@ -31,7 +36,8 @@ export type MoveResult =
 
 export interface MovingSession {
   readonly client: SessionClient;
-  readonly record: SessionRecord;
+  /** Its record does not change during the move, and is made only when it is needed. */
+  readonly machine: Pick<SessionMachine, 'login' | 'record'>;
   readonly isForwarded: boolean;
   readonly isClientWaiting: () => boolean;
 }
@@ -64,7 +70,7 @@ export class SessionMove implements QueuedMove {
       const state = from instanceof Backend ? await this.#leave(from) : from;
       if (typeof state === 'string') return { kind: 'failed', reason: state };
       if (this.#session.isForwarded) return { kind: 'read', state };
-      if (state.previous === undefined && this.#session.record.mayHaveSetTransaction)
+      if (state.previous === undefined && this.#session.machine.record.mayHaveSetTransaction)
         return { kind: 'failed', reason: 'SET TRANSACTION may still be in effect' };
       return await this.#inTurn(this.#host.arrivals, () => this.#arrive(state));
     } catch (thrown) {
@@ -101,12 +107,13 @@ export class SessionMove implements QueuedMove {
 
   async #leave(server: Backend): Promise<SessionState | string> {
     const dialogue = this.#talkTo(server);
-    const dueMs = this.#host.nowMs + idleDelayMs;
+    const leftAtMs = this.#host.nowMs;
     const survey = await this.#host.survey();
     if (survey === null) return unreported;
-    const locks = survey.locks.get(this.#session.record.connectionId);
+    const locks = survey.locks.get(this.#session.machine.login.connectionId ?? 0);
     // A session with a lock ends without waiting, because the lock could hold up replication.
     if (locks !== undefined) return lockObstacle(locks);
+    const dueMs = leftAtMs + (this.#host.gate.moves.moving < crowd ? idleDelayMs : crowdDelayMs);
     await this.#until(() => this.isUrgent || this.#host.nowMs >= dueMs);
     const state = await this.#inTurn(this.#host.departures, () =>
       this.#read(dialogue, survey.environment),
@@ -120,7 +127,7 @@ export class SessionMove implements QueuedMove {
     dialogue: ServerDialogue,
     environment: SessionEnvironment,
   ): Promise<SessionState | string> {
-    const { record } = this.#session;
+    const { record } = this.#session.machine;
     const foundRows = await dialogue.run(readFoundRows());
     // An error has no status, so it can hide a transaction that a procedure has begun.
     if (dialogue.inTransaction) return 'it has an open transaction';
@@ -147,7 +154,8 @@ export class SessionMove implements QueuedMove {
   }
 
   async #enter(binding: Binding, state: SessionState): Promise<MoveResult> {
-    const { client, record } = this.#session;
+    const { client } = this.#session;
+    const { record } = this.#session.machine;
     const login = movedLogin(record, state.secret, this.#host);
     if (login === null) return { kind: 'failed', reason: 'its password has changed or is unknown' };
     const server = new Backend({ binding, client }, this.#host);
@@ -176,7 +184,8 @@ export class SessionMove implements QueuedMove {
   }
 
   #talkTo(server: Backend): ServerDialogue {
-    const dialogue = new ServerDialogue(server, this.#session.record.choices.capabilities);
+    const { capabilities } = this.#session.machine.login.facts;
+    const dialogue = new ServerDialogue(server, capabilities | Capability.sessionTrack);
     this.#current = { server, dialogue };
     return dialogue;
   }
