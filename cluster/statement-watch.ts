@@ -22,7 +22,7 @@ export interface StatementWatchOptions {
   readonly logger: Logger;
   readonly server: Pick<MySqlServer, 'onCrash'>;
   /** Its sessions watch and refuse statements. */
-  readonly proxy: Pick<NodeProxy, 'setSuspects' | 'sessions'>;
+  readonly proxy: Pick<NodeProxy, 'setSuspects' | 'awaitWorkers'>;
   /** Tells all other nodes: the statement may come to any of them next. */
   readonly peers: Pick<Peers, 'tellStatements' | 'suspectsOf'>;
   /** Whether this node has given up its server, and waits for the process to end. */
@@ -90,7 +90,7 @@ export class StatementWatch {
     const { clock, proxy, isFencing } = this.#options;
     const endMs = clock.monotonicMs() + afterMs;
     // Workers answer in order: by now they have reported what the closing of the gate has cut off.
-    await proxy.sessions();
+    await proxy.awaitWorkers();
     const isCounting = (): boolean =>
       this.#cuts.length > 0 && (isFencing() || this.#openDeaths > 0);
     while (isCounting() && clock.monotonicMs() < endMs) await clock.delay(gatherMs);

@@ -29,6 +29,7 @@ import { SharedTimings } from './shared-timings.ts';
 import { StatementHold } from './statement-hold.ts';
 import { type MainServices, serve } from './worker/main-requests.ts';
 import type { FromWorker } from './worker/worker-messages.ts';
+import { WorkerBarrier } from './worker-barrier.ts';
 import { WorkerPool, type WorkerPoolOptions, type Workers } from './worker-pool.ts';
 
 /** How often the lease is copied to where the workers see it; a lease lasts many times longer. */
@@ -65,6 +66,7 @@ export class NodeProxy implements ProxyContract {
   readonly #hold: StatementHold;
   readonly #holdings: HoldingsService;
   readonly #lists: SessionLists;
+  readonly #barrier: WorkerBarrier;
   readonly #services: MainServices;
   readonly #admission: AdmissionService | null;
   #pool: Workers | null = null;
@@ -112,6 +114,7 @@ export class NodeProxy implements ProxyContract {
       this.#pool?.post(worker, { kind: 'admission', news });
     const backend = options.admission;
     this.#admission = backend ? new AdmissionService({ ...options, backend, post }) : null;
+    this.#barrier = new WorkerBarrier(options.workers);
     this.#lists = new SessionLists(options.workers, () =>
       this.#pool?.postAll({ kind: 'list-sessions' }),
     );
@@ -194,6 +197,7 @@ export class NodeProxy implements ProxyContract {
     this.#hold.end({ isHandedOver: false });
     await this.#pool?.close();
     this.#lists.end();
+    this.#barrier.end();
     this.#pool = null;
     this.#readOnlyEnd?.done.resolve();
     this.#readOnlyEnd = null;
@@ -308,6 +312,12 @@ export class NodeProxy implements ProxyContract {
     this.#hold.end({ isHandedOver: outcome === 'handed-over' });
   }
 
+  /** Settles when the workers have handled all that was sent to them so far. */
+  async awaitWorkers(): Promise<void> {
+    const pool = this.#pool;
+    if (pool !== null) await this.#barrier.pass(() => pool.postAll({ kind: 'barrier' }));
+  }
+
   /** Lists the sessions of clients on this node's server. */
   async sessions(): Promise<SessionList> {
     return await this.#holdings.addObstacles(await this.#listSessions());
@@ -353,6 +363,9 @@ export class NodeProxy implements ProxyContract {
         break;
       case 'blocking':
         this.#hold.blocking(worker, message.sessions);
+        break;
+      case 'barrier':
+        this.#barrier.heard(worker);
         break;
       case 'sessions':
         this.#lists.heard(worker, message.list);

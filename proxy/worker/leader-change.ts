@@ -10,10 +10,12 @@ import type { Backend } from './backend.ts';
 import type { Frontend } from './frontend.ts';
 import type { SessionClient } from './session-client.ts';
 import type { SessionHost } from './session-host.ts';
-import { type MoveResult, SessionMove } from './session-move.ts';
+import { crowdOfMoves, type MoveResult, SessionMove } from './session-move.ts';
 
 /** A former leader has so long to say what became of a command that was forwarded to it. */
 const lastWordMs = scaledDeadline(300);
+/** Past this time, the postponed moves of a crowd begin, one in each millisecond. */
+const postponedMs = 500;
 const ping = encodePacket(Uint8Array.of(CommandCode.ping), 0);
 
 /** What `LeaderChange` needs of its session. */
@@ -41,6 +43,8 @@ export class LeaderChange {
   readonly #session: LeaderChangeSession;
   readonly #host: SessionHost;
   #move: SessionMove | null = null;
+  /** The move has not begun yet, which keeps its cost out of the pause of the busy sessions. */
+  #postponed: { readonly from: Backend; readonly untilMs: number } | null = null;
   /** Null unless the session has lost its primary, and waits for a word from it or for its move. */
   #wait: 'last-word' | 'state' | 'move' | null = null;
   /** When the wait ends the session. In a switchover, only a client that waits sets a deadline. */
@@ -171,7 +175,8 @@ export class LeaderChange {
   }
 
   serverLost(): void {
-    if (this.#wait === 'state') this.#reportEnd('the former primary went away before its turn');
+    if (this.#wait === 'state' || this.#postponed !== null)
+      this.#reportEnd('the former primary went away before its turn');
   }
 
   /** The server was lost during a command. Asks the log what became of it. */
@@ -192,6 +197,8 @@ export class LeaderChange {
   }
 
   sweep(nowMs: number): void {
+    if (this.#postponed !== null && nowMs >= this.#postponed.untilMs)
+      this.#runMove(this.#postponed.from);
     this.#move?.reconsider();
     if (this.#move !== null && this.#isAnnouncementDue) this.#announce();
     const isOverdue =
@@ -205,6 +212,8 @@ export class LeaderChange {
   /** The session has given up its server, or has ended. */
   release(): void {
     if (this.#move !== null) this.#host.gate.countMove('moving', -1);
+    this.#postponed?.from.release({ connectionId: null, hasQuit: false });
+    this.#postponed = null;
     this.#move?.cancel();
     this.#move = null;
     this.#wait = null;
@@ -258,6 +267,7 @@ export class LeaderChange {
     if (this.#dueMs !== null || !this.#isClientWaiting) return;
     const { limits, nowMs } = this.#host;
     this.#dueMs = nowMs + (this.#wait === 'move' ? limits.failoverWaitMs : lastWordMs);
+    if (this.#postponed !== null) this.#runMove(this.#postponed.from);
     this.#move?.reconsider();
     // The client's command stays here. The former primary's node never answers the ping, but it
     // sends the state of a session at once when a command waits.
@@ -267,14 +277,22 @@ export class LeaderChange {
   /** `from` is the local server, or the state that another node has read from its own. */
   #leave(from: Backend | SessionState): void {
     const { client, isForwarded, machine } = this.#session;
-    this.#session.detach({ isKept: from === this.#session.server() });
-    this.#session.tell({ kind: 'left' });
+    const server = this.#session.server();
+    this.#session.detach({ isKept: from === server });
+    if (machine.phase !== 'idle') this.#session.tell({ kind: 'left' });
     const isClientWaiting = (): boolean => this.#dueMs !== null;
-    const move = new SessionMove({ client, isForwarded, isClientWaiting, machine }, this.#host);
-    this.#move = move;
+    this.#move = new SessionMove({ client, isForwarded, isClientWaiting, machine }, this.#host);
     this.#host.gate.countMove('moving');
     this.#beginWait('move');
-    void move.run(from).then((result) => {
+    const { moving } = this.#host.gate.moves;
+    if (from !== server || moving < crowdOfMoves || isClientWaiting()) this.#runMove(from);
+    else this.#postponed = { from: server, untilMs: this.#host.nowMs + postponedMs + moving };
+  }
+
+  #runMove(from: Backend | SessionState): void {
+    const move = this.#move;
+    this.#postponed = null;
+    void move?.run(from).then((result) => {
       if (move === this.#move) this.#moved(result);
       else if (result.kind === 'arrived')
         result.server.release({ connectionId: null, hasQuit: false });

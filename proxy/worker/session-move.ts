@@ -19,7 +19,7 @@ import type { SessionHost } from './session-host.ts';
 /** Idle sessions stay where they are for this long, while the new primary is promoted. */
 const idleDelayMs = 300;
 /** A crowd of them needs seconds anyway, so it also waits until the busy sessions have arrived. */
-const crowd = 100;
+export const crowdOfMoves = 100;
 const crowdDelayMs = 1500;
 
 export type MoveResult =
@@ -113,7 +113,8 @@ export class SessionMove implements QueuedMove {
     const locks = survey.locks.get(this.#session.machine.login.connectionId ?? 0);
     // A session with a lock ends without waiting, because the lock could hold up replication.
     if (locks !== undefined) return lockObstacle(locks);
-    const dueMs = leftAtMs + (this.#host.gate.moves.moving < crowd ? idleDelayMs : crowdDelayMs);
+    const dueMs =
+      leftAtMs + (this.#host.gate.moves.moving < crowdOfMoves ? idleDelayMs : crowdDelayMs);
     await this.#until(() => this.isUrgent || this.#host.nowMs >= dueMs);
     const state = await this.#inTurn(this.#host.departures, () =>
       this.#read(dialogue, survey.environment),

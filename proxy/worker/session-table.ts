@@ -10,7 +10,7 @@ import { ReplicaChoice } from '../core/replica-choice.ts';
 import { Suspects } from '../core/suspects.ts';
 import type { Survey } from '../holdings-service.ts';
 import { confirmingOf, type PortName, type ProxyLimits } from '../options.ts';
-import type { BlockingSession, ProxyView, SessionList } from '../proxy-api.ts';
+import type { ProxyView, SessionList } from '../proxy-api.ts';
 import { listedMax } from '../session-lists.ts';
 import { SharedGate } from '../shared-gate.ts';
 import { SharedMovedIds } from '../shared-moved-ids.ts';
@@ -242,13 +242,13 @@ export class SessionTable implements SessionHost {
         this.settled();
         break;
       case 'report-blocking':
-        // The transfer is given up, so a transaction that ends now must not close idle sessions.
-        this.#mustTellQuiet = false;
-        this.#isHandingOver = false;
-        this.#post({ kind: 'blocking', sessions: this.#blocking() });
+        this.#reportBlocking();
         break;
       case 'list-sessions':
         this.#post({ kind: 'sessions', list: this.#list() });
+        break;
+      case 'barrier':
+        this.#post(message);
         break;
       case 'hold-ended':
         this.#endHold(message.isHandedOver);
@@ -446,13 +446,13 @@ export class SessionTable implements SessionHost {
     return { sessions: sessions.slice(0, listedMax), total: sessions.length };
   }
 
-  #blocking(): BlockingSession[] {
-    const sessions: BlockingSession[] = [];
-    for (const session of this.#sessions) {
-      if (sessions.length === blockingMax) break;
-      if (session.isBusyOnPrimary) sessions.push(session.describe());
-    }
-    return sessions;
+  #reportBlocking(): void {
+    // The transfer is given up, so a transaction that ends now must not close idle sessions.
+    this.#mustTellQuiet = false;
+    this.#isHandingOver = false;
+    const busy = [...this.#sessions].filter((session) => session.isBusyOnPrimary);
+    const sessions = busy.slice(0, blockingMax).map((session) => session.describe());
+    this.#post({ kind: 'blocking', sessions });
   }
 
   #endHold(isHandedOver: boolean): void {

@@ -174,7 +174,7 @@ export class Session {
   holdEnded(): void {
     this.leaderChange.reconsider();
     if (this.#state === 'opening') this.attach();
-    else if (this.#state === 'open' && this.#checkPermission()) {
+    else if (this.#state === 'open' && this.#server !== null && this.#checkPermission()) {
       this.#step({ kind: 'hold-ended' }, this.#view());
     }
   }

@@ -53,6 +53,8 @@ export type ToWorker =
   | { readonly kind: 'hold' }
   | { readonly kind: 'report-blocking' }
   | { readonly kind: 'list-sessions' }
+  /** See `WorkerBarrier`. */
+  | { readonly kind: 'barrier' }
   | { readonly kind: 'hold-ended'; readonly isHandedOver: boolean }
   | { readonly kind: 'suspects'; readonly suspects: readonly Suspect[] }
   | MainAnswer
@@ -78,6 +80,7 @@ export type FromWorker =
   | { readonly kind: 'lull' }
   /** While statements are held: none runs here, and no transaction is open. */
   | { readonly kind: 'quiet' }
+  | { readonly kind: 'barrier' }
   | { readonly kind: 'blocking'; readonly sessions: readonly BlockingSession[] }
   | { readonly kind: 'sessions'; readonly list: SessionList }
   /**

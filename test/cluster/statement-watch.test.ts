@@ -28,7 +28,7 @@ function node(suspectsOf: Peers['suspectsOf'] = () => Promise.resolve([])) {
     },
     proxy: {
       setSuspects: (suspects) => void published.push(suspects),
-      sessions: () => local.workersAnswer.then(() => ({ sessions: [], total: 0 })),
+      awaitWorkers: () => local.workersAnswer,
     },
     isFencing: () => local.isFencing,
     peers: { tellStatements: (news) => void told.push(news), suspectsOf },
