@@ -26,4 +26,6 @@ export interface SessionEnvironment {
   readonly programVariables: readonly string[];
   /** The routines, views and tables with triggers that may ask about the previous statement. */
   readonly backwardPrograms: readonly string[];
+  /** The programs that may set the seed of RAND(). */
+  readonly seedingPrograms: readonly string[];
 }

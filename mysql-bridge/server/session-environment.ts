@@ -34,12 +34,17 @@ export async function readEnvironment(
   query: (sql: string) => Promise<readonly SqlRow[]>,
 ): Promise<SessionEnvironment> {
   const defaults = await query(defaultsSql);
-  const programs = await query(programsWhere("body LIKE '%@%' OR LOWER(body) LIKE '%row_count%'"));
+  const programs = await query(
+    programsWhere(
+      "body LIKE '%@%' OR LOWER(body) LIKE '%row_count%' OR LOWER(body) LIKE '%rand_seed%'",
+    ),
+  );
   const login = await query('SELECT @@GLOBAL.init_connect AS body');
   return {
     defaults: new Map(defaults.map((row) => [textOf(row, 'name'), textOf(row, 'value')])),
     programVariables: variablesOf([...login, ...programs]),
     backwardPrograms: await withCallers(programs.filter(looksBack), query),
+    seedingPrograms: await withCallers(programs.filter(setsSeed), query),
   };
 }
 
@@ -62,6 +67,10 @@ async function withCallers(
 function variablesOf(programs: readonly SqlRow[]): readonly string[] {
   const names = programs.flatMap((row) => variableNamesIn(textOf(row, 'body'), 'anywhere'));
   return [...new Set(names)].slice(0, namesMax);
+}
+
+function setsSeed(program: SqlRow): boolean {
+  return /rand_seed[12]/i.test(textOf(program, 'body'));
 }
 
 /** The program calls ROW_COUNT() before it has finished a write of its own. */

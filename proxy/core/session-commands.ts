@@ -44,6 +44,7 @@ export class SessionCommands {
       statementsOnServer: this.prepared.countOnServer,
       commands: this.#option === null ? [] : [this.#option],
       variableNames: this.variables.names,
+      untrackedCalls: [...(this.#unreported.untrackedCalls ?? [])],
       mayHaveSavepoint: this.#unreported.mayHaveSavepoint,
       mayHaveSetTransaction: this.#unreported.mayHaveSetTransaction,
     };

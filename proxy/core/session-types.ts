@@ -90,6 +90,7 @@ export interface CommandRecord {
   readonly variableNames: readonly string[];
   /** See `UnreportedState` for both. */
   readonly mayHaveSavepoint: boolean;
+  readonly untrackedCalls: readonly string[];
   readonly mayHaveSetTransaction: boolean;
 }
 

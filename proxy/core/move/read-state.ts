@@ -38,6 +38,10 @@ export function* readState(session: LeavingSession): Dialogue<SessionState | str
   const obstacle = holdingsObstacle(holdings, record.statementsOnServer);
   if (obstacle !== null) return obstacle;
   if (foundRows > foundRowsMax) return `its last query found more than ${foundRowsMax} rows`;
+  if (
+    environment.seedingPrograms.some((name) => record.untrackedCalls.includes(name.toLowerCase()))
+  )
+    return 'it has called a procedure that sets rand_seed1 or rand_seed2';
   const values = yield* readValues();
   const variables = variablesToCarry(values, environment.defaults);
   if (typeof variables === 'string') return `the value of ${variables} cannot be carried over`;

@@ -5,6 +5,9 @@ import type { StateChange } from '../wire/state-report.ts';
 const maySetSavepoint = /savepoint|call\b|execute\b/i;
 const setsTransaction = /set(?:\s|\/\*[^*]*\*\/)+transaction\b/i;
 const setsSeed = /\brand_seed[12]`?\s*:?=/i;
+const changesTracking = /session_track_system_variables/i;
+const calledName = /\bcall\b[\s`"]*(?:[\w$]+[`"]?\s*\.[\s`"]*)?([\w$]+)/gi;
+const callsMax = 1000;
 
 export interface AnsweredStatement {
   readonly kind: StatementKind;
@@ -32,6 +35,8 @@ export class UnreportedState {
   /** SET TRANSACTION may be pending. A node of version 0.2.0 does not say so. */
   mayHaveSetTransaction = false;
   hasSeededRandom = false;
+  /** The procedures that it has called since it changed which variables are reported, if it did. */
+  untrackedCalls: Set<string> | null = null;
 
   report(change: StateChange): void {
     this.hasSeededRandom ||= change.kind === 'variable' && change.name.startsWith('rand_seed');
@@ -50,11 +55,21 @@ export class UnreportedState {
     if (sql === '') return;
     this.mayHaveSetTransaction ||= setsTransaction.test(sql);
     this.hasSeededRandom ||= setsSeed.test(sql);
+    if (changesTracking.test(sql)) this.untrackedCalls ??= new Set();
+    if (this.untrackedCalls !== null) this.#noteCalls(sql, this.untrackedCalls);
   }
 
   clear(): void {
     this.#endTransaction();
     this.hasSeededRandom = false;
+    this.untrackedCalls = null;
+  }
+
+  #noteCalls(sql: string, calls: Set<string>): void {
+    for (const [, name = ''] of sql.matchAll(calledName)) {
+      if (calls.size < callsMax) calls.add(name.toLowerCase());
+      else this.hasSeededRandom = true;
+    }
   }
 
   #endTransaction(): void {
