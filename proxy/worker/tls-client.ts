@@ -1,12 +1,11 @@
-import { constants } from 'node:crypto';
 import type { Socket } from 'node:net';
-import type { TLSSocket, TlsOptions } from 'node:tls';
+import type { TLSSocket } from 'node:tls';
 import { assertNever } from '../../base/assert.ts';
 import { concatBytes } from '../../base/bytes.ts';
 import { type CertificateNames, namesOf } from '../../base/certificate-names.ts';
 import { codeOf, messageOf } from '../../base/errors.ts';
 import type { LogEvent } from '../../base/log-events.ts';
-import { TlsAcceptor } from '../../base/tls-acceptor.ts';
+import { clientPortOptions, TlsAcceptor } from '../../base/tls-acceptor.ts';
 import { ResponseHeader, wireHeaderBytes } from '../../mysql-bridge/protocol/constants.ts';
 import { offerTls, readGreeting } from '../../mysql-bridge/protocol/handshake.ts';
 import { asksForTls, tlsRequestWireBytes } from '../../mysql-bridge/protocol/tls-request.ts';
@@ -20,26 +19,14 @@ import type { SessionSocket } from './session-socket.ts';
 
 /** Ends TLS for the clients of a worker. */
 export function tlsForClients(
-  { certificate, clientAuthorities, key }: TlsIdentity,
+  identity: TlsIdentity,
   log: (event: LogEvent<'warn'>, fields: Readonly<Record<string, string>>) => void,
 ): TlsAcceptor {
-  const asking = clientAuthorities === undefined ? {} : askingFor(clientAuthorities);
   // No ALPN: some clients are refused with it.
-  return new TlsAcceptor({ cert: certificate, key, ...asking }, (error) => {
+  return new TlsAcceptor(clientPortOptions(identity), (error) => {
     // A client that hangs up has said why to its own user.
     if (codeOf(error) !== 'ECONNRESET') log('tls-failed', { reason: messageOf(error) });
   });
-}
-
-/** A client may have no certificate. A wrong one is refused when the client can read why. */
-function askingFor(authorities: string): TlsOptions {
-  return {
-    ca: authorities,
-    requestCert: true,
-    rejectUnauthorized: false,
-    // A resumed session would count by a certificate that nobody looks at again.
-    secureOptions: constants.SSL_OP_NO_TICKET,
-  };
 }
 
 /**
