@@ -1,5 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import type { ConsumerHost } from '../admin/consumer-routes.ts';
+import { directoryFormats } from '../base/new-formats.ts';
 import type { LocalMember, TransferReport } from '../cluster/local-member.ts';
 import { otherServers } from '../cluster/other-servers.ts';
 import { StatementWatch } from '../cluster/statement-watch.ts';
@@ -271,7 +272,7 @@ export class NodeParts {
       installation,
       account: this.#account,
       gate: this.#gate,
-      formats: storage.formats,
+      formats: storage.formats.since(directoryFormats.withJournal),
       world,
       logger,
       intake: this.#intake,

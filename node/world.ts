@@ -80,7 +80,7 @@ export interface World {
   /** The format of a data directory. Without this, the newest formats are always on. */
   readonly directoryFormat?: {
     read(dataDirectory: string): number;
-    raise(dataDirectory: string): Promise<void>;
+    raise(dataDirectory: string, format: number): Promise<void>;
   };
   /** How much room a node takes, and how much there is. */
   diskUse?(dataDirectory: string): Promise<DiskUse>;

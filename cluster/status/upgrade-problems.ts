@@ -6,10 +6,13 @@ import { placeOf } from './status-place.ts';
 /** Reports an upgrade that `binraft upgrade --finish` has not ended yet. Pure. */
 export function upgradeProblems(statuses: readonly NodeStatus[]): Problem[] {
   const formats = statuses.flatMap(({ format }) => format ?? []);
-  const upgraded = statuses.filter(({ format }) => format?.mayBeNewCluster === false);
+  const newest = Math.max(...formats.map((format) => format.newest));
+  const upgraded = statuses.filter(
+    ({ format }) => format?.newest === newest && !format.mayBeNewCluster,
+  );
   // A node that waits to be added, or has just been rebuilt, does not know its cluster yet.
   const member = upgraded.find(({ raft }) => raft.lastIndex > 0);
-  if (member === undefined || formats.some(({ current, newest }) => current === newest)) return [];
+  if (member === undefined || formats.some(({ current }) => current === newest)) return [];
   const voteless = statuses
     .filter(({ raft }) => Boolean(raft.waitsFor) && !namesDisks(member.raft.membership))
     .map(({ node }) => `; ${node} was rebuilt, and cannot vote until the upgrade is finished`);

@@ -4,13 +4,8 @@ import { syncFolder } from '../../base/durable-files.ts';
 import { codeOf, messageOf } from '../../base/errors.ts';
 import { FatalError } from '../../base/fatal.ts';
 import { makeFolder } from '../../base/make-folder.ts';
+import { directoryFormats, isKnownFormat } from '../../base/new-formats.ts';
 import { dataPath } from './layout.ts';
-
-/**
- * The formats of a data directory. Versions 0.1.0a and 0.1.0b refuse any but the first. A directory
- * is created in the first format, because its cluster may be in the middle of an upgrade.
- */
-export const directoryFormats = { first: 1, newest: 2 } as const;
 
 /** The owner of a data directory, which is compared at every start, and its format. */
 export interface DataIdentity {
@@ -18,7 +13,7 @@ export interface DataIdentity {
    * `retired`: disaster recovery has disabled the directory. No version starts on an unknown
    * format.
    */
-  readonly formatVersion: 1 | 2 | 'retired';
+  readonly formatVersion: number | 'retired';
   readonly clusterId: string;
   readonly node: string;
 }
@@ -103,10 +98,10 @@ function isIdentity(value: unknown): value is DataIdentity {
 function checkSame(directory: string, found: DataIdentity, wanted: DataIdentity): void {
   if (found.formatVersion === 'retired') throw retiredError(directory);
   const { first, newest } = directoryFormats;
-  if (found.formatVersion !== first && found.formatVersion !== newest) {
+  if (!isKnownFormat(found.formatVersion)) {
     throw new FatalError(
       'DATA_FOREIGN',
-      `${directory} has format ${found.formatVersion}, this version reads ${first} and ${newest}`,
+      `${directory} has format ${found.formatVersion}, this version reads ${first} to ${newest}`,
     );
   }
   if (found.clusterId === wanted.clusterId && found.node === wanted.node) return;
@@ -150,16 +145,16 @@ function freeBytesOf(directory: string): number {
 
 /** The format of a directory that was claimed. */
 export function formatOf(directory: string): number {
-  const { first, newest } = directoryFormats;
-  return readIdentity(directory)?.formatVersion === newest ? newest : first;
+  const format = readIdentity(directory)?.formatVersion;
+  return isKnownFormat(format) ? format : directoryFormats.first;
 }
 
 /** Makes older versions refuse the directory. The mark is durable when the promise resolves. */
-export async function raiseFormat(directory: string): Promise<void> {
+export async function raiseFormat(directory: string, formatVersion: number): Promise<void> {
   const found = readIdentity(directory);
   if (found === null) throw new Error(`${dataPath(directory, 'identity')} is missing`);
   if (found.formatVersion === 'retired') throw retiredError(directory);
-  writeIdentity(directory, { ...found, formatVersion: directoryFormats.newest });
+  writeIdentity(directory, { ...found, formatVersion });
   await syncFolder(directory);
 }
 

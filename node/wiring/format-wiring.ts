@@ -1,8 +1,8 @@
 import type { Logger } from '../../base/logger.ts';
+import { directoryFormats } from '../../base/new-formats.ts';
 import { FormatSwitch } from '../../cluster/format-switch.ts';
 import type { LogStoreState } from '../../raft/log-store.ts';
 import type { NodeConfig } from '../config/config-schema.ts';
-import { directoryFormats } from '../directory/data-folder.ts';
 import type { World } from '../world.ts';
 
 /** The switch for the formats of this release, in the state that the data directory records. */
@@ -18,7 +18,8 @@ export function buildFormats(
   const mayBeNewCluster = current < newest && isUnused && !config.newcomer;
   return new FormatSwitch({
     status: { current, newest, mayBeNewCluster },
-    markDirectory: async () => await world.directoryFormat?.raise(config.dataDirectory),
+    markDirectory: async (format) =>
+      await world.directoryFormat?.raise(config.dataDirectory, format),
     logger,
   });
 }

@@ -1,5 +1,6 @@
 import { assert } from '../../base/assert.ts';
 import type { Logger } from '../../base/logger.ts';
+import { directoryFormats } from '../../base/new-formats.ts';
 import type { FormatSwitch } from '../../cluster/format-switch.ts';
 import type { NodeStatus } from '../../cluster/status/node-status.ts';
 import type { ProxyView } from '../../proxy/proxy-api.ts';
@@ -164,7 +165,7 @@ export function buildRaft(
   wiring.lifetime.own(raft);
   wiring.book.follow(raft, transport);
   const formats = buildFormats(store.opened, wiring);
-  formats.whenOn(() => void store.startJournal?.());
+  formats.since(directoryFormats.withJournal).whenOn(() => void store.startJournal?.());
   return { raft, transport, formats, hasLeft: (id) => hasLeft(raft.status, nodeId(id)) };
 }
 

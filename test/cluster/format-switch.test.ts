@@ -34,11 +34,11 @@ test.each<[string, FormatStatus, Member[][], boolean]>([
   const events: string[] = [];
   const markDirectory = async (): Promise<void> => void events.push('marked');
   const formats = new FormatSwitch({ status, markDirectory, logger: silentLogger });
-  formats.whenOn(() => events.push('heard'));
+  formats.since(2).whenOn(() => events.push('heard'));
 
   for (const others of polls) await formats.follow(clusterOf([formats.status, ...others]));
 
-  expect(formats.areOn).toBe(areOn);
+  expect(formats.since(2).areOn).toBe(areOn);
   expect(events).toEqual(areOn ? ['marked', 'heard'] : []);
 });
 
@@ -48,7 +48,29 @@ test('the formats stay off until the data directory can be marked', async () => 
   const formats = new FormatSwitch({ status: upgraded, markDirectory, logger: silentLogger });
 
   await formats.follow(clusterOf([upgraded, finished]));
-  expect(formats.areOn).toBe(false);
+  expect(formats.since(2).areOn).toBe(false);
   await formats.follow(clusterOf([upgraded, finished]));
-  expect(formats.areOn).toBe(true);
+  expect(formats.since(2).areOn).toBe(true);
+});
+
+test.each<[string, FormatStatus, FormatStatus[], number]>([
+  ['an upgraded node stays in its format', { ...finished, newest: 3 }, [finished, finished], 2],
+  ['a rebuilt node takes the format of the others', { ...empty, newest: 3 }, [finished], 2],
+  ['a new cluster takes the format that all know', { ...empty, newest: 3 }, [empty, empty], 2],
+  [
+    'a node skips a format',
+    { ...upgraded, newest: 3 },
+    [{ ...finished, current: 3, newest: 3 }],
+    3,
+  ],
+])('among releases with different formats, %s', async (_, status, others, wanted) => {
+  const heard: number[] = [];
+  const markDirectory = async (): Promise<void> => undefined;
+  const formats = new FormatSwitch({ status, markDirectory, logger: silentLogger });
+  for (const format of [2, 3]) formats.since(format).whenOn(() => heard.push(format));
+
+  await formats.follow(clusterOf([status, ...others]));
+
+  expect(formats.status.current).toBe(wanted);
+  expect(heard).toEqual([2, 3].filter((format) => format <= wanted));
 });

@@ -27,10 +27,7 @@ const ids = ['n1', 'n2', 'n3'];
 let nodes: LoneNodes;
 let expected: Figures;
 
-describe.each([
-  { ...releases['0.1.0b'], hasOlderFormats: true },
-  { ...releases['0.2.0'], hasOlderFormats: false },
-])('release $version', (release) => {
+describe.each([releases['0.1.0b'], releases['0.2.0']])('release $version', (release) => {
   let released: ReleasedProgram;
 
   beforeAll(async () => {
@@ -55,10 +52,10 @@ describe.each([
     await expectNoLoss('up', (load) => restartAll('up', load));
   });
 
-  test('status reports an unfinished upgrade only if the formats differ', async () => {
+  test('status reports the unfinished upgrade', async () => {
     const output = await mustSucceed(['status', ...admin()]);
 
-    expect(/not\s+finished/.test(output), output).toBe(release.hasOlderFormats);
+    expect(output).toMatch(/not\s+finished/);
   });
 
   test('the nodes are equal after a table of the release gets its first primary key', async () => {
@@ -73,7 +70,7 @@ describe.each([
     await expectNoLoss('back', (load) => restartAll('back', load, released.main));
   });
 
-  if (!release.hasOlderFormats) {
+  if (release.version === '0.2.0') {
     test('sessions keep their state or end when they move between the two versions', async () => {
       await restart('n1');
       await settled();
@@ -90,20 +87,14 @@ describe.each([
     });
   });
 
-  if (release.hasOlderFormats) {
-    test('the release refuses every data directory after the upgrade is finished', async () => {
-      for (const id of ids) {
-        await nodes.stop(id);
-        nodes.start(id, released.main);
+  test('the release refuses every data directory after the upgrade is finished', async () => {
+    for (const id of ids) {
+      await nodes.stop(id);
+      nodes.start(id, released.main);
 
-        expect((await nodes.ended(id)).output).toContain('DATA_FOREIGN');
-      }
-    });
-  } else {
-    test('a node can still go back after the upgrade is finished', async () => {
-      await expectNoLoss('finished', () => restart('n3', released.main));
-    });
-  }
+      expect((await nodes.ended(id)).output).toContain('DATA_FOREIGN');
+    }
+  });
 });
 
 /** Clients write during `act`. Afterwards every node must have all acknowledged writes. */

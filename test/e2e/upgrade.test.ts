@@ -109,7 +109,7 @@ test('one command raises the formats and ends links without TLS, also for a node
   const follower = await rebuildFollower();
   expect(await isTlsRequired()).toEqual([true, true, true]);
   await eventually(
-    async () => ((await nodes.status(follower)).format?.current === 2 ? true : null),
+    async () => ((await nodes.status(follower)).format?.current === 3 ? true : null),
     'the rebuilt node has the new format',
   );
   await nodes.stop(follower);

@@ -5,14 +5,10 @@ import { stringify } from 'yaml';
 import { codeOf, messageOf } from '../../base/errors.ts';
 import { FatalError } from '../../base/fatal.ts';
 import { makeFolder } from '../../base/make-folder.ts';
+import { directoryFormats } from '../../base/new-formats.ts';
 import { tickMsMax, tickMsMin } from '../../node/config/config-schema.ts';
 import { readSecrets } from '../../node/config/secret-files.ts';
-import {
-  directoryFormats,
-  formatOf,
-  isClaimed,
-  writePrivateFile,
-} from '../../node/directory/data-folder.ts';
+import { formatOf, isClaimed, writePrivateFile } from '../../node/directory/data-folder.ts';
 import { authoritiesOf } from '../../node/identity/authorities.ts';
 import { clusterAuthority, writeAuthority } from '../../node/identity/tls-identity.ts';
 import type { PortUse } from '../../node/ports.ts';

@@ -20,7 +20,7 @@ test('a folder is claimed once and found again, with nothing left in it but its 
 test.each([
   ['another node', { node: 'n2' }, 'belongs to node n2'],
   ['another cluster', { clusterId: '87654321' }, 'of cluster 87654321'],
-  ['another format', { formatVersion: 3 }, 'has format 3, this version reads 1 and 2'],
+  ['another format', { formatVersion: 4 }, 'has format 4, this version reads 1 to 3'],
 ])('a folder of %s is refused and left as it is', (_what, change, words) => {
   using folder = temporaryFolder();
   const text = JSON.stringify({ ...identity, ...change });
