@@ -4,6 +4,7 @@ import { FatalError } from '../base/fatal.ts';
 import { addressText } from '../base/host.ts';
 import { PendingLogins } from '../base/pending-logins.ts';
 import { AdminListener } from './admin-listener.ts';
+import { uploadType } from './client/http-request.ts';
 import { RequestGuard } from './request-guard.ts';
 import { recordRequests } from './request-record.ts';
 import { refused } from './route.ts';
@@ -28,6 +29,7 @@ export class AdminServer {
     this.#http = Fastify({ logger: false, bodyLimit: defaultBodyBytesMax });
     // A browser lets a page of another site send plain text without asking for permission.
     this.#http.removeContentTypeParser('text/plain');
+    this.#http.addContentTypeParser(uploadType, (_request, _body, done) => done(null));
     const names = members.map(({ host }) => host);
     this.#pending = new PendingLogins(clock);
     const guard = new RequestGuard(access, { names, pending: this.#pending, clock, logger });

@@ -102,6 +102,11 @@ const gauges: readonly {
     read: ({ disk }) => disk?.mysqlBytes ?? 0,
   },
   {
+    name: 'binraft_disk_set_aside_bytes',
+    help: 'Size of the old MySQL data that a rebuild has set aside on this node, in bytes.',
+    read: ({ snapshots }) => snapshots?.setAside?.bytes ?? 0,
+  },
+  {
     name: 'binraft_snapshot_bytes',
     help: 'Size of the snapshots on this node, in bytes.',
     read: ({ snapshots }) => (snapshots?.held ?? []).reduce((sum, { bytes }) => sum + bytes, 0),

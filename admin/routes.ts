@@ -6,6 +6,7 @@ import type { ClusterMonitor } from '../cluster/timeline/monitor.ts';
 import { TopologyFeed, type TopologyFeedOptions } from '../cluster/topology-feed.ts';
 import { backupLeaseRoute, checksumsRoute } from './backup-routes.ts';
 import { type CheckHost, checkRoute, compareRoute, repairRoute } from './check-routes.ts';
+import { type CloneHost, cloneRoute, logStartRoute, tunnelRoute } from './clone-routes.ts';
 import {
   accessBytesMax,
   accessRoute,
@@ -43,7 +44,7 @@ export interface RouteParts extends OperationParts, RetireOptions {
   readonly access: AdminAccess;
   readonly consumers?: ConsumerHost | undefined;
   readonly comparison?: CheckHost | undefined;
-  readonly snapshots?: SnapshotLender | undefined;
+  readonly snapshots?: (SnapshotLender & CloneHost) | undefined;
   readonly watch?: TopologyFeedOptions['watch'];
   readonly backups?: BackupLeases | undefined;
   readonly monitor?: ClusterMonitor | undefined;
@@ -89,7 +90,6 @@ export function adminRoutes(parts: RouteParts): readonly AdminRoute[] {
     ['GET', '/sessions', 'administrator', () => local.sessions()],
     ['GET', '/cluster/sessions', 'administrator', () => peers.sessions()],
     ['GET', '/log', 'administrator', log && logRoute(log, clock)],
-    ['GET', '/snapshot', 'administrator', snapshots && snapshotFilesRoute(snapshots, clock)],
     ['GET', '/statements', 'node', async () => ({ suspects: await local.suspects() })],
     ['POST', '/transfer', 'transfer', transferRoute(parts)],
     ['POST', '/drain', 'administrator', drainRoute(parts, true)],
@@ -111,5 +111,16 @@ export function adminRoutes(parts: RouteParts): readonly AdminRoute[] {
     ['POST', '/compare', 'node', comparison && compareRoute(comparison), compareBytesMax],
     ['POST', '/last-words', 'node', exitReasonRoute(parts)],
     ['POST', '/retire', 'node', onRetire && retireRoute(local, onRetire)],
+    ...copyRoutes(parts),
+  ];
+}
+
+/** The routes that send a node's data to another node or to a backup. */
+function copyRoutes({ snapshots, clock }: RouteParts): readonly AdminRoute[] {
+  return [
+    ['GET', '/log/start', 'node', snapshots && logStartRoute(snapshots)],
+    ['GET', '/snapshot', 'administrator', snapshots && snapshotFilesRoute(snapshots, clock)],
+    ['POST', '/clone', 'node', snapshots && cloneRoute(snapshots)],
+    ['POST', '/clone/tunnel', 'node', snapshots && tunnelRoute(snapshots)],
   ];
 }

@@ -60,10 +60,16 @@ export const logEvents = {
     'applier-stands-still':
       "Replication stopped: this node's MySQL cannot apply the transaction `gtid`. `binraft status` says what to do.",
     'applier-unknown': 'The node could not read the replication status of its MySQL.',
+    'clone-failed':
+      'The node could not clone the MySQL of another node for a rebuild. It begins again, with another donor if there is one.',
     'consumer-refused':
       'The binlog or gRPC port refused the login of `user` from `address`, for this `reason`.',
+    'data-deleted':
+      'The node deleted its MySQL data before a rebuild, because the disk had no space for the old and the new data.',
     'login-refused':
       'The login of `user` from `address` failed because of how binraft treats the hosts of accounts. `reason` says what to change.',
+    'set-aside-deleted':
+      'The node deleted the data that a rebuild had set aside at `path`, because it needed the space.',
     'transaction-replaced':
       'As an operator has decided, this node applies `statements` other statements in place of the transaction `gtid`. With none, the transaction is skipped.',
     'binlog-cut':
@@ -136,14 +142,14 @@ export const logEvents = {
     'replay-note-lost':
       'The node could not read its record of which transactions the last rebuild replayed.',
     'reseed-wanted':
-      'Verification found that this replica differs from the primary. It will be rebuilt from a snapshot of the primary.',
+      'Verification found that this replica differs from the primary. It will be rebuilt from a copy of the primary.',
     'role-task-failed': "A step in starting, promoting or demoting this node's MySQL failed.",
     'secret-files':
       'A secret or password file has a fault that the node tolerates. `faults` says how to fix it.',
     'server-died-with':
       'MySQL crashed while these `statements` were running. A statement that was running at two crashes is refused for ten minutes.',
     'server-from-snapshot':
-      "The node created its MySQL's data from the snapshot at log index `index`.",
+      "The node created its MySQL's data from a snapshot or a clone at log index `index`.",
     'session-aborted':
       'The proxy closed a client session for the cause in `reason`, such as a protocol violation.',
     'session-not-moved':
@@ -160,8 +166,7 @@ export const logEvents = {
       '`peer` needs log entries that were compacted, and this node has no snapshot that replaces them yet.',
     'snapshot-not-fetched':
       'The download of a snapshot from another node failed. The next attempt resumes it.',
-    'snapshot-not-taken':
-      'The node could not take a snapshot of its MySQL. Without snapshots the log keeps growing.',
+    'snapshot-not-taken': 'The node could not take a snapshot of its MySQL. `reason` says why.',
     'snapshot-unreadable': 'The snapshot at `path` is damaged or incomplete, and is not used.',
     'snapshots-not-judged':
       'The periodic decision about snapshots and log compaction failed. It is repeated within seconds.',
@@ -197,6 +202,10 @@ export const logEvents = {
     backup: 'A line of output from the backup process of this node, in `text`.',
     'certificates-renewed':
       'The node renewed its certificates, because they were due or their files or the cluster secret changed.',
+    'clone-begun': 'The node began to clone the running MySQL of `donor`.',
+    'clone-received':
+      'The node has a verified clone of the MySQL of `donor`, which includes the log up to `index`.',
+    'clone-sent': "`recipient` has cloned this node's MySQL.",
     'consumer-ended':
       'The node ended the session of `user` from `client` at the binlog or gRPC port, for this `reason`.',
     'drain-before-stop':
@@ -244,7 +253,7 @@ export const logEvents = {
     'snapshot-fetched': 'The node downloaded a snapshot from `donor`.',
     'snapshot-fetching': 'The node started or resumed the download of a snapshot from `donor`.',
     'snapshot-installed':
-      'The node received a snapshot in place of log entries that the leader no longer has.',
+      'The node skipped log entries that the leader no longer has. Its MySQL is rebuilt from a snapshot or a clone.',
     'snapshot-taken': 'The node took a snapshot of its MySQL at log index `index`.',
     'source-dump-started':
       "A replica, which may be this node's own MySQL, started to read from the binlog port.",

@@ -7,12 +7,12 @@ import { runBackup } from '../tools/backup/run-backup.ts';
 import { runList } from '../tools/backup/run-list.ts';
 import { type LogSearch, runLog } from '../tools/backup/run-log.ts';
 import { runVerify } from '../tools/backup/run-verify.ts';
+import { runSnapshot } from '../tools/client/request-snapshot.ts';
 import type { Terminal } from '../tools/text/terminal.ts';
 import { type AskingArguments, askedAddress, asking } from './asking.ts';
 import type { ServerArguments } from './backup-arguments.ts';
 import { proverOf, schemaOrTable, timeParser, withServer, withTarget } from './backup-arguments.ts';
 import { wholeNumber } from './numbers.ts';
-import { runSnapshot } from './snapshot.ts';
 import { untilStopped } from './until-stopped.ts';
 
 export interface BackupCommandShell {

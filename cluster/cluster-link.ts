@@ -1,5 +1,9 @@
+import type { Readable } from 'node:stream';
+import type { CloneReply, CloneRequest } from '../mysql-bridge/snapshot/clone-protocol.ts';
 import type { SnapshotLabel } from '../mysql-bridge/snapshot/core/snapshot-status.ts';
+import type { LogStart } from '../mysql-bridge/snapshot/log-start.ts';
 import type { SnapshotCopy } from '../mysql-bridge/snapshot/snapshot-files.ts';
+import type { TunnelOrder } from '../mysql-bridge/snapshot/snapshot-parts.ts';
 import type { SessionList } from '../proxy/index.ts';
 import type { RequireTlsReport } from '../raft/index.ts';
 import type { DrainReport } from './drain.ts';
@@ -33,6 +37,8 @@ export type NodeRequest =
   | { readonly kind: 'require-tls' }
   | { readonly kind: 'restart'; readonly node: string }
   | { readonly kind: 'take-snapshot'; readonly node: string }
+  | { readonly kind: 'log-start'; readonly index: number }
+  | { readonly kind: 'clone'; readonly request: CloneRequest }
   | { readonly kind: 'statements'; readonly news: StatementRequest }
   | { readonly kind: 'exit-reason'; readonly node: string; readonly reason: LastWords };
 
@@ -52,6 +58,8 @@ export interface NodeAnswers {
   readonly 'require-tls': RequireTlsReport;
   readonly restart: RestartReport;
   readonly 'take-snapshot': SnapshotReport;
+  readonly 'log-start': { readonly start: LogStart | null };
+  readonly clone: CloneReply;
   readonly statements: unknown;
   readonly 'exit-reason': unknown;
 }
@@ -80,4 +88,6 @@ export interface ClusterLink {
   ): Promise<PeerReply<NodeAnswers[Request['kind']]>>;
   /** Opens a snapshot that the peer holds, to read its files. */
   openCopy(peer: AdminPeer, snapshot: SnapshotLabel, signal: AbortSignal): Promise<SnapshotCopy>;
+  /** Connects a client to the peer's MySQL, for a clone. Returns what MySQL answers. */
+  openTunnel(peer: AdminPeer, order: TunnelOrder): Promise<Readable>;
 }

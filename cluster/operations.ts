@@ -8,7 +8,8 @@ import { type MemberReport, type MemberRequest, newcomerFault } from './member-c
 import type { ClusterOptions, Peers } from './peers.ts';
 import { witnessRole } from './status/cluster-summary.ts';
 import { drainRefusal } from './status/drain-refusal.ts';
-import { type ClusterStatus, reachedOf } from './status/node-status.ts';
+import { type ClusterStatus, type NodeStatus, reachedOf } from './status/node-status.ts';
+import { hasSnapshotSpace } from './status/snapshot-space.ts';
 import type { StatementRequest } from './status/statement-news.ts';
 import { answerReplay, type DecisionRequest, type ReplayReport } from './stuck-transactions.ts';
 import { transferLeadership } from './transfer.ts';
@@ -220,10 +221,17 @@ export class Operations {
   }
 }
 
-/** A replica; the asked node if possible, so that a backup finds the copy on its own disk. */
-function nodeToCopy({ askedNode, nodes }: ClusterStatus): string {
-  const replicas = nodes.flatMap((member) =>
-    member.kind === 'reached' && member.status.mysql.role === 'replica' ? [member.id] : [],
-  );
-  return replicas.includes(askedNode) ? askedNode : (replicas[0] ?? askedNode);
+/**
+ * A replica with space for a snapshot; the asked node if possible, so that a backup finds the copy
+ * on its own disk. If only the primary's node has the space, it clones a replica.
+ */
+function nodeToCopy(cluster: ClusterStatus): string {
+  const { askedNode } = cluster;
+  const inRole = (role: string): readonly NodeStatus[] =>
+    reachedOf(cluster).filter(({ mysql }) => mysql.role === role);
+  const [replicas, primaries] = [inRole('replica'), inRole('primary')];
+  const isAsked = ({ node }: NodeStatus): boolean => node === askedNode;
+  const ordered = [...replicas.filter(isAsked), ...replicas];
+  const mayClone = primaries.filter(({ snapshots }) => snapshots?.isStanding === false);
+  return ([...ordered, ...mayClone].find(hasSnapshotSpace) ?? ordered[0])?.node ?? askedNode;
 }

@@ -2,10 +2,8 @@ import type { Clock } from '../base/clock.ts';
 import { scaledDeadline } from '../base/deadline.ts';
 import { addressText } from '../base/host.ts';
 import type { Logger } from '../base/logger.ts';
-import type { Donation } from '../mysql-bridge/snapshot/core/donor-choice.ts';
-import type { SnapshotCopy } from '../mysql-bridge/snapshot/snapshot-files.ts';
-import { SnapshotFetchError } from '../raft/errors.ts';
 import type { AdminPeer, ClusterLink, NodeAnswers } from './cluster-link.ts';
+import { MemberDonors } from './donors.ts';
 import type { ExitReason } from './exit-reason.ts';
 import type { LocalMember } from './local-member.ts';
 import type { ClusterLatency } from './status/latency-report.ts';
@@ -51,6 +49,7 @@ const newsTimeoutMs = scaledDeadline(60_000);
 
 /** The members as this node reaches them: queries to all, news for all, and their snapshots. */
 export class Peers {
+  readonly donors: MemberDonors;
   readonly #options: ClusterOptions;
   readonly #lastSeen = new Map<string, LastSeen>();
   readonly #exitReasons = new Map<string, LastWords>();
@@ -59,6 +58,7 @@ export class Peers {
 
   constructor(options: ClusterOptions) {
     this.#options = options;
+    this.donors = new MemberDonors(options);
   }
 
   /**
@@ -125,14 +125,6 @@ export class Peers {
   noteExit({ node, code, message }: ExitReason): void {
     this.#exitReasons.set(node, { code, message });
     this.#options.logger.warn('node-ended', { node, code, message });
-  }
-
-  /** Opens a snapshot that another member holds. */
-  openCopy({ donor, snapshot }: Donation, signal: AbortSignal): Promise<SnapshotCopy> {
-    const { link, members } = this.#options;
-    const peer = members.find(({ id }) => id === donor);
-    if (peer === undefined) return Promise.reject(new SnapshotFetchError(`${donor} is no member`));
-    return link.openCopy(peer, snapshot, signal);
   }
 
   async #queryAll<Answer extends { readonly kind: 'reached' | 'unreachable' }>(

@@ -1,3 +1,4 @@
+import type { Readable } from 'node:stream';
 import { assertNever } from '../../base/assert.ts';
 import type { Clock } from '../../base/clock.ts';
 import { messageOf } from '../../base/errors.ts';
@@ -12,6 +13,7 @@ import type {
 import { bodyOfRequest } from '../../cluster/member-change.ts';
 import type { SnapshotLabel } from '../../mysql-bridge/snapshot/core/snapshot-status.ts';
 import type { SnapshotCopy } from '../../mysql-bridge/snapshot/snapshot-files.ts';
+import type { TunnelOrder } from '../../mysql-bridge/snapshot/snapshot-parts.ts';
 import { forwardedByHeader } from '../route.ts';
 import { openRemoteCopy } from '../snapshot-transfer.ts';
 import { type PeerAccess, type PeerRequest, requestPeer, streamOfPeer } from './peer-request.ts';
@@ -51,6 +53,11 @@ export class HttpClusterLink implements ClusterLink {
       { clock: this.#clock, signal },
     );
   }
+
+  openTunnel(peer: AdminPeer, { id, client, signal }: TunnelOrder): Promise<Readable> {
+    const path = `/clone/tunnel?${new URLSearchParams({ id })}`;
+    return streamOfPeer(peer, { path, upload: client, signal }, this.#access);
+  }
 }
 
 /** Nodes of earlier versions read these paths and bodies too. */
@@ -82,6 +89,10 @@ function encode(request: NodeRequest): Pick<PeerRequest, 'path' | 'body' | 'isUr
       return { path: '/restart', body: { node: request.node } };
     case 'take-snapshot':
       return { path: '/snapshot', body: { node: request.node } };
+    case 'log-start':
+      return { path: `/log/start?index=${request.index}` };
+    case 'clone':
+      return { path: '/clone', body: request.request, isUrgentNews: true };
     case 'statements': {
       const { news } = request;
       const body = news.kind === 'allow' ? { allow: news.digest } : { suspects: news.suspects };

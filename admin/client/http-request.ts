@@ -1,5 +1,6 @@
 import { type IncomingMessage, request as requestHttp } from 'node:http';
 import { type RequestOptions, request as requestHttps } from 'node:https';
+import type { Readable } from 'node:stream';
 import { scaledDeadline } from '../../base/deadline.ts';
 
 /** One request to an admin port, from a node or from a tool. */
@@ -9,11 +10,16 @@ export interface HttpRequest {
   readonly path: string;
   /** Sent as JSON with `POST`. A request without a body is a `GET`. */
   readonly body?: object | undefined;
+  /** Makes the request a `POST` whose body flows while the response arrives. */
+  readonly upload?: Readable | undefined;
   readonly headers?: Readonly<Record<string, string>> | undefined;
   readonly signal?: AbortSignal | undefined;
   /** How to verify the server, and an agent if connections are reused. Null: plain HTTP. */
   readonly tls: RequestOptions | null;
 }
+
+/** The content type of an `upload`. The server leaves such a body to the route. */
+export const uploadType = 'application/x-binraft-stream';
 
 const connectTimeoutMs = scaledDeadline(10_000);
 /** The limit for requests that have no deadline of their own, such as streams. */
@@ -21,7 +27,8 @@ const idleTimeoutMs = 300_000;
 
 /** Resolves when the headers of the response have arrived. Never retries. */
 export function sendHttp(request: HttpRequest): Promise<IncomingMessage> {
-  const { host, port, path, body, headers, signal, tls } = request;
+  const { host, port, path, body, upload, headers, signal, tls } = request;
+  const type = upload === undefined ? body && 'application/json' : uploadType;
   const response = Promise.withResolvers<IncomingMessage>();
   const outgoing = (tls === null ? requestHttp : requestHttps)({
     agent: false,
@@ -31,14 +38,21 @@ export function sendHttp(request: HttpRequest): Promise<IncomingMessage> {
     path,
     signal,
     timeout: connectTimeoutMs,
-    method: body === undefined ? 'GET' : 'POST',
-    headers: { ...headers, ...(body !== undefined && { 'content-type': 'application/json' }) },
+    method: type === undefined ? 'GET' : 'POST',
+    headers: { ...headers, ...(type !== undefined && { 'content-type': type }) },
   });
   // This timeout replaces the first one as soon as the socket is connected.
   outgoing.setTimeout(idleTimeoutMs, () => outgoing.destroy(new Error('no answer in time')));
   outgoing.on('error', response.reject);
   outgoing.once('response', response.resolve);
-  outgoing.end(body === undefined ? undefined : JSON.stringify(body));
+  if (upload === undefined) {
+    outgoing.end(body === undefined ? undefined : JSON.stringify(body));
+  } else {
+    outgoing.setNoDelay();
+    outgoing.flushHeaders();
+    upload.pipe(outgoing);
+    upload.once('close', () => outgoing.destroy());
+  }
   return response.promise;
 }
 

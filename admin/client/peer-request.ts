@@ -1,5 +1,6 @@
 import type { IncomingMessage } from 'node:http';
 import { Agent, type RequestOptions } from 'node:https';
+import type { Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { codeOf } from '../../base/errors.ts';
 import { foundNoTls } from '../../base/tls-acceptor.ts';
@@ -23,6 +24,8 @@ export interface PeerRequest {
   readonly body?: object;
   /** The `POST` is harmless if repeated, and must not wait for a new connection. */
   readonly isUrgentNews?: boolean;
+  /** See `HttpRequest.upload`. */
+  readonly upload?: Readable;
   readonly headers?: Readonly<Record<string, string>>;
   readonly signal: AbortSignal;
 }
@@ -49,14 +52,15 @@ export async function requestPeer(
   }
 }
 
-/** Streams the body of a `GET`. Rejects unless the peer has TLS and answers with status 200. */
+/** Streams the body of a response. Rejects unless the peer has TLS and answers with status 200. */
 export async function streamOfPeer(
   peer: AdminPeer,
-  request: Pick<PeerRequest, 'path' | 'signal'>,
+  request: Pick<PeerRequest, 'path' | 'signal' | 'upload'>,
   { tls }: PeerAccess,
-): Promise<AsyncIterable<Uint8Array>> {
+): Promise<Readable> {
   if (tls === null) throw new Error('this node has no certificate');
-  const response = await send(peer, request, keptConnection(tls, peer));
+  const connection = request.upload === undefined ? keptConnection : newConnection;
+  const response = await send(peer, request, connection(tls, peer));
   if (response.statusCode === 200) return response;
   throw new Error(
     `${peer.id} answered with HTTP status ${response.statusCode}: ${await text(response)}`,

@@ -237,11 +237,11 @@ const remedies: Readonly<Record<ProblemCode, Remedy>> = {
     command: ask('status'),
   },
   seeding: {
-    advice: 'No action is needed; the download resumes after a restart. To see its progress:',
+    advice: 'No action is needed. To see its progress:',
     command: ask('status'),
   },
   'no-snapshot': {
-    advice: 'The node will retry, and the log grows until then. To retry now:',
+    advice: 'Correct the cause. A node that needs the snapshot will retry. To retry now:',
     command: ask('snapshot'),
   },
   'backup-late': {

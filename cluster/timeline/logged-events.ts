@@ -56,6 +56,12 @@ const describers: Readonly<Partial<Record<EventName, Describe>>> = {
     warn('rebuild', `${self} will be reseeded from the primary: ${reason}`),
   'snapshot-taken': ({ index }, { self }) =>
     info('snapshot', `${self} took a snapshot at log index ${index}`),
+  'clone-received': ({ index, donor }, { self }) =>
+    info('snapshot', `${self} cloned the MySQL of ${donor} at log index ${index}`),
+  'data-deleted': (_, { self }) =>
+    info('snapshot', `${self} deleted its MySQL data, to make space for its rebuild`),
+  'set-aside-deleted': ({ path }, { self }) =>
+    info('snapshot', `${self} deleted ${path}, because it needed the space`),
   'snapshot-fetched': ({ index, donor }, { self }) =>
     info('snapshot', `${self} downloaded the snapshot at log index ${index} from ${donor}`),
   'backup-failed': backupFailed,

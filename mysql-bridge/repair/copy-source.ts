@@ -24,6 +24,12 @@ export interface CopySource {
   isVerified(copy: SnapshotCopy): boolean;
   /** The files of this copy are damaged. */
   discard(copy: SnapshotCopy): Promise<void>;
+  /** Set while a donor is willing, and only the present data leaves no space for its clone. */
+  cloneSpaceFault(): string | null;
+  /** Whether the present data is there, and is all that is left to delete for more space. */
+  canDeleteData(): Promise<boolean>;
+  /** Deletes the data of the condemned server. */
+  deleteData(): Promise<void>;
 }
 
 /** The copy of the primary that a replica is to be reseeded from. */

@@ -10,6 +10,7 @@ import { isCuredByCopy } from '../role/core/applier-errors.ts';
 import type { Standstill } from '../role/core/applier-policy.ts';
 import { writableTerm } from '../role/core/role-machine.ts';
 import type { Condemnation, RoleState } from '../role/core/role-types.ts';
+import type { CondemnedMark } from '../server/mysql-server.ts';
 import type { SnapshotCopy } from '../snapshot/snapshot-files.ts';
 import type { RebuildStart } from './copy-source.ts';
 import { RepairMachine } from './core/repair-machine.ts';
@@ -22,6 +23,8 @@ const lookMs = 1000;
 const leadPatienceMs = scaledDeadline(15_000);
 const namesShownMax = 20;
 const wholeLog: RebuildStart = { kind: 'ready', copy: null };
+
+type CopyAtHand = RebuildStart | { readonly kind: 'wait'; readonly reason: null };
 
 /** What repairs need of the bridge. */
 export interface RepairedServer {
@@ -136,9 +139,12 @@ export class Repairs {
    */
   async rebuild(signal: AbortSignal): Promise<void> {
     const { copies, logger, server } = this.#parts;
-    const copy = await this.#untilReplaceable(signal);
+    const mark = await server.condemnedMark();
+    const copy = await this.#untilReplaceable(mark, signal);
     signal.throwIfAborted();
     await this.#replay.write('');
+    // Data that is merely old, such as that of a new node, is not worth setting aside.
+    if (mark?.isOutdated === true && copy?.movableFrom !== undefined) await copies?.deleteData();
     try {
       await server.rebuild(copy);
     } catch (thrown) {
@@ -150,20 +156,40 @@ export class Repairs {
     this.#step({ kind: 'replaced' });
   }
 
-  async #untilReplaceable(signal: AbortSignal): Promise<SnapshotCopy | null> {
-    const { clock, copies, otherServers, server } = this.#parts;
-    const mark = await server.condemnedMark();
+  async #untilReplaceable(
+    mark: CondemnedMark | null,
+    signal: AbortSignal,
+  ): Promise<SnapshotCopy | null> {
+    const { clock, copies } = this.#parts;
     this.#step({ kind: 'found', cause: { kind: 'condemned' } });
     if (mark?.isInCopies === true) await copies?.distrust(mark.atMs);
-    const hasTurn = (): boolean => this.#machine.state.kind === 'rebuilding';
     for (;;) {
-      // No other node counts on data that is older than the log, so its rebuild waits for none.
-      const others = mark?.isOutdated === true || hasTurn() ? [] : await otherServers();
-      const start = (await copies?.inPlaceOf(mark)) ?? wholeLog;
-      const effects = this.#step({ kind: 'look', facts: await this.#facts(others, start) });
-      if (start.kind === 'ready' && hasTurn()) return start.copy;
+      const { start, facts } = await this.#condemnedFacts(mark);
+      const effects = this.#step({ kind: 'look', facts });
+      signal.throwIfAborted();
+      for (const effect of effects) await this.#carryOut(effect);
+      if (start.kind === 'ready' && this.#hasTurn && facts.roomFault === null) return start.copy;
       if (effects.length === 0) await clock.delay(lookMs, { signal });
     }
+  }
+
+  get #hasTurn(): boolean {
+    return this.#machine.state.kind === 'rebuilding';
+  }
+
+  async #condemnedFacts(
+    mark: CondemnedMark | null,
+  ): Promise<{ readonly start: RebuildStart; readonly facts: RepairFacts }> {
+    const { copies, otherServers } = this.#parts;
+    const isOutdated = mark?.isOutdated === true;
+    // No other node counts on data that is older than the log, so its rebuild waits for none.
+    const waitsForNone = isOutdated || this.#hasTurn;
+    const others = waitsForNone ? [] : await otherServers();
+    const start = (await copies?.inPlaceOf(mark)) ?? wholeLog;
+    const facts = { ...(await this.#facts(others, start)), isOutdated };
+    // Whether data may be deleted to make space always depends on the other servers.
+    if (!waitsForNone || facts.roomFault === null) return { start, facts };
+    return { start, facts: { ...facts, others: await otherServers() } };
   }
 
   #step(input: RepairInput): readonly RepairEffect[] {
@@ -218,7 +244,7 @@ export class Repairs {
     return this.#step({ kind: 'look', facts });
   }
 
-  async #copyAtHand(): Promise<RepairFacts['copy']> {
+  async #copyAtHand(): Promise<CopyAtHand> {
     const { copies } = this.#parts;
     const { cause, state } = this.#machine.status;
     if (copies === undefined) return wholeLog;
@@ -230,13 +256,15 @@ export class Repairs {
     return { kind: 'wait', reason: `snapshot ${start.copy.note.index} is being verified` };
   }
 
-  async #facts(others: RepairFacts['others'], copy: RepairFacts['copy']): Promise<RepairFacts> {
-    const { clock, copies, raft, records, server } = this.#parts;
-    const roomFault = copy.kind === 'ready' ? await server.rebuildFault() : null;
+  async #facts(others: RepairFacts['others'], copy: CopyAtHand): Promise<RepairFacts> {
+    const { clock, copies, raft, records } = this.#parts;
+    const roomFault = await this.#roomFault(copy);
     return {
       others,
       copy,
       roomFault,
+      canDeleteData: roomFault !== null && (await copies?.canDeleteData()) === true,
+      isOutdated: false,
       self: raft.status.id,
       nowMs: clock.monotonicMs(),
       server: serverIn(this.#server.state()),
@@ -248,8 +276,14 @@ export class Repairs {
     };
   }
 
+  async #roomFault(start: CopyAtHand): Promise<string | null> {
+    const { copies, server } = this.#parts;
+    if (start.kind === 'wait') return copies?.cloneSpaceFault() ?? null;
+    return start.copy?.movableFrom === undefined ? await server.rebuildFault() : null;
+  }
+
   async #carryOut(effect: RepairEffect): Promise<void> {
-    const { clock, copies } = this.#parts;
+    const { clock, copies, logger } = this.#parts;
     switch (effect.kind) {
       case 'distrust-copies':
         return await copies?.distrust(clock.wallMs());
@@ -260,6 +294,11 @@ export class Repairs {
         return;
       case 'condemn':
         return await this.#condemn(effect.condemnation);
+      case 'delete-data':
+        await this.#replay.write('');
+        await copies?.deleteData();
+        logger.warn('data-deleted');
+        return;
       case 'look-again':
         return;
       default:

@@ -94,7 +94,7 @@ export async function isComplete(dataDirectory: string): Promise<boolean> {
  */
 export async function moveDataFolderAside(directory: string): Promise<void> {
   const place = dataDirectoryOf(directory);
-  const aside = join(directory, 'data.previous');
+  const aside = setAsideDirectoryOf(directory);
   await removeDiscarded(directory);
   if (!(await pathExists(place))) return;
   const discarded = discardedDirectoryOf(directory);
@@ -105,6 +105,20 @@ export async function moveDataFolderAside(directory: string): Promise<void> {
   } else {
     await rename(place, discarded);
   }
+  await syncFolder(directory);
+  await removeDiscarded(directory);
+}
+
+export function setAsideDirectoryOf(directory: string): string {
+  return join(directory, 'data.previous');
+}
+
+/** It is renamed first, so that no server can start on half of a data directory. */
+export async function deleteDataFolder(place: string): Promise<void> {
+  const directory = dirname(place);
+  if (!(await pathExists(place))) return;
+  await removeDiscarded(directory);
+  await rename(place, discardedDirectoryOf(directory));
   await syncFolder(directory);
   await removeDiscarded(directory);
 }
@@ -132,7 +146,9 @@ export async function rebuildFaultOf(
   return `${directory} has ${mebibytes(free)} MiB free, and building its server anew takes ${mebibytes(needed)} MiB beside the old data`;
 }
 
+/** A directory that does not exist yet has the free space of its parent. */
 export async function freeBytesOf(directory: string): Promise<number> {
+  if (!(await pathExists(directory))) return await freeBytesOf(dirname(directory));
   const { bavail, bsize } = await statfs(directory);
   return bavail * bsize;
 }

@@ -6,9 +6,11 @@ import type { SnapshotFile } from './snapshot-note.ts';
 /** A server's own files have a damaged page, so their copy is refused. */
 export class PageDamagedError extends OperationalError {
   override readonly name = 'PageDamagedError';
+  readonly page: DamagedPage;
 
-  constructor({ file, page }: DamagedPage) {
-    super('MYSQL_PAGE_DAMAGED', `page ${page} of ${file} is damaged`);
+  constructor(page: DamagedPage) {
+    super('MYSQL_PAGE_DAMAGED', `page ${page.page} of ${page.file} is damaged`);
+    this.page = page;
   }
 }
 

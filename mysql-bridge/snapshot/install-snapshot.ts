@@ -1,5 +1,5 @@
 import { readFile, rename, rm } from 'node:fs/promises';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { z } from 'zod';
 import { syncFolder } from '../../base/durable-files.ts';
 import { codeOf } from '../../base/errors.ts';
@@ -44,6 +44,22 @@ export async function installSnapshot(
   { directory, account }: { readonly directory: string; readonly account: InternalAccount },
   onPiece: OnPiece = () => undefined,
 ): Promise<void> {
+  const draft = copy.movableFrom ?? (await copyToDraft(copy, directory, onPiece));
+  await writeSecret(join(draft, originName), JSON.stringify(originFrom(copy.note)));
+  // The copy may be older than the cluster secret. With the mark, its account is made anew.
+  await writeAccountMark(draft, account.password);
+  await writeSecret(join(directory, rootPasswordName), copy.note.rootPassword);
+  await syncFolder(draft);
+  await rename(draft, dataDirectoryOf(directory));
+  await syncFolder(directory);
+  if (copy.movableFrom !== undefined) await rm(dirname(draft), { recursive: true, force: true });
+}
+
+async function copyToDraft(
+  copy: SnapshotCopy,
+  directory: string,
+  onPiece: OnPiece,
+): Promise<string> {
   const draft = draftDirectoryOf(directory);
   await rm(draft, { recursive: true, force: true });
   try {
@@ -52,13 +68,7 @@ export async function installSnapshot(
     await rm(draft, { recursive: true, force: true });
     throw thrown;
   }
-  await writeSecret(join(draft, originName), JSON.stringify(originFrom(copy.note)));
-  // The copy may be older than the cluster secret. With the mark, its account is made anew.
-  await writeAccountMark(draft, account.password);
-  await writeSecret(join(directory, rootPasswordName), copy.note.rootPassword);
-  await syncFolder(draft);
-  await rename(draft, dataDirectoryOf(directory));
-  await syncFolder(directory);
+  return draft;
 }
 
 /** Null for data that the whole log has made. A damaged note names a snapshot older than all. */

@@ -1,8 +1,8 @@
 import { SnapshotDamagedError, SnapshotFetchError } from '../../raft/errors.ts';
+import { bytesForSnapshot, spaceFault } from './core/disk-space.ts';
 import type { Donation, SnapshotWish } from './core/donor-choice.ts';
 import { chooseDonation } from './core/donor-choice.ts';
 import { transferLooks } from './core/log-holds.ts';
-import { roomFault } from './core/snapshot-policy.ts';
 import type { DamagedCopy, SnapshotPeer, TransferProgress } from './core/snapshot-status.ts';
 import { isSameSnapshot, labelOf } from './core/snapshot-status.ts';
 import type { SnapshotMemory } from './snapshot-memory.ts';
@@ -62,15 +62,45 @@ export class SnapshotFetcher {
 
   /** A donor that is gone is waited for as long as it would take to begin again. */
   choose(peers: readonly SnapshotPeer[], range: SnapshotRange): Donation | null {
-    const { clock, limits, shelf } = this.#parts;
-    const spentMs = (1000 * (this.#progress?.bytes ?? 0)) / limits.bytesPerSecond;
     const donors = peers.filter(({ id }) => id !== this.#damaged?.donor);
     return chooseDonation(donors, {
       ...range,
       isSound: (snapshot) => this.#memory.isSound(snapshot),
-      begun: shelf.begun,
-      isPatient: clock.monotonicMs() - this.#movedMs < patienceLooks * limits.lookMs + spentMs,
+      begun: this.#parts.shelf.begun,
+      isPatient: this.#isPatient,
     });
+  }
+
+  /** Where a clone is possible instead, a snapshot that does not fit on the disk is passed over. */
+  async chooseFitting(
+    peers: readonly SnapshotPeer[],
+    range: SnapshotRange,
+  ): Promise<Donation | null> {
+    const donation = this.choose(peers, range);
+    if (donation === null || !this.#memory.mayGoWithout) return donation;
+    return (await this.#spaceFault(donation)) === null ? donation : null;
+  }
+
+  /** Whether a silent member may have the rest of the snapshot that is here in part. */
+  awaitsDonor(peers: readonly SnapshotPeer[]): boolean {
+    const isBegun = this.#parts.shelf.begun !== null;
+    return isBegun && this.#isPatient && peers.some(({ told }) => told === null);
+  }
+
+  get #isPatient(): boolean {
+    const { clock, limits } = this.#parts;
+    const spentMs = (1000 * (this.#progress?.bytes ?? 0)) / limits.bytesPerSecond;
+    return clock.monotonicMs() - this.#movedMs < patienceLooks * limits.lookMs + spentMs;
+  }
+
+  #isResumed({ snapshot }: Donation): boolean {
+    const { begun } = this.#parts.shelf;
+    return begun !== null && isSameSnapshot(begun, snapshot);
+  }
+
+  async #spaceFault(donation: Donation): Promise<string | null> {
+    const needed = bytesForSnapshot(this.#isResumed(donation) ? 0 : donation.snapshot.bytes);
+    return spaceFault((await this.#parts.shelf.freeBytes()).snapshots, needed);
   }
 
   /** `check` is called for each piece, and may throw. */
@@ -79,16 +109,13 @@ export class SnapshotFetcher {
     signal: AbortSignal,
     check = (): void => undefined,
   ): Promise<SnapshotNote> {
-    const { clock, logger, shelf, openCopy } = this.#parts;
+    const { clock, logger, shelf, donors } = this.#parts;
     const { donor, snapshot } = donation;
     const { index, bytes: totalBytes } = snapshot;
-    const isResumed = shelf.begun !== null && isSameSnapshot(shelf.begun, snapshot);
-    const noRoom = roomFault({
-      freeBytes: await shelf.freeBytes(),
-      tableBytes: isResumed ? 0 : totalBytes,
-    });
+    const isResumed = this.#isResumed(donation);
+    const noRoom = await this.#spaceFault(donation);
     if (noRoom !== null) throw new SnapshotFetchError(noRoom);
-    const copy = await openCopy(donation, signal);
+    const copy = await donors.openCopy(donation, signal);
     const progress = { index, donor, bytes: 0, totalBytes, bytesPerSecond: 0 };
     this.#progress = progress;
     logger.info('snapshot-fetching', { index, donor, totalBytes, isResumed });

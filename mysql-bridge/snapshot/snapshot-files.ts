@@ -1,7 +1,8 @@
-import { createReadStream } from 'node:fs';
+import { createReadStream, existsSync } from 'node:fs';
 import { type FileHandle, mkdir, open, readdir, rm } from 'node:fs/promises';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { syncFolder } from '../../base/durable-files.ts';
+import { codeOf } from '../../base/errors.ts';
 import { TaskWindow } from '../../base/task-window.ts';
 import { SnapshotDamagedError } from '../../raft/errors.ts';
 import type { DamagedPage } from '../server/page-check.ts';
@@ -25,6 +26,8 @@ export interface SnapshotCopy {
   read(file: number, from: number): AsyncIterable<Uint8Array>;
   /** With this, the first damaged page of each file is reported, and the copy is not refused. */
   readonly onDamagedPage?: (page: DamagedPage) => void;
+  /** The directory of verified files that serve one rebuild only, which moves them into place. */
+  readonly movableFrom?: string;
 }
 
 /** Told of each piece. `isNew` is false for what an earlier attempt has brought. */
@@ -32,6 +35,20 @@ export type OnPiece = (bytes: number, isNew: boolean) => Promise<void> | void;
 
 export function readFrom(path: string, start: number): AsyncIterable<Uint8Array> {
   return createReadStream(path, { start, highWaterMark: readBytes });
+}
+
+/** A snapshot on this disk. A file that is gone reads as empty, so the reader finds damage. */
+export function storedCopy(note: SnapshotNote, directory: string): SnapshotCopy {
+  return {
+    note,
+    async *read(file, from) {
+      try {
+        yield* readFrom(join(directory, note.files[file]?.path ?? ''), from);
+      } catch (thrown) {
+        if (codeOf(thrown) !== 'ENOENT' || !existsSync(dirname(directory))) throw thrown;
+      }
+    },
+  };
 }
 
 /**

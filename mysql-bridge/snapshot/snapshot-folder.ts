@@ -1,42 +1,35 @@
 import { existsSync } from 'node:fs';
 import { mkdir, readdir, readFile, rename, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import type { Clock } from '../../base/clock.ts';
-import { after } from '../../base/clock.ts';
 import { replaceFile, syncFolder } from '../../base/durable-files.ts';
 import { codeOf, messageOf } from '../../base/errors.ts';
 import type { Logger } from '../../base/logger.ts';
-import {
-  bytesOfTables,
-  dataDirectoryOf,
-  freeBytesOf,
-  rootPasswordName,
-} from '../server/data-folder.ts';
-import { cloneServer } from './clone-server.ts';
-import { copyDeadlineMs } from './core/snapshot-policy.ts';
+import { stateFile } from '../../base/state-file.ts';
+import { freeBytesOf } from '../server/data-folder.ts';
 import { isSameSnapshot } from './core/snapshot-status.ts';
-import type { SnapshotOrigin } from './install-snapshot.ts';
-import { originOf } from './install-snapshot.ts';
+import { decodeLogStarts, encodeLogStarts, type LogStart, withLogStart } from './log-start.ts';
+import { ServerDirectory } from './server-directory.ts';
 import type { SnapshotCopy } from './snapshot-files.ts';
-import { readFrom, receiveFiles, settleFiles, verifyFiles } from './snapshot-files.ts';
+import { receiveFiles, storedCopy, verifyFiles } from './snapshot-files.ts';
 import type { SnapshotNote } from './snapshot-note.ts';
-import { decodeNote, encodeNote } from './snapshot-note.ts';
+import { decodeNote, encodeNote, noteName } from './snapshot-note.ts';
 import type { CopyOrder, SnapshotShelf } from './snapshot-shelf.ts';
 import { Throttle } from './throttle.ts';
+import { type CopyOptions, removeCopy, writeCopy } from './write-copy.ts';
 
-export const noteName = 'snapshot.json';
 const memoryName = 'memory.json';
 const finishedName = /^[1-9][0-9]*$/;
 /** Nothing in these is worth anything after a crash. */
 const [copyingName, removingName] = ['copying', 'removing'];
 const fetchingName = 'fetching';
 
-export interface SnapshotFolderOptions {
+export interface SnapshotFolderOptions extends CopyOptions {
+  /** The directory for snapshots in the node's data directory. */
   readonly directory: string;
-  /** Of the server that is copied. */
-  readonly serverDirectory: string;
-  readonly mebibytesPerSecond: number;
-  readonly clock: Clock;
+  /** If given, new snapshots go here instead. Those in `directory` are still used. */
+  readonly otherDirectory?: string | undefined;
+  readonly logDirectory: string;
+  readonly logStartsPath: string;
   readonly logger: Logger;
 }
 
@@ -45,26 +38,34 @@ export interface SnapshotFolderOptions {
  * name is whole: it gets that by a rename, when everything in it is durable.
  */
 export class SnapshotFolder implements SnapshotShelf {
+  readonly server: ServerDirectory;
   readonly #options: SnapshotFolderOptions;
+  /** Where new snapshots go. */
+  readonly #directory: string;
+  /** Every directory that may have snapshots. */
+  readonly #directories: readonly string[];
   #held: readonly SnapshotNote[] = [];
   #begun: SnapshotNote | null = null;
+  #starts: readonly LogStart[] = [];
   #memory: string | null = null;
   #changed: Promise<unknown> = Promise.resolve();
 
   /** Looks what is there, and changes nothing. */
   static async open(options: SnapshotFolderOptions): Promise<SnapshotFolder> {
     const folder = new SnapshotFolder(options);
-    const names = await folder.#names();
-    const notes = names.filter((name) => finishedName.test(name)).map((name) => folder.#read(name));
+    const notes = (await folder.#finishedNames()).map((name) => folder.#read(name));
     folder.#hold((await Promise.all(notes)).filter((note) => note !== null));
-    if (names.includes(fetchingName)) folder.#begun = await folder.#read(fetchingName);
-    if (names.includes(memoryName))
-      folder.#memory = await readFile(folder.#path(memoryName), 'utf8');
+    if (existsSync(folder.#path(fetchingName))) folder.#begun = await folder.#read(fetchingName);
+    folder.#memory = await stateFile(join(options.directory, memoryName)).read();
+    folder.#starts = await folder.#readStarts();
     return folder;
   }
 
   private constructor(options: SnapshotFolderOptions) {
     this.#options = options;
+    this.#directory = options.otherDirectory ?? options.directory;
+    this.#directories = [...new Set([this.#directory, options.directory])];
+    this.server = new ServerDirectory(options);
   }
 
   get held(): readonly SnapshotNote[] {
@@ -75,52 +76,39 @@ export class SnapshotFolder implements SnapshotShelf {
     return this.#begun;
   }
 
+  get starts(): readonly LogStart[] {
+    return this.#starts;
+  }
+
   get memory(): string | null {
     return this.#memory;
   }
 
   /** Removes what a crash has left. */
   async sweep(): Promise<void> {
-    const left = [copyingName, removingName, ...(this.#begun === null ? [fetchingName] : [])];
-    for (const name of left) await this.#clear(name);
+    for (const directory of this.#directories) {
+      const isBegunHere = this.#begun !== null && directory === this.#directory;
+      for (const name of [copyingName, removingName, ...(isBegunHere ? [] : [fetchingName])])
+        await removeCopy(join(directory, name), this.#options.clock);
+    }
+    await this.server.open();
   }
 
   refresh(): Promise<void> {
     return this.#inTurn(async () => {
-      const names = await this.#names();
+      const names = await this.#finishedNames();
       this.#hold(this.#held.filter(({ index }) => names.includes(String(index))));
     });
   }
 
-  async copyServer({ head, signal: stop, connect, vouch }: CopyOrder): Promise<void> {
-    const { clock, mebibytesPerSecond, serverDirectory } = this.#options;
-    const deadlineMs = copyDeadlineMs(await this.tableBytes(), mebibytesPerSecond * 1024 * 1024);
+  async copyServer(order: CopyOrder): Promise<void> {
     await this.#make(copyingName);
-    const failed = new AbortController();
-    const signal = AbortSignal.any([stop, failed.signal]);
     try {
-      const endDeadline = after(clock, deadlineMs, () =>
-        failed.abort(new Error(`the copy was not done within ${Math.round(deadlineMs / 1000)} s`)),
-      );
-      const place = this.#path(copyingName, 'data');
-      await cloneServer(connect, { place, mebibytesPerSecond, deadlineMs, signal }).finally(
-        endDeadline,
-      );
-      const throttle = new Throttle(clock, mebibytesPerSecond, signal);
-      // The files are checksummed while the node waits for its next look at the server.
-      const tasks = [vouch(), settleFiles(place, (bytes) => throttle.took(bytes))] as const;
-      const [reachesAtMost, files] = await Promise.all(tasks).catch(async (thrown: unknown) => {
-        failed.abort(thrown);
-        await Promise.allSettled(tasks);
-        throw thrown;
-      });
-      const rootPassword = await readFile(join(serverDirectory, rootPasswordName), 'utf8');
-      const note = { ...head, reachesAtMost, rootPassword, files };
-      await this.#writeNote(copyingName, note);
+      const note = await writeCopy(this.#path(copyingName), order, this.#options);
       await this.#finish(copyingName, note);
     } catch (thrown) {
       await this.#clear(copyingName);
-      throw signal.aborted ? signal.reason : thrown;
+      throw order.signal.aborted ? order.signal.reason : thrown;
     }
   }
 
@@ -129,11 +117,11 @@ export class SnapshotFolder implements SnapshotShelf {
     { signal, onPiece }: Parameters<SnapshotShelf['fetch']>[1],
   ): Promise<void> {
     const { note } = copy;
-    const isThere = (await this.#names()).includes(fetchingName);
+    const isThere = existsSync(this.#path(fetchingName));
     if (!isThere || this.#begun === null || !isSameSnapshot(this.#begun, note)) {
       this.#begun = null;
       await this.#make(fetchingName);
-      await this.#writeNote(fetchingName, note);
+      await replaceFile(this.#path(fetchingName, noteName), encodeNote(note));
       this.#begun = note;
     }
     const throttle = new Throttle(this.#options.clock, this.#options.mebibytesPerSecond, signal);
@@ -160,43 +148,34 @@ export class SnapshotFolder implements SnapshotShelf {
     return this.#inTurn(async () => {
       this.#hold(this.#held.filter((note) => !doomed.includes(note)));
       const kept = this.#held.map(({ index }) => String(index));
-      for (const name of await this.#names())
-        if (finishedName.test(name) && !kept.includes(name)) await this.#remove(name);
+      for (const name of await this.#finishedNames())
+        if (!kept.includes(name)) await this.#remove(name);
     });
   }
 
-  /** A file that is gone reads as empty: whoever reads finds the snapshot damaged. */
   copyOf(note: SnapshotNote): SnapshotCopy {
-    const data = this.#path(String(note.index), 'data');
-    return {
-      note,
-      async *read(file, from) {
-        try {
-          yield* readFrom(join(data, note.files[file]?.path ?? ''), from);
-        } catch (thrown) {
-          if (codeOf(thrown) !== 'ENOENT' || !existsSync(dirname(data))) throw thrown;
-        }
-      },
-    };
+    return storedCopy(note, join(this.#find(String(note.index)), 'data'));
   }
 
-  origin(): Promise<SnapshotOrigin | null> {
-    return originOf(dataDirectoryOf(this.#options.serverDirectory));
+  async freeBytes(): Promise<{ readonly snapshots: number; readonly log: number }> {
+    const { logDirectory } = this.#options;
+    return { snapshots: await freeBytesOf(this.#directory), log: await freeBytesOf(logDirectory) };
   }
 
-  tableBytes(): Promise<number> {
-    return bytesOfTables(dataDirectoryOf(this.#options.serverDirectory));
-  }
-
-  freeBytes(): Promise<number> {
-    return freeBytesOf(dirname(this.#options.directory));
+  addStart(start: LogStart, reachedIndex: number): Promise<void> {
+    return this.#inTurn(async () => {
+      const starts = withLogStart(this.#starts, start, reachedIndex);
+      await stateFile(this.#options.logStartsPath).replace(encodeLogStarts(starts));
+      this.#starts = starts;
+    });
   }
 
   remember(text: string): Promise<void> {
+    const { directory } = this.#options;
     return this.#inTurn(async () => {
-      await mkdir(this.#path(), { recursive: true, mode: 0o700 });
-      await replaceFile(this.#path(memoryName), text);
-      await this.#syncNames();
+      await mkdir(directory, { recursive: true, mode: 0o700 });
+      await stateFile(join(directory, memoryName)).replace(text);
+      await syncFolder(dirname(directory));
       this.#memory = text;
     });
   }
@@ -210,7 +189,8 @@ export class SnapshotFolder implements SnapshotShelf {
       if (existsSync(this.#path(finished)))
         await rename(this.#path(finished), this.#path(removingName));
       await rename(this.#path(name), this.#path(finished));
-      await this.#syncNames();
+      await syncFolder(this.#directory);
+      await syncFolder(dirname(this.#directory));
       this.#hold([...this.#held, note]);
       await this.#clear(removingName);
     });
@@ -218,9 +198,11 @@ export class SnapshotFolder implements SnapshotShelf {
 
   /** Under another name first: half of a snapshot never looks like one. */
   async #remove(name: string): Promise<void> {
-    await this.#clear(removingName);
-    await rename(this.#path(name), this.#path(removingName));
-    await this.#clear(removingName);
+    const place = this.#find(name);
+    const removing = join(dirname(place), removingName);
+    await rm(removing, { recursive: true, force: true });
+    await rename(place, removing);
+    await rm(removing, { recursive: true, force: true });
   }
 
   /** Names in the folder change one act at a time. */
@@ -231,7 +213,7 @@ export class SnapshotFolder implements SnapshotShelf {
   }
 
   async #read(name: string): Promise<SnapshotNote | null> {
-    const path = this.#path(name, noteName);
+    const path = join(this.#find(name), noteName);
     try {
       const note = decodeNote(await readFile(path, 'utf8'));
       if (![fetchingName, String(note.index)].includes(name))
@@ -243,17 +225,20 @@ export class SnapshotFolder implements SnapshotShelf {
     }
   }
 
+  /** Without this file the ledger starts from its checkpoint, and the file is written again. */
+  async #readStarts(): Promise<readonly LogStart[]> {
+    const { logStartsPath: path, logger } = this.#options;
+    try {
+      const text = await stateFile(path).read();
+      return text === null ? [] : decodeLogStarts(text);
+    } catch (thrown) {
+      logger.warn('snapshot-unreadable', { path, reason: messageOf(thrown) });
+      return [];
+    }
+  }
+
   #hold(notes: readonly SnapshotNote[]): void {
     this.#held = notes.toSorted((left, right) => left.index - right.index);
-  }
-
-  #writeNote(name: string, note: SnapshotNote): Promise<void> {
-    return replaceFile(this.#path(name, noteName), encodeNote(note));
-  }
-
-  async #syncNames(): Promise<void> {
-    await syncFolder(this.#path());
-    await syncFolder(dirname(this.#path()));
   }
 
   async #make(name: string): Promise<void> {
@@ -265,14 +250,25 @@ export class SnapshotFolder implements SnapshotShelf {
     return rm(this.#path(name), { recursive: true, force: true });
   }
 
-  #names(): Promise<readonly string[]> {
-    return readdir(this.#path()).catch((thrown: unknown) => {
-      if (codeOf(thrown) === 'ENOENT') return [];
-      throw thrown;
-    });
+  async #finishedNames(): Promise<readonly string[]> {
+    const lists = this.#directories.map((directory) =>
+      readdir(directory).catch((thrown: unknown) => {
+        if (codeOf(thrown) === 'ENOENT') return [];
+        throw thrown;
+      }),
+    );
+    return [...new Set((await Promise.all(lists)).flat())].filter((name) =>
+      finishedName.test(name),
+    );
+  }
+
+  /** The place of a snapshot, in whichever directory has it. */
+  #find(name: string): string {
+    const places = this.#directories.map((directory) => join(directory, name));
+    return places.find((place) => existsSync(place)) ?? this.#path(name);
   }
 
   #path(...names: readonly string[]): string {
-    return join(this.#options.directory, ...names);
+    return join(this.#directory, ...names);
   }
 }

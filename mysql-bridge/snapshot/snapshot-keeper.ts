@@ -3,19 +3,10 @@ import { endOnAssertion } from '../../base/fatal.ts';
 import type { SnapshotMeta } from '../../raft/core/snapshot.ts';
 import { SnapshotFetchError } from '../../raft/errors.ts';
 import type { SnapshotOffer, SnapshotStore } from '../../raft/snapshot-store.ts';
-import type { CopySource, RebuildStart, SeedWish } from '../repair/copy-source.ts';
-import type { Condemnation } from '../role/core/role-types.ts';
-import { CopyCheck } from './copy-check.ts';
+import { CloneDonor } from './clone-donor.ts';
 import type { Donation } from './core/donor-choice.ts';
 import { ReplicaTrails } from './core/log-holds.ts';
-import {
-  copyFault,
-  isAwaited,
-  isSnapshotDue,
-  mayLaterOneCome,
-  restMs,
-  seedIndexOf,
-} from './core/snapshot-policy.ts';
+import { isAwaited, mayLaterOneCome, restMs } from './core/snapshot-policy.ts';
 import type {
   ReaderPlace,
   SnapshotLabel,
@@ -23,101 +14,97 @@ import type {
   SnapshotStatus,
 } from './core/snapshot-status.ts';
 import { labelOf } from './core/snapshot-status.ts';
-import {
-  barrierName,
-  barriersOf,
-  canRunOn,
-  type ReplayBarrier,
-  startingSnapshot,
-} from './core/snapshot-trust.ts';
 import { LogCompactor } from './log-compactor.ts';
+import { type LogStart, logStartOf } from './log-start.ts';
+import { RebuildSource } from './rebuild-source.ts';
 import { SnapshotFetcher } from './snapshot-fetcher.ts';
 import type { SnapshotCopy } from './snapshot-files.ts';
+import { SnapshotJobs } from './snapshot-jobs.ts';
 import { SnapshotMemory } from './snapshot-memory.ts';
-import { bytesOf, metaOf, type SnapshotNote } from './snapshot-note.ts';
+import { bytesOf, metaOf } from './snapshot-note.ts';
 import type { SnapshotParts } from './snapshot-parts.ts';
-import { takeSnapshot } from './snapshot-taker.ts';
-
-/** Answer to an order: `begun` is over when `SnapshotStatus.isTaking` is false. */
-export interface SnapshotOrderReport {
-  readonly outcome: 'begun' | 'refused';
-  readonly reason: string;
-}
-
-/** The one thing at a time that is written to the shelf. */
-interface Job {
-  readonly kind: 'take' | 'fetch';
-  readonly stop: AbortController;
-  readonly over: Promise<unknown>;
-}
+import { type SnapshotOrderReport, SnapshotSchedule } from './snapshot-schedule.ts';
 
 /**
- * Sees to it that this node has a snapshot from which its log goes on: takes one, or fetches one.
- * Raft and the bridge get theirs from here.
+ * Polls what this node's log and its copies of the data need, and starts the parts that do it.
+ * Raft, repairs and the admin port reach those parts from here.
  */
-export class SnapshotKeeper implements Omit<CopySource, 'origin'>, SnapshotStore {
+export class SnapshotKeeper implements SnapshotStore {
+  readonly rebuilds: RebuildSource;
+  readonly donor: CloneDonor;
   readonly #parts: SnapshotParts;
   readonly #memory: SnapshotMemory;
+  readonly #jobs: SnapshotJobs;
+  readonly #schedule: SnapshotSchedule;
   readonly #fetcher: SnapshotFetcher;
   readonly #compactor: LogCompactor;
-  readonly #check: CopyCheck;
   readonly #trails = new ReplicaTrails();
   readonly #closing = new AbortController();
-  readonly #openedAt: string;
   #looking: Promise<void> = Promise.resolve();
-  /** As of the last look; null before the first. */
-  #peers: readonly SnapshotPeer[] | null = null;
-  #job: Job | null = null;
-  #seedWish: SeedWish | null = null;
-  #takenMs = -Infinity;
-  #failure: { readonly reason: string; readonly count: number; readonly atMs: number } | null =
-    null;
+  #freeBytes: number | null = null;
 
   constructor(parts: SnapshotParts) {
+    const memory = new SnapshotMemory(parts);
+    const jobs = new SnapshotJobs(parts, this.#closing.signal);
     this.#parts = parts;
-    this.#memory = new SnapshotMemory(parts);
-    this.#fetcher = new SnapshotFetcher(parts, this.#memory);
-    this.#compactor = new LogCompactor(parts, this.#memory);
-    this.#check = new CopyCheck(parts, (copy) => this.discard(copy));
-    this.#openedAt = this.#now;
+    this.#memory = memory;
+    this.#jobs = jobs;
+    this.#fetcher = new SnapshotFetcher(parts, memory);
+    this.#compactor = new LogCompactor(parts, memory);
+    this.rebuilds = new RebuildSource(parts, memory, jobs);
+    this.donor = new CloneDonor(parts, memory, () => this.#schedule.cloneFault);
+    this.#schedule = new SnapshotSchedule(parts, {
+      memory,
+      jobs,
+      donor: this.donor,
+      closing: this.#closing.signal,
+      askPeers: () => this.#ask(),
+    });
   }
 
   get status(): SnapshotStatus {
+    const { isStanding, mayGoWithout, oldestIndex } = this.#memory;
+    const { kind, progress, failure } = this.#jobs;
+    const { cause } = this.#parts.bridge.status.repair;
+    // A repair clones a peer, and needs no snapshot to be taken for it.
+    const isWanted = this.#lacksStanding && !(mayGoWithout && cause !== null);
     return {
-      isTaking: this.#job?.kind === 'take',
+      isTaking: kind === 'take',
+      taking: kind === 'take' ? progress : null,
       held: this.#memory.intact.map((note) => ({ ...labelOf(note), bytes: bytesOf(note) })),
-      fault: this.#failure?.reason ?? null,
-      fetching: this.#fetcher.progress,
+      fault: failure?.reason ?? null,
+      fetching: kind === 'clone' ? progress : this.#fetcher.progress,
       damaged: this.#fetcher.damaged,
-      wantedFrom: this.#isMissing ? this.#memory.oldestIndex : null,
-      seedWantedFrom: this.#missingSeed?.fromIndex ?? null,
+      wantedFrom: isWanted ? oldestIndex : null,
+      seedWantedFrom: mayGoWithout ? null : (this.rebuilds.missingSeed?.fromIndex ?? null),
       ...this.#memory.known,
       logHold: this.#compactor.hold,
+      isStanding,
+      freeBytes: this.#freeBytes,
+      clonedBy: this.donor.recipient,
+      setAside: this.#parts.shelf.server.setAside,
     };
   }
 
   /** Begins to look what is due. */
   open(): void {
     const unsubscribe = this.#parts.bridge.onState(({ kind }) => {
-      if (this.#job?.kind === 'take') this.#job.stop.abort(new Error(`its MySQL is ${kind} now`));
+      this.donor.poll();
+      if (this.#schedule.isCopyingOwnServer) void this.#jobs.stop(`its MySQL is ${kind} now`);
     });
     this.#looking = this.#keepLooking().finally(unsubscribe);
   }
 
   async close(): Promise<void> {
-    this.#closing.abort(new Error('this node is stopping'));
-    this.#job?.stop.abort(this.#closing.signal.reason);
-    await Promise.all([this.#check.close(), this.#job?.over, this.#looking]);
+    const reason = 'this node is stopping';
+    this.#closing.abort(new Error(reason));
+    this.donor.stop(reason);
+    await Promise.all([this.rebuilds.close(), this.#jobs.stop(reason), this.#looking]);
   }
 
   /** Never rejects. */
   order(): SnapshotOrderReport {
-    if (this.#job?.kind === 'take')
-      return { outcome: 'begun', reason: 'one is being taken already' };
-    const fault = this.#job === null ? this.#copyFault : 'it fetches one of another node';
-    if (fault !== null) return { outcome: 'refused', reason: fault };
-    this.#begin('take', (signal) => takeSnapshot(this.#parts, this.#memory, signal));
-    return { outcome: 'begun', reason: '' };
+    return this.#schedule.order();
   }
 
   /** For another node or a backup; null when it is not held. */
@@ -129,109 +116,64 @@ export class SnapshotKeeper implements Omit<CopySource, 'origin'>, SnapshotStore
 
   /** Somebody outside of the cluster needs the log behind this index. */
   holdFor(reader: Omit<ReaderPlace, 'seenAt'>): void {
-    this.#memory.hear({ readers: [{ ...reader, seenAt: this.#now }] });
+    const seenAt = new Date(this.#parts.clock.wallMs()).toISOString();
+    this.#memory.hear({ readers: [{ ...reader, seenAt }] });
+  }
+
+  /** For a node to which Raft has offered this index; null if the offer is outdated. */
+  logStartAt(index: number): LogStart | null {
+    const { held, starts } = this.#parts.shelf;
+    const start = [...starts, ...held].find((one) => one.index === index);
+    return start === undefined ? null : logStartOf(start);
   }
 
   // For Raft.
 
+  /** A snapshot is preferred to a later log start, because its receiver can then fetch it. */
   describe(): SnapshotMeta | null {
     const { raft, shelf } = this.#parts;
-    const note = shelf.held.findLast(({ index }) => index <= raft.status.lastIndex);
-    return note === undefined ? null : metaOf(note);
+    const { firstIndex, lastIndex } = raft.status;
+    const start = [...shelf.starts, ...shelf.held].findLast(
+      ({ index }) => firstIndex - 1 <= index && index <= lastIndex,
+    );
+    return start === undefined ? null : metaOf(start);
   }
 
-  async install({ from: leader, meta, check }: SnapshotOffer): Promise<SnapshotMeta> {
-    const { clock, limits, raft, shelf } = this.#parts;
-    while (this.#job !== null) {
-      this.#job.stop.abort(new Error('the leader offers a snapshot'));
-      await this.#job.over;
-    }
-    const { outcome } = this.#begin('fetch', async (signal) => {
-      if (this.#failure !== null) await clock.delay(limits.lookMs / 5, { signal });
-      const peers = await this.#ask();
-      const to = meta.last.index;
-      const continued = (peers.find(({ id }) => id === leader)?.told?.firstIndex ?? to + 1) - 1;
-      const from = Math.max(continued, raft.status.commitIndex + 1);
-      const here = shelf.held.findLast(({ index }) => from <= index && index <= to);
-      if (here !== undefined) return here;
-      const donation = this.#fetcher.choose(peers, { from, to, takesUnsound: true });
-      if (donation === null)
-        throw new SnapshotFetchError('no node that has it answers at its admin port');
-      return await this.#fetcher.fetch(donation, signal, check);
+  async install(offer: SnapshotOffer): Promise<SnapshotMeta> {
+    const { clock, limits } = this.#parts;
+    await this.#jobs.stop('the leader offers a snapshot');
+    const { outcome } = this.#jobs.begin('fetch', async (signal) => {
+      if (this.#jobs.failure !== null) await clock.delay(limits.lookMs / 5, { signal });
+      return this.#memory.mayGoWithout
+        ? await this.#installStart(offer)
+        : await this.#installSnapshot(offer, signal);
     });
     return metaOf(await outcome);
   }
 
-  // For repairs.
-
-  /** From now on no server is built by replaying these entries. Durable when it settles. */
-  async forbidReplay(barrier: ReplayBarrier): Promise<void> {
-    const known = barriersOf(this.#memory.known.suspicions);
-    if (known.some(({ first, last }) => first <= barrier.last && barrier.last <= last)) return;
-    this.#parts.logger.warn('replay-forbidden', { first: barrier.first, last: barrier.last });
-    await this.#memory.suspect({ takenBy: barrierName(barrier), takenAt: this.#now });
+  /** The node then follows the log and votes at once. A rebuild gets the data afterwards. */
+  async #installStart({ from: leader, meta, check }: SnapshotOffer): Promise<LogStart> {
+    const { donors, shelf } = this.#parts;
+    const start = await donors.logStart(leader, meta.last.index);
+    if (start === null) throw new SnapshotFetchError(`${leader} did not send the start of its log`);
+    check();
+    await shelf.addStart(start, this.#memory.reachedIndex);
+    return start;
   }
 
-  /** This server's data may be wrong after this index, and so may its copies that reach further. */
-  async distrustAfter(index: number): Promise<void> {
+  /** Until format 3, a log may begin only at a snapshot that is on the same node. */
+  async #installSnapshot(offer: SnapshotOffer, signal: AbortSignal): Promise<LogStart> {
     const { raft, shelf } = this.#parts;
-    const own = shelf.held.filter(({ takenBy }) => takenBy === raft.status.id);
-    await this.#memory.suspect(...own.filter(({ reachesAtMost }) => reachesAtMost > index));
-  }
-
-  /** Asks the primary for a snapshot of itself, fetches it, and begins the next rebuild from it. */
-  wantSeed(wish: SeedWish | null): void {
-    this.#seedWish = wish;
-  }
-
-  hasSeed(): boolean {
-    return this.#seed !== undefined;
-  }
-
-  isLogWhole(): boolean {
-    return this.#memory.isLogWhole;
-  }
-
-  isVerified(copy: SnapshotCopy): boolean {
-    return this.#check.isVerified(copy);
-  }
-
-  async distrust(untilMs: number): Promise<void> {
-    const { raft, shelf } = this.#parts;
-    const takenBy = raft.status.id;
-    this.#memory.outgrow(this.#parts.ledger.record.settled.index);
-    const origin = await shelf.origin();
-    await this.#memory.suspect(
-      { takenBy, takenAt: new Date(untilMs).toISOString() },
-      ...shelf.held.filter((note) => note.takenBy === takenBy),
-      ...(origin === null ? [] : [origin]),
-    );
-  }
-
-  async inPlaceOf(condemned: Pick<Condemnation, 'isFresh'> | null): Promise<RebuildStart> {
-    const { mysqlVersion, raft, shelf } = this.#parts;
-    const builtFrom = (await shelf.origin())?.index ?? null;
-    const { firstIndex } = raft.status;
-    const { isLogWhole, oldestIndex } = this.#memory;
-    const fault = { isLogWhole, isFresh: condemned?.isFresh === true, builtFrom };
-    const note = this.#seed ?? startingSnapshot(this.#memory.sound, fault);
-    if (note !== 'none-fits') return { kind: 'ready', copy: note && shelf.copyOf(note) };
-    const why =
-      firstIndex > 1
-        ? `the log begins at ${firstIndex}`
-        : `the log cannot be replayed up to ${oldestIndex}`;
-    const reason = `${why}, and no sound snapshot for MySQL ${mysqlVersion} has come from another node yet`;
-    return { kind: 'wait', reason };
-  }
-
-  async discard({ note }: SnapshotCopy): Promise<void> {
-    const { raft, shelf } = this.#parts;
-    const { firstIndex, lastIndex } = raft.status;
-    const others = shelf.held.filter((other) => other !== note).map(({ index }) => index);
-    if (firstIndex === 1 || others.some((index) => firstIndex - 1 <= index && index <= lastIndex))
-      return await shelf.keep(others);
-    // Its note may be all that tells the next start what was before the log: it stays, unused.
-    this.#memory.judgeCopy(note, 'damaged');
+    const peers = await this.#ask();
+    const to = offer.meta.last.index;
+    const continued = (peers.find(({ id }) => id === offer.from)?.told?.firstIndex ?? to + 1) - 1;
+    const from = Math.max(continued, raft.status.commitIndex + 1);
+    const here = shelf.held.findLast(({ index }) => from <= index && index <= to);
+    if (here !== undefined) return here;
+    const donation = this.#fetcher.choose(peers, { from, to, takesUnsound: true });
+    if (donation === null)
+      throw new SnapshotFetchError('no node that has it answers at its admin port');
+    return await this.#fetcher.fetch(donation, signal, offer.check);
   }
 
   // By itself.
@@ -254,110 +196,59 @@ export class SnapshotKeeper implements Omit<CopySource, 'origin'>, SnapshotStore
     const { raft, replicas, shelf } = this.#parts;
     if (!mayLaterOneCome(peers, raft.status.leaderId !== null)) this.#memory.outgrow(0);
     for (const replica of this.#trails.look(replicas())) this.holdFor(replica);
+    this.donor.poll();
     await shelf.refresh();
+    await this.rebuilds.tidy(peers);
     this.#closing.signal.throwIfAborted();
-    await this.#compactor.look(peers);
+    const pending = this.#jobs.progress ?? this.#fetcher.progress ?? shelf.server.incoming?.note;
+    await this.#compactor.look(peers, pending?.index ?? null);
+    this.#freeBytes = (await shelf.freeBytes()).snapshots;
     await this.#beginDue(peers);
     await this.#memory.save();
   }
 
   async #beginDue(peers: readonly SnapshotPeer[]): Promise<void> {
+    const jobs = this.#jobs;
     const donation = await this.#dueDonation(peers);
-    const isCopyDue = donation === null && (await this.#isCopyDue(peers));
-    if (this.#job !== null || this.#isResting) return;
+    const isCloneDue = this.#memory.mayGoWithout && this.rebuilds.isCopyWanted;
+    const isCopyDue = donation === null && !isCloneDue && (await this.#schedule.isDue());
+    if (jobs.kind !== null || this.#isResting(peers)) return;
     // A failure is no news once nothing is wanted.
-    if (donation === null && !isCopyDue && !this.#isMissing) this.#failure = null;
-    if (donation !== null) this.#begin('fetch', (signal) => this.#fetcher.fetch(donation, signal));
-    else if (this.#fetcher.isBegunStale) this.#begin('fetch', () => this.#parts.shelf.dropBegun());
-    else if (isCopyDue && this.#copyFault === null)
-      this.#begin('take', (signal) => this.#takeInTurn(signal));
+    if (donation === null && !isCopyDue && !this.#isCopyNeeded) jobs.failure = null;
+    if (donation !== null) jobs.begin('fetch', (signal) => this.#fetcher.fetch(donation, signal));
+    else if (this.#fetcher.isBegunStale) jobs.begin('fetch', () => this.#parts.shelf.dropBegun());
+    else if (isCloneDue && !this.#fetcher.awaitsDonor(peers)) this.rebuilds.beginClone(peers);
+    else if (isCopyDue) this.#schedule.beginInTurn();
   }
 
-  /** A server that cannot be copied gets the snapshots of one replica, as that takes them. */
+  /** The snapshot of another node to fetch now. Unlike a clone, a fetch resumes after a restart. */
   async #dueDonation(peers: readonly SnapshotPeer[]): Promise<Donation | null> {
     const { bridge, ledger, limits, logBytesBehind, raft } = this.#parts;
     const newest = this.#memory.sound.at(-1);
-    const to = Math.max(raft.status.commitIndex, ledger.ledgerIndex);
-    const seed = this.#missingSeed;
+    const range = {
+      to: Math.max(raft.status.commitIndex, ledger.ledgerIndex),
+      takesUnsound: false,
+    };
+    const seed = this.rebuilds.missingSeed;
     if (seed !== null) {
-      const range = { from: seed.fromIndex, to, takenBy: seed.takenBy, takesUnsound: false };
-      const donation = this.#fetcher.choose(peers, range);
+      const wish = { ...range, from: seed.fromIndex, takenBy: seed.takenBy };
+      const donation = await this.#fetcher.chooseFitting(peers, wish);
       // A server that was condemned meanwhile takes any sound snapshot.
       if (donation !== null || bridge.state.kind !== 'rebuilding') return donation;
     }
-    if (this.#isSeedDue) return null;
-    if (!this.#isMissing) {
-      if (bridge.state.kind !== 'primary' || limits.everyLogBytes === 0) return null;
-      if ((await logBytesBehind(0)) <= limits.everyLogBytes) return null;
+    if (this.#schedule.isSeedDue) return null;
+    if (!(this.#memory.isMissing && this.#isCopyNeeded)) {
+      // A primary is not copied, so it gets the snapshots of one replica, as that takes them.
+      if (!this.#memory.isStanding || bridge.state.kind !== 'primary') return null;
+      if (limits.everyLogBytes === 0 || (await logBytesBehind(0)) <= limits.everyLogBytes)
+        return null;
     }
     const usual = peers.filter(
       ({ id, told }) =>
         id === newest?.takenBy && told?.isReplica === true && told.snapshots.fault === null,
     );
     const from = newest === undefined ? this.#memory.oldestIndex : newest.index + 1;
-    return this.#fetcher.choose(usual.length > 0 ? usual : peers, {
-      from,
-      to,
-      takesUnsound: false,
-    });
-  }
-
-  async #isCopyDue(peers: readonly SnapshotPeer[]): Promise<boolean> {
-    const { clock, ledger, limits, logBytesBehind, shelf } = this.#parts;
-    if (this.#copyFault !== null || peers.some(({ told }) => told?.snapshots.isTaking))
-      return false;
-    const { index = 0, takenAt = this.#openedAt } = this.#memory.sound.at(-1) ?? {};
-    if (this.#isMissing || this.#isSeedDue || isAwaited(peers, index)) return true;
-    const since = {
-      ...limits,
-      // The store counts bytes only once they have left its memory.
-      grownBytes: Math.max(await logBytesBehind(index), ledger.record.settled.index - index),
-      restedLooks: (clock.monotonicMs() - this.#takenMs) / limits.lookMs,
-      ageMs: clock.wallMs() - Date.parse(takenAt),
-    };
-    // Tables are only measured where it matters.
-    return (
-      isSnapshotDue({ ...since, tableBytes: 0 }) &&
-      isSnapshotDue({ ...since, tableBytes: await shelf.tableBytes() })
-    );
-  }
-
-  /** Two at a time would slow down every commit of three nodes: the first name goes first. */
-  async #takeInTurn(signal: AbortSignal): Promise<void> {
-    const self = this.#parts.raft.status.id;
-    if ((await this.#ask()).some(({ id, told }) => id < self && told?.snapshots.isTaking)) return;
-    await takeSnapshot(this.#parts, this.#memory, signal);
-  }
-
-  #begin<Result>(
-    kind: Job['kind'],
-    work: (signal: AbortSignal) => Promise<Result>,
-  ): { readonly outcome: Promise<Result> } {
-    const stop = new AbortController();
-    const outcome = Promise.resolve().then(() => {
-      this.#closing.signal.throwIfAborted();
-      return work(stop.signal);
-    });
-    const over = outcome.then(
-      () => this.#over(kind, null),
-      (thrown: unknown) => {
-        endOnAssertion(thrown);
-        this.#over(kind, messageOf(stop.signal.aborted ? stop.signal.reason : thrown));
-      },
-    );
-    this.#job = { kind, stop, over };
-    return { outcome };
-  }
-
-  #over(kind: Job['kind'], reason: string | null): void {
-    const { clock, logger } = this.#parts;
-    this.#job = null;
-    if (kind === 'take') this.#takenMs = clock.monotonicMs();
-    if (reason !== null && reason !== this.#failure?.reason)
-      logger.warn(kind === 'take' ? 'snapshot-not-taken' : 'snapshot-not-fetched', { reason });
-    // A fetch goes on where it was, so another attempt costs nothing.
-    const count = kind === 'take' ? (this.#failure?.count ?? 0) + 1 : 1;
-    this.#failure = reason === null ? null : { reason, count, atMs: clock.monotonicMs() };
+    return await this.#fetcher.chooseFitting(usual.length > 0 ? usual : peers, { ...range, from });
   }
 
   async #ask(): Promise<readonly SnapshotPeer[]> {
@@ -365,70 +256,32 @@ export class SnapshotKeeper implements Omit<CopySource, 'origin'>, SnapshotStore
   }
 
   #hear(peers: readonly SnapshotPeer[]): readonly SnapshotPeer[] {
-    this.#peers = peers;
     this.#memory.hear(...peers.map(({ told }) => told?.snapshots));
+    this.#schedule.hear(peers);
     this.#fetcher.hear(peers);
     return peers;
   }
 
-  get #isResting(): boolean {
+  #isResting(peers: readonly SnapshotPeer[]): boolean {
     const { bridge, clock, limits } = this.#parts;
-    if (this.#failure === null) return false;
-    const { atMs, count } = this.#failure;
+    if (this.#jobs.failure === null) return false;
+    const { atMs, count } = this.#jobs.failure;
     const newestIndex = this.#memory.sound.at(-1)?.index ?? 0;
     const isWanted =
-      this.#isMissing || this.#isSeedDue || isAwaited(this.#peers ?? [], newestIndex);
+      this.#isCopyNeeded || this.#schedule.isSeedDue || isAwaited(peers, newestIndex);
     // Another copy of a damaged server would most likely fail too.
     const { cause, state } = bridge.status.repair;
     const isNeeded = isWanted && !(cause === 'damaged' && state === 'given-up');
     return clock.monotonicMs() - atMs < restMs(count, limits.lookMs, isNeeded);
   }
 
-  /** No server could be built from this node's folder. */
-  get #isMissing(): boolean {
-    return !this.#memory.isLogWhole && this.#memory.sound.length === 0;
+  /** A clone that has arrived will become a standing snapshot by way of the rebuilt server. */
+  get #lacksStanding(): boolean {
+    const { isStanding, isMissing } = this.#memory;
+    return isStanding && isMissing && this.#parts.shelf.server.incoming === null;
   }
 
-  get #seed(): SnapshotNote | undefined {
-    return this.#seedWish === null ? undefined : this.#soundOf(this.#seedWish);
-  }
-
-  get #missingSeed(): SeedWish | null {
-    const wish = this.#seedWish;
-    if (wish === null || this.hasSeed()) return null;
-    return { ...wish, fromIndex: Math.max(wish.fromIndex, this.#memory.oldestIndex) };
-  }
-
-  /** This node is the primary, and a replica waits for a snapshot that it has yet to take. */
-  get #isSeedDue(): boolean {
-    const { bridge, raft } = this.#parts;
-    const fromIndex = seedIndexOf(this.#peers ?? []);
-    if (fromIndex === 0 || bridge.state.kind !== 'primary') return false;
-    return this.#soundOf({ takenBy: raft.status.id, fromIndex }) === undefined;
-  }
-
-  #soundOf({ takenBy, fromIndex }: SeedWish): SnapshotNote | undefined {
-    return this.#memory.sound.findLast(
-      (note) => note.takenBy === takenBy && note.index >= fromIndex,
-    );
-  }
-
-  get #copyFault(): string | null {
-    const { bridge, mysqlVersion, raft } = this.#parts;
-    if (this.#closing.signal.aborted) return 'this node is stopping';
-    const { rebuild, standstill } = bridge.status;
-    if (standstill !== null) return 'its MySQL cannot apply the log';
-    const hasReplica = this.#peers?.some(
-      ({ told }) => told?.isReplica === true && canRunOn(told, mysqlVersion),
-    );
-    return copyFault({
-      role: bridge.state.kind,
-      isAlone: this.#isSeedDue || !(hasReplica ?? raft.status.peers.length > 0),
-      isRebuilding: rebuild !== 'none',
-    });
-  }
-
-  get #now(): string {
-    return new Date(this.#parts.clock.wallMs()).toISOString();
+  get #isCopyNeeded(): boolean {
+    return this.#lacksStanding || this.rebuilds.isCopyWanted;
   }
 }

@@ -1,6 +1,8 @@
 import { isDeepStrictEqual } from 'node:util';
 import { z } from 'zod';
-import { joinReaders } from './core/log-holds.ts';
+import { isWithoutState } from '../../raft/core/membership.ts';
+import { copiedBy, joinReaders } from './core/log-holds.ts';
+import { keepsStandingSnapshots } from './core/snapshot-policy.ts';
 import type { SnapshotLabel, SnapshotStatus } from './core/snapshot-status.ts';
 import { isSameSnapshot } from './core/snapshot-status.ts';
 import { canRunOn, isSuspect, joinSuspicions, oldestStartFor } from './core/snapshot-trust.ts';
@@ -33,13 +35,18 @@ export function decodeMemory(text: string | null): Memory {
   }
 }
 
-/** What all nodes pass on to each other and keep: suspect snapshots, and who reads the log. */
+/**
+ * What this node knows about its snapshots. Which are suspect, and who reads the log, is kept on
+ * disk and passed on to all nodes.
+ */
 export class SnapshotMemory {
-  readonly #parts: Pick<SnapshotParts, 'clock' | 'mysqlVersion' | 'raft' | 'shelf'>;
+  readonly #parts: SnapshotParts;
   #known: Memory;
   #outgrownIndex = 0;
   /** Copies here. That is no suspicion: those of other nodes are good. */
   #damaged: readonly SnapshotLabel[] = [];
+  /** The indexes of the snapshots here that a backup has begun to copy. */
+  #everRead: readonly number[] = [];
   #saved: { readonly known: Memory; readonly atMs: number };
 
   constructor(parts: SnapshotParts) {
@@ -68,7 +75,50 @@ export class SnapshotMemory {
 
   /** The snapshots here that a server can begin from and that the log continues, oldest first. */
   get sound(): readonly SnapshotNote[] {
-    return this.intact.filter((note) => this.isSound(note) && note.index >= this.oldestIndex);
+    return this.intact.filter((note) => this.isUsable(note));
+  }
+
+  /** No server could be built from this node's log and snapshots. */
+  get isMissing(): boolean {
+    return !this.isLogWhole && this.sound.length === 0;
+  }
+
+  /** Whether the formats allow a compacted log without a snapshot. */
+  get mayGoWithout(): boolean {
+    return this.#parts.formats.areOn;
+  }
+
+  get isStanding(): boolean {
+    const { limits, raft } = this.#parts;
+    const { incoming } = raft.status.membership;
+    return keepsStandingSnapshots({
+      mayGoWithout: this.mayGoWithout,
+      isAskedFor: limits.isStandingAskedFor,
+      serverCount: incoming.filter((member) => !isWithoutState(member)).length,
+    });
+  }
+
+  /** The log is committed and durable up to here. */
+  get reachedIndex(): number {
+    const { ledger, raft } = this.#parts;
+    return Math.min(raft.status.commitIndex, raft.status.persistedIndex, ledger.ledgerIndex);
+  }
+
+  /** The indexes of the snapshots that backups are copying. */
+  get readSnapshots(): readonly number[] {
+    const nowMs = this.#parts.clock.wallMs();
+    return this.#known.readers.flatMap((reader) => copiedBy(reader, nowMs) ?? []);
+  }
+
+  /** The indexes of the snapshots that a backup has copied, or has given up. */
+  get backedUp(): readonly number[] {
+    const { readSnapshots } = this;
+    return this.#everRead.filter((index) => !readSnapshots.includes(index));
+  }
+
+  /** Whether a server can begin from this copy, and go on with this node's log. */
+  isUsable(copy: SnapshotLabel): boolean {
+    return this.isSound(copy) && copy.index >= this.oldestIndex;
   }
 
   /** An older snapshot is of no use here. */
@@ -93,7 +143,8 @@ export class SnapshotMemory {
 
   isSound(snapshot: SnapshotLabel): boolean {
     return (
-      !isSuspect(snapshot, this.#known.suspicions) && canRunOn(snapshot, this.#parts.mysqlVersion)
+      !isSuspect(snapshot, this.#known.suspicions) &&
+      canRunOn(snapshot, this.#parts.installation.version)
     );
   }
 
@@ -106,6 +157,9 @@ export class SnapshotMemory {
         this.#parts.clock.wallMs(),
       ),
     };
+    const read = [...this.#everRead, ...this.readSnapshots];
+    const held = this.#parts.shelf.held.map(({ index }) => index);
+    this.#everRead = held.filter((index) => read.includes(index));
   }
 
   /** These, and all that their nodes took before them. Durable when it settles. */

@@ -6,11 +6,13 @@ import { SnapshotDamagedError } from '../../raft/errors.ts';
 import { decodeCheckpoint } from '../ledger/ledger-checkpoint.ts';
 import type { LedgerRecord } from '../ledger/ledger-state.ts';
 
+export const noteName = 'snapshot.json';
+
 const count = z.number().int().nonnegative();
 const member = z.looseObject({ id: z.string(), kind: z.string() });
 
 /** Never a way out of the folder. */
-function isBelow(path: string): boolean {
+export function isBelow(path: string): boolean {
   const [last, ...parts] = path.split('/').toReversed();
   return (
     [...parts, ...(last === '' ? [] : [last])].every(
@@ -19,7 +21,7 @@ function isBelow(path: string): boolean {
   );
 }
 
-const noteSchema = z.object({
+export const noteSchema = z.object({
   version: z.literal(2),
   /** Every transaction up to this entry of the log is in the copy, and perhaps some behind it. */
   index: count,
@@ -69,7 +71,7 @@ export function bytesOf({ files }: Pick<SnapshotNote, 'files'>): number {
 /** What is known of a snapshot before the copy is made. */
 export type NoteHead = Omit<SnapshotNote, 'files' | 'reachesAtMost' | 'rootPassword'>;
 
-export function metaOf(note: SnapshotNote): SnapshotMeta {
+export function metaOf(note: Pick<SnapshotNote, 'index' | 'term' | 'membership'>): SnapshotMeta {
   return {
     last: { index: logIndex(note.index), term: term(note.term) },
     membership: note.membership,

@@ -1,77 +1,117 @@
+import { ProgressDeadline } from '../../base/progress-deadline.ts';
 import { encodeCheckpoint } from '../ledger/ledger-checkpoint.ts';
-import { roomFault } from './core/snapshot-policy.ts';
+import { bytesForSnapshot, spaceFault } from './core/disk-space.ts';
 import { PageDamagedError } from './file-sum.ts';
+import type { SnapshotJobs } from './snapshot-jobs.ts';
 import type { SnapshotMemory } from './snapshot-memory.ts';
+import type { NoteHead } from './snapshot-note.ts';
 import type { SnapshotParts } from './snapshot-parts.ts';
 
 const pollMs = 100;
-/** A replica that follows is a moment behind its log; for one that catches up nobody waits. */
-const waitMsMax = 60_000;
+/** A server that applies nothing for so long is not waited for. */
+const stallMs = 60_000;
 
 /** Takes one snapshot of the node's own server. The caller aborts it when the role changes. */
 export async function takeSnapshot(
   parts: SnapshotParts,
-  memory: SnapshotMemory,
+  { memory, jobs }: { readonly memory: SnapshotMemory; readonly jobs: SnapshotJobs },
   signal: AbortSignal,
 ): Promise<void> {
-  const { bridge, clock, connect, logger, mysqlVersion, raft, shelf } = parts;
+  const { bridge, clock, connect, logger, raft, shelf } = parts;
   const begunMs = clock.monotonicMs();
+  // A replica's copy does not do for a primary that is asked for its own.
+  const isPrimary = bridge.state.kind === 'primary';
+  const there = memory.sound.find(({ index }) => index === parts.ledger.record.settled.index);
+  if (there !== undefined && (!isPrimary || there.takenBy === raft.status.id)) return;
+  const head = await describeCopy(parts, memory, signal);
+  const totalBytes = await shelf.server.tableBytes();
+  await checkSnapshotSpace(parts, totalBytes, memory);
+  const onProgress = jobs.track({ index: head.index, donor: raft.status.id, totalBytes });
+  try {
+    await shelf.copyServer({
+      head,
+      signal,
+      onProgress,
+      source: { kind: 'own', connect },
+      confirm: () => confirmCopy(parts, signal),
+    });
+  } catch (thrown) {
+    if (thrown instanceof PageDamagedError) parts.onDamage(thrown.message);
+    throw thrown;
+  }
+  parts.onDamage(null);
+  const tookMs = Math.round(clock.monotonicMs() - begunMs);
+  logger.info('snapshot-taken', { index: head.index, tookMs });
+}
+
+/** Throws if a snapshot of this size does not fit. A node may give up its older one for it. */
+export async function checkSnapshotSpace(
+  { shelf }: Pick<SnapshotParts, 'shelf'>,
+  tableBytes: number,
+  { isStanding, readSnapshots }: SnapshotMemory,
+): Promise<void> {
+  const fault = async (): Promise<string | null> =>
+    spaceFault((await shelf.freeBytes()).snapshots, bytesForSnapshot(tableBytes, { isStanding }));
+  if (!isStanding && (await fault()) !== null) await shelf.keep(readSnapshots);
+  const shortage = await fault();
+  if (shortage !== null)
+    throw new Error(`${shortage}; snapshots.directory in node.yaml can name a larger disk`);
+}
+
+/** Settles when a copy of the node's own server would include the returned log index. */
+export async function describeCopy(
+  parts: SnapshotParts,
+  memory: SnapshotMemory,
+  signal: AbortSignal,
+): Promise<NoteHead> {
+  const { bridge, clock, installation, raft } = parts;
   const { record } = parts.ledger;
   const { index, term } = record.settled;
   // As text: the ledger goes on.
   const ledger = encodeCheckpoint(record);
   if (index === 0) throw new Error('the log is empty');
-  // A replica's copy does not do for a primary that is asked for its own.
-  const isPrimary = bridge.state.kind === 'primary';
-  const there = memory.sound.find((note) => note.index === index);
-  if (there !== undefined && (!isPrimary || there.takenBy === raft.status.id)) return;
-
-  const until = async (isSo: () => boolean): Promise<void> => {
-    const endsMs = clock.monotonicMs() + waitMsMax;
-    while (!isSo() || bridge.status.appliedIndex < index) {
-      // No other node takes one meanwhile, and this one may need theirs.
-      if (bridge.status.standstill !== null) throw new Error('its MySQL cannot apply the log');
-      if (clock.monotonicMs() > endsMs)
-        throw new Error(
-          `its MySQL is ${index - bridge.status.appliedIndex} entries behind the log`,
-        );
-      await clock.delay(pollMs, { signal });
-    }
-  };
-  await until(() => raft.describeSnapshot(index) !== null);
+  const isApplied = (): boolean =>
+    bridge.status.appliedIndex >= index && raft.describeSnapshot(index) !== null;
+  await whileApplying(parts, isApplied, signal);
   const meta = raft.describeSnapshot(index);
   if (meta === null) throw new Error('a snapshot of another node has replaced the log');
-  const noRoom = roomFault({
-    freeBytes: await shelf.freeBytes(),
-    tableBytes: await shelf.tableBytes(),
-  });
-  if (noRoom !== null) throw new Error(noRoom);
 
   const takenBy = raft.status.id;
   // A clock that was set back must not make it look like one of those that are suspect.
   const suspectMs = Date.parse(memory.known.suspicions[takenBy] ?? '') || 0;
   const takenAt = new Date(Math.max(clock.wallMs(), suspectMs + 1)).toISOString();
   const { membership } = meta;
-  const copied = shelf.copyServer({
-    head: { version: 2, index, term, ledger, membership, mysqlVersion, takenBy, takenAt },
-    signal,
-    connect,
-    // One full health check after the copy detects earlier writes that bypassed the log.
-    vouch: async () => {
-      const { commitIndex } = raft.status;
-      const polls = bridge.trustedPolls + 2;
-      await until(() => bridge.trustedPolls >= polls);
-      signal.throwIfAborted();
-      if (bridge.status.rebuild !== 'none') throw new Error('its MySQL is to be rebuilt');
-      return commitIndex;
-    },
-  });
-  try {
-    await copied;
-  } catch (thrown) {
-    if (thrown instanceof PageDamagedError) parts.onDamage(thrown.message);
-    throw thrown;
+  const mysqlVersion = installation.version;
+  return { version: 2, index, term, ledger, membership, mysqlVersion, takenBy, takenAt };
+}
+
+/**
+ * Waits for one full health check of the own server after its copy, which detects earlier writes
+ * that bypassed the log. Returns the log index after which the copy holds nothing.
+ */
+export async function confirmCopy(parts: SnapshotParts, signal: AbortSignal): Promise<number> {
+  const { bridge, raft } = parts;
+  const { commitIndex } = raft.status;
+  const polls = bridge.trustedPolls + 2;
+  await whileApplying(parts, () => bridge.trustedPolls >= polls, signal);
+  signal.throwIfAborted();
+  if (bridge.status.rebuild !== 'none') throw new Error('its MySQL is to be rebuilt');
+  return commitIndex;
+}
+
+async function whileApplying(
+  { bridge, clock }: SnapshotParts,
+  isDone: () => boolean,
+  signal: AbortSignal,
+): Promise<void> {
+  const deadline = new ProgressDeadline(stallMs, clock);
+  while (!isDone()) {
+    const { appliedIndex, standstill } = bridge.status;
+    // No other node takes a snapshot meanwhile, and this one may need theirs.
+    if (standstill !== null) throw new Error('its MySQL cannot apply the log');
+    deadline.observe(appliedIndex);
+    if (deadline.hasPassed)
+      throw new Error(`its MySQL has applied nothing for ${stallMs / 1000} s`);
+    await clock.delay(pollMs, { signal });
   }
-  parts.onDamage(null);
-  logger.info('snapshot-taken', { index, tookMs: Math.round(clock.monotonicMs() - begunMs) });
 }

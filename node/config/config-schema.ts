@@ -242,13 +242,15 @@ export const nodeSchema = z
     /** Copies of this node's MySQL, each at a place of the log. */
     snapshots: z
       .strictObject({
-        /** One is taken when the log has grown by so much; 0: only when told. */
+        /** The log is compacted when it has grown by so much; 0: it stays whole. */
         everyLogMiB: z.int().min(0).max(1_073_741_824).default(1024),
-        /** And when the newest is so old. */
-        everyHours: z.number().min(0.001).max(100_000).default(24),
+        /** If this or `kept` is set, the node keeps standing snapshots, at most this old. */
+        everyHours: z.number().min(0.001).max(100_000).nullable().default(null),
+        kept: z.int().min(1).max(100).nullable().default(null),
         /** So much of the log is kept for a member, a backup or a replica that is away. */
         heldLogMiB: z.int().min(0).max(1_073_741_824).default(10_240),
-        kept: z.int().min(1).max(100).default(2),
+        /** Where snapshots are written; null: in the data directory. */
+        directory: z.string().regex(/^\//, 'an absolute path').nullable().default(null),
         mebibytesPerSecond: z.int().min(1).max(100_000).default(50),
       })
       .readonly()

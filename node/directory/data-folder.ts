@@ -22,7 +22,7 @@ export interface DataIdentity {
  * Less free space than this at start is refused: MySQL and the log would only find out in the
  * middle of a write.
  */
-export const freeBytesMin: number = 256 * 1024 * 1024;
+export const freeBytesMin: number = 64 * 1024 * 1024;
 
 /**
  * Creates or checks the data directory of a node. Throws FatalError DATA_NOT_WRITABLE, DISK_FULL,

@@ -14,6 +14,8 @@ export const dataLayout = {
   logDurableMark: 'log/durable-mark',
   /** A checkpoint of which transactions the Raft log holds. */
   ledger: 'ledger.json',
+  /** What the Raft log held before its first entry. */
+  logStarts: 'log-start.json',
   /** The files of MySQL. A witness has none. */
   mysql: 'mysql',
   mysqlData: 'mysql/data',

@@ -1,7 +1,7 @@
 import { sizeText } from '../../base/size-text.ts';
 import type { DiskStatus } from '../../cluster/status/node-status.ts';
 import type { OwnProblem, ProblemCode } from '../../cluster/status/problems.ts';
-import { transferText } from '../../cluster/status/transfer-text.ts';
+import { transferKind, transferText } from '../../cluster/status/transfer-text.ts';
 import type { BridgeStatus } from '../../mysql-bridge/role/bridge.ts';
 import { isFull } from '../../mysql-bridge/server/data-disk.ts';
 import type { SnapshotStatus } from '../../mysql-bridge/snapshot/core/snapshot-status.ts';
@@ -11,6 +11,8 @@ import type { VerificationStatus } from '../../mysql-bridge/verify/verification-
 const passingMsMax = 5000;
 /** Time enough to get a larger disk. */
 const fullInHoursMax = 7 * 24;
+/** With less free space than this, a burst of writes can fill the disk. */
+const freeBytesLow = 128 * 1024 * 1024;
 /** Statements are normally verified within seconds. */
 const unverifiedSecondsMax = 60;
 
@@ -60,7 +62,8 @@ export function ownProblems(facts: Facts, nowMs: number): readonly OwnProblem[] 
     problems.push({ code: isFull(diskFault) ? 'disk-full' : 'disk-fault', text: diskFault });
   }
   problems.push(...damageProblem(facts));
-  problems.push(...roomProblem(facts), ...snapshotProblem(facts), ...verificationProblems(facts));
+  if (problems.every(({ code }) => code !== 'disk-full')) problems.push(...roomProblem(facts));
+  problems.push(...snapshotProblem(facts), ...verificationProblems(facts));
   const waiting = isWaiting ? 'applier-waits' : 'stands-still';
   const complaintCode = facts.verification?.reseed ? 'seeding' : waiting;
   for (const text of complaints) {
@@ -118,29 +121,41 @@ function verificationProblems({ verification, state, standstill }: Facts): reado
   return [{ code: 'not-compared', text }];
 }
 
-function snapshotProblem({ snapshots, isSeeding, verification }: Facts): readonly OwnProblem[] {
-  if (snapshots === undefined) return [];
-  const { fetching, fault, wantedFrom, isTaking } = snapshots;
-  const why = fault === null ? '' : `: ${fault}`;
-  const isReseeding = Boolean(verification?.reseed);
-  if (isSeeding === true || ((wantedFrom !== null || isReseeding) && fetching !== null)) {
-    const how = fetching === null ? '' : `, ${transferText(fetching)}`;
-    return [{ code: 'seeding', text: `it fetches a snapshot${how}${fetching?.donor ? '' : why}` }];
-  }
-  if (isTaking || (fault === null && (wantedFrom === null || isReseeding))) return [];
+function seedingProblem({ snapshots, isSeeding, verification }: Facts): OwnProblem | null {
+  if (snapshots === undefined) return null;
+  const { fetching, fault, wantedFrom } = snapshots;
+  const why = fault === null || fetching?.donor ? '' : `: ${fault}`;
+  if (fetching === null)
+    return isSeeding === true ? { code: 'seeding', text: `it fetches a snapshot${why}` } : null;
+  const isNeeded = isSeeding || wantedFrom !== null || verification?.reseed || 'stage' in fetching;
+  const text = `it ${transferKind(fetching)}, ${transferText(fetching)}${why}`;
+  return isNeeded ? { code: 'seeding', text } : null;
+}
+
+function snapshotProblem(facts: Facts): readonly OwnProblem[] {
+  const { snapshots, verification, repair } = facts;
+  const seeding = seedingProblem(facts);
+  if (seeding !== null) return [seeding];
+  // A repair says itself why it has no clone yet.
+  if (snapshots === undefined || (snapshots.isStanding === false && repair?.cause)) return [];
+  const { fault, wantedFrom, isTaking } = snapshots;
+  if (isTaking || (fault === null && (wantedFrom === null || verification?.reseed))) return [];
   const what =
     wantedFrom === null
       ? 'its last snapshot failed'
       : 'it has no usable snapshot to rebuild its MySQL from';
-  return [{ code: 'no-snapshot', text: `${what}${why}` }];
+  return [{ code: 'no-snapshot', text: fault === null ? what : `${what}: ${fault}` }];
 }
 
 export function roomProblem({ disk }: Pick<Facts, 'disk'>): readonly OwnProblem[] {
-  const hours = disk?.fullInHours ?? null;
-  if (disk === null || hours === null || hours > fullInHoursMax) return [];
+  if (disk === null) return [];
+  const hours = disk.fullInHours ?? Number.POSITIVE_INFINITY;
+  const isSoon = hours <= fullInHoursMax;
+  if (!isSoon && disk.freeBytes >= freeBytesLow) return [];
   const when = hours < 48 ? `${hours} hours` : `${Math.round(hours / 24)} days`;
+  const state = isSoon ? `will be full in about ${when} at the current rate` : 'is nearly full';
   const [free, log, mysql] = [disk.freeBytes, disk.logBytes, disk.mysqlBytes].map(sizeText);
-  const text = `its disk will be full in about ${when} at the current rate: ${free} are free, the log takes ${log}, MySQL ${mysql}`;
+  const text = `its disk ${state}: ${free} are free, the log takes ${log}, MySQL ${mysql}`;
   return [{ code: 'disk-fills', text }];
 }
 

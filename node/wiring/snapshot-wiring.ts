@@ -1,9 +1,15 @@
 import { EventEmitter, once } from 'node:events';
+import { join } from 'node:path';
+import type { CloneHost } from '../../admin/clone-routes.ts';
 import type { SnapshotLender } from '../../admin/snapshot-transfer.ts';
 import { assert } from '../../base/assert.ts';
+import { directoryFormats } from '../../base/new-formats.ts';
 import type { ClusterWatch } from '../../cluster/cluster-watch.ts';
+import type { FormatSwitch } from '../../cluster/format-switch.ts';
 import type { Peers } from '../../cluster/peers.ts';
 import type { ClusterStatus } from '../../cluster/status/node-status.ts';
+import { hasSnapshotSpace } from '../../cluster/status/snapshot-space.ts';
+import type { TransactionLedgerOptions } from '../../mysql-bridge/ledger/ledger-options.ts';
 import type { CopySource } from '../../mysql-bridge/repair/copy-source.ts';
 import type {
   InternalAccount,
@@ -12,6 +18,7 @@ import type {
 } from '../../mysql-bridge/server/mysql-server.ts';
 import { SqlConnection } from '../../mysql-bridge/server/sql-connection.ts';
 import type { SnapshotPeer } from '../../mysql-bridge/snapshot/core/snapshot-status.ts';
+import type { LogStart } from '../../mysql-bridge/snapshot/log-start.ts';
 import type { SnapshotFolderOptions } from '../../mysql-bridge/snapshot/snapshot-folder.ts';
 import { SnapshotKeeper } from '../../mysql-bridge/snapshot/snapshot-keeper.ts';
 import type { SnapshotLimits, SnapshotParts } from '../../mysql-bridge/snapshot/snapshot-parts.ts';
@@ -25,6 +32,10 @@ import type { NodeLogStore, NodeSource, NodeTransport } from '../world.ts';
 
 const mebibyte = 1024 * 1024;
 const lookMs = 5000;
+const logBytesMin = 32 * mebibyte;
+/** For a node with standing snapshots whose `node.yaml` does not set them. */
+const standingDefaults = { everyHours: 24, kept: 2 } as const;
+const rolesWithoutData: readonly string[] = ['condemning', 'rebuilding'];
 
 /**
  * The snapshots of a node. Raft, the ledger, the bridge and the admin port need the snapshot
@@ -65,32 +76,51 @@ export class NodeSnapshots {
     };
   }
 
-  get forRepairs(): CopySource {
+  get forAdmin(): SnapshotLender & CloneHost {
+    const { mysql, snapshots } = this.#options.config;
     return {
-      origin: () => this.shelf.origin(),
-      distrust: (untilMs) => this.keeper.distrust(untilMs),
-      distrustAfter: (index) => this.keeper.distrustAfter(index),
-      forbidReplay: (barrier) => this.keeper.forbidReplay(barrier),
-      isLogWhole: () => this.keeper.isLogWhole(),
-      wantSeed: (wish) => this.keeper.wantSeed(wish),
-      hasSeed: () => this.keeper.hasSeed(),
-      isVerified: (copy) => this.keeper.isVerified(copy),
-      inPlaceOf: (condemned) => this.keeper.inPlaceOf(condemned),
-      discard: (copy) => this.keeper.discard(copy),
+      mebibytesPerSecond: snapshots.mebibytesPerSecond,
+      mysqlAdminPort: mysql.adminPort,
+      lend: (wanted) => this.keeper.lend(wanted),
+      holdFor: (reader) => this.keeper.holdFor(reader),
+      logStartAt: (index) => this.keeper.logStartAt(index),
+      donor: () => this.keeper.donor,
     };
   }
 
-  get forAdmin(): SnapshotLender {
+  /** The records of what the log held before its first entry, for the ledger. */
+  get forLedger(): NonNullable<TransactionLedgerOptions['snapshots']> {
+    const { shelf } = this;
     return {
-      mebibytesPerSecond: this.#options.config.snapshots.mebibytesPerSecond,
-      lend: (wanted) => this.keeper.lend(wanted),
-      holdFor: (reader) => this.keeper.holdFor(reader),
+      get held(): readonly LogStart[] {
+        return [...shelf.held, ...shelf.starts].toSorted((left, right) => left.index - right.index);
+      },
+    };
+  }
+
+  get forRepairs(): CopySource {
+    const source = (): CopySource => this.keeper.rebuilds;
+    return {
+      origin: () => source().origin(),
+      distrust: (untilMs) => source().distrust(untilMs),
+      distrustAfter: (index) => source().distrustAfter(index),
+      forbidReplay: (barrier) => source().forbidReplay(barrier),
+      isLogWhole: () => source().isLogWhole(),
+      wantSeed: (wish) => source().wantSeed(wish),
+      hasSeed: () => source().hasSeed(),
+      isVerified: (copy) => source().isVerified(copy),
+      inPlaceOf: (condemned) => source().inPlaceOf(condemned),
+      discard: (copy) => source().discard(copy),
+      cloneSpaceFault: () => source().cloneSpaceFault(),
+      canDeleteData: () => source().canDeleteData(),
+      deleteData: () => source().deleteData(),
     };
   }
 
   build(
     parts: Pick<SnapshotParts, 'bridge' | 'ledger' | 'onDamage' | 'raft'> & {
       readonly store: NodeLogStore;
+      readonly formats: FormatSwitch;
       readonly transport: NodeTransport;
       readonly source: NodeSource;
       readonly server: MySqlServer;
@@ -116,7 +146,9 @@ export class NodeSnapshots {
       shelf: this.shelf,
       limits,
       onDamage: parts.onDamage,
-      mysqlVersion: parts.installation.version,
+      formats: parts.formats.since(directoryFormats.withoutSnapshots),
+      installation: parts.installation,
+      account,
       connect: () => new SqlConnection({ ...account, endpoint }, clock, openSession),
       logBytesBehind: (index) => parts.store.bytesBehind(index),
       peers: async () => snapshotPeers(await peers.status(), raft.status),
@@ -124,7 +156,7 @@ export class NodeSnapshots {
         const [cluster] = await once(polls, 'status', { signal });
         return snapshotPeers(cluster, raft.status);
       },
-      openCopy: (donation, signal) => peers.openCopy(donation, signal),
+      donors: peers.donors,
       replicas: () => source.takeReaders?.() ?? [],
       isFirstReleaseLetIn: () => parts.transport.plainLinks === 'allowed',
     });
@@ -132,22 +164,37 @@ export class NodeSnapshots {
 }
 
 export function folderOptions(
-  { dataDirectory, snapshots }: NodeConfig,
+  { clusterId, node, dataDirectory, snapshots }: NodeConfig,
   around: Pick<SnapshotFolderOptions, 'clock' | 'logger'>,
 ): SnapshotFolderOptions {
+  const { directory, mebibytesPerSecond } = snapshots;
   return {
     ...around,
+    ...snapshotPaths(dataDirectory),
+    // Several nodes may be given the same directory.
+    otherDirectory: directory === null ? undefined : join(directory, `${clusterId}-${node}`),
+    mebibytesPerSecond,
+  };
+}
+
+export function snapshotPaths(
+  dataDirectory: string,
+): Pick<SnapshotFolderOptions, 'directory' | 'serverDirectory' | 'logDirectory' | 'logStartsPath'> {
+  return {
     directory: dataPath(dataDirectory, 'snapshots'),
     serverDirectory: dataPath(dataDirectory, 'mysql'),
-    mebibytesPerSecond: snapshots.mebibytesPerSecond,
+    logDirectory: dataPath(dataDirectory, 'log'),
+    logStartsPath: dataPath(dataDirectory, 'logStarts'),
   };
 }
 
 export function snapshotLimits({ snapshots }: NodeConfig): SnapshotLimits {
   return {
     everyLogBytes: snapshots.everyLogMiB * mebibyte,
-    everyMs: snapshots.everyHours * 3_600_000,
-    kept: snapshots.kept,
+    everyMs: (snapshots.everyHours ?? standingDefaults.everyHours) * 3_600_000,
+    kept: snapshots.kept ?? standingDefaults.kept,
+    isStandingAskedFor: snapshots.everyHours !== null || snapshots.kept !== null,
+    logBytesMin,
     heldLogBytes: snapshots.heldLogMiB * mebibyte,
     bytesPerSecond: snapshots.mebibytesPerSecond * mebibyte,
     lookMs,
@@ -172,6 +219,8 @@ export function snapshotPeers({ nodes }: ClusterStatus, raft: RaftStatus): reado
       persistedIndex,
       snapshots,
       mysqlVersion: mysql.version,
+      hasData: mysql.version !== '' && !rolesWithoutData.includes(mysql.role),
+      hasSnapshotSpace: hasSnapshotSpace(member.status),
       isLeader: theirs.role === 'leader',
       isPrimary: mysql.role === 'primary',
       isReplica:

@@ -32,7 +32,7 @@ export async function openStorage(
   });
   const ledger = await TransactionLedger.open({
     raft: consensus.raft,
-    snapshots: snapshots?.shelf,
+    snapshots: snapshots?.forLedger,
     checkpointPath: dataPath(config.dataDirectory, 'ledger'),
     ...(world.files !== undefined && { checkpointFiles: world.files.checkpoint }),
     ...(world.sizes !== undefined && { limits: world.sizes.ledger }),

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import type { Connection, RowDataPacket } from 'mysql2/promise';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { SystemClock } from '../../base/clock.ts';
-import { runSnapshot } from '../../cli/snapshot.ts';
+import { runSnapshot } from '../../tools/client/request-snapshot.ts';
 import type { Terminal } from '../../tools/text/terminal.ts';
 import { connectApp } from '../support/app-connection.ts';
 import { BinraftCluster, type TestNode } from '../support/binraft-cluster.ts';

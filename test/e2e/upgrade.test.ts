@@ -122,7 +122,7 @@ test('data of the first release is snapshotted, and its log compacted', async ()
   const leader = (await settled()).find(({ proxy }) => proxy.isGateOpen)?.node ?? '';
   const follower = ids.findLast((id) => id !== leader) ?? '';
   await nodes.stop(follower);
-  nodes.configure(follower, { snapshots: { everyLogMiB: 1 } });
+  nodes.configure(follower, { snapshots: { everyLogMiB: 1, kept: 2 } });
   nodes.start(follower);
   await using app = await nodes.connect(leader);
   await fillLog(app, 6);

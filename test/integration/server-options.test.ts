@@ -50,7 +50,13 @@ test('the node works on a server with unusual options, on new data and on a copy
 
   const place = join(mysql.directory, 'copy');
   const signal = new AbortController().signal;
-  await cloneServer(connect, { place, mebibytesPerSecond: 0, deadlineMs: 300_000, signal });
+  await cloneServer(connect, {
+    place,
+    mebibytesPerSecond: 0,
+    onProgress: () => undefined,
+    signal,
+    clock,
+  });
   await server.kill();
   await rm(server.dataDirectory, { recursive: true });
   await rename(place, server.dataDirectory);

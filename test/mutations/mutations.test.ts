@@ -9,7 +9,7 @@ import { faultKinds, sequenceKinds, stagedKinds } from '../simulation/node/fault
 import { folderFaultKinds } from '../simulation/node/folder-faults.ts';
 import { memberFaultKinds } from '../simulation/node/member-faults.ts';
 import { repairFaultKinds } from '../simulation/node/repair-faults.ts';
-import { snapshotFaultKinds } from '../simulation/node/snapshot-faults.ts';
+import { cloneFaultKinds, snapshotFaultKinds } from '../simulation/node/snapshot-faults.ts';
 import { faultKinds as raftFaults } from '../simulation/raft/raft-faults.ts';
 import { scenarioOf } from '../simulation/scenarios.ts';
 import { type TextEdit, withEdits } from '../support/planted-source.ts';
@@ -30,6 +30,7 @@ const clusterFaults = [
   ...memberFaultKinds,
   ...repairFaultKinds,
   ...snapshotFaultKinds,
+  ...cloneFaultKinds,
 ];
 
 test.each(mutations)(

@@ -2,7 +2,7 @@ import type { MemberRequest } from '../../cluster/member-change.ts';
 import { leadersOf, summarize, witnessRole } from '../../cluster/status/cluster-summary.ts';
 import type { ClusterStatus, NodeStatus } from '../../cluster/status/node-status.ts';
 import { reachedOf } from '../../cluster/status/node-status.ts';
-import { transferText } from '../../cluster/status/transfer-text.ts';
+import { transferKind, transferText } from '../../cluster/status/transfer-text.ts';
 import type { AdminAddress } from '../client/admin-client.ts';
 import { fetchCluster } from '../client/admin-client.ts';
 import { mayFail } from '../text/status-text.ts';
@@ -132,19 +132,25 @@ function progressOf(cluster: ClusterStatus, node: string): Progress | null {
     isDone:
       isSettled &&
       (isReplica ? isCaughtUp : member?.kind !== 'learner') &&
-      own?.mysql.health === 'ok' &&
-      own.mysql.rebuild !== 'under-way',
+      own !== undefined &&
+      hasData(own),
     isConnected:
       leader.id === node || leader.peers.some(({ id, isConnected }) => id === node && isConnected),
     stage: own === undefined ? null : stageOf(own, leader.commitIndex),
   };
 }
 
+/** A new member follows the log, and may vote, before its MySQL has the data. */
+function hasData({ raft, mysql }: NodeStatus): boolean {
+  const isContinued = mysql.role === witnessRole || mysql.appliedIndex >= raft.firstIndex - 1;
+  return mysql.health === 'ok' && mysql.rebuild !== 'under-way' && isContinued;
+}
+
 function stageOf({ raft, mysql, snapshots }: NodeStatus, commitIndex: number): Progress['stage'] {
   const { fetching = null, fault = null } = snapshots ?? {};
   if (fetching !== null)
     return {
-      what: 'fetches a snapshot',
+      what: transferKind(fetching),
       share: fetching.bytes / fetching.totalBytes,
       detail: ` ${transferText(fetching)}`,
     };

@@ -6,12 +6,14 @@ import type { Clock } from '../../base/clock.ts';
 import { FatalError } from '../../base/fatal.ts';
 import { silentLogger } from '../../base/logger.ts';
 import { openLevelLogStore } from '../../log-store/level-log-store.ts';
+import type { ReadableLog } from '../../mysql-bridge/ledger/log-reader.ts';
 import { SnapshotFolder } from '../../mysql-bridge/snapshot/snapshot-folder.ts';
 import type { DataIdentity } from '../../node/directory/data-folder.ts';
 import { readIdentity } from '../../node/directory/data-folder.ts';
 import { dataPath } from '../../node/directory/layout.ts';
+import { snapshotPaths } from '../../node/wiring/snapshot-wiring.ts';
 import type { EntryId } from '../../raft/core/types.ts';
-import { nodeId, term } from '../../raft/core/types.ts';
+import { logIndex, nodeId, term } from '../../raft/core/types.ts';
 import type { LogStore } from '../../raft/log-store.ts';
 
 /** What the folder of a stopped node holds. */
@@ -50,8 +52,7 @@ export async function readFolder(directory: string, clock: Clock): Promise<Survi
   closers.use(store);
   const snapshots = await SnapshotFolder.open({
     ...around,
-    directory: dataPath(directory, 'snapshots'),
-    serverDirectory: '',
+    ...snapshotPaths(directory),
     mebibytesPerSecond: 0,
   });
   const { lastIndex: index, termRuns, snapshot } = store.opened;
@@ -64,6 +65,21 @@ export async function readFolder(directory: string, clock: Clock): Promise<Survi
     snapshots,
     last,
     [Symbol.asyncDispose]: () => kept.disposeAsync(),
+  };
+}
+
+/** The node's log from this index on. All of it counts as committed. */
+export function logOf({ store, last }: SurvivingNode, first: number): ReadableLog {
+  return {
+    status: {
+      firstIndex: logIndex(first),
+      lastIndex: last.index,
+      commitIndex: last.index,
+      leaderReadyIndex: last.index,
+      isTailDecided: true,
+    },
+    read: (range) => store.read(range),
+    onChange: () => () => undefined,
   };
 }
 

@@ -3,6 +3,7 @@ import { backupLeaseMs } from '../../cluster/backup-leases.ts';
 import { newestBackups } from '../../cluster/status/backup-status.ts';
 import type { ClusterStatus, NodeStatus } from '../../cluster/status/node-status.ts';
 import { reachedOf } from '../../cluster/status/node-status.ts';
+import { transferText } from '../../cluster/status/transfer-text.ts';
 import { joinReaders } from '../../mysql-bridge/snapshot/core/log-holds.ts';
 import type { ReaderPlace } from '../../mysql-bridge/snapshot/core/snapshot-status.ts';
 import { duration } from './status-table.ts';
@@ -25,6 +26,7 @@ export function renderStorage(
   );
   const lines = [
     ...holdLines(statuses),
+    ...statuses.flatMap((status) => copyLines(status, look.nowMs)),
     ...runningBackupLines(statuses),
     ...readers.map((reader) => readerLine(reader, look.nowMs)),
   ];
@@ -54,6 +56,21 @@ function holdLines(statuses: readonly NodeStatus[]): string[] {
         ? []
         : [`The log of ${held.map(({ node }) => node).join(', ')} ${holdText(by)}.`],
   );
+}
+
+/** The copies of a node's data that the table does not show. */
+function copyLines({ node, snapshots }: NodeStatus, nowMs: number): string[] {
+  const { taking, clonedBy, setAside } = snapshots ?? {};
+  const lines: string[] = [];
+  if (taking) lines.push(`${node} is taking a snapshot: ${transferText(taking)}.`);
+  if (clonedBy) lines.push(`${clonedBy} is cloning the data of ${node}.`);
+  if (setAside) {
+    const age = duration(nowMs - Date.parse(setAside.since));
+    lines.push(
+      `${node} set aside ${sizeText(setAside.bytes)} of old data ${age} ago, in ${setAside.path}. Delete it when you no longer need it.`,
+    );
+  }
+  return lines;
 }
 
 function runningBackupLines(statuses: readonly NodeStatus[]): string[] {

@@ -81,6 +81,18 @@ export function rebuildTurn(wish: RebuildWish): RebuildTurn {
 }
 
 /**
+ * Whether enough other servers run for this node to delete its data before it has a new copy. Data
+ * that is older than the log can never be brought up to date, so one server is enough for that.
+ */
+export function mayDeleteFirst(
+  others: readonly OtherServer[],
+  { isOutdated }: { readonly isOutdated: boolean },
+): boolean {
+  const running = others.filter(({ server }) => server?.isUp && server.rebuild !== 'under-way');
+  return running.length >= (isOutdated ? 1 : copiesMin);
+}
+
+/**
  * How long a condemned server waits for a member that says nothing, or gets no further. Its node
  * does not serve meanwhile, and may be the only one that could: so without a primary it waits for
  * little longer than a failover takes.

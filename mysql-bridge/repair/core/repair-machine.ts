@@ -1,6 +1,6 @@
 import { assertNever } from '../../../base/assert.ts';
 import type { Condemnation } from '../../role/core/role-types.ts';
-import { patienceMs, type RebuildStage, rebuildTurn } from './rebuild-turn.ts';
+import { mayDeleteFirst, patienceMs, type RebuildStage, rebuildTurn } from './rebuild-turn.ts';
 import { planRepair, primaryOf } from './repair-plan.ts';
 import type {
   RepairCause,
@@ -25,7 +25,8 @@ type Causes = {
  *
  * It condemns a server only if all of this holds in one look:
  * - the server is not writable, and `planRepair` knows of better data;
- * - that data is on this node, as a verified copy or as the whole log, and the disk has room;
+ * - that data is on this node, as a verified copy or as the whole log, and the disk has room; or
+ *   the disk has room only without the old data, and two other servers run;
  * - this node has claimed the turn before it asked the others, and none of them is being rebuilt.
  */
 export class RepairMachine {
@@ -189,11 +190,13 @@ export class RepairMachine {
 
   /** The data is lost already, so the only questions are the copy and the turn. */
   #lookCondemned(facts: RepairFacts): readonly RepairEffect[] {
+    if (deletesFirst(facts)) return [{ kind: 'delete-data' }, { kind: 'look-again' }];
     if (facts.copy.kind === 'wait') {
-      this.#progress = { kind: 'fetching', reason: facts.copy.reason };
+      this.#progress = { kind: 'fetching', reason: spaceAdvice(facts) ?? facts.copy.reason };
       return [];
     }
-    if (this.state.kind === 'rebuilding' || !this.#hasTurn(facts, false)) return [];
+    const hasBegun = this.state.kind === 'rebuilding' && facts.roomFault === null;
+    if (hasBegun || !this.#hasTurn(facts, false)) return [];
     return this.#claim(facts, []);
   }
 
@@ -216,8 +219,8 @@ export class RepairMachine {
       return [{ kind: 'distrust-copies' }, { kind: 'look-again' }];
     }
     const { copy } = facts;
-    if (copy.kind === 'wait') {
-      this.#progress = { kind: 'fetching', reason: copy.reason };
+    if (copy.kind === 'wait' && !deletesFirst(facts)) {
+      this.#progress = { kind: 'fetching', reason: spaceAdvice(facts) ?? copy.reason };
       return [];
     }
     // Damaged pages say nothing against earlier copies, whose own pages are verified.
@@ -241,9 +244,9 @@ export class RepairMachine {
   }
 
   /** Returns `effects` once the others have been asked while this node's claim was visible. */
-  #claim({ roomFault }: RepairFacts, effects: readonly RepairEffect[]): readonly RepairEffect[] {
-    if (roomFault !== null) {
-      this.#wait(`${roomFault}; free some, or move data.previous elsewhere`);
+  #claim(facts: RepairFacts, effects: readonly RepairEffect[]): readonly RepairEffect[] {
+    if (facts.roomFault !== null && !deletesFirst(facts)) {
+      this.#wait(spaceAdvice(facts));
       return [];
     }
     if (this.stage !== 'under-way') {
@@ -269,4 +272,16 @@ export class RepairMachine {
     }
     return unmoving;
   }
+}
+
+/** Whether the old data is given up before the new data is in place. */
+function deletesFirst(facts: RepairFacts): boolean {
+  return facts.roomFault !== null && facts.canDeleteData && mayDeleteFirst(facts.others, facts);
+}
+
+function spaceAdvice({ roomFault, canDeleteData }: RepairFacts): string | null {
+  if (roomFault === null) return null;
+  return canDeleteData
+    ? `${roomFault}; the old data is deleted only while two other servers run, so start those or add disk space`
+    : `${roomFault}; free some, or move data.previous elsewhere`;
 }

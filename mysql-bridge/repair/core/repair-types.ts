@@ -93,6 +93,10 @@ export interface RepairFacts {
     | { readonly kind: 'wait'; readonly reason: string | null };
   /** Why the disk cannot take a second server; null if it can. */
   readonly roomFault: string | null;
+  /** Deleting the present data would cure `roomFault`. */
+  readonly canDeleteData: boolean;
+  /** The server was condemned because its data is older than the log. */
+  readonly isOutdated: boolean;
 }
 
 export type RepairInput =
@@ -122,6 +126,8 @@ export type RepairEffect =
       readonly barrier: ReplayBarrier | null;
     }
   | { readonly kind: 'hand-over'; readonly target: string }
+  /** The data of the condemned server makes way for the new data. */
+  | { readonly kind: 'delete-data' }
   /** The next look should not wait. */
   | { readonly kind: 'look-again' }
   | { readonly kind: 'condemn'; readonly condemnation: Condemnation };

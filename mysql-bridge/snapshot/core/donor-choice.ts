@@ -1,5 +1,6 @@
 import type { SnapshotLabel, SnapshotPeer } from './snapshot-status.ts';
 import { isSameSnapshot } from './snapshot-status.ts';
+import { canRunOn } from './snapshot-trust.ts';
 
 /** A snapshot, and a node that can send it. */
 export interface Donation {
@@ -53,4 +54,47 @@ export function chooseDonation(
     if (wish.isPatient && peers.some(({ told }) => told === null)) return null;
   }
   return offered[0] ?? null;
+}
+
+export interface CloneWish {
+  /** The version of the recipient's MySQL. */
+  readonly mysqlVersion: string;
+  /** The one node whose data will do; null if any healthy server's will. */
+  readonly onlyFrom: string | null;
+  /** Donors whose last attempt failed. They come last. */
+  readonly failed: ReadonlySet<string>;
+}
+
+/**
+ * Whose running MySQL to clone. A replica is preferred, and waited for while it is busy, because a
+ * clone competes with the primary's commits for its disk.
+ */
+export function chooseCloneDonor(
+  peers: readonly SnapshotPeer[],
+  { mysqlVersion, onlyFrom, failed }: CloneWish,
+): { readonly donor: string } | { readonly obstacle: string } {
+  const serving = peers.flatMap(({ id, told }) =>
+    (told?.isReplica || told?.isPrimary) && id === (onlyFrom ?? id) ? [{ id, ...told }] : [],
+  );
+  if (serving.length === 0)
+    return {
+      obstacle: `${onlyFrom === null ? 'no other node has a' : `${onlyFrom} has no`} healthy MySQL to clone`,
+    };
+  const compatible = serving.filter((peer) => canClone(peer.mysqlVersion, mysqlVersion));
+  if (compatible.length === 0)
+    return { obstacle: `no healthy node has a MySQL that MySQL ${mysqlVersion} can clone` };
+  const untried = compatible.filter(({ id }) => !failed.has(id));
+  const candidates = untried.length > 0 ? untried : compatible;
+  const replicas = candidates.filter(({ isReplica }) => isReplica);
+  const best = replicas.length > 0 ? replicas : candidates;
+  const idle = best.find(({ snapshots }) => !snapshots.isTaking && !snapshots.clonedBy);
+  if (idle !== undefined) return { donor: idle.id };
+  return { obstacle: `${best.map(({ id }) => id).join(', ')} is busy with another copy` };
+}
+
+/** Before 8.0.37, MySQL clones only a server of exactly its own version. */
+function canClone(donor: string, recipient: string): boolean {
+  const isOlderOrSame = canRunOn({ mysqlVersion: donor }, recipient);
+  const isExactOnly = canRunOn({ mysqlVersion: donor }, '8.0.36');
+  return isOlderOrSame && (!isExactOnly || canRunOn({ mysqlVersion: recipient }, donor));
 }

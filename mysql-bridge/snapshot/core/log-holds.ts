@@ -11,8 +11,6 @@ const readerAwayMsMax = 3 * 24 * 3_600_000;
 const readersMax = 100;
 const backupSilenceMsMax = 15 * 60_000;
 const trailLooks = 60;
-/** With less, the log is kept for nobody else. */
-const freeBytesMin = 1024 ** 3;
 
 export interface HoldClaim extends LogHold {
   /** No byte limit applies. One that is seeded or catches up would begin again, for ever. */
@@ -24,7 +22,7 @@ interface MemberTrack {
   readonly fetchingIndex: number | null;
   readonly sign: string;
   readonly stillLooks: number;
-  readonly isWitness: boolean;
+  readonly hasData: boolean;
   /** At its last answer it moved, and was more than a look behind. */
   readonly isCatchingUp: boolean;
 }
@@ -70,7 +68,7 @@ export class MemberHolds {
       fetchingIndex: null,
       sign: '',
       stillLooks: 0,
-      isWitness: false,
+      hasData: true,
       isCatchingUp: false,
     };
     if (told === null) return { ...last, stillLooks: last.stillLooks + 1 };
@@ -79,23 +77,24 @@ export class MemberHolds {
     const { fetching } = told.snapshots;
     const sign = `${index} ${fetching?.bytes}`;
     const stillLooks = sign === last.sign ? last.stillLooks + 1 : 0;
-    const isWitness = told.mysqlVersion === '';
     const isBehind = baseIndex <= index && index < (this.#commitIndex ?? log.commitIndex);
     const isCatchingUp = isBehind && stillLooks < progressLooks;
     // It tells of no transfer while it installs what it has fetched.
     const isLacking = last.fetchingIndex !== null && index < last.fetchingIndex;
-    const fetchingIndex = fetching?.index ?? (isLacking ? last.fetchingIndex : null);
-    return { index, fetchingIndex, sign, stillLooks, isWitness, isCatchingUp };
+    // The recipient of a clone has the log after it, and needs nothing of that from here.
+    const fetched = fetching === null || 'stage' in fetching ? null : fetching.index;
+    const fetchingIndex = fetched ?? (isLacking ? last.fetchingIndex : null);
+    return { index, fetchingIndex, sign, stillLooks, hasData: told.hasData, isCatchingUp };
   }
 }
 
 /**
- * What was committed with witnesses alone, or with a node that has lost its folder, is in no other
+ * What was committed with witnesses alone, or with a node that has lost its data, is in no other
  * server. So it stays in this log, whatever its size, until the next best server has it: else all
- * would hang on one snapshot.
+ * would depend on one disk.
  */
 function secondCopy(tracks: ReadonlyMap<string, MemberTrack>): readonly HoldClaim[] {
-  const servers = [...tracks].filter(([, { isWitness }]) => !isWitness);
+  const servers = [...tracks].filter(([, { hasData }]) => hasData);
   const [best] = servers.toSorted(([, left], [, right]) => right.index - left.index);
   // One that gets on holds the log already.
   if (best === undefined || tracks.size < 2 || best[1].stillLooks === 0) return [];
@@ -112,15 +111,18 @@ export function joinReaders(all: readonly ReaderPlace[], nowMs: number): readonl
   return [...newest.values()].slice(0, readersMax);
 }
 
-export function claimsOf(
-  { name: by, index, snapshotIndex, seenAt }: ReaderPlace,
-  nowMs: number,
-): HoldClaim[] {
-  const isCopying = snapshotIndex !== undefined && nowMs - Date.parse(seenAt) < backupSilenceMsMax;
+export function claimsOf(place: ReaderPlace, nowMs: number): HoldClaim[] {
+  const { name: by, index } = place;
+  const copied = copiedBy(place, nowMs);
   return [
     { by, index, isUnlimited: false },
-    ...(isCopying ? [{ by, index: snapshotIndex, isUnlimited: true }] : []),
+    ...(copied === null ? [] : [{ by, index: copied, isUnlimited: true }]),
   ];
+}
+
+/** The index of the snapshot that a backup is copying; null if there is none. */
+export function copiedBy({ snapshotIndex, seenAt }: ReaderPlace, nowMs: number): number | null {
+  return nowMs - Date.parse(seenAt) < backupSilenceMsMax ? (snapshotIndex ?? null) : null;
 }
 
 /**
@@ -144,9 +146,9 @@ export class ReplicaTrails {
 /** Whether the log is kept for somebody who needs `bytes` of it. */
 export function isHeeded(
   { isUnlimited }: HoldClaim,
-  sizes: { readonly bytes: number; readonly bytesMax: number; readonly freeBytes: number },
+  sizes: { readonly bytes: number; readonly bytesMax: number; readonly budgetBytes: number },
 ): boolean {
-  return sizes.freeBytes >= freeBytesMin && (isUnlimited || sizes.bytes <= sizes.bytesMax);
+  return sizes.bytes <= sizes.budgetBytes && (isUnlimited || sizes.bytes <= sizes.bytesMax);
 }
 
 /** Why the log of a node must go back as far as it does: it may be compacted up to that index. */

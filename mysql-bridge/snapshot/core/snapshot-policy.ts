@@ -1,11 +1,22 @@
-import type { LogHold, SnapshotPeer } from './snapshot-status.ts';
+import type { LogHold, SnapshotLabel, SnapshotPeer } from './snapshot-status.ts';
 
 // When this node copies its server, and which copies it keeps: rules over plain facts.
 
-const mebibyte = 1024 * 1024;
 const restMsMax = 30 * 60_000;
-/** What is left free besides, for the log and for MySQL itself. */
-const spareBytes = 256 * mebibyte;
+/** With fewer servers, the loss of one would leave no peer to clone. */
+const serversMin = 3;
+
+/** Whether a node always keeps a snapshot from which its log goes on. */
+export function keepsStandingSnapshots(facts: {
+  /** Format 3 is on. */
+  readonly mayGoWithout: boolean;
+  /** `snapshots.everyHours` or `snapshots.kept` is set. */
+  readonly isAskedFor: boolean;
+  /** The members that run MySQL, this node included. */
+  readonly serverCount: number;
+}): boolean {
+  return !facts.mayGoWithout || facts.isAskedFor || facts.serverCount < serversMin;
+}
 
 /** What keeps a server from being copied now, in words; null when nothing does. */
 export function copyFault(facts: {
@@ -22,19 +33,6 @@ export function copyFault(facts: {
     return 'its MySQL is the primary, and only replicas are copied';
   if (role !== 'primary' && role !== 'replica') return `its MySQL does not serve now (${role})`;
   return isRebuilding ? 'its MySQL is being rebuilt' : null;
-}
-
-/**
- * The new copy takes about as much as the tables. As much again stays free: a server that has to be
- * rebuilt needs it.
- */
-export function roomFault(room: {
-  readonly freeBytes: number;
-  readonly tableBytes: number;
-}): string | null {
-  const needed = 2 * room.tableBytes + spareBytes;
-  if (room.freeBytes >= needed) return null;
-  return `${inMebibytes(room.freeBytes)} MiB are free, and it needs ${inMebibytes(needed)} MiB`;
 }
 
 /**
@@ -106,14 +104,17 @@ export function keptSnapshots(facts: {
   );
 }
 
-/**
- * How long a copy may take: three times as long as its rate says, for a disk that others use too,
- * and a minute for what it waits for.
- */
-export function copyDeadlineMs(tableBytes: number, bytesPerSecond: number): number {
-  return 60_000 + Math.ceil((3000 * tableBytes) / bytesPerSecond);
-}
-
-function inMebibytes(bytes: number): number {
-  return Math.round(bytes / mebibyte);
+/** Without standing snapshots, only the newest one stays, until a backup has it or it is old. */
+export function keptTemporarily(facts: {
+  readonly sound: readonly SnapshotLabel[];
+  readonly backedUp: readonly number[];
+  readonly nowMs: number;
+  readonly ageMsMax: number;
+}): readonly number[] {
+  const { sound, backedUp, nowMs, ageMsMax } = facts;
+  return sound
+    .slice(-1)
+    .filter(({ takenAt }) => nowMs - Date.parse(takenAt) < ageMsMax)
+    .map(({ index }) => index)
+    .filter((index) => !backedUp.includes(index));
 }

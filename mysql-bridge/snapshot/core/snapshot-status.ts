@@ -46,6 +46,19 @@ export interface TransferProgress {
   readonly bytesPerSecond: number;
 }
 
+/** A running server is being copied. `donor` names its node, which may be this one. */
+export interface CopyProgress extends TransferProgress {
+  readonly donor: string;
+  readonly stage: 'copying' | 'verifying';
+}
+
+/** The former data directory of MySQL, which a rebuild has kept for the operator. */
+export interface SetAsideData {
+  readonly path: string;
+  readonly bytes: number;
+  readonly since: string;
+}
+
 /** The copies of MySQL that a node has, and what they mean for its log. */
 export interface SnapshotStatus {
   readonly isTaking: boolean;
@@ -53,7 +66,8 @@ export interface SnapshotStatus {
   readonly held: readonly (SnapshotLabel & { readonly bytes: number })[];
   /** Why the last attempt to take or fetch one failed; null when it did not, or there was none. */
   readonly fault: string | null;
-  readonly fetching: TransferProgress | null;
+  /** A snapshot that is being downloaded, or a clone for a rebuild. */
+  readonly fetching: TransferProgress | CopyProgress | null;
   /** What it has fetched and found damaged, until the donor offers that no more. */
   readonly damaged?: DamagedCopy | null;
   /** It lacks a sound snapshot of this index or a later one; null: it lacks none. */
@@ -64,6 +78,15 @@ export interface SnapshotStatus {
   readonly readers: readonly ReaderPlace[];
   /** Why its log does not begin later; null before it has looked. */
   readonly logHold: LogHold | null;
+  // What follows is absent up to version 0.2.0, and on a witness.
+  readonly taking?: CopyProgress | null;
+  /** Whether the node always keeps a snapshot, and takes new ones by itself. */
+  readonly isStanding?: boolean;
+  /** The free space for snapshots; null before it is measured. */
+  readonly freeBytes?: number | null;
+  /** The node that is cloning this node's MySQL. */
+  readonly clonedBy?: string | null;
+  readonly setAside?: SetAsideData | null;
 }
 
 /** Another member, as far as snapshots and compaction depend on it. */
@@ -75,6 +98,9 @@ export interface SnapshotPeer {
     readonly isPrimary: boolean;
     /** Its server is a replica that follows, and so can be copied. */
     readonly isReplica: boolean;
+    /** It has a server, whose data is not given up. */
+    readonly hasData: boolean;
+    readonly hasSnapshotSpace: boolean;
     readonly mysqlVersion: string;
     readonly firstIndex: number;
     readonly commitIndex: number;

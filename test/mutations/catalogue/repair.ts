@@ -39,7 +39,9 @@ export const repairMutations: readonly Mutation[] = [
     id: 'discarded-before-the-copy',
     rule: 'G11',
     breaks: 'A server is condemned before its replacement has arrived.',
-    edits: [{ file: machine, find: "if (copy.kind === 'wait')", replace: 'if (false)' }],
+    edits: [
+      { file: machine, find: "copy.kind === 'wait' && !deletesFirst(facts)", replace: 'false' },
+    ],
     ...withFaults('statement-diverges'),
   },
   {

@@ -14,12 +14,16 @@ function compacting(
     heldLogBytes: 1,
     snapshotPieceMs: 5,
     hasWitness: 0,
+    isCloning: 0,
   };
   return {
     scenario: 'cluster',
     emphasis: { nodeCount: 3, knobs: { ...usual, ...knobs }, faults: { kinds, everyMs } },
   };
 }
+
+/** Format 3 is on, and no node keeps a standing snapshot. */
+const cloning = { isUpgraded: 1, isCloning: 1, hasSmallDisks: 0 };
 
 /** Snapshots of MySQL, and what the log may lose for them. */
 export const snapshotMutations: readonly Mutation[] = [
@@ -29,6 +33,45 @@ export const snapshotMutations: readonly Mutation[] = [
     breaks: 'A node compacts what its server has applied, and could build no other.',
     edits: [{ file: `${folder}/log-compactor.ts`, find: 'oldest ?? 0', replace: 'reachedIndex' }],
     ...compacting(['transfer']),
+  },
+  {
+    id: 'compacted-before-the-sync',
+    rule: 'G10',
+    breaks: 'A node compacts what its server has applied, but does not have on disk yet.',
+    edits: [
+      {
+        file: `${folder}/log-compactor.ts`,
+        find: 'if (!(await bridge.makeDurable(index))) return;',
+        replace: '',
+      },
+    ],
+    ...compacting(['power-cut-after-compaction'], cloning),
+  },
+  {
+    id: 'compacted-without-a-log-start',
+    rule: 'G10',
+    breaks: 'A node compacts its log without a record of what came before it.',
+    edits: [
+      {
+        file: `${folder}/log-compactor.ts`,
+        find: 'if (!(await this.#hasStartFrom(index))) return;',
+        replace: '',
+      },
+    ],
+    ...compacting(['power-cut-after-compaction'], cloning),
+  },
+  {
+    id: 'deleted-beside-one-server',
+    rule: 'G11',
+    breaks: 'On a small disk, data makes way for a clone while only one other server runs.',
+    edits: [
+      {
+        file: 'mysql-bridge/repair/core/rebuild-turn.ts',
+        find: 'running.length >= (isOutdated ? 1 : copiesMin)',
+        replace: 'running.length >= 1',
+      },
+    ],
+    ...compacting(['errant-write', 'long-absence'], { ...cloning, hasSmallDisks: 1 }),
   },
   {
     id: 'absent-member-holds-nothing',
@@ -57,7 +100,7 @@ export const snapshotMutations: readonly Mutation[] = [
     edits: [
       {
         file: `${folder}/snapshot-taker.ts`,
-        find: 'await until(() => raft.describeSnapshot(index) !== null);\n  const meta = raft.describeSnapshot(index);',
+        find: 'await whileApplying(parts, isApplied, signal);\n  const meta = raft.describeSnapshot(index);',
         replace: 'const meta = raft.describeSnapshot(raft.status.appliedIndex);',
       },
     ],

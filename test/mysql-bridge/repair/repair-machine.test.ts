@@ -54,6 +54,8 @@ function run(cause: RepairCause, changes: Partial<RepairFacts> = {}) {
       isLogWhole: true,
       copy: { kind: 'ready' },
       roomFault: null,
+      canDeleteData: false,
+      isOutdated: false,
       ...changes,
     };
     return machine.step({ kind: 'look', facts });

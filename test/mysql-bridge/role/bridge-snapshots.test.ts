@@ -36,6 +36,9 @@ async function rebuilt(executed: string, committed = '') {
     wantSeed: () => undefined,
     hasSeed: () => false,
     isVerified: () => true,
+    cloneSpaceFault: () => null,
+    canDeleteData: () => Promise.resolve(false),
+    deleteData: () => Promise.resolve(),
     discard: () => Promise.resolve(),
   };
   const built: (number | null)[] = [];

@@ -25,7 +25,9 @@ function take(folder: SnapshotFolder, index: number): Promise<void> {
 async function reopened(directory: string): Promise<SnapshotFolder> {
   const folder = await SnapshotFolder.open({
     directory,
-    serverDirectory: '',
+    serverDirectory: join(directory, 'mysql'),
+    logDirectory: directory,
+    logStartsPath: join(directory, 'log-start.json'),
     mebibytesPerSecond: 100,
     clock,
     logger: silentLogger,

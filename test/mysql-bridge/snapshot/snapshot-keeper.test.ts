@@ -53,11 +53,13 @@ async function keeperOf(directory: string, how: { copies: 'at once' | 'never' })
     shelf: await SnapshotFolder.open({
       directory: join(directory, 'snapshots'),
       serverDirectory: directory,
+      logDirectory: directory,
+      logStartsPath: join(directory, 'log-start.json'),
       mebibytesPerSecond: 1000,
       clock,
       logger: silentLogger,
     }),
-    limits: { everyLogBytes: 0, kept: 2, lookMs },
+    limits: { everyLogBytes: 0, kept: 2, logBytesMin: 0, lookMs },
     raft: {
       status: {
         id: 'n1',
@@ -65,6 +67,7 @@ async function keeperOf(directory: string, how: { copies: 'at once' | 'never' })
         commitIndex: 700,
         persistedIndex: 700,
         peers: [{ id: 'n2' }],
+        membership: { incoming: [] },
       },
       describeSnapshot: (index: number) => ({
         last: { index: logIndex(index), term: term(1) },
@@ -100,7 +103,8 @@ async function keeperOf(directory: string, how: { copies: 'at once' | 'never' })
       },
     },
     onDamage: () => undefined,
-    mysqlVersion: '9.7.4',
+    formats: { areOn: true },
+    installation: { version: '9.7.4' },
     connect: () =>
       new SqlConnection(
         { user: 'u', password: 'p', endpoint: { kind: 'port', port: 1 } },

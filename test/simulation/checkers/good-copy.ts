@@ -2,7 +2,7 @@ import { isSuspect } from '../../../mysql-bridge/snapshot/core/snapshot-trust.ts
 import { decodeMemory } from '../../../mysql-bridge/snapshot/snapshot-memory.ts';
 import type { Machine } from '../node/machine.ts';
 import type { SimCluster } from '../node/sim-cluster.ts';
-import { contentOf } from '../node/sim-shelf.ts';
+import { contentOf } from '../node/sim-copy.ts';
 
 /**
  * G11, at the moment when a repair condemns a server: its node can build another one, and nothing
@@ -13,20 +13,18 @@ export function checkGoodCopyRemains(cluster: SimCluster, victim: Machine): void
   const check = (holds: boolean, what: string): void =>
     cluster.simulation.check(holds, 'G11', () => `${id} discards its server, ${what}`);
   const { suspicions } = decodeMemory(shelf.memory);
-  const copies = shelf.held.filter(
+  const copies = shelf.copies.filter(
     (note) => !shelf.damaged.includes(note) && !isSuspect(note, suspicions),
   );
   const { firstIndex } = disk.content;
-  check(
-    firstIndex === 1 || copies.some(({ index }) => index >= firstIndex - 1),
-    'and has nothing to build another from',
-  );
-
   const others = cluster.machines.flatMap(({ mysqld: { flaws, mark, name, program } }) =>
     name === mysqld.name || program === null || mark.text !== null
       ? []
       : [{ flaws, engine: program.disk.engine }],
   );
+  const hasCopy = firstIndex === 1 || copies.some(({ index }) => index >= firstIndex - 1);
+  check(hasCopy || (shelf.isSmall && others.length >= 2), 'and has nothing to build another from');
+
   const remaining = [...others, ...copies.slice(-1).flatMap((note) => contentOf(note) ?? [])];
   check(
     mysqld.flaws.lacksRow || remaining.some(({ flaws }) => !flaws.lacksRow),

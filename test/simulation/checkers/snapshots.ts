@@ -1,3 +1,4 @@
+import type { Gtid } from '../../../mysql-bridge/binlog/gtid.ts';
 import { GtidSet } from '../../../mysql-bridge/binlog/gtid-set.ts';
 import type { SnapshotNote } from '../../../mysql-bridge/snapshot/snapshot-note.ts';
 import type { RaftNode } from '../../../raft/node.ts';
@@ -10,19 +11,27 @@ import type { ShelfObserver } from '../node/sim-shelf.ts';
 interface SnapshotRun {
   readonly simulation: Simulation;
   readonly log: CommittedLog;
-  readonly machineOf: (id: string) => Machine | undefined;
+  readonly machines: () => readonly Machine[];
   /** The log has no limit, and no member is new or has lost its folder. */
   readonly isEverybodyHeld: boolean;
   readonly count: (what: string) => void;
 }
 
 /** What runs with snapshots must have led to. */
-export const snapshotCounts = ['snapshots taken', 'snapshots fetched', 'compactions', 'seedings'];
+export const snapshotCounts = [
+  'snapshots taken',
+  'snapshots fetched',
+  'compactions',
+  'compactions without a snapshot',
+  'seedings',
+  'clones',
+  'deletions before a clone',
+];
 
 /**
- * G10: a snapshot holds all up to its index and nothing that the log does not, and the folder of
- * each node holds a snapshot that its log continues. A member is seeded only when it had no right
- * to the log.
+ * G10: a snapshot or a clone holds all up to its index and nothing that the log does not. A log
+ * is compacted only as far as its node's server has it on disk, and the node can start on the rest.
+ * A member is seeded only when it had no right to the log.
  */
 export class SnapshotChecker implements ShelfObserver {
   readonly #run: SnapshotRun;
@@ -31,8 +40,35 @@ export class SnapshotChecker implements ShelfObserver {
     this.#run = run;
   }
 
-  taken({ index, reachesAtMost, takenBy }: SnapshotNote, { engine }: ServerClone): void {
-    const { simulation, log, count } = this.#run;
+  taken(note: SnapshotNote, clone: ServerClone): void {
+    this.#checkCopy(note, clone);
+    this.#run.count('snapshots taken');
+  }
+
+  cloned(note: SnapshotNote, clone: ServerClone): void {
+    this.#checkCopy(note, clone);
+    this.#run.count('clones');
+  }
+
+  /**
+   * G11: without its replacement at hand, data is deleted only beside two other servers. One is
+   * enough for data that is older than the log.
+   */
+  deleting(id: string): void {
+    const { simulation, machines, count } = this.#run;
+    const own = this.#machineOf(id);
+    if (own?.shelf.incoming !== null) return;
+    const others = machines().filter((one) => one.id !== id && one.mysqld.program !== null);
+    simulation.check(
+      others.length >= (own.mysqld.mark.text?.isOutdated === true ? 1 : 2),
+      'G11',
+      () => `${id} deletes its data beside ${others.length}`,
+    );
+    count('deletions before a clone');
+  }
+
+  #checkCopy({ index, reachesAtMost, takenBy }: SnapshotNote, { engine }: ServerClone): void {
+    const { simulation, log } = this.#run;
     const upTo = (last: number): GtidSet => {
       const some = log.transactions.filter(({ finalIndex }) => finalIndex <= last);
       return GtidSet.parse(some.map(({ gtid }) => gtid).join(','));
@@ -46,7 +82,6 @@ export class SnapshotChecker implements ShelfObserver {
       () =>
         `snapshot ${index} of ${takenBy} lacks '${missing}', and has '${errant}' and ${unlogged} besides`,
     );
-    count('snapshots taken');
   }
 
   fetched(isResumed: boolean): void {
@@ -80,12 +115,18 @@ export class SnapshotChecker implements ShelfObserver {
 
   /** What a server has applied and a crash could take back is still in the log of its node. */
   #checkDurable(id: string, firstIndex: number): void {
-    const { simulation, log, machineOf } = this.#run;
-    const engine = machineOf(id)?.mysqld.program?.disk.engine;
+    const { simulation, log, count } = this.#run;
+    const machine = this.#machineOf(id);
+    const engine = machine?.mysqld.program?.disk.engine;
     if (engine === undefined) return;
-    const { volatileGtids } = engine;
+    if (machine?.shelf.held.length === 0) count('compactions without a snapshot');
+    const { gtids, volatileGtids } = engine;
+    // After an administrator's reset, the engine has transactions that it no longer names.
+    const isReset = machine?.node?.bridge?.state.kind === 'fencing';
+    const isDurable = (gtid: Gtid): boolean =>
+      !volatileGtids.has(gtid) && (isReset || gtids.has(gtid));
     const lost = log.transactions.find(
-      ({ finalIndex, content }) => finalIndex < firstIndex && volatileGtids.has(content.gtid),
+      ({ finalIndex, content }) => finalIndex < firstIndex && !isDurable(content.gtid),
     );
     simulation.check(
       lost === undefined,
@@ -94,17 +135,21 @@ export class SnapshotChecker implements ShelfObserver {
     );
   }
 
+  #machineOf(id: string): Machine | undefined {
+    return this.#run.machines().find((machine) => machine.id === id);
+  }
+
   /** By what is on its disks, and by what is about to be. */
   #checkFolder(id: string): void {
-    const machine = this.#run.machineOf(id);
+    const machine = this.#machineOf(id);
     if (machine === undefined || machine.isWitness || machine.shelf.wasTampered) return;
-    const held = machine.shelf.held.map(({ index }) => index);
+    const held = [...machine.shelf.held, ...machine.shelf.starts].map(({ index }) => index);
     const { content } = machine.disk;
     for (const { firstIndex, lastIndex } of [content, machine.raft?.status ?? content]) {
       this.#run.simulation.check(
         firstIndex === 1 || held.some((index) => firstIndex - 1 <= index && index <= lastIndex),
         'G10',
-        () => `${id} has the log from ${firstIndex} to ${lastIndex}, and snapshots ${held}`,
+        () => `${id} has the log from ${firstIndex} to ${lastIndex}, and can start at ${held}`,
       );
     }
   }

@@ -1,3 +1,4 @@
+import { directoryFormats } from '../../../base/new-formats.ts';
 import { SeededRandom } from '../../../base/random.ts';
 import { defaultRaftTimings } from '../../../raft/index.ts';
 import { happens, pickFrom } from '../kernel/random-streams.ts';
@@ -16,7 +17,7 @@ import { faultKinds, sequenceKinds } from './faults.ts';
 import { folderFaultKinds } from './folder-faults.ts';
 import { memberFaultKinds } from './member-faults.ts';
 import type { NodeSettings } from './sim-world.ts';
-import { snapshotFaultKinds } from './snapshot-faults.ts';
+import { cloneFaultKinds, snapshotFaultKinds } from './snapshot-faults.ts';
 
 /** For elections, data folders, tables. Times of faults count from its end. */
 export const warmUpMs = 6_000;
@@ -101,7 +102,22 @@ export function drawClusterPlan(scenario: string, seed: number, wishes: Wishes):
     ...compacting,
     knobs: { ...compacting.knobs, isThrifty, largeEventMs, hasLimits },
   };
-  return isFromTheStart ? fromTheStart(drawn) : drawn;
+  const cloning = withClones(drawn, random);
+  return isFromTheStart ? fromTheStart(cloning) : cloning;
+}
+
+/** Most clusters have no standing snapshots. Some begin before `upgrade --finish`. */
+export function withClones(plan: RunPlan, random: SeededRandom): RunPlan {
+  const knobs = {
+    ...plan.knobs,
+    isUpgraded: happens(random, 700) ? 1 : 0,
+    isCloning: happens(random, 800) ? 1 : 0,
+    hasSmallDisks: happens(random, 400) ? 1 : 0,
+  };
+  return withSometimes({ ...plan, knobs }, random, cloneFaultKinds, {
+    oneRunIn: 2,
+    everyMs: [8_000, 20_000],
+  });
 }
 
 const noSnapshots = {
@@ -229,6 +245,8 @@ export function nodeSettingsOf(plan: RunPlan): NodeSettings {
     fragmentBytesMax: knobOf(plan, 'fragmentBytesMax') || 1_048_576,
     checkpointEntries: knobOf(plan, 'checkpointEntries'),
     snapshots: snapshotsOf(plan),
+    format: directoryFormats[knobOf(plan, 'isUpgraded') === 1 ? 'newest' : 'withJournal'],
+    hasSmallDisks: hasSmallDisks(plan),
     isVerifying: plan.scenario === 'repair',
     diesWithParent: knobOf(plan, 'isOrphaning') === 0,
     probeTimeoutMs: 2_000,
@@ -243,6 +261,12 @@ export function nodeSettingsOf(plan: RunPlan): NodeSettings {
   };
 }
 
+/** Only a cluster that clones can do with small disks. */
+function hasSmallDisks(plan: RunPlan): boolean {
+  const needed = ['hasSmallDisks', 'isUpgraded', 'isCloning'];
+  return needed.every((knob) => knobOf(plan, knob) === 1) && knobOf(plan, 'hasWitness') === 0;
+}
+
 function snapshotsOf(plan: RunPlan): NodeSettings['snapshots'] {
   const everyLogBytes = knobOf(plan, 'snapshotEveryBytes');
   if (everyLogBytes === 0) return null;
@@ -250,6 +274,8 @@ function snapshotsOf(plan: RunPlan): NodeSettings['snapshots'] {
     everyLogBytes,
     kept: knobOf(plan, 'snapshotsKept') || 2,
     heldLogBytes: knobOf(plan, 'heldLogBytes') || Infinity,
+    isStandingAskedFor: knobOf(plan, 'isCloning') === 0,
+    logBytesMin: 0,
     pieceMs: knobOf(plan, 'snapshotPieceMs') || 5,
     lookMs: 1_000,
   };

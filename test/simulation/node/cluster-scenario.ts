@@ -32,7 +32,7 @@ import { attendRepairs } from './repair-operator.ts';
 import { drawRepairPlan } from './repair-plan.ts';
 import { SimCluster } from './sim-cluster.ts';
 import type { SimNode } from './sim-node.ts';
-import { snapshotFaultKinds } from './snapshot-faults.ts';
+import { cloneFaultKinds, snapshotFaultKinds } from './snapshot-faults.ts';
 
 /**
  * A healed cluster must serve within so long (HAZARDS C10): back-offs of 10 s, an election, a
@@ -103,6 +103,7 @@ function missingIn(totals: Readonly<Record<string, number>>, runs: number): stri
           ...folderCounts,
           ...churnCounts,
           ...snapshotFaultKinds,
+          ...cloneFaultKinds,
           ...snapshotCounts,
         ];
   const missing = [...faultKinds, ...ofChurn]
@@ -357,7 +358,7 @@ class ClusterRun {
     const snapshots = new SnapshotChecker({
       simulation: this.#simulation,
       log: this.#log,
-      machineOf: (id) => this.#cluster.machines.find((machine) => machine.id === id),
+      machines: () => this.#cluster.machines,
       isEverybodyHeld:
         knobOf(plan, 'heldLogBytes') === 0 &&
         plan.faults.every(({ kind }) => !renewals.includes(kind)),
@@ -368,6 +369,10 @@ class ClusterRun {
       nodeCount: plan.nodeCount,
       hasWitness: knobOf(plan, 'hasWitness') === 1,
       isCopyUnguarded: knobOf(plan, 'isCopyUnguarded') === 1,
+      mayGoWithoutSnapshots:
+        knobOf(plan, 'snapshotEveryBytes') > 0 &&
+        (knobOf(plan, 'isUpgraded') === 1 ||
+          plan.faults.some(({ kind }) => kind === 'upgrade-finished')),
       disk: diskOf(plan),
       settings: nodeSettingsOf(plan),
       binlogBytesMax: knobOf(plan, 'binlogBytesMax') || 1_073_741_824,

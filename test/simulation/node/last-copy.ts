@@ -16,6 +16,8 @@ interface Risk {
 export interface LastCopyOptions {
   /** For kept plans and mutations that must go further than this rule allows. */
   readonly isCopyUnguarded: boolean;
+  /** At some time of the run, a node's log may be compacted past every snapshot. */
+  readonly mayGoWithoutSnapshots: boolean;
   readonly count: (what: string) => void;
 }
 
@@ -61,7 +63,9 @@ export class LastCopy {
 
   #remains(loss: Loss, victims: readonly Machine[]): boolean {
     const { machines } = this.#cluster;
-    if (machines.every(({ shelf }) => shelf.held.length === 0)) return true;
+    const { mayGoWithoutSnapshots } = this.#options;
+    if (!mayGoWithoutSnapshots && machines.every(({ shelf }) => shelf.held.length === 0))
+      return true;
     const loses = (machine: Machine, what: Loss): boolean =>
       (what === loss && victims.includes(machine)) || this.#isLosing(machine, what);
     const wrong = machines.filter((machine) => loses(machine, 'lineage'));
@@ -72,6 +76,9 @@ export class LastCopy {
       const { disk, node, shelf } = machine;
       const { firstIndex, lastIndex } = disk.content;
       if (machine.isWitness || lastIndex < logStart - 1) return false;
+      // Only a server's own data is sure to stay, and only as long as it continues its log.
+      if (mayGoWithoutSnapshots)
+        return this.#hasOwnData(machine, wrong) && !loses(machine, 'server');
       const isSound = (note: SnapshotNote): boolean =>
         !loses(machine, 'snapshots') &&
         !shelf.damaged.includes(note) &&
@@ -88,6 +95,19 @@ export class LastCopy {
       // Without a quorum it would not start again.
       return isServing && !loses(machine, 'server') && this.#cluster.primary !== null;
     });
+  }
+
+  #hasOwnData(machine: Machine, wrong: readonly Machine[]): boolean {
+    const { disk, mysqld, node, shelf } = machine;
+    if (mysqld.program === null || mysqld.mark.text !== null || wrong.includes(machine))
+      return false;
+    const role = node?.bridge?.state.kind;
+    const appliedIndex = node?.bridge?.status.appliedIndex ?? 0;
+    const startIndex = Math.max(
+      disk.content.firstIndex - 1,
+      ...shelf.starts.map(({ index }) => index),
+    );
+    return (role === 'primary' || role === 'replica') && appliedIndex >= startIndex;
   }
 
   #isLosing(machine: Machine, loss: Loss): boolean {

@@ -1,6 +1,6 @@
 import type { Machine } from './machine.ts';
 import type { SimCluster } from './sim-cluster.ts';
-import { contentOf } from './sim-shelf.ts';
+import { contentOf } from './sim-copy.ts';
 
 const visitUs = 10_000_000;
 
@@ -23,7 +23,7 @@ export function attendRepairs(cluster: SimCluster): void {
 
 function hasIntactTable({ mysqld, node, shelf }: Machine, table: string): boolean {
   const wish = node?.bridge?.repairs.current.wish;
-  const seeds = shelf.held.filter(({ takenBy }) => takenBy === wish?.primary);
+  const seeds = shelf.copies.filter(({ takenBy }) => takenBy === wish?.primary);
   const own = mysqld.flaws.isDamaged ? undefined : mysqld.program?.disk.engine;
   const engines = [own, ...seeds.map((note) => contentOf(note)?.engine)];
   return engines.some((engine) => engine?.tables.some(({ name }) => name === table));

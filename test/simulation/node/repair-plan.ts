@@ -1,6 +1,7 @@
 import { SeededRandom } from '../../../base/random.ts';
 import { happens, pickFrom } from '../kernel/random-streams.ts';
 import { drawFaults, type RunPlan, type Wishes } from '../kernel/scenario.ts';
+import { withClones } from './cluster-plan.ts';
 
 /**
  * The flaws that one run combines. A lost row meets no stuck or damaged server, because those
@@ -51,5 +52,5 @@ export function drawRepairPlan(seed: number, wishes: Wishes): RunPlan {
       }),
     )
     .toSorted((left, right) => left.atMs - right.atMs);
-  return { scenario: 'repair', seed, nodeCount, faultyMs, knobs, faults };
+  return withClones({ scenario: 'repair', seed, nodeCount, faultyMs, knobs, faults }, random);
 }

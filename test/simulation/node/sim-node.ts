@@ -39,7 +39,7 @@ const newsEvents: ReadonlySet<string> = new Set([
 ]);
 
 function isNews(event: string): boolean {
-  return newsEvents.has(event) || event.includes('snapshot');
+  return newsEvents.has(event) || /snapshot|clone|deleted|format/.test(event);
 }
 
 export interface SimNodeOptions extends Omit<SimWorldOptions, 'onRaft' | 'onAdminPort'> {

@@ -14,7 +14,7 @@ import type { SnapshotCopy } from '../../../mysql-bridge/snapshot/snapshot-files
 import type { SimProcess } from '../kernel/sim-process.ts';
 import { type AdminConnections, adminSessions } from './admin-port.ts';
 import type { MysqldHost } from './mysqld-host.ts';
-import { cloneIn } from './sim-shelf.ts';
+import { cloneIn } from './sim-copy.ts';
 import { portNumbers } from './sim-workers.ts';
 
 const readyPollMs = 100;

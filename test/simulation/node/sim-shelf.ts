@@ -1,29 +1,36 @@
-import { PageDamagedError } from '../../../mysql-bridge/snapshot/file-sum.ts';
-import type { SnapshotOrigin } from '../../../mysql-bridge/snapshot/install-snapshot.ts';
+import { type LogStart, withLogStart } from '../../../mysql-bridge/snapshot/log-start.ts';
 import type { SnapshotCopy } from '../../../mysql-bridge/snapshot/snapshot-files.ts';
 import type { SnapshotNote } from '../../../mysql-bridge/snapshot/snapshot-note.ts';
 import type { CopyOrder, SnapshotShelf } from '../../../mysql-bridge/snapshot/snapshot-shelf.ts';
 import { SnapshotDamagedError, SnapshotGoneError } from '../../../raft/errors.ts';
 import type { SimProcess } from '../kernel/sim-process.ts';
 import type { MysqldHost, ServerClone } from './mysqld-host.ts';
-
-/** Copies and transfers take so many steps, and may end behind each. */
-const pieces = 8;
-
-/** What is in the files of each snapshot. Nodes pass notes on as the same objects. */
-const contents = new WeakMap<SnapshotNote, ServerClone>();
+import { cloneIn, copyServer, pieces, writeDurably } from './sim-copy.ts';
+import { SimServerFiles } from './sim-server-files.ts';
 
 /** The snapshots on a machine: what stays when its processes come and go. */
 export class ShelfDisk {
   held: readonly SnapshotNote[] = [];
   begun: { readonly note: SnapshotNote; readonly bytes: number } | null = null;
   memory: string | null = null;
+  starts: readonly LogStart[] = [];
+  /** A clone that waits for the rebuild. */
+  incoming: SnapshotNote | null = null;
+  /** The disk has no space for a second copy of the data. */
+  isSmall = false;
+  /** The format of the data directory; null: the one with which the run begins. */
+  format: number | null = null;
   /** Their files on this disk are not what was written. */
   damaged: readonly SnapshotNote[] = [];
   /** Somebody removed or damaged snapshots here. */
   wasTampered = false;
   /** The disk reports no free space. Writes still succeed. */
   isFull = false;
+
+  /** The snapshots, and the clone. */
+  get copies(): readonly SnapshotNote[] {
+    return this.incoming === null ? this.held : [...this.held, this.incoming];
+  }
 
   copy(): ShelfDisk {
     return Object.assign(new ShelfDisk(), this);
@@ -34,7 +41,10 @@ export class ShelfDisk {
 export interface ShelfObserver {
   taken(note: SnapshotNote, clone: ServerClone): void;
   fetched(isResumed: boolean): void;
+  cloned(note: SnapshotNote, clone: ServerClone): void;
   removed(node: string): void;
+  /** The node is about to delete its data, before a rebuild. */
+  deleting(node: string): void;
 }
 
 export interface SimShelfOptions {
@@ -47,12 +57,14 @@ export interface SimShelfOptions {
 
 /** In place of `SnapshotFolder`: a snapshot is one file with a byte for each piece. */
 export class SimShelf implements SnapshotShelf {
+  readonly server: SimServerFiles;
   readonly #options: SimShelfOptions;
   readonly #disk: ShelfDisk;
 
   constructor(options: SimShelfOptions) {
     this.#options = options;
     this.#disk = options.disk;
+    this.server = new SimServerFiles(options);
   }
 
   get held(): readonly SnapshotNote[] {
@@ -63,6 +75,10 @@ export class SimShelf implements SnapshotShelf {
     return this.#disk.begun?.note ?? null;
   }
 
+  get starts(): readonly LogStart[] {
+    return this.#disk.starts;
+  }
+
   get memory(): string | null {
     return this.#disk.memory;
   }
@@ -71,23 +87,10 @@ export class SimShelf implements SnapshotShelf {
     return Promise.resolve();
   }
 
-  async copyServer({ head, signal, vouch }: CopyOrder): Promise<void> {
-    const { process, mysqld, pieceMs, observer } = this.#options;
-    const life = mysqld.process;
-    await process.clock.delay(pieces * pieceMs, { signal });
-    if (!mysqld.isReady || mysqld.process !== life) throw new Error('Lost connection');
-    const clone = mysqld.clone();
-    if (clone.flaws.isDamaged) throw new PageDamagedError({ file: 'ibdata1', page: 7 });
-    const reachesAtMost = await vouch();
-    const note = {
-      ...head,
-      reachesAtMost,
-      rootPassword: '',
-      files: [{ path: 'ibdata1', bytes: pieces, crc32: 0 }],
-    };
-    contents.set(note, clone);
+  async copyServer(order: CopyOrder): Promise<void> {
+    const { note, clone } = await copyServer(order, this.#options);
     await this.#write(() => this.#add(note));
-    observer.taken(note, clone);
+    this.#options.observer.taken(note, clone);
   }
 
   async fetch(
@@ -145,16 +148,16 @@ export class SimShelf implements SnapshotShelf {
     };
   }
 
-  origin(): Promise<SnapshotOrigin | null> {
-    return Promise.resolve(this.#options.mysqld.origin);
+  freeBytes(): Promise<{ readonly snapshots: number; readonly log: number }> {
+    const bytes = this.#disk.isFull ? 0 : Number.MAX_SAFE_INTEGER;
+    return Promise.resolve({ snapshots: this.#disk.isSmall ? 0 : bytes, log: bytes });
   }
 
-  tableBytes(): Promise<number> {
-    return Promise.resolve(0);
-  }
-
-  freeBytes(): Promise<number> {
-    return Promise.resolve(this.#disk.isFull ? 0 : Number.MAX_SAFE_INTEGER);
+  addStart(start: LogStart, reachedIndex: number): Promise<void> {
+    return this.#write(() => {
+      this.#disk.starts = withLogStart(this.starts, start, reachedIndex);
+      this.#options.observer.removed(this.#options.process.host.name);
+    });
   }
 
   remember(text: string): Promise<void> {
@@ -169,23 +172,7 @@ export class SimShelf implements SnapshotShelf {
     this.#disk.damaged = this.#disk.damaged.filter((other) => other !== note);
   }
 
-  async #write(change: () => void): Promise<void> {
-    const { process } = this.#options;
-    await process.clock.delay(5);
-    if (process.act()) change();
-    else await new Promise(() => undefined);
+  #write(change: () => void): Promise<void> {
+    return writeDurably(this.#options.process, change);
   }
-}
-
-/** For checkers, which read no files. */
-export function contentOf(note: SnapshotNote): ServerClone | undefined {
-  return contents.get(note);
-}
-
-/** Reads a snapshot whole, as for a new data folder. */
-export async function cloneIn(copy: SnapshotCopy): Promise<ServerClone> {
-  const clone = contents.get(copy.note);
-  const isWhole = (await Array.fromAsync(copy.read(0, 0))).length === pieces;
-  if (clone === undefined || !isWhole) throw new SnapshotDamagedError(copy.note.index, 'ibdata1');
-  return clone;
 }

@@ -24,6 +24,7 @@ import { binlogFilesOf } from './binlog-access.ts';
 import type { CheckpointFile } from './checkpoint-file.ts';
 import type { Greetings } from './greetings.ts';
 import type { MysqldHost } from './mysqld-host.ts';
+import { writeDurably } from './sim-copy.ts';
 import { type DumpConnections, type DumpObserver, SimDump } from './sim-dump.ts';
 import { SimServer } from './sim-server.ts';
 import type { SimShelfOptions } from './sim-shelf.ts';
@@ -56,6 +57,10 @@ export interface NodeSettings {
   readonly checkpointEntries: number;
   /** Null: nodes have none. */
   readonly snapshots: (Partial<SnapshotLimits> & Pick<SimShelfOptions, 'pieceMs'>) | null;
+  /** The format of the data directories when the run begins. */
+  readonly format: number;
+  /** No disk has space for a second copy of the data. */
+  readonly hasSmallDisks: boolean;
   /** Nodes verify statements. */
   readonly isVerifying: boolean;
   readonly diesWithParent: boolean;
@@ -104,6 +109,8 @@ export function simWorld(options: SimWorldOptions): World {
   const { simulation, clock, host } = process;
   const { checkpointEntries, diesWithParent, fragmentBytesMax, snapshots } = settings;
   const server = mysqld.name;
+  const shelf = options.shelf.disk;
+  shelf.isSmall = settings.hasSmallDisks;
   const adminWire = { process, connections: wires.status };
   const link = new SimClusterLink(adminWire);
   return {
@@ -113,6 +120,13 @@ export function simWorld(options: SimWorldOptions): World {
     readAccount: ({ user }) => ({ user, password: 'secret' }),
     secretCheck: () => Promise.resolve(''),
     exists: () => mysqld.program !== null,
+    directoryFormat: {
+      read: () => shelf.format ?? settings.format,
+      raise: (_, format) =>
+        writeDurably(process, () => {
+          shelf.format = format;
+        }),
+    },
     openLogStore: async (_, config) => openLogStore(options, config),
     ...raftOf(options),
     createServer: () =>

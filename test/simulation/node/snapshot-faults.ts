@@ -24,11 +24,33 @@ const faultsByKind: FaultTable<SnapshotFaultContext> = {
   },
 };
 
+const cloneFaultsByKind: FaultTable<SnapshotFaultContext> = {
+  'upgrade-finished': ({ machine: { node } }) => {
+    node?.process.enter(() => void node.adminPort?.switchFormats());
+  },
+  'snapshot-ordered': ({ machine: { node } }) => {
+    node?.process.enter(() => void node.adminPort?.takeSnapshot());
+  },
+  /** Everywhere, right after a compaction, when the servers have least on their disks. */
+  'power-cut-after-compaction': ({ cluster, machine: { raft }, forUs }) => {
+    if (raft === null) return;
+    const { firstIndex } = raft.status;
+    const stop = raft.onChange((status) => {
+      if (status.firstIndex === firstIndex) return;
+      stop();
+      cluster.simulation.after(forUs / 200, () => {
+        if (!cluster.isHealed) for (const machine of cluster.machines) machine.cutPower();
+      });
+    });
+  },
+};
+
 export const snapshotFaultKinds: readonly string[] = Object.keys(faultsByKind);
+export const cloneFaultKinds: readonly string[] = Object.keys(cloneFaultsByKind);
 
 /** Carries out what makes a node need a snapshot; false for any other fault. */
 export function strikeSnapshots(kind: string, context: SnapshotFaultContext): boolean {
-  return strikeOf(faultsByKind, kind, context);
+  return strikeOf({ ...faultsByKind, ...cloneFaultsByKind }, kind, context);
 }
 
 /** Long enough for commits, and a snapshot that has them. */

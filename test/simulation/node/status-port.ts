@@ -1,3 +1,4 @@
+import type { Readable } from 'node:stream';
 import type { AdminServerOptions } from '../../../admin/admin-server.ts';
 import { answerOf } from '../../../admin/compare-peer.ts';
 import { assertNever } from '../../../base/assert.ts';
@@ -20,12 +21,14 @@ import {
 } from '../../../mysql-bridge/compare/compare-protocol.ts';
 import type { SnapshotLabel } from '../../../mysql-bridge/snapshot/core/snapshot-status.ts';
 import type { SnapshotCopy } from '../../../mysql-bridge/snapshot/snapshot-files.ts';
+import type { TunnelOrder } from '../../../mysql-bridge/snapshot/snapshot-parts.ts';
 import type { NodeAdmin } from '../../../node/world.ts';
 import { SnapshotFetchError, SnapshotGoneError } from '../../../raft/errors.ts';
 import type { Connections } from '../kernel/connections.ts';
 import type { SimProcess } from '../kernel/sim-process.ts';
 import type { MysqldHost } from './mysqld-host.ts';
 import { compareReply } from './sim-comparer.ts';
+import type { TunnelAnswer } from './sim-copy.ts';
 
 // Both ends of the admin port without HTTP. Everything above them, `cluster/`, is the product's.
 
@@ -37,6 +40,7 @@ interface Receipt {
 export type StatusRequest =
   | (NodeRequest & { readonly isForwarded: boolean; readonly receipt: Receipt })
   | { readonly kind: 'compare'; readonly request: CompareRequest }
+  | { readonly kind: 'tunnel'; readonly id: string }
   | { readonly kind: 'snapshot'; readonly label: SnapshotLabel };
 
 export type StatusConnections = Connections<StatusRequest, { readonly answer: unknown }>;
@@ -85,6 +89,16 @@ export class StatusPort implements NodeAdmin {
 
   get isOpen(): boolean {
     return this.#stopListening !== null && !this.#wire.process.isDead;
+  }
+
+  /** What `binraft upgrade --finish` does on the node that it asks. The others follow. */
+  async switchFormats(): Promise<void> {
+    await this.#options.local.formats?.switchOn();
+  }
+
+  /** As `POST /snapshot` from an operator. */
+  async takeSnapshot(): Promise<void> {
+    await this.#options.operations.takeSnapshot(null);
   }
 
   /** As `POST /repair` from an operator. */
@@ -142,9 +156,25 @@ export class StatusPort implements NodeAdmin {
         return compareReply(request.request, { ...this.#wire, ...this.#options });
       case 'snapshot':
         return snapshots?.lend(request.label) ?? null;
+      case 'log-start':
+        return { start: snapshots?.logStartAt(request.index) ?? null };
+      case 'clone':
+        return (
+          snapshots?.donor().answer(request.request) ?? { kind: 'refused', reason: 'no MySQL' }
+        );
+      case 'tunnel':
+        return this.#tunnel(request.id);
       default:
         return assertNever(request);
     }
+  }
+
+  #tunnel(id: string): TunnelAnswer | null {
+    const { mysqld } = this.#wire;
+    const isOpen = Boolean(this.#options.snapshots?.donor().signalOf(id)) && mysqld.isReady;
+    return isOpen && mysqld.process !== null
+      ? { life: mysqld.process, clone: mysqld.clone() }
+      : null;
   }
 }
 
@@ -207,6 +237,13 @@ export class SimClusterLink implements ClusterLink {
         }
       },
     };
+  }
+
+  async openTunnel(donor: AdminPeer, { id }: TunnelOrder): Promise<Readable> {
+    const reply = await this.#call<Readable | null>(donor, { kind: 'tunnel', id }, pieceTimeoutMs);
+    if (reply.kind !== 'answered') throw new Error(reply.reason);
+    if (reply.answer === null) throw new Error('no such clone is under way');
+    return reply.answer;
   }
 
   #call<Answer>(

@@ -11,7 +11,7 @@ import { toldPeer } from './told-peer.ts';
 
 const away = [{ id: 'n2', told: null }];
 const log = { firstIndex: 6, commitIndex: 40 };
-const sizes = { bytes: 11, bytesMax: 10, freeBytes: 1e12 };
+const sizes = { bytes: 11, bytesMax: 10, budgetBytes: 1e12 };
 
 test('a member that is away holds the log where it was last seen, or all of it', () => {
   const holds = new MemberHolds();
@@ -41,6 +41,19 @@ test('beside an emptied node, the server that is away holds the log past the lim
   const claims = new MemberHolds().look([...away, toldPeer('n3', 0)], log);
 
   expect(claims).toContainEqual({ by: 'n2, the only other copy', index: 5, isUnlimited: true });
+});
+
+test('beside a node that waits for its clone, the server that is away holds the log past the limit', () => {
+  const claims = new MemberHolds().look([...away, toldPeer('n3', 90, {}, { hasData: false })], log);
+
+  expect(claims).toContainEqual({ by: 'n2, the only other copy', index: 5, isUnlimited: true });
+});
+
+test('the recipient of a clone holds only the log that it lacks', () => {
+  const progress = { index: 30, donor: 'n3', bytes: 1, totalBytes: 8, bytesPerSecond: 1 };
+  const recipient = toldPeer('n2', 40, { fetching: { ...progress, stage: 'copying' } });
+
+  expect(new MemberHolds().look([recipient], log)).toMatchObject([{ index: 40 }]);
 });
 
 test('a member that has just started holds what it had, though it knows of no commit', () => {
@@ -112,7 +125,7 @@ test('past the limit the log is kept only for who moves, and on a full disk for 
   expect(isHeeded(claim, { ...sizes, bytes: 10 })).toBe(true);
   expect(isHeeded(claim, sizes)).toBe(false);
   expect(isHeeded({ ...claim, isUnlimited: true }, sizes)).toBe(true);
-  expect(isHeeded({ ...claim, isUnlimited: true }, { ...sizes, freeBytes: 1e9 })).toBe(false);
+  expect(isHeeded({ ...claim, isUnlimited: true }, { ...sizes, budgetBytes: 10 })).toBe(false);
 });
 
 test('the newest word of a reader counts, for three days', () => {

@@ -2,12 +2,12 @@ import { expect, test } from 'vitest';
 import {
   copyFault,
   isSnapshotDue,
+  keepsStandingSnapshots,
   keptSnapshots,
+  keptTemporarily,
   restMs,
-  roomFault,
 } from '../../../../mysql-bridge/snapshot/core/snapshot-policy.ts';
-
-const mebibyte = 1024 * 1024;
+import { label } from './told-peer.ts';
 
 test('a replica is copied, and a primary only where there is no replica', () => {
   const quiet = { isAlone: false, isRebuilding: false };
@@ -22,12 +22,24 @@ test('a server that is being rebuilt is not worth a copy', () => {
   expect(copyFault({ role: 'replica', isAlone: false, isRebuilding: true })).toContain('rebuilt');
 });
 
-test('a copy leaves as much room as a server takes that is rebuilt', () => {
-  const tableBytes = 1000 * mebibyte;
-  expect(roomFault({ tableBytes, freeBytes: 2256 * mebibyte })).toBeNull();
-  expect(roomFault({ tableBytes, freeBytes: 2255 * mebibyte })).toBe(
-    '2255 MiB are free, and it needs 2256 MiB',
-  );
+test.each([
+  [{}, false],
+  [{ mayGoWithout: false }, true],
+  [{ isAskedFor: true }, true],
+  [{ serverCount: 2 }, true],
+])('with %j a node keeps standing snapshots: %s', (facts, isStanding) => {
+  const usual = { mayGoWithout: true, isAskedFor: false, serverCount: 3 };
+
+  expect(keepsStandingSnapshots({ ...usual, ...facts })).toBe(isStanding);
+});
+
+test('without standing snapshots, the newest stays until it is old or a backup has it', () => {
+  const takenMs = Date.parse(label(9).takenAt);
+  const facts = { sound: [label(5), label(9)], backedUp: [], nowMs: takenMs + 99, ageMsMax: 100 };
+
+  expect(keptTemporarily(facts)).toEqual([9]);
+  expect(keptTemporarily({ ...facts, nowMs: takenMs + 100 })).toEqual([]);
+  expect(keptTemporarily({ ...facts, backedUp: [9] })).toEqual([]);
 });
 
 test.each([

@@ -19,6 +19,8 @@ export function toldPeer(
     isLeader: false,
     isPrimary: false,
     isReplica: true,
+    hasData: more?.mysqlVersion !== '',
+    hasSnapshotSpace: true,
     mysqlVersion: '9.7.4',
     firstIndex: 1,
     commitIndex: index,

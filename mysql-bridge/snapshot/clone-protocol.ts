@@ -1,0 +1,51 @@
+import { z } from 'zod';
+import type { DamagedPage } from '../server/page-check.ts';
+import type { NoteHead } from './snapshot-note.ts';
+
+// What the recipient of a clone and its donor say to each other. The recipient repeats its current
+// step, so a lost message does no harm, and the donor notices a recipient that is gone.
+
+/** Either side gives up when it has not heard the other for this many polls. */
+export const silentPollsMax = 12;
+
+const name = z.string().min(1).max(200);
+const common = { id: name, recipient: name };
+
+export const cloneRequestSchema = z.discriminatedUnion('step', [
+  /** The clone must include the log up to `fromIndex`. The final reply is `offer`. */
+  z.object({ ...common, step: z.literal('begin'), fromIndex: z.int().nonnegative() }),
+  z.object({ ...common, step: z.literal('copy') }),
+  /** The data has arrived. The final reply is `confirmed`. */
+  z.object({ ...common, step: z.literal('confirm') }),
+  z.object({ ...common, step: z.literal('cancel') }),
+  /** The recipient has verified the pages of the clone. */
+  z.object({
+    ...common,
+    step: z.literal('report'),
+    damagedPage: z.object({ file: z.string(), page: z.int().nonnegative() }).nullable(),
+  }),
+]);
+
+export type CloneRequest = z.infer<typeof cloneRequestSchema>;
+
+export type CloneStep =
+  | { readonly step: 'begin'; readonly fromIndex: number }
+  | { readonly step: 'copy' | 'confirm' | 'cancel' }
+  | { readonly step: 'report'; readonly damagedPage: DamagedPage | null };
+
+export interface CloneOffer {
+  readonly head: NoteHead;
+  /** The size of the donor's data directory, without binlogs. */
+  readonly tableBytes: number;
+  readonly mebibytesPerSecond: number;
+  /** The account with which the recipient logs in to the donor's MySQL. */
+  readonly account: { readonly user: string; readonly password: string };
+  readonly rootPassword: string;
+}
+
+export type CloneReply =
+  | { readonly kind: 'wait' }
+  | { readonly kind: 'offer'; readonly offer: CloneOffer }
+  /** The donor was found healthy after the copy, and had nothing after `reachesAtMost`. */
+  | { readonly kind: 'confirmed'; readonly reachesAtMost: number }
+  | { readonly kind: 'refused'; readonly reason: string };

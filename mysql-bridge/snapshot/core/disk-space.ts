@@ -1,0 +1,60 @@
+// How a node divides its free disk space between the log, snapshots and clones.
+
+const mebibyte = 1024 * 1024;
+/** On a large disk, the log leaves this much free. */
+const reserveBytes = 1024 * mebibyte;
+/** A snapshot leaves this much free for the log and for MySQL. */
+const snapshotSpareBytes = 256 * mebibyte;
+/** The temporary server that receives a clone. */
+const recipientBytes = 128 * mebibyte;
+/** Data that a repair has set aside is deleted before the free space falls below this. */
+const setAsideFreeBytesMin = 256 * mebibyte;
+
+/**
+ * The most that the log may take. On a small disk that is half of the available space, because the
+ * log is measured only every few seconds, and a compaction frees space only gradually.
+ */
+export function logBudget(sizes: {
+  readonly logBytes: number;
+  readonly freeBytes: number;
+  /** Members that follow normally need this much of the log, also on a full disk. */
+  readonly logBytesMin: number;
+}): number {
+  const available = sizes.freeBytes + sizes.logBytes;
+  return Math.max(available - reserveBytes, available / 2, sizes.logBytesMin);
+}
+
+/**
+ * How much of the newest log a node without standing snapshots retains, for consumers and members
+ * that it does not know of. It compacts when the log has twice this size.
+ */
+export function retainedLogBytes(everyLogBytes: number, budgetBytes: number): number {
+  return Math.min(everyLogBytes, budgetBytes / 4);
+}
+
+/** A node with standing snapshots is rebuilt from one, so it keeps space for a second copy. */
+export function bytesForSnapshot(tableBytes: number, { isStanding = true } = {}): number {
+  return (isStanding ? 2 : 1) * tableBytes + snapshotSpareBytes;
+}
+
+export function bytesForClone(tableBytes: number): number {
+  return tableBytes + recipientBytes;
+}
+
+/** Null if there is enough free space, and otherwise the shortage in words. */
+export function spaceFault(freeBytes: number, neededBytes: number): string | null {
+  if (freeBytes >= neededBytes) return null;
+  const [free, needed] = [freeBytes, neededBytes].map((bytes) => Math.round(bytes / mebibyte));
+  return `${free} MiB are free, and it needs ${needed} MiB`;
+}
+
+/** Whether the data that a repair has set aside must make way. */
+export function isSetAsideInTheWay(sizes: {
+  readonly setAsideBytes: number;
+  readonly freeBytes: number;
+  /** What a pending repair needs; 0 if there is none. */
+  readonly neededBytes: number;
+}): boolean {
+  const { setAsideBytes, freeBytes, neededBytes } = sizes;
+  return freeBytes < Math.max(setAsideFreeBytesMin, setAsideBytes / 10, neededBytes);
+}

@@ -1,0 +1,268 @@
+import type { CopySource, RebuildStart, SeedWish } from '../repair/copy-source.ts';
+import { isServerReady } from '../role/core/role-servers.ts';
+import type { Condemnation } from '../role/core/role-types.ts';
+import { CloneRecipient } from './clone-recipient.ts';
+import { CopyCheck } from './copy-check.ts';
+import { bytesForClone, isSetAsideInTheWay, spaceFault } from './core/disk-space.ts';
+import { chooseCloneDonor } from './core/donor-choice.ts';
+import type { SnapshotPeer } from './core/snapshot-status.ts';
+import {
+  barrierName,
+  barriersOf,
+  type ReplayBarrier,
+  startingSnapshot,
+} from './core/snapshot-trust.ts';
+import type { SnapshotOrigin } from './install-snapshot.ts';
+import type { SnapshotCopy } from './snapshot-files.ts';
+import type { SnapshotJobs } from './snapshot-jobs.ts';
+import type { SnapshotMemory } from './snapshot-memory.ts';
+import type { SnapshotNote } from './snapshot-note.ts';
+import type { SnapshotParts } from './snapshot-parts.ts';
+
+/** Data that a repair has set aside is deleted only while so many servers are healthy. */
+const healthyServersMin = 2;
+
+/** A clone does not fit beside the old data, and would fit without it. */
+class OldDataInTheWayError extends Error {
+  override readonly name = 'OldDataInTheWayError';
+}
+
+/** Finds the data for a rebuild of this node's server: the log, a snapshot, or a peer's clone. */
+export class RebuildSource implements CopySource {
+  readonly #parts: SnapshotParts;
+  readonly #memory: SnapshotMemory;
+  readonly #jobs: SnapshotJobs;
+  readonly #check: CopyCheck;
+  readonly #failedDonors = new Set<string>();
+  #seedWish: SeedWish | null = null;
+  /** Why no clone could begin at the last poll. */
+  #obstacle: string | null = null;
+
+  constructor(parts: SnapshotParts, memory: SnapshotMemory, jobs: SnapshotJobs) {
+    this.#parts = parts;
+    this.#memory = memory;
+    this.#jobs = jobs;
+    this.#check = new CopyCheck(parts, (copy) => this.discard(copy));
+  }
+
+  /** The copy of the primary that a reseed still lacks. */
+  get missingSeed(): SeedWish | null {
+    const wish = this.#seedWish;
+    if (wish === null || this.hasSeed()) return null;
+    return { ...wish, fromIndex: Math.max(wish.fromIndex, this.#memory.oldestIndex) };
+  }
+
+  /** Whether a repair waits for a copy of another node. */
+  get isCopyWanted(): boolean {
+    const isFetching = this.#parts.bridge.status.repair.state === 'fetching';
+    const isMissing = this.#memory.isMissing && this.#incoming === null;
+    return this.missingSeed !== null || (isFetching && isMissing);
+  }
+
+  close(): Promise<void> {
+    return this.#check.close();
+  }
+
+  /** Gives up what no repair needs any more, and what is in the way. */
+  async tidy(peers: readonly SnapshotPeer[]): Promise<void> {
+    const { bridge, shelf } = this.#parts;
+    const { cause } = bridge.status.repair;
+    const donor = this.#jobs.kind === 'clone' ? this.#jobs.progress?.donor : undefined;
+    const isOfOtherNode = donor !== undefined && donor !== (this.#onlyDonor(peers) ?? donor);
+    if (this.#jobs.kind === 'clone' && (cause === null || isOfOtherNode))
+      await this.#jobs.stop('the clone is no longer needed');
+    const isWell = cause === null && isServerReady(bridge.state.kind);
+    if (isWell && shelf.server.incoming !== null) await shelf.server.deleteIncoming();
+    await shelf.server.refresh();
+    if (this.#memory.mayGoWithout && this.#jobs.kind !== 'clone') await this.#makeSpace(peers);
+  }
+
+  /** Begins to clone a peer, if one can be cloned now. */
+  beginClone(peers: readonly SnapshotPeer[]): void {
+    const { installation, shelf } = this.#parts;
+    const failed = this.#failedDonors;
+    const onlyFrom = this.#onlyDonor(peers);
+    const choice = chooseCloneDonor(peers, {
+      mysqlVersion: installation.version,
+      onlyFrom,
+      failed,
+    });
+    this.#obstacle = 'obstacle' in choice ? choice.obstacle : null;
+    if ('obstacle' in choice) return;
+    const { donor } = choice;
+    const order = {
+      donor,
+      fromIndex: this.missingSeed?.fromIndex ?? this.#memory.oldestIndex,
+      checkSpace: (tableBytes: number) => this.#checkSpace(bytesForClone(tableBytes)),
+      write: shelf.server.receive.bind(shelf.server),
+    };
+    // Every donor has failed, so they all get another turn.
+    if (failed.has(donor)) failed.clear();
+    const { outcome } = this.#jobs.begin('clone', (signal) =>
+      new CloneRecipient(this.#parts, order, signal).run(this.#jobs),
+    );
+    outcome.then(
+      () => failed.clear(),
+      (thrown: unknown) => thrown instanceof OldDataInTheWayError || failed.add(donor),
+    );
+  }
+
+  // See `CopySource` for the rest.
+
+  origin(): Promise<SnapshotOrigin | null> {
+    return this.#parts.shelf.server.origin();
+  }
+
+  async forbidReplay(barrier: ReplayBarrier): Promise<void> {
+    const { clock, logger } = this.#parts;
+    const known = barriersOf(this.#memory.known.suspicions);
+    if (known.some(({ first, last }) => first <= barrier.last && barrier.last <= last)) return;
+    logger.warn('replay-forbidden', { first: barrier.first, last: barrier.last });
+    const takenAt = new Date(clock.wallMs()).toISOString();
+    await this.#memory.suspect({ takenBy: barrierName(barrier), takenAt });
+  }
+
+  async distrustAfter(index: number): Promise<void> {
+    const { raft, shelf } = this.#parts;
+    const own = shelf.held.filter(({ takenBy }) => takenBy === raft.status.id);
+    await this.#memory.suspect(...own.filter(({ reachesAtMost }) => reachesAtMost > index));
+  }
+
+  async distrust(untilMs: number): Promise<void> {
+    const { ledger, raft, shelf } = this.#parts;
+    const takenBy = raft.status.id;
+    this.#memory.outgrow(ledger.record.settled.index);
+    const origin = await this.origin();
+    await this.#memory.suspect(
+      { takenBy, takenAt: new Date(untilMs).toISOString() },
+      ...shelf.held.filter((note) => note.takenBy === takenBy),
+      ...(origin === null ? [] : [origin]),
+    );
+  }
+
+  wantSeed(wish: SeedWish | null): void {
+    this.#seedWish = wish;
+  }
+
+  hasSeed(): boolean {
+    return this.#seed !== null;
+  }
+
+  isLogWhole(): boolean {
+    return this.#memory.isLogWhole;
+  }
+
+  isVerified(copy: SnapshotCopy): boolean {
+    return copy === this.#incoming || this.#check.isVerified(copy);
+  }
+
+  async inPlaceOf(condemned: Pick<Condemnation, 'isFresh'> | null): Promise<RebuildStart> {
+    const { shelf } = this.#parts;
+    const builtFrom = (await this.origin())?.index ?? null;
+    const { isLogWhole, sound } = this.#memory;
+    const copy = this.#seed ?? (isLogWhole ? null : this.#incoming);
+    if (copy !== null) return { kind: 'ready', copy };
+    const fault = { isLogWhole, isFresh: condemned?.isFresh === true, builtFrom };
+    const note = startingSnapshot(sound, fault);
+    if (note !== 'none-fits') return { kind: 'ready', copy: note && shelf.copyOf(note) };
+    return { kind: 'wait', reason: this.#waitReason };
+  }
+
+  cloneSpaceFault(): string | null {
+    const { error } = this.#jobs.failure ?? {};
+    const isCurrent = this.#jobs.progress === null && this.#obstacle === null && this.isCopyWanted;
+    return isCurrent && error instanceof OldDataInTheWayError ? error.message : null;
+  }
+
+  async canDeleteData(): Promise<boolean> {
+    const { server } = this.#parts.shelf;
+    return this.#memory.mayGoWithout && server.setAside === null && (await server.tableBytes()) > 0;
+  }
+
+  async deleteData(): Promise<void> {
+    await this.#parts.shelf.server.deleteData();
+    this.#jobs.failure = null;
+  }
+
+  async discard(copy: SnapshotCopy): Promise<void> {
+    const { raft, shelf } = this.#parts;
+    if (copy === shelf.server.incoming) return await shelf.server.deleteIncoming();
+    const { firstIndex, lastIndex } = raft.status;
+    const others = shelf.held.filter((other) => other !== copy.note);
+    const isContinued = ({ index }: { readonly index: number }): boolean =>
+      firstIndex - 1 <= index && index <= lastIndex;
+    if (firstIndex === 1 || [...others, ...shelf.starts].some(isContinued))
+      return await shelf.keep(others.map(({ index }) => index));
+    // Its note may be all that tells the next start what was before the log: it stays, unused.
+    this.#memory.judgeCopy(copy.note, 'damaged');
+  }
+
+  /** Null unless a server can begin from the clone that has arrived. */
+  get #incoming(): SnapshotCopy | null {
+    const { incoming } = this.#parts.shelf.server;
+    return incoming !== null && this.#memory.isUsable(incoming.note) ? incoming : null;
+  }
+
+  get #seed(): SnapshotCopy | null {
+    const wish = this.#seedWish;
+    const fits = ({ takenBy, index }: SnapshotNote): boolean =>
+      takenBy === wish?.takenBy && index >= wish.fromIndex;
+    if (this.#incoming !== null && fits(this.#incoming.note)) return this.#incoming;
+    const note = this.#memory.sound.findLast(fits);
+    return note === undefined ? null : this.#parts.shelf.copyOf(note);
+  }
+
+  /** A reseed needs the primary's data. Once the own data is lost, any healthy server will do. */
+  #onlyDonor(peers: readonly SnapshotPeer[]): string | null {
+    const takenBy = this.#seedWish?.takenBy ?? null;
+    const isPrimary = peers.some(({ id, told }) => id === takenBy && told?.isPrimary === true);
+    return isPrimary || this.#parts.bridge.state.kind !== 'rebuilding' ? takenBy : null;
+  }
+
+  get #waitReason(): string {
+    const { installation, raft } = this.#parts;
+    const { firstIndex } = raft.status;
+    const why =
+      firstIndex > 1
+        ? `the log begins at ${firstIndex}`
+        : `the log cannot be replayed up to ${this.#memory.oldestIndex}`;
+    if (!this.#memory.mayGoWithout)
+      return `${why}, and no sound snapshot for MySQL ${installation.version} has come from another node yet`;
+    const fault = this.#jobs.kind === null ? (this.#obstacle ?? this.#jobs.failure?.reason) : null;
+    return `${why}, so the data must come from another node${fault ? `: ${fault}` : ''}`;
+  }
+
+  async #checkSpace(neededBytes: number): Promise<void> {
+    const { shelf } = this.#parts;
+    // Nothing here can be used, or no clone would be needed.
+    await shelf.server.deleteIncoming();
+    await shelf.dropBegun();
+    const freeBytes = await shelf.server.freeBytes();
+    const fault = spaceFault(freeBytes, neededBytes);
+    if (fault === null) return;
+    const ownBytes = await shelf.server.tableBytes();
+    throw freeBytes + ownBytes >= neededBytes
+      ? new OldDataInTheWayError(`a clone does not fit beside the old data: ${fault}`)
+      : new Error(`the disk is too small for a clone: ${fault}`);
+  }
+
+  async #makeSpace(peers: readonly SnapshotPeer[]): Promise<void> {
+    const { bridge, logger, shelf } = this.#parts;
+    const { setAside } = shelf.server;
+    if (setAside === null) return;
+    const { repair, rebuild } = bridge.status;
+    const isHealthy = isServerReady(bridge.state.kind) && rebuild === 'none';
+    const others = peers.filter(({ told }) => told?.isPrimary || told?.isReplica);
+    if (others.length + Number(isHealthy) < healthyServersMin) return;
+    const isPending = repair.state === 'fetching' || repair.state === 'waiting';
+    const ownBytes = isPending ? await shelf.server.tableBytes() : 0;
+    const sizes = {
+      setAsideBytes: setAside.bytes,
+      freeBytes: await shelf.server.freeBytes(),
+      neededBytes: isPending ? 2 * bytesForClone(0) + Math.max(ownBytes, setAside.bytes) : 0,
+    };
+    if (!isSetAsideInTheWay(sizes)) return;
+    await shelf.server.deleteSetAside();
+    logger.warn('set-aside-deleted', { path: setAside.path, bytes: setAside.bytes });
+  }
+}

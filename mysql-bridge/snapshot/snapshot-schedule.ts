@@ -1,0 +1,162 @@
+import type { CloneDonor } from './clone-donor.ts';
+import { CloneRecipient } from './clone-recipient.ts';
+import { chooseCloneDonor } from './core/donor-choice.ts';
+import { copyFault, isAwaited, isSnapshotDue, seedIndexOf } from './core/snapshot-policy.ts';
+import type { SnapshotPeer } from './core/snapshot-status.ts';
+import { canRunOn } from './core/snapshot-trust.ts';
+import type { SnapshotJobs } from './snapshot-jobs.ts';
+import type { SnapshotMemory } from './snapshot-memory.ts';
+import type { SnapshotParts } from './snapshot-parts.ts';
+import { checkSnapshotSpace, takeSnapshot } from './snapshot-taker.ts';
+
+/** Answer to an order: `begun` is over when `SnapshotStatus.isTaking` is false. */
+export interface SnapshotOrderReport {
+  readonly outcome: 'begun' | 'refused';
+  readonly reason: string;
+}
+
+interface ScheduleParts {
+  readonly memory: SnapshotMemory;
+  readonly jobs: SnapshotJobs;
+  readonly donor: Pick<CloneDonor, 'recipient'>;
+  readonly closing: AbortSignal;
+  readonly askPeers: () => Promise<readonly SnapshotPeer[]>;
+}
+
+/** Decides when this node takes a snapshot, and of which server. */
+export class SnapshotSchedule {
+  readonly #parts: SnapshotParts;
+  readonly #own: ScheduleParts;
+  readonly #openedAt: string;
+  /** As of the last poll; null before the first. */
+  #peers: readonly SnapshotPeer[] | null = null;
+  /** The replica that the latest snapshot clones; null if it copies the own server. */
+  #replica: string | null = null;
+
+  constructor(parts: SnapshotParts, own: ScheduleParts) {
+    this.#parts = parts;
+    this.#own = own;
+    this.#openedAt = new Date(parts.clock.wallMs()).toISOString();
+  }
+
+  get isCopyingOwnServer(): boolean {
+    return this.#own.jobs.kind === 'take' && this.#replica === null;
+  }
+
+  /** Why another node cannot clone this node's server now; null if it can. */
+  get cloneFault(): string | null {
+    if (this.isCopyingOwnServer) return 'it is taking a snapshot';
+    return this.#copyFault({ isAlone: true });
+  }
+
+  /** Until format 3: this node is the primary, and a replica waits for a snapshot of it. */
+  get isSeedDue(): boolean {
+    const { bridge, raft } = this.#parts;
+    const fromIndex = seedIndexOf(this.#peers ?? []);
+    if (fromIndex === 0 || bridge.state.kind !== 'primary') return false;
+    const { sound } = this.#own.memory;
+    return !sound.some(({ takenBy, index }) => takenBy === raft.status.id && index >= fromIndex);
+  }
+
+  hear(peers: readonly SnapshotPeer[]): void {
+    this.#peers = peers;
+  }
+
+  /** For an operator or a backup. */
+  order(): SnapshotOrderReport {
+    const { jobs } = this.#own;
+    if (jobs.kind === 'take') return { outcome: 'begun', reason: 'one is being taken already' };
+    if (jobs.kind !== null) return { outcome: 'refused', reason: 'it fetches one of another node' };
+    const replica = this.#replicaToClone(({ hasSnapshotSpace }) => hasSnapshotSpace);
+    const fault = replica === null ? this.#ownFault : null;
+    if (fault !== null) return { outcome: 'refused', reason: fault };
+    this.#replica = replica;
+    jobs.begin('take', (signal) => this.#take(signal));
+    return { outcome: 'begun', reason: '' };
+  }
+
+  /** Whether a standing snapshot is due. */
+  async isDue(): Promise<boolean> {
+    const { clock, ledger, limits, logBytesBehind, shelf } = this.#parts;
+    const { jobs, memory } = this.#own;
+    const peers = this.#peers ?? [];
+    if (!memory.isStanding || (this.#ownFault !== null && this.#standingReplica === null))
+      return false;
+    if (peers.some(({ told }) => told?.snapshots.isTaking)) return false;
+    const { index = 0, takenAt = this.#openedAt } = memory.sound.at(-1) ?? {};
+    if (memory.isMissing || this.isSeedDue || isAwaited(peers, index)) return true;
+    const since = {
+      ...limits,
+      // The store counts bytes only once they have left its memory.
+      grownBytes: Math.max(await logBytesBehind(index), ledger.record.settled.index - index),
+      restedLooks: (clock.monotonicMs() - jobs.takenMs) / limits.lookMs,
+      ageMs: clock.wallMs() - Date.parse(takenAt),
+    };
+    // Tables are only measured where it matters.
+    return (
+      isSnapshotDue({ ...since, tableBytes: 0 }) &&
+      isSnapshotDue({ ...since, tableBytes: await shelf.server.tableBytes() })
+    );
+  }
+
+  /** Two at a time would slow down every commit of three nodes: the first name goes first. */
+  beginInTurn(): void {
+    const self = this.#parts.raft.status.id;
+    this.#replica = this.#standingReplica;
+    if (this.#replica === null && this.#ownFault !== null) return;
+    this.#own.jobs.begin('take', async (signal) => {
+      const peers = await this.#own.askPeers();
+      if (!peers.some(({ id, told }) => id < self && told?.snapshots.isTaking))
+        await this.#take(signal);
+    });
+  }
+
+  async #take(signal: AbortSignal): Promise<void> {
+    const { logger, shelf } = this.#parts;
+    const { jobs, memory } = this.#own;
+    if (this.#replica === null) return await takeSnapshot(this.#parts, this.#own, signal);
+    const order = {
+      donor: this.#replica,
+      fromIndex: this.#parts.ledger.record.settled.index,
+      checkSpace: (tableBytes: number) => checkSnapshotSpace(this.#parts, tableBytes, memory),
+      write: shelf.copyServer.bind(shelf),
+    };
+    const index = await new CloneRecipient(this.#parts, order, signal).run(jobs);
+    logger.info('snapshot-taken', { index });
+  }
+
+  get #standingReplica(): string | null {
+    return this.#replicaToClone(({ snapshots }) => snapshots.isStanding !== false);
+  }
+
+  /** A primary clones a replica for its snapshot, unless some replica can do the job itself. */
+  #replicaToClone(canDoIt: (told: NonNullable<SnapshotPeer['told']>) => boolean): string | null {
+    const { bridge, installation } = this.#parts;
+    const replicas = (this.#peers ?? []).filter(({ told }) => told?.isReplica === true);
+    if (!this.#own.memory.mayGoWithout || bridge.state.kind !== 'primary') return null;
+    if (replicas.some(({ told }) => told !== null && canDoIt(told))) return null;
+    const wish = { mysqlVersion: installation.version, onlyFrom: null, failed: new Set<string>() };
+    const choice = chooseCloneDonor(replicas, wish);
+    return 'donor' in choice ? choice.donor : null;
+  }
+
+  get #ownFault(): string | null {
+    const { installation, raft } = this.#parts;
+    const hasReplica = this.#peers?.some(
+      ({ told }) => told?.isReplica === true && canRunOn(told, installation.version),
+    );
+    const isAlone = this.isSeedDue || !(hasReplica ?? raft.status.peers.length > 0);
+    return this.#copyFault({ isAlone });
+  }
+
+  #copyFault({ isAlone }: { readonly isAlone: boolean }): string | null {
+    const { bridge } = this.#parts;
+    const { closing, donor } = this.#own;
+    if (closing.aborted) return 'this node is stopping';
+    // MySQL runs one clone at a time.
+    if (donor.recipient !== null) return `${donor.recipient} is cloning its MySQL`;
+    const { rebuild, standstill } = bridge.status;
+    if (standstill !== null) return 'its MySQL cannot apply the log';
+    return copyFault({ role: bridge.state.kind, isAlone, isRebuilding: rebuild !== 'none' });
+  }
+}

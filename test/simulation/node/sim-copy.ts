@@ -1,0 +1,79 @@
+import type { Duplex } from 'node:stream';
+import { PageDamagedError } from '../../../mysql-bridge/snapshot/file-sum.ts';
+import type { SnapshotCopy } from '../../../mysql-bridge/snapshot/snapshot-files.ts';
+import type { SnapshotNote } from '../../../mysql-bridge/snapshot/snapshot-note.ts';
+import type { CopyOrder, PeerSource } from '../../../mysql-bridge/snapshot/snapshot-shelf.ts';
+import { SnapshotDamagedError } from '../../../raft/errors.ts';
+import type { SimProcess } from '../kernel/sim-process.ts';
+import type { MysqldHost, ServerClone } from './mysqld-host.ts';
+
+/** Copies and transfers take so many steps, and may end behind each. */
+export const pieces = 8;
+
+/** What is in the files of each snapshot. Nodes pass notes on as the same objects. */
+const contents = new WeakMap<SnapshotNote, ServerClone>();
+
+interface Copier {
+  readonly process: SimProcess;
+  readonly mysqld: MysqldHost;
+  readonly pieceMs: number;
+}
+
+/** What a simulated tunnel delivers in place of bytes: the donor's server as it is just then. */
+export interface TunnelAnswer {
+  readonly life: SimProcess;
+  readonly clone: ServerClone;
+}
+
+/** As `writeCopy`: a copy is one file with a byte for each piece. */
+export async function copyServer(
+  { head, source, signal, confirm, onProgress }: CopyOrder,
+  copier: Copier,
+): Promise<{ readonly note: SnapshotNote; readonly clone: ServerClone }> {
+  onProgress('copying', 0);
+  const clone = await (source.kind === 'own'
+    ? cloneOwn(copier, signal)
+    : clonePeer(source, copier, signal));
+  if (clone.flaws.isDamaged) throw new PageDamagedError({ file: 'ibdata1', page: 7 });
+  const files = [{ path: 'ibdata1', bytes: pieces, crc32: 0 }];
+  const note = { ...head, reachesAtMost: await confirm(), rootPassword: '', files };
+  contents.set(note, clone);
+  return { note, clone };
+}
+
+async function cloneOwn({ process, mysqld, pieceMs }: Copier, signal: AbortSignal) {
+  const life = mysqld.process;
+  await process.clock.delay(pieces * pieceMs, { signal });
+  if (!mysqld.isReady || mysqld.process !== life) throw new Error('Lost connection');
+  return mysqld.clone();
+}
+
+async function clonePeer(source: PeerSource, { process, pieceMs }: Copier, signal: AbortSignal) {
+  const ask = async () =>
+    (await source.openTunnel({} as Duplex, signal)) as unknown as TunnelAnswer;
+  const first = await ask();
+  await process.clock.delay(pieces * pieceMs, { signal });
+  const last = await ask();
+  if (last.life !== first.life) throw new Error('Lost connection');
+  return last.clone;
+}
+
+/** A process that dies meanwhile changes nothing, and never goes on. */
+export async function writeDurably(process: SimProcess, change: () => void): Promise<void> {
+  await process.clock.delay(5);
+  if (process.act()) change();
+  else await new Promise(() => undefined);
+}
+
+/** For checkers, which read no files. */
+export function contentOf(note: SnapshotNote): ServerClone | undefined {
+  return contents.get(note);
+}
+
+/** Reads a snapshot whole, as for a new data folder. */
+export async function cloneIn(copy: SnapshotCopy): Promise<ServerClone> {
+  const clone = contents.get(copy.note);
+  const isWhole = (await Array.fromAsync(copy.read(0, 0))).length === pieces;
+  if (clone === undefined || !isWhole) throw new SnapshotDamagedError(copy.note.index, 'ibdata1');
+  return clone;
+}
