@@ -11,34 +11,72 @@ import { decodeBefore } from './piece-record.ts';
 
 // Which snapshots an archive gets, and what it may lose. Pure.
 
-const weekMs = 7 * 24 * 3_600_000;
+const dayMs = 24 * 3_600_000;
+const weekMs = 7 * dayMs;
+/** Less log than this is replayed so quickly that it does not call for a snapshot. */
+const logBytesMin = 1024 ** 3;
+
+type Offer = SnapshotLabel & { readonly bytes: number };
+type Contents = Pick<Archive, 'identity' | 'pieces'>;
 
 /**
  * When a restore would read more log than a snapshot takes, and once a week. Also after a failed
  * proof, because restores from a new snapshot need none of the objects that may be damaged.
  */
 export function isWorthCopying(
-  offered: SnapshotLabel & { readonly bytes: number },
-  { pieces, identity }: Pick<Archive, 'identity' | 'pieces'>,
+  offered: Offer,
+  archive: Contents,
   { isAskedFor } = { isAskedFor: false },
 ): boolean {
-  const first = stretchesOf(pieces).at(-1)?.[0]?.first ?? 1;
-  const oldest = Math.max(first - 1, oldestStartFor(Infinity, identity.suspicions));
-  const isUseful = (one: SnapshotLabel): boolean =>
-    one.index >= oldest && !isSuspect(one, identity.suspicions);
-  const newest = identity.snapshots.findLast(isUseful);
-  if (!isUseful(offered) || newest === undefined) return isUseful(offered);
+  const { identity, pieces } = archive;
+  const newest = identity.snapshots.findLast((one) => isUseful(one, archive));
+  if (!isUseful(offered, archive)) return false;
+  if (newest === undefined) return true;
   if (offered.index <= newest.index) return false;
-  const between = pieces.filter(
-    (piece) => newest.index < piece.last && piece.first <= offered.index,
-  );
   return (
     isAskedFor ||
     identity.proofFailure !== null ||
-    between.reduce((sum, { bytes }) => sum + bytes, 0) >= offered.bytes ||
+    logBytesBetween(pieces, newest.index, offered.index) >= offered.bytes ||
     Date.parse(offered.takenAt) - Date.parse(newest.takenAt) >= weekMs ||
     !canRunOn(newest, offered.mysqlVersion)
   );
+}
+
+/**
+ * Whether the cluster should take this snapshot for the archive. That costs more than copying one
+ * that exists, so it happens at most once a day, unless the log has outgrown the data.
+ */
+export function isWorthOrdering(planned: Offer, archive: Contents): boolean {
+  const { identity, pieces } = archive;
+  if (!isWorthCopying(planned, archive)) return false;
+  const newest = identity.snapshots.findLast((one) => isUseful(one, archive));
+  // No restore can reach the end of this archive.
+  if (newest === undefined && oldestUsefulIndex(archive) > 0) return true;
+  const firstCommit = pieces.find(({ earliestCommit }) => earliestCommit)?.earliestCommit;
+  const since = newest?.takenAt ?? firstCommit ?? planned.takenAt;
+  const grownBytes = logBytesBetween(pieces, newest?.index ?? 0, planned.index);
+  return (
+    grownBytes >= Math.max(logBytesMin, planned.bytes) ||
+    Date.parse(planned.takenAt) - Date.parse(since) >= dayMs
+  );
+}
+
+/** The newest unbroken log in the archive can be replayed after this index. */
+function oldestUsefulIndex({ identity, pieces }: Contents): number {
+  const first = stretchesOf(pieces).at(-1)?.[0]?.first ?? 1;
+  return Math.max(first - 1, oldestStartFor(Infinity, identity.suspicions));
+}
+
+function isUseful(snapshot: SnapshotLabel, archive: Contents): boolean {
+  return (
+    snapshot.index >= oldestUsefulIndex(archive) &&
+    !isSuspect(snapshot, archive.identity.suspicions)
+  );
+}
+
+function logBytesBetween(pieces: Archive['pieces'], after: number, last: number): number {
+  const between = pieces.filter((piece) => after < piece.last && piece.first <= last);
+  return between.reduce((sum, { bytes }) => sum + bytes, 0);
 }
 
 /**
@@ -46,7 +84,7 @@ export function isWorthCopying(
  * older, and all behind it. Null: nothing can go.
  */
 export function retained(
-  { pieces, identity }: Pick<Archive, 'identity' | 'pieces'>,
+  { pieces, identity }: Contents,
   sinceMs: number,
 ): Pick<ArchiveIdentity, 'oldestPiece' | 'snapshots'> | null {
   const isLater = (time: string | null): boolean => time !== null && Date.parse(time) > sinceMs;

@@ -8,7 +8,7 @@ import {
   snapshotName,
 } from '../../backup/archived-snapshot.ts';
 import { BackupError } from '../../backup/errors.ts';
-import { isWorthCopying, retained } from '../../backup/retention.ts';
+import { isWorthCopying, isWorthOrdering, retained } from '../../backup/retention.ts';
 import { optionsText, withSettings } from '../../backup/server-settings.ts';
 import type { Clock } from '../../base/clock.ts';
 import { messageOf } from '../../base/errors.ts';
@@ -56,6 +56,11 @@ export interface CareOptions {
   readonly node?: string | undefined;
 }
 
+/** The log of a node does not continue the archive, and the node has no snapshot to go on from. */
+export class NoSnapshotError extends Error {
+  override readonly name = 'NoSnapshotError';
+}
+
 /** All that a backup does besides copying the log: snapshots, proofs, retention. */
 export class ArchiveCare {
   readonly #writer: ArchiveWriter;
@@ -63,7 +68,12 @@ export class ArchiveCare {
   readonly #shell: CareShell;
   /** Snapshots that arrived damaged, by node and name. They are not fetched again. */
   readonly #damaged = new Set<string>();
+  /** The index of the snapshot whose copy is under way, or was interrupted. */
   #copying: number | undefined;
+  /** The index of the snapshot from which the archive goes on, until the log has caught up. */
+  #resumedAt: number | undefined;
+  /** The cluster was asked for a snapshot, which is then copied however recent the last one is. */
+  #isOrdered = false;
   #provedMs = Number.NEGATIVE_INFINITY;
 
   constructor(writer: ArchiveWriter, options: CareOptions, shell: CareShell) {
@@ -80,7 +90,7 @@ export class ArchiveCare {
     return {
       name: name.replaceAll(/[^ -~]/g, '?').slice(-200),
       index,
-      snapshotIndex: this.#copying,
+      snapshotIndex: this.#resumedAt ?? this.#copying,
       provenAt: identity.provenAt,
     };
   }
@@ -104,7 +114,7 @@ export class ArchiveCare {
     await this.#suspect(node.snapshots?.suspicions ?? {});
     const snapshot = await this.#choose(node, ({ index }) => index >= node.firstIndex - 1);
     if (snapshot === undefined)
-      throw new Error(
+      throw new NoSnapshotError(
         `the log of ${node.id} begins at ${node.firstIndex}, and it has no sound snapshot`,
       );
     const copy = await openNodeCopy(node, snapshot, { ...this.#shell, signal });
@@ -113,6 +123,7 @@ export class ArchiveCare {
         'BACKUP_FOREIGN',
         `${store.place} has transactions that this cluster has not: give another place`,
       );
+    this.#resumedAt = snapshot.index;
     await this.#copy(node, copy);
     await writer.leapTo(copy.note);
     if (pieces.length > 0)
@@ -121,15 +132,36 @@ export class ArchiveCare {
       );
   }
 
+  /** The archive has all of the log, so the cluster need not retain what came during a copy. */
+  caughtUp(): void {
+    this.#resumedAt = undefined;
+  }
+
+  /** Whether the archive should get a snapshot that no node has, or will take by itself. */
+  async wantsSnapshot(nodes: readonly LogNode[]): Promise<boolean> {
+    const [node] = nodes;
+    if (node === undefined || nodes.some(({ snapshots }) => snapshots?.isStanding !== false))
+      return false;
+    await this.#suspect(node.snapshots?.suspicions ?? {});
+    if (nodes.some((one) => this.#fitting(one, (held) => this.#isWanted(held)).length > 0))
+      return false;
+    const planned = {
+      index: node.commitIndex,
+      takenBy: node.id,
+      takenAt: new Date(this.#shell.clock.wallMs()).toISOString(),
+      mysqlVersion: node.mysqlVersion,
+      bytes: node.dataBytes,
+    };
+    this.#isOrdered = isWorthOrdering(planned, this.#writer.archive);
+    return this.#isOrdered;
+  }
+
   /** Copies a snapshot of this node, if the archive should have it. */
   async copySnapshot(node: LogNode, signal: AbortSignal): Promise<void> {
     await this.#suspect(node.snapshots?.suspicions ?? {});
-    const { archive } = this.#writer;
-    const isAskedFor = this.#options.takeSnapshot !== undefined;
-    const fits = (offered: Held): boolean => isWorthCopying(offered, archive, { isAskedFor });
-    const snapshot = await this.#choose(node, fits);
-    if (snapshot !== undefined)
-      await this.#copy(node, await openNodeCopy(node, snapshot, { ...this.#shell, signal }));
+    const snapshot = await this.#choose(node, (held) => this.#isWanted(held));
+    if (snapshot === undefined) this.#copying = undefined;
+    else await this.#copy(node, await openNodeCopy(node, snapshot, { ...this.#shell, signal }));
   }
 
   /** Does what is due. Nothing is removed while the newest proof has failed. */
@@ -175,15 +207,24 @@ export class ArchiveCare {
     return true;
   }
 
-  /** A fitting snapshot whose copy was begun earlier, or else the newest. */
-  async #choose(node: LogNode, fits: (held: Held) => boolean): Promise<Held | undefined> {
-    const { store, identity } = this.#writer.archive;
-    const fitting = (node.snapshots?.held ?? []).filter(
+  #isWanted(offered: Held): boolean {
+    const isAskedFor = this.#isOrdered || this.#options.takeSnapshot !== undefined;
+    return isWorthCopying(offered, this.#writer.archive, { isAskedFor });
+  }
+
+  #fitting(node: LogNode, fits: (held: Held) => boolean): readonly Held[] {
+    return (node.snapshots?.held ?? []).filter(
       (held) =>
-        !isSuspect(held, identity.suspicions) &&
+        !isSuspect(held, this.#writer.archive.identity.suspicions) &&
         !this.#damaged.has(`${node.id} ${snapshotName(held)}`) &&
         fits(held),
     );
+  }
+
+  /** A fitting snapshot whose copy was begun earlier, or else the newest. */
+  async #choose(node: LogNode, fits: (held: Held) => boolean): Promise<Held | undefined> {
+    const { store } = this.#writer.archive;
+    const fitting = this.#fitting(node, fits);
     const names = fitting.length > 1 ? await store.list() : [];
     return (
       fitting.findLast((held) => names.includes(`${snapshotName(held)}.0.zst`)) ?? fitting.at(-1)
@@ -210,14 +251,16 @@ export class ArchiveCare {
           archived,
         ].toSorted((left, right) => left.index - right.index),
       }));
+      this.#copying = undefined;
+      this.#isOrdered = false;
       await writer.sweep();
     } catch (thrown) {
+      // The node keeps a snapshot whose copy was only interrupted.
       if (!(thrown instanceof SnapshotDamagedError)) throw thrown;
+      this.#copying = undefined;
       await writer.sweep();
       this.#damaged.add(`${node.id} ${snapshotName(note)}`);
       throw thrown;
-    } finally {
-      this.#copying = undefined;
     }
   }
 

@@ -7,6 +7,7 @@ import { readAddress } from '../../base/host.ts';
 import { waitingRole, witnessRole } from '../../cluster/status/cluster-summary.ts';
 import type { NodeStatus } from '../../cluster/status/node-status.ts';
 import { reachedOf } from '../../cluster/status/node-status.ts';
+import { dataBytesOf } from '../../cluster/status/snapshot-space.ts';
 import type {
   ReaderPlace,
   SnapshotLabel,
@@ -31,6 +32,9 @@ export interface LogNode {
   /** Where its log begins. */
   readonly firstIndex: number;
   readonly snapshots: SnapshotStatus | undefined;
+  readonly mysqlVersion: string;
+  /** The size of its MySQL's data; 0 if unknown. */
+  readonly dataBytes: number;
   /** The settings of the cluster's leader; null while no leader reports them. */
   readonly settings: ServerSettings | null;
 }
@@ -67,6 +71,8 @@ export async function findLogNodes(known: Map<string, AdminAddress>): Promise<re
     executed: status.mysql.gtidExecuted,
     firstIndex: status.raft.firstIndex,
     snapshots: status.snapshots,
+    mysqlVersion: status.mysql.version,
+    dataBytes: dataBytesOf(status),
     settings,
   }));
   for (const { address } of nodes) known.set(`${address.host} ${address.port}`, address);

@@ -16,7 +16,7 @@ import { SnapshotDamagedError } from '../../raft/errors.ts';
 import type { AdminAddress } from '../client/admin-client.ts';
 import type { Terminal } from '../text/terminal.ts';
 import type { CareOptions, ProofSubject } from './archive-care.ts';
-import { ArchiveCare } from './archive-care.ts';
+import { ArchiveCare, NoSnapshotError } from './archive-care.ts';
 import { BackupLease, type BackupProgress } from './backup-lease.ts';
 import {
   findLogNodes,
@@ -26,6 +26,7 @@ import {
   tellPlace,
 } from './cluster-log.ts';
 import { isUrl } from './open-store.ts';
+import { SnapshotOrders } from './snapshot-orders.ts';
 
 /** Without `--follow`: so long without anything new, and the copy is given up. */
 const patienceMs = scaledDeadline(60_000);
@@ -55,6 +56,7 @@ export class LogCopy {
   readonly #known: Map<string, AdminAddress>;
   #open: { readonly writer: ArchiveWriter; readonly care: ArchiveCare } | null = null;
   readonly #lease: BackupLease;
+  readonly #orders: SnapshotOrders;
   /** The nodes that answered last. */
   #nodes: readonly LogNode[] = [];
   /** The node that the log is read from. */
@@ -78,6 +80,7 @@ export class LogCopy {
     this.#options = options;
     this.#shell = shell;
     this.#lease = new BackupLease(options);
+    this.#orders = new SnapshotOrders(shell);
     this.#known = new Map([['', options.admin]]);
     this.#heardMs = shell.clock.monotonicMs();
   }
@@ -178,8 +181,21 @@ export class LogCopy {
       await Promise.race([taken, aborted(signal)]);
     await this.#copy(signal);
     await this.#tending?.over;
+    const isOrdered = await this.#orderIfDue(signal);
     // A restore can start from a snapshot only if the log reaches its end.
-    if (this.#taking !== null) await this.#copy(signal);
+    if (isOrdered || this.#taking !== null) await this.#copy(signal);
+  }
+
+  /** True if a snapshot was taken. The log is safe without it, so a failure only warns. */
+  async #orderIfDue(signal: AbortSignal): Promise<boolean> {
+    if (signal.aborted) return false;
+    const nodes = await this.#findNodes();
+    const [node] = nodes;
+    if (node === undefined || !(await this.#open?.care.wantsSnapshot(nodes))) return false;
+    const reason = await this.#orders.order(node, signal);
+    if (reason !== null && !signal.aborted)
+      this.#tell(`Warning: the backup should get a new snapshot, but ${reason}`);
+    return reason === null;
   }
 
   async #archiveUpTo(index: number, signal: AbortSignal): Promise<Archive> {
@@ -231,9 +247,14 @@ export class LogCopy {
     const { clock, terminal } = this.#shell;
     const stop = new AbortController();
     const { signal } = stop;
+    const tendOnce = async (): Promise<void> => {
+      await this.#orderIfDue(signal);
+      signal.throwIfAborted();
+      await this.#tend(signal);
+    };
     const tend = async (): Promise<void> => {
       while (!signal.aborted) {
-        await this.#tend(signal).catch((thrown: unknown) => {
+        await tendOnce().catch((thrown: unknown) => {
           endOnAssertion(thrown);
           if (!signal.aborted) terminal.line(`failed, and tried again later: ${messageOf(thrown)}`);
         });
@@ -262,11 +283,23 @@ export class LogCopy {
         }
         if (signal.aborted) return false;
       }
+      const lacking = failures.filter((failure) => failure instanceof NoSnapshotError);
+      if (lacking.length === nodes.length && (await this.#orderFirst(nodes, signal))) return false;
     } catch (thrown) {
-      failures.push(this.#judge(thrown));
+      failures.unshift(this.#judge(thrown));
     }
     this.#noteFailures(failures);
     return false;
+  }
+
+  /** No log continues the archive. True once a node has a snapshot from which it can go on. */
+  async #orderFirst([node]: readonly LogNode[], signal: AbortSignal): Promise<boolean> {
+    if (node === undefined) return false;
+    const reason = await this.#orders.order(node, signal);
+    if (reason !== null && !signal.aborted)
+      throw new Error(`the backup must begin with a snapshot, but ${reason}`);
+    this.#heardMs = this.#shell.clock.monotonicMs();
+    return true;
   }
 
   /** Says why nothing is copied. Throws when there is no point in waiting any longer. */
@@ -364,6 +397,7 @@ export class LogCopy {
     const isIdle = isFollowed && writer.isSaved && this.#completeUntil !== null;
     if (!(isIdle && isUrl(this.#options.store.place))) await writer.save(frame.mark.atMs);
     this.#completeUntil = new Date(frame.mark.atMs).toISOString();
+    this.#open?.care.caughtUp();
     if (isFollowed) this.#keepTending();
     return !isFollowed;
   }
