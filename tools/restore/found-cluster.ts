@@ -5,18 +5,20 @@ import { BackupError } from '../../backup/errors.ts';
 import { optionsText, seriesOf } from '../../backup/server-settings.ts';
 import { replaceFile, syncFolder } from '../../base/durable-files.ts';
 import { silentLogger } from '../../base/logger.ts';
+import { directoryFormats } from '../../base/new-formats.ts';
 import { quoteForShell } from '../../base/shell-quote.ts';
 import { openLevelLogStore } from '../../log-store/level-log-store.ts';
 import { encodeCheckpoint } from '../../mysql-bridge/ledger/ledger-checkpoint.ts';
 import { emptyRecord } from '../../mysql-bridge/ledger/ledger-state.ts';
 import { dataDirectoryOf, rootPasswordName } from '../../mysql-bridge/server/data-folder.ts';
+import { encodeLogStarts, logStartOf } from '../../mysql-bridge/snapshot/log-start.ts';
+import { incomingDirectoryOf } from '../../mysql-bridge/snapshot/server-directory.ts';
 import { settleFiles } from '../../mysql-bridge/snapshot/snapshot-files.ts';
-import { noteName } from '../../mysql-bridge/snapshot/snapshot-folder.ts';
 import type { NoteHead } from '../../mysql-bridge/snapshot/snapshot-note.ts';
-import { encodeNote } from '../../mysql-bridge/snapshot/snapshot-note.ts';
+import { encodeNote, noteName } from '../../mysql-bridge/snapshot/snapshot-note.ts';
 import { readNodeConfig } from '../../node/config/config.ts';
 import type { NodeConfig } from '../../node/config/config-schema.ts';
-import { isClaimed } from '../../node/directory/data-folder.ts';
+import { claimDataFolder, isClaimed } from '../../node/directory/data-folder.ts';
 import { dataPath } from '../../node/directory/layout.ts';
 import { isWitness, listedMembers } from '../../node/wiring/raft-wiring.ts';
 import type { Member } from '../../raft/core/membership.ts';
@@ -34,11 +36,10 @@ import type { RestoreShell, RestoreSource } from './restoration.ts';
 import { restore } from './restoration.ts';
 import type { MySqlOptions } from './restore-options.ts';
 import { addOptionsTo, mergedOptions, withOptionsOf } from './restore-options.ts';
+import { isServerOwnFile } from './survivor-data.ts';
 
 /** Where the log of such a cluster begins. Not at 1, where nodes look for a birth. */
 const start = { index: logIndex(2), term: term(1) };
-/** What belongs to one server, and to no copy of its data. */
-const ownFiles = /^(?:auto\.cnf|mysqld\.pid|binlog\..*|relay\..*|binraft-.*)$/;
 
 /**
  * Gives the data of `source` to the first node of a new cluster: the one whose `node.yaml` is in
@@ -84,7 +85,7 @@ export async function foundCluster(
   });
   const membership = { index: start.index, membership: { incoming, outgoing: [] } };
   const empty = emptyRecord(4);
-  await makeSnapshot(directory, join(dataPath(dataDirectory, 'snapshots'), String(start.index)), {
+  const head: NoteHead = {
     version: 2,
     ...start,
     membership,
@@ -94,9 +95,11 @@ export async function foundCluster(
     ledger: encodeCheckpoint({
       ...empty,
       settled: { ...empty.settled, ...start },
-      committed: source.wanted,
+      committed: restored.reached,
     }),
-  });
+  };
+  await moveToIncoming(directory, incomingDirectoryOf(dataPath(dataDirectory, 'mysql')), head);
+  await replaceFile(dataPath(dataDirectory, 'logStarts'), encodeLogStarts([logStartOf(head)]));
   const hardState = { term: start.term, votedFor: null };
   await store.write({
     hardState,
@@ -105,6 +108,8 @@ export async function foundCluster(
     entries: [],
   });
   await rm(directory, { recursive: true });
+  // The other nodes clone this one, also if some member of the new cluster never starts.
+  claimDataFolder(dataDirectory, { formatVersion: directoryFormats.newest, clusterId, node });
   await syncFolder(dataDirectory);
   const notes = settingsNotes(config, { configFiles, mysqlOptions });
   const done = `${node} of the new cluster ${clusterId} has the data, and seeds the others. ${command}`;
@@ -173,14 +178,14 @@ export function founderIn(
   return { config, command, configFiles: [path, ...otherFiles] };
 }
 
-/** The data of a server that has stopped in order needs no copy: it is moved. */
-async function makeSnapshot(server: string, place: string, head: NoteHead): Promise<void> {
+/** The data is moved to where a clone arrives, and the node's first start moves it into place. */
+async function moveToIncoming(server: string, place: string, head: NoteHead): Promise<void> {
   const data = join(place, 'data');
+  await rm(place, { recursive: true, force: true });
   await mkdir(place, { recursive: true, mode: 0o700 });
   await rename(dataDirectoryOf(server), data);
   for (const entry of await readdir(data, { withFileTypes: true }))
-    if (entry.isFile() && ownFiles.test(entry.name) && !entry.name.endsWith('.ibd'))
-      await rm(join(data, entry.name));
+    if (isServerOwnFile(entry)) await rm(join(data, entry.name));
   const rootPassword = await readFile(join(server, rootPasswordName), 'utf8');
   const note = {
     ...head,

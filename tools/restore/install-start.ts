@@ -1,20 +1,29 @@
 import { existsSync } from 'node:fs';
+import { rm } from 'node:fs/promises';
+import { join } from 'node:path';
 import { BackupError } from '../../backup/errors.ts';
 import { codeOf, messageOf, OperationalError } from '../../base/errors.ts';
 import { dataDirectoryOf } from '../../mysql-bridge/server/data-folder.ts';
 import type { SnapshotLabel } from '../../mysql-bridge/snapshot/core/snapshot-status.ts';
 import { canRunOn } from '../../mysql-bridge/snapshot/core/snapshot-trust.ts';
 import { installSnapshot, originOf } from '../../mysql-bridge/snapshot/install-snapshot.ts';
+import { incomingDirectoryOf } from '../../mysql-bridge/snapshot/server-directory.ts';
 import type { SnapshotCopy } from '../../mysql-bridge/snapshot/snapshot-files.ts';
 import type { SnapshotNote } from '../../mysql-bridge/snapshot/snapshot-note.ts';
 import { bytesOf } from '../../mysql-bridge/snapshot/snapshot-note.ts';
 import { SnapshotDamagedError } from '../../raft/errors.ts';
 import type { Terminal } from '../text/terminal.ts';
 
+/** A snapshot, or the data directory of a stopped node. */
+export interface StartCopy extends SnapshotCopy {
+  /** Copies the data of a stopped node, whose files no manifest lists. */
+  readonly copyOwnData?: (target: string, onShare: (share: number) => void) => Promise<void>;
+}
+
 export interface RestoreStarts {
   /** What a restore may begin from, the best first; null is an empty server. */
   readonly starts: readonly (SnapshotLabel | null)[];
-  open(start: SnapshotLabel): Promise<SnapshotCopy>;
+  open(start: SnapshotLabel): Promise<StartCopy>;
   /** A snapshot with damaged pages is better than none, because its other tables can be read. */
   readonly acceptsDamagedPages?: boolean;
 }
@@ -63,18 +72,13 @@ async function installFirst(
   open: RestoreStarts['open'],
   place: Place,
 ): Promise<SnapshotNote | null> {
-  const { directory, terminal, signal } = place;
+  const { directory, terminal } = place;
   let damage = '';
   for (const start of starts) {
     if (start === null) return null;
     try {
       const copy = await open(start);
-      const count = { bytes: 0, total: bytesOf(copy.note) };
-      await installSnapshot(copy, place, (bytes) => {
-        if (signal.aborted) throw new BackupError('RESTORE_INCOMPLETE', 'it was stopped');
-        count.bytes += bytes;
-        terminal.progress('copying the snapshot', count.bytes / count.total);
-      });
+      await installCopy(copy, place);
       return copy.note;
     } catch (thrown) {
       if (!(thrown instanceof SnapshotDamagedError)) throw notWritten(directory, thrown);
@@ -83,6 +87,27 @@ async function installFirst(
     }
   }
   throw new BackupError('BACKUP_DAMAGED', damage);
+}
+
+async function installCopy(copy: StartCopy, place: Place): Promise<void> {
+  const { directory, terminal, signal } = place;
+  const { copyOwnData, note } = copy;
+  const what = copyOwnData === undefined ? 'the snapshot' : `the data of ${note.takenBy}`;
+  const onShare = (share: number): void => {
+    if (signal.aborted) throw new BackupError('RESTORE_INCOMPLETE', 'it was stopped');
+    terminal.progress(`copying ${what}`, share);
+  };
+  if (copyOwnData !== undefined) {
+    const movableFrom = join(incomingDirectoryOf(directory), 'data');
+    await rm(movableFrom, { recursive: true, force: true });
+    await copyOwnData(movableFrom, onShare);
+    return await installSnapshot({ ...copy, movableFrom }, place);
+  }
+  const count = { bytes: 0, total: bytesOf(note) };
+  await installSnapshot(copy, place, (bytes) => {
+    count.bytes += bytes;
+    onShare(count.bytes / count.total);
+  });
 }
 
 function notWritten(directory: string, thrown: unknown): unknown {

@@ -8,10 +8,13 @@ import { scaledDeadline } from '../../base/deadline.ts';
 import { dialPort } from '../../base/dial-port.ts';
 import { addressText } from '../../base/host.ts';
 import { quoteForShell } from '../../base/shell-quote.ts';
+import { sizeText } from '../../base/size-text.ts';
 import { emptyRecord, LedgerState } from '../../mysql-bridge/ledger/ledger-state.ts';
 import type { ReadableLog } from '../../mysql-bridge/ledger/log-reader.ts';
 import { readLog } from '../../mysql-bridge/ledger/log-reader.ts';
 import type { ReplayDecision } from '../../mysql-bridge/replay/decisions/decision.ts';
+import { bytesBelow, freeBytesOf } from '../../mysql-bridge/server/data-folder.ts';
+import { bytesForClone, spaceFault } from '../../mysql-bridge/snapshot/core/disk-space.ts';
 import type { SnapshotLabel } from '../../mysql-bridge/snapshot/core/snapshot-status.ts';
 import {
   isSuspect,
@@ -26,18 +29,20 @@ import { retireFolder } from '../../node/directory/data-folder.ts';
 import { seriesOfData } from '../../node/directory/data-series.ts';
 import type { Predecessor } from '../../node/directory/predecessor-file.ts';
 import { writePredecessor } from '../../node/directory/predecessor-file.ts';
-import { type LogIndex, logIndex } from '../../raft/core/types.ts';
+import { logIndex } from '../../raft/core/types.ts';
 import { asTyped } from '../text/own-command.ts';
 import { shortPath } from '../text/shell-words.ts';
 import { wrap } from '../text/status-text.ts';
 import { renderTable } from '../text/table.ts';
 import { findPredecessor, findServerOptions } from './find-predecessor.ts';
 import { foundCluster, founderIn } from './found-cluster.ts';
+import type { StartCopy } from './install-start.ts';
 import type { SurvivingNode } from './read-folder.ts';
-import { readFolder } from './read-folder.ts';
+import { logOf, readFolder } from './read-folder.ts';
 import { type RestoreShell, type RestoreSource, seriesText, withDecisions } from './restoration.ts';
 import type { MySqlOptions, OptionSources } from './restore-options.ts';
 import { optionSourcesText, withOptionsOf } from './restore-options.ts';
+import { checkServerStopped, findSurvivorData, type SurvivorData } from './survivor-data.ts';
 
 const dialTimeoutMs = scaledDeadline(2000);
 
@@ -83,7 +88,7 @@ export async function runRecover(
     throw refused('these directories belong to different clusters');
   const known = findServerOptions([newest, ...others], configFile);
   const options = { known, origin: 'the files of the old cluster', given: mysqlOptions };
-  const { source: logged, lastCommit } = await sourceOf(newest, nodes, options);
+  const { source: logged, lastCommit, data } = await recoveryOf(newest, nodes, options);
   const source = withDecisions(logged, decisions);
   const predecessor = findPredecessor([newest, ...others], configFile);
   const logs = nodes.map(({ identity: { clusterId, node }, last }) => [clusterId, node, last]);
@@ -91,7 +96,7 @@ export async function runRecover(
   const plan = createHash('sha256').update(facts).digest('hex').slice(0, 12);
   if (apply === null)
     return shell.terminal.line(
-      planText(nodes, { plan, source, lastCommit, predecessor, configFile }),
+      planText(nodes, { plan, source, lastCommit, data, predecessor, configFile }),
     );
 
   if (apply.plan !== plan)
@@ -102,10 +107,23 @@ export async function runRecover(
   // Conflicting options and another MySQL series are refused before anything is retired.
   withOptionsOf(configFiles[0], options);
   seriesText(source, await shell.findMySql());
+  if (data !== null) await checkCopy(data, founder.dataDirectory);
   for (const { directory, identity } of nodes) await retireFolder(directory, identity);
   if (predecessor !== null)
     await writePredecessor(founder.dataDirectory, { ...predecessor, retiresServing });
   await foundCluster(source, apply, shell, signal);
+}
+
+/** Rejects with RESTORE_REFUSED if the survivor's data cannot be copied into the new node. */
+async function checkCopy({ node, bytes }: SurvivorData, dataDirectory: string): Promise<void> {
+  await checkServerStopped(node);
+  // An interrupted attempt has taken some of the space already.
+  const usedBytes = await bytesBelow(dataDirectory);
+  const fault = spaceFault((await freeBytesOf(dataDirectory)) + usedBytes, bytesForClone(bytes));
+  if (fault !== null)
+    throw refused(
+      `a copy of the data does not fit into ${dataDirectory}: ${fault}. Give --into a directory on another disk`,
+    );
 }
 
 async function checkStopped(folders: readonly string[]): Promise<void> {
@@ -120,17 +138,22 @@ async function checkStopped(folders: readonly string[]): Promise<void> {
     );
 }
 
-/** All of the newest log counts: any entry in it may have been acknowledged. */
-async function sourceOf(
-  { identity, store, last }: SurvivingNode,
+interface Recovery {
+  readonly source: RestoreSource;
+  readonly lastCommit: string;
+  /** The survivor's data from which the new cluster begins; null for a snapshot or the log alone. */
+  readonly data: SurvivorData | null;
+}
+
+/** The snapshots that the newest log continues, newest first, and whether that log is whole. */
+function snapshotsFor(
+  { store, last }: SurvivingNode,
   nodes: readonly SurvivingNode[],
-  options: OptionSources,
-): Promise<{ readonly source: RestoreSource; readonly lastCommit: string }> {
-  const { firstIndex } = store.opened;
+): { readonly snapshots: readonly SnapshotCopy[]; readonly isLogWhole: boolean } {
   const suspicions = joinSuspicions(
     nodes.map(({ snapshots }) => decodeMemory(snapshots.memory).suspicions),
   );
-  const oldest = Math.max(firstIndex - 1, oldestStartFor(last.index, suspicions));
+  const oldest = Math.max(store.opened.firstIndex - 1, oldestStartFor(last.index, suspicions));
   const copies = nodes
     .flatMap(({ snapshots }) => snapshots.held.map((note) => snapshots.copyOf(note)))
     .filter(
@@ -138,13 +161,27 @@ async function sourceOf(
         !isSuspect(note, suspicions) && oldest <= note.index && note.reachesAtMost <= last.index,
     )
     .toSorted((one, other) => other.note.index - one.note.index);
-  const starts = [...copies.map(({ note }) => note), ...(oldest === 0 ? [null] : [])];
+  return { snapshots: copies, isLogWhole: oldest === 0 };
+}
+
+/** All of the newest log counts: any entry in it may have been acknowledged. */
+async function recoveryOf(
+  newest: SurvivingNode,
+  nodes: readonly SurvivingNode[],
+  options: OptionSources,
+): Promise<Recovery> {
+  const { identity, store, last } = newest;
+  const { firstIndex } = store.opened;
+  const { snapshots, isLogWhole } = snapshotsFor(newest, nodes);
+  const { usable, faults } = await findSurvivorData(newest, isLogWhole ? [] : nodes);
+  const copies: readonly StartCopy[] = [...snapshots, ...usable.slice(0, 1)];
+  const starts = [...copies.map(({ note }) => note), ...(isLogWhole ? [null] : [])];
   const [start] = starts;
   if (start === undefined)
     throw refused(
-      `the log of ${identity.node} begins at ${firstIndex}, and no directory has a usable snapshot for it: see \`binraft rescue\``,
+      `the log of ${identity.node} begins at ${firstIndex}, and no directory has a usable snapshot or data for it (${faults.join('; ')}): see \`binraft rescue\``,
     );
-  const logFrom = (first: number): ReadableLog => committedLog(store, first, last.index);
+  const logFrom = (first: number): ReadableLog => logOf(newest, first);
   const ledger = new LedgerState(start === null ? emptyRecord(4) : recordOf(start), noMarks);
   let commitMs = start === null ? 0 : Date.parse(start.takenAt);
   let begunMs = commitMs;
@@ -157,7 +194,7 @@ async function sourceOf(
       if (ledger.take(entry) !== null) commitMs = begunMs;
     }
   }
-  const open = (label: SnapshotLabel): Promise<SnapshotCopy> => {
+  const open = (label: SnapshotLabel): Promise<StartCopy> => {
     const copy = copies.find(({ note }) => note === label);
     assert(copy !== undefined, 'a start is one of the copies');
     return Promise.resolve(copy);
@@ -171,8 +208,10 @@ async function sourceOf(
     starts,
     open,
     logFrom,
+    acceptsLaterData: usable.length > 0,
   };
-  return { source, lastCommit: new Date(commitMs).toISOString() };
+  const data = usable.find(({ note }) => note === start) ?? null;
+  return { source, data, lastCommit: new Date(commitMs).toISOString() };
 }
 
 /** Null if none of them has MySQL data, as with witnesses. */
@@ -180,30 +219,14 @@ function seriesOfNodes(nodes: readonly SurvivingNode[]): string | null {
   return nodes.flatMap(({ directory }) => seriesOfData(directory) ?? []).at(0) ?? null;
 }
 
-function committedLog(store: SurvivingNode['store'], first: number, last: LogIndex): ReadableLog {
-  return {
-    status: {
-      firstIndex: logIndex(first),
-      lastIndex: last,
-      commitIndex: last,
-      leaderReadyIndex: last,
-      isTailDecided: true,
-    },
-    read: (range) => store.read(range),
-    onChange: () => () => undefined,
-  };
-}
-
-interface Plan extends Pick<RecoverOptions, 'configFile'> {
+interface Plan extends Recovery, Pick<RecoverOptions, 'configFile'> {
   readonly plan: string;
-  readonly source: RestoreSource;
-  readonly lastCommit: string;
   readonly predecessor: Predecessor | null;
 }
 
 function planText(
   nodes: readonly SurvivingNode[],
-  { plan, source, lastCommit, predecessor, configFile }: Plan,
+  { plan, source, lastCommit, data, predecessor, configFile }: Plan,
 ): string {
   const rows = nodes.map(({ identity, last, directory }) => [
     identity.node,
@@ -228,11 +251,17 @@ function planText(
     renderTable(['node', 'term', 'index', 'directory'], rows, { colours: false }),
     `${nodes[0]?.identity.node} is newest. It has these transactions:\n${source.wanted}`,
     wrap(loss).join('\n'),
+    ...(data === null ? [] : [wrap(dataText(data)).join('\n')]),
     `MySQL series: ${source.mysqlSeries ?? 'not recorded'}\n${optionSourcesText(source.options)}`,
     wrap(retirementText(predecessor)).join('\n'),
     'Nothing was changed. To create the new cluster, and disable these directories permanently:',
     `  ${asTyped('binraft recover')} ${folders}${config}${given.join('')} --apply ${plan} --into NEW`,
   ].join('\n\n');
+}
+
+function dataText({ node, bytes, flaw }: SurvivorData): string {
+  const warning = flaw === null ? '' : ` Warning: it was waiting for a repair, because ${flaw}.`;
+  return `The new cluster begins from a copy of the MySQL data of ${node.identity.node}, which takes ${sizeText(bytes)}.${warning}`;
 }
 
 function retirementText(predecessor: Predecessor | null): string {

@@ -47,6 +47,8 @@ export interface RestoreSource extends RestoreStarts {
   readonly decisions: readonly ReplayDecision[];
   /** Those of them that the command line has given. */
   readonly given?: readonly ReplayDecision[];
+  /** A node's data can be ahead of its log after a power cut. What it has was committed. */
+  readonly acceptsLaterData?: boolean;
   /** Up to the moment that is wanted. */
   logFrom(first: number): ReadableLog;
 }
@@ -62,6 +64,8 @@ export interface Restoration extends AsyncDisposable {
   readonly server: MysqldProcess;
   readonly installation: MySqlInstallation;
   readonly ended: Promise<MySqlExit>;
+  /** The transactions that the server has. */
+  readonly reached: GtidSet;
   /** binraft's own account on this server. */
   readonly login: { readonly socketPath: string; readonly user: string; readonly password: string };
   ask(sql: string): Promise<readonly SqlRow[]>;
@@ -117,7 +121,7 @@ export async function restore(
   { terminal, clock, findMySql }: RestoreShell,
   signal: AbortSignal,
 ): Promise<Restoration> {
-  const { clusterId, wanted, decisions } = source;
+  const { clusterId, wanted, decisions, given = [] } = source;
   await using closers = new AsyncDisposableStack();
   const mysqlOptions = mergedOptions(source.options);
   const { password } = claimRestoreFolder(directory, { clusterId, mysqlOptions });
@@ -134,7 +138,7 @@ export async function restore(
     terminal,
     signal,
   });
-  if (start !== null) checkReplayed(source.given ?? [], start);
+  if (start !== null) checkReplayed(given, start);
   const parts = {
     directory,
     clusterId,
@@ -159,10 +163,11 @@ export async function restore(
     );
   const log = source.logFrom((start?.index ?? 0) + 1);
   const onNotice = (line: string): void => terminal.line(line);
-  const feed = { ...parts, log, start, wanted, decisions, onProgress, onNotice };
+  const feed = { ...parts, log, start, wanted, decisions, given, onProgress, onNotice };
   const reached = await feedServer(server, feed, signal);
   terminal.line(`wanted:  ${wanted.toString()}\nreached: ${reached.toString()}`);
-  if (!reached.equals(wanted)) throw holdsLaterData(directory);
+  const isAhead = source.acceptsLaterData === true && wanted.isSubsetOf(reached);
+  if (!(reached.equals(wanted) || isAhead)) throw holdsLaterData(directory);
 
   const connection = new SqlConnection(
     { ...account, endpoint: { kind: 'socket', path: server.socketPath } },
@@ -176,6 +181,7 @@ export async function restore(
     server,
     installation,
     ended,
+    reached,
     login: { ...account, socketPath: server.socketPath },
     ask,
     [Symbol.asyncDispose]: () => kept.disposeAsync(),

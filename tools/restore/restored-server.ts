@@ -5,6 +5,7 @@ import { BackupError } from '../../backup/errors.ts';
 import type { Clock } from '../../base/clock.ts';
 import type { Logger } from '../../base/logger.ts';
 import { decodeEventHeader, eventHeaderBytes } from '../../mysql-bridge/binlog/event-header.ts';
+import { formatGtid } from '../../mysql-bridge/binlog/gtid.ts';
 import { GtidSet } from '../../mysql-bridge/binlog/gtid-set.ts';
 import type { SqlAsk } from '../../mysql-bridge/compare/table-shape.ts';
 import type { ReadableLog } from '../../mysql-bridge/ledger/log-reader.ts';
@@ -95,6 +96,8 @@ export async function feedServer(
     /** The snapshot before the log's first entry; null if the log starts at 1. */
     readonly start: SnapshotNote | null;
     readonly wanted: GtidSet;
+    /** The decisions that the command line has given. */
+    readonly given: readonly { readonly gtid: string }[];
     readonly onProgress: (executed: GtidSet) => void;
   } & Pick<RestoreReplayOptions, 'decisions' | 'onNotice'>,
   signal: AbortSignal,
@@ -121,9 +124,13 @@ export async function feedServer(
   const executed = GtidSet.parse(await admin.executedGtids());
   const lacking = ledger.purged.subtract(executed);
   if (!lacking.isEmpty) throw incomplete(`its snapshot lacks ${lacking}`);
-  if (feed.wanted.isSubsetOf(executed) || !executed.isSubsetOf(feed.wanted)) return executed;
+  for (const { gtid } of feed.given.filter((one) => GtidSet.parse(one.gtid).isSubsetOf(executed)))
+    feed.onNotice(`The server has applied ${gtid} already, so the option for it has no effect.`);
+  if (feed.wanted.isSubsetOf(executed)) return executed;
   // The source refuses a server that has more than its ledger.
   await Promise.race([ledger.caughtUpTo(log.status.commitIndex, { signal }), broken.promise]);
+  if (feed.start !== null) await fillGaps(admin, ledger, executed);
+  if (!executed.isSubsetOf(feed.wanted)) return GtidSet.parse(await admin.executedGtids());
   const account = { user: replicaUser, password: randomBytes(24).toString('base64url') };
   const binlog = join(server.dataDirectory, (await admin.binlogEnd()).file);
   const endpoint = { kind: 'port', port: server.adminPort } as const;
@@ -145,6 +152,21 @@ export async function feedServer(
   }
   await admin.stopFollowing();
   return GtidSet.parse(await admin.executedGtids());
+}
+
+/**
+ * A copy has no binlog, and so lacks the GTIDs of statements that changed nothing. They must not be
+ * applied again after later ones: see "Gaps" in mysql-bridge/cut/DESIGN.md.
+ */
+async function fillGaps(
+  admin: MySqlAdmin,
+  ledger: TransactionLedger,
+  executed: GtidSet,
+): Promise<void> {
+  const { unrecorded, unexplained } = await ledger.gapsIn(executed, null);
+  if (unexplained !== null)
+    throw incomplete(`its data lacks ${formatGtid(unexplained)}, and has later transactions`);
+  if (!unrecorded.isEmpty) await admin.markExecuted(unrecorded.toString());
 }
 
 /** Returns the failure if the server refuses a transaction. */
