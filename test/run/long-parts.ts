@@ -42,5 +42,6 @@ export const longParts: Readonly<Record<string, readonly string[]>> = {
   'partition-outcomes': load('partition-outcomes'),
   'rolling-restart': load('rolling-restart'),
   seeding: load('seeding'),
+  'small-disks': load('small-disks'),
   soak: load('soak'),
 };

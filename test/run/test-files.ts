@@ -33,6 +33,7 @@ const longest: readonly string[] = [
   'backup',
   'check',
   'snapshots',
+  'clones',
   'members',
   'status-explains',
   'import',

@@ -4,7 +4,9 @@ import { readdirSync, readFileSync } from 'node:fs';
 // to outgoing connections (from 32768 on Linux): a connection of anything else could have one of
 // theirs when they start.
 
-const lowest = 7_500;
+const lowest = 4_000;
+/** The ports of `binraft up` stay free. */
+const usual = 7_000;
 /** Five nodes use `base + 101` to `base + 510`. */
 const portsEach = 500;
 
@@ -63,13 +65,15 @@ const users = [
   'consumer-accounts',
   'session-moves',
   'accounts',
+  'clones',
 ] as const;
 
 export type ClusterUser = (typeof users)[number];
 
 /** The `--base-port` of a test file's cluster. */
 export function basePortOf(user: ClusterUser): number {
-  return lowest + portsEach * users.indexOf(user);
+  const base = lowest + portsEach * users.indexOf(user);
+  return base < usual ? base : base + portsEach;
 }
 
 /**
@@ -77,7 +81,7 @@ export function basePortOf(user: ClusterUser): number {
  * into the range above.
  */
 export function portsOutOfList(): readonly string[] {
-  const highest = lowest + portsEach * users.length + 10;
+  const highest = lowest + portsEach * (users.length + 1) + 10;
   const folder = new URL('../e2e/', import.meta.url).pathname;
   const own = readdirSync(folder).filter((name) =>
     /basePort(?:: | = )\d|LoneNodes\(\d|base-port',\s*'\d/.test(

@@ -9,6 +9,19 @@ export async function fillLog(app: Connection, mebibytes: number): Promise<void>
   for (let done = 0; done < mebibytes; done += 1) await logOneMiB(app, row);
 }
 
+/** Lets the log grow by a few MiB each second until nodes have compacted it, as `isDone` says. */
+export async function fillLogUntil(
+  app: Connection,
+  isDone: () => Promise<boolean> | boolean,
+): Promise<void> {
+  await makeRow(app, 1);
+  await eventually(async () => {
+    if (await isDone()) return true;
+    await logOneMiB(app, 1);
+    return null;
+  }, 'the log is compacted');
+}
+
 async function makeRow(app: Connection, row: number): Promise<void> {
   await app.query('CREATE DATABASE IF NOT EXISTS filler');
   await app.query('CREATE TABLE IF NOT EXISTS filler.t (id INT PRIMARY KEY, n INT, body LONGBLOB)');

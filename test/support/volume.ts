@@ -4,8 +4,6 @@ import { join } from 'node:path';
 import { needTool, runTool } from '../faults/site/run-tool.ts';
 import { eventually } from './eventually.ts';
 
-const volumeBytes = 4 * 1024 ** 3;
-
 /** EXT4_IOC_SHUTDOWN with EXT4_GOING_FLAGS_NOLOGFLUSH, as the kernel's own crash tests use it. */
 const shutDown =
   'open(my $folder, "<", $ARGV[0]) or die $!; my $flags = pack("L", 2); ioctl($folder, 0x8004587D, $flags) or die $!';
@@ -40,12 +38,12 @@ export class Volume {
     this.#image = `${folder}.volume`;
   }
 
-  static async create(folder: string): Promise<Volume> {
+  static async create(folder: string, volumeBytes: number = 4 * 1024 ** 3): Promise<Volume> {
     const volume = new Volume(folder);
     mkdirSync(folder, { recursive: true });
     writeFileSync(volume.#image, '');
     truncateSync(volume.#image, volumeBytes);
-    await needTool('mkfs.ext4', ['-q', '-F', '-J', 'size=16', volume.#image]);
+    await needTool('mkfs.ext4', ['-q', '-F', '-m', '0', '-J', 'size=16', volume.#image]);
     await volume.mount();
     rmdirSync(join(folder, 'lost+found'));
     return volume;

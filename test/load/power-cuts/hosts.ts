@@ -15,7 +15,9 @@ import { Host } from './host.ts';
 // Three nodes, each on a volume that can lose power.
 
 export const ids = ['n1', 'n2', 'n3'];
-const settings = {
+const cutSettings = {
+  // After a compaction, only the tables have what came before the newest MiB of the log.
+  snapshots: { everyLogMiB: 1 },
   mysql: {
     options: {
       max_binlog_size: 96 * 1024,
@@ -29,6 +31,12 @@ const settings = {
   // On a busy machine, the default would cause elections between the cuts.
   timings: { tickMs: Math.max(60, scaledDeadline(25)) },
 };
+
+interface HostOptions {
+  readonly volumeBytes?: number;
+  /** What each `node.yaml` has in place of the settings for power cuts. */
+  readonly settings?: Record<string, unknown>;
+}
 
 /** Waits until every server has applied the whole log, and answers the primary. */
 export async function settled(hosts: readonly Host[]): Promise<Host> {
@@ -49,8 +57,14 @@ export async function untilUnsynced({ node }: Host): Promise<void> {
   }, 'the primary does not sync');
 }
 
-export async function createHosts(directory: string, basePort: number): Promise<readonly Host[]> {
-  const volumes = await Promise.all(ids.map((id) => Volume.create(join(directory, id))));
+export async function createHosts(
+  directory: string,
+  basePort: number,
+  { volumeBytes, settings = cutSettings }: HostOptions = {},
+): Promise<readonly Host[]> {
+  const volumes = await Promise.all(
+    ids.map((id) => Volume.create(join(directory, id), volumeBytes)),
+  );
   await prepareServers(directory, ids);
   const { machines } = await writeClusterFiles({
     directory,
@@ -59,6 +73,7 @@ export async function createHosts(directory: string, basePort: number): Promise<
     basePort,
     tickMs: null,
     confirmsOnce: false,
+    settings: { snapshots: {} },
     hosts: () => ({ host: '127.0.0.1', peerHost: '127.0.0.1' }),
   });
   for (const { configPath, directory: folder } of machines) {

@@ -8,12 +8,20 @@ export const kinds = [
   'replica',
   'all, in a rotation',
   'primary, after a compaction',
+  'all, after a compaction',
 ] as const;
 
 export type Kind = (typeof kinds)[number];
 
 /** The kinds that lose the most come more often. */
-const cycle: readonly Kind[] = [...kinds, 'primary', 'all', 'primary, in a rotation', 'primary'];
+const cycle: readonly Kind[] = [
+  ...kinds,
+  'primary',
+  'all',
+  'all, after a compaction',
+  'primary, in a rotation',
+  'primary',
+];
 
 /** `number` counts the cuts of a run from zero. */
 export function kindOfCut(number: number): Kind {

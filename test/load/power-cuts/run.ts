@@ -4,11 +4,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
-import { SystemClock } from '../../../base/clock.ts';
 import { SeededRandom } from '../../../base/random.ts';
-import { runSnapshot } from '../../../cli/snapshot.ts';
 import { requestTransfer } from '../../../tools/client/request-transfer.ts';
 import { eventually, until } from '../../support/eventually.ts';
+import { fillLogUntil } from '../../support/fill-log.ts';
 import { restartWithOwnMounts } from '../../support/volume.ts';
 import { Clients, connectAdministrator, schema } from './clients.ts';
 import { findFaults, transactionsRunBy } from './compare.ts';
@@ -74,6 +73,7 @@ async function run(): Promise<void> {
     primary = await settled(hosts);
     const faults = await findFaults(hosts, clients);
     if (logged(/"event":"server-condemned"/) > 0) faults.push('a server was condemned');
+    if (logged(/"event":"snapshot-taken"/) > 0) faults.push('a node has made a copy');
     cuts.push(met);
     if (faults.length > 0) throw new Error(`cut ${cuts.length} (${kind}):\n${faults.join('\n')}`);
     // What a primary applies after its start and had acknowledged, its engine had lost.
@@ -152,13 +152,13 @@ async function leadUpTo(kind: Kind, primary: Host): Promise<void> {
   await delay(random.below(100, 1000));
   const admin = { host: primary.node.host, port: primary.node.adminPort };
   if (kind === 'former primary') await requestTransfer(admin, null);
-  if (kind === 'primary, after a compaction') {
-    const compactions = primary.count(compacted);
-    const terminal = { hasColours: false, line: () => undefined, progress: () => undefined };
-    // Refused while a node takes one by itself, which does as well.
-    await runSnapshot(admin, null, { terminal, clock: new SystemClock() }).catch(() => undefined);
-    await until(() => primary.count(compacted) > compactions, 'the primary compacts its log');
-  }
+  if (!kind.endsWith('after a compaction')) return;
+  const awaited = kind.startsWith('all') ? hosts : [primary];
+  const before = awaited.map((host) => host.count(compacted));
+  const filler = await connectAdministrator({ port: primary.node.readWritePort, password });
+  await fillLogUntil(filler, () =>
+    awaited.every((host, at) => host.count(compacted) > (before[at] ?? 0)),
+  ).finally(() => filler.destroy());
 }
 
 async function cutPower(victims: readonly Host[], met: Set<Circumstance>): Promise<void> {
