@@ -6,12 +6,13 @@ import type { HoldClaim } from './core/log-holds.ts';
 import { claimsOf, isHeeded, MemberHolds, oldestHold } from './core/log-holds.ts';
 import { keptSnapshots, keptTemporarily } from './core/snapshot-policy.ts';
 import type { LogHold, SnapshotLabel, SnapshotPeer } from './core/snapshot-status.ts';
+import type { LogStart } from './log-start.ts';
 import type { SnapshotMemory } from './snapshot-memory.ts';
 import type { SnapshotParts } from './snapshot-parts.ts';
 
-/** While a new log start waits for this node's disk, the disk is polled so often, and so long. */
-const persistPollMs = 10;
-const persistPollsMax = 100;
+/** While a new log start waits for MySQL and the disk, they are polled so often, and so long. */
+const reachPollMs = 10;
+const reachPollsMax = 100;
 
 /** What a node keeps for its own sake. */
 interface Retention {
@@ -33,6 +34,8 @@ export class LogCompactor {
   readonly #memory: SnapshotMemory;
   readonly #members = new MemberHolds();
   #hold: LogHold | null = null;
+  /** The ledger is ahead of MySQL, so its record waits here until MySQL has applied as much. */
+  #nextStart: Omit<LogStart, 'membership'> | null = null;
 
   constructor(parts: SnapshotParts, memory: SnapshotMemory) {
     this.#parts = parts;
@@ -67,18 +70,19 @@ export class LogCompactor {
     });
     this.#hold = hold;
     // A snapshot that is removed below may be the only record of where the log begins.
-    if (!(await this.#hasStartFrom(this.#parts.raft.status.firstIndex - 1))) return;
+    const baseIndex = this.#parts.raft.status.firstIndex - 1;
+    if ((await this.#startableUpTo(baseIndex)) < baseIndex) return;
     if (isServing && own.snapshots.length < shelf.held.length) await shelf.keep(own.snapshots);
     await this.#compact(hold);
   }
 
   async #compact(hold: LogHold): Promise<void> {
     const { bridge, ledger, logger, raft } = this.#parts;
-    const index = logIndex(hold.index);
+    if (hold.index < raft.status.firstIndex) return;
+    const index = logIndex(await this.#startableUpTo(hold.index));
     if (index < raft.status.firstIndex || raft.describeSnapshot(index) === null) return;
     // What MySQL has applied may not be on its disk yet, and after a crash only the log has it.
     if (!(await bridge.makeDurable(index))) return;
-    if (!(await this.#hasStartFrom(index))) return;
     const upTo = await ledger.purge(index);
     if (upTo < raft.status.firstIndex) return;
     raft.compact(upTo);
@@ -123,24 +127,37 @@ export class LogCompactor {
   }
 
   /**
-   * Makes sure that the node could start with a log that begins after this index. In the older
-   * formats, the log is compacted only up to a snapshot, whose manifest serves for that.
+   * The highest index up to `wanted` after which the node could start with the rest of its log. In
+   * the older formats, the log is compacted only up to a snapshot, whose manifest serves for that.
    */
-  async #hasStartFrom(wanted: number): Promise<boolean> {
+  async #startableUpTo(wanted: number): Promise<number> {
+    if (!this.#memory.mayGoWithout) return wanted;
+    if (this.#startIndex < wanted) await this.#addStart();
+    return Math.min(wanted, this.#startIndex);
+  }
+
+  /** The index of the newest log start that the log on disk has reached. */
+  get #startIndex(): number {
+    const { reachedIndex } = this.#memory;
+    return this.#parts.shelf.starts.findLast(({ index }) => index <= reachedIndex)?.index ?? 0;
+  }
+
+  async #addStart(): Promise<void> {
     const { clock, ledger, raft, shelf } = this.#parts;
-    const fits = (one: { readonly index: number }): boolean =>
-      wanted <= one.index && one.index <= this.#memory.reachedIndex;
-    if (wanted === 0 || !this.#memory.mayGoWithout || shelf.starts.some(fits)) return true;
-    const { record } = ledger;
-    const { index, term } = record.settled;
-    const meta = raft.describeSnapshot(index);
-    if (meta === null) return false;
-    const start = { index, term, membership: meta.membership, ledger: encodeCheckpoint(record) };
-    for (let polls = 0; raft.status.persistedIndex < index && polls < persistPollsMax; polls += 1)
-      await clock.delay(persistPollMs);
-    if (!fits(start)) return false;
-    await shelf.addStart(start, this.#memory.reachedIndex);
-    return true;
+    if (this.#nextStart === null || this.#nextStart.index < raft.status.firstIndex) {
+      const { index, term } = ledger.record.settled;
+      this.#nextStart = { index, term, ledger: encodeCheckpoint(ledger.record) };
+    }
+    const start = this.#nextStart;
+    for (let polls = 0; polls < reachPollsMax; polls += 1) {
+      const meta = raft.describeSnapshot(start.index);
+      if (meta !== null && start.index <= this.#memory.reachedIndex) {
+        this.#nextStart = null;
+        const { membership } = meta;
+        return await shelf.addStart({ ...start, membership }, this.#memory.reachedIndex);
+      }
+      await clock.delay(reachPollMs);
+    }
   }
 
   /** The snapshot that somebody has asked for, on a node that keeps none by itself. */

@@ -54,8 +54,8 @@ export const snapshotMutations: readonly Mutation[] = [
     edits: [
       {
         file: `${folder}/log-compactor.ts`,
-        find: 'if (!(await this.#hasStartFrom(index))) return;',
-        replace: '',
+        find: 'await this.#startableUpTo(hold.index)',
+        replace: 'hold.index',
       },
     ],
     ...compacting(['power-cut-after-compaction'], cloning),
