@@ -123,9 +123,9 @@ groups:
           summary: "The replica at {{ $labels.instance }} is {{ $value | humanizeDuration }} behind"
           manual: docs/operating/alerts.md#binraftreplicalag
 
-      # A snapshot and a rebuild each need space for a copy of the data.
+      # A disk of 1.5 times the tables stays well above this.
       - alert: BinraftDiskSpaceLow
-        expr: binraft_disk_free_bytes < 2 * binraft_disk_mysql_bytes + 1024 ^ 3
+        expr: binraft_disk_free_bytes < binraft_disk_mysql_bytes / 10 + 256 * 1024 ^ 2
         for: 10m
         labels:
           severity: warning
