@@ -60,7 +60,7 @@ export class ApplierCare {
     if (wish !== null) return [`${wish.reason}. ${reseedText(status.waitsFor)}`, ...faults];
     // Damaged pages are a problem of their own in `status`.
     if (status.waitsFor === null || status.cause === 'damaged') return faults;
-    return [`its server is to be rebuilt from the log, and waits: ${status.waitsFor}`, ...faults];
+    return [`its server is to be rebuilt, and waits: ${status.waitsFor}`, ...faults];
   }
 
   /** What the server has executed by now. */

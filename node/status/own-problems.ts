@@ -53,7 +53,8 @@ type Facts = Pick<BridgeStatus, 'complaints' | 'diskFault' | 'failure' | 'stands
 };
 
 /** What a node has to say against itself, each thing once. Pure. */
-export function ownProblems(facts: Facts, nowMs: number): readonly OwnProblem[] {
+export function ownProblems(all: Facts, nowMs: number): readonly OwnProblem[] {
+  const facts = withoutRebuildNotices(all);
   const { diskFault, complaints, missingAccount, standstill } = facts;
   // Only the other kinds need somebody who does something about them.
   const isWaiting = standstill === null || standstill.kind === 'passing';
@@ -77,6 +78,13 @@ export function ownProblems(facts: Facts, nowMs: number): readonly OwnProblem[] 
     problems.push({ code: 'secret-change', text: facts.secretProblem });
   problems.push(...facts.passwordFaults.map((text) => ({ code: 'password-file' as const, text })));
   return [...problems, ...upgradeProblem(facts)];
+}
+
+/** While a clone arrives for a server that is down, its progress says all that matters. */
+function withoutRebuildNotices(facts: Facts): Facts {
+  const { snapshots, state, failure } = facts;
+  if (state.kind !== 'rebuilding' || !snapshots?.fetching?.donor) return facts;
+  return { ...facts, complaints: [], failure: (failure?.code ?? '') in codes ? failure : null };
 }
 
 function damageProblem({ repair }: Facts): readonly OwnProblem[] {

@@ -129,9 +129,9 @@ test('a replica that was rebuilt from the log and stops again is reseeded from t
   const { mysql } = await eventually(async () => {
     const statuses = await Promise.all(others.map((id) => cluster.nodeStatus(id)));
     return statuses.find(({ verification }) => verification?.reseed) ?? null;
-  }, 'a replica waits for a snapshot of the primary');
+  }, 'a replica waits for a copy of the primary');
   expect(mysql.standstill).toMatchObject({ number: 1146, kind: 'data', isReplayed: true });
-  expect(mysql.complaints.join()).toContain('reseeded from a snapshot of the primary');
+  expect(mysql.complaints.join()).toContain('reseeded from a copy of the primary');
   await expectEqualNodes();
   expect(await onEach('SELECT id FROM shop.hidden')).toEqual(all.map(() => [{ id: 1 }]));
   expect((await primary()).id).toBe(leader.id);

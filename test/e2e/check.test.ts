@@ -168,11 +168,11 @@ test('replicas that a statement left different are reseeded one at a time, altho
 
   const { problems } = await eventually(
     async () => (await reached()).find(({ verification }) => verification?.reseed) ?? null,
-    'a replica waits for a snapshot of the primary',
+    'a replica waits for a copy of the primary',
   );
   expect(problems).toContainEqual({
     code: 'seeding',
-    text: expect.stringMatching(/different from the primary in .*reseeded from a snapshot/),
+    text: expect.stringMatching(/different from the primary in .*reseeded from a copy/),
   });
   let mostDown = 0;
   await eventually(async () => {

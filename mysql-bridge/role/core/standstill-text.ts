@@ -24,7 +24,7 @@ export function standstillText(standstill: Standstill, repair: Repair): string {
 
 /** `waitsFor`: what stands against the rebuild, once the primary's snapshot is here. */
 export function reseedText(waitsFor: string | null): string {
-  const text = 'It is being reseeded from a snapshot of the primary';
+  const text = 'It is being reseeded from a copy of the primary';
   return waitsFor === null ? text : `${text}, and waits: ${waitsFor}`;
 }
 
@@ -49,7 +49,7 @@ function remedyText(standstill: Standstill, { state, waitsFor }: Repair): string
       }
       return waitsFor === null
         ? 'It tries again, and is rebuilt from the log if that does not help'
-        : `${keeps}. It is to be rebuilt from the log, and waits: ${waitsFor}`;
+        : `${keeps}. It is to be rebuilt, and waits: ${waitsFor}`;
   }
 }
 

@@ -33,6 +33,11 @@ test.each([
   ],
   ['a disk that has room for weeks', { disk: { ...disk, fullInHours: 600 } }, []],
   [
+    'a disk with little space, whatever its trend',
+    { disk: { ...disk, freeBytes: 33 * 1024 * 1024, fullInHours: null } },
+    ['disk-fills its disk is nearly full: 33 MiB are free, the log takes 100 GiB, MySQL 61 GiB'],
+  ],
+  [
     'a disk that is full in some days',
     { disk: { ...disk, fullInHours: 70 } },
     [
