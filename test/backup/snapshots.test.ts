@@ -11,7 +11,7 @@ import {
   snapshotName,
 } from '../../backup/archived-snapshot.ts';
 import { firstOfPiece } from '../../backup/piece-record.ts';
-import { isWorthCopying, retained } from '../../backup/retention.ts';
+import { isWorthCopying, isWorthOrdering, retained } from '../../backup/retention.ts';
 import { folderStore } from '../../backup/store/folder-store.ts';
 import { verifyArchive } from '../../backup/verify.ts';
 import { utf8 } from '../../base/bytes.ts';
@@ -112,6 +112,24 @@ test('after a failed proof, the next snapshot is copied', async () => {
   const isWanted = (index: number): boolean =>
     isWorthCopying({ ...snapshotAt(index).note, bytes: 1e9 }, writer.archive);
   expect([2, 10].map(isWanted)).toEqual([false, true]);
+});
+
+test('a snapshot is ordered weekly, daily after a failed proof, and at once behind a barrier', async () => {
+  using folder = temporaryFolder();
+  const writer = await addStretch(folder.path, 2, 12);
+  const newestMs = Date.parse(snapshotAt(2).note.takenAt);
+  const isDueAfter = (age: number): boolean => {
+    const takenAt = new Date(newestMs + age * 24 * 3_600_000).toISOString();
+    return isWorthOrdering({ ...snapshotAt(12).note, takenAt, bytes: 1e9 }, writer.archive);
+  };
+  const days = [0.5, 1, 7];
+
+  expect(days.map(isDueAfter)).toEqual([false, false, true]);
+  await writer.note(() => ({ proofFailure: 'an object is missing' }));
+  expect(days.map(isDueAfter)).toEqual([false, true, true]);
+  const suspicions = { [barrierName({ first: 7, last: 8 })]: '2030-01-01T00:00:00.000Z' };
+  await writer.note(() => ({ suspicions }));
+  expect(days.map(isDueAfter)).toEqual([true, true, true]);
 });
 
 test('the listing has the spans and snapshots, and reads neither the log nor a snapshot', async () => {

@@ -13,7 +13,7 @@ import { connectApp } from '../support/app-connection.ts';
 import { isSettled } from '../support/binraft-cluster.ts';
 import { basePortOf } from '../support/cluster-ports.ts';
 import { eventually, until } from '../support/eventually.ts';
-import { fillLog } from '../support/fill-log.ts';
+import { fillLog, fillLogUntil } from '../support/fill-log.ts';
 import { testInstallation } from '../support/mysql-server.ts';
 import { killAndAwait } from '../support/processes.ts';
 import { connectRoot } from '../support/root-connection.ts';
@@ -149,7 +149,7 @@ test('the change stream has had every committed row exactly once', async () => {
   expect(stream.lines.map((line) => parseEvent(line).after?.['id']).sort()).toEqual(ids);
 });
 
-test('a node that has lost its data is rebuilt from a snapshot, and can lead', async () => {
+test('a node that has lost its data is rebuilt from a clone, and can lead', async () => {
   await compactLogs();
   let rebuilt = '';
   await underLoad(async (_primary, replica) => {
@@ -159,8 +159,8 @@ test('a node that has lost its data is rebuilt from a snapshot, and can lead', a
     const logged = site.logOf(rebuilt).length;
     site.revive(rebuilt);
     await until(
-      () => site.logOf(rebuilt).includes('server-from-snapshot', logged),
-      `${rebuilt} starts from a snapshot`,
+      () => site.logOf(rebuilt).includes('clone-received', logged),
+      `${rebuilt} has cloned another node`,
     );
   });
   await underLoad(async () => {
@@ -214,18 +214,15 @@ async function expectAllWritesEverywhere(): Promise<void> {
   expect(all.flatMap((status) => statusDifferences(all[0] ?? status, status))).toEqual([]);
 }
 
-/** Afterwards no node has the start of the log, so an empty node needs a snapshot. */
+/** Afterwards no node has the start of the log, so an empty node needs a clone. */
 async function compactLogs(): Promise<void> {
   const primary = await primaryOf(site);
   await using app = await connectTo(primary.node);
   await fillLog(app, 8);
   // Nodes keep the part of the log that the backup lacks.
   await mustSucceed(['backup', path('backup'), ...site.asking(primary.node)]);
-  for (const { id } of site.nodes)
-    if (id !== primary.node) await mustSucceed(['snapshot', id, ...site.asking(id)]);
-  await eventually(
-    async () => (await settled()).every(({ raft }) => raft.firstIndex > 1) || null,
-    'every node has compacted its log',
+  await fillLogUntil(app, async () =>
+    (await statuses(site)).every(({ raft }) => raft.firstIndex > 1),
   );
 }
 

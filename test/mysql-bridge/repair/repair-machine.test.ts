@@ -90,6 +90,21 @@ test.for([outvoted, damaged, stuck(1032), stuck(1032, true)])(
   },
 );
 
+test('data makes way for a clone only beside two other servers, or one if it is outdated', () => {
+  const small = { copy: noCopy, roomFault: 'no room', canDeleteData: true };
+  const alone = { ...small, others: others({}, { isUp: false }) };
+  const condemned = { kind: 'condemned' } as const;
+
+  expect(run(damaged, small).kinds).toContain('condemn');
+  expect(run(damaged, alone).kinds).not.toContain('condemn');
+  expect(run(condemned, small).kinds).toContain('delete-data');
+  expect(run(condemned, alone).machine.status.waitsFor).toContain('two other servers');
+  expect(run(condemned, alone).kinds).toEqual([]);
+  expect(run(condemned, { ...alone, isOutdated: true }).kinds).toContain('delete-data');
+  const nobody = others(null, { isUp: false });
+  expect(run(condemned, { ...small, isOutdated: true, others: nobody }).kinds).toEqual([]);
+});
+
 test('replicas that all stop are reseeded behind a barrier, unless they hold more than the primary', () => {
   const allStuck = { others: others({}, { appliedIndex: 4 }) };
 

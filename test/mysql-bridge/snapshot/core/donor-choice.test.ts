@@ -1,6 +1,12 @@
 import { expect, test } from 'vitest';
-import type { SnapshotWish } from '../../../../mysql-bridge/snapshot/core/donor-choice.ts';
-import { chooseDonation } from '../../../../mysql-bridge/snapshot/core/donor-choice.ts';
+import type {
+  CloneWish,
+  SnapshotWish,
+} from '../../../../mysql-bridge/snapshot/core/donor-choice.ts';
+import {
+  chooseCloneDonor,
+  chooseDonation,
+} from '../../../../mysql-bridge/snapshot/core/donor-choice.ts';
 import type { SnapshotPeer } from '../../../../mysql-bridge/snapshot/core/snapshot-status.ts';
 import { label, toldPeer } from './told-peer.ts';
 
@@ -31,4 +37,23 @@ test.each<[string, SnapshotPeer, Partial<SnapshotWish>, string | null]>([
   const donation = chooseDonation([leader, other], { ...usual, ...wish });
 
   expect(donation && `${donation.donor} ${donation.snapshot.index}`).toBe(chosen);
+});
+
+const primary = toldPeer('n1', 50, {}, { isPrimary: true, isReplica: false });
+
+test.each<[string, SnapshotPeer, Partial<CloneWish>, string]>([
+  ['a replica before the primary', follower, {}, 'n2'],
+  ['the primary without a replica', away, {}, 'n1'],
+  ['the primary after the replica has failed', follower, { failed: new Set(['n2']) }, 'n1'],
+  ['the primary for a reseed', follower, { onlyFrom: 'n1' }, 'n1'],
+  ['nobody while the replica is busy', toldPeer('n2', 50, { clonedBy: 'n4' }), {}, 'n2 is busy'],
+  ['nobody of another series', follower, { mysqlVersion: '8.4.6' }, 'no healthy node has'],
+  ['nobody with a newer MySQL', follower, { mysqlVersion: '9.7.3' }, 'no healthy node has'],
+])('a node clones %s', (_, other, wish, expected) => {
+  const usual = { mysqlVersion: '9.7.4', onlyFrom: null, failed: new Set<string>() };
+
+  const choice = chooseCloneDonor([primary, other], { ...usual, ...wish });
+
+  expect('donor' in choice ? choice.donor : choice.obstacle).toMatch(new RegExp(`^${expected}`));
+  expect('donor' in choice).toBe(/^n\d$/.test(expected));
 });
