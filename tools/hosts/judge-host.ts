@@ -47,7 +47,7 @@ const mebibyte = 1024 * 1024;
 const gibibyte = 1024 * mebibyte;
 /** Memory that a node and its MySQL need in addition to the buffer pool. */
 const memoryMiB = 830;
-/** Enough for a small database with its snapshots and its log. */
+/** Enough for a small database with its log, and a snapshot for a backup. */
 const freeBytesAdvised = 10 * gibibyte;
 const syncMsAdvised = 10;
 /** A session has a client, a server, and perhaps another node; it may be on either port. */

@@ -141,7 +141,7 @@ async function checkStopped(folders: readonly string[]): Promise<void> {
 interface Recovery {
   readonly source: RestoreSource;
   readonly lastCommit: string;
-  /** The survivor's data from which the new cluster begins; null for a snapshot or the log alone. */
+  /** The data from which the new cluster begins; null for a snapshot or the log alone. */
   readonly data: SurvivorData | null;
 }
 
