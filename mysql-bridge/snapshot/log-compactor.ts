@@ -144,20 +144,19 @@ export class LogCompactor {
 
   async #addStart(): Promise<void> {
     const { clock, ledger, raft, shelf } = this.#parts;
-    if (this.#nextStart === null || this.#nextStart.index < raft.status.firstIndex) {
-      const { index, term } = ledger.record.settled;
-      this.#nextStart = { index, term, ledger: encodeCheckpoint(ledger.record) };
-    }
+    const { index, term } = ledger.record.settled;
+    this.#nextStart ??= { index, term, ledger: encodeCheckpoint(ledger.record) };
     const start = this.#nextStart;
-    for (let polls = 0; polls < reachPollsMax; polls += 1) {
-      const meta = raft.describeSnapshot(start.index);
-      if (meta !== null && start.index <= this.#memory.reachedIndex) {
-        this.#nextStart = null;
-        const { membership } = meta;
-        return await shelf.addStart({ ...start, membership }, this.#memory.reachedIndex);
-      }
+    const isReached = (): boolean =>
+      start.index <= Math.min(raft.status.appliedIndex, this.#memory.reachedIndex);
+    for (let polls = 0; polls < reachPollsMax && !isReached(); polls += 1)
       await clock.delay(reachPollMs);
-    }
+    if (!isReached()) return;
+    this.#nextStart = null;
+    // Raft may have forgotten the members of that time. Then the next poll takes a newer record.
+    const meta = raft.describeSnapshot(start.index);
+    if (meta !== null)
+      await shelf.addStart({ ...start, membership: meta.membership }, this.#memory.reachedIndex);
   }
 
   /** The snapshot that somebody has asked for, on a node that keeps none by itself. */

@@ -71,10 +71,10 @@ export async function describeCopy(
   const ledger = encodeCheckpoint(record);
   if (index === 0) throw new Error('the log is empty');
   const isApplied = (): boolean =>
-    bridge.status.appliedIndex >= index && raft.describeSnapshot(index) !== null;
+    Math.min(bridge.status.appliedIndex, raft.status.appliedIndex) >= index;
   await whileApplying(parts, isApplied, signal);
   const meta = raft.describeSnapshot(index);
-  if (meta === null) throw new Error('a snapshot of another node has replaced the log');
+  if (meta === null) throw new Error('the log or its members have changed meanwhile');
 
   const takenBy = raft.status.id;
   // A clock that was set back must not make it look like one of those that are suspect.

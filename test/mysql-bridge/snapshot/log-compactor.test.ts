@@ -8,7 +8,7 @@ import type { SnapshotParts } from '../../../mysql-bridge/snapshot/snapshot-part
 
 /** A node with entries of one byte, whose MySQL is always `lag` entries behind its log. */
 function laggingNode(lag: number) {
-  const log = { firstIndex: 1, lastIndex: 0 };
+  const log = { firstIndex: 1, lastIndex: 0, membersKnownFrom: 0 };
   const applied = (): number => log.lastIndex - lag;
   const shelf = {
     memory: null,
@@ -27,9 +27,11 @@ function laggingNode(lag: number) {
     raft: {
       get status() {
         const membership = { incoming: Array(3).fill({ kind: 'voter' }) };
-        return { ...log, commitIndex: log.lastIndex, persistedIndex: log.lastIndex, membership };
+        const ends = { commitIndex: log.lastIndex, persistedIndex: log.lastIndex };
+        return { ...log, ...ends, appliedIndex: applied(), membership };
       },
-      describeSnapshot: (index: number) => (index <= applied() ? { membership: null } : null),
+      describeSnapshot: (index: number) =>
+        log.membersKnownFrom <= index && index <= applied() ? { membership: null } : null,
       compact: (upTo: number) => {
         log.firstIndex = upTo + 1;
       },
@@ -69,4 +71,16 @@ test.for([0, 1, 250])('a log is compacted while MySQL stays %i entries behind it
     expect(log.firstIndex - 1).toBeLessThanOrEqual(shelf.starts.at(-1)?.index ?? 0);
     expect(log.lastIndex - log.firstIndex).toBeLessThan(2 * lag + 300);
   }
+});
+
+test('compaction goes on after Raft has forgotten the members of a waiting record', async () => {
+  const { log, compactor } = laggingNode(1);
+  log.lastIndex = 300;
+  await compactor.look([], null);
+
+  log.membersKnownFrom = 350;
+  for (log.lastIndex = 400; log.lastIndex <= 700; log.lastIndex += 100)
+    await compactor.look([], null);
+
+  expect(log.firstIndex).toBeGreaterThan(500);
 });

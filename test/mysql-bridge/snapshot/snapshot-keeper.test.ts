@@ -66,6 +66,7 @@ async function keeperOf(directory: string, how: { copies: 'at once' | 'never' })
         firstIndex: 1,
         commitIndex: 700,
         persistedIndex: 700,
+        appliedIndex: 700,
         peers: [{ id: 'n2' }],
         membership: { incoming: [] },
       },
