@@ -25,7 +25,12 @@ export function addRestart(
   )
     .option('--dry-run', 'show the order; nothing is changed', false)
     .option('--force', 'restart even if writes stop while a node is down', false)
-    .option('--timeout <seconds>', 'how long to wait for each node', wholeNumber, 600)
+    .option(
+      '--timeout <seconds>',
+      'give up on a node that makes no progress for this long',
+      wholeNumber,
+      600,
+    )
     .action((options: RestartArguments) =>
       rollingRestart({
         ...shell,

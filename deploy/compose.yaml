@@ -22,7 +22,8 @@ x-member: &member
   depends_on:
     files: { condition: service_completed_successfully }
   restart: unless-stopped
-  stop_grace_period: 1m
+  # A stop may wait for a replica, and then for MySQL's shutdown. The node gives up if that stalls.
+  stop_grace_period: 1h
   init: true
 
 services:

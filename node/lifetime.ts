@@ -1,10 +1,18 @@
 import type { Logger } from '../base/logger.ts';
+import type { MySqlServer, ServerActivity } from '../mysql-bridge/server/mysql-server.ts';
 
 export interface StopOptions {
   /** Do not hand over or drain first: the whole cluster stops, or this node has failed. */
   readonly skipHandover: boolean;
   /** The node has failed already. Errors while closing are logged, and do not hide that failure. */
   readonly isBroken: boolean;
+}
+
+/** The parts of a node whose shutdown takes longer the more sessions and data it has. */
+export interface SlowParts {
+  readonly server: Pick<MySqlServer, 'activity' | 'kill'>;
+  /** The number of sessions that have yet to move to a new primary; 0 while this is the primary. */
+  leavingSessions(): number;
 }
 
 /**
@@ -15,7 +23,7 @@ export class Lifetime {
   readonly #logger: Logger;
   readonly #closers: (() => Promise<void> | void)[] = [];
   #drain: (() => Promise<void>) | null = null;
-  #killServer: (() => Promise<void>) | null = null;
+  #slowParts: SlowParts | null = null;
   #closed: Promise<void> | null = null;
 
   constructor(logger: Logger) {
@@ -43,8 +51,19 @@ export class Lifetime {
     this.#drain = drain;
   }
 
-  attachServer(kill: () => Promise<void>): void {
-    this.#killServer = kill;
+  attach(parts: SlowParts): void {
+    this.#slowParts = parts;
+  }
+
+  get serverActivity(): ServerActivity | null {
+    return this.#slowParts?.server.activity ?? null;
+  }
+
+  /** Changes while `close` makes progress. A server that shuts down has a deadline of its own. */
+  get closeProgress(): string {
+    const activity = this.serverActivity;
+    if (activity?.phase === 'stopping') return `server ${activity.seconds}`;
+    return `parts ${this.#closers.length}, sessions ${this.#slowParts?.leavingSessions() ?? 0}`;
   }
 
   /**
@@ -57,7 +76,7 @@ export class Lifetime {
 
   /** Sends SIGKILL to mysqld, for when `close` hangs. */
   async killServer(): Promise<void> {
-    await this.#killServer?.();
+    await this.#slowParts?.server.kill();
   }
 
   async #close({ skipHandover, isBroken }: StopOptions): Promise<void> {

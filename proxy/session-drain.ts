@@ -1,5 +1,6 @@
 import type { Clock } from '../base/clock.ts';
 import { scaledDeadline } from '../base/deadline.ts';
+import { ProgressDeadline } from '../base/progress-deadline.ts';
 import { type DrainStage, drainIdleMs } from './core/drain-rule.ts';
 import type { SharedGate } from './shared-gate.ts';
 import type { ToWorker } from './worker/worker-messages.ts';
@@ -7,8 +8,6 @@ import type { ToWorker } from './worker/worker-messages.ts';
 const pollMs = 20;
 /** Forwarded sessions are waited for until none has left for this long. */
 const stalledMs = scaledDeadline(5000);
-/** It leaves time to stop MySQL within the minute that the systemd unit allows. */
-const leavingMsMax = scaledDeadline(40_000);
 /** After the deadline, the sessions that are left get this long to be told that they end. */
 export const drainTailMs: number = drainIdleMs + 1000;
 
@@ -36,6 +35,12 @@ export class SessionDrain {
     return (
       gate.sessions('readWrite') + gate.sessions('readOnly') + gate.sessions('forwardReadOnly')
     );
+  }
+
+  /** The sessions that have yet to leave after a switchover. This node's own share their queue. */
+  get leaving(): number {
+    const { gate } = this.#options;
+    return gate.sessions('forwardReadWrite') + gate.moves.moving;
   }
 
   /**
@@ -67,14 +72,11 @@ export class SessionDrain {
    */
   async awaitForwarded(): Promise<void> {
     const { clock, gate } = this.#options;
-    const endMs = clock.monotonicMs() + leavingMsMax;
-    let leftBefore = Number.POSITIVE_INFINITY;
-    let untilMs = endMs;
-    while (gate.sessions('forwardReadWrite') > 0 && clock.monotonicMs() < untilMs) {
-      // This node's own sessions stand in the same queue.
-      const left = gate.sessions('forwardReadWrite') + gate.moves.moving;
-      if (left !== leftBefore) untilMs = Math.min(clock.monotonicMs() + stalledMs, endMs);
-      leftBefore = left;
+    const deadline = new ProgressDeadline(stalledMs, clock);
+    let fewest = Number.POSITIVE_INFINITY;
+    while (gate.sessions('forwardReadWrite') > 0 && !deadline.hasPassed) {
+      fewest = Math.min(fewest, this.leaving);
+      deadline.observe(fewest);
       await clock.delay(pollMs);
     }
   }

@@ -29,6 +29,8 @@ export interface ServerCrash {
 
 export interface BridgeStatus {
   readonly state: RoleState;
+  /** The node is shutting down. `state` is then the last role that the server had. */
+  readonly isStopping: boolean;
   readonly reason: string;
   readonly sinceMs: number;
   readonly complaints: readonly string[];

@@ -1,4 +1,5 @@
 import { assertNever } from '../../base/assert.ts';
+import { after } from '../../base/clock.ts';
 import { scaledDeadline } from '../../base/deadline.ts';
 import { codeOf, messageOf } from '../../base/errors.ts';
 import { endOnAssertion } from '../../base/fatal.ts';
@@ -30,7 +31,10 @@ import { ServerWatch } from './server-watch.ts';
 export type { BridgeStatus, ServerFailure, TransferOutcome } from './bridge-status.ts';
 
 const tickMs = 100;
-const stopDeadlineMs = scaledDeadline(4000);
+/** A server that is shutting down is killed after this long without progress. */
+const stopStallMs = scaledDeadline(60_000);
+/** When all nodes stop together, the followers get this long to withdraw before the leader does. */
+const leaderStaysMs = scaledDeadline(1000);
 const quiesceForStopMs = scaledDeadline(1500);
 
 /**
@@ -117,6 +121,7 @@ export class Bridge {
   get status(): BridgeStatus {
     return {
       state: this.#machine.state,
+      isStopping: this.#isClosed,
       reason: this.#reason,
       sinceMs: this.#sinceMs,
       complaints: this.#watch.complaints,
@@ -233,6 +238,8 @@ export class Bridge {
     if (this.#isClosed) return;
     const canStopPolitely = await this.#quiesceForStop();
     this.#isClosed = true;
+    this.#reason = 'this node is stopping';
+    this.#sinceMs = this.#parts.clock.wallMs();
     this.#stopTicks();
     this.#unsubscribe();
     this.#watch.stop();
@@ -242,11 +249,23 @@ export class Bridge {
     for (const cancel of this.#cancels.values()) cancel.abort();
     // The server's own shutdown waits for our dump and our connections, if they are still there.
     this.#tasks.disconnect();
-    if (canStopPolitely) await this.#parts.server.stop({ deadlineMs: stopDeadlineMs });
+    if (canStopPolitely) await this.#shutDownServer();
     await this.#tasks.run({ kind: 'kill-server' }, AbortSignal.abort());
     await this.#watching;
     this.#transfer?.resolve({ outcome: 'aborted', reason: 'this node is stopping' });
     await this.#marks.close();
+  }
+
+  /** A shutdown can take minutes. The node votes meanwhile, but must not lead without a server. */
+  async #shutDownServer(): Promise<void> {
+    const { server, raft, clock } = this.#parts;
+    const withdraw = (): void => {
+      this.#tellRaft();
+      this.#tellElectable();
+    };
+    if (raft.status.role !== 'leader') withdraw();
+    const cancel = after(clock, leaderStaysMs, withdraw);
+    await server.stop({ deadlineMs: stopStallMs }).finally(cancel);
   }
 
   /** True when nothing can be un-acked on the server any more. */
@@ -255,7 +274,7 @@ export class Bridge {
     const { gate, logger } = this.#parts;
     const admin = this.#server.admin;
     if (admin === null) return false;
-    if (state.kind === 'replica') return true;
+    if (['joining', 'replica', 'catching-up'].includes(state.kind)) return true;
     if (state.kind !== 'primary') return false;
     try {
       await gate.holdStatements({ deadlineMs: quiesceForStopMs });
@@ -436,7 +455,7 @@ export class Bridge {
 
   /** One that cannot apply the log could not serve as a primary: it lets others go first. */
   #tellRaft(): void {
-    const isUp = this.#isServerUp() && this.#watch.standstill === null;
+    const isUp = !this.#isClosed && this.#isServerUp() && this.#watch.standstill === null;
     this.#parts.raft.setServerUp(isUp && !this.#isDeferring);
   }
 
@@ -447,7 +466,9 @@ export class Bridge {
   }
 
   #tellElectable(): void {
-    this.#parts.raft.setElectable(this.#electable.byRole && this.#electable.byRepair);
+    this.#parts.raft.setElectable(
+      this.#electable.byRole && this.#electable.byRepair && !this.#isClosed,
+    );
   }
 
   /** Not while it is being killed or started. */

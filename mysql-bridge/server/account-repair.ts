@@ -1,6 +1,7 @@
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { escape as quote } from 'mysql2';
+import type { Clock } from '../../base/clock.ts';
 import { writeSecret } from './data-folder.ts';
 import { MySqlServerError } from './errors.ts';
 import type { InternalAccount } from './mysql-server.ts';
@@ -8,8 +9,7 @@ import { failureOf, runProgram } from './run-program.ts';
 import { textOf } from './server-facts.ts';
 import type { SqlConnection } from './sql-connection.ts';
 
-/** Crash recovery is over by then: a start on an orderly data folder. */
-const repairTimeoutMs = 5 * 60 * 1000;
+const stallMs = 5 * 60 * 1000;
 /** Access denied; host not allowed; wrong plugin; locked; password expired (`mysqld_error.h`). */
 const refusals = [1045, 1130, 1698, 1820, 1862, 3118];
 /** SELECT is denied on the very table that says what we may do. */
@@ -49,6 +49,7 @@ export async function repairAccounts(options: {
   readonly command: readonly string[];
   readonly account: InternalAccount;
   readonly directory: string;
+  readonly clock: Clock;
 }): Promise<void> {
   const script = join(options.directory, 'repair.sql');
   await writeSecret(script, repairStatements(options.account));
@@ -61,7 +62,7 @@ export async function repairAccounts(options: {
       '--read-only=OFF',
       `--init-file=${script}`,
     ];
-    const result = await runProgram(command, { timeoutMs: repairTimeoutMs });
+    const result = await runProgram(command, { timeoutMs: stallMs, progressClock: options.clock });
     if (result.status === 0) return;
     const message = `the accounts of this node could not be made again: ${failureOf(result)}`;
     throw new MySqlServerError('MYSQL_START_FAILED', message);

@@ -3,6 +3,8 @@ import { join } from 'node:path';
 import type { Clock } from '../../base/clock.ts';
 import { scaledDeadline } from '../../base/deadline.ts';
 import { codeOf } from '../../base/errors.ts';
+import { ProgressDeadline } from '../../base/progress-deadline.ts';
+import { meterOf } from './activity-meter.ts';
 import { pathExists } from './machine.ts';
 import { runProgram } from './run-program.ts';
 
@@ -65,8 +67,13 @@ async function listProcessesByPs(): Promise<readonly RunningProcess[]> {
 /** False when the process ended before it could be killed. */
 async function killAndAwait(pid: number, clock: Clock): Promise<boolean> {
   if (!sendSignal(pid, 'SIGKILL')) return false;
-  const until = clock.monotonicMs() + goneTimeoutMs;
-  while (clock.monotonicMs() < until && !(await isGone(pid))) await clock.delay(pollMs);
+  // The kernel needs the longer, the larger the buffer pool is that it must free.
+  const meter = meterOf(pid, clock);
+  const deadline = new ProgressDeadline(goneTimeoutMs, clock);
+  while (!deadline.hasPassed && !(await isGone(pid))) {
+    await clock.delay(pollMs);
+    deadline.observe(meter.progress);
+  }
   return true;
 }
 

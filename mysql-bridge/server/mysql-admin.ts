@@ -45,7 +45,7 @@ import {
   type SemisyncStatus,
   type SettingFault,
 } from './settings-check.ts';
-import { SqlConnection } from './sql-connection.ts';
+import { SqlConnection, type StatementDeadline } from './sql-connection.ts';
 import type { OpenSqlSession } from './sql-session.ts';
 import { StatementTraces, traceFaults } from './statement-traces.ts';
 import { stopReplica } from './stop-replica.ts';
@@ -60,6 +60,8 @@ export interface MySqlAdminOptions {
   readonly extraOptions?: Readonly<Record<string, string>>;
   /** Until they are on, and when left out, a primary syncs every commit. */
   readonly formats?: Pick<NewFormats, 'areOn'>;
+  /** `MySqlServer.progress`. Statements whose work grows with the data may run while it changes. */
+  readonly progress?: StatementDeadline['progress'];
   readonly clock: Clock;
   /** Of a real server when left out. */
   readonly openSession?: OpenSqlSession;
@@ -72,7 +74,7 @@ const statementTimeoutMs = scaledDeadline(5_000);
 const followTimeoutMs = scaledDeadline(30_000);
 /** On an overloaded machine, a late answer is better than a session that cannot move. */
 const holdingsTimeoutMs = scaledDeadline(60_000);
-/** Stopping the applier waits for the transaction it is in. */
+/** STOP REPLICA waits for the current transaction, which may be an ALTER TABLE of hours. */
 const stopTimeoutMs = scaledDeadline(60_000);
 /** Beyond the server's own deadline, for its answer to arrive. */
 const answerGraceMs = scaledDeadline(1_000);
@@ -108,6 +110,7 @@ export class MySqlAdmin implements ServerAdmin, AsyncDisposable {
   #role: CheckedRole | 'changing' = 'replica';
   /** Whom the server follows. */
   #source: SourceAddress | null = null;
+  #stopsPending = 0;
 
   private constructor(options: MySqlAdminOptions, version: MySqlVersion) {
     const endpoint = { kind: 'port', port: options.adminPort } as const;
@@ -167,7 +170,10 @@ export class MySqlAdmin implements ServerAdmin, AsyncDisposable {
   /** A rotation stores the GTIDs that only the binlog has, but does not promise to sync them. */
   async syncToDisk(): Promise<void> {
     for (const logs of ['BINARY', 'ENGINE'])
-      await this.#flushes.query(`FLUSH LOCAL ${logs} LOGS`, { timeoutMs: statementTimeoutMs });
+      await this.#flushes.query(
+        `FLUSH LOCAL ${logs} LOGS`,
+        this.#unlessStalled(statementTimeoutMs),
+      );
   }
 
   async binlogEnd(): Promise<BinlogPosition> {
@@ -192,14 +198,19 @@ export class MySqlAdmin implements ServerAdmin, AsyncDisposable {
     await this.stopFollowing();
     const takes = mayTakeRowsOnly(this.#version) ? 'rows' : 'everything';
     for (const sql of channelStatements(source, takes))
-      await this.#control.query(sql, { timeoutMs: followTimeoutMs });
+      await this.#control.query(sql, this.#unlessStalled(followTimeoutMs));
     this.#source = source;
   }
 
   /** One statement: two would save some 2 ms, and could leave one half running. */
   async stopFollowing(): Promise<void> {
     this.#source = null;
-    await stopReplica(this.#control, stopTimeoutMs);
+    this.#stopsPending += 1;
+    try {
+      await stopReplica(this.#control, this.#unlessStalled(stopTimeoutMs));
+    } finally {
+      this.#stopsPending -= 1;
+    }
   }
 
   async applierFailure(): Promise<ApplierFailure | null> {
@@ -216,7 +227,8 @@ export class MySqlAdmin implements ServerAdmin, AsyncDisposable {
         : [startStatement(source)];
     // On the connection of every other change of this: one that comes later takes effect later.
     for (const sql of statements)
-      if (this.#isFollowing) await this.#control.query(sql, { timeoutMs: statementTimeoutMs });
+      if (this.#isFollowing)
+        await this.#control.query(sql, this.#unlessStalled(statementTimeoutMs));
   }
 
   /**
@@ -328,7 +340,8 @@ export class MySqlAdmin implements ServerAdmin, AsyncDisposable {
   }
 
   async sessionsInTheWay(): Promise<readonly SessionInTheWay[]> {
-    if (!this.#isFollowing) return [];
+    // STOP REPLICA waits for an applier, and so for the readers that block it.
+    if (!this.#isFollowing && this.#stopsPending === 0) return [];
     const ownUser = this.#options.account.user;
     return await readSessionsInTheWay(this.#facts, { timeoutMs: statementTimeoutMs, ownUser });
   }
@@ -395,6 +408,10 @@ export class MySqlAdmin implements ServerAdmin, AsyncDisposable {
 
   get #connections(): readonly SqlConnection[] {
     return [this.#reserved, this.#facts, this.#control, this.#waits];
+  }
+
+  #unlessStalled(timeoutMs: number): StatementDeadline {
+    return { timeoutMs, progress: this.#options.progress };
   }
 
   async #becomeReadOnly(timeoutMs: number): Promise<void> {

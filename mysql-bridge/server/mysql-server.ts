@@ -1,5 +1,6 @@
 import type { Condemnation } from '../role/core/role-types.ts';
 import type { SnapshotCopy } from '../snapshot/snapshot-files.ts';
+import type { ProcessActivity } from './activity-meter.ts';
 
 /** A MySQL server program found on this machine, or fetched for the user. */
 export interface MySqlInstallation {
@@ -37,6 +38,12 @@ export interface CondemnedMark extends Condemnation {
 
 export type MySqlServerState = 'stopped' | 'starting' | 'running';
 
+/** What a server process is doing, and what it has done since that phase began. */
+export interface ServerActivity extends ProcessActivity {
+  /** `recovering` is a start after a crash or a kill. */
+  readonly phase: 'starting' | 'recovering' | 'running' | 'stopping';
+}
+
 /** Why a server process is gone. `wanted` is true when `kill` or `stop` asked for it. */
 export interface MySqlExit {
   readonly status: number | null;
@@ -59,6 +66,10 @@ export interface MySqlExit {
 export interface MySqlServer {
   readonly state: MySqlServerState;
   readonly pid: number | null;
+  /** Null while no process runs, and once it was killed. A simulated server has none. */
+  readonly activity?: ServerActivity | null;
+  /** A value that changes while the process works. See `ProgressDeadline`. */
+  readonly progress?: number | null;
   /** The unix socket of ordinary connections of the sidecar. */
   readonly socketPath: string;
   /** Loopback port that the proxy's sessions use. */
@@ -84,7 +95,10 @@ export interface MySqlServer {
    * stopped server.
    */
   kill(): Promise<void>;
-  /** Polite shutdown, only when nothing can be un-acked; SIGKILL at the deadline. */
+  /**
+   * A clean shutdown, allowed only when no commit can be waiting for an acknowledgement. It takes as
+   * long as it needs. The server is killed when it has made no progress for `deadlineMs`.
+   */
   stop(options: { readonly deadlineMs: number }): Promise<void>;
   /**
    * Puts a mark into the data folder: no mysqld is started on it again. On disk when it settles,

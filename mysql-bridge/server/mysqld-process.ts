@@ -5,10 +5,12 @@ import { assert } from '../../base/assert.ts';
 import type { Clock } from '../../base/clock.ts';
 import { messageOf } from '../../base/errors.ts';
 import type { Logger } from '../../base/logger.ts';
+import { ProgressDeadline, whileProgressing } from '../../base/progress-deadline.ts';
 import { installSnapshot } from '../snapshot/install-snapshot.ts';
 import type { SnapshotCopy } from '../snapshot/snapshot-files.ts';
 import { judgeAccount, writeAccountMark } from './account-mark.ts';
 import { repairAccounts } from './account-repair.ts';
+import { type ActivityMeter, meterOf } from './activity-meter.ts';
 import { condemnedError, readCondemnedMark, writeCondemnedMark } from './condemned-mark.ts';
 import { DataDisk } from './data-disk.ts';
 import {
@@ -30,7 +32,7 @@ import { noteInitialOptions } from './initial-options.ts';
 import { isCrashing, isEnding } from './is-ending.ts';
 import { deathLauncher } from './launcher.ts';
 import { dataDirectoryArgument, killLeftBehind, removeApplierFiles } from './left-behind.ts';
-import { runAs } from './machine.ts';
+import { pathExists, runAs } from './machine.ts';
 import type {
   CondemnedMark,
   InternalAccount,
@@ -38,6 +40,7 @@ import type {
   MySqlInstallation,
   MySqlServer,
   MySqlServerState,
+  ServerActivity,
 } from './mysql-server.ts';
 import { type MySqlVersion, parseVersion } from './mysql-version.ts';
 import { readReplayNote, writeReplayNote } from './replay-note.ts';
@@ -63,7 +66,7 @@ export interface MysqldOptions {
   readonly tuning: ServerTuning;
   /** Certificate and key that it shows, PEM one behind the other; it has no TLS without them. */
   readonly identity?: string | null;
-  /** How long a start may take; crash recovery of much data takes minutes. */
+  /** A start fails when the server has made no progress for this long. */
   readonly startTimeoutMs: number;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -120,6 +123,15 @@ export class MysqldProcess implements MySqlServer {
     return this.#run?.child.pid ?? null;
   }
 
+  get activity(): ServerActivity | null {
+    const phase = this.#run?.phase;
+    return phase ? { phase: phase.name, ...phase.meter.activity } : null;
+  }
+
+  get progress(): number | null {
+    return this.#run?.phase?.meter.progress ?? null;
+  }
+
   async prepare(): Promise<void> {
     assert(this.#run === null, 'a server is prepared while it is stopped');
     const { directory, clock, logger } = this.#options;
@@ -170,6 +182,7 @@ export class MysqldProcess implements MySqlServer {
     const run = await this.#spawn(endsAsked);
     try {
       await this.#untilReady(run);
+      if (!run.isEndWanted) this.#enter(run, 'running');
     } catch (error) {
       // Its recovery is over and nobody can have written to it: what follows needs a data folder in
       // order.
@@ -180,18 +193,30 @@ export class MysqldProcess implements MySqlServer {
   }
 
   async #repairAccounts({ message }: AccountsLostError): Promise<void> {
-    const { account, directory, logger } = this.#options;
+    const { account, directory, clock, logger } = this.#options;
     logger.warn('own-accounts-lost', { reason: message });
-    await repairAccounts({ command: this.#command, account, directory });
+    await repairAccounts({ command: this.#command, account, directory, clock });
     logger.info('own-accounts-made-again', { user: account.user });
   }
 
   async kill(): Promise<void> {
-    await this.#end('SIGKILL', null);
+    const run = this.#end('SIGKILL');
+    if (run === null) return;
+    run.phase = null;
+    await run.exited.promise;
   }
 
-  async stop(options: { readonly deadlineMs: number }): Promise<void> {
-    await this.#end('SIGTERM', options.deadlineMs);
+  async stop({ deadlineMs: stallMs }: { readonly deadlineMs: number }): Promise<void> {
+    const { clock, logger } = this.#options;
+    const run = this.#end('SIGTERM');
+    if (run === null) return;
+    this.#enter(run, 'stopping');
+    const progress = (): number | null => this.progress;
+    if (await whileProgressing(run.exited.promise, { stallMs, progress, clock })) return;
+    logger.warn('mysqld-stop-stalled', { stalledMs: stallMs });
+    run.phase = null;
+    run.child.kill('SIGKILL');
+    await run.exited.promise;
   }
 
   diskFault(timeoutMs: number): Promise<string | null> {
@@ -294,6 +319,10 @@ export class MysqldProcess implements MySqlServer {
     return join(this.#options.directory, 'my.cnf');
   }
 
+  get #pidPath(): string {
+    return join(this.dataDirectory, 'mysqld.pid');
+  }
+
   async #writeConfig(): Promise<void> {
     const { tuning, serverId, directory, identity = null } = this.#options;
     const initFilePath = await writeInitFile({
@@ -307,7 +336,7 @@ export class MysqldProcess implements MySqlServer {
       temporaryDirectory: this.#temporaryDirectory,
       errorLogPath: this.errorLogPath,
       socketPath: this.socketPath,
-      pidPath: join(this.dataDirectory, 'mysqld.pid'),
+      pidPath: this.#pidPath,
       port: this.port,
       adminPort: this.adminPort,
       serverId,
@@ -322,6 +351,8 @@ export class MysqldProcess implements MySqlServer {
   async #spawn(endsAsked: number): Promise<Run> {
     const { clock } = this.#options;
     const [program = '', ...args] = this.#command;
+    // A clean shutdown removes the file.
+    const hasCrashed = await pathExists(this.#pidPath);
     const log = await open(this.errorLogPath, 'a', 0o600);
     try {
       if (this.#endsAsked !== endsAsked) throw endedWhileStarting();
@@ -337,6 +368,7 @@ export class MysqldProcess implements MySqlServer {
         child,
         stopTrimming,
         stopCrashPolls: null,
+        phase: null,
         exited,
         isEndWanted: false,
         isSudden: false,
@@ -344,6 +376,7 @@ export class MysqldProcess implements MySqlServer {
         isOver: false,
       };
       this.#run = run;
+      this.#enter(run, hasCrashed ? 'recovering' : 'starting');
       child.once('error', (error) => void this.#onExit(run, [messageOf(error)]));
       child.once('exit', () => void this.#onExit(run, []));
       return run;
@@ -372,25 +405,20 @@ export class MysqldProcess implements MySqlServer {
     for (const listener of this.#exitListeners) listener(exit);
   }
 
-  async #end(signal: 'SIGKILL' | 'SIGTERM', deadlineMs: number | null): Promise<void> {
+  /** Signals the process, and returns its run; null if there is none. */
+  #end(signal: 'SIGKILL' | 'SIGTERM'): Run | null {
     this.#endsAsked += 1;
     const run = this.#run;
-    if (run === null) return;
+    if (run === null) return null;
     const { pid } = run.child;
     run.isSudden ||= !run.isEndWanted && pid !== undefined && isEnding(pid);
     run.isEndWanted = true;
     run.child.kill(signal);
-    if (deadlineMs !== null) {
-      const abort = new AbortController();
-      const late = this.#options.clock
-        .delay(deadlineMs, { signal: abort.signal })
-        .then(() => run.child.kill('SIGKILL'))
-        .catch(() => undefined);
-      await run.exited.promise;
-      abort.abort();
-      await late;
-    }
-    await run.exited.promise;
+    return run;
+  }
+
+  #enter(run: Run, name: ServerActivity['phase']): void {
+    run.phase = { name, meter: meterOf(run.child.pid, this.#options.clock) };
   }
 
   /**
@@ -401,10 +429,10 @@ export class MysqldProcess implements MySqlServer {
     const { clock, startTimeoutMs, account } = this.#options;
     const endpoint = { kind: 'port', port: this.adminPort } as const;
     const connection = new SqlConnection({ ...account, endpoint }, clock);
-    const until = clock.monotonicMs() + startTimeoutMs;
+    const deadline = new ProgressDeadline(startTimeoutMs, clock);
     let problem: string | null = null;
     try {
-      while (clock.monotonicMs() < until) {
+      while (!deadline.hasPassed) {
         if (run.isOver) throw startFailureOf(await run.exited.promise, this.#options);
         problem = await this.#probe.problemOf(connection);
         if (problem === null) {
@@ -413,13 +441,14 @@ export class MysqldProcess implements MySqlServer {
           return;
         }
         await clock.delay(readyPollMs);
+        deadline.observe(this.progress);
       }
     } finally {
       connection.close();
     }
     throw new MySqlServerError(
       'MYSQL_START_FAILED',
-      `mysqld was not ready within ${startTimeoutMs} ms: ${problem}; its log is ${this.errorLogPath}`,
+      `mysqld is not ready, and has made no progress for ${startTimeoutMs / 1000} s: ${problem}; its log is ${this.errorLogPath}`,
     );
   }
 
@@ -438,6 +467,8 @@ interface Run {
   readonly stopTrimming: () => void;
   readonly exited: PromiseWithResolvers<MySqlExit>;
   stopCrashPolls: (() => void) | null;
+  /** Null once the process was killed. */
+  phase: { readonly name: ServerActivity['phase']; readonly meter: ActivityMeter } | null;
   isEndWanted: boolean;
   /** It ended by itself, whatever was wanted later. */
   isSudden: boolean;

@@ -1,5 +1,7 @@
 import { spawn } from 'node:child_process';
+import type { Clock } from '../../base/clock.ts';
 import { messageOf } from '../../base/errors.ts';
+import { whileActive } from './activity-meter.ts';
 
 /** What a program that ran to its end left behind. */
 export interface ProgramResult {
@@ -13,6 +15,8 @@ export interface ProgramResult {
 
 export interface RunOptions {
   readonly timeoutMs: number;
+  /** With a clock, `timeoutMs` limits only the time in which the program makes no progress. */
+  readonly progressClock?: Clock;
   readonly signal?: AbortSignal;
   /** Added to the environment this process has. */
   readonly environment?: Readonly<Record<string, string>>;
@@ -28,17 +32,23 @@ export function runProgram(
   options: RunOptions,
 ): Promise<ProgramResult> {
   // `env` adds to the environment, so that proxies and the like which the user set stay in force.
-  const { outputBytesMax = usualBytesMax } = options;
+  const { outputBytesMax = usualBytesMax, progressClock: clock, timeoutMs } = options;
   const assignments = Object.entries(options.environment ?? {}).map((pair) => pair.join('='));
   const [program = '', ...args] =
     assignments.length === 0 ? command : ['env', ...assignments, ...command];
   return new Promise((resolve) => {
     const child = spawn(program, args, {
       stdio: ['ignore', 'pipe', 'pipe'],
-      timeout: options.timeoutMs,
+      timeout: clock === undefined ? timeoutMs : undefined,
       killSignal: 'SIGKILL',
       ...(options.signal === undefined ? {} : { signal: options.signal }),
     });
+    if (clock !== undefined) {
+      const closed = new Promise((settle) => child.once('close', settle));
+      void whileActive(closed, { pid: child.pid, stallMs: timeoutMs, clock }).then(
+        (isDone) => isDone || child.kill('SIGKILL'),
+      );
+    }
     const output = { stdout: '', stderr: '' };
     for (const name of ['stdout', 'stderr'] as const) {
       child[name].setEncoding('utf8');

@@ -8,9 +8,10 @@ import type { SqlRow } from './sql-session.ts';
 // change behind a reader, a table or an instance that was locked), rows locked by a reader, and a
 // table that cannot be closed after FLUSH while somebody uses it.
 
+/** The replication tables no longer name a worker that STOP REPLICA waits for. */
 const appliers = `
-  SELECT THREAD_ID FROM performance_schema.replication_applier_status_by_worker
-  UNION ALL SELECT THREAD_ID FROM performance_schema.replication_applier_status_by_coordinator`;
+  SELECT THREAD_ID FROM performance_schema.threads
+  WHERE NAME IN ('thread/sql/replica_sql', 'thread/sql/replica_worker')`;
 
 /** Of each object that an applier waits for, everybody who has or wants a lock on it. */
 const metadataLocksSql = `
@@ -18,7 +19,7 @@ const metadataLocksSql = `
   locks AS (
     SELECT CONCAT_WS('.', l.OBJECT_TYPE, l.OBJECT_SCHEMA, l.OBJECT_NAME) AS object, l.LOCK_TYPE AS type,
       l.LOCK_STATUS AS status, t.PROCESSLIST_ID AS id, t.PROCESSLIST_USER AS user,
-      t.THREAD_ID IN (SELECT THREAD_ID FROM appliers WHERE THREAD_ID IS NOT NULL) AS is_applier,
+      t.THREAD_ID IN (SELECT THREAD_ID FROM appliers) AS is_applier,
       l.OBJECT_TYPE = 'TABLE' AND t.PROCESSLIST_STATE = 'Waiting for table flush' AS is_flush
     FROM performance_schema.metadata_locks AS l
     JOIN performance_schema.threads AS t ON t.THREAD_ID = l.OWNER_THREAD_ID
@@ -33,8 +34,8 @@ const rowLocksSql = `
   FROM performance_schema.data_lock_waits AS w
   JOIN performance_schema.data_locks AS l ON l.ENGINE_LOCK_ID = w.BLOCKING_ENGINE_LOCK_ID
   JOIN performance_schema.threads AS t ON t.THREAD_ID = w.BLOCKING_THREAD_ID
-  WHERE w.REQUESTING_THREAD_ID IN (SELECT THREAD_ID FROM appliers WHERE THREAD_ID IS NOT NULL)
-    AND w.BLOCKING_THREAD_ID NOT IN (SELECT THREAD_ID FROM appliers WHERE THREAD_ID IS NOT NULL)`;
+  WHERE w.REQUESTING_THREAD_ID IN (SELECT THREAD_ID FROM appliers)
+    AND w.BLOCKING_THREAD_ID NOT IN (SELECT THREAD_ID FROM appliers)`;
 
 /** Never the connections of `ownUser`. */
 export async function readSessionsInTheWay(

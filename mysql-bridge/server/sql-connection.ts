@@ -1,8 +1,15 @@
 import { after, type Clock } from '../../base/clock.ts';
 import { codeOf, messageOf } from '../../base/errors.ts';
+import { type ProgressOptions, whileProgressing } from '../../base/progress-deadline.ts';
 import { MySqlServerError } from './errors.ts';
 import { openMysql2Session } from './mysql2-session.ts';
 import type { OpenSqlSession, SqlRow, SqlSession, SqlTarget } from './sql-session.ts';
+
+export interface StatementDeadline {
+  readonly timeoutMs: number;
+  /** With this, `timeoutMs` limits only the time without progress. */
+  readonly progress?: ProgressOptions['progress'] | undefined;
+}
 
 /**
  * One connection for statements that answer with at most a few rows, one at a time. It is opened
@@ -35,7 +42,7 @@ export class SqlConnection {
   }
 
   async open(options: { readonly timeoutMs: number }): Promise<void> {
-    await this.#withDeadline(options.timeoutMs, 'connect', () => this.#opened(options.timeoutMs));
+    await this.#withDeadline(options, 'connect', () => this.#opened(options.timeoutMs));
   }
 
   /**
@@ -45,11 +52,11 @@ export class SqlConnection {
    */
   async query(
     sql: string,
-    options: { readonly timeoutMs: number; readonly values?: readonly (string | number)[] },
+    options: StatementDeadline & { readonly values?: readonly (string | number)[] },
   ): Promise<readonly SqlRow[]> {
     // Enough to know it by; what follows may be a secret (HAZARDS S2).
     const statement = sql.split(' ').slice(0, 3).join(' ');
-    return await this.#withDeadline(options.timeoutMs, statement, async () => {
+    return await this.#withDeadline(options, statement, async () => {
       const session = await this.#opened(options.timeoutMs);
       try {
         return await session.query(sql, options.values ?? []);
@@ -126,24 +133,29 @@ export class SqlConnection {
    * of them.
    */
   async #withDeadline<Result>(
-    timeoutMs: number,
+    { timeoutMs, progress }: StatementDeadline,
     statement: string,
     work: () => Promise<Result>,
   ): Promise<Result> {
     const givenUp = Promise.withResolvers<never>();
     this.#waiting.add(givenUp);
-    const stopTimer = after(this.#clock, timeoutMs, () => {
-      const message = `${statement}: no answer within ${timeoutMs} ms`;
+    const giveUp = (what: string): void => {
+      const message = `${statement}: no ${what} within ${timeoutMs} ms`;
       givenUp.reject(new MySqlServerError('MYSQL_STATEMENT_TIMEOUT', message));
-    });
+    };
+    const clock = this.#clock;
+    const stopTimer = progress ? null : after(clock, timeoutMs, () => giveUp('answer'));
     try {
-      return await Promise.race([work(), givenUp.promise]);
+      const answer = Promise.race([work(), givenUp.promise]);
+      if (progress && !(await whileProgressing(answer, { stallMs: timeoutMs, progress, clock })))
+        giveUp('progress');
+      return await answer;
     } catch (error) {
       if (codeOf(error) === 'MYSQL_STATEMENT_TIMEOUT') this.#drop('an earlier answer is overdue');
       throw error;
     } finally {
       this.#waiting.delete(givenUp);
-      stopTimer();
+      stopTimer?.();
     }
   }
 

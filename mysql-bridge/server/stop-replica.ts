@@ -1,5 +1,5 @@
 import { MySqlServerError } from './errors.ts';
-import type { SqlConnection } from './sql-connection.ts';
+import type { SqlConnection, StatementDeadline } from './sql-connection.ts';
 
 /** ER_RPL_CANT_STOP_REPLICA_WHILE_LOCKED_BACKUP. */
 const lockedForBackup = 3857;
@@ -16,10 +16,14 @@ const holdersSql = `
  * MySQL refuses STOP REPLICA while a session holds LOCK INSTANCE FOR BACKUP. Such sessions are
  * ended, because the node would otherwise have to restart the server and end all sessions.
  */
-export async function stopReplica(connection: SqlConnection, timeoutMs: number): Promise<void> {
+export async function stopReplica(
+  connection: SqlConnection,
+  deadline: StatementDeadline,
+): Promise<void> {
+  const { timeoutMs } = deadline;
   for (let attempt = 1; ; attempt += 1) {
     try {
-      await connection.query('STOP REPLICA', { timeoutMs });
+      await connection.query('STOP REPLICA', deadline);
       return;
     } catch (thrown) {
       const isLocked =

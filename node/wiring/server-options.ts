@@ -9,7 +9,7 @@ import { dataPath } from '../directory/layout.ts';
 import { derivePassword, deriveServerId } from '../identity/secrets.ts';
 import { internalUser } from './proxy-options.ts';
 
-/** Crash recovery of much data takes minutes. */
+/** A start fails after this long without progress. */
 const startTimeoutMs = 10 * 60 * 1000;
 
 /** How the MySQL of a node runs, as its settings say. */

@@ -122,6 +122,35 @@ test('a replica follows by GTID, is promoted without a restart, and follows agai
   });
 });
 
+test('a reader that keeps STOP REPLICA waiting is found, so that it can be ended', async () => {
+  await using source = await startTestMySql({ serverId: 1 });
+  await using replica = await startTestMySql({ serverId: 2 });
+  await using sourceAdmin = await adminOf(source);
+  await using admin = await adminOf(replica);
+  const writer = await withoutSemisync(source);
+  await sourceAdmin.setWritable(true, soon);
+  await admin.follow(await replicationAccount(source, writer));
+  await writer.query(`CREATE DATABASE d; CREATE TABLE d.t (id INT PRIMARY KEY);
+    CREATE USER reader; GRANT SELECT ON d.* TO reader`);
+  expect(await admin.waitForExecuted(await sourceAdmin.executedGtids(), 60_000)).toBe(true);
+  const reader = await createConnection({ socketPath: replica.server.socketPath, user: 'reader' });
+  reader.on('error', () => undefined);
+  await reader.query('BEGIN');
+  await reader.query('SELECT * FROM d.t');
+  await writer.query('ALTER TABLE d.t ADD a INT');
+  await until(async () => (await admin.sessionsInTheWay()).length > 0);
+
+  const stopped = admin.stopFollowing();
+  const observer = await replica.connect();
+  await until(async () =>
+    JSON.stringify((await observer.query('SHOW PROCESSLIST'))[0]).includes('STOP REPLICA'),
+  );
+
+  expect(await admin.sessionsInTheWay()).toMatchObject([{ connectionId: reader.threadId }]);
+  await admin.killConnections([reader.threadId]);
+  await stopped;
+});
+
 test('waiting for what is not executed ends at its deadline', async () => {
   await using mysql = await startTestMySql();
   await using admin = await adminOf(mysql);

@@ -166,7 +166,7 @@ test('a crash is reported once and before the exit, and no other end counts as o
   }
 });
 
-test('a polite stop ends with status 0, one that takes too long with SIGKILL', async () => {
+test('a polite stop ends with status 0, one that makes no progress with SIGKILL', async () => {
   await using mysql = await startTestMySql();
   const { server } = mysql;
   const polite = exitOf(server);

@@ -4,6 +4,7 @@ import { assertNever } from '../../base/assert.ts';
 import type { Clock } from '../../base/clock.ts';
 import { messageOf } from '../../base/errors.ts';
 import { FatalReason } from '../../base/fatal.ts';
+import { whileProgressing } from '../../base/progress-deadline.ts';
 import { RestartDelay } from '../../base/restart-delay.ts';
 import { youngGenerationFlags } from '../../node/heap-growth.ts';
 import type { LocalNode } from './local-cluster.ts';
@@ -14,6 +15,8 @@ export type ChildMessage =
   | { readonly kind: 'progress'; readonly text: string }
   /** All its listeners are open. */
   | { readonly kind: 'open' }
+  /** Sent every second while the node shuts down. The node itself gives up if that stalls. */
+  | { readonly kind: 'stopping' }
   /** The node cannot run now, and resumes by itself when the cause is gone. */
   | { readonly kind: 'waiting'; readonly code: string; readonly message: string }
   | { readonly kind: 'fatal'; readonly code: string; readonly message: string };
@@ -62,6 +65,7 @@ export class NodeChild {
   readonly #startProcess: SpawnNode;
   #child: ChildProcess | null = null;
   #isStopping = false;
+  #stopReports = 0;
   #hasDied = false;
   /**
    * Its ports were free once: whoever has them now is what an earlier life left, and on its way
@@ -105,8 +109,8 @@ export class NodeChild {
     });
   }
 
-  /** Asks the node to stop with the whole cluster; SIGKILL at the deadline. */
-  async stop(deadlineMs: number): Promise<void> {
+  /** Asks the node to stop with the whole cluster, and kills it once it is silent for `stallMs`. */
+  async stop(stallMs: number): Promise<void> {
     this.#isStopping = true;
     this.#restartWait.abort();
     this.#log.close();
@@ -115,14 +119,10 @@ export class NodeChild {
     const gone = new Promise<void>((resolve) => child.once('exit', () => resolve()));
     if (child.connected)
       child.send({ kind: 'stop-cluster' } satisfies ParentMessage, () => undefined);
-    const timeout = new AbortController();
-    const deadline = this.#clock
-      .delay(deadlineMs, { signal: timeout.signal })
-      .then(() => child.kill('SIGKILL'))
-      .catch(() => undefined);
+    const progress = (): number | null => this.#stopReports || null;
+    if (await whileProgressing(gone, { stallMs, progress, clock: this.#clock })) return;
+    child.kill('SIGKILL');
     await gone;
-    timeout.abort();
-    await deadline;
   }
 
   #receive(message: ChildMessage): void {
@@ -134,6 +134,9 @@ export class NodeChild {
         this.#wasOpen = true;
         if (this.#hasDied) this.#events.onReturn(this.node);
         this.#hasDied = false;
+        break;
+      case 'stopping':
+        this.#stopReports += 1;
         break;
       case 'waiting':
         this.#hasDied = true;

@@ -2,9 +2,11 @@ import { aborted } from '../../base/aborted.ts';
 import type { Clock } from '../../base/clock.ts';
 import { scaledDeadline } from '../../base/deadline.ts';
 import { FatalError } from '../../base/fatal.ts';
+import { ProgressDeadline } from '../../base/progress-deadline.ts';
 import { quoteForShell } from '../../base/shell-quote.ts';
 import { witnessRole } from '../../cluster/status/cluster-summary.ts';
-import type { ClusterStatus } from '../../cluster/status/node-status.ts';
+import { type ClusterStatus, reachedOf } from '../../cluster/status/node-status.ts';
+import { NodeProgress } from '../../cluster/status/server-progress.ts';
 import type { MySqlInstallation } from '../../mysql-bridge/server/mysql-server.ts';
 import { readNodeConfig } from '../../node/config/config.ts';
 import { readPassword } from '../../node/config/secret-files.ts';
@@ -42,9 +44,9 @@ export interface UpOptions extends LocalClusterOptions {
 }
 
 const loopback = '127.0.0.1';
-const stopDeadlineMs = scaledDeadline(8000);
-/** Longer than a node waits for its mysqld, which may have to recover from a crash first. */
-const readyTimeoutMs = 12 * 60 * 1000;
+const stopSilenceMs = scaledDeadline(8000);
+/** Longer than a node waits for a mysqld that makes no progress in its start. */
+const readyStallMs = 12 * 60 * 1000;
 const startMsMax = scaledDeadline(60_000);
 const pollMs = 100;
 
@@ -101,7 +103,8 @@ export async function runUp(options: UpOptions, signal: AbortSignal): Promise<vo
     } finally {
       failure.promise.catch(() => undefined);
       terminal.line('stopping …');
-      await Promise.all(children.map((child) => child.stop(stopDeadlineMs)));
+      stages.begin();
+      await Promise.all(children.map((child) => child.stop(stopSilenceMs)));
       terminal.line('stopped; the data stays where it is');
     }
   } finally {
@@ -109,7 +112,7 @@ export async function runUp(options: UpOptions, signal: AbortSignal): Promise<vo
   }
 }
 
-/** Prints each start-up stage once, when the first node reaches it. */
+/** Prints each stage of a start or a stop once, when the first node reaches it. */
 class Stages {
   readonly #terminal: Terminal;
   readonly #told = new Set<string>();
@@ -123,6 +126,10 @@ class Stages {
     if (this.#isEnded || this.#told.has(text)) return;
     this.#told.add(text);
     this.#terminal.line(`… ${text}`);
+  }
+
+  begin(): void {
+    this.#isEnded = false;
   }
 
   end(): void {
@@ -165,19 +172,23 @@ async function waitUntilWritable(
   clock: Clock,
   signal: AbortSignal,
 ): Promise<ClusterStatus | null> {
-  const deadlineMs = clock.monotonicMs() + readyTimeoutMs;
+  const deadline = new ProgressDeadline(readyStallMs, clock);
+  const progress = new NodeProgress();
   while (!signal.aborted) {
     for (const node of cluster.nodes) {
       const status = await fetchCluster({ host: loopback, port: node.ports.admin }).catch(
         () => null,
       );
       if (status !== null && isServing(status)) return status;
+      const own = status && reachedOf(status).find((one) => one.node === node.id);
+      if (own && own.mysql.health !== 'ok' && progress.hasAdvanced(own, own.raft.commitIndex))
+        deadline.advance();
     }
-    if (clock.monotonicMs() > deadlineMs) {
+    if (deadline.hasPassed) {
       const logs = cluster.nodes.map((node) => shortPath(node.logPath)).join(', ');
       throw new FatalError(
         'START_TIMEOUT',
-        `no writes were possible after ${readyTimeoutMs / 1000} s; see ${logs}`,
+        `the cluster is not ready, and has made no progress for ${readyStallMs / 1000} s; see ${logs}`,
       );
     }
     await clock.delay(pollMs, { signal }).catch(() => undefined);

@@ -1,7 +1,9 @@
 import { scaledDeadline } from '../../base/deadline.ts';
 import { OperationalError } from '../../base/errors.ts';
+import { ProgressDeadline } from '../../base/progress-deadline.ts';
 import { visibleLine } from '../../base/visible-text.ts';
-import { reachedOf } from '../../cluster/status/node-status.ts';
+import { type NodeStatus, reachedOf } from '../../cluster/status/node-status.ts';
+import { isServerBusy } from '../../cluster/status/server-progress.ts';
 import {
   type DecisionRequest,
   hasApplied,
@@ -14,7 +16,7 @@ import { choicesText, stuckTransactionText } from '../text/replay-text.ts';
 import type { Terminal } from '../text/terminal.ts';
 import { type MemberShell, requestTimeoutMs } from './member-request.ts';
 
-const applyTimeoutMs = scaledDeadline(20_000);
+const applyStallMs = scaledDeadline(20_000);
 const pollMs = 200;
 
 /** `binraft replay`. */
@@ -58,21 +60,28 @@ async function untilApplied(
   { gtid, refusals }: StuckTransaction,
   { clock }: MemberShell,
 ): Promise<void> {
-  const deadlineMs = clock.monotonicMs() + applyTimeoutMs;
+  const deadline = new ProgressDeadline(applyStallMs, clock);
   for (const { node, error } of refusals) {
     for (;;) {
       const status = reachedOf(await fetchCluster(admin)).find((one) => one.node === node);
       if (status !== undefined && hasApplied(status, gtid)) break;
-      const now = status?.mysql.standstill;
-      if (now?.gtid === gtid && now.error !== error) {
-        const why = `error ${now.number}, ${visibleLine(now.error)}`;
-        throw failed(`${node} refuses the replacement too: ${why}. Decide again`);
-      }
-      if (clock.monotonicMs() > deadlineMs)
+      checkNotRefusedAgain(status, { gtid, error });
+      if (status !== undefined && isServerBusy(status)) deadline.advance();
+      if (deadline.hasPassed)
         throw failed(`${node} has not applied the decision yet; see \`binraft status\``);
       await clock.delay(pollMs);
     }
   }
+}
+
+function checkNotRefusedAgain(
+  status: NodeStatus | undefined,
+  first: { readonly gtid: string; readonly error: string },
+): void {
+  const now = status?.mysql.standstill;
+  if (now?.gtid !== first.gtid || now.error === first.error) return;
+  const why = `error ${now.number}, ${visibleLine(now.error)}`;
+  throw failed(`${status?.node} refuses the replacement too: ${why}. Decide again`);
 }
 
 async function request(

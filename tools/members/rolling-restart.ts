@@ -1,6 +1,7 @@
 import type { Clock } from '../../base/clock.ts';
 import { scaledDeadline } from '../../base/deadline.ts';
 import { codeOf, OperationalError } from '../../base/errors.ts';
+import { ProgressDeadline } from '../../base/progress-deadline.ts';
 import type { RestartReport } from '../../cluster/local-member.ts';
 import { summarize } from '../../cluster/status/cluster-summary.ts';
 import {
@@ -9,6 +10,7 @@ import {
   reachedOf,
 } from '../../cluster/status/node-status.ts';
 import { releaseOf } from '../../cluster/status/release.ts';
+import { activityText, NodeProgress } from '../../cluster/status/server-progress.ts';
 import { type AdminAddress, answerOf, askNode, fetchCluster } from '../client/admin-client.ts';
 import { requestTransfer } from '../client/request-transfer.ts';
 import type { Terminal } from '../text/terminal.ts';
@@ -19,7 +21,7 @@ export interface RestartOptions {
   readonly isDryRun: boolean;
   /** Restart even though writes stop while a node is down. */
   readonly isForced: boolean;
-  /** How long one node may take to be healthy again. */
+  /** How long a node may make no progress before it is healthy again. */
   readonly timeoutMs: number;
   readonly terminal: Terminal;
   readonly clock: Clock;
@@ -27,6 +29,7 @@ export interface RestartOptions {
 
 const requestTimeoutMs = scaledDeadline(150_000);
 const pauseMs = 500;
+const reportEveryMs = 10_000;
 
 /**
  * `binraft restart`: restarts the nodes that have a MySQL server one after the other, the primary
@@ -89,36 +92,71 @@ async function moveAway(primary: string, { address, terminal }: RestartOptions):
 
 /** Returns the status of all servers once the node has a new server that has caught up. */
 async function restartNode(before: NodeStatus, options: RestartOptions): Promise<NodeStatus[]> {
-  const { address, clock, timeoutMs } = options;
+  const { address, clock, terminal, timeoutMs } = options;
   const { node } = before;
   const request = { body: { node }, timeoutMs: requestTimeoutMs };
   const report = (await answerOf(await askNode(address, '/restart', request))) as RestartReport;
   if (report.outcome !== 'restarting')
     throw notRestarted(`${node} did not accept the restart: ${report.reason}`);
 
-  const deadlineMs = clock.monotonicMs() + timeoutMs;
-  let goal: number | null = null;
-  let pending = 'it has not stopped';
-  while (clock.monotonicMs() < deadlineMs) {
-    await clock.delay(pauseMs);
-    const cluster = await clusterUnlessDown(address);
-    if (cluster === null) {
-      pending = 'the admin port is closed';
-      continue;
+  const deadline = new ProgressDeadline(timeoutMs, clock);
+  const watch = new RestartWatch(before, { deadline, clock });
+  const stopReports = clock.every(reportEveryMs, () => terminal.line(`${node}: ${watch.pending}`));
+  try {
+    while (!deadline.hasPassed) {
+      await clock.delay(pauseMs);
+      const cluster = await clusterUnlessDown(address);
+      if (watch.isBack(cluster)) return reachedOf(cluster).filter(hasServer);
     }
-    const statuses = reachedOf(cluster).filter(hasServer);
-    const now = statuses.find((status) => status.node === node);
-    if (now?.mysql.pid === before.mysql.pid) continue;
-    checkNotExited(cluster, node);
-    const unhealthy = whyUnhealthy(cluster, clock);
-    pending = unhealthy ?? 'it has not caught up';
-    if (unhealthy !== null || now === undefined) continue;
-    goal ??= Math.max(...statuses.map(({ raft }) => raft.commitIndex));
-    if (now.mysql.appliedIndex >= goal) return statuses;
+  } finally {
+    stopReports();
   }
   throw notRestarted(
-    `the restart stopped at ${node} after ${timeoutMs / 1000} s: ${pending}. See binraft status`,
+    `the restart stopped at ${node} after ${timeoutMs / 1000} s without progress: ${watch.pending}. See binraft status`,
   );
+}
+
+/** Follows one node through its restart, and pushes the deadline back while it makes progress. */
+class RestartWatch {
+  /** What the node is waited for. */
+  pending = 'it has not stopped';
+  readonly #before: NodeStatus;
+  readonly #deadline: ProgressDeadline;
+  readonly #clock: Clock;
+  readonly #progress = new NodeProgress();
+  /** What was committed when the node was first seen healthy again. */
+  #goal: number | null = null;
+
+  constructor(
+    before: NodeStatus,
+    { deadline, clock }: { readonly deadline: ProgressDeadline; readonly clock: Clock },
+  ) {
+    this.#before = before;
+    this.#deadline = deadline;
+    this.#clock = clock;
+  }
+
+  isBack(cluster: ClusterStatus | null): cluster is ClusterStatus {
+    if (cluster === null) {
+      this.pending = 'the admin port is closed';
+      return false;
+    }
+    const { node, mysql, raft } = this.#before;
+    const now = reachedOf(cluster).find((status) => status.node === node);
+    if (now && this.#progress.hasAdvanced(now, this.#goal ?? raft.commitIndex))
+      this.#deadline.advance();
+    const activity = activityText(now?.mysql.activity);
+    if (now?.mysql.pid === mysql.pid) {
+      this.pending = activity ?? 'it has not stopped';
+      return false;
+    }
+    checkNotExited(cluster, node);
+    const unhealthy = whyUnhealthy(cluster, this.#clock);
+    this.pending = activity ?? unhealthy ?? `it is ${now?.mysql.entriesBehind} log entries behind`;
+    if (unhealthy !== null || now === undefined) return false;
+    this.#goal ??= Math.max(...reachedOf(cluster).map((status) => status.raft.commitIndex));
+    return now.mysql.appliedIndex >= this.#goal;
+  }
 }
 
 function checkNotExited({ nodes }: ClusterStatus, node: string): void {

@@ -6,9 +6,11 @@ import type { Clock } from '../../base/clock.ts';
 import { scaledDeadline } from '../../base/deadline.ts';
 import { codeOf, messageOf, OperationalError } from '../../base/errors.ts';
 import type { Logger } from '../../base/logger.ts';
+import { whileProgressing } from '../../base/progress-deadline.ts';
 import { RestartDelay } from '../../base/restart-delay.ts';
 import { withinDeadline } from '../../base/within-deadline.ts';
 import { announceExit } from '../../cluster/exit-reason.ts';
+import { activityText } from '../../cluster/status/server-progress.ts';
 import { recordingLogger } from '../../cluster/timeline/logged-events.ts';
 import { EventTimeline } from '../../cluster/timeline/timeline.ts';
 import { clusterFingerprint, configRefusal } from '../../node/config/config.ts';
@@ -57,11 +59,12 @@ export interface RunNodeOptions {
   readonly terminal: Terminal | null;
 }
 
-/** A node that hangs while it stops is killed after this time, plus the time for its drain. */
-const closeDeadlineMs = scaledDeadline(15_000);
+/** A stop is given up after this long without progress, plus the time for the drain. */
+const closeStallMs = scaledDeadline(15_000);
 const killDeadlineMs = scaledDeadline(2000);
 const timelineDeadlineMs = scaledDeadline(1000);
 const spacePollMs = 1000;
+const activityEveryMs = 10_000;
 
 /**
  * A node did not stop in time. Its mysqld is killed; whatever still hangs ends with the process.
@@ -69,8 +72,8 @@ const spacePollMs = 1000;
 class StopTimeoutError extends OperationalError {
   override readonly name = 'StopTimeoutError';
 
-  constructor(deadlineMs: number) {
-    const message = `the node did not stop within ${deadlineMs} ms; its mysqld is killed, and nothing acknowledged is lost`;
+  constructor(stallMs: number) {
+    const message = `the node's shutdown made no progress for ${stallMs} ms; its mysqld is killed, and nothing acknowledged is lost`;
     super('STOP_TIMEOUT', message, { retryable: true });
   }
 }
@@ -249,7 +252,7 @@ async function runClaimed(
   options: RunNodeOptions,
   around: Around & { readonly onHang: () => void },
 ): Promise<RunEnd> {
-  const { logger, parent, signal, onHang } = around;
+  const { logger, parent, signal } = around;
   const { terminal } = options;
   const closing = new AbortController();
   const fatal = Promise.withResolvers<never>();
@@ -260,6 +263,16 @@ async function runClaimed(
   const start = isWitness(options.config) ? startWitness : startNode;
   const lifetime = new Lifetime(logger);
   const restart = new RestartOrder(options);
+  const onProgress = (text: string): void => {
+    parent.tell({ kind: 'progress', text });
+    terminal?.line(`… ${text}`);
+  };
+  const stopReports = options.clock.every(activityEveryMs, () => {
+    const text = activityText(lifetime.serverActivity);
+    if (text === null) return;
+    logger.info('mysqld-busy', { ...lifetime.serverActivity });
+    onProgress(`${options.config.node}: ${text}`);
+  });
   const nodeOptions: NodeOptions = {
     ...options,
     world: systemWorld(options.clock),
@@ -281,10 +294,7 @@ async function runClaimed(
       );
     },
     onRestart: () => restart.request(),
-    onProgress: (text) => {
-      parent.tell({ kind: 'progress', text });
-      terminal?.line(`… ${text}`);
-    },
+    onProgress,
   };
   let isBroken = false;
   try {
@@ -309,7 +319,9 @@ async function runClaimed(
   } finally {
     closing.abort();
     const skipHandover = isBroken || parent.isClusterStopping;
-    await closeInTime(lifetime, { skipHandover, isBroken }, { ...options, logger, onHang });
+    await closeInTime(lifetime, { skipHandover, isBroken }, { ...options, ...around }).finally(
+      stopReports,
+    );
     logger.info('node-closed');
   }
 }
@@ -324,18 +336,20 @@ function drainMsMax({ drain, transferDeadlineMs }: NodeConfig): number {
   );
 }
 
-/**
- * Closes the node within a deadline. A node that has already failed exits with that first error.
- */
+/** Closes the node, unless that stalls. A node that has already failed exits with that error. */
 async function closeInTime(
   node: Lifetime,
   how: StopOptions,
-  around: RunNodeOptions & { readonly logger: Logger; readonly onHang: () => void },
+  around: RunNodeOptions & Around & { readonly onHang: () => void },
 ): Promise<void> {
-  const { config, clock, logger } = around;
-  const deadlineMs = closeDeadlineMs + (how.skipHandover ? 0 : drainMsMax(config));
-  if (await withinDeadline(node.close(how), deadlineMs, clock)) return;
-  const late = new StopTimeoutError(deadlineMs);
+  const { config, clock, logger, parent } = around;
+  const stallMs = closeStallMs + (how.skipHandover ? 0 : drainMsMax(config));
+  const progress = (): string => {
+    parent.tell({ kind: 'stopping' });
+    return node.closeProgress;
+  };
+  if (await whileProgressing(node.close(how), { stallMs, progress, clock })) return;
+  const late = new StopTimeoutError(stallMs);
   logger.error('node-close-hangs', { code: late.code, message: late.message });
   await withinDeadline(node.killServer(), killDeadlineMs, clock);
   if (!how.isBroken) throw late;

@@ -569,6 +569,25 @@ test('a stopping primary ends politely only when it was made read-only with noth
   expect(waiting.world.calls.list).toContain('kill');
 });
 
+test.each([
+  ['follower', replica, 0],
+  ['leader', primary, 60_000],
+])('a %s does not stand for election while its server shuts down', async (_role, open, ms) => {
+  const node = await open();
+  const shutdown = Promise.withResolvers<void>();
+  node.world.server.stop = () => shutdown.promise;
+  node.world.calls.taken();
+
+  const closed = node.bridge.close();
+  await settle();
+  await node.pass(ms);
+
+  expect(node.world.calls.list).toContain('not-electable');
+  expect(node.bridge.status.isStopping).toBe(true);
+  shutdown.resolve();
+  await closed;
+});
+
 test('a start that fails is tried again, and nothing is left unhandled', async () => {
   await using node = await opened();
   node.world.calls.fail('connect');

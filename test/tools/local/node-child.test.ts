@@ -165,10 +165,22 @@ test('a node that ends when it is asked to is not started again', async () => {
   expect(node.processes[0]?.signals).toEqual([]);
 });
 
-test('a node that does not end in time is killed', async () => {
+test('a node that reports on its shutdown may take any time', async () => {
   using node = supervised();
   const stopped = node.child.stop(8000);
-  await pass(node.clock, 8000);
+  for (let second = 0; second < 60; second += 1) {
+    node.processes[0]?.says({ kind: 'stopping' });
+    await pass(node.clock, 1000);
+  }
+  node.processes[0]?.dies(0);
+  await stopped;
+  expect(node.processes[0]?.signals).toEqual([]);
+});
+
+test('a node that is silent while it should stop is killed', async () => {
+  using node = supervised();
+  const stopped = node.child.stop(8000);
+  for (let second = 0; second < 8; second += 1) await pass(node.clock, 1000);
   await stopped;
   expect(node.processes[0]?.signals).toEqual(['SIGKILL']);
 });
