@@ -28,7 +28,7 @@ export const logEvents = {
     'message-too-large': 'A Raft message for `peer` exceeded the size limit and was not sent.',
     'node-bug': 'The process is exiting because of a bug in binraft. Report it with its `stack`.',
     'node-close-hangs':
-      'The node did not shut down in time, so its mysqld is killed. No acknowledged write is lost.',
+      'The shutdown of the node made no progress, so its mysqld is killed. No acknowledged write is lost.',
     'node-failed': 'The node is exiting with the error in `code` and `message`.',
     'node-retired':
       'This cluster was recovered into the new cluster `into`. The node stops, and its data directory is disabled permanently.',
@@ -176,6 +176,8 @@ export const logEvents = {
       'The process did not run for `stalledMs`, which is long enough for an election. Look for CPU starvation, swapping or a paused virtual machine.',
     'statements-verified':
       'After DDL or account statements, the primary found that a replica differs, or could not compare everything. `binraft status` has the details.',
+    'mysqld-stop-stalled':
+      'The shutdown of MySQL made no progress for `stalledMs`, so it is killed. It recovers at its next start, and nothing is lost.',
     'stop-impolite':
       'The primary could not make MySQL read-only before a shutdown, so mysqld is killed. No acknowledged write is lost.',
     'syncs-left-on':
@@ -225,6 +227,8 @@ export const logEvents = {
     'log-store-checked': 'The background verification of the Raft log found no damage.',
     'log-store-opened': 'The node opened its Raft log.',
     'membership-changed': 'The list of members changed at log index `index`.',
+    'mysqld-busy':
+      'MySQL has been in this `phase` for `seconds`: `starting`, `recovering` or `stopping`. The node waits while it makes progress.',
     'node-closed': 'The node has shut down.',
     'node-drained': 'The node was taken out of service by `binraft drain`.',
     'node-goes-on': 'The disk has free space again, and the node restarts.',

@@ -29,7 +29,10 @@ export async function startNode(options: NodeOptions, lifetime: Lifetime): Promi
   const parts: NodeParts = new NodeParts(foundation);
   const { bridge, comparison, control, server, verification } = parts;
   const { raft, ledger, snapshots } = storage;
-  lifetime.attachServer(() => server.kill());
+  lifetime.attach({
+    server,
+    leavingSessions: () => (bridge.state.kind === 'primary' ? 0 : parts.proxy.drain.leaving),
+  });
   observer?.built({ bridge, ledger });
 
   await openClientPorts(shell, parts);

@@ -9,6 +9,7 @@ import { crashNotice, type NodeNotice } from './notices.ts';
 import { optionProblems } from './option-problems.ts';
 import { type Problem, problemOf, withRemedyForRefusal } from './problems.ts';
 import { secretProblems } from './secret-problems.ts';
+import { activityNotice, isServerBusy } from './server-progress.ts';
 import { placeOf } from './status-place.ts';
 import { unreachableProblem } from './unreachable-problem.ts';
 import { upgradeProblems } from './upgrade-problems.ts';
@@ -59,7 +60,10 @@ export function summarize(cluster: ClusterStatus, nowMs: number): ClusterSummary
     .filter((one) => one !== leader && one.raft.memberKind === 'voter' && hasWorkingServer(one))
     .map(({ mysql }) => mysql.takeOverSeconds ?? 0);
   const zones = areWritesPossible ? criticalZones(view) : null;
-  const notices = view.reached.flatMap((status) => crashNotice(status, nowMs));
+  const notices = view.reached.flatMap((status) => [
+    ...crashNotice(status, nowMs),
+    ...activityNotice(status),
+  ]);
   return {
     areWritesPossible,
     since: areWritesPossible ? primary.mysql.since : lostSince(view.reached),
@@ -139,6 +143,7 @@ function ownProblems(status: NodeStatus, nowMs: number): Problem[] {
   }
   const lastedMs = (status.clockMs ?? nowMs) - Date.parse(mysql.since);
   if (mysql.health === 'ok' || raft.leaderId === null || lastedMs < passingMsMax) return [];
+  if (isServerBusy(status) && activityNotice(status).length > 0) return [];
   const text = `its MySQL has been ${mysql.role} for ${Math.round(lastedMs / 1000)} s: ${mysql.reason}`;
   return [problemOf({ code: 'stands-still', nodes, text }, place)];
 }

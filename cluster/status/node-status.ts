@@ -1,5 +1,6 @@
 import type { CheckSummary } from '../../mysql-bridge/compare/check-report.ts';
 import type { RepairStatus } from '../../mysql-bridge/repair/core/repair-types.ts';
+import type { ServerActivity } from '../../mysql-bridge/server/mysql-server.ts';
 import type { SnapshotStatus } from '../../mysql-bridge/snapshot/core/snapshot-status.ts';
 import type { VerificationStatus } from '../../mysql-bridge/verify/verification-status.ts';
 import type { AccountStatus, MoveCounts } from '../../proxy/index.ts';
@@ -190,6 +191,8 @@ export interface MySqlStatus {
   readonly repair?: RepairStatus;
   readonly version: string;
   readonly pid: number | null;
+  /** Absent while no mysqld runs, and up to version 0.2.0. */
+  readonly activity?: ServerActivity;
   readonly gtidExecuted: string;
   /**
    * Newest log entry in effect on this server. Behind `raft.appliedIndex`, which never goes back,

@@ -124,6 +124,7 @@ function mysqlStatus(facts: StatusFacts): MySqlStatus {
   const { bridge, ledger, server, raft, version } = facts;
   const { lagMs } = facts.freshness;
   const status = bridge.status;
+  const { activity } = server;
   const crash = status.lastCrash;
   const complaints = [...status.complaints];
   const missing = missingAccount(status);
@@ -132,16 +133,17 @@ function mysqlStatus(facts: StatusFacts): MySqlStatus {
     complaints.push('this node was removed from the cluster and serves nobody');
   }
   return {
-    role: status.state.kind,
+    role: status.isStopping ? 'stopping' : status.state.kind,
     reason: status.reason,
     since: new Date(status.sinceMs).toISOString(),
-    health: healthOf(status, complaints, raft.status),
+    health: status.isStopping ? 'down' : healthOf(status, complaints, raft.status),
     complaints,
     standstill: status.standstill,
     rebuild: status.rebuild,
     repair: status.repair,
     version,
     pid: server.pid,
+    ...(activity && { activity }),
     gtidExecuted: status.gtidExecuted,
     appliedIndex: status.appliedIndex,
     entriesBehind: Math.max(0, raft.status.commitIndex - status.appliedIndex),

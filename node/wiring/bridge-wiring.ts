@@ -80,6 +80,7 @@ export function bridgeParts(wiring: BridgeWiring): BridgeParts {
         version: wiring.installation.version,
         extraOptions: wiring.extraOptions ?? {},
         formats: wiring.formats,
+        ...('progress' in server && { progress: () => server.progress ?? null }),
         clock,
         openSession,
       }),
