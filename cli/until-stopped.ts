@@ -1,4 +1,5 @@
 import type { Clock } from '../base/clock.ts';
+import type { TakeNextSignal } from '../tools/node-process/run-node.ts';
 import { isUnderNohup, lineUpToNpm, readProcess } from './starter.ts';
 
 const signals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
@@ -12,19 +13,19 @@ const lookMs = 500;
 /**
  * Runs `action` until it ends by itself or is told to, in order, by aborting its signal: at the
  * first SIGINT, SIGTERM or SIGHUP, or when the npm that ran this program is gone. A second signal
- * is left to the default, which ends the process. Under nohup neither SIGHUP matters nor the end of
- * npm, which SIGHUP kills.
+ * ends the process, unless the action takes it with `takeNextSignal`. Under nohup neither SIGHUP
+ * matters nor the end of npm, which SIGHUP kills.
  */
 export async function untilStopped(
   clock: Clock,
-  action: (signal: AbortSignal) => Promise<void>,
+  action: (signal: AbortSignal, takeNextSignal: TakeNextSignal) => Promise<void>,
 ): Promise<void> {
   const stop = new AbortController();
   const livesOn = isUnderNohup(process.pid, readProcess);
-  endInOrder(stop, { clock, livesOn });
+  const takeNextSignal = endInOrder(stop, { clock, livesOn });
   const stopLooking = livesOn ? () => undefined : onStarterGone(clock, () => stop.abort());
   try {
-    await action(stop.signal);
+    await action(stop.signal, takeNextSignal);
   } finally {
     stopLooking();
   }
@@ -33,18 +34,31 @@ export async function untilStopped(
 function endInOrder(
   stop: AbortController,
   { clock, livesOn }: { readonly clock: Clock; readonly livesOn: boolean },
-): void {
-  let firstMs: number | null = null;
+): TakeNextSignal {
+  let latestMs: number | null = null;
+  let taker: (() => void) | null = null;
   const onSignal = (name: NodeJS.Signals): void => {
     if (name === 'SIGHUP' && livesOn) return;
     const nowMs = clock.monotonicMs();
-    firstMs ??= nowMs;
+    latestMs ??= nowMs;
     stop.abort();
-    if (nowMs - firstMs < echoMs) return;
+    if (nowMs - latestMs < echoMs) return;
+    if (taker !== null) {
+      const take = taker;
+      [taker, latestMs] = [null, nowMs];
+      take();
+      return;
+    }
     for (const each of signals) process.off(each, onSignal);
     process.kill(process.pid, name);
   };
   for (const each of signals) process.on(each, onSignal);
+  return (callback) => {
+    taker = callback;
+    return () => {
+      taker = null;
+    };
+  };
 }
 
 /** Calls back, perhaps more than once, when a process between npm and this one has ended. */

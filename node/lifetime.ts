@@ -1,4 +1,5 @@
 import type { Logger } from '../base/logger.ts';
+import type { StopObserver } from '../cluster/successor-wait.ts';
 import type { MySqlServer, ServerActivity } from '../mysql-bridge/server/mysql-server.ts';
 
 export interface StopOptions {
@@ -13,6 +14,8 @@ export interface SlowParts {
   readonly server: Pick<MySqlServer, 'activity' | 'kill'>;
   /** The number of sessions that have yet to move to a new primary; 0 while this is the primary. */
   leavingSessions(): number;
+  /** See `SuccessorWait`. */
+  awaitSuccessor(observer: StopObserver): Promise<void>;
 }
 
 /**
@@ -64,6 +67,11 @@ export class Lifetime {
     const activity = this.serverActivity;
     if (activity?.phase === 'stopping') return `server ${activity.seconds}`;
     return `parts ${this.#closers.length}, sessions ${this.#slowParts?.leavingSessions() ?? 0}`;
+  }
+
+  /** Call this before the `close` of a planned stop. The node runs as usual meanwhile. */
+  async awaitSuccessor(observer: StopObserver): Promise<void> {
+    await this.#slowParts?.awaitSuccessor(observer);
   }
 
   /**

@@ -48,6 +48,43 @@ export function chooseSuccessor(
   return { kind: 'ready', target: soonest?.id ?? null };
 }
 
+/** The replica that a planned stop waits for. */
+export interface AwaitedSuccessor {
+  /** Why it is not ready, with its name. */
+  readonly reason: string;
+  /** Huge while the time is unknown, as for a server that is starting. */
+  readonly takeOverMs: number;
+}
+
+/** Roles of a MySQL that becomes a ready replica by itself. */
+const comingRoles = ['undecided', 'cutting', 'starting', 'joining', 'replica', 'rebuilding'];
+
+/**
+ * The replica that will be ready soonest. Null if one is ready now, or if waiting would not help,
+ * because the other nodes are down, stopping, stuck or unable to lead.
+ */
+export function awaitedSuccessor(
+  nodes: readonly MemberStatus[],
+  { self, takeOverMsMax }: { readonly self: string; readonly takeOverMsMax: number },
+): AwaitedSuccessor | null {
+  const candidates = reachedOf({ nodes })
+    .filter(({ node, mysql }) => node !== self && comingRoles.includes(mysql.role))
+    .filter(({ mysql }) => !mysql.standstill || mysql.standstill.kind === 'passing')
+    .filter(({ node: id }) => !mustNotLead(nodes, { self, id }) && !tooNew(nodes, id))
+    .map((status) => {
+      const { node: id, mysql } = status;
+      const reseed = awaitsReseed(nodes, { self, id });
+      const own = judge({ kind: 'reached', id, status }, takeOverMsMax);
+      const isOnlyBehind = own.obstacle === backlogText(takeOverMsOf(mysql)) && reseed === null;
+      const takeOverMs = isOnlyBehind ? own.takeOverMs : Number.MAX_VALUE;
+      return { id, obstacle: reseed?.obstacle ?? own.obstacle, takeOverMs };
+    });
+  const [soonest] = candidates.toSorted((one, other) => one.takeOverMs - other.takeOverMs);
+  if (soonest === undefined || candidates.some(({ obstacle }) => obstacle === null)) return null;
+  const reason = `${soonest.id} cannot take over now: ${soonest.obstacle}`;
+  return { reason, takeOverMs: soonest.takeOverMs };
+}
+
 interface Judgement {
   readonly takeOverMs: number;
   readonly obstacle: string | null;
@@ -121,8 +158,11 @@ function judge(node: MemberStatus, takeOverMsMax: number): Judgement {
     return { takeOverMs, obstacle: mysql.heldBy };
   }
   if (takeOverMs <= takeOverMsMax) return { takeOverMs, obstacle: null };
-  const seconds = Math.ceil(takeOverMs / 1000);
-  return { takeOverMs, obstacle: `it has to apply the log for about ${seconds} s first` };
+  return { takeOverMs, obstacle: backlogText(takeOverMs) };
+}
+
+function backlogText(takeOverMs: number): string {
+  return `it has to apply the log for about ${Math.ceil(takeOverMs / 1000)} s first`;
 }
 
 /** Nodes of an earlier version do not say. */

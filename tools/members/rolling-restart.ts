@@ -145,9 +145,11 @@ class RestartWatch {
     const now = reachedOf(cluster).find((status) => status.node === node);
     if (now && this.#progress.hasAdvanced(now, this.#goal ?? raft.commitIndex))
       this.#deadline.advance();
+    // That wait has a deadline of its own.
+    if (now?.pendingStop) this.#deadline.advance();
     const activity = activityText(now?.mysql.activity);
     if (now?.mysql.pid === mysql.pid) {
-      this.pending = activity ?? 'it has not stopped';
+      this.pending = activity ?? now.pendingStop?.reason ?? 'it has not stopped';
       return false;
     }
     checkNotExited(cluster, node);

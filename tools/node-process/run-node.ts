@@ -48,7 +48,11 @@ import { Parent } from './parent.ts';
 import { createLogger } from './pino-logger.ts';
 import { RestartOrder } from './restart-order.ts';
 
+/** The next repeated signal calls back instead of ending the process. Returns what cancels that. */
+export type TakeNextSignal = (callback: () => void) => () => void;
+
 export interface RunNodeOptions {
+  readonly takeNextSignal?: TakeNextSignal;
   readonly config: NodeConfig;
   /** The path from which `config` was read. */
   readonly configFile: string;
@@ -310,6 +314,8 @@ async function runClaimed(
       void tellWhenReady(options.config, { ...options, terminal }, closing.signal);
     const stopped = Promise.race([aborted(signal), parent.stopped]).then(() => null);
     const config = await Promise.race([stopped, fatal.promise, retired.promise, restart.given]);
+    const failed = Promise.race([fatal.promise, retired.promise]);
+    await awaitSuccessor(lifetime, { ...options, parent, failed, onProgress });
     if (config === null) return { kind: 'stopped' };
     logger.info('node-restarting');
     return { kind: 'restart', config };
@@ -323,6 +329,31 @@ async function runClaimed(
       stopReports,
     );
     logger.info('node-closed');
+  }
+}
+
+/**
+ * Keeps a primary serving until a replica can take over. A second signal ends the wait, and so does
+ * a stop of the whole cluster. Rejects as `failed` does.
+ */
+async function awaitSuccessor(
+  node: Lifetime,
+  around: Pick<RunNodeOptions, 'takeNextSignal'> & {
+    readonly parent: Parent;
+    readonly failed: Promise<never>;
+    readonly onProgress: (text: string) => void;
+  },
+): Promise<void> {
+  const { parent, failed, onProgress } = around;
+  const over = new AbortController();
+  if (parent.isClusterStopping) over.abort();
+  const release = around.takeNextSignal?.(() => over.abort());
+  try {
+    const waited = node.awaitSuccessor({ signal: over.signal, onProgress });
+    await Promise.race([waited, parent.stopped, failed]);
+  } finally {
+    over.abort();
+    release?.();
   }
 }
 

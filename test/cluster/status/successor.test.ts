@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { MemberStatus, MySqlStatus } from '../../../cluster/status/node-status.ts';
-import { chooseSuccessor } from '../../../cluster/status/successor.ts';
+import { awaitedSuccessor, chooseSuccessor } from '../../../cluster/status/successor.ts';
 import type { VerificationStatus } from '../../../mysql-bridge/verify/verification-status.ts';
 import { clusterWith, syncing } from '../../support/cluster-status.ts';
 import { nodeStatus } from '../../support/node-status.ts';
@@ -95,4 +95,49 @@ test('a drained node and a read replica are refused by name', () => {
     kind: 'none',
     reason: 'n2 cannot take over now: it is drained; n3 cannot take over now: it does not vote',
   });
+});
+
+function awaited(...others: readonly MemberStatus[]) {
+  return awaitedSuccessor([member('n1', { role: 'primary' }), ...others], {
+    self: 'n1',
+    takeOverMsMax: 1000,
+  });
+}
+
+const behind = member('n2', { takeOverSeconds: 95 });
+const dead: MemberStatus = { kind: 'unreachable', id: 'n3', address: 'n3:7105', reason: '' };
+
+test('a stop waits for the replica that is least behind, also beside a dead node', () => {
+  const expected = {
+    reason: 'n2 cannot take over now: it has to apply the log for about 95 s first',
+    takeOverMs: 95_000,
+  };
+  expect(awaited(member('n3', { takeOverSeconds: 120 }), behind)).toEqual(expected);
+  expect(awaited(member('n3', { role: 'starting' }), behind)).toEqual(expected);
+  expect(awaited(dead, behind)).toEqual(expected);
+});
+
+test.each([
+  ['is starting', { role: 'starting' }],
+  ['is blocked by a reader', held],
+])('a stop waits for a replica that %s, although it reports no backlog', (_what, mysql) => {
+  expect(awaited(member('n2', mysql))?.takeOverMs).toBeGreaterThan(86_400_000);
+});
+
+const standstill = { gtid: '', statement: '', number: 1032, error: '', isReplayed: false };
+const stopping = { ...nodeStatus({ mysql: { takeOverSeconds: 95 } }), drain: 'stopping' } as const;
+
+test.each<[string, MemberStatus[]]>([
+  ['one replica is ready', [behind, member('n3')]],
+  ['there is no other node', []],
+  ['the other node is dead', [dead]],
+  ['the other node is a witness', [member('n2', { role: 'witness' })]],
+  ['the other MySQL keeps failing', [member('n2', { role: 'backing-off' })]],
+  ['the other node is stopping too', [{ kind: 'reached', id: 'n2', status: stopping }]],
+  [
+    'replication has stopped',
+    [member('n2', { takeOverSeconds: 95, standstill: { ...standstill, kind: 'data' } })],
+  ],
+])('a stop does not wait if %s', (_what, others) => {
+  expect(awaited(...others)).toBeNull();
 });
