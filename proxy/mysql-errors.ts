@@ -132,6 +132,11 @@ const mysqlErrors: Readonly<Record<ClientErrorCode, MySqlError>> = {
     sqlState: '42000',
     message: 'this statement is not allowed, because binraft manages replication and restarts',
   },
+  PROXY_ALTER_REFUSED: {
+    number: 1227,
+    sqlState: '42000',
+    message: 'this statement would rebuild a large table; use gh-ost or pt-online-schema-change',
+  },
   PROXY_ACCOUNT_PROTECTED: {
     number: 1227,
     sqlState: '42000',

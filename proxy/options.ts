@@ -39,6 +39,8 @@ export interface ProxyLimits {
   readonly idleTimeoutMs: number;
   /** How long a new session waits for somebody to serve it. */
   readonly failoverWaitMs: number;
+  /** A larger table may not be rebuilt or indexed by one statement. Null: no limit. */
+  readonly alterTableBytesMax: number | null;
 }
 
 export const defaultProxyLimits: ProxyLimits = {
@@ -49,6 +51,7 @@ export const defaultProxyLimits: ProxyLimits = {
   loginTimeoutMs: 9_000,
   idleTimeoutMs: 0,
   failoverWaitMs: 10_000,
+  alterTableBytesMax: null,
 };
 
 /**

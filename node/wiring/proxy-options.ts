@@ -45,6 +45,7 @@ export function proxyOptions(
       failoverWaitMs: proxy.failoverWaitMs,
       loginTimeoutMs: proxy.loginTimeoutMs,
       idleTimeoutMs: proxy.idleTimeoutMs,
+      alterTableBytesMax: proxy.alterTableMaxMiB && proxy.alterTableMaxMiB * 1024 * 1024,
     },
     reservedUsers: [internalUser, replicaUser],
     administrator: accounts.administrator?.user,

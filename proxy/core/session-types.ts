@@ -195,6 +195,8 @@ export interface SessionMachineOptions {
   readonly reservedUsers: readonly string[];
   /** The `mysql.options` that are equal on all nodes, by MySQL's names. */
   readonly serverSettings?: Readonly<Record<string, string>> | undefined;
+  /** See `ProxyLimits`. */
+  readonly alterTableBytesMax?: number | null;
   /** The user of `accounts.administrator`. */
   readonly administrator?: string | undefined;
   /** Whether the server is this node's own. It is not when this is left out. */

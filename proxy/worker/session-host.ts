@@ -101,6 +101,7 @@ export function machineSettings(
     preAuthPacketBytesMax: limits.preAuthPacketBytesMax,
     queuedBytesMax: limits.queuedBytesMax,
     heldBytesMax: limits.heldBytesMax,
+    alterTableBytesMax: limits.alterTableBytesMax,
     reservedUsers,
     serverSettings,
     administrator,

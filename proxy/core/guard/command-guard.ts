@@ -46,11 +46,18 @@ export class CommandGuard {
   constructor(options: SessionMachineOptions, user: () => string) {
     const ordinaryUser = (): string | null => (user() === options.administrator ? null : user());
     const { access, reservedUsers, serverSettings } = options;
+    const alterBytesMax = (access === 'read-write' ? options.alterTableBytesMax : null) ?? null;
     this.#options = options;
     this.#running = new RunningStatement(options.suspects);
-    this.#statements = new StatementGuard({ access, ordinaryUser, reservedUsers, serverSettings });
+    this.#statements = new StatementGuard({
+      access,
+      ordinaryUser,
+      reservedUsers,
+      serverSettings,
+      collectsAlters: alterBytesMax !== null,
+    });
     this.#reported = new ReportedSettings(serverSettings);
-    this.#plans = new CommandPlans(this.#statements);
+    this.#plans = new CommandPlans(this.#statements, alterBytesMax);
   }
 
   /** The latest command, which has passed to its end, holds no more than one statement. */

@@ -2,6 +2,7 @@ import { ByteReader, fromLatin1 } from '../../../base/bytes.ts';
 import { CommandCode } from '../../../mysql-bridge/protocol/constants.ts';
 import type { Script } from '../own-statements.ts';
 import type { Run } from '../wire/wire-cutter.ts';
+import { alterScript, needsAlterScript } from './alter-script.ts';
 import { denialScriptOf } from './denial-scripts.ts';
 import { engineConversion } from './engine-rewrites.ts';
 import { flushScript } from './flush-script.ts';
@@ -36,10 +37,12 @@ interface PreparedPlan {
 /** Turns what the statement guard found in a command into the script that the session runs. */
 export class CommandPlans {
   readonly #statements: StatementGuard;
+  readonly #alterBytesMax: number | null;
   readonly #prepared = new Map<number, PreparedPlan>();
   #preparing: PreparedPlan | null = null;
 
-  constructor(statements: StatementGuard) {
+  constructor(statements: StatementGuard, alterBytesMax: number | null) {
+    this.#alterBytesMax = alterBytesMax;
     this.#statements = statements;
   }
 
@@ -99,7 +102,7 @@ export class CommandPlans {
   }
 
   #planFor(text: Uint8Array): Plan | null {
-    const plan = this.#workFor(text);
+    const plan = this.#limited(this.#workFor(text), text);
     const statement = this.#statements.soleStatement?.statement;
     // Applications create temporary tables all the time, and some treat a warning as an error.
     const conversion = statement?.word(1) === 'table' ? engineConversion(statement) : null;
@@ -108,6 +111,16 @@ export class CommandPlans {
       const answer = yield* answerOf(plan?.(inTransaction) ?? null);
       return yield* withWarning(answer, conversion.warning, otherEngineUsed);
     };
+  }
+
+  /** Puts the limit on the size of altered tables in front of a plan. */
+  #limited(plan: Plan | null, text: Uint8Array): Plan | null {
+    const { alters: statements, rewrites, soleStatement } = this.#statements;
+    const bytesMax = this.#alterBytesMax;
+    if (bytesMax === null || !needsAlterScript(statements)) return plan;
+    const isAlone = soleStatement !== null;
+    const command = { sql: fromLatin1(text), statements, rewrites, isAlone, bytesMax };
+    return (inTransaction) => alterScript(command, plan?.(inTransaction) ?? null);
   }
 
   #workFor(text: Uint8Array): Plan | null {

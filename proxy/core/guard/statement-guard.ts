@@ -6,6 +6,7 @@ import {
   tokensOf,
   usualDialect,
 } from '../../../mysql-bridge/sql/sql-lexer.ts';
+import { concernsAlters } from './alter-script.ts';
 import { type KeyChange, keyChangeOf } from './key-change.ts';
 import { ProgramReader, programBodyOf } from './program-reader.ts';
 import type { Refusal } from './refusal.ts';
@@ -34,7 +35,10 @@ const plus = 0x2b;
 export type GuardOptions = Pick<
   GuardContext,
   'access' | 'ordinaryUser' | 'reservedUsers' | 'serverSettings'
->;
+> & {
+  /** Whether `alters` is collected. */
+  readonly collectsAlters?: boolean;
+};
 
 /** The state of a session that decides how its SQL is read. */
 export interface SessionReading extends SqlDialect {
@@ -78,6 +82,7 @@ export class StatementGuard {
   #keyChange: FoundKeyChange | null = null;
   #latest: PlacedStatement | null = null;
   #series: SeriesPart[] = [];
+  #alters: PlacedStatement[] = [];
   #rewrites: PlacedRewrite[] = [];
   #settings: PlacedSetting[] = [];
   /** The refusal of a `SET GLOBAL` that passes only if no other statement follows it. */
@@ -113,6 +118,11 @@ export class StatementGuard {
   /** Empty unless the current command has several statements, which can be sent one by one. */
   get series(): readonly SeriesPart[] {
     return this.#statements > 1 && this.#series.length === this.#statements ? this.#series : [];
+  }
+
+  /** The statements of the current command that `alter-script.ts` must see. */
+  get alters(): readonly PlacedStatement[] {
+    return this.#alters;
   }
 
   /** What must be replaced in the current command, in the order of its text. */
@@ -203,6 +213,7 @@ export class StatementGuard {
     this.#keyChange = null;
     this.#latest = null;
     this.#series = [];
+    this.#alters = [];
     this.#rewrites = [];
     this.#settings = [];
     this.#unlessAlone = null;
@@ -342,6 +353,8 @@ export class StatementGuard {
     if (statement.word(0) === 'set') this.#expect(readingChanges(statement));
     const edge = dumpEdge(statement);
     if (edge !== null) this.#isLoadingDump = edge === 'begins';
+    if (this.#options.collectsAlters === true && this.#isWhole && concernsAlters(statement))
+      this.#alters.push({ statement, spans: this.#spans });
     const change = keyChangeOf(statement);
     // After a USE in the same command, the table's name means another table than it does now.
     if (change === null || !this.#isWhole || this.#expected.schema !== this.#known.schema) return;
