@@ -180,6 +180,8 @@ export const logEvents = {
       'The shutdown of MySQL made no progress for `stalledMs`, so it is killed. It recovers at its next start, and nothing is lost.',
     'stop-impolite':
       'The primary could not make MySQL read-only before a shutdown, so mysqld is killed. No acknowledged write is lost.',
+    'stop-without-successor':
+      'No replica became ready within `drain.successorWaitMs`, and this primary stops anyway. Writes pause until a replica has caught up.',
     'syncs-left-on':
       'The primary could not stop syncing each commit at the end of an upgrade. Commits are slower until the next switchover.',
     'tail-shut':
@@ -265,6 +267,8 @@ export const logEvents = {
       'After `count` DDL or account statements, the primary found the objects that they changed equal on the `replicas`.',
     'time-zones':
       "The primary checked MySQL's time zone tables, and loaded them if they were empty.",
+    'stop-waits':
+      'This primary was asked to stop, and keeps serving until a replica can take over, or for `secondsLeft`. A second signal ends the wait.',
     'transfer-before-stop':
       'The primary tried a switchover before shutting down. `outcome` says whether it succeeded.',
     writes:

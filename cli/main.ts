@@ -194,9 +194,10 @@ function addNode(program: Command): void {
         if (options.check) return checkConfig(configFile, terminal);
         // Other commands need not wait until a whole node is loaded.
         const { runNode } = await import('../tools/node-process/run-node.ts');
-        return untilStopped(clock, (signal) =>
+        return untilStopped(clock, (signal, takeNextSignal) =>
           runNode(
             {
+              takeNextSignal,
               config: readNodeConfig(configFile),
               configFile,
               checkConfig: () => checkConfig(configFile, { ...terminal, line: () => undefined }),

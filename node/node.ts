@@ -1,5 +1,5 @@
 import { RankWatch } from '../cluster/rank-watch.ts';
-import { handOverForDrain, handOverForStop } from './hand-over.ts';
+import { handOverForDrain, handOverForStop, successorToAwait } from './hand-over.ts';
 import type { Certificates } from './identity/own-certificates.ts';
 import type { Lifetime } from './lifetime.ts';
 import type { NodeOptions } from './node-options.ts';
@@ -32,6 +32,7 @@ export async function startNode(options: NodeOptions, lifetime: Lifetime): Promi
   lifetime.attach({
     server,
     leavingSessions: () => (bridge.state.kind === 'primary' ? 0 : parts.proxy.drain.leaving),
+    awaitSuccessor: (stop) => shell.successorWait.run(() => successorToAwait(parts), stop),
   });
   observer?.built({ bridge, ledger });
 

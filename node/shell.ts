@@ -12,6 +12,7 @@ import { Operations } from '../cluster/operations.ts';
 import { type ClusterOptions, Peers } from '../cluster/peers.ts';
 import type { LatencyReport } from '../cluster/status/latency-report.ts';
 import type { NodeStatus } from '../cluster/status/node-status.ts';
+import { SuccessorWait } from '../cluster/successor-wait.ts';
 import { ClusterMonitor } from '../cluster/timeline/monitor.ts';
 import type { EventTimeline } from '../cluster/timeline/timeline.ts';
 import type { CommitTimings } from '../mysql-bridge/intake/commit-timings.ts';
@@ -84,6 +85,7 @@ export class NodeShell {
   readonly certificates: OwnCertificates;
   readonly lifetime: Lifetime;
   readonly drain: NodeDrain;
+  readonly successorWait: SuccessorWait;
   readonly clock: Clock;
   readonly logger: Logger;
   readonly #options: ShellOptions;
@@ -121,6 +123,11 @@ export class NodeShell {
     const { dataDirectory, drain, members } = this.config;
     const mark = world.openDrainMark?.(dataDirectory);
     this.drain = new NodeDrain({ ...drain, mark, clock: this.clock, logger: this.logger });
+    this.successorWait = new SuccessorWait({
+      waitMsMax: drain.successorWaitMs,
+      clock: this.clock,
+      logger: this.logger,
+    });
     this.accessWatch = new AccessWatch({
       members,
       files: this.accounts,
@@ -232,6 +239,7 @@ export class NodeShell {
 
   status(proxy: NodeProxy, { isGateOpen }: { readonly isGateOpen: boolean }): ShellStatus {
     const { config, self } = this;
+    const pendingStop = this.successorWait.status;
     const { secretCheck, oldSecretCheck } = this.certificates.secretStatus;
     return {
       node: config.node,
@@ -256,6 +264,7 @@ export class NodeShell {
       priority: config.priority,
       zone: config.zone,
       drain: this.drain.state,
+      ...(pendingStop && { pendingStop }),
       diskSync: this.#diskSync.times,
       halfOpenFrom: this.#halfOpen.callers,
       admin: addressText(self.host, self.adminPort),

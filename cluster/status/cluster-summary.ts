@@ -5,7 +5,7 @@ import { ClusterView, hasWorkingServer } from './cluster-view.ts';
 import { slowDiskProblems } from './disk-speed.ts';
 import { linkProblems } from './link-problems.ts';
 import type { ClusterStatus, NodeStatus } from './node-status.ts';
-import { crashNotice, type NodeNotice } from './notices.ts';
+import { crashNotice, type NodeNotice, pendingStopNotice } from './notices.ts';
 import { optionProblems } from './option-problems.ts';
 import { type Problem, problemOf, withRemedyForRefusal } from './problems.ts';
 import { secretProblems } from './secret-problems.ts';
@@ -63,6 +63,7 @@ export function summarize(cluster: ClusterStatus, nowMs: number): ClusterSummary
   const notices = view.reached.flatMap((status) => [
     ...crashNotice(status, nowMs),
     ...activityNotice(status),
+    ...pendingStopNotice(status),
   ]);
   return {
     areWritesPossible,

@@ -85,6 +85,8 @@ export interface NodeStatus {
   /** `zone` in `node.yaml`; null if it names none. */
   readonly zone?: string | null;
   readonly drain?: DrainState;
+  /** Present while this primary has been asked to stop, and waits for a successor. */
+  readonly pendingStop?: PendingStop;
   /** How long this node's disk has taken for a sync lately; null until that has been measured. */
   readonly diskSync?: DiskSyncTimes | null;
   /**
@@ -99,6 +101,13 @@ export interface NodeStatus {
  * `stopping`: it is shutting down gracefully.
  */
 export type DrainState = 'none' | 'drained' | 'stopping';
+
+export interface PendingStop {
+  /** Why no replica can take over yet. */
+  readonly reason: string;
+  /** After this time the node stops anyway. */
+  readonly secondsLeft: number;
+}
 
 /** The durations of the test syncs of the last ten seconds. */
 export interface DiskSyncTimes {

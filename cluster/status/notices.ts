@@ -1,4 +1,4 @@
-import type { NodeStatus } from './node-status.ts';
+import type { NodeStatus, PendingStop } from './node-status.ts';
 import { spanText } from './span-text.ts';
 
 /** Something recent that an operator should know, although the cluster repairs it by itself. */
@@ -22,4 +22,12 @@ export function crashNotice({ node, mysql, clockMs }: NodeStatus, nowMs: number)
   const often = count === 1 ? '' : ` (${count} times since the node started)`;
   const outcome = mysql.health === 'ok' ? ', and was restarted' : '';
   return [{ node, text: `its MySQL failed ${spanText(agoMs)} ago${often}${outcome}: ${reason}` }];
+}
+
+export function pendingStopText({ reason, secondsLeft }: PendingStop): string {
+  return `the stop waits for a successor, for at most ${spanText(1000 * secondsLeft)} more, and writes continue meanwhile. ${reason}`;
+}
+
+export function pendingStopNotice({ node, pendingStop }: NodeStatus): NodeNotice[] {
+  return pendingStop === undefined ? [] : [{ node, text: pendingStopText(pendingStop) }];
 }

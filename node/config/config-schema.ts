@@ -208,6 +208,8 @@ export const nodeSchema = z
         idleTimeoutMs: z.int().min(0).default(0),
         /** A replica that lags by more gets new read-only sessions only if no other can. */
         replicaLagMaxMs: z.int().min(1000).max(86_400_000).default(5000),
+        /** A statement that would rebuild or index a larger table is refused. Null: no limit. */
+        alterTableMaxMiB: z.int().min(1).max(1_073_741_824).nullable().default(null),
         /** Whether the drills in the settings of accounts take effect on this node's server. */
         allowDrills: z.boolean().default(false),
         /** Accounts whose transactions are confirmed once, at their end. */
@@ -222,6 +224,8 @@ export const nodeSchema = z
     /** How this node ends its sessions when it is drained or stopped. */
     drain: z
       .strictObject({
+        /** A primary that is stopped first waits this long for a replica that can take over. */
+        successorWaitMs: z.int().min(0).max(86_400_000).default(600_000),
         /** It serves as usual for this long after `/ready` has begun to fail. */
         noticeMs: z.int().min(0).max(120_000).default(4000),
         /** Then open transactions get this long to finish. */
