@@ -214,6 +214,7 @@ function addNode(program: Command): void {
 interface InitArguments {
   readonly config: string;
   readonly into?: string;
+  readonly memory?: number;
   readonly witness: boolean;
 }
 
@@ -233,13 +234,22 @@ function addHosts(program: Command): void {
       .description('create a cluster on several hosts, and print a join token')
       .argument('<hosts...>', 'addresses or names of 1, 3, 5 or 7 hosts, this host first')
       .option('--witness', 'make the last host a witness: it votes, but runs no MySQL', false)
+      .option(
+        '--memory <MiB>',
+        'size each node for this much memory (default: that of its host)',
+        wholeNumber,
+      )
       .option('--into <directory>', 'write the files of all hosts there instead of inviting them'),
   ).action((hosts: readonly string[], options: InitArguments) => {
-    const { config, into, witness: hasWitness } = options;
+    const { config, into, witness: hasWitness, memory: memoryMiB } = options;
     if (into !== undefined)
-      return runInitInto({ folder: resolve(into), hosts, hasWitness }, terminal);
+      return runInitInto({ folder: resolve(into), hosts, hasWitness, memoryMiB }, terminal);
     return untilStopped(clock, (signal) =>
-      runInit({ configFile: resolve(config), hosts, hasWitness }, { terminal, clock }, signal),
+      runInit(
+        { configFile: resolve(config), hosts, hasWitness, memoryMiB },
+        { terminal, clock },
+        signal,
+      ),
     );
   });
   withConfigOption(

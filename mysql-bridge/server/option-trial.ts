@@ -25,6 +25,7 @@ const smallBufferPoolBytes = 32 * 1024 * 1024;
 const besideRealServer: readonly string[] = [
   `--innodb-buffer-pool-size=${smallBufferPoolBytes}`,
   '--loose-innodb-redo-log-capacity=32M',
+  '--loose-innodb-log-file-size=16M',
   '--innodb-dedicated-server=OFF',
   '--innodb-temp-data-file-path=ibtmp1:12M:autoextend',
   '--innodb-buffer-pool-filename=ib_buffer_pool',

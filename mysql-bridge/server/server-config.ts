@@ -12,6 +12,8 @@ import { unworkableReason } from './unworkable-options.ts';
 /** What may be chosen for a server; everything else is required or left to MySQL. */
 export interface ServerTuning {
   readonly bufferPoolBytes: number;
+  /** Left to MySQL if absent. */
+  readonly redoLogBytes?: number;
   readonly maxConnections: number;
   /** Applier threads of a replica. */
   readonly replicaWorkers: number;
@@ -146,6 +148,7 @@ function defaults(options: ServerConfigOptions): readonly Option[] {
     ['replica_parallel_workers', tuning.replicaWorkers],
     ['max_connections', tuning.maxConnections],
     ['innodb_buffer_pool_size', tuning.bufferPoolBytes],
+    ...redoLogOptions(options),
     ...traceOptions(tuning.performanceSchema),
     // Lets replicas apply in parallel what did not commit together; later versions know nothing
     // else.
@@ -153,6 +156,15 @@ function defaults(options: ServerConfigOptions): readonly Option[] {
       ? []
       : ([['binlog_transaction_dependency_tracking', 'WRITESET']] as const)),
   ];
+}
+
+function redoLogOptions({ tuning, version }: ServerConfigOptions): readonly Option[] {
+  const { redoLogBytes } = tuning;
+  if (redoLogBytes === undefined) return [];
+  // Older versions have two files.
+  return isAtLeast(version, '8.0.30')
+    ? [['innodb_redo_log_capacity', redoLogBytes]]
+    : [['innodb_log_file_size', redoLogBytes / 2]];
 }
 
 /**

@@ -130,6 +130,8 @@ export const nodeSchema = z
         /** The server keeps all statistics that MySQL keeps by default. */
         statistics: z.boolean().default(false),
         bufferPoolMiB: z.int().min(5).max(1_048_576).default(128),
+        /** Null leaves the size of the redo log to MySQL. */
+        redoLogMiB: z.int().min(8).max(131_072).nullable().default(null),
         /** Further mysqld options, by name. Those that safety depends on are refused. */
         options: z
           .record(z.string(), z.union([z.string(), z.number(), z.boolean()]))

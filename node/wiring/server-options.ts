@@ -28,6 +28,7 @@ export function serverOptions(
     secrets: { secret, oldSecret },
     ...others
   } = around;
+  const { redoLogMiB } = config.mysql;
   return {
     ...others,
     directory: dataPath(config.dataDirectory, 'mysql'),
@@ -43,6 +44,7 @@ export function serverOptions(
     tuning: {
       ...defaultTuning,
       bufferPoolBytes: config.mysql.bufferPoolMiB * 1024 * 1024,
+      ...(redoLogMiB !== null && { redoLogBytes: redoLogMiB * 1024 * 1024 }),
       maxConnections: 2 * config.proxy.sessionsMax + 50,
       performanceSchema: config.mysql.statistics,
       extraOptions: extraOptions(config),

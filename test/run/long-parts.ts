@@ -38,6 +38,7 @@ export const longParts: Readonly<Record<string, readonly string[]>> = {
   'large-changes': load('changes'),
   'large-transactions': load('large'),
   logins: load('logins'),
+  'many-sessions-and-tables': load('many'),
   outcomes: load('outcomes'),
   'partition-outcomes': load('partition-outcomes'),
   'rolling-restart': load('rolling-restart'),

@@ -10,11 +10,12 @@ import { packageVersion } from '../../node/version.ts';
 import { ownMember } from '../../node/wiring/raft-wiring.ts';
 import type { Terminal } from '../text/terminal.ts';
 import { type Finding, isFailed, renderFindings } from './finding.ts';
-import { needsOf, readHostFacts } from './host-facts.ts';
-import { hostSettings } from './host-settings.ts';
+import { needsOf, readCapacity, readHostFacts } from './host-facts.ts';
+import { dataFolder, hostSettings, withSizes } from './host-settings.ts';
 import { judgeHost } from './judge-host.ts';
 import { judgeMember, judgeOwnName } from './judge-members.ts';
 import { askOwnNode, readMemberFacts, resolveHost } from './member-facts.ts';
+import { sizesFor } from './sizing.ts';
 
 /**
  * `binraft doctor`: checks this host and its connections to the other nodes; without a `node.yaml`,
@@ -35,7 +36,8 @@ export async function runDoctor(
 /** The configuration that `binraft init` would write here. */
 function defaultNodeConfig(): NodeConfig {
   const plan = { clusterId: 'not-there-yet', hosts: ['127.0.0.1'], self: 0, listenHost: '0.0.0.0' };
-  return configOf(hostSettings(plan), resolve('node.yaml'));
+  const sizes = sizesFor(readCapacity(resolve(dataFolder)));
+  return configOf(withSizes(hostSettings(plan), sizes), resolve('node.yaml'));
 }
 
 async function examineAll(config: NodeConfig, clock: Clock): Promise<readonly Finding[]> {
@@ -61,7 +63,8 @@ async function examineMachine(
   config: NodeConfig,
   options: { readonly clock: Clock; readonly isRunning: boolean },
 ): Promise<readonly Finding[]> {
-  return judgeHost(await readHostFacts(config, options), needsOf(config));
+  const facts = await readHostFacts(config, options);
+  return judgeHost(facts, needsOf(config, facts));
 }
 
 async function examineMembers(

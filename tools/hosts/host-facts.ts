@@ -8,7 +8,6 @@ import {
   statfsSync,
   writeSync,
 } from 'node:fs';
-import { totalmem } from 'node:os';
 import { dirname, join } from 'node:path';
 import type { Clock } from '../../base/clock.ts';
 import { messageOf } from '../../base/errors.ts';
@@ -16,16 +15,34 @@ import type { NodeConfig } from '../../node/config/config-schema.ts';
 import { freeBytesMin } from '../../node/directory/data-folder.ts';
 import { checkPortsFree, portsOf } from '../../node/ports.ts';
 import { packageVersion } from '../../node/version.ts';
+import { isWitness } from '../../node/wiring/raft-wiring.ts';
 import { lookForMySql } from '../install/locate-mysql.ts';
 import type { DiskFact, HostFacts, HostNeeds, MySqlFact, PortsFact } from './judge-host.ts';
+import { usableMemoryBytes } from './memory-limit.ts';
+import { type HostCapacity, sizesOf } from './sizing.ts';
 
 const syncsMax = 30;
 const syncsMsMax = 2000;
 const blockBytes = 4096;
 
-export function needsOf({ proxy, mysql }: NodeConfig): HostNeeds {
-  const { bufferPoolMiB, diskTimeoutMs } = mysql;
-  return { sessionsMax: proxy.sessionsMax, bufferPoolMiB, diskTimeoutMs, freeBytesMin };
+export function needsOf(config: NodeConfig, capacity: HostCapacity): HostNeeds {
+  const { diskTimeoutMs } = config.mysql;
+  return {
+    ...sizesOf(config, capacity),
+    hasServer: !isWitness(config),
+    diskTimeoutMs,
+    freeBytesMin,
+  };
+}
+
+/** The limits of this host that decide how large a node with this data directory can be. */
+export function readCapacity(dataDirectory: string): HostCapacity {
+  const { blocks, bsize } = statfsSync(nearestExisting(dataDirectory));
+  return {
+    memoryBytes: usableMemoryBytes(),
+    diskBytes: blocks * bsize,
+    openFilesMax: readOpenFilesMax(),
+  };
 }
 
 /** What this machine offers a node. Leaves nothing behind. Never rejects. */
@@ -38,8 +55,7 @@ export async function readHostFacts(
     nodeVersion: process.version,
     mysql: await readMySql(config.mysql.mysqld),
     disk: readDisk(config.dataDirectory, clock),
-    openFilesMax: readOpenFilesMax(),
-    memoryBytes: Math.min(totalmem(), process.constrainedMemory() || Number.POSITIVE_INFINITY),
+    ...readCapacity(config.dataDirectory),
     ports: isRunning ? { kind: 'used-by-node' } : await readPorts(config),
   };
 }
@@ -54,9 +70,12 @@ async function readMySql(mysqld: string): Promise<MySqlFact> {
 }
 
 /** The directory itself or, if it does not exist yet, its nearest existing ancestor. */
+function nearestExisting(directory: string): string {
+  return existsSync(directory) ? directory : nearestExisting(dirname(directory));
+}
+
 function readDisk(directory: string, clock: Clock): DiskFact {
-  let folder = directory;
-  while (!existsSync(folder)) folder = dirname(folder);
+  const folder = nearestExisting(directory);
   const { bavail, bsize, type } = statfsSync(folder);
   return { folder, freeBytes: bavail * bsize, type, syncsMs: timeSyncs(folder, clock) };
 }

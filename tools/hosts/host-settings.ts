@@ -2,6 +2,7 @@ import { isIP } from 'node:net';
 import type { MemberConfig, NodeConfig } from '../../node/config/config-schema.ts';
 import { membersMax } from '../../node/config/member-issues.ts';
 import { defaultBasePort, localPorts } from '../local/local-cluster.ts';
+import type { NodeSizes } from './sizing.ts';
 
 /** A `node.yaml` as a record. */
 export type HostSettings = Readonly<Record<string, unknown>>;
@@ -60,6 +61,32 @@ export function hostSettings(plan: {
     },
     admin: { openReads: 'loopback' },
   };
+}
+
+/** The settings with these sizes in place of the ones that they have. Pure. */
+export function withSizes(settings: HostSettings, sizes: Partial<NodeSizes>): HostSettings {
+  const { sessionsMax, ...ofServer } = sizes;
+  return {
+    ...settings,
+    mysql: { ...recordOf(settings['mysql']), ...ofServer },
+    ...(sessionsMax !== undefined && { proxy: { ...recordOf(settings['proxy']), sessionsMax } }),
+  };
+}
+
+/**
+ * Sizes a joining host for itself. A size that differs from what `init` chooses on the inviting
+ * host was set on purpose, and stays. So does a field that is absent, which a node of an earlier
+ * version may not know. Pure.
+ */
+export function resizedSettings(
+  settings: HostSettings,
+  sizes: { readonly there: NodeSizes; readonly here: NodeSizes },
+): HostSettings {
+  const written = { ...recordOf(settings['mysql']), ...recordOf(settings['proxy']) };
+  const chosen = Object.entries(sizes.here).filter(
+    ([field]) => written[field] === sizes.there[field as keyof NodeSizes],
+  );
+  return withSizes(settings, Object.fromEntries(chosen));
 }
 
 /** The name that the password file of an entry of `accounts.others` gets on a joining host. */

@@ -1,5 +1,5 @@
 import { randomBytes, randomUUID } from 'node:crypto';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import type { Clock } from '../../base/clock.ts';
 import { OperationalError } from '../../base/errors.ts';
 import { FatalError } from '../../base/fatal.ts';
@@ -10,38 +10,51 @@ import { shortPath } from '../text/shell-words.ts';
 import type { Terminal } from '../text/terminal.ts';
 import { examineHost } from './doctor.ts';
 import { isFailed, renderFindings } from './finding.ts';
+import { readCapacity } from './host-facts.ts';
 import { checkNoHostFiles, writeHostFiles } from './host-files.ts';
 import {
   accountFiles,
+  dataFolder,
   hostSettings,
   invitationPort,
   isOwnAddress,
   listenHostOf,
+  withSizes,
 } from './host-settings.ts';
 import { runInvite } from './invite.ts';
 import { resolveHost } from './member-facts.ts';
+import { sizesFor, sizesText } from './sizing.ts';
 
 const secretBytes = 24;
+const mebibyte = 1024 * 1024;
+
+interface NewCluster {
+  readonly hosts: readonly string[];
+  readonly hasWitness?: boolean;
+  /** The memory that each node may use, in place of what this host has. */
+  readonly memoryMiB?: number | undefined;
+}
 
 /**
  * `binraft init`: makes the files of a new cluster's first host, and invites the others. FatalError
  * CONFIG_INVALID for wrong hosts and where files are, HOST_UNFIT when no node could run here.
  */
 export async function runInit(
-  options: {
-    readonly configFile: string;
-    readonly hosts: readonly string[];
-    readonly hasWitness?: boolean;
-  },
+  options: NewCluster & { readonly configFile: string },
   shell: { readonly terminal: Terminal; readonly clock: Clock },
   signal: AbortSignal,
 ): Promise<void> {
-  const { configFile, hosts } = options;
+  const { configFile, hosts, memoryMiB } = options;
   const { terminal } = shell;
   checkHosts(hosts);
   checkNoHostFiles(configFile);
   const listenHost = await ownListenHost(hosts);
-  const settings = hostSettings({ ...options, clusterId: randomUUID(), self: 0, listenHost });
+  const sizes = sizesFor({
+    ...readCapacity(join(dirname(configFile), dataFolder)),
+    ...(memoryMiB !== undefined && { memoryBytes: memoryMiB * mebibyte }),
+  });
+  const plan = { ...options, clusterId: randomUUID(), self: 0, listenHost };
+  const settings = withSizes(hostSettings(plan), sizes);
   const config = configOf(settings, configFile);
   const findings = await examineHost(config, { ...shell, isRunning: false });
   terminal.line(`${renderFindings(findings, { colours: terminal.hasColours })}\n`);
@@ -55,29 +68,30 @@ export async function runInit(
 
 /**
  * `binraft init --into`: writes the files of all hosts at once, each into a folder of its own, for
- * a provisioning tool to distribute. No host is checked.
+ * a provisioning tool to distribute. No host is checked, and only `memoryMiB` tells their size.
  */
 export function runInitInto(
-  {
-    folder,
-    hosts,
-    hasWitness = false,
-  }: { readonly folder: string; readonly hosts: readonly string[]; readonly hasWitness?: boolean },
+  { folder, hosts, hasWitness = false, memoryMiB }: NewCluster & { readonly folder: string },
   terminal: Terminal,
 ): void {
   checkHosts(hosts);
   const clusterId = randomUUID();
   const secrets = newSecrets();
+  const sizes =
+    memoryMiB === undefined
+      ? null
+      : sizesFor({ memoryBytes: memoryMiB * mebibyte, diskBytes: null, openFilesMax: null });
   const plans = hosts.map((host, self) => {
     const configFile = join(folder, `n${self + 1}`, 'node.yaml');
     checkNoHostFiles(configFile);
-    const settings = hostSettings({
+    const unsized = hostSettings({
       clusterId,
       hosts,
       self,
       hasWitness,
       listenHost: listenHostOf(host, [], [host]),
     });
+    const settings = withSizes(unsized, sizes ?? {});
     configOf(settings, configFile);
     return { configFile, settings };
   });
@@ -85,6 +99,11 @@ export function runInitInto(
     writeHostFiles(configFile, settings, secrets);
     terminal.line(`Wrote ${shortPath(configFile)}, with secrets and passwords beside it.`);
   }
+  terminal.line(
+    sizes === null
+      ? 'The nodes have small default sizes. Give --memory, or run `binraft doctor` on each host.'
+      : sizesText(sizes),
+  );
 }
 
 /** Throws CONFIG_INVALID for a loopback address in a cluster of several hosts. */

@@ -1,6 +1,7 @@
 import type { Socket } from 'node:net';
 import { z } from 'zod';
 import { isAccountFile } from './host-settings.ts';
+import { nodeSizesSchema } from './sizing.ts';
 
 // What two hosts say to each other while one joins, as JSON lines over TLS:
 //
@@ -32,6 +33,8 @@ export const settingsMessage = z.object({
   clockMs: z.number(),
   /** Absent from version 0.1.0b, where the joining host chose the greeting. */
   challenge: z.string().optional(),
+  /** What `init` would choose on the inviting host. Absent up to version 0.2.0. */
+  sizes: nodeSizesSchema.optional(),
 });
 /** `files`: name and content, as base64, and no other names; null when a port did not greet. */
 export const filesMessage = z.object({

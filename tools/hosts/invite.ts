@@ -17,6 +17,7 @@ import { lookForMySql } from '../install/locate-mysql.ts';
 import { asTyped } from '../text/own-command.ts';
 import type { Terminal } from '../text/terminal.ts';
 import { PortGreeter } from './greeting.ts';
+import { readCapacity } from './host-facts.ts';
 import {
   accountFiles,
   type HostSettings,
@@ -24,6 +25,7 @@ import {
   otherAccountFile,
 } from './host-settings.ts';
 import { Invitation } from './invitation.ts';
+import { sizesFor } from './sizing.ts';
 
 const lifeMs = 60 * 60 * 1000;
 const healthTimeoutMs = scaledDeadline(1500);
@@ -68,6 +70,7 @@ export async function runInvite(
         programVersion: packageVersion,
         mysqlVersion,
         clockMs: clock.wallMs(),
+        sizes: sizesFor(readCapacity(config.dataDirectory)),
       }),
       onSecretsSent: (id, address) =>
         terminal.line(

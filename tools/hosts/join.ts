@@ -19,8 +19,15 @@ import type { Terminal } from '../text/terminal.ts';
 import { examineHost } from './doctor.ts';
 import { type Finding, isFailed, renderFindings } from './finding.ts';
 import { PortGreeter } from './greeting.ts';
+import { readCapacity } from './host-facts.ts';
 import { checkNoHostFiles, writeHostFiles } from './host-files.ts';
-import { type HostSettings, isOwnAddress, joinedSettings, listenHostOf } from './host-settings.ts';
+import {
+  type HostSettings,
+  isOwnAddress,
+  joinedSettings,
+  listenHostOf,
+  resizedSettings,
+} from './host-settings.ts';
 import { hostUnfitError } from './init.ts';
 import { fingerprintOf } from './invitation.ts';
 import {
@@ -33,6 +40,7 @@ import {
 import { type InvitationText, readInvitation } from './invitation-text.ts';
 import { judgeMember } from './judge-members.ts';
 import { resolveHost } from './member-facts.ts';
+import { sizesFor } from './sizing.ts';
 
 type Welcome = z.infer<typeof settingsMessage>;
 
@@ -126,7 +134,10 @@ async function settingsOfThisHost(
   const found = members.find(({ member }) => member.id === id);
   if (found === undefined) throw unknownMemberError(`${id} is not a member`, there.members);
   const listenHost = listenHostOf(found.member.host, found.addresses, own);
-  return joinedSettings(welcome.settings, { node: id, listenHost });
+  const settings = joinedSettings(welcome.settings, { node: id, listenHost });
+  if (welcome.sizes === undefined) return settings;
+  const here = sizesFor(readCapacity(configOf(settings, configFile).dataDirectory));
+  return resizedSettings(settings, { there: welcome.sizes, here });
 }
 
 /** The one member that has an address of this machine. Pure. */

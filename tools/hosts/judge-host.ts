@@ -1,16 +1,20 @@
 import { sizeText } from '../../base/size-text.ts';
 import type { Finding } from './finding.ts';
+import {
+  baseMemoryMiB,
+  type HostCapacity,
+  type NodeSizes,
+  openFilesFor,
+  redoLogFor,
+  sizesFor,
+} from './sizing.ts';
 
 /** Measurements of a host, before they are evaluated. */
-export interface HostFacts {
+export interface HostFacts extends HostCapacity {
   readonly programVersion: string;
   readonly nodeVersion: string;
   readonly mysql: MySqlFact;
   readonly disk: DiskFact;
-  /** How many files a process may have open; null: no maximum, or none that can be read. */
-  readonly openFilesMax: number | null;
-  /** Total memory of the machine, or the limit of the container. */
-  readonly memoryBytes: number;
   readonly ports: PortsFact;
 }
 
@@ -35,9 +39,9 @@ export type PortsFact =
   | { readonly kind: 'fault'; readonly reason: string };
 
 /** What the node is going to need, by its settings. */
-export interface HostNeeds {
-  readonly sessionsMax: number;
-  readonly bufferPoolMiB: number;
+export interface HostNeeds extends NodeSizes {
+  /** False for a witness. */
+  readonly hasServer: boolean;
   readonly diskTimeoutMs: number;
   /** A node refuses to start with less free space. */
   readonly freeBytesMin: number;
@@ -45,15 +49,9 @@ export interface HostNeeds {
 
 const mebibyte = 1024 * 1024;
 const gibibyte = 1024 * mebibyte;
-/** Memory that a node and its MySQL need in addition to the buffer pool. */
-const memoryMiB = 830;
 /** Enough for a small database with its log, and a snapshot for a backup. */
 const freeBytesAdvised = 10 * gibibyte;
 const syncMsAdvised = 10;
-/** A session has a client, a server, and perhaps another node; it may be on either port. */
-const filesPerSession = 6;
-/** Open files for the log and for connections between nodes. */
-const filesWithoutSessions = 2000;
 
 /** File system types of statfs(2) whose data does not survive a reboot, or the container. */
 const volatileFileSystems: Readonly<Record<number, string>> = {
@@ -61,12 +59,34 @@ const volatileFileSystems: Readonly<Record<number, string>> = {
   2035054128: 'is a container layer, so its data is lost with the container',
 };
 
+const sizeChecks = [
+  {
+    check: 'buffer pool',
+    section: 'mysql',
+    field: 'bufferPoolMiB',
+    harm: 'MySQL uses little of the memory, and reads from disk whatever does not fit',
+  },
+  {
+    check: 'redo log',
+    section: 'mysql',
+    field: 'redoLogMiB',
+    harm: 'it is small for the buffer pool, so heavy writes stall while MySQL flushes pages',
+  },
+  {
+    check: 'sessions',
+    section: 'proxy',
+    field: 'sessionsMax',
+    harm: 'further clients get "Too many connections", although the host could serve them',
+  },
+] as const;
+
 /** Pure. */
 export function judgeHost(facts: HostFacts, needs: HostNeeds): readonly Finding[] {
   return [
     ok('program', `binraft ${facts.programVersion}, Node ${facts.nodeVersion.replace('v', '')}`),
     judgeMySql(facts.mysql),
     judgeMemory(facts.memoryBytes, needs),
+    ...(needs.hasServer ? judgeSizes(facts, needs) : []),
     judgeFiles(facts.openFilesMax, needs),
     judgeSpace(facts.disk, needs),
     judgeSyncs(facts.disk.syncsMs, needs),
@@ -92,17 +112,32 @@ function judgeMySql(mysql: MySqlFact): Finding {
 
 function judgeMemory(bytes: number, { bufferPoolMiB }: HostNeeds): Finding {
   const check = 'memory';
-  const neededMiB = bufferPoolMiB + memoryMiB;
+  const neededMiB = bufferPoolMiB + baseMemoryMiB;
   const found = sizeText(bytes);
   if (bytes >= neededMiB * mebibyte) return ok(check, found);
   const advice = `a node with this buffer pool takes about ${neededMiB} MiB. When memory runs out, the system kills its MySQL. Add memory, or lower mysql.bufferPoolMiB`;
   return { check, verdict: 'warning', found, advice };
 }
 
+/** A size is too small if it is less than half of what `binraft init` would choose. */
+function judgeSizes(capacity: HostCapacity, sizes: NodeSizes): readonly Finding[] {
+  const advised = {
+    ...sizesFor(capacity),
+    redoLogMiB: redoLogFor(sizes.bufferPoolMiB, capacity.diskBytes),
+  };
+  return sizeChecks.map(({ check, section, field, harm }) => {
+    const size = sizes[field];
+    const found = field === 'sessionsMax' ? `${size} per port` : sizeText(size * mebibyte);
+    if (2 * size >= advised[field]) return ok(check, found);
+    const advice = `${harm}. If the node has this host to itself, set ${section}.${field} to ${advised[field]}, and run \`binraft restart\``;
+    return { check, verdict: 'warning', found, advice };
+  });
+}
+
 function judgeFiles(openFilesMax: number | null, { sessionsMax }: HostNeeds): Finding {
   const check = 'open files';
   if (openFilesMax === null) return ok(check, 'unlimited');
-  const needed = filesWithoutSessions + filesPerSession * sessionsMax;
+  const needed = openFilesFor(sessionsMax);
   const found = `at most ${openFilesMax}`;
   if (openFilesMax >= needed) return ok(check, found);
   const advice = `with ${sessionsMax} sessions on each port a node needs ${needed} open files; with fewer it may refuse connections. Raise the limit (LimitNOFILE= of systemd, ulimit -n of a shell), or lower proxy.sessionsMax`;

@@ -38,7 +38,6 @@ const metadataChanges: readonly RegExp[] = [
   /^rename /,
   /^alter (?!check |constraint )/,
   /^(?:disable|enable) keys$/,
-  /^(?:algorithm|lock) (?:= )?\S+$/,
   /^(?:(?:default )?(?:comment|auto_increment|stats_\w+|character set|charset|collate) (?:= )?\S+ ?)+$/,
 ];
 /** With one of these, MODIFY or CHANGE may move the column, compute it or index it. */
@@ -88,13 +87,15 @@ function alterWork(statement: Statement): TableWork | null {
   const listed = clauses.filter((clause) =>
     metadataChanges.some((change) => change.test(shapeOf(statement, clause))),
   );
+  const optionsAt = starts.filter((at) => /^(?:algorithm|lock)$/.test(statement.word(at)));
   return withAlgorithms(
     { ...work, columns },
     {
       statement,
-      optionsAt: starts.filter((at) => /^(?:algorithm|lock)$/.test(statement.word(at))),
+      optionsAt,
       added: (clause) => appended(changesAt - 1, ` ${clause},`),
-      isMetadata: listed.length + columns.length === clauses.length,
+      // Beside any other change, MySQL builds the indexes of a lengthened column again.
+      isMetadata: [listed.length, columns.length].includes(clauses.length - optionsAt.length),
     },
   );
 }
@@ -160,8 +161,6 @@ function redefinedColumn(statement: Statement, { from, to }: Clause): RedefinedC
   if (verb !== 'modify' && verb !== 'change') return null;
   const nameAt = statement.behind(from + 1, 'column');
   const typeAt = nameAt + (verb === 'change' ? 2 : 1);
-  // In place, MySQL builds the indexes of a column again if it is renamed and changed at once.
-  if (statement.name(nameAt) !== statement.name(typeAt - 1)) return null;
   if (statement.find(typeAt, ...rewritingWords) < to) return null;
   const notAt = statement.find(typeAt, 'not');
   return { nameAt, isNotNull: notAt < to && statement.word(notAt + 1) === 'null' };

@@ -5,7 +5,9 @@ import { type HostFacts, type HostNeeds, judgeHost } from '../../../tools/hosts/
 const gibibyte = 1024 ** 3;
 const needs: HostNeeds = {
   sessionsMax: 1000,
-  bufferPoolMiB: 128,
+  bufferPoolMiB: 1024,
+  redoLogMiB: 128,
+  hasServer: true,
   diskTimeoutMs: 5000,
   freeBytesMin: gibibyte / 4,
 };
@@ -16,13 +18,14 @@ const good: HostFacts = {
   mysql: { kind: 'found', version: '9.7.4' },
   disk,
   openFilesMax: null,
+  diskBytes: 100 * gibibyte,
   memoryBytes: 4 * gibibyte,
   ports: { kind: 'free' },
 };
 
 /** What is not ok, each as one line. */
-function complaints(change: Partial<HostFacts>): readonly string[] {
-  return judgeHost({ ...good, ...change }, needs)
+function complaints(change: Partial<HostFacts>, sizes: Partial<HostNeeds> = {}): readonly string[] {
+  return judgeHost({ ...good, ...change }, { ...needs, ...sizes })
     .filter(({ verdict }) => verdict !== 'ok')
     .map(({ check, verdict, found, advice }) => `${verdict}: ${check}: ${found}: ${advice}`);
 }
@@ -46,9 +49,22 @@ test('what keeps a node from starting has failed; what only hurts it later is a 
     expect.stringMatching(/^warning: disk space: 1\.0 GiB free/),
   ]);
   expect(complaints({ openFilesMax: 1024, memoryBytes: gibibyte / 2 })).toEqual([
-    expect.stringMatching(/^warning: memory: 512 MiB: .* 958 MiB/),
+    expect.stringMatching(/^warning: memory: 512 MiB: .* 1854 MiB/),
     expect.stringMatching(/^warning: open files: at most 1024: .* needs 8000/),
   ]);
+});
+
+test('sizes that are far below what the host allows get a warning with the value to set', () => {
+  const large = { memoryBytes: 16 * gibibyte };
+  const defaults = { bufferPoolMiB: 128, redoLogMiB: 100 };
+  expect(complaints(large, defaults)).toEqual([
+    expect.stringMatching(/^warning: buffer pool: 128 MiB: .* mysql.bufferPoolMiB to 8192,/),
+    expect.stringMatching(/^warning: sessions: 1000 per port: .* proxy.sessionsMax to 4000,/),
+  ]);
+  expect(complaints(large, { ...defaults, bufferPoolMiB: 8192, sessionsMax: 2000 })).toEqual([
+    expect.stringMatching(/^warning: redo log: 100 MiB: .* mysql.redoLogMiB to 1024,/),
+  ]);
+  expect(complaints(large, { ...defaults, hasServer: false })).toEqual([]);
 });
 
 test('a disk is judged by its usual sync, and by one that a primary would not survive', () => {
