@@ -39,6 +39,8 @@ const peerSettings: Readonly<Record<string, string>> = {
   // MySQL's defaults, and what a replica that may become the source needs.
   log_replica_updates: 'ON',
   replicate_same_server_id: 'OFF',
+  // A replica that joins or reconnects reads older binlog files.
+  binlog_expire_logs_seconds: '600',
   report_host: '127.0.0.1',
 };
 

@@ -43,11 +43,16 @@ export class ApplierCatalog {
 
   /** Waits a second at most. `isCurrent` tells the result. */
   async catchUp(): Promise<void> {
-    const sql = 'SELECT WAIT_FOR_EXECUTED_GTID_SET(?, ?) AS late';
-    const [row] = await this.#ask(sql, [String(this.#awaited ?? ''), waitSeconds]);
-    if (textOf(row, 'late') !== '0') return;
+    if (this.#awaited !== null && !(await this.hasApplied(this.#awaited))) return;
     this.#awaited = null;
     this.#tables.clear();
+  }
+
+  /** Waits a second at most for the server to apply these transactions. */
+  async hasApplied(transactions: GtidSet): Promise<boolean> {
+    const sql = 'SELECT WAIT_FOR_EXECUTED_GTID_SET(?, ?) AS late';
+    const [row] = await this.#ask(sql, [String(transactions), waitSeconds]);
+    return textOf(row, 'late') === '0';
   }
 
   /** Whether these events seem to name a table whose rows only SQL can find. */

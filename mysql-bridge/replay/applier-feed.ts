@@ -11,6 +11,7 @@ import { replacementEvents } from './decisions/decision-events.ts';
 import { FedTransaction, type FeedParts } from './fed-transaction.ts';
 import type { PassingEvent } from './passing-event.ts';
 import { plainTransaction } from './plain-transaction.ts';
+import { RelayWindow } from './relay-window.ts';
 import type { CarefulTry } from './row-rewriter.ts';
 import { loggedZoneOf } from './settings/row-settings.ts';
 
@@ -28,6 +29,7 @@ export interface ApplierFeedOptions extends FeedParts {
 export class ApplierFeed implements EventFeed {
   readonly #options: ApplierFeedOptions;
   readonly #reader = new PayloadReader();
+  readonly #window = new RelayWindow();
   #transaction: FedTransaction | 'sent' | null = null;
   /** What happens to the current event; null until enough of it has arrived. */
   #event: PassingEvent | 'held' | null = null;
@@ -40,13 +42,17 @@ export class ApplierFeed implements EventFeed {
   }
 
   async send(logged: EntryPayload, index: number): Promise<void> {
-    const { output } = this.#options;
+    const { output, catalog } = this.#options;
     const payload = this.#afterBarrier(logged);
     if (payload.fragment === 0) this.#transaction = await this.#begin(payload, index);
     const transaction = this.#transaction;
     assert(transaction !== null, 'a transaction begins with its first fragment');
     if (transaction !== 'sent') await this.#continue(transaction, payload);
     if (output.isFull()) await output.flush();
+    const awaited = this.#window.sent(payload);
+    if (awaited === null) return;
+    do await output.flush();
+    while (!(await catalog.hasApplied(GtidSet.of(awaited))));
   }
 
   close(): void {

@@ -138,8 +138,9 @@ function defaults(options: ServerConfigOptions): readonly Option[] {
     ['log_bin_trust_function_creators', 'ON'],
     // Smaller files than by default: each start reads the newest one whole, at some 15 MB/s.
     ['max_binlog_size', 16 * 1024 * 1024],
-    // The Raft log is the record; the binlog must only outlive what the bridge has not read yet.
-    ['binlog_expire_logs_seconds', 10 * 60],
+    // The Raft log is the record. MySQL purges at a rotation, and never a file that the bridge's
+    // dump is reading or has yet to read (HAZARDS H34). 0 would keep all files.
+    ['binlog_expire_logs_seconds', 1],
     ['max_allowed_packet', 1024 * 1024 * 1024],
     ['replica_net_timeout', 10],
     // A server meets its own transactions again when it was rebuilt, or when what was cut from its

@@ -170,7 +170,13 @@ async function newServer(
     serverId: options.serverId ?? 1,
     account: testAccount,
     identity: testServerIdentity.pem,
-    tuning: { ...defaultTuning, bufferPoolBytes: 32 * 1024 * 1024, ...options.tuning },
+    tuning: {
+      ...defaultTuning,
+      bufferPoolBytes: 32 * 1024 * 1024,
+      ...options.tuning,
+      // Tests read a binlog afterwards. A node's dump is attached all the time, and protects it.
+      extraOptions: { binlog_expire_logs_seconds: '600', ...options.tuning?.extraOptions },
+    },
     startTimeoutMs: 600_000,
     clock,
     logger: options.logger ?? silentLogger,
