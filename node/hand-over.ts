@@ -28,9 +28,9 @@ export async function successorToAwait(parts: NodeParts): Promise<AwaitedSuccess
 }
 
 /**
- * A switchover before a stop, when the wait for a successor is over. If none is ready, it takes the one
- * that is least behind, or leaves the choice to Raft: any successor is better than a failover.
- * Returns why this node still leads; null if it does not.
+ * A switchover before a stop, when the wait for a successor is over. If none is ready, it takes
+ * the one that is least behind, or leaves the choice to Raft: any successor is better than a
+ * failover. Returns why this node still leads; null if it does not.
  */
 export async function handOverForStop(parts: NodeParts, logger: Logger): Promise<string | null> {
   const { bridge, control, verification } = parts;

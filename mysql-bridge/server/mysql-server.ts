@@ -96,8 +96,8 @@ export interface MySqlServer {
    */
   kill(): Promise<void>;
   /**
-   * A clean shutdown, allowed only when no commit can be waiting for an acknowledgement. It takes as
-   * long as it needs. The server is killed when it has made no progress for `deadlineMs`.
+   * A clean shutdown, allowed only when no commit can be waiting for an acknowledgement. It takes
+   * as long as it needs. The server is killed when it has made no progress for `deadlineMs`.
    */
   stop(options: { readonly deadlineMs: number }): Promise<void>;
   /**

@@ -27,6 +27,7 @@ import { sizesFor, sizesText } from './sizing.ts';
 
 const secretBytes = 24;
 const mebibyte = 1024 * 1024;
+const memoryMiBMin = 1024;
 
 interface NewCluster {
   readonly hosts: readonly string[];
@@ -51,7 +52,7 @@ export async function runInit(
   const listenHost = await ownListenHost(hosts);
   const sizes = sizesFor({
     ...readCapacity(join(dirname(configFile), dataFolder)),
-    ...(memoryMiB !== undefined && { memoryBytes: memoryMiB * mebibyte }),
+    ...(memoryMiB !== undefined && { memoryBytes: chosenMemoryBytes(memoryMiB) }),
   });
   const plan = { ...options, clusterId: randomUUID(), self: 0, listenHost };
   const settings = withSizes(hostSettings(plan), sizes);
@@ -72,7 +73,7 @@ export async function runInit(
  */
 export function runInitInto(
   { folder, hosts, hasWitness = false, memoryMiB }: NewCluster & { readonly folder: string },
-  terminal: Terminal,
+  terminal: Pick<Terminal, 'line'>,
 ): void {
   checkHosts(hosts);
   const clusterId = randomUUID();
@@ -80,7 +81,7 @@ export function runInitInto(
   const sizes =
     memoryMiB === undefined
       ? null
-      : sizesFor({ memoryBytes: memoryMiB * mebibyte, diskBytes: null, openFilesMax: null });
+      : sizesFor({ memoryBytes: chosenMemoryBytes(memoryMiB), diskBytes: null, openFilesMax: null });
   const plans = hosts.map((host, self) => {
     const configFile = join(folder, `n${self + 1}`, 'node.yaml');
     checkNoHostFiles(configFile);
@@ -111,6 +112,13 @@ function checkHosts(hosts: readonly string[]): void {
   const wrong = hosts.find((host) => /^(?:127\.[\d.]+|::1|localhost)$/.test(host));
   if (wrong === undefined || hosts.length === 1) return;
   const message = `${wrong} is a loopback address, which other hosts cannot reach: give this host's network address. \`binraft up\` runs a cluster on one machine`;
+  throw new FatalError('CONFIG_INVALID', message);
+}
+
+/** Throws CONFIG_INVALID for an amount in which no node runs, such as one that was meant in GiB. */
+function chosenMemoryBytes(memoryMiB: number): number {
+  if (memoryMiB >= memoryMiBMin) return memoryMiB * mebibyte;
+  const message = `--memory ${memoryMiB} is too small: it counts MiB, and a node needs at least ${memoryMiBMin}`;
   throw new FatalError('CONFIG_INVALID', message);
 }
 

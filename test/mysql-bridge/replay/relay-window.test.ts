@@ -3,7 +3,7 @@ import { RelayWindow, relayStepBytes } from '../../../mysql-bridge/replay/relay-
 
 const quarterStep = new Uint8Array(relayStepBytes / 4);
 
-/** For each payload of transactions with so many quarter steps, the number that is awaited; or 0. */
+/** `sizes` count quarter steps. Returns the transaction that is awaited after each, or 0. */
 function awaitedAfter(sizes: readonly number[]): readonly number[] {
   const window = new RelayWindow();
   return sizes.flatMap((size, at) => {

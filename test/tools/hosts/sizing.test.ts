@@ -2,6 +2,7 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { configOf } from '../../../node/config/config.ts';
 import { hostSettings, resizedSettings, withSizes } from '../../../tools/hosts/host-settings.ts';
+import { runInitInto } from '../../../tools/hosts/init.ts';
 import { cgroupMemoryLimit } from '../../../tools/hosts/memory-limit.ts';
 import { openFilesFor, sizesFor, sizesOf } from '../../../tools/hosts/sizing.ts';
 
@@ -40,6 +41,11 @@ test('the sizes of any host are valid, and fit its memory, disk and open files',
       expect(openFilesFor(sizes.sessionsMax)).toBeLessThanOrEqual(openFilesMax);
     }),
   );
+});
+
+test('an amount of memory that was meant in GiB is refused', () => {
+  const options = { folder: '/nowhere', hosts: ['a'], memoryMiB: 16 };
+  expect(() => runInitInto(options, { line: () => {} })).toThrow(/counts MiB/);
 });
 
 test('a size under mysql.options is the one that counts', () => {
