@@ -1,6 +1,8 @@
 import { parseArgs } from 'node:util';
 import type { Connection, RowDataPacket } from 'mysql2/promise';
 import { messageOf } from '../../base/errors.ts';
+import type { TransferReport } from '../../cluster/local-member.ts';
+import { answerOf, askNode } from '../../tools/client/admin-client.ts';
 import { renderTable } from '../../tools/text/table.ts';
 import { connectApp } from '../support/app-connection.ts';
 import { BinraftCluster } from '../support/binraft-cluster.ts';
@@ -43,7 +45,8 @@ await printUse();
 
 await step('switchover while all sessions write', async () => {
   await settled();
-  const [report] = await Promise.all([cluster.transfer(null), write(sessionCount)]);
+  const [report] = await Promise.all([switchOver(), write(sessionCount)]);
+  process.stdout.write(`${JSON.stringify(report)}\n`);
   if (report.outcome !== 'handed-over') faults.push(`no switchover: ${report.reason}`);
 });
 await step('each session has its state, and writes', async () => {
@@ -92,6 +95,13 @@ async function step(name: string, work: () => Promise<void>): Promise<void> {
 
 async function settled(): Promise<void> {
   await eventually(() => cluster.settled(), 'all replicas have caught up', patienceMs);
+}
+
+/** The nodes have scaled deadlines and this process has not, so it must wait longer than usual. */
+async function switchOver(): Promise<TransferReport> {
+  const address = { host: '127.0.0.1', port: cluster.node((await cluster.leader()).node).adminPort };
+  const order = { body: { target: null }, timeoutMs: patienceMs };
+  return (await answerOf(await askNode(address, '/transfer', order))) as TransferReport;
 }
 
 /** Runs `work` for each number below `count`, with `width` of them at a time. */
