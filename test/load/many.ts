@@ -99,7 +99,10 @@ async function settled(): Promise<void> {
 
 /** The nodes have scaled deadlines and this process has not, so it must wait longer than usual. */
 async function switchOver(): Promise<TransferReport> {
-  const address = { host: '127.0.0.1', port: cluster.node((await cluster.leader()).node).adminPort };
+  const address = {
+    host: '127.0.0.1',
+    port: cluster.node((await cluster.leader()).node).adminPort,
+  };
   const order = { body: { target: null }, timeoutMs: patienceMs };
   return (await answerOf(await askNode(address, '/transfer', order))) as TransferReport;
 }

@@ -81,7 +81,11 @@ export function runInitInto(
   const sizes =
     memoryMiB === undefined
       ? null
-      : sizesFor({ memoryBytes: chosenMemoryBytes(memoryMiB), diskBytes: null, openFilesMax: null });
+      : sizesFor({
+          memoryBytes: chosenMemoryBytes(memoryMiB),
+          diskBytes: null,
+          openFilesMax: null,
+        });
   const plans = hosts.map((host, self) => {
     const configFile = join(folder, `n${self + 1}`, 'node.yaml');
     checkNoHostFiles(configFile);
