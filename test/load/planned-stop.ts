@@ -20,14 +20,14 @@ const { values } = parseArgs({
 });
 const patienceMs = 15 * 60_000;
 const sampleRows = 200;
-const slowValue = "SHA2(REPEAT(CONCAT(id, 'x'), 200000), 512)";
+const slowValue = 'SHA2(REPEAT(note, 1000000), 512)';
 
 await using cluster = await BinraftCluster.start({ basePort: Number(values['base-port']) });
 const leader = await cluster.leader();
 const other = cluster.nodes.find(({ id }) => id !== leader.node);
 assert(other !== undefined);
 await using app = await connectApp(cluster, other.readWritePort);
-await app.query(`CREATE DATABASE d; CREATE TABLE d.big (id INT AUTO_INCREMENT PRIMARY KEY);
+await app.query(`CREATE DATABASE d; CREATE TABLE d.big (id SERIAL, note CHAR(1) DEFAULT 'x');
   CREATE TABLE d.writes (id INT PRIMARY KEY)`);
 const addRows = (count: number) =>
   app.query(`INSERT INTO d.big VALUES ${Array(count).fill('()').join()}`);
