@@ -3,6 +3,7 @@ import { after } from '../../base/clock.ts';
 import { scaledDeadline } from '../../base/deadline.ts';
 import { codeOf, messageOf } from '../../base/errors.ts';
 import { endOnAssertion } from '../../base/fatal.ts';
+import { withinDeadline } from '../../base/within-deadline.ts';
 import type { LogIndex } from '../../raft/core/types.ts';
 import type { RaftStatus } from '../../raft/raft-api.ts';
 import { damageInErrorLog } from '../repair/core/page-damage.ts';
@@ -35,6 +36,7 @@ const tickMs = 100;
 const stopStallMs = scaledDeadline(60_000);
 /** When all nodes stop together, the followers get this long to withdraw before the leader does. */
 const leaderStaysMs = scaledDeadline(1000);
+const joinForStopMs = scaledDeadline(10_000);
 const quiesceForStopMs = scaledDeadline(1500);
 
 /**
@@ -236,6 +238,7 @@ export class Bridge {
    */
   async close(): Promise<void> {
     if (this.#isClosed) return;
+    if (this.state.kind === 'joining') await this.#untilJoined();
     const canStopPolitely = await this.#quiesceForStop();
     this.#isClosed = true;
     this.#reason = 'this node is stopping';
@@ -256,6 +259,14 @@ export class Bridge {
     await this.#marks.close();
   }
 
+  /** A former primary is joining when it stops, and a shutdown during START REPLICA can hang. */
+  async #untilJoined(): Promise<void> {
+    const changed = Promise.withResolvers<void>();
+    const unsubscribe = this.onState(() => changed.resolve());
+    await withinDeadline(changed.promise, joinForStopMs, this.#parts.clock);
+    unsubscribe();
+  }
+
   /** A shutdown can take minutes. The node votes meanwhile, but must not lead without a server. */
   async #shutDownServer(): Promise<void> {
     const { server, raft, clock } = this.#parts;
@@ -274,7 +285,7 @@ export class Bridge {
     const { gate, logger } = this.#parts;
     const admin = this.#server.admin;
     if (admin === null) return false;
-    if (['joining', 'replica', 'catching-up'].includes(state.kind)) return true;
+    if (state.kind === 'replica' || state.kind === 'catching-up') return true;
     if (state.kind !== 'primary') return false;
     try {
       await gate.holdStatements({ deadlineMs: quiesceForStopMs });

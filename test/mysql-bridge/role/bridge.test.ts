@@ -3,7 +3,7 @@ import { AssertionFailure } from '../../../base/assert.ts';
 import { GtidSet } from '../../../mysql-bridge/binlog/gtid-set.ts';
 import { type LogIndex, logIndex } from '../../../raft/core/types.ts';
 import { NotLeaderError } from '../../../raft/errors.ts';
-import { settle } from './bridge-fakes.ts';
+import { FakeAdmin, settle } from './bridge-fakes.ts';
 import { opened, primary, replica } from './test-bridge.ts';
 
 const uuid = '83e5dba5-e55d-11f1-b697-02fc00000001';
@@ -586,6 +586,22 @@ test.each([
   expect(node.bridge.status.isStopping).toBe(true);
   shutdown.resolve();
   await closed;
+});
+
+test('a server that is starting to follow is shut down only once it follows', async () => {
+  const node = await opened();
+  const started = Promise.withResolvers<void>();
+  using _follow = vi.spyOn(FakeAdmin.prototype, 'follow').mockReturnValue(started.promise);
+  node.world.follow(2);
+  await settle();
+
+  const closed = node.bridge.close();
+  await settle();
+  expect(node.world.calls.list).not.toContain('polite-stop');
+  started.resolve();
+  await closed;
+
+  expect(node.world.calls.list).toContain('polite-stop');
 });
 
 test('a start that fails is tried again, and nothing is left unhandled', async () => {
