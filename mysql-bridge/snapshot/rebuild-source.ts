@@ -93,7 +93,7 @@ export class RebuildSource implements CopySource {
     const order = {
       donor,
       fromIndex: this.missingSeed?.fromIndex ?? this.#memory.oldestIndex,
-      checkSpace: (tableBytes: number) => this.#checkSpace(bytesForClone(tableBytes)),
+      checkSpace: (tableBytes: number) => this.#checkSpace(tableBytes),
       write: shelf.server.receive.bind(shelf.server),
     };
     // Every donor has failed, so they all get another turn.
@@ -232,16 +232,19 @@ export class RebuildSource implements CopySource {
     return `${why}, so the data must come from another node${fault ? `: ${fault}` : ''}`;
   }
 
-  async #checkSpace(neededBytes: number): Promise<void> {
+  async #checkSpace(tableBytes: number): Promise<void> {
     const { shelf } = this.#parts;
     // Nothing here can be used, or no clone would be needed.
     await shelf.server.deleteIncoming();
     await shelf.dropBegun();
     const freeBytes = await shelf.server.freeBytes();
-    const fault = spaceFault(freeBytes, neededBytes);
-    if (fault === null) return;
     const ownBytes = await shelf.server.tableBytes();
-    throw freeBytes + ownBytes >= neededBytes
+    const fault = spaceFault(
+      freeBytes,
+      bytesForClone(tableBytes, { isBesideOldData: ownBytes > 0 }),
+    );
+    if (fault === null) return;
+    throw freeBytes + ownBytes >= bytesForClone(tableBytes)
       ? new OldDataInTheWayError(`a clone does not fit beside the old data: ${fault}`)
       : new Error(`the disk is too small for a clone: ${fault}`);
   }
@@ -256,10 +259,11 @@ export class RebuildSource implements CopySource {
     if (others.length + Number(isHealthy) < healthyServersMin) return;
     const isPending = repair.state === 'fetching' || repair.state === 'waiting';
     const ownBytes = isPending ? await shelf.server.tableBytes() : 0;
+    const cloneBytes = Math.max(ownBytes, setAside.bytes);
     const sizes = {
       setAsideBytes: setAside.bytes,
       freeBytes: await shelf.server.freeBytes(),
-      neededBytes: isPending ? 2 * bytesForClone(0) + Math.max(ownBytes, setAside.bytes) : 0,
+      neededBytes: isPending ? bytesForClone(cloneBytes, { isBesideOldData: true }) : 0,
     };
     if (!isSetAsideInTheWay(sizes)) return;
     await shelf.server.deleteSetAside();

@@ -15,13 +15,15 @@ import { createHosts, ids, settled } from './power-cuts/hosts.ts';
 // Three nodes with the default settings, each on a file system of the size that the manual
 // promises, take five times their data in updates. Halfway, a replica is rebuilt. No write may
 // fail, no disk may fill, and the servers must end equal. Needs root and ext4.
-// `node test/load/small-disks.ts [--tables-mib 200] [--disk-mib N] [--updates-mib N]`
+// `node test/load/small-disks.ts [--tables-mib 200] [--disk-mib N] [--updates-mib N] [--no-rebuild]`
 
 const { values } = parseArgs({
+  allowNegative: true,
   options: {
     'tables-mib': { type: 'string', default: '200' },
     'disk-mib': { type: 'string' },
     'updates-mib': { type: 'string' },
+    rebuild: { type: 'boolean', default: true },
     'base-port': { type: 'string', default: '16000' },
     inside: { type: 'boolean', default: false },
   },
@@ -69,7 +71,7 @@ async function run(): Promise<void> {
   await fillTable(app, table, tablesMiB);
   for (let done = 1; done <= updatesMiB; done += 1) {
     await rewriteMebibyte(app, table, done % tablesMiB);
-    if (done === Math.floor(updatesMiB / 2)) await writeUnlogged(replica);
+    if (values.rebuild && done === Math.floor(updatesMiB / 2)) await writeUnlogged(replica);
     if (done % Math.ceil(updatesMiB / 10) === 0)
       print(`${done} MiB updated; MiB free: ${hosts.map(freeMiB).join(', ')}`);
   }
@@ -82,7 +84,8 @@ async function run(): Promise<void> {
     print(`${host.node.id}: at least ${leastFreeMiB[at]} MiB were free; ${counts.join(', ')}`);
   }
   if (sums.size !== 1) throw new Error(`the servers differ: ${[...sums].join(' ')}`);
-  if (replica.count(/"server-from-snapshot"/) === 0) throw new Error('no replica was rebuilt');
+  if (values.rebuild && replica.count(/"server-from-snapshot"/) === 0)
+    throw new Error('no replica was rebuilt');
   if (hosts.some((host) => host.count(/DISK_FULL/) > 0)) throw new Error('a disk was full');
   print('No write failed, no disk was full, and the servers are equal.');
 }

@@ -3,8 +3,8 @@
 const mebibyte = 1024 * 1024;
 /** On a large disk, the log leaves this much free. */
 const reserveBytes = 1024 * mebibyte;
-/** A snapshot leaves this much free for the log and for MySQL. */
-const snapshotSpareBytes = 256 * mebibyte;
+/** A copy leaves this much free for the log and for MySQL. */
+const spareBytes = 256 * mebibyte;
 /** The temporary server that receives a clone. */
 const recipientBytes = 128 * mebibyte;
 /** Data that a repair has set aside is deleted before the free space falls below this. */
@@ -34,11 +34,16 @@ export function retainedLogBytes(everyLogBytes: number, budgetBytes: number): nu
 
 /** A node with standing snapshots is rebuilt from one, so it keeps space for a second copy. */
 export function bytesForSnapshot(tableBytes: number, { isStanding = true } = {}): number {
-  return (isStanding ? 2 : 1) * tableBytes + snapshotSpareBytes;
+  return (isStanding ? 2 : 1) * tableBytes + spareBytes;
 }
 
-export function bytesForClone(tableBytes: number): number {
-  return tableBytes + recipientBytes;
+/**
+ * A node cannot compact its log while it is rebuilt. So a clone is put beside old data only if
+ * that leaves space for the log to grow.
+ */
+export function bytesForClone(tableBytes: number, { isBesideOldData = false } = {}): number {
+  const logBytes = isBesideOldData ? spareBytes + tableBytes / 4 : 0;
+  return tableBytes + recipientBytes + logBytes;
 }
 
 /** Null if there is enough free space, and otherwise the shortage in words. */
