@@ -154,7 +154,7 @@ export class LogCompactor {
     if (!isReached()) return;
     this.#nextStart = null;
     // Raft may have forgotten the members of that time. Then the next poll takes a newer record.
-    const meta = raft.describeSnapshot(start.index);
+    const meta = raft.describeSnapshot(logIndex(start.index));
     if (meta !== null)
       await shelf.addStart({ ...start, membership: meta.membership }, this.#memory.reachedIndex);
   }
