@@ -33,7 +33,10 @@ export function planArchive(
   const inOrder = listed
     .filter(({ first }) => first >= start)
     .toSorted((left, right) => left.first - right.first);
-  const pieces = inOrder.flatMap(({ record }) => (record === null ? [] : [record]));
+  const pieces = withoutStrays(
+    inOrder.flatMap(({ record }) => (record === null ? [] : [record])),
+    newestPiece,
+  );
   const damaged = inOrder.filter(({ record }) => record === null).map(({ first }) => first);
   const faults: ArchiveFault[] = [];
   let before: PieceRecord | null = null;
@@ -46,6 +49,20 @@ export function planArchive(
   const newest = Math.max(newestPiece, ...damaged);
   if (newest > (before?.first ?? 0)) faults.push(gap({ start, before, after: null, damaged }));
   return { pieces, faults };
+}
+
+/**
+ * In S3, the first manifest of a piece can arrive after its writer was replaced, because no
+ * condition stops a new object. That piece does not count if the successor went another way.
+ */
+function withoutStrays(pieces: readonly PieceRecord[], newestPiece: number): PieceRecord[] {
+  const withoutEmpty = pieces.filter(({ first, last, previousLast }, at) => {
+    const follows = at === 0 || pieces[at - 1]?.last === previousLast;
+    return first <= last || first === newestPiece || follows;
+  });
+  return withoutEmpty.filter(
+    ({ last }, at) => (withoutEmpty[at + 1]?.previousLast ?? last) >= last,
+  );
 }
 
 function gap(around: {

@@ -1,14 +1,15 @@
 import { randomUUID } from 'node:crypto';
 import { assert } from '../base/assert.ts';
 import { concatBytes } from '../base/bytes.ts';
-import { GtidSet } from '../mysql-bridge/binlog/gtid-set.ts';
 import { emptyRecord, LedgerState } from '../mysql-bridge/ledger/ledger-state.ts';
 import type { SnapshotNote } from '../mysql-bridge/snapshot/snapshot-note.ts';
 import { recordOf } from '../mysql-bridge/snapshot/snapshot-note.ts';
 import type { Entry } from '../raft/core/entry.ts';
 import { logIndex } from '../raft/core/types.ts';
-import { findArchive, identityCopyName, identityName } from './archive.ts';
+import { openArchive } from './archive.ts';
 import { ledgerAt } from './archive-log.ts';
+import type { ArchiveClaim, ClaimedArchive } from './archive-owner.ts';
+import { checkOwner, claimArchive, putIdentity } from './archive-owner.ts';
 import { planArchive } from './archive-plan.ts';
 import type { Archive } from './archive-state.ts';
 import { repairNote, snapshotName } from './archived-snapshot.ts';
@@ -18,11 +19,9 @@ import { PartBuilder } from './part-builder.ts';
 import { compress, readPieceContent, unpacked } from './piece-content.ts';
 import type { ArchiveIdentity, PieceRecord } from './piece-record.ts';
 import {
-  decodeArchiveIdentity,
-  emptyIdentity,
-  encodeArchiveIdentity,
   encodeBefore,
   encodePieceRecord,
+  laterPartOffset,
   noMarks,
   partName,
   pieceName,
@@ -36,11 +35,7 @@ import { severalAtOnce } from './store/object-store.ts';
 const defaultPieceBytes = 64 * 1024 * 1024;
 const partsMax = 600;
 
-export interface ArchiveWriterOptions {
-  readonly store: ObjectStore;
-  readonly clusterId: string;
-  /** The cluster's GTID set. It identifies an archive that has lost its cluster id. */
-  readonly executed?: string;
+export interface ArchiveWriterOptions extends Omit<ArchiveClaim, 'writer'> {
   /** The id under which this process writes; by default a new one. */
   readonly writer?: string;
   /** See `defaultPieceBytes`. */
@@ -81,26 +76,22 @@ export class ArchiveWriter {
    * another cluster's, or something else; with BACKUP_DAMAGED when its end cannot be read.
    */
   static async open(options: ArchiveWriterOptions): Promise<ArchiveWriter> {
-    const { store, clusterId } = options;
-    const found = await findArchive(store);
-    if (found !== null && !isOfCluster(found, options)) {
-      const message = `${store.place} has the backup of cluster ${found.identity.clusterId || 'unknown'}, this one is ${clusterId}: give another place`;
-      throw new BackupError('BACKUP_FOREIGN', message);
-    }
-    const lostEnd = found?.faults.find(({ to }) => to === null);
+    const claimed = await claimArchive({ ...options, writer: options.writer ?? randomUUID() });
+    const found = await openArchive(claimed.store);
+    const lostEnd = found.faults.find(({ to }) => to === null);
     if (lostEnd !== undefined)
-      throw new BackupError('BACKUP_DAMAGED', `${store.place}: ${lostEnd.what}`);
-    const writer = new ArchiveWriter(options, found?.identity);
-    await writer.#putIdentity(writer.#identity);
-    if (found !== null) await writer.#resume(found);
+      throw new BackupError('BACKUP_DAMAGED', `${found.store.place}: ${lostEnd.what}`);
+    const writer = new ArchiveWriter(claimed, options.pieceBytes ?? defaultPieceBytes);
+    for (const name of new Set([...claimed.repaired, ...found.rebuilt]))
+      writer.repairs.push(`${name} was damaged or missing`);
+    await writer.#resume(found);
     return writer;
   }
 
-  private constructor(options: ArchiveWriterOptions, found?: ArchiveIdentity) {
-    const { store, clusterId, pieceBytes = defaultPieceBytes, writer = randomUUID() } = options;
+  private constructor({ store, identity }: ClaimedArchive, pieceBytes: number) {
     this.#store = store;
+    this.#identity = identity;
     this.#pieceBytes = pieceBytes;
-    this.#identity = { ...(found ?? emptyIdentity(clusterId)), clusterId, writer };
   }
 
   /** The archive as far as it is saved. */
@@ -148,6 +139,8 @@ export class ArchiveWriter {
     if (this.#waiting !== null) {
       const { bytes, crc32, stored } = await this.#waiting.finish();
       await this.#store.put(partName(piece.first, piece.bytes), stored);
+      // A successor must see the first part of a piece if its manifest can still arrive.
+      if (piece.bytes === 0) await this.#checkOwner();
       piece.parts.push({ offset: piece.bytes, stored });
       piece.bytes += bytes;
       piece.crc32 = crc32;
@@ -186,7 +179,7 @@ export class ArchiveWriter {
     const noted = this.#noted.then(async () => {
       const identity = { ...this.#identity, ...change(this.#identity) };
       await this.#checkOwner();
-      await this.#putIdentity(identity);
+      await putIdentity(this.#store, identity);
       this.#identity = identity;
       this.#pieces = this.#pieces.filter(({ first }) => first >= identity.oldestPiece);
     });
@@ -201,34 +194,36 @@ export class ArchiveWriter {
       name.startsWith('snapshot.')
         ? !snapshots.some((snapshot) => name.startsWith(`${snapshotName(snapshot)}.`))
         : /^\d{15}\./.test(name) && Number(name.slice(0, 15)) < oldestPiece;
-    await severalAtOnce((await this.#store.list()).filter(isDead), (name) =>
-      this.#store.remove(name),
-    );
+    const dead = (await this.#store.list()).filter(isDead);
+    // After the listing, so that no object of a successor is in it.
+    await this.#checkOwner();
+    await severalAtOnce(dead, (name) => this.#store.remove(name));
   }
 
   /** Whatever follows the newest manifest's end, or a damaged part, is copied again. */
   async #resume(found: Archive): Promise<void> {
-    this.repairs.push(...found.rebuilt.map((name) => `${name} was damaged or missing`));
+    const names = await this.#store.list();
+    await this.#checkOwner();
     for (const piece of found.pieces)
       if (found.rebuilt.includes(`${pieceName(piece.first)}.json`)) await this.#putManifest(piece);
     for (const snapshot of found.identity.snapshots) await repairNote(this.#store, snapshot);
-    let newest = found.pieces.at(-1);
-    if (newest === undefined) return await this.note(() => ({ oldestPiece: 1 }));
-    const content = await readPieceContent(this.#store, newest);
-    if (content.damage !== null) {
-      this.repairs.push(content.damage);
-      newest = await manifestOf(found, newest, content);
-      await this.#putManifest(newest);
-    }
+    const stored = found.pieces.at(-1);
+    if (stored === undefined) return await this.note(() => ({ oldestPiece: 1 }));
+    const content = await readPieceContent(this.#store, stored);
+    if (content.damage !== null) this.repairs.push(content.damage);
+    const newest = content.damage === null ? stored : await manifestOf(found, stored, content);
+    // From now on the store refuses a manifest that the former writer still has under way.
+    await this.#putManifest(newest);
     this.#pieces = found.pieces.with(-1, newest);
     this.#ledger = await ledgerAt(this.archive, logIndex(newest.last));
     this.#completeUntil = newest.completeUntil;
     const { bytes } = content;
     this.#piece = { ...newest, parts: bytes.length === 0 ? [] : [{ offset: 0, stored: bytes }] };
-    const { first } = newest;
-    const isPart = (name: string): boolean =>
-      new RegExp(`^${pieceName(first)}\\.\\d+\\.log$`).test(name);
-    await this.#join(first, bytes, (await this.#store.list()).filter(isPart));
+    const { first, last } = newest;
+    const later = names.filter((name) => (laterPartOffset(name, first) ?? Infinity) < stored.bytes);
+    await this.#join(first, bytes, later);
+    // The former writer has begun another piece here, whose manifest may still arrive.
+    if (last >= first && names.includes(partName(last + 1, 0))) this.#piece = null;
   }
 
   #beginPiece(): OpenPiece {
@@ -247,6 +242,8 @@ export class ArchiveWriter {
     const { first = 0, parts = [] } = this.#piece ?? {};
     const later = parts.slice(1).map(({ offset }) => partName(first, offset));
     if (later.length > 0) {
+      // A successor that has not seen the last part would continue with a part of the same name.
+      await this.#checkOwner();
       const frames = await severalAtOnce(parts, ({ stored }) => unpacked(stored));
       await this.#join(first, concatBytes(frames), later);
     }
@@ -265,39 +262,11 @@ export class ArchiveWriter {
   }
 
   async #putManifest(record: PieceRecord): Promise<void> {
-    await this.#store.put(`${pieceName(record.first)}.json`, encodePieceRecord(record));
+    const bytes = encodePieceRecord({ ...record, writer: this.#identity.writer });
+    await this.#store.put(`${pieceName(record.first)}.json`, bytes);
   }
 
-  async #putIdentity(identity: ArchiveIdentity): Promise<void> {
-    for (const name of [identityName, identityCopyName])
-      await this.#store.put(name, encodeArchiveIdentity(identity));
+  #checkOwner(): Promise<void> {
+    return checkOwner(this.#store, this.#identity.writer);
   }
-
-  /**
-   * A store has no locks, so the writer's id fences off older writers. Rejects with BACKUP_FOREIGN.
-   */
-  async #checkOwner(): Promise<void> {
-    const found = await writerOf(this.#store);
-    if (found === this.#identity.writer) return;
-    const what =
-      found === null ? 'is gone or damaged' : 'is written by another `binraft backup` now';
-    throw new BackupError('BACKUP_FOREIGN', `${this.#store.place} ${what}`);
-  }
-}
-
-/** The id of the process that opened the archive last; null if there is no archive. */
-export async function writerOf(store: ObjectStore): Promise<string | null> {
-  const identity =
-    decodeArchiveIdentity(await store.get(identityName)) ??
-    decodeArchiveIdentity(await store.get(identityCopyName));
-  return identity?.writer ?? null;
-}
-
-function isOfCluster(
-  { identity, pieces }: Archive,
-  { clusterId, executed = '' }: ArchiveWriterOptions,
-): boolean {
-  if (identity.clusterId !== '') return identity.clusterId === clusterId;
-  const archived = GtidSet.parse(pieces.at(-1)?.committed ?? '');
-  return archived.isEmpty || archived.subtract(GtidSet.parse(executed)).count < archived.count;
 }

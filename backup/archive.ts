@@ -2,7 +2,7 @@ import type { ListedPiece } from './archive-plan.ts';
 import { planArchive } from './archive-plan.ts';
 import type { Archive } from './archive-state.ts';
 import { BackupError } from './errors.ts';
-import type { PieceRecord } from './piece-record.ts';
+import type { ArchiveIdentity, PieceRecord } from './piece-record.ts';
 import {
   decodeArchiveIdentity,
   decodePieceRecord,
@@ -16,8 +16,25 @@ import { severalAtOnce } from './store/object-store.ts';
 export const identityName = 'archive.json';
 export const identityCopyName = 'archive.copy.json';
 
+/** What a store says about its archive without the manifests being read. */
+export interface FoundIdentity {
+  readonly identity: ArchiveIdentity;
+  /** All objects in the store. */
+  readonly names: readonly string[];
+  /** The damaged or missing copies of the identity and of the key record. */
+  readonly lost: readonly string[];
+}
+
+/** `archive.json`, or its copy; null if neither is intact. */
+export async function readIdentity(store: ObjectStore): Promise<ArchiveIdentity | null> {
+  return (
+    decodeArchiveIdentity(await store.get(identityName)) ??
+    decodeArchiveIdentity(await store.get(identityCopyName))
+  );
+}
+
 /** Null when nothing is there. Rejects with BACKUP_FOREIGN when something else is. */
-export async function findArchive(store: ObjectStore): Promise<Archive | null> {
+export async function findIdentity(store: ObjectStore): Promise<FoundIdentity | null> {
   // In this order: a running backup names a piece after it has written it.
   const stored = decodeArchiveIdentity(await store.get(identityName));
   const copy = decodeArchiveIdentity(await store.get(identityCopyName));
@@ -31,14 +48,17 @@ export async function findArchive(store: ObjectStore): Promise<Archive | null> {
   const { original, duplicate } = store.lostKeyRecords ?? {};
   // Release 0.1.0 kept no copies.
   const copies = identity.version === 1 ? [] : [copy === null && identityCopyName, duplicate];
+  const lost = [stored === null && identityName, original, ...copies];
+  return { identity, names, lost: lost.filter((name) => typeof name === 'string') };
+}
+
+/** Null when nothing is there. Rejects with BACKUP_FOREIGN when something else is. */
+export async function findArchive(store: ObjectStore): Promise<Archive | null> {
+  const found = await findIdentity(store);
+  if (found === null) return null;
+  const { identity, names, lost } = found;
   const { listed, rebuilt } = await listPieces({ store, identity }, names);
-  const lost = [stored === null && identityName, original, ...copies, ...rebuilt];
-  return {
-    store,
-    identity,
-    rebuilt: lost.filter((name) => typeof name === 'string'),
-    ...planArchive(listed, identity),
-  };
+  return { store, identity, rebuilt: [...lost, ...rebuilt], ...planArchive(listed, identity) };
 }
 
 /** Rejects with BACKUP_FOREIGN when there is none. */
@@ -69,10 +89,17 @@ async function listPieces(
   const pieces: PieceRecord[] = [];
   const rebuilt: string[] = [];
   for (const { first, record: stored } of found) {
+    // A writer has died in the first part of a piece, and its successor went on from a snapshot.
+    if (!withManifest.has(first) && isInGap(first, found)) continue;
     const record = stored ?? (await rebuildManifest({ store, identity, pieces }, first));
     if (record !== stored) rebuilt.push(`${pieceName(first)}.json`);
     if (record !== null) pieces.push(record);
     if (record !== null || withManifest.has(first)) listed.push({ first, record });
   }
   return { listed, rebuilt };
+}
+
+function isInGap(index: number, pieces: readonly ListedPiece[]): boolean {
+  const next = pieces.find(({ first, record }) => first > index && record !== null)?.record;
+  return (next?.previousLast ?? index) < index;
 }

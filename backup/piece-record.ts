@@ -71,6 +71,8 @@ const pieceSchema = z.object({
   committed: z.string(),
   /** What the log held before the piece, as a ledger keeps it. */
   before: z.string(),
+  /** The id of the writer. It gives a manifest that a successor writes again a new ETag. */
+  writer: z.string().optional(),
 });
 
 /** The manifest of one piece, beside it. */
@@ -95,6 +97,12 @@ export function pieceName(first: number): string {
 /** The object with the bytes of a piece from `offset` on. */
 export function partName(first: number, offset: number): string {
   return `${pieceName(first)}${offset === 0 ? '' : `.${offset}`}.log`;
+}
+
+/** Null unless this is a part of that piece, and not its first. */
+export function laterPartOffset(name: string, first: number): number | null {
+  const [, piece, offset] = /^(\d{15})\.(\d+)\.log$/.exec(name) ?? [];
+  return piece === pieceName(first) ? Number(offset) : null;
 }
 
 export function firstOfPiece(fileName: string): number | null {

@@ -45,21 +45,35 @@ export async function withEncryption(
   const [original = null, duplicate = null] = names.map((name) =>
     found.length > 0 && unwritten.includes(name) ? name : null,
   );
-  return {
-    ...store,
+  // Two backups that begin at once have made different keys, and only one of them may be stored.
+  const checkKeyIsOwn = async (): Promise<void> => {
+    const now = found.length > 0 ? [] : await Promise.all(names.map((name) => store.get(name)));
+    if (now.every((one) => one === null || Buffer.compare(one, record) === 0)) return;
+    throw new BackupError('BACKUP_FOREIGN', `another \`binraft backup\` has begun ${place}`);
+  };
+  const encrypted = (plain: ObjectStore): ObjectStore => ({
+    ...plain,
     lostKeyRecords: { original, duplicate },
-    list: async () => (await store.list()).filter((name) => !names.includes(name)),
+    list: async () => (await plain.list()).filter((name) => !names.includes(name)),
     get: async (name) => {
-      const sealed = await store.get(name);
+      const sealed = await plain.get(name);
       // To its reader, an object that was changed is as damaged as one that was cut short.
       return sealed && (unseal(key, name, sealed) ?? new Uint8Array(0));
     },
     put: async (name, bytes) => {
-      for (const each of unwritten) await store.put(each, record);
+      for (const each of unwritten) await plain.put(each, record);
       unwritten = [];
-      await store.put(name, seal(key, name, bytes));
+      await plain.put(name, seal(key, name, bytes));
     },
-  };
+    forWriter: async (checkOwner) => {
+      const fenced = await plain.forWriter((name) =>
+        names.includes(name) ? checkKeyIsOwn() : checkOwner(name),
+      );
+      await checkKeyIsOwn();
+      return encrypted(fenced);
+    },
+  });
+  return encrypted(store);
 }
 
 interface StoreKey {

@@ -1,19 +1,25 @@
-import { readdir, readFile, rm } from 'node:fs/promises';
+import { randomUUID } from 'node:crypto';
+import { existsSync } from 'node:fs';
+import { mkdir, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { replaceFile, syncFolder } from '../../base/durable-files.ts';
 import { codeOf } from '../../base/errors.ts';
 import { makeFolder } from '../../base/make-folder.ts';
-import type { ObjectStore } from './object-store.ts';
+import type { ObjectStore, OwnerCheck } from './object-store.ts';
 import { atStore } from './object-store.ts';
+
+/** No release takes a name with this suffix for an object. */
+const unfinished = '.unfinished';
+const stagingName = /^writer\..*\.unfinished$/;
 
 /** A file for each object, which only its owner can read. */
 export function folderStore(place: string): ObjectStore {
-  return {
+  const store: ObjectStore = {
     place,
     list: () =>
       atStore(`read ${place}`, async () => {
         const names = (await readdir(place).catch(nullIfMissing)) ?? [];
-        return names.filter((name) => !name.endsWith('.unfinished') && name !== 'lost+found');
+        return names.filter((name) => !name.endsWith(unfinished) && name !== 'lost+found');
       }),
     get: (name) =>
       atStore(`read ${name} in ${place}`, () => readFile(join(place, name)).catch(nullIfMissing)),
@@ -25,6 +31,58 @@ export function folderStore(place: string): ObjectStore {
       }),
     remove: (name) =>
       atStore(`remove ${name} in ${place}`, () => rm(join(place, name), { force: true })),
+    forWriter: async (checkOwner) => ({ ...store, ...(await fencedWrites(place, checkOwner)) }),
+  };
+  return store;
+}
+
+/**
+ * Every change is a rename from or into a staging directory of this writer. A successor removes
+ * that directory, so the file system itself refuses all later changes, also over NFS.
+ */
+async function fencedWrites(
+  place: string,
+  checkOwner: OwnerCheck,
+): Promise<Pick<ObjectStore, 'put' | 'remove'>> {
+  const own = `writer.${randomUUID()}${unfinished}`;
+  const staging = join(place, own);
+  await atStore(`write to ${place}`, async () => {
+    makeFolder(place);
+    await mkdir(staging, { mode: 0o700 });
+    for (const name of await readdir(place))
+      if (stagingName.test(name) && name !== own)
+        await rm(join(place, name), { recursive: true, force: true, maxRetries: 5 });
+  });
+  let count = 0;
+  const change = async (
+    { what, name }: { readonly what: string; readonly name: string },
+    act: (staged: string) => Promise<void>,
+  ): Promise<void> => {
+    count += 1;
+    const staged = join(staging, String(count));
+    try {
+      await atStore(what, () => act(staged));
+    } catch (thrown) {
+      await rm(staged, { force: true }).catch(() => undefined);
+      // If a successor is the cause, the owner check says so.
+      if (!existsSync(staging)) await checkOwner(name);
+      throw thrown;
+    }
+  };
+  return {
+    put: (name, bytes) =>
+      change({ what: `write to ${place}`, name }, async (staged) => {
+        await writeFile(staged, bytes, { mode: 0o600, flag: 'wx', flush: true });
+        await rename(staged, join(place, name));
+        await syncFolder(place);
+      }),
+    remove: (name) =>
+      change({ what: `remove ${name} in ${place}`, name }, async (staged) => {
+        await rename(join(place, name), staged).catch((thrown: unknown) => {
+          if (codeOf(thrown) !== 'ENOENT' || !existsSync(staging)) throw thrown;
+        });
+        await rm(staged, { force: true });
+      }),
   };
 }
 

@@ -14,7 +14,15 @@ export interface ObjectStore {
   put(name: string, bytes: Uint8Array): Promise<void>;
   /** One that is not there is no error. */
   remove(name: string): Promise<void>;
+  /**
+   * The same store for one writer. A write that follows a passed `checkOwner` never replaces what
+   * a later writer has written, however long it is delayed.
+   */
+  forWriter(checkOwner: OwnerCheck): Promise<ObjectStore>;
 }
+
+/** Rejects if the writer may no longer replace this object. */
+export type OwnerCheck = (name: string) => Promise<void>;
 
 /** Says what failed where. */
 export async function atStore<Result>(what: string, act: () => Promise<Result>): Promise<Result> {

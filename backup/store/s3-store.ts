@@ -3,29 +3,47 @@ import { readFile } from 'node:fs/promises';
 import {
   DeleteObjectCommand,
   GetObjectCommand,
+  HeadObjectCommand,
   NoSuchKey,
+  NotFound,
   PutObjectCommand,
+  type PutObjectCommandInput,
   paginateListObjectsV2,
   S3Client,
+  S3ServiceException,
 } from '@aws-sdk/client-s3';
 import { loadConfig } from '@smithy/core/config';
+import type { ConditionalOutcome, VersionedObjects } from './conditional-writes.ts';
+import { conditionalPut } from './conditional-writes.ts';
 import type { ObjectStore } from './object-store.ts';
 import { atStore } from './object-store.ts';
 
 const timeouts = { connectionTimeout: 10_000, socketTimeout: 60_000 };
 /** The SDK repeats a request, but not a download that breaks after its headers. */
 const downloadAttempts = 4;
+/** Stores without conditional writes refuse the header with one of these errors. */
+const unsupportedErrors: readonly string[] = [
+  'NotImplemented',
+  'InvalidArgument',
+  'InvalidRequest',
+];
+
+interface ObjectAddress {
+  readonly Bucket: string;
+  readonly Key: string;
+}
 
 /** `s3://BUCKET/PREFIX`, with the credentials and settings that the AWS CLI would use. */
 export async function s3Store(place: string): Promise<ObjectStore> {
   const [bucket = '', ...path] = place.slice('s3://'.length).split('/').filter(Boolean);
   const prefix = path.map((part) => `${part}/`).join('');
   const client = await atStore(`read the AWS settings for ${place}`, openClient);
-  const at = (name: string): { Bucket: string; Key: string } => ({
+  const at = (name: string): ObjectAddress => ({
     Bucket: bucket,
     Key: prefix + name,
   });
-  return {
+  const versioned = versionedObjects(client, { place, at });
+  const store: ObjectStore = {
     place,
     list: () =>
       atStore(`list ${place}`, async () => {
@@ -36,19 +54,59 @@ export async function s3Store(place: string): Promise<ObjectStore> {
         return keys.map((key) => key.slice(prefix.length)).filter(Boolean);
       }),
     get: (name) => atStore(`read ${name} in ${place}`, () => download(client, at(name))),
-    put: async (name, bytes) => {
-      // Every S3-compatible store verifies this checksum, and buckets with Object Lock demand one.
-      const checksum = createHash('md5').update(bytes).digest('base64');
-      await atStore(`write to ${place}`, () =>
-        client.send(new PutObjectCommand({ ...at(name), Body: bytes, ContentMD5: checksum })),
-      );
-    },
+    put: versioned.put,
     remove: async (name) => {
       await atStore(`remove ${name} in ${place}`, () =>
         client.send(new DeleteObjectCommand(at(name))),
       );
     },
+    forWriter: (checkOwner) =>
+      Promise.resolve({ ...store, put: conditionalPut(versioned, checkOwner) }),
   };
+  return store;
+}
+
+function versionedObjects(
+  client: S3Client,
+  { place, at }: { readonly place: string; readonly at: (name: string) => ObjectAddress },
+): VersionedObjects {
+  // Every S3-compatible store verifies this checksum, and buckets with Object Lock demand one.
+  const upload = (name: string, bytes: Uint8Array): PutObjectCommandInput => ({
+    ...at(name),
+    Body: bytes,
+    ContentMD5: createHash('md5').update(bytes).digest('base64'),
+  });
+  return {
+    place,
+    put: (name, bytes) =>
+      atStore(`write to ${place}`, async () => {
+        await client.send(new PutObjectCommand(upload(name, bytes)));
+      }),
+    putIf: (name, bytes, expected) =>
+      atStore(`write to ${place}`, () => {
+        const condition = expected === null ? { IfNoneMatch: '*' } : { IfMatch: expected };
+        return client
+          .send(new PutObjectCommand({ ...upload(name, bytes), ...condition }))
+          .then(({ ETag = null }) => ({ kind: 'written', version: ETag }) as const, refusalOf);
+      }),
+    versionOf: (name) =>
+      atStore(`read ${name} in ${place}`, async () => {
+        const head = await client.send(new HeadObjectCommand(at(name))).catch((thrown: unknown) => {
+          if (thrown instanceof NotFound) return null;
+          throw thrown;
+        });
+        return head?.ETag ?? null;
+      }),
+  };
+}
+
+/** Throws an error that is not about the condition of a write. */
+function refusalOf(thrown: unknown): ConditionalOutcome {
+  if (!(thrown instanceof S3ServiceException)) throw thrown;
+  const status = thrown.$metadata.httpStatusCode;
+  if (status === 412 || status === 409 || thrown.name === 'NoSuchKey') return { kind: 'refused' };
+  if (status === 501 || unsupportedErrors.includes(thrown.name)) return { kind: 'unsupported' };
+  throw thrown;
 }
 
 async function openClient(): Promise<S3Client> {
@@ -88,10 +146,7 @@ function setting(variables: readonly string[], key: string): Promise<string> {
   })();
 }
 
-async function download(
-  client: S3Client,
-  object: { readonly Bucket: string; readonly Key: string },
-): Promise<Uint8Array | null> {
+async function download(client: S3Client, object: ObjectAddress): Promise<Uint8Array | null> {
   for (let attempt = 1; ; attempt += 1) {
     const answer = await client.send(new GetObjectCommand(object)).catch((thrown: unknown) => {
       if (thrown instanceof NoSuchKey) return null;

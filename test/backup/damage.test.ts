@@ -15,22 +15,10 @@ import { logIndex } from '../../raft/core/types.ts';
 import { planRestore } from '../../tools/restore/plan-restore.ts';
 import { gtidOf } from '../mysql-bridge/ledger/log-arbitrary.ts';
 import { mustReach } from '../support/must-reach.ts';
+import { memoryStore, type Objects } from './memory-store.ts';
 import { entries, snapshotAt } from './numbered-log.ts';
 
 // No single object is fatal: what was archived before it can be restored, and it is named.
-
-type Objects = Map<string, Uint8Array>;
-
-/** A store in memory. It leaves out durability, and never fails. */
-function storeOf(objects: Objects): ObjectStore {
-  return {
-    place: 'memory',
-    list: () => Promise.resolve([...objects.keys()]),
-    get: (name) => Promise.resolve(objects.get(name) ?? null),
-    put: (name, bytes) => Promise.resolve(void objects.set(name, Uint8Array.from(bytes))),
-    remove: (name) => Promise.resolve(void objects.delete(name)),
-  };
-}
 
 const options = { clusterId: 'shop', pieceBytes: 1500, executed: formatGtid(gtidOf(1)) };
 
@@ -71,7 +59,7 @@ test.each([
 ] as const)('in %s, any one object can be removed, cut or flipped', async (_, version, start) => {
   const intact: Objects = new Map();
   intact.set('archive.json', encodeArchiveIdentity({ ...emptyIdentity('shop'), version }));
-  const firsts = await fill(storeOf(intact), start);
+  const firsts = await fill(memoryStore(intact), start);
   if (version === 1) for (const name of ['archive.copy.json', noteCopy]) intact.delete(name);
   expect([...intact.keys()].filter((name) => /\d\.\d+\.log$/.test(name))).not.toEqual([]);
 
@@ -81,7 +69,7 @@ test.each([
     const property = fc.asyncProperty(fc.nat(), async (at) => {
       const objects = new Map(intact);
       damage(objects, name, how, at);
-      const archive = await openArchive(storeOf(objects));
+      const archive = await openArchive(memoryStore(objects));
       const report = await verifyArchive(archive, () => undefined);
       const said = [...report.faults.map(({ what }) => what), ...report.damagedSnapshots];
       expect([...said, ...report.rebuilt].join('\n')).toContain(name);
@@ -103,10 +91,10 @@ test.each([
 
 test('a restore to the end of a damaged log names the object and the last intact GTID', async () => {
   const objects: Objects = new Map();
-  const [name = ''] = [...(await fill(storeOf(objects), 2))].at(-1) ?? [];
+  const [name = ''] = [...(await fill(memoryStore(objects), 2))].at(-1) ?? [];
   objects.delete(name);
 
-  const planned = planRestore(await openArchive(storeOf(objects)), { kind: 'end' }, {});
+  const planned = planRestore(await openArchive(memoryStore(objects)), { kind: 'end' }, {});
 
   await expect(planned).rejects.toMatchObject({
     code: 'BACKUP_DAMAGED',
@@ -116,7 +104,7 @@ test('a restore to the end of a damaged log names the object and the last intact
 
 test('the next backup repairs the index and the newest piece', async () => {
   const objects: Objects = new Map();
-  const store = storeOf(objects);
+  const store = memoryStore(objects);
   const [newestPart = ''] = [...(await fill(store, 2))].at(-1) ?? [];
   const lost = ['archive.json', 'archive.copy.json', '000000000000003.json', newestPart];
   for (const name of lost.slice(0, 2)) objects.delete(name);
@@ -143,14 +131,14 @@ test('the next backup repairs the index and the newest piece', async () => {
 
 test('an encrypted backup survives the loss of either key record', async () => {
   const intact: Objects = new Map();
-  await fill(await withEncryption(storeOf(intact), 'key'), 2);
+  await fill(await withEncryption(memoryStore(intact), 'key'), 2);
   for (const [name, how] of [
     ['encryption.v1', 'flip'],
     ['encryption.copy.v1', 'remove'],
   ] as const) {
     const objects = new Map(intact);
     damage(objects, name, how, 3);
-    const archive = await openArchive(await withEncryption(storeOf(objects), 'key'));
+    const archive = await openArchive(await withEncryption(memoryStore(objects), 'key'));
     expect(archive.rebuilt).toEqual([name]);
     expect(await verifyArchive(archive, () => undefined)).toMatchObject({ restorableTo: 20 });
   }
@@ -160,10 +148,10 @@ test('no password is archived, and only a new backup has a compressed log', asyn
   for (const version of [1, 2] as const) {
     const identity = encodeArchiveIdentity({ ...emptyIdentity('shop'), version });
     const objects: Objects = new Map([['archive.json', identity]]);
-    await fill(storeOf(objects), 2);
+    await fill(memoryStore(objects), 2);
     const all = Buffer.concat([...objects.values()]);
     expect(all.includes(snapshotAt(2).note.rootPassword.trim())).toBe(false);
-    const [piece] = (await openArchive(storeOf(objects))).pieces;
+    const [piece] = (await openArchive(memoryStore(objects))).pieces;
     const stored = objects.get(partName(3, 0))?.length ?? 0;
     expect(stored < (piece?.bytes ?? 0)).toBe(version === 2);
   }

@@ -214,7 +214,7 @@ test('a damaged snapshot is named, each object is read once, and a later snapsho
 
   expect(report.damagedSnapshots).toEqual([expect.stringContaining(name)]);
   expect(report.spans).toMatchObject([{ since: snapshotAt(10).note.takenAt }]);
-  expect(get.mock.calls.flat().toSorted()).toEqual(readdirSync(folder.path).toSorted());
+  expect(get.mock.calls.flat().toSorted()).toEqual((await store.list()).toSorted());
 });
 
 test('a snapshot that is damaged at its node does not count in the archive', async () => {

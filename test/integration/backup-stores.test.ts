@@ -19,6 +19,12 @@ import {
   serverCertificate,
   withoutEnd,
 } from '../../base/x509.ts';
+import {
+  checkEveryStall,
+  gatedStore,
+  newBucket,
+  successorPlans,
+} from '../backup/stalled-writer.ts';
 import { checkStore } from '../backup/store-contract.ts';
 import { eventually } from '../support/eventually.ts';
 import { lowPort } from '../support/low-port.ts';
@@ -50,6 +56,7 @@ test('an encrypted store opens with its key alone, and takes no object under ano
   await expect(withEncryption(bare, 'Key')).rejects.toThrow('another key');
 });
 
+const stallsMsMax = 600_000;
 const hasMinio = spawnSync('minio', ['--version']).status === 0;
 
 /** Runs MinIO on loopback, and gives this process only its credentials and no AWS files. */
@@ -147,4 +154,34 @@ test.skipIf(!hasMinio)(
     expect(seen[0]?.['content-md5']).toBe(createHash('md5').update(bytes).digest('base64'));
     relay.closeAllConnections();
   },
+);
+
+test.skipIf(!hasMinio)(
+  'in a bucket, a writer that stalls before any request does not damage the work of its successor',
+  async () => {
+    await using minio = await startMinio();
+    const endpoint = `http://localhost:${minio.port}`;
+    writeFileSync(minio.configFile, `[default]\nregion = eu-west-3\nendpoint_url = ${endpoint}\n`);
+    await eventually(async () => (await s3Store('s3://backups')).list(), 'MinIO answers');
+    const [plan = []] = successorPlans;
+    await checkEveryStall(
+      (stallAt) => async (gate) => gatedStore(await s3Store(`s3://backups/${stallAt}`), gate),
+      { plan, successorSteps: 3 },
+    );
+  },
+  stallsMsMax,
+);
+
+test.each(successorPlans.map((plan) => ({ plan })))(
+  'a writer that stalls before any request does not damage the work of a successor with $plan',
+  async ({ plan }) => {
+    using folder = temporaryFolder();
+    await checkEveryStall(
+      (stallAt) => (gate) => gatedStore(folderStore(join(folder.path, `${stallAt}`)), gate),
+      { plan, successorSteps: 1 },
+    );
+    for (const successorSteps of [0, plan.length])
+      await checkEveryStall(newBucket, { plan, successorSteps });
+  },
+  stallsMsMax,
 );

@@ -1,9 +1,9 @@
 import { randomUUID } from 'node:crypto';
 import type { Server } from 'node:net';
 import { hostname } from 'node:os';
+import { writerOf } from '../../backup/archive-owner.ts';
 import { endOf, spanOf, stretchesOf } from '../../backup/archive-plan.ts';
 import type { Archive } from '../../backup/archive-state.ts';
-import { writerOf } from '../../backup/archive-writer.ts';
 import { atStore, type ObjectStore } from '../../backup/store/object-store.ts';
 import { scaledDeadline } from '../../base/deadline.ts';
 import { codeOf } from '../../base/errors.ts';

@@ -1,0 +1,152 @@
+import { expect } from 'vitest';
+import { identityName, openArchive } from '../../backup/archive.ts';
+import { ArchiveWriter } from '../../backup/archive-writer.ts';
+import { archiveSnapshot } from '../../backup/archived-snapshot.ts';
+import type { ObjectStore } from '../../backup/store/object-store.ts';
+import { verifyArchive } from '../../backup/verify.ts';
+import { codeOf } from '../../base/errors.ts';
+import { memoryStore, type Objects } from './memory-store.ts';
+import { entries, snapshotAt } from './numbered-log.ts';
+
+// A writer stalls before one of its requests, a successor takes over, and the request goes on.
+
+/** Is awaited before each request of the writer that stalls. */
+export type Gate = () => Promise<void>;
+
+/** Opens the same new, empty place each time it is called. */
+export type StoreOpener = (gate?: Gate) => ObjectStore | Promise<ObjectStore>;
+
+function gated<Args extends unknown[], Result>(
+  request: (...args: Args) => Promise<Result>,
+  gate: Gate | undefined,
+): (...args: Args) => Promise<Result> {
+  return async (...args) => {
+    await gate?.();
+    return await request(...args);
+  };
+}
+
+export function gatedStore(store: ObjectStore, gate: Gate | undefined): ObjectStore {
+  return {
+    ...store,
+    list: gated(store.list, gate),
+    // A stall before any other read has the same effect as one before the next request.
+    get: (name) => gated(store.get, name === identityName ? gate : undefined)(name),
+    put: gated(store.put, gate),
+    remove: gated(store.remove, gate),
+    forWriter: gated(async (check) => gatedStore(await store.forWriter(check), gate), gate),
+  };
+}
+
+/** A bucket in memory, in which each step of a conditional write can stall. */
+export function newBucket(): StoreOpener {
+  const objects: Objects = new Map();
+  return (gate) => {
+    const store = memoryStore(objects, (requests) => ({
+      ...requests,
+      versionOf: gated(requests.versionOf, gate),
+      putIf: gated(requests.putIf, gate),
+    }));
+    return gatedStore(store, gate);
+  };
+}
+
+/** 0 opens the archive, another log index is saved, and a snapshot is copied and continued from. */
+type Step = number | { readonly leapTo: number };
+const formerSteps: readonly Step[] = [1, 2, 0, 4, 5, 7, { leapTo: 9 }, 11];
+export const successorPlans: readonly (readonly Step[])[] = [
+  [3, 6, 8, 10, 13, 20],
+  [{ leapTo: 12 }, 14, 20],
+];
+
+class Backup {
+  /** The newest log index that a settled `save` has covered. */
+  saved = 0;
+  readonly #open: () => Promise<ArchiveWriter>;
+  #writer: ArchiveWriter | null = null;
+
+  constructor(store: ObjectStore, pieceBytes: number) {
+    this.#open = () => ArchiveWriter.open({ store, clusterId: 'shop', pieceBytes });
+  }
+
+  /** False if it ends early, because another writer has taken over. */
+  async run(steps: readonly Step[]): Promise<boolean> {
+    try {
+      for (const step of steps) await this.#take(step);
+      return true;
+    } catch (thrown) {
+      if (['BACKUP_FOREIGN', 'BACKUP_INTERRUPTED'].includes(codeOf(thrown) ?? '')) return false;
+      throw thrown;
+    }
+  }
+
+  async #take(step: Step): Promise<void> {
+    if (step === 0 || this.#writer === null) this.#writer = await this.#open();
+    const writer = this.#writer;
+    if (typeof step === 'number') {
+      for (const entry of entries.slice(writer.ledger.index, step)) await writer.add(entry);
+      if (step > 0) await writer.save(10_000 * step);
+      if (step > 0) this.saved = writer.ledger.index;
+      return;
+    }
+    if (step.leapTo <= writer.ledger.index) return;
+    const copy = snapshotAt(step.leapTo);
+    const archived = await archiveSnapshot(writer.archive.store, copy, () => undefined);
+    await writer.note(({ snapshots }) => ({ snapshots: [...snapshots, archived] }));
+    await writer.sweep();
+    await writer.leapTo(copy.note);
+  }
+}
+
+/** A writer stalls until its successor has done the first `successorSteps` steps of `plan`. */
+interface Schedule {
+  readonly plan: readonly Step[];
+  readonly successorSteps: number;
+}
+
+/** Stalls a writer before each of its requests in turn, each time in a new place. */
+export async function checkEveryStall(
+  newPlace: (stallAt: number) => StoreOpener,
+  schedule: Schedule,
+): Promise<void> {
+  let stallAt = 0;
+  while (await checkStall(newPlace(stallAt), { ...schedule, stallAt })) stallAt += 1;
+  expect(stallAt).toBeGreaterThan(50);
+}
+
+/** False if the writer has no request with the number `stallAt`. */
+async function checkStall(
+  open: StoreOpener,
+  order: Schedule & { readonly stallAt: number },
+): Promise<boolean> {
+  const { stallAt, plan, successorSteps } = order;
+  const [stalled, released] = [Promise.withResolvers<'stalled'>(), Promise.withResolvers<void>()];
+  let requests = 0;
+  let isOpen = false;
+  const former = new Backup(
+    await open(async () => {
+      requests += Number(isOpen);
+      if (requests <= stallAt) return;
+      stalled.resolve('stalled');
+      await released.promise;
+    }),
+    600,
+  );
+  isOpen = true;
+  const running = former.run([0, ...formerSteps]);
+  if ((await Promise.race([running, stalled.promise])) !== 'stalled') return false;
+  const store = await open();
+  const successor = new Backup(store, 1500);
+  expect(await successor.run([0, ...plan.slice(0, successorSteps)])).toBe(true);
+  const savedBefore = successor.saved;
+  released.resolve();
+  await running;
+  // A writer that stalled before it opened the archive becomes the successor itself.
+  const isFinished = await successor.run(plan.slice(successorSteps));
+
+  const report = await verifyArchive(await openArchive(store), () => undefined);
+  const label = JSON.stringify(order);
+  expect(report, label).toMatchObject({ faults: [], damagedSnapshots: [], rebuilt: [] });
+  expect(report.restorableTo, label).toBeGreaterThanOrEqual(isFinished ? 20 : savedBefore);
+  return true;
+}
