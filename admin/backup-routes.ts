@@ -1,33 +1,26 @@
 import { z } from 'zod';
 import type { BackupLeases } from '../cluster/backup-leases.ts';
+import { backupReportSchema } from '../cluster/backup-records.ts';
 import { type CheckHost, isCompareRequest } from './check-routes.ts';
-import { badRequest, type Handler } from './route.ts';
-
-/** People are shown this text on their terminals. */
-const printable = z.string().regex(/^\P{Cc}{1,500}$/u);
-const time = z.iso.datetime().nullable();
-const reportSchema = z.object({
-  writer: printable,
-  replaces: printable.nullable(),
-  target: printable,
-  runsOn: printable,
-  state: z.enum(['claiming', 'running', 'stopped']),
-  isFollowed: z.boolean(),
-  index: z.int().nonnegative(),
-  completeUntil: time,
-  provenAt: time,
-  proofFailure: printable.nullable(),
-  gap: printable.nullable(),
-  failure: printable.nullable(),
-});
+import { badRequest, type Handler, refused } from './route.ts';
 
 /** `POST /backup/lease`: a backup process asks for the lease of its target, or renews it. */
 export function backupLeaseRoute(leases: BackupLeases): Handler {
   return (request, reply) => {
-    const report = reportSchema.safeParse(request.body);
+    const report = backupReportSchema.safeParse(request.body);
     return report.success
       ? leases.take(report.data)
       : badRequest(reply, z.prettifyError(report.error));
+  };
+}
+
+/** `POST /backup/forget`: this node stops reporting a backup that is no longer made. */
+export function forgetBackupRoute(leases: BackupLeases): Handler {
+  return async ({ body }, reply) => {
+    const { data } = z.object({ target: z.string() }).safeParse(body);
+    if (data === undefined) return badRequest(reply, 'the body is {"target": "NAME"}');
+    const message = await leases.forget(data.target);
+    return message === null ? {} : refused(reply, 409, message);
   };
 }
 

@@ -142,7 +142,7 @@ const backupGauges: readonly {
   {
     name: 'binraft_backup_lag_seconds',
     help: 'Seconds since the backup was last up to date.',
-    read: ({ lagMs, silentMs }) => (lagMs ?? silentMs) / 1000,
+    read: ({ ageMs, silentMs }) => (ageMs ?? silentMs) / 1000,
   },
   {
     name: 'binraft_backup_is_late',

@@ -4,7 +4,7 @@ import type { Logger } from '../base/logger.ts';
 import type { BackupLeases } from '../cluster/backup-leases.ts';
 import type { ClusterMonitor } from '../cluster/timeline/monitor.ts';
 import { TopologyFeed, type TopologyFeedOptions } from '../cluster/topology-feed.ts';
-import { backupLeaseRoute, checksumsRoute } from './backup-routes.ts';
+import { backupLeaseRoute, checksumsRoute, forgetBackupRoute } from './backup-routes.ts';
 import { type CheckHost, checkRoute, compareRoute, repairRoute } from './check-routes.ts';
 import { type CloneHost, cloneRoute, logStartRoute, tunnelRoute } from './clone-routes.ts';
 import {
@@ -106,6 +106,7 @@ export function adminRoutes(parts: RouteParts): readonly AdminRoute[] {
     ['POST', '/repair', 'administrator', comparison && repairRoute(comparison, logger)],
     ['POST', '/backup', 'administrator', snapshots && backupRoute(snapshots)],
     ['POST', '/backup/lease', 'administrator', backups && backupLeaseRoute(backups)],
+    ['POST', '/backup/forget', 'administrator', backups && forgetBackupRoute(backups)],
     ['POST', '/backup/checksums', 'administrator', comparison && checksumsRoute(comparison)],
     ['POST', '/access', 'node', consumers && accessRoute(consumers), accessBytesMax],
     ['POST', '/compare', 'node', comparison && compareRoute(comparison), compareBytesMax],

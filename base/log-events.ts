@@ -60,6 +60,8 @@ export const logEvents = {
     'applier-stands-still':
       "Replication stopped: this node's MySQL cannot apply the transaction `gtid`. `binraft status` says what to do.",
     'applier-unknown': 'The node could not read the replication status of its MySQL.',
+    'backups-not-kept':
+      'The node could not read or write `backups.json`. After a restart, it may not report a backup that has stopped running.',
     'clone-failed':
       'The node could not clone the MySQL of another node for a rebuild. It begins again, with another donor if there is one.',
     'consumer-refused':

@@ -4,6 +4,7 @@ import { tuneHeapForCopying } from '../node/heap-growth.ts';
 import type { StoreArguments } from '../tools/backup/open-store.ts';
 import { openStore } from '../tools/backup/open-store.ts';
 import { runBackup } from '../tools/backup/run-backup.ts';
+import { runForget } from '../tools/backup/run-forget.ts';
 import { runList } from '../tools/backup/run-list.ts';
 import { type LogSearch, runLog } from '../tools/backup/run-log.ts';
 import { runVerify } from '../tools/backup/run-verify.ts';
@@ -29,7 +30,7 @@ interface BackupArguments extends AskingArguments, ServerArguments, StoreArgumen
   readonly proveIn?: string;
 }
 
-/** `binraft backup TARGET`, and its commands that read a backup. */
+/** `binraft backup TARGET`, and its subcommands. */
 export function addBackup(program: Command, shell: BackupCommandShell): void {
   const backup = program
     .command('backup')
@@ -62,6 +63,16 @@ export function addBackup(program: Command, shell: BackupCommandShell): void {
   addVerify(backup, shell);
   addList(backup, shell);
   addLog(backup, shell);
+  addForget(backup, shell);
+}
+
+function addForget(backup: Command, shell: BackupCommandShell): void {
+  asking(backup.command('forget'))
+    .argument('<target>', 'the backup, as the metrics and `binraft status` name it')
+    .description('end the alerts about a backup that you no longer make; nothing is deleted')
+    .action((target: string, _options: unknown, command: Command) =>
+      runForget({ target, admin: askedAddress(command.optsWithGlobals()) }, shell),
+    );
 }
 
 function addVerify(backup: Command, shell: BackupCommandShell): void {

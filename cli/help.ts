@@ -51,6 +51,7 @@ const pages: Readonly<Record<string, string>> = {
   backup: 'docs/operating/backup.md',
   'backup verify': 'docs/operating/backup.md',
   'backup list': 'docs/operating/backup.md',
+  'backup forget': 'docs/operating/backup.md',
   'backup log': 'docs/operating/point-in-time-recovery.md',
   restore: 'docs/operating/point-in-time-recovery.md',
   import: 'docs/operating/import.md',
@@ -155,6 +156,7 @@ const examples: Readonly<Record<string, readonly Example[]>> = {
   ],
   'backup verify': [['backup verify /backup/shop', 'Check every object']],
   'backup list': [['backup list s3://backups/shop', 'See how far back it goes']],
+  'backup forget': [['backup forget db1:/backup/old', 'After you have removed its cron job']],
   'backup log': [
     [
       "backup log /backup/shop --table shop.orders --only delete --since '2 hours ago'",

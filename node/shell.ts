@@ -5,6 +5,7 @@ import type { Clock } from '../base/clock.ts';
 import { addressText } from '../base/host.ts';
 import type { Logger } from '../base/logger.ts';
 import { BackupLeases } from '../cluster/backup-leases.ts';
+import { BackupRecordFile } from '../cluster/backup-records.ts';
 import { ClusterWatch } from '../cluster/cluster-watch.ts';
 import { type DrainedParts, NodeDrain } from '../cluster/drain.ts';
 import type { LocalMember } from '../cluster/local-member.ts';
@@ -118,9 +119,11 @@ export class NodeShell {
     this.#startedMs = this.clock.monotonicMs();
     // Backups do not report to witnesses.
     const backup = isWitness(this.config) ? null : this.config.backup;
-    this.#backups = new BackupLeases(this.clock, backup?.target ?? null);
     const { world } = options;
     const { dataDirectory, drain, members } = this.config;
+    const file = world.openBackupsFile?.(dataDirectory);
+    const records = file && new BackupRecordFile(file, this);
+    this.#backups = new BackupLeases(this.clock, backup?.target ?? null, records);
     const mark = world.openDrainMark?.(dataDirectory);
     this.drain = new NodeDrain({ ...drain, mark, clock: this.clock, logger: this.logger });
     this.successorWait = new SuccessorWait({
@@ -220,6 +223,7 @@ export class NodeShell {
       clock,
       logger,
     });
+    await this.#backups.load();
     await this.lifetime.open(admin);
   }
 

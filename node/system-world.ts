@@ -96,6 +96,7 @@ function shellWorld(clock: Clock, keepAuthority: typeof writeAuthority | null): 
     proxyPlatform: systemPlatform,
     createAdmin: (options) => new AdminServer(options),
     createClusterLink: (access) => new HttpClusterLink(access, clock),
+    openBackupsFile: (dataDirectory) => stateFile(dataPath(dataDirectory, 'backups')),
     openDrainMark: (dataDirectory) => openMarkFile(dataDirectory, 'drained'),
     openLockMark: (dataDirectory) => openMarkFile(dataDirectory, 'administratorLocked'),
     readAccount: readAppAccount,

@@ -84,6 +84,8 @@ export interface World {
   };
   /** How much room a node takes, and how much there is. */
   diskUse?(dataDirectory: string): Promise<DiskUse>;
+  /** Without it the backups that run as commands are forgotten at a restart. */
+  openBackupsFile?(dataDirectory: string): StateFile;
   /** Without it a drain is forgotten at a restart. */
   openDrainMark?(dataDirectory: string): DrainMark;
   /** Without it the node does not ask the primary whether accounts are locked. */
@@ -149,6 +151,7 @@ export type ShellWorld = Pick<
   | 'keepMembers'
   | 'keepServerPassword'
   | 'nodeCredentials'
+  | 'openBackupsFile'
   | 'openDrainMark'
   | 'openLockMark'
   | 'openSyncProbe'

@@ -75,7 +75,7 @@ test('the manual names every command, on a page that has all of its options', ()
   const undocumented = commands
     .map((text) => {
       const name = text.slice(0, text.indexOf("'"));
-      const command = `binraft ${['verify', 'list', 'log'].includes(name) ? `backup ${name}` : name}`;
+      const command = `binraft ${['verify', 'list', 'log', 'forget'].includes(name) ? `backup ${name}` : name}`;
       return [command, ...namesOf(text, /'(--[a-z-]+)/g)];
     })
     .filter((words) => !manual.some((page) => words.every((word) => page.includes(word))));

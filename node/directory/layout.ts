@@ -31,6 +31,8 @@ export const dataLayout = {
   timeline: 'history.jsonl',
   /** The current members, for the next start and for commands on this host. */
   members: 'members.json',
+  /** The last report of each backup that runs as a command. */
+  backups: 'backups.json',
   /** Exists while this node is drained. */
   drained: 'drained',
   /** Exists while the administrator's account is known to be locked or dropped. */

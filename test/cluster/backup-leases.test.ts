@@ -1,11 +1,17 @@
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { Registry } from 'prom-client';
 import { expect, test } from 'vitest';
 import { registerMetrics } from '../../admin/metrics.ts';
+import { silentLogger } from '../../base/logger.ts';
+import { stateFile } from '../../base/state-file.ts';
 import { BackupLeases, backupLeaseMs } from '../../cluster/backup-leases.ts';
+import { BackupRecordFile } from '../../cluster/backup-records.ts';
 import type { BackupReport } from '../../cluster/status/backup-report.ts';
 import { backupProblems } from '../../cluster/status/backup-status.ts';
 import { FakeClock } from '../support/fake-clock.ts';
 import { nodeStatus } from '../support/node-status.ts';
+import { temporaryFolder } from '../support/temporary-folder.ts';
 
 const target = 's3://backups/shop';
 
@@ -129,3 +135,56 @@ test.each([
     ]);
   },
 );
+
+const dayMs = 24 * 3_600_000;
+
+async function lagDaysOf(leases: BackupLeases): Promise<number | null> {
+  const registry = new Registry();
+  registerMetrics(registry, () => ({ ...nodeStatus(), backups: leases.status() }));
+  const [, seconds] =
+    /^binraft_backup_lag_seconds\{.*\} (.*)$/m.exec(await registry.metrics()) ?? [];
+  return seconds === undefined ? null : Math.round((1000 * Number(seconds)) / dayMs);
+}
+
+/** A node that has just started, with a monotonic clock of its own. */
+async function startedNode(directory: string, wallMs: number): Promise<BackupLeases> {
+  const clock = Object.assign(new FakeClock(), { wallMs: () => wallMs });
+  const file = stateFile(join(directory, 'backups.json'));
+  const records = new BackupRecordFile(file, { clock, logger: silentLogger });
+  const leases = new BackupLeases(clock, '/configured', records);
+  await leases.load();
+  return leases;
+}
+
+test('the lag of a backup by cron grows while it is dead, and while its runs fail', async () => {
+  const clock = new FakeClock();
+  const leases = new BackupLeases(clock, null);
+  const once = { isFollowed: false, state: 'stopped' } as const;
+  leases.take(report('a', once));
+  clock.advance(30 * dayMs);
+  expect(await lagDaysOf(leases)).toBe(30);
+  leases.take(report('b', { ...once, completeUntil: null, failure: 'Access Denied' }));
+  expect(await lagDaysOf(leases)).toBe(30);
+  leases.take(report('c', { ...once, completeUntil: '2030-01-31T00:00:00.000Z' }));
+  expect(await lagDaysOf(leases)).toBe(0);
+});
+
+test('a node remembers a backup across restarts, until it is told to forget it', async () => {
+  using folder = temporaryFolder();
+  const first = await startedNode(folder.path, dayMs);
+  first.take(report('a'));
+  expect(await first.forget(target)).toContain('running on host-a');
+  expect(await first.forget('/configured')).toContain('node.yaml');
+  // This settles when the file is written.
+  expect(await first.forget('/unknown')).toBeNull();
+
+  const second = await startedNode(folder.path, 9 * dayMs);
+  expect(await lagDaysOf(second)).toBe(8);
+  expect(await second.forget(target)).toBeNull();
+
+  const targets = async (): Promise<readonly string[]> =>
+    (await startedNode(folder.path, 9 * dayMs)).status().map((one) => one.target);
+  expect(await targets()).toEqual(['/configured']);
+  writeFileSync(join(folder.path, 'backups.json'), '{"version":1,"back');
+  expect(await targets()).toEqual(['/configured']);
+});
