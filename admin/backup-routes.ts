@@ -25,7 +25,15 @@ export function forgetBackupRoute(leases: BackupLeases): Handler {
 }
 
 /** The steps of a comparison that only read this node's data. */
-const readingSteps: readonly string[] = ['begin', 'lead', 'objects', 'nextKey', 'hash', 'end'];
+const readingSteps: readonly string[] = [
+  'begin',
+  'lead',
+  'view',
+  'objects',
+  'nextKey',
+  'hash',
+  'end',
+];
 
 /** `POST /backup/checksums`: one step of computing the checksums that prove a backup. */
 export function checksumsRoute(host: CheckHost): Handler {

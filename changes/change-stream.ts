@@ -2,6 +2,7 @@ import type { GtidSet } from '../mysql-bridge/binlog/gtid-set.ts';
 import type { ReadScope } from '../mysql-bridge/consumers/read-scope.ts';
 import { isConsumerName } from '../mysql-bridge/source/consumer-place.ts';
 import type { ChangeBatch } from './batcher.ts';
+import type { ReplicaPorts } from './copy/copy-replica.ts';
 import { copyTables } from './copy/initial-copy.ts';
 import { missingTableWarnings } from './copy/missing-tables.ts';
 import { parseCursor } from './cursor.ts';
@@ -36,6 +37,7 @@ export interface ClusterAccess extends TurnOptions {
   readonly binlog: NodePorts;
   /** For an initial copy; see `CopyAccess`. Null if there is no account for it. */
   readonly primary: NodePorts | null;
+  readonly replicas?: ReplicaPorts | undefined;
   /** The tables that the consumer may read, if those are fewer than the accounts above may. */
   readonly scope?: ReadScope | null;
 }

@@ -23,7 +23,7 @@ const settings = `${ownSessionSettings}, SESSION net_write_timeout = ${stallSeco
 const passingErrors: readonly number[] = [1040, 1049, 1053, 1146, 1205, 1213, 1290, 1317, 1412];
 const accessErrors: readonly number[] = [1044, 1045, 1142, 1227, 1235];
 
-/** A session on the primary that returns raw bytes. Its methods reject with a ChangesError. */
+/** A session that returns raw bytes. Its methods reject with a ChangesError. */
 export class CopySession implements Disposable {
   readonly #connection: Connection;
   readonly #socket: Socket;
@@ -56,7 +56,7 @@ export class CopySession implements Disposable {
     deadline?: AbortSignal,
   ): Promise<CopySession> {
     const session = new CopySession(endpoint, account, clock);
-    deadline?.addEventListener('abort', () => session.end(lost('the primary is too slow')));
+    deadline?.addEventListener('abort', () => session.end(lost('the server is too slow')));
     await session.query(settings);
     return session;
   }
@@ -100,7 +100,7 @@ export class CopySession implements Disposable {
   async #waitForServer(): Promise<void> {
     const { promise, resolve } = Promise.withResolvers<void>();
     this.#wake = resolve;
-    const stop = after(this.#clock, silenceMsMax, () => this.end(lost('the primary is silent')));
+    const stop = after(this.#clock, silenceMsMax, () => this.end(lost('the server is silent')));
     await promise;
     stop();
   }

@@ -1,20 +1,24 @@
 import { addAbortListener } from 'node:events';
 import { messageOf } from '../../base/errors.ts';
+import { findReadReplicas } from '../../cluster/read-replicas.ts';
 import { GtidSet } from '../../mysql-bridge/binlog/gtid-set.ts';
 import { type ChangeBatch, ChangeBatcher } from '../batcher.ts';
 import { cursorText } from '../cursor.ts';
 import { defaultFormat, hasStatementEvent } from '../envelope.ts';
 import { ChangesError } from '../errors.ts';
 import type { Images } from '../event-format.ts';
-import { type FollowedRange, followLog, type LogAccess } from '../follow-log.ts';
+import { committedNow, type FollowedRange, followLog, type LogAccess } from '../follow-log.ts';
 import { type NodeEndpoint, type NodePorts, NodeTurns } from '../node-turns.ts';
 import { type CopiedTable, listTables } from './copied-table.ts';
+import { expectCurrent, expectVerified, type ReplicaPorts } from './copy-replica.ts';
 import { CopySession, type RawRow } from './copy-session.ts';
 import { beginSnapshot } from './snapshot-point.ts';
 
 export interface CopyAccess extends LogAccess {
   /** Ports that lead to the primary, with an account that may read all tables and sessions. */
   readonly primary: NodePorts;
+  /** They are read with the same account. Without them, the primary is read. */
+  readonly replicas?: ReplicaPorts | undefined;
 }
 
 type CopyRequest = Pick<FollowedRange, 'tables' | 'eventBytesMax' | 'format'>;
@@ -25,6 +29,13 @@ interface OpenCopy extends Disposable {
   readonly tables: readonly CopiedTable[];
   /** The transactions that the snapshot holds. */
   readonly point: GtidSet;
+}
+
+/** Where a copy is read. The checks reject if that server cannot serve it. */
+interface CopySource {
+  readonly endpoint: NodeEndpoint;
+  readonly beforeSnapshot?: (session: CopySession) => Promise<void>;
+  readonly afterSnapshot?: () => Promise<void>;
 }
 
 const lockPollMs = 1000;
@@ -39,7 +50,9 @@ export async function* copyTables(
   access: CopyAccess,
 ): AsyncGenerator<ChangeBatch, GtidSet> {
   const turns = new NodeTurns(access.primary, access);
-  using copy = await turns.untilDone((endpoint) => openCopy(endpoint, request, access));
+  using copy =
+    (await openOnReplica(request, access)) ??
+    (await turns.untilDone((endpoint) => openCopy({ endpoint }, request, access)));
   const batcher = new ChangeBatcher(request.format, request.eventBytesMax);
   const origin = { gtid: null, timeMs: access.clock.wallMs() };
   let count = 0;
@@ -78,8 +91,33 @@ function imagesOf(rows: readonly RawRow[], imageOf: CopiedTable['imageOf']): Ima
   };
 }
 
+/** Null if no replica can serve the copy. If the request is wrong, the primary says why. */
+async function openOnReplica(request: CopyRequest, access: CopyAccess): Promise<OpenCopy | null> {
+  const { replicas, clock, signal, onLeave } = access;
+  if (replicas === undefined) return null;
+  const search = { status: replicas.status, isWanted: () => true, clock, signal };
+  for (const replica of await findReadReplicas(search)) {
+    const port = replicas.portOf(replica);
+    if (port === undefined) continue;
+    const committed = await committedNow(access);
+    const source: CopySource = {
+      endpoint: port.endpoint,
+      beforeSnapshot: (session) => expectCurrent(session, port, committed),
+      afterSnapshot: () => expectVerified(replica.node, replicas, access),
+    };
+    try {
+      return await openCopy(source, request, access);
+    } catch (thrown) {
+      signal.throwIfAborted();
+      if (!(thrown instanceof ChangesError)) throw thrown;
+      if (thrown.retryable) onLeave?.(replica.node, thrown.message);
+    }
+  }
+  return null;
+}
+
 async function openCopy(
-  endpoint: NodeEndpoint,
+  { endpoint, beforeSnapshot, afterSnapshot }: CopySource,
   request: CopyRequest,
   access: CopyAccess,
 ): Promise<OpenCopy> {
@@ -90,7 +128,9 @@ async function openCopy(
   const watcher = stack.use(await CopySession.open(endpoint, primary.account, clock));
   const [id = ''] = (await session.query('SELECT CONNECTION_ID()')).flat();
   void yieldToSchemaChanges({ session, watcher, id }, access);
+  await beforeSnapshot?.(session);
   const point = await beginSnapshot(session, clock);
+  await afterSnapshot?.();
   const tables = await listTables(session, request.tables);
   await lockDefinitions(session, tables);
   const [locked = ''] = (await session.query('SELECT @@GLOBAL.gtid_executed')).flat();

@@ -7,7 +7,8 @@ import type { CopySession } from './copy-session.ts';
 /**
  * MySQL makes a group of commits visible, and then adds it to `gtid_executed`. No group is between
  * these two steps while no transaction owns a GTID, or while a group waits for its acknowledgement,
- * because that group holds the lock under which both steps happen.
+ * because that group holds the lock under which both steps happen. On a replica, an applier
+ * owns the GTID of its transaction in the same way.
  */
 const attemptSql = `SELECT @@GLOBAL.gtid_executed;
   START TRANSACTION WITH CONSISTENT SNAPSHOT, READ ONLY;
@@ -26,5 +27,5 @@ export async function beginSnapshot(session: CopySession, clock: Clock): Promise
     const [before, isBetweenGroups, afterwards] = (await session.query(attemptSql)).flat();
     if (before === afterwards && isBetweenGroups === '1') return GtidSet.parse(before ?? '');
   }
-  throw new ChangesError('CHANGES_UNAVAILABLE', 'the primary is too busy to begin an initial copy');
+  throw new ChangesError('CHANGES_UNAVAILABLE', 'the server is too busy to begin an initial copy');
 }

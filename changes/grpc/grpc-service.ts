@@ -200,6 +200,10 @@ export class GrpcService {
         account: administrator,
         endpoints: () => Promise.resolve([readWritePort]),
       },
+      replicas: {
+        status: () => this.#node.status(),
+        portOf: ({ node }) => this.#settings.readOnlyPorts[node],
+      },
       clock: this.#clock,
       signal,
       isPatient: false,

@@ -9,6 +9,7 @@ import type {
 } from '../../mysql-bridge/consumers/consumer-access.ts';
 import type { ConsumerSession } from '../../mysql-bridge/consumers/consumer-list.ts';
 import type { InternalAccount } from '../../mysql-bridge/server/mysql-server.ts';
+import type { ReplicaPort } from '../copy/copy-replica.ts';
 import type { NodeEndpoint } from '../node-turns.ts';
 
 // What a node and the process that serves its gRPC port tell each other.
@@ -24,6 +25,8 @@ export interface ServiceSettings {
   readonly ownBinlogPort: NodeEndpoint;
   readonly otherBinlogPorts: readonly NodeEndpoint[];
   readonly readWritePort: NodeEndpoint;
+  /** By node. */
+  readonly readOnlyPorts: Readonly<Record<string, ReplicaPort>>;
   readonly hasLeader: boolean;
 }
 

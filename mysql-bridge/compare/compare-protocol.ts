@@ -51,6 +51,8 @@ export interface CompareAnswers {
   readonly lead: LogPoint;
   /** Of a follower: applies the log up to that place, and opens its view there. */
   readonly join: Record<string, never>;
+  /** Of a follower that is read alone: opens its view at what is committed now. Not in 0.2.0. */
+  readonly view: LogPoint;
   readonly objects: { readonly objects: readonly ObjectDigest[] };
   /** Null: fewer rows are left, or the table can only be read whole. */
   readonly nextKey: {
@@ -79,6 +81,7 @@ interface CompareArguments {
   readonly hold: Record<string, never>;
   readonly lead: { readonly behind: readonly string[] };
   readonly join: LogPoint;
+  readonly view: Record<string, never>;
   readonly objects: {
     readonly wanted: readonly WantedName[];
     readonly mentions?: Mentions | undefined;

@@ -115,6 +115,8 @@ export class Comparer {
         return { gtids: this.#parts.valve.hold().toString() };
       case 'lead':
         return await this.#lead(session, request.with.behind);
+      case 'view':
+        return await this.#view(session);
       case 'join':
         return await this.#join(session, request.with);
       case 'objects':
@@ -204,6 +206,13 @@ export class Comparer {
       stopTimer();
       release();
     }
+  }
+
+  async #view(session: CompareSession): Promise<LogPoint> {
+    const { valve, ledger } = this.#parts;
+    const fed = valve.hold().clone();
+    await this.#join(session, { gtids: fed.toString(), index: valve.ledgerIndex });
+    return { gtids: fed.toString(), index: await ledger.indexOfApplied(fed) };
   }
 
   async #join(session: CompareSession, { gtids, index }: LogPoint): Promise<Record<string, never>> {

@@ -5,11 +5,12 @@ import { GrpcPort } from '../../changes/grpc/grpc-port.ts';
 import type { ServiceSettings } from '../../changes/grpc/service-messages.ts';
 import type { NodeEndpoint } from '../../changes/node-turns.ts';
 import { witnessRole } from '../../cluster/status/cluster-summary.ts';
-import { reachedOf } from '../../cluster/status/node-status.ts';
+import { type NodeStatus, reachedOf } from '../../cluster/status/node-status.ts';
 import { TopologyFeed } from '../../cluster/topology-feed.ts';
 import type { ConsumerLogins } from '../../mysql-bridge/consumers/consumer-logins.ts';
 import type { NodeConfig } from '../config/config-schema.ts';
 import { dataPath } from '../directory/layout.ts';
+import { deriveServerId } from '../identity/secrets.ts';
 import type { ControlPlane, NodeShell } from '../shell.ts';
 import type { NodeRaft } from '../world.ts';
 import { replicaUser } from './proxy-options.ts';
@@ -32,8 +33,8 @@ export async function openGrpcPort(parts: GrpcParts): Promise<void> {
   const { config, clock, logger, lifetime } = shell;
   const { host, grpcPort } = config.listen;
   if (grpcPort === null) return;
-  /** The binlog ports of the other nodes with MySQL, by node. */
-  const otherPorts = new Map<string, number>();
+  /** The ports of the other nodes with MySQL, by node. */
+  const otherPorts = new Map<string, NodeStatus['ports']>();
   const port = new GrpcPort({
     listen: { host, port: grpcPort },
     settings: () => settingsOf(parts, otherPorts),
@@ -48,7 +49,7 @@ export async function openGrpcPort(parts: GrpcParts): Promise<void> {
   // Each poll also picks up new certificates.
   control.watch.subscribe((cluster) => {
     for (const { node, mysql, ports } of reachedOf(cluster))
-      if (node !== config.node && mysql.role !== witnessRole) otherPorts.set(node, ports.binlog);
+      if (node !== config.node && mysql.role !== witnessRole) otherPorts.set(node, ports);
     port.refresh();
   });
   await lifetime.open(port);
@@ -56,7 +57,7 @@ export async function openGrpcPort(parts: GrpcParts): Promise<void> {
 
 function settingsOf(
   { shell, raft, replicaPassword }: GrpcParts,
-  otherPorts: ReadonlyMap<string, number>,
+  otherPorts: ReadonlyMap<string, NodeStatus['ports']>,
 ): ServiceSettings {
   const { config, certificates, accessWatch } = shell;
   assert(certificates.identity !== null, 'a node that serves gRPC has a certificate');
@@ -68,8 +69,15 @@ function settingsOf(
       ? { ca: authorityOf(config) }
       : { ca: certificate, allowPartialTrustChain: true };
   const others = config.members.flatMap(({ id, host }): NodeEndpoint[] => {
-    const port = otherPorts.get(id);
+    const port = otherPorts.get(id)?.binlog;
     return port === undefined ? [] : [{ kind: 'tcp', host, port, tls }];
+  });
+  const readOnlyPorts = config.members.flatMap(({ id, host }) => {
+    const isOwn = id === config.node;
+    const port = isOwn ? config.listen.readOnlyPort : otherPorts.get(id)?.readOnly;
+    if (port === undefined) return [];
+    const endpoint: NodeEndpoint = isOwn ? { ...own, port } : { kind: 'tcp', host, port, tls };
+    return [[id, { endpoint, serverId: deriveServerId(config.clusterId, id) }] as const];
   });
   return {
     identity: certificates.identity,
@@ -79,6 +87,7 @@ function settingsOf(
     ownBinlogPort: { ...own, port: config.listen.binlogPort },
     otherBinlogPorts: others,
     readWritePort: { ...own, port: config.listen.readWritePort },
+    readOnlyPorts: Object.fromEntries(readOnlyPorts),
     hasLeader: raft.status.leaderId !== null,
   };
 }

@@ -18,6 +18,7 @@ const settings: ServiceSettings = {
   ownAccount: { user: '', password: '' },
   ownBinlogPort: unused,
   otherBinlogPorts: [],
+  readOnlyPorts: {},
   readWritePort: unused,
   hasLeader: true,
 };

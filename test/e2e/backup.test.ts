@@ -1,6 +1,6 @@
 import type { ChildProcess } from 'node:child_process';
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { hostname, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type Connection, createConnection } from 'mysql2/promise';
 import { afterAll, beforeAll, expect, test } from 'vitest';
@@ -11,10 +11,12 @@ import { BinraftCluster } from '../support/binraft-cluster.ts';
 import { basePortOf } from '../support/cluster-ports.ts';
 import { eventually } from '../support/eventually.ts';
 import { completeUntilMs, followWithBackup } from '../support/following-backup.ts';
+import { writeHidden } from '../support/hidden-write.ts';
 import { killAndAwait } from '../support/processes.ts';
 import { connectRoot } from '../support/root-connection.ts';
-import { runCommand, whileRunning } from '../support/run-command.ts';
+import { type Ended, mustSucceed, runCommand, whileRunning } from '../support/run-command.ts';
 import { allNodesBack, strikeLeader } from '../support/strike-leader.ts';
+import { untilVerified } from '../support/verified-nodes.ts';
 
 // The minute before a DROP TABLE comes back, row for row.
 
@@ -178,6 +180,50 @@ test('a backup outlives leaders and itself, and brings back what was before a DR
     copy.destroy();
   });
   connection.destroy();
+});
+
+test('a proof reads a replica under load, and the primary decides if that replica differs', async () => {
+  const prove = (name: string): Promise<string> => {
+    const proving = ['--prove-in', folder, '--port', String(basePort + 50)];
+    return mustSucceed(['backup', join(folder, name), ...proving, ...admin()]);
+  };
+  await untilVerified(cluster);
+  let isProven = false;
+  const load = async (): Promise<void> => {
+    while (!isProven) await addRows(10);
+  };
+  const proving = prove('under-load').finally(() => {
+    isProven = true;
+  });
+  const [output] = await Promise.all([proving, load()]);
+  const [, replica = ''] =
+    /compare it with the replica (n\d)\n.*proven restorable/s.exec(output) ?? [];
+  expect(replica, output).not.toBe('');
+
+  const status = await cluster.nodeStatus(replica);
+  await writeHidden(cluster.node(replica), status, ['INSERT INTO shop.kept VALUES (99)']);
+  const repeated = await prove('repeated');
+  await writeHidden(cluster.node(replica), status, ['DELETE FROM shop.kept WHERE id = 99']);
+  expect(repeated).toMatch(
+    /shop.kept differs from the replica.*with the primary n\d\n.*proven restorable/s,
+  );
+});
+
+test('all nodes report a backup by command, also after a restart, until it is forgotten', async () => {
+  const target = `${hostname()}:${join(folder, 'repeated')}`;
+  const reporting = async (): Promise<number> =>
+    (await cluster.settled()).filter(({ backups }) => backups?.some((one) => one.target === target))
+      .length;
+  await cluster.stop();
+  await cluster.up();
+  expect(await reporting()).toBe(3);
+
+  const forget = (name: string): Promise<Ended> =>
+    runCommand(['backup', 'forget', name, ...admin()]);
+  expect(await forget('other')).toEqual({ status: 1, output: expect.stringContaining(target) });
+  expect(await forget(unattended)).toEqual({ status: 1, output: expect.stringContaining('yaml') });
+  expect(await forget(target)).toMatchObject({ status: 0 });
+  expect(await reporting()).toBe(0);
 });
 
 test('all nodes are destroyed: the backup becomes a new cluster, which grows, and is backed up and restored again', async () => {

@@ -20,6 +20,8 @@ import { BinraftCluster } from '../support/binraft-cluster.ts';
 import { basePortOf } from '../support/cluster-ports.ts';
 import { eventually } from '../support/eventually.ts';
 import { kill, whilePaused } from '../support/processes.ts';
+import { mustSucceed } from '../support/run-command.ts';
+import { queryEach, untilVerified } from '../support/verified-nodes.ts';
 import { Workload } from '../support/workload.ts';
 
 // The change stream and the watch of a real cluster, as the command, gRPC clients and the examples
@@ -292,11 +294,34 @@ test('a table that has been copied can be altered, and the others keep their sna
   ]);
 });
 
+test('a copy reads a replica, and the primary only while no replica is in service', async () => {
+  const { node: primary, ports } = await cluster.leader();
+  const admin = ['--admin', `${ports.admin}`];
+  const replicas = cluster.nodes.map(({ id }) => id).filter((id) => id !== primary);
+  const readersOfCopies = async (): Promise<readonly string[]> => {
+    await eventually(async () => (await copyReaders()).length === 0 || null, 'no copy is open');
+    using client = new GrpcClient(cluster.directory, grpcPortOf(primary));
+    await client.follow({ tables: ['shop.notes'], copy: true }).next();
+    using command = RunningProgram.changes(['shop.notes', '--copy', ...admin]);
+    await once(command.output, 'line');
+    command.output.pause();
+    return await copyReaders();
+  };
+  await untilVerified(cluster);
+  expect(await readersOfCopies()).toEqual([expect.toBeOneOf(replicas), expect.toBeOneOf(replicas)]);
+
+  for (const id of replicas) await mustSucceed(['drain', id, ...admin]);
+  const readers = await readersOfCopies();
+  for (const id of replicas) await mustSucceed(['undrain', id, ...admin]);
+  expect(readers).toEqual([primary, primary]);
+});
+
 test('a copy that nobody reads gives way to a schema change', async () => {
   using client = new GrpcClient(cluster.directory, grpcPortOf('n1'));
   const copy = client.follow({ tables: ['shop.notes'], copy: true, endWhenCaughtUp: true });
   await copy.next();
   await runAsApp(cluster, ['TRUNCATE shop.notes']);
+  await untilVerified(cluster);
   await expect(Array.fromAsync(copy)).rejects.toThrow(/COPY_FAILED.* needs the table shop.notes/);
 });
 
@@ -337,6 +362,15 @@ test('the Python example misses no order while it is stopped', async ({ skip }) 
 
 function path(name: string): string {
   return join(cluster.directory, name);
+}
+
+/** The node of each session that has a copy of shop.notes open. */
+async function copyReaders(): Promise<readonly string[]> {
+  const sql = `SELECT DISTINCT THREAD_ID FROM performance_schema.metadata_locks
+    JOIN performance_schema.threads ON THREAD_ID = OWNER_THREAD_ID
+    WHERE OBJECT_NAME = 'notes' AND PROCESSLIST_USER = 'administrator'`;
+  const answers = (await queryEach(cluster, sql)) as readonly unknown[][];
+  return cluster.nodes.flatMap(({ id }, at) => (answers[at] ?? []).map(() => id));
 }
 
 function idsOf(events: readonly ChangeEvent[]): readonly unknown[] {

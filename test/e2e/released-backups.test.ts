@@ -2,8 +2,11 @@ import { cpSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { createConnection } from 'mysql2/promise';
 import { beforeAll, describe, expect, test } from 'vitest';
+import { runAsApp } from '../support/app-connection.ts';
+import { BinraftCluster } from '../support/binraft-cluster.ts';
 import { basePortOf } from '../support/cluster-ports.ts';
 import { type Figures, figuresOf, provideData, releases } from '../support/released-data.ts';
+import { ReleasedProgram } from '../support/released-program.ts';
 import { mustSucceed, whileRunning } from '../support/run-command.ts';
 import { temporaryFolder } from '../support/temporary-folder.ts';
 
@@ -62,4 +65,32 @@ describe.each(withBackups)('release $version', (release) => {
     const asksForOptions = output.includes('give each as --mysql-option NAME=VALUE');
     expect(asksForOptions, output).toBe(release === releases['0.1.0b']);
   }
+});
+
+test('nodes of release 0.2.0 serve a proof and a copy, and their release continues the backup', async () => {
+  using folder = temporaryFolder();
+  using released = new ReleasedProgram(releases['0.2.0'].commit);
+  await using cluster = await BinraftCluster.start({
+    basePort,
+    main: released.main,
+    isPatient: true,
+  });
+  const admin = ['--admin', String(cluster.node('n1').adminPort)];
+  const archive = join(folder.path, 'archive');
+  await runAsApp(cluster, [
+    'CREATE DATABASE IF NOT EXISTS shop',
+    'CREATE TABLE IF NOT EXISTS shop.orders (id INT PRIMARY KEY)',
+    'REPLACE INTO shop.orders VALUES (1)',
+  ]);
+
+  const copy = await mustSucceed(['changes', 'shop', '--copy', '--exit', ...admin]);
+  expect(copy).toContain('"op":"r","before":null,"after":{"id":1}');
+  const proving = ['--prove-in', folder.path, '--port', String(basePort + 50)];
+  const proof = await mustSucceed(['backup', archive, ...proving, ...admin]);
+  expect(proof).toMatch(/compare it with the primary n\d\n.*proven restorable/s);
+
+  await runAsApp(cluster, ['REPLACE INTO shop.orders VALUES (2)']);
+  await released.run(['backup', archive, ...admin]);
+  await released.run(['backup', 'verify', archive]);
+  expect(await mustSucceed(['backup', 'verify', archive])).toContain('The backup is whole');
 });

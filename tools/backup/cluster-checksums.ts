@@ -19,14 +19,17 @@ import {
 } from '../../mysql-bridge/compare/compare-protocol.ts';
 import type { Key, RowRange, TableName } from '../../mysql-bridge/compare/core/table-sql.ts';
 import { answerOf, askNode } from '../client/admin-client.ts';
+import { type ChecksumShell, ChecksumSource } from './checksum-source.ts';
 import type { LogNode } from './cluster-log.ts';
 
-// Has the primary compute the checksums of all its data, with the comparer of `binraft check`. No
+// Has the cluster compute the checksums of all its data, with the comparer of `binraft check`. No
 // read view stays open for long, so the checksums of a large database belong to several log
 // indexes.
 
-/** What the primary held at one log index. */
+/** What a node held at one log index. */
 export interface ClusterChecksums {
+  readonly node: string;
+  readonly isOfReplica: boolean;
   readonly point: LogPoint;
   readonly definitions: ObjectDigest[];
   readonly ranges: { readonly table: TableName; readonly range: RowRange; readonly text: string }[];
@@ -39,12 +42,6 @@ export interface ChecksumFindings {
   readonly skipped: readonly string[];
 }
 
-export interface ChecksumShell {
-  readonly clock: Clock;
-  readonly signal: AbortSignal;
-  findPrimary(): Promise<LogNode | undefined>;
-}
-
 /** MySQL keeps old row versions while a view is open. */
 const viewMsMax = 60_000;
 const answerTimeoutMs = scaledDeadline(120_000);
@@ -55,30 +52,32 @@ const rowsMax = 1_000_000;
 const attemptsMax = 30;
 const pauseMs = 1000;
 
-/** Rejects with CompareError if the primary cannot be asked. */
+/** Rejects with CompareError if no node can be asked. */
 export async function clusterChecksums(shell: ChecksumShell): Promise<ChecksumFindings> {
-  const primary = new PrimaryViews(shell);
+  const reader = new ReadViews(shell);
   const skipped: string[] = [];
   try {
-    const objects = await primary.persist(() => primary.definitions());
+    const objects = await reader.persist(() => reader.definitions());
     for (const { schema, name, digest, reason } of objects)
       if (digest === null) skipped.push(`the definition of ${schema}.${name}: ${reason}`);
     for (const { schema, name } of objects.filter(({ kind }) => kind === 'table')) {
-      const reason = await hashTable(primary, { schema, name }, shell.clock);
+      const reason = await hashTable(reader, { schema, name }, shell.clock);
       if (reason !== null) skipped.push(`${schema}.${name}: ${reason}`);
     }
   } finally {
-    await primary.close();
+    await reader.close();
   }
-  const views = primary.views.filter(
+  const views = reader.views.filter(
     ({ definitions, ranges }) => definitions.length + ranges.length > 0,
   );
+  // A replica may not know yet of a commit that the node before it had.
+  views.sort((left, right) => left.point.index - right.point.index);
   return { views, skipped };
 }
 
 /** Null when all rows were hashed; otherwise why they were not. */
 async function hashTable(
-  primary: PrimaryViews,
+  reader: ReadViews,
   table: TableName,
   clock: Clock,
 ): Promise<string | null> {
@@ -86,7 +85,7 @@ async function hashTable(
   let firstKeyTypes: string | null = null;
   let rows = 10 * rowsMin;
   const hashNext = async (): Promise<string | null> => {
-    const { node, view } = await primary.current();
+    const { node, view } = await reader.current();
     const begunMs = clock.monotonicMs();
     try {
       const { key, keyTypes } = await node.ask('nextKey', { table, after, rows });
@@ -107,21 +106,23 @@ async function hashTable(
     }
   };
   do {
-    const reason = await primary.persist(hashNext);
+    const reason = await reader.persist(hashNext);
     if (reason !== null) return reason;
   } while (after !== null);
   return null;
 }
 
-/** Read views on the primary, one after the other. */
-class PrimaryViews {
+/** Read views, one after the other. Each may be on another node. */
+class ReadViews {
   readonly views: ClusterChecksums[] = [];
   readonly #shell: ChecksumShell;
+  readonly #source: ChecksumSource;
   #node: ComparedNode | null = null;
   #openedMs = 0;
 
   constructor(shell: ChecksumShell) {
     this.#shell = shell;
+    this.#source = new ChecksumSource(shell);
   }
 
   /** Repeats `work` with a new view after faults that pass, such as a change of the primary. */
@@ -129,10 +130,14 @@ class PrimaryViews {
     const { clock, signal } = this.#shell;
     for (let attempt = 1; ; attempt += 1) {
       try {
-        return await work();
+        const result = await work();
+        this.#source.succeeded();
+        return result;
       } catch (thrown) {
-        const passes = thrown instanceof CompareError && thrown.kind !== 'never';
-        if (!passes || attempt === attemptsMax) throw thrown;
+        if (!(thrown instanceof CompareError)) throw thrown;
+        const isFinal = thrown.kind === 'never' && !this.#source.isReplica;
+        if (isFinal || attempt === attemptsMax) throw thrown;
+        this.#source.failed(thrown);
       }
       await this.close();
       await clock.delay(pauseMs, { signal });
@@ -169,15 +174,15 @@ class PrimaryViews {
 
   async #begin(): Promise<ComparedNode> {
     await this.close();
-    const primary = await this.#shell.findPrimary().catch(() => undefined);
-    if (primary === undefined) throw new CompareError('moment', 'no node is the primary');
-    this.#node = checksumNode(primary, this.#shell.signal);
+    this.#node = checksumNode(await this.#source.choose(), this.#shell.signal);
     await this.#node.ask('begin', { isBackground: true, method: compareMethod });
     return this.#node;
   }
 
   async #openView(node: ComparedNode): Promise<ClusterChecksums> {
-    const view = { point: await node.ask('lead', { behind: [] }), definitions: [], ranges: [] };
+    const isOfReplica = this.#source.isReplica;
+    const point = await (isOfReplica ? node.ask('view', {}) : node.ask('lead', { behind: [] }));
+    const view = { node: node.id, isOfReplica, point, definitions: [], ranges: [] };
     this.views.push(view);
     this.#openedMs = this.#shell.clock.monotonicMs();
     return view;
@@ -201,7 +206,7 @@ function checksumNode({ id, address }: LogNode, stop: AbortSignal): ComparedNode
       const response = await askNode(address, '/backup/checksums', { body, signal }).catch(
         unreachable,
       );
-      if (response.status === 404)
+      if (response.status === 404 || response.status === 400)
         throw new CompareError(
           'never',
           `${id} runs a version that computes no checksums: upgrade it`,

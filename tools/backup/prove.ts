@@ -15,19 +15,42 @@ import { counted } from '../restore/transaction-text.ts';
 import type { ProofSubject } from './archive-care.ts';
 import { type ClusterChecksums, clusterChecksums } from './cluster-checksums.ts';
 
+interface ProofPlace {
+  readonly directory: string;
+  readonly port: number;
+}
+
 /**
  * Has the cluster compute checksums of its data, restores the archive to the same log index, and
  * compares. Rejects unless they are equal. Nothing stays in `directory`.
  */
 export async function proveArchive(
   subject: ProofSubject,
-  { directory, port }: { readonly directory: string; readonly port: number },
+  place: ProofPlace,
+  shell: RestoreShell,
+  signal: AbortSignal,
+): Promise<void> {
+  try {
+    await prove({ ...subject, isPrimaryOnly: false }, place, shell, signal);
+  } catch (thrown) {
+    // The replica may be the one that is wrong, and the backup must hold the primary's data.
+    if (!(thrown instanceof Difference && thrown.isFromReplica)) throw thrown;
+    shell.terminal.line(`${visibleLine(thrown.message)}; comparing with the primary`);
+    await prove({ ...subject, isPrimaryOnly: true }, place, shell, signal);
+  }
+}
+
+async function prove(
+  subject: ProofSubject & { readonly isPrimaryOnly: boolean },
+  { directory, port }: ProofPlace,
   shell: RestoreShell,
   signal: AbortSignal,
 ): Promise<void> {
   const { terminal, clock } = shell;
-  terminal.line('proving the backup: the primary computes checksums');
+  terminal.line('proving the backup: the cluster computes checksums');
   const { views, skipped } = await clusterChecksums({ ...subject, clock, signal });
+  const sources = new Set(views.map(sourceOf));
+  terminal.line(`restoring the backup, to compare it with ${[...sources].join(' and ')}`);
   const place = { directory: join(directory, `binraft-proof-${port}`), port };
   const remove = (): Promise<void> => rm(place.directory, { recursive: true, force: true });
   const quiet = { ...shell, terminal: { ...terminal, line: () => undefined } };
@@ -39,7 +62,7 @@ export async function proveArchive(
     for (const view of views) {
       const source = await archiveSource(archive, logIndex(view.point.index));
       if (!source.wanted.equals(GtidSet.parse(view.point.gtids)))
-        throw differs('the GTID set', view);
+        throw new Difference('the GTID set', view);
       // A restore would start from this snapshot, so no older one may stand in for it.
       starts ??= source.starts.slice(0, 1);
       await using restored = await restore({ ...source, starts }, place, quiet, signal);
@@ -71,19 +94,29 @@ async function compare(
     for (const one of view.definitions) {
       const { texts } = matchDefinitions([one, digests.get(objectKey(one))]);
       if (texts[0] !== texts[1])
-        throw differs(`the definition of ${one.kind} ${nameOf(one)}`, view);
+        throw new Difference(`the definition of ${one.kind} ${nameOf(one)}`, view);
     }
     for (const { table, range, text } of view.ranges) {
       signal.throwIfAborted();
       if ((await session.hash(table, range)).text !== text)
-        throw differs(`the content of ${nameOf(table)}`, view);
+        throw new Difference(`the content of ${nameOf(table)}`, view);
     }
   } finally {
     session.close();
   }
 }
 
-function differs(what: string, { point }: ClusterChecksums): BackupError {
-  const message = `in a restore to log index ${point.index}, ${what} differs from the cluster's`;
-  return new BackupError('BACKUP_DAMAGED', message);
+function sourceOf({ node, isOfReplica }: ClusterChecksums): string {
+  return `the ${isOfReplica ? 'replica' : 'primary'} ${node}`;
+}
+
+class Difference extends BackupError {
+  readonly isFromReplica: boolean;
+
+  constructor(what: string, view: ClusterChecksums) {
+    const other = view.isOfReplica ? sourceOf(view) : "the cluster's";
+    const message = `in a restore to log index ${view.point.index}, ${what} differs from ${other}`;
+    super('BACKUP_DAMAGED', message);
+    this.isFromReplica = view.isOfReplica;
+  }
 }

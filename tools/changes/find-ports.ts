@@ -1,11 +1,17 @@
 import { messageOf } from '../../base/errors.ts';
 import { readAddress } from '../../base/host.ts';
+import type { ReplicaPort, ReplicaPorts } from '../../changes/copy/copy-replica.ts';
 import { ChangesError } from '../../changes/errors.ts';
 import type { NodeEndpoint, NodePorts } from '../../changes/node-turns.ts';
 import { witnessRole } from '../../cluster/status/cluster-summary.ts';
-import { type ClusterStatus, reachedOf } from '../../cluster/status/node-status.ts';
+import {
+  type ClusterStatus,
+  type NodeStatus,
+  reachedOf,
+} from '../../cluster/status/node-status.ts';
 import type { InternalAccount } from '../../mysql-bridge/server/mysql-server.ts';
 import { readAppAccount, readNodeConfig } from '../../node/config/config.ts';
+import { deriveServerId } from '../../node/identity/secrets.ts';
 import { type AdminAddress, fetchCluster } from '../client/admin-client.ts';
 import { isThisMachine, UnauthorizedError } from '../client/administrator.ts';
 
@@ -21,6 +27,8 @@ export interface PortSearch {
 export interface FoundPorts {
   readonly binlog: NodePorts;
   readonly primary: NodePorts | null;
+  /** Only an admin port tells which replicas are healthy. */
+  readonly replicas?: ReplicaPorts;
 }
 
 export async function findPorts({ admin, nodes, account }: PortSearch): Promise<FoundPorts> {
@@ -44,6 +52,7 @@ export async function findPorts({ admin, nodes, account }: PortSearch): Promise<
   return {
     binlog: { account: reader, endpoints },
     primary: administrator && { account: administrator, endpoints },
+    replicas: { status: () => known.status(), portOf: (status) => known.readOnlyPortOf(status) },
   };
 }
 
@@ -59,17 +68,28 @@ class KnownNodes {
   }
 
   async endpoints(): Promise<readonly NodeEndpoint[]> {
-    const admins = [this.#first, ...[...this.#nodes.values()].map(({ admin }) => admin)];
-    for (const admin of this.#isFresh ? [] : admins) {
-      const cluster = await fetchCluster(admin).catch(() => null);
-      if (cluster === null) continue;
-      this.#learn(admin, cluster);
-      break;
-    }
+    if (!this.#isFresh) await this.status();
     this.#isFresh = false;
     return [...this.#nodes.values()].map(({ admin, port }) =>
       endpointOf(admin.host, port, admin.authority),
     );
+  }
+
+  /** Null if no node answers. */
+  async status(): Promise<ClusterStatus | null> {
+    for (const admin of [this.#first, ...[...this.#nodes.values()].map((one) => one.admin)]) {
+      const cluster = await fetchCluster(admin).catch(() => null);
+      if (cluster === null) continue;
+      this.#learn(admin, cluster);
+      return cluster;
+    }
+    return null;
+  }
+
+  readOnlyPortOf({ node, clusterId, ports }: NodeStatus): ReplicaPort | undefined {
+    const admin = this.#nodes.get(node)?.admin;
+    const endpoint = admin && endpointOf(admin.host, ports.readOnly, admin.authority);
+    return endpoint && { endpoint, serverId: deriveServerId(clusterId, node) };
   }
 
   #learn(asked: AdminAddress, cluster: ClusterStatus): void {
