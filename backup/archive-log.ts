@@ -8,8 +8,8 @@ import { BackupError } from './errors.ts';
 import { readPieceContent } from './piece-content.ts';
 import { decodeBefore, noMarks, type PieceRecord, pieceName } from './piece-record.ts';
 
-/** The ledger, the dump, and the look ahead of each read another piece. */
-const piecesKept = 4;
+/** The dump and its look-ahead may read different pieces. This bounds the memory of a restore. */
+const piecesKept = 2;
 
 /**
  * An archive as a log that ends at `last`, all of it committed: to whoever follows it, what came
@@ -18,6 +18,7 @@ const piecesKept = 4;
 export class ArchiveLog implements ReadableLog {
   readonly status: ReadableLog['status'];
   readonly #archive: Pick<Archive, 'store' | 'pieces'>;
+  /** The piece that was used last comes last. */
   readonly #kept = new Map<number, Promise<readonly Entry[]>>();
 
   constructor(
@@ -61,7 +62,11 @@ export class ArchiveLog implements ReadableLog {
 
   #entriesOf(piece: PieceRecord): Promise<readonly Entry[]> {
     const known = this.#kept.get(piece.first);
-    if (known !== undefined) return known;
+    if (known !== undefined) {
+      this.#kept.delete(piece.first);
+      this.#kept.set(piece.first, known);
+      return known;
+    }
     const entries = readPieceContent(this.#archive.store, piece).then((content) => {
       if (content.damage !== null) throw new BackupError('BACKUP_DAMAGED', content.damage);
       return content.entries;

@@ -1,6 +1,5 @@
 import { randomUUID } from 'node:crypto';
 import { assert } from '../base/assert.ts';
-import { concatBytes } from '../base/bytes.ts';
 import { emptyRecord, LedgerState } from '../mysql-bridge/ledger/ledger-state.ts';
 import type { SnapshotNote } from '../mysql-bridge/snapshot/snapshot-note.ts';
 import { recordOf } from '../mysql-bridge/snapshot/snapshot-note.ts';
@@ -16,7 +15,7 @@ import { repairNote, snapshotName } from './archived-snapshot.ts';
 import { BackupError } from './errors.ts';
 import { encodeFrames } from './log-frames.ts';
 import { PartBuilder } from './part-builder.ts';
-import { compress, readPieceContent, unpacked } from './piece-content.ts';
+import { readPieceContent, unpacked } from './piece-content.ts';
 import type { ArchiveIdentity, PieceRecord } from './piece-record.ts';
 import {
   encodeBefore,
@@ -221,7 +220,7 @@ export class ArchiveWriter {
     this.#piece = { ...newest, parts: bytes.length === 0 ? [] : [{ offset: 0, stored: bytes }] };
     const { first, last } = newest;
     const later = names.filter((name) => (laterPartOffset(name, first) ?? Infinity) < stored.bytes);
-    await this.#join(first, bytes, later);
+    await this.#join(first, this.#piece.parts, later);
     // The former writer has begun another piece here, whose manifest may still arrive.
     if (last >= first && names.includes(partName(last + 1, 0))) this.#piece = null;
   }
@@ -244,16 +243,18 @@ export class ArchiveWriter {
     if (later.length > 0) {
       // A successor that has not seen the last part would continue with a part of the same name.
       await this.#checkOwner();
-      const frames = await severalAtOnce(parts, ({ stored }) => unpacked(stored));
-      await this.#join(first, concatBytes(frames), later);
+      await this.#join(first, parts, later);
     }
     this.#piece = null;
   }
 
   /** The first part becomes the whole piece. A reader then asks for no other. */
-  async #join(first: number, bytes: Uint8Array, later: readonly string[]): Promise<void> {
-    if (bytes.length > 0)
-      await this.#store.put(partName(first, 0), this.#isCompressed ? await compress(bytes) : bytes);
+  async #join(first: number, parts: OpenPiece['parts'], later: readonly string[]): Promise<void> {
+    if (parts.length > 0) {
+      const whole = new PartBuilder({ isCompressed: this.#isCompressed, crc32: 0 });
+      for (const { stored } of parts) whole.add(await unpacked(stored));
+      await this.#store.put(partName(first, 0), (await whole.finish()).stored);
+    }
     await severalAtOnce(later, (name) => this.#store.remove(name));
   }
 

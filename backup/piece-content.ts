@@ -87,7 +87,9 @@ export async function readParts(
       break;
     }
     try {
-      const { buffer, byteOffset, length } = await unpacked(stored);
+      // The first part of a finished piece is the whole piece.
+      const expected = offset === 0 && Number.isFinite(bytesWanted) ? bytesWanted : 0;
+      const { buffer, byteOffset, length } = await unpacked(stored, expected);
       const part = new Uint8Array(buffer, byteOffset, Math.min(length, bytesWanted - offset));
       for (const entry of entriesOf(part, first + entries.length)) entries.push(entry);
       parts.push(part);
@@ -104,11 +106,11 @@ function isCompressed(stored: Uint8Array): boolean {
   return zstdMagic.every((byte, at) => stored[at] === byte);
 }
 
-/** The frames in a part. */
-export async function unpacked(stored: Uint8Array): Promise<Uint8Array> {
+/** The frames in a part. If they fit into `bytesExpected`, they are not copied a second time. */
+export async function unpacked(stored: Uint8Array, bytesExpected = 0): Promise<Uint8Array> {
   if (!isCompressed(stored)) return stored;
   return await promisify(zstdDecompress)(stored, {
-    chunkSize: chunkSizeFor(stored),
+    chunkSize: Math.max(chunkSizeFor(stored), Math.min(bytesExpected + 1, partBytesMax)),
     maxOutputLength: partBytesMax,
   });
 }

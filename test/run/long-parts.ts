@@ -34,6 +34,7 @@ export const longParts: Readonly<Record<string, readonly string[]>> = {
   alerts: script('test:alerts'),
   'power-cuts': load('power-cuts/run'),
   'following-backup': load('backup-faults'),
+  'backup-memory': load('backup-memory'),
   flink: load('flink/run'),
   'large-changes': load('changes'),
   'large-transactions': load('large'),
