@@ -3,7 +3,6 @@ import { join } from 'node:path';
 import { optionsText } from '../../backup/server-settings.ts';
 import { aborted } from '../../base/aborted.ts';
 import type { Clock } from '../../base/clock.ts';
-import { scaledDeadline } from '../../base/deadline.ts';
 import { FatalError } from '../../base/fatal.ts';
 import { directoryFormats } from '../../base/new-formats.ts';
 import { quoteForShell } from '../../base/shell-quote.ts';
@@ -23,10 +22,8 @@ import { locateMySql, terminalLogger } from '../install/locate-mysql.ts';
 import { asTyped } from '../text/own-command.ts';
 import { shortPath } from '../text/shell-words.ts';
 import type { Terminal } from '../text/terminal.ts';
+import { stallMs } from './restore-progress.ts';
 import { checkServerPorts } from './restored-server.ts';
-
-const statementTimeoutMs = scaledDeadline(10_000);
-const stopDeadlineMs = scaledDeadline(60_000);
 
 export interface RescueOptions {
   readonly configFile: string;
@@ -64,7 +61,7 @@ export async function runRescue(
   terminal.line(
     `MySQL: ${installation.version}\nServer options: ${shared} (from ${shortPath(configFile)}). A cluster that imports this data needs the same.`,
   );
-  const server = new MysqldProcess(options);
+  const server = new MysqldProcess({ ...options, startTimeoutMs: stallMs });
   await server.prepare();
   if (formatOf(dataDirectory) > directoryFormats.first) await cutBinlog(dataDirectory, terminal);
   const ended = Promise.withResolvers<void>();
@@ -75,7 +72,7 @@ export async function runRescue(
     terminal.line(welcome(server.socketPath, options, { node, count }));
     await Promise.race([aborted(signal), ended.promise]);
   } finally {
-    await server.stop({ deadlineMs: stopDeadlineMs });
+    await server.stop({ deadlineMs: stallMs });
   }
 }
 
@@ -103,7 +100,7 @@ async function countTransactions(
   const endpoint = { kind: 'socket', path: socketPath } as const;
   const connection = new SqlConnection({ ...account, endpoint }, clock);
   const [row] = await connection
-    .query('SELECT @@GLOBAL.gtid_executed AS executed', { timeoutMs: statementTimeoutMs })
+    .query('SELECT @@GLOBAL.gtid_executed AS executed', { timeoutMs: stallMs })
     .finally(() => connection.close());
   return GtidSet.parse(String(row?.['executed'] ?? '')).count;
 }

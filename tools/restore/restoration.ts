@@ -26,6 +26,7 @@ import { holdsLaterData, installStart, type RestoreStarts } from './install-star
 import { claimRestoreFolder } from './restore-folder.ts';
 import type { MySqlOptions, OptionSources } from './restore-options.ts';
 import { mergedOptions, optionSourcesText } from './restore-options.ts';
+import { stallMs } from './restore-progress.ts';
 import {
   checkServerPorts,
   ensureRootPassword,
@@ -33,8 +34,8 @@ import {
   restoredServer,
 } from './restored-server.ts';
 
-const stopDeadlineMs = 10 * 60_000;
-const statementTimeoutMs = 24 * 3_600_000;
+/** The largest `wait_timeout` that MySQL accepts. */
+const idleSecondsMax = 365 * 24 * 3600;
 
 /** What a server is made from. */
 export interface RestoreSource extends RestoreStarts {
@@ -152,7 +153,7 @@ export async function restore(
   const server = restoredServer(parts);
   await server.prepare();
   await server.start();
-  closers.defer(() => server.stop({ deadlineMs: stopDeadlineMs }));
+  closers.defer(() => server.stop({ deadlineMs: stallMs }));
   const ended = new Promise<MySqlExit>((resolve) => server.onExit(resolve));
 
   const before = start === null ? 0n : recordOf(start).committed.count;
@@ -174,7 +175,10 @@ export async function restore(
     clock,
   );
   closers.defer(() => connection.close());
-  const ask: Restoration['ask'] = (sql) => connection.query(sql, { timeoutMs: statementTimeoutMs });
+  const ask: Restoration['ask'] = (sql) =>
+    connection.query(sql, { timeoutMs: stallMs, progress: () => server.progress });
+  // The session keeps its settings while a large table is copied on another one.
+  await ask(`SET SESSION wait_timeout = ${idleSecondsMax}`);
   await ensureRootPassword(directory, ask);
   const kept = closers.move();
   return {

@@ -1,7 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import { open, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { BackupError } from '../../backup/errors.ts';
 import type { Clock } from '../../base/clock.ts';
 import type { Logger } from '../../base/logger.ts';
 import { decodeEventHeader, eventHeaderBytes } from '../../mysql-bridge/binlog/event-header.ts';
@@ -27,10 +26,10 @@ import { SourceServer } from '../../mysql-bridge/source/source-server.ts';
 import { deriveServerId, deriveUuid } from '../../node/identity/secrets.ts';
 import { checkPortsFree } from '../../node/ports.ts';
 import { internalUser, replicaUser } from '../../node/wiring/proxy-options.ts';
+import { incomplete, RestoreProgress, stallMs } from './restore-progress.ts';
 import { type RestoreReplayOptions, restoreReplay, stoppedAt } from './restore-replay.ts';
 
 const host = '127.0.0.1';
-const startTimeoutMs = 10 * 60 * 1000;
 const lookMs = 1000;
 /** Every binlog file begins with four bytes that say what it is. */
 const magicBytes = 4;
@@ -58,7 +57,7 @@ export function restoredServer(options: RestoredServerOptions): MysqldProcess {
     serverId: deriveServerId(clusterId, 'restored'),
     account: { user: internalUser, password },
     tuning: { ...defaultTuning, extraOptions: options.mysqlOptions },
-    startTimeoutMs,
+    startTimeoutMs: stallMs,
   });
 }
 
@@ -102,8 +101,10 @@ export async function feedServer(
   } & Pick<RestoreReplayOptions, 'decisions' | 'onNotice'>,
   signal: AbortSignal,
 ): Promise<GtidSet> {
-  const { clock, logger, log, password, installation } = feed;
+  const { clock, logger, password, installation } = feed;
   await using closers = new AsyncDisposableStack();
+  const progress = closers.use(new RestoreProgress({ server, clock, signal }));
+  const log = progress.watched(feed.log);
   const broken = Promise.withResolvers<never>();
   const ledger = await TransactionLedger.open({
     raft: log,
@@ -119,9 +120,10 @@ export async function feedServer(
     clock,
     account: { user: internalUser, password },
     version: installation.version,
+    progress: () => server.progress,
   });
   closers.use(admin);
-  const executed = GtidSet.parse(await admin.executedGtids());
+  const executed = await executedOf(admin, progress);
   const lacking = ledger.purged.subtract(executed);
   if (!lacking.isEmpty) throw incomplete(`its snapshot lacks ${lacking}`);
   for (const { gtid } of feed.given.filter((one) => GtidSet.parse(one.gtid).isSubsetOf(executed)))
@@ -132,26 +134,31 @@ export async function feedServer(
   if (feed.start !== null) await fillGaps(admin, ledger, executed);
   if (!executed.isSubsetOf(feed.wanted)) return GtidSet.parse(await admin.executedGtids());
   const account = { user: replicaUser, password: randomBytes(24).toString('base64url') };
-  const binlog = join(server.dataDirectory, (await admin.binlogEnd()).file);
+  const binlog = join(server.dataDirectory, (await progress.ask(() => admin.binlogEnd())).file);
   const endpoint = { kind: 'port', port: server.adminPort } as const;
   const replay = await restoreReplay({
     ...feed,
+    log,
     ledger,
     version: installation.version,
     connect: () => new SqlConnection({ user: internalUser, password, endpoint }, clock),
   });
-  const source = await openSource(binlog, { ...feed, ledger, account, replay });
+  const source = await openSource(binlog, { ...feed, log, ledger, account, replay });
   closers.use(source.server);
   server.onExit(({ lastErrors }) => broken.reject(incomplete(lastErrors.join('\n'))));
-  await admin.setFlush('replica');
+  await progress.ask(() => admin.setFlush('replica'));
   for (;;) {
     await admin.follow({ host, port: source.port, ...account });
-    const failure = await Promise.race([untilApplied(admin, feed, signal), broken.promise]);
+    const failure = await Promise.race([untilApplied(admin, feed, progress), broken.promise]);
     if (failure === null) break;
     if (!replay.retry(failure)) throw await stoppedAt({ log, ledger }, failure);
   }
   await admin.stopFollowing();
-  return GtidSet.parse(await admin.executedGtids());
+  return await executedOf(admin, progress);
+}
+
+async function executedOf(admin: MySqlAdmin, progress: RestoreProgress): Promise<GtidSet> {
+  return GtidSet.parse(await progress.ask(() => admin.executedGtids()));
 }
 
 /**
@@ -173,18 +180,21 @@ async function fillGaps(
 async function untilApplied(
   admin: MySqlAdmin,
   { wanted, onProgress }: Pick<Parameters<typeof feedServer>[1], 'wanted' | 'onProgress'>,
-  signal: AbortSignal,
+  progress: RestoreProgress,
 ): Promise<ApplierFailure | null> {
-  while (!(await admin.waitForExecuted(wanted.toString(), lookMs))) {
-    if (signal.aborted) throw incomplete('it was stopped; the same command goes on');
-    const failure = await admin.applierFailure();
+  let count = 0n;
+  while (!(await progress.ask(() => admin.waitForExecuted(wanted.toString(), lookMs)))) {
+    const failure = await progress.ask(() => admin.applierFailure());
     if (failure?.number === statementRefused) await admin.applyAgain();
     else if (failure !== null) {
       const { kind } = judgeApplierError(failure);
       if (failure.gtid !== '' && (kind === 'data' || kind === 'server')) return failure;
       throw incomplete(`${failure.gtid}: ${failure.number} ${failure.error}`);
     }
-    onProgress(GtidSet.parse(await admin.executedGtids()));
+    const executed = await executedOf(admin, progress);
+    if (executed.count > count) progress.advance();
+    count = executed.count;
+    onProgress(executed);
   }
   return null;
 }
@@ -231,8 +241,4 @@ async function readFormatDescription(path: string): Promise<Uint8Array> {
     return bytes;
   };
   return await read(decodeEventHeader(await read(eventHeaderBytes)).eventSize);
-}
-
-function incomplete(reason: string): BackupError {
-  return new BackupError('RESTORE_INCOMPLETE', `the server has not got everything: ${reason}`);
 }
