@@ -178,8 +178,8 @@ export class RaftNode implements Raft {
     if (!this.#isOver) this.#handOver.abdicate(reason);
   }
 
-  setApplied(index: LogIndex): void {
-    this.#loop.enqueue({ kind: 'applied', index });
+  setApplied(index: LogIndex, options?: { readonly isLagging: boolean }): void {
+    this.#loop.enqueue({ kind: 'applied', index, ...options });
   }
 
   setElectable(isElectable: boolean): void {

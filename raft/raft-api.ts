@@ -77,8 +77,11 @@ export interface Raft {
    * by silence.
    */
   abdicate(reason: string): void;
-  /** The newest entry in effect on the local MySQL; goes back when its server was rebuilt. */
-  setApplied(index: LogIndex): void;
+  /**
+   * The newest entry in effect on the local MySQL; goes back when its server was rebuilt.
+   * `isLagging` says that the rest of the log takes seconds to apply, however few its entries are.
+   */
+  setApplied(index: LogIndex, options?: { readonly isLagging: boolean }): void;
   /** A node that is not electable leads only when no other was elected for long, and hands on. */
   setElectable(isElectable: boolean): void;
   /**

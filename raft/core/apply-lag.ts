@@ -22,20 +22,30 @@ function applyLag({ log }: RaftState): number {
 }
 
 /**
+ * The difference in entries that is too small to prefer another node. A few entries can take long,
+ * so for a MySQL that reports a lag, it is at most half of what that MySQL has left.
+ */
+function lagBound(state: RaftState): number {
+  const { applyLagMax } = state.config;
+  return state.isLagging ? Math.min(applyLagMax, Math.max(1, applyLag(state)) / 2) : applyLagMax;
+}
+
+/**
  * Ticks of silence that a lagging node adds to its election timeout, and one whose MySQL does not
- * run, as if it lagged without end: none up to `applyLagMax` entries, then in proportion. From
+ * run, as if it lagged without end: none up to the bound, then in proportion. From
  * twice that on, every node without lag has had its turn before; at most as long again, so that of
  * two lagging ones the better goes first.
  */
 export function patienceTicks(state: RaftState): number {
   // Alone there is nobody to let go first.
   if (state.isOnlyVoter || state.isWitness) return 0;
-  const { applyLagMax, electionTicksMin, electionTicksMax } = state.config;
+  const { electionTicksMin, electionTicksMax } = state.config;
   const spread = electionTicksMax - electionTicksMin;
   if (!state.isServerUp) return 2 * spread;
-  const excess = applyLag(state) - applyLagMax;
+  const bound = lagBound(state);
+  const excess = applyLag(state) - bound;
   if (excess <= 0) return 0;
-  return Math.min(2 * spread, Math.ceil((excess * spread) / applyLagMax));
+  return Math.min(2 * spread, Math.ceil((excess * spread) / bound));
 }
 
 /**
@@ -56,7 +66,7 @@ export function shouldLeadInstead(state: RaftState, candidate: PreVoteRequest): 
   if (!state.isElectable || !state.mayCampaign) return false;
   if (state.lagDenials >= lagDenialsMax) return false;
   const isEqual = last.term === candidate.last.term && last.index === candidate.last.index;
-  return isEqual && reportedAppliedIndex - candidate.appliedIndex > state.config.applyLagMax;
+  return isEqual && reportedAppliedIndex - candidate.appliedIndex > lagBound(state);
 }
 
 /**
@@ -73,10 +83,12 @@ export function tickLagHandOn(state: RaftState, leader: LeaderState): void {
   // Before its own entry is committed, what it knows of the others is from before it was elected.
   const ready = readyIndex(state, leader);
   const own = state.log.reportedAppliedIndex;
-  if (ready === null || own === null || state.log.appliedIndex >= ready) return;
-  const { applyLagMax, electionTicksMax } = state.config;
-  const isLate = state.tick - leader.sinceTick >= 2 * electionTicksMax;
-  if (applyLag(state) <= applyLagMax && !isLate) return;
+  if (ready === null || state.log.appliedIndex >= ready) return;
+  // A MySQL that has not reported yet may be in a crash recovery of many minutes.
+  if (own === null && state.isServerUp) return;
+  const bound = lagBound(state);
+  const isLate = state.tick - leader.sinceTick >= 2 * state.config.electionTicksMax;
+  if (applyLag(state) <= bound && !isLate) return;
   const target = bestTarget(state, leader);
   if (target === null || leader.offersUntaken.has(target)) return;
   const theirs = progressOf(leader, target).appliedIndex;
@@ -84,6 +96,7 @@ export function tickLagHandOn(state: RaftState, leader: LeaderState): void {
   // Few entries may take long, or for ever: a schema change, or a server that stands still. Who has
   // them all can serve at once.
   const isReady = isLate && theirs >= ready;
-  if (theirs - own <= applyLagMax && !isReady) return;
+  const isAhead = own !== null && theirs - own > bound;
+  if (!isAhead && !isReady) return;
   beginTransfer(state, leader, { target, transferId: null });
 }

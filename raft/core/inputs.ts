@@ -47,7 +47,7 @@ export type Input =
    */
   | { readonly kind: 'step-down' }
   /** The newest entry in effect on the local MySQL; goes back when its server was rebuilt. */
-  | { readonly kind: 'applied'; readonly index: LogIndex }
+  | { readonly kind: 'applied'; readonly index: LogIndex; readonly isLagging?: boolean }
   /** Whether this node may campaign at all (a condemned one may not). It votes either way. */
   | { readonly kind: 'set-electable'; readonly isElectable: boolean }
   /**

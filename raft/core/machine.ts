@@ -128,6 +128,7 @@ function receive(state: RaftState, input: Input): void {
       break;
     case 'applied':
       state.log.reportApplied(input.index);
+      state.isLagging = input.isLagging === true;
       break;
     case 'set-electable':
       setElectable(state, input.isElectable);

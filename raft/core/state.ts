@@ -71,6 +71,8 @@ export class RaftState {
    * must lead.
    */
   isServerUp = true;
+  /** The local MySQL needs seconds for the rest of the log, however few its entries are. */
+  isLagging = false;
   /** The operator has not ended an upgrade yet, so the previous release must still read the log. */
   isUpgrading = false;
   /** The newest quorum round seen from the leader of the current term. */

@@ -94,6 +94,20 @@ test('a node that is ahead by no more than the bound grants', () => {
   expect(ahead.status.role).toBe('follower');
 });
 
+test('a node whose few entries take long waits, and prefers a node with half as many left', () => {
+  const lagging = (): LoneNode => {
+    const made = node(null);
+    made.step({ kind: 'applied', index: logIndex(94), isLagging: true });
+    return made;
+  };
+  const ahead = lagging();
+  ahead.tick(config.electionTicksMin);
+
+  expect(ticksToCampaign(lagging())).toBe(ticksToCampaign(node(94)) + spread);
+  expect(askPreVote(ahead, 91)).toBe(true);
+  expect(askPreVote(ahead, 90)).toBe(false);
+});
+
 test('a longer log is granted whatever its lag: the better applied node could not win against it', () => {
   const better = node(100);
   better.tick(config.electionTicksMin);
@@ -258,6 +272,30 @@ test('a leader that does not get to serve hands on to a voter that could at once
   expect(leader.takeSentOf('timeout-now')).toEqual([]);
 
   hearFor(leader, 2, { n2: ready - 1, n3: ready });
+
+  const offers = leader.takeSent().filter(({ message }) => message.kind === 'timeout-now');
+  expect([...new Set(offers.map(({ to }) => to))]).toEqual(['n3']);
+});
+
+test('a leader whose few entries take long hands on at once to a voter that has applied them', () => {
+  const leader = leaderThatHears(99, { n2: 99, n3: 101 });
+  leader.tick();
+  expect(leader.takeSentOf('timeout-now')).toEqual([]);
+
+  leader.step({ kind: 'applied', index: logIndex(99), isLagging: true });
+  leader.tick();
+
+  const offers = leader.takeSent().filter(({ message }) => message.kind === 'timeout-now');
+  expect(offers).toMatchObject([{ to: 'n3' }]);
+});
+
+test('a leader whose MySQL is still in crash recovery hands on to a voter that can serve', () => {
+  const leader = node(null);
+  leader.lead();
+  leader.persist();
+  leader.step({ kind: 'set-server-up', isServerUp: false });
+
+  hearFor(leader, 2 * config.electionTicksMax + 1, { n2: 100, n3: 101 });
 
   const offers = leader.takeSent().filter(({ message }) => message.kind === 'timeout-now');
   expect([...new Set(offers.map(({ to }) => to))]).toEqual(['n3']);
