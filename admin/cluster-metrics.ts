@@ -49,6 +49,16 @@ const counters: readonly {
     read: (local) => local.latency().stages['propose-to-quorum'].count,
   },
   {
+    name: 'binraft_flow_control_delayed_commits_total',
+    help: 'Commits that flow control has delayed on this node.',
+    read: (local) => local.status().flowControl?.delayedCommits ?? 0,
+  },
+  {
+    name: 'binraft_flow_control_delay_seconds_total',
+    help: 'The sum of the delays that flow control has added to commits on this node.',
+    read: (local) => local.status().flowControl?.delayedSeconds ?? 0,
+  },
+  {
     name: 'binraft_mysql_crashes_total',
     help: 'Times that the running MySQL of this node has crashed or hung.',
     read: (local) => local.status().mysql.lastCrash?.count ?? 0,

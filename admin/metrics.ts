@@ -57,6 +57,16 @@ const gauges: readonly {
     read: ({ mysql }) => mysql.lagSeconds ?? null,
   },
   {
+    name: 'binraft_mysql_take_over_seconds',
+    help: 'Estimated time that this node needs to apply its backlog before it could be the primary.',
+    read: ({ mysql }) => mysql.takeOverSeconds ?? null,
+  },
+  {
+    name: 'binraft_flow_control_is_slowing',
+    help: '1 while flow control slows the commits of this primary.',
+    read: ({ flowControl }) => Number(Boolean(flowControl?.slowedFor)),
+  },
+  {
     name: 'binraft_mysql_unacked_transactions',
     help: 'Transactions waiting for the quorum.',
     read: ({ mysql }) => mysql.unackedTransactions,

@@ -92,6 +92,8 @@ export const logEvents = {
       'The scheduled event `name` does not run on this new primary; `reason` says why. Enable it with `ALTER EVENT` if it should run.',
     'events-not-kept':
       'The primary could not resume scheduled events or record their status. It retries every second.',
+    'flow-control-started':
+      'This primary has begun to slow its commits, because even the best replica, `replica`, cannot keep up.',
     'forward-refused':
       'The node refused a session that was forwarded to it, because the sender did not prove that it is a current member.',
     'hello-refused':
@@ -218,6 +220,7 @@ export const logEvents = {
       'The node drained itself before shutting down. `reason` says whether it still led or ran commands.',
     'event-resumed':
       'This new primary gave the scheduled event `name` the `status` that it had on the former primary.',
+    'flow-control-ended': 'This node no longer slows its commits for `replica`.',
     'format-raised':
       'The data directory now has the format of this version, and older versions refuse it.',
     'gate-closed': 'This node stopped answering clients as the primary.',

@@ -62,6 +62,7 @@ export async function startNode(options: NodeOptions, lifetime: Lifetime): Promi
   shell.startPolling(control);
 
   lifetime.own(bridge);
+  lifetime.own(parts.flow.control).open();
   lifetime.own(comparison);
   parts.keepSettings();
   if (!world.exists(server.dataDirectory)) onProgress('initializing the MySQL data directory');
@@ -122,5 +123,6 @@ function followChanges({ shell, storage }: NodeFoundation, parts: NodeParts): ()
   });
   bridge.onState(publishView);
   control.watch.subscribe((cluster) => ranks.look(cluster));
+  control.watch.subscribe((cluster) => parts.flow.notePoll(cluster));
   return publishView;
 }

@@ -32,6 +32,7 @@ import { bridgeOptions } from './wiring/bridge-options.ts';
 import { bridgeParts, type IntakeHolder } from './wiring/bridge-wiring.ts';
 import { NodeComparison } from './wiring/compare-wiring.ts';
 import { buildConsumerHost, buildConsumerLogins } from './wiring/consumer-wiring.ts';
+import { NodeFlow } from './wiring/flow-wiring.ts';
 import { NodeGate } from './wiring/gate.ts';
 import { internalUser, knownPasswords } from './wiring/proxy-options.ts';
 import { linkStatus, requireTls } from './wiring/raft-wiring.ts';
@@ -63,6 +64,7 @@ export class NodeParts {
   readonly server: MySqlServer;
   readonly proxy: NodeProxy;
   readonly bridge: Bridge;
+  readonly flow: NodeFlow;
   readonly freshness: Freshness;
   readonly control: ControlPlane;
   readonly comparison: NodeComparison;
@@ -125,6 +127,7 @@ export class NodeParts {
     raft.onChange(({ commitIndex }) => this.proxy.setCommitIndex(commitIndex));
     this.#gate = new NodeGate(this.proxy, (term) => observer?.gateChanged(term));
     this.#notes = repairNotes(world, config.dataDirectory);
+    this.flow = this.#buildFlow();
     this.bridge = this.#buildBridge();
     this.freshness = lifetime.own(this.#buildFreshness());
     this.control = shell.createControlPlane(this.#localMember(), storage.hasLeft);
@@ -209,6 +212,14 @@ export class NodeParts {
     });
   }
 
+  #buildFlow(): NodeFlow {
+    const { shell, storage } = this.#foundation;
+    return new NodeFlow(shell, storage, () => ({
+      state: this.bridge.state,
+      isGateOpen: this.#gate.isOpen,
+    }));
+  }
+
   #buildFreshness(): Freshness {
     const { shell, storage } = this.#foundation;
     const freshness = new Freshness({
@@ -268,6 +279,7 @@ export class NodeParts {
     const parts = bridgeParts({
       raft,
       ledger,
+      backlog: this.flow.backlog,
       server: this.server,
       installation,
       account: this.#account,
@@ -279,6 +291,7 @@ export class NodeParts {
       listeners: {
         timings,
         commitRounds: this.proxy.commitRounds,
+        flow: this.flow.control,
         onTransaction: (transaction) => limits.hear(transaction),
       },
       extraOptions: extraOptions(config),
@@ -347,6 +360,7 @@ export class NodeParts {
       ledger: storage.ledger,
       bridge: this.bridge,
       freshness: this.freshness,
+      flowControl: this.flow.control.status,
       proxy: this.proxy,
       server: this.server,
       version: installation.version,

@@ -3,6 +3,7 @@ import { checkProblems } from './check-problems.ts';
 import { clockProblems } from './clock-problems.ts';
 import { ClusterView, hasWorkingServer } from './cluster-view.ts';
 import { slowDiskProblems } from './disk-speed.ts';
+import { flowNotice } from './flow-notice.ts';
 import { linkProblems } from './link-problems.ts';
 import type { ClusterStatus, NodeStatus } from './node-status.ts';
 import { crashNotice, type NodeNotice, pendingStopNotice } from './notices.ts';
@@ -64,6 +65,7 @@ export function summarize(cluster: ClusterStatus, nowMs: number): ClusterSummary
     ...crashNotice(status, nowMs),
     ...activityNotice(status),
     ...pendingStopNotice(status),
+    ...flowNotice(status),
   ]);
   return {
     areWritesPossible,

@@ -1,4 +1,5 @@
 import type { CheckSummary } from '../../mysql-bridge/compare/check-report.ts';
+import type { FlowControlStatus } from '../../mysql-bridge/flow/flow-status.ts';
 import type { RepairStatus } from '../../mysql-bridge/repair/core/repair-types.ts';
 import type { ServerActivity } from '../../mysql-bridge/server/mysql-server.ts';
 import type { SnapshotStatus } from '../../mysql-bridge/snapshot/core/snapshot-status.ts';
@@ -78,6 +79,7 @@ export interface NodeStatus {
   /** Changes whenever this node has a new event in its history. */
   readonly historyCursor?: string;
   readonly recentCommits?: CommitRate;
+  readonly flowControl?: FlowControlStatus;
   /** This node's wall clock when it answered, in milliseconds since 1970. */
   readonly clockMs?: number;
   /** `priority` in `node.yaml`: of two equally healthy nodes, the higher one leads. */

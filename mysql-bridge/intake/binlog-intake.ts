@@ -10,6 +10,7 @@ import type {
   PayloadEffect,
   TransactionReceivedEffect,
 } from '../binlog/assembler-effects.ts';
+import type { EntryPayload } from '../binlog/entry-payload.ts';
 import type { Gtid } from '../binlog/gtid.ts';
 import { GtidSet } from '../binlog/gtid-set.ts';
 import type { BinlogPosition } from '../binlog/position.ts';
@@ -41,6 +42,7 @@ export interface BinlogIntakeOptions {
   readonly fragmentBytesMax?: number;
   readonly timings?: IntakeTimings;
   readonly commitRounds?: IntakeRounds;
+  readonly flow?: IntakeFlow;
   /** Gets each transaction of a primary before it is acknowledged. */
   readonly onTransaction?: (transaction: ReceivedTransaction) => void;
 }
@@ -58,6 +60,17 @@ export interface IntakeRounds {
   propose(propose: () => ProposalReceipt): ProposalReceipt;
   /** This node leads in this term, and acks follow. */
   committed(commitIndex: LogIndex, term: Term): void;
+}
+
+/** Flow control, which can make a transaction wait before it is proposed. */
+export interface IntakeFlow {
+  /**
+   * Gets the first payload of each transaction. Returns null if it need not wait, or else a
+   * function that says whether its turn has come. After a no, `wake` is called when it may have.
+   */
+  hold(payload: EntryPayload, wake: () => void): (() => boolean) | null;
+  /** When the latest wait ended, on the monotonic clock. */
+  readonly delayedUntilMs: number;
 }
 
 /** The part of a dump client that an intake uses. */
@@ -114,6 +127,7 @@ export class BinlogIntake implements Intake {
   #isHoldingAcks = false;
   /** May be sent, and was not, as acks are held. It covers those before it. */
   #heldAck: BinlogPosition | null = null;
+  readonly #wake = (): void => this.#flush();
 
   constructor(options: BinlogIntakeOptions) {
     this.#options = options;
@@ -276,7 +290,7 @@ export class BinlogIntake implements Intake {
     }
     if (isFinal) this.#proposedGtids.add(gtid);
     if (fragment === 0) this.#firstPayload = encoded;
-    outbox.add(encoded);
+    outbox.add(encoded, fragment === 0 ? this.#options.flow?.hold(payload, this.#wake) : null);
   }
 
   #endTransaction(outbox: ProposalOutbox, effect: TransactionReceivedEffect): void {
@@ -342,7 +356,10 @@ export class BinlogIntake implements Intake {
 
   #proposed(acks: AckQueue, proposed: ProposedTransaction): void {
     const { position, lastIndex, term, needsAck } = proposed;
-    this.#options.timings?.proposed(proposed);
+    const { flow, timings } = this.#options;
+    // A wait for flow control must not look like a slow disk or a slow network.
+    const receivedAtMs = Math.max(proposed.receivedAtMs, flow?.delayedUntilMs ?? 0);
+    timings?.proposed({ ...proposed, receivedAtMs });
     this.#ack(acks.step({ kind: 'received', position, lastIndex, term, needsAck }));
   }
 

@@ -16,6 +16,8 @@ export interface TransactionEnd {
 interface Waiting {
   readonly encoded: Uint8Array;
   end: TransactionEnd | null;
+  /** Null if nothing holds this payload back, or not any more. */
+  mayGo: (() => boolean) | null;
 }
 
 /** A final payload now has a place in the log. */
@@ -26,7 +28,7 @@ export interface ProposedTransaction extends TransactionEnd {
 
 export type FlushOutcome =
   | { readonly kind: 'empty' }
-  /** Raft has too much in flight; to be tried again after a commit. */
+  /** Raft has too much in flight, or flow control holds a transaction back. */
   | { readonly kind: 'waiting' }
   /**
    * This node does not lead, hands leadership over, or leads in another term: nothing more may be
@@ -64,8 +66,9 @@ export class ProposalOutbox {
     return this.#waiting.filter((each) => each.end !== null).length;
   }
 
-  add(encoded: Uint8Array): void {
-    this.#waiting.push({ encoded, end: null });
+  /** This payload and all later ones wait until `mayGo` has returned true once. */
+  add(encoded: Uint8Array, mayGo: (() => boolean) | null = null): void {
+    this.#waiting.push({ encoded, end: null, mayGo });
     this.#bytes += encoded.length;
   }
 
@@ -91,6 +94,7 @@ export class ProposalOutbox {
   #flush(onProposed: (transaction: ProposedTransaction) => void): FlushOutcome {
     while (this.#waiting.length > 0) {
       const batch = this.#nextBatch();
+      if (batch.length === 0) return { kind: 'waiting' };
       const hasMore = batch.at(-1)?.end === null;
       let receipt: ProposalReceipt;
       try {
@@ -143,11 +147,13 @@ export class ProposalOutbox {
     let bytes = 0;
     let length = 0;
     let wholeLength = 0;
-    for (const { encoded, end } of this.#waiting.slice(0, batchPayloadsMax)) {
-      bytes += encoded.length;
+    for (const each of this.#waiting.slice(0, batchPayloadsMax)) {
+      bytes += each.encoded.length;
       if (length > 0 && bytes > batchBytesMax) break;
+      if (each.mayGo?.() === false) break;
+      each.mayGo = null;
       length += 1;
-      if (end !== null) wholeLength = length;
+      if (each.end !== null) wholeLength = length;
     }
     return this.#waiting.slice(0, wholeLength || length);
   }

@@ -32,9 +32,6 @@ export interface MarkLimits {
   readonly marksMax: number;
 }
 
-/** So many transactions of several entries are remembered with their size. */
-const longMax = 64;
-
 /** What is known before the first entry. */
 export function emptyRecord(marksMax: number): LedgerRecord {
   return {
@@ -53,7 +50,6 @@ export class LedgerState {
   readonly #marks: CommittedMarks;
   readonly #hash: LogHash;
   readonly #scan: TransactionScan;
-  readonly #long: { readonly firstIndex: LogIndex; bytes: number }[] = [];
   #index: LogIndex;
   #readBytes = 0;
   #markedBytes = 0;
@@ -118,29 +114,15 @@ export class LedgerState {
     };
   }
 
-  /** Of the newest transactions of several entries that begin behind it, finished or not. */
-  longBytesBehind(index: LogIndex): number {
-    return this.#long.reduce((sum, one) => sum + (one.firstIndex > index ? one.bytes : 0), 0);
-  }
-
   /** The next committed entry. Throws `BinlogError` MYSQL_ENTRY_PAYLOAD_MALFORMED. */
   take(entry: Entry): LoggedTransaction | null {
     const transaction = this.#scan.take(entry);
     const payloadCrc32 = this.#hash.take(entry);
     this.#index = entry.index;
     this.#readBytes += entry.payload.length;
-    this.#measure(entry, transaction?.firstIndex ?? this.#scan.openFrom);
     if (transaction !== null) this.#commit(transaction);
     if (this.#scan.openFrom === null) this.#settle(entry, payloadCrc32);
     return transaction;
-  }
-
-  /** `firstIndex`: of the transaction that the entry belongs to. */
-  #measure({ index, payload }: Entry, firstIndex: LogIndex | null): void {
-    if (index === this.#scan.openFrom) this.#long.push({ firstIndex: index, bytes: 0 });
-    if (this.#long.length > longMax) this.#long.shift();
-    const newest = this.#long.at(-1);
-    if (newest?.firstIndex === firstIndex) newest.bytes += payload.length;
   }
 
   #commit(transaction: LoggedTransaction): void {

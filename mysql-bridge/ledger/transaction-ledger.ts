@@ -186,11 +186,6 @@ export class TransactionLedger {
     return logIndex(Math.min(mark.index, this.#raft.status.commitIndex));
   }
 
-  /** See `LedgerState.longBytesBehind`. */
-  longBytesBehind(index: LogIndex): number {
-    return this.#state.longBytesBehind(index);
-  }
-
   /** The first transaction of the log that is missing in `executed`; null when there is none. */
   async missingIn(executed: GtidSet): Promise<MissingTransaction | null> {
     const mark = await this.#departureOf(executed);

@@ -1,7 +1,7 @@
 import type { Clock } from '../../base/clock.ts';
 import type { Logger } from '../../base/logger.ts';
-import type { ClientGate, ServerAdmin } from './bridge-parts.ts';
-import { ApplierPace, type ApplierSample } from './core/applier-pace.ts';
+import { ApplierPace } from '../flow/core/applier-pace.ts';
+import type { BridgeParts, ClientGate, ServerAdmin } from './bridge-parts.ts';
 import { ReaderHolds } from './core/reader-holds.ts';
 
 /**
@@ -15,6 +15,7 @@ const farewellMs = 100;
 
 export interface ApplierWatchOptions {
   readonly gate: Pick<ClientGate, 'endReaders'>;
+  readonly backlog: BridgeParts['backlog'];
   readonly clock: Clock;
   readonly logger: Logger;
   /** For so long a reader may hold up the applier. */
@@ -37,7 +38,8 @@ export class ApplierWatch {
 
   /** What this server would need to apply before it could be the primary. */
   get takeOverMs(): number {
-    return this.#pace.takeOverMs;
+    const { backlog, clock } = this.#options;
+    return this.#pace.takeOverMs(backlog.costs, clock.monotonicMs());
   }
 
   /** In words, who holds up the applier; null: nobody. */
@@ -48,12 +50,18 @@ export class ApplierWatch {
     return `a session of ${hold.user} (connection ${hold.connectionId}) holds ${hold.object}, and has blocked replication for ${seconds} s`;
   }
 
-  /** Asked of a replica several times a second. */
-  async look(admin: ServerAdmin, place: Omit<ApplierSample, 'nowMs'>): Promise<void> {
+  /** Call this several times a second, whether the index has changed or not. */
+  noteApplied(appliedIndex: number): void {
+    const { backlog, clock } = this.#options;
+    void backlog.readBackTo(appliedIndex);
+    this.#pace.poll(appliedIndex, backlog.costs, clock.monotonicMs());
+  }
+
+  /** Finds the sessions that block the applier, and ends those that have done so for too long. */
+  async pollReaders(admin: ServerAdmin): Promise<void> {
     const { clock } = this.#options;
     const nowMs = clock.monotonicMs();
-    this.#pace.look({ nowMs, ...place });
-    if (this.#pace.standstillMs < standstillMsMin) {
+    if (this.#pace.standstillMs(nowMs) < standstillMsMin) {
       this.#holds.look([], { nowMs, holdMs: 0 });
       return;
     }
@@ -61,6 +69,7 @@ export class ApplierWatch {
     this.#askedMs = nowMs;
     const holdMs = this.#options.readerHoldMs;
     const overdue = this.#holds.look(await admin.sessionsInTheWay(), { nowMs, holdMs });
+    if (this.#holds.all.length > 0) this.#pace.noteBlocked(nowMs);
     if (overdue.length === 0) return;
     this.#options.logger.warn('sessions-in-the-way-ended', { why: 'readerHoldMs', overdue });
     const connectionIds = overdue.map(({ connectionId }) => connectionId);

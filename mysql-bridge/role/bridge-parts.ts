@@ -6,6 +6,7 @@ import type { Raft } from '../../raft/raft-api.ts';
 import type { Gtid } from '../binlog/gtid.ts';
 import type { GtidSet } from '../binlog/gtid-set.ts';
 import type { BinlogPosition } from '../binlog/position.ts';
+import type { Backlog } from '../flow/backlog.ts';
 import type { CopySource } from '../repair/copy-source.ts';
 import type { RepairPeer } from '../repair/core/repair-types.ts';
 import type { RepairRecords } from '../repair/repair-records.ts';
@@ -165,7 +166,6 @@ export interface Ledger {
   hasTransaction(gtid: Gtid): boolean;
   caughtUpTo(index: LogIndex, options?: { readonly signal?: AbortSignal }): Promise<void>;
   indexOfApplied(executed: GtidSet): Promise<LogIndex>;
-  longBytesBehind(appliedIndex: LogIndex): number;
   missingIn(executed: GtidSet): Promise<MissingTransaction | null>;
   gapsIn(executed: GtidSet, writer: string | null): Promise<Gaps>;
   errantOf(executed: GtidSet): GtidSet;
@@ -215,6 +215,7 @@ export interface BridgeParts {
   readonly raft: Raft;
   readonly server: MySqlServer;
   readonly ledger: Ledger;
+  readonly backlog: Pick<Backlog, 'costs' | 'readBackTo'>;
   readonly gate: ClientGate;
   readonly formats: Pick<NewFormats, 'whenOn'>;
   readonly clock: Clock;

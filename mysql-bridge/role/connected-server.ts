@@ -16,6 +16,8 @@ import { ExecutedMemory } from './core/executed-memory.ts';
 
 export const unackedPollMs = 5;
 const drainMsMax = scaledDeadline(1000);
+/** A switchover accepts a successor that needs this long, so Raft must not hand leadership back. */
+const laggingMs = scaledDeadline(2000);
 
 /** A task that cannot go on; the role machine decides what follows. */
 export class RoleTaskError extends OperationalError {
@@ -205,10 +207,9 @@ export class ConnectedServer {
     // Of a server that was replaced meanwhile it says nothing.
     if (admin === null || admin !== this.#seen.admin) return;
     this.#seen = { ...this.#seen, appliedIndex };
-    this.#parts.raft.setApplied(appliedIndex);
-    const { commitIndex } = this.#parts.raft.status;
-    const longBytes = this.#parts.ledger.longBytesBehind(appliedIndex);
-    await this.applier.look(admin, { appliedIndex, commitIndex, longBytes });
+    this.applier.noteApplied(appliedIndex);
+    this.#parts.raft.setApplied(appliedIndex, { isLagging: this.applier.takeOverMs > laggingMs });
+    await this.applier.pollReaders(admin);
   }
 
   /**

@@ -328,6 +328,8 @@ export class RoleTasks {
     const missing = this.#parts.ledger.committed.subtract(executed);
     const trust = judgeEqual({ errant: errant.toString(), missing: missing.toString() });
     if (trust.kind !== 'fine') throw new RoleTaskError('MYSQL_GTID_GAP', trust.reason);
+    // Raft hands leadership to a better replica until it learns that this one has caught up.
+    await this.#server.reportApplied(executed);
     const faults = await admin.semisyncFaults();
     if (faults.length > 0) throw new RoleTaskError('MYSQL_SEMISYNC_OFF', faults.join('; '));
     signal.throwIfAborted();

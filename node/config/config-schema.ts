@@ -223,6 +223,18 @@ export const nodeSchema = z
       .prefault({}),
     /** A transfer holds statements and waits for open transactions at most this long. */
     transferDeadlineMs: z.int().min(100).max(600_000).default(scaledDeadline(5000)),
+    /** While this node is the primary, it slows commits for a best replica that is too slow. */
+    flowControl: z
+      .strictObject({
+        /** The most that a failover should have to wait for a replica; 0 turns it off. */
+        limitSeconds: z
+          .int()
+          .max(3600)
+          .refine((seconds) => seconds === 0 || seconds >= 3, 'must be 0 (off), or from 3 to 3600')
+          .default(5),
+      })
+      .readonly()
+      .prefault({}),
     /** How this node ends its sessions when it is drained or stopped. */
     drain: z
       .strictObject({

@@ -8,6 +8,7 @@ import type {
   WritesSeen,
 } from '../../cluster/status/node-status.ts';
 import type { SuspectStatement } from '../../cluster/status/statement-news.ts';
+import type { FlowControlStatus } from '../../mysql-bridge/flow/flow-status.ts';
 import type { TransactionLedger } from '../../mysql-bridge/ledger/transaction-ledger.ts';
 import type { Bridge, BridgeStatus } from '../../mysql-bridge/role/bridge.ts';
 import type { Freshness } from '../../mysql-bridge/role/freshness.ts';
@@ -29,6 +30,7 @@ export interface StatusFacts {
   readonly raft: Raft;
   readonly bridge: Bridge;
   readonly freshness: Pick<Freshness, 'lagMs' | 'overdueMs'>;
+  readonly flowControl: FlowControlStatus;
   readonly proxy: Pick<NodeProxy, 'accounts' | 'fullPorts'>;
   readonly ledger: TransactionLedger;
   readonly server: MySqlServer;
@@ -95,6 +97,7 @@ export function nodeStatus(facts: StatusFacts): NodeStatus {
     writes: facts.writes,
     disk: facts.disk,
     check: facts.check,
+    flowControl: facts.flowControl,
     ...(facts.verification && { verification: facts.verification }),
     ...(facts.snapshots && { snapshots: facts.snapshots }),
   };

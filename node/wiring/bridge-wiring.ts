@@ -29,6 +29,7 @@ export interface IntakeHolder {
 export interface BridgeWiring {
   readonly raft: Raft & ReadableLog;
   readonly ledger: TransactionLedger;
+  readonly backlog: BridgeParts['backlog'];
   readonly server: MySqlServer;
   readonly installation: MySqlInstallation;
   readonly account: InternalAccount;
@@ -41,7 +42,10 @@ export interface BridgeWiring {
   readonly logger: Logger;
   readonly intake: IntakeHolder;
   /** Who listens to what the intake does, if anybody. */
-  readonly listeners: Pick<BinlogIntakeOptions, 'timings' | 'commitRounds' | 'onTransaction'>;
+  readonly listeners: Pick<
+    BinlogIntakeOptions,
+    'timings' | 'commitRounds' | 'flow' | 'onTransaction'
+  >;
   /** The user's own options of the server. */
   readonly extraOptions?: Readonly<Record<string, string>>;
   /** The node's own. */
@@ -68,6 +72,7 @@ export function bridgeParts(wiring: BridgeWiring): BridgeParts {
     raft,
     server,
     ledger,
+    backlog: wiring.backlog,
     gate: wiring.gate,
     formats: wiring.formats,
     clock,

@@ -1,5 +1,6 @@
 import { SystemClock } from '../../base/clock.ts';
 import { silentLogger } from '../../base/logger.ts';
+import { Backlog } from '../../mysql-bridge/flow/backlog.ts';
 import { TransactionLedger } from '../../mysql-bridge/ledger/transaction-ledger.ts';
 import { Bridge } from '../../mysql-bridge/role/bridge.ts';
 import type { BridgeParts, ClientGate } from '../../mysql-bridge/role/bridge-parts.ts';
@@ -156,6 +157,7 @@ export class RealBridge implements AsyncDisposable {
       logger: silentLogger,
       world: systemWorld(clock),
       ledger: this.#ledger,
+      backlog: new Backlog({ log: raft, ledger: this.#ledger }),
       gate: this.#gate(),
       intake: { current: null },
       listeners: {},

@@ -79,6 +79,17 @@ test.each([
   expect(notices).toEqual(text && [{ node: 'n2', text }]);
 });
 
+test('flow control is a notice while it slows commits, and no problem', () => {
+  const flowControl = { limitSeconds: 5, slowedFor: 'n3', delayedCommits: 9, delayedSeconds: 1 };
+
+  expect(summaryOf({ flowControl }, {}, {})).toMatchObject({
+    problems: [],
+    notices: [{ node: 'n1', text: expect.stringContaining('the best replica, n3,') }],
+  });
+  const ended = { flowControl: { ...flowControl, slowedFor: null } };
+  expect(summaryOf(ended, {}, {}).notices).toBeUndefined();
+});
+
 test('a follower that cannot answer the leader does not count as a spare node', () => {
   expect(summaryOf({}, { cutFrom: ['n1'] }, {})).toMatchObject({
     areWritesPossible: true,

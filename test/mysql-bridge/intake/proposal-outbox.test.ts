@@ -164,6 +164,25 @@ test('whatever Raft refuses in between, each payload goes in once and in order',
   );
 });
 
+test('a transaction that flow control holds keeps later ones back, and is asked only until it may go', () => {
+  const log = new Log();
+  const outbox = new ProposalOutbox(term(3), log.propose);
+  const answers = [false, false, true];
+  for (const number of [1, 2, 3]) {
+    outbox.add(payload(number), number === 2 ? () => answers.shift() ?? false : null);
+    outbox.endTransaction(end(number));
+  }
+
+  expect(outbox.flush(() => undefined)).toEqual({ kind: 'waiting' });
+  expect([log.taken, outbox.transactions]).toEqual([[1], 2]);
+  log.refusal = new TooManyInFlightError('full');
+  expect(outbox.flush(() => undefined)).toEqual({ kind: 'waiting' });
+  log.refusal = null;
+
+  expect(outbox.flush(() => undefined)).toEqual({ kind: 'empty' });
+  expect(log.taken).toEqual([1, 2, 3]);
+});
+
 function payload(number: number): Uint8Array {
   return new Uint8Array([number]);
 }

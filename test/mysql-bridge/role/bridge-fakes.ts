@@ -2,6 +2,7 @@ import { silentLogger } from '../../../base/logger.ts';
 import type { Gtid } from '../../../mysql-bridge/binlog/gtid.ts';
 import { GtidSet } from '../../../mysql-bridge/binlog/gtid-set.ts';
 import type { BinlogPosition } from '../../../mysql-bridge/binlog/position.ts';
+import { LogCosts } from '../../../mysql-bridge/flow/core/log-costs.ts';
 import type { RepairPeer } from '../../../mysql-bridge/repair/core/repair-types.ts';
 import type {
   BridgeOptions,
@@ -312,9 +313,6 @@ class FakeLedger implements Ledger {
   hasTransaction(gtid: Gtid): boolean {
     return this.committed.has(gtid);
   }
-  longBytesBehind(): number {
-    return 0;
-  }
   caughtUpTo(): Promise<void> {
     return Promise.resolve();
   }
@@ -402,6 +400,7 @@ export class FakeWorld {
       raft,
       server,
       ledger,
+      backlog: { costs: new LogCosts(0), readBackTo: () => Promise.resolve() },
       gate,
       clock,
       logger: silentLogger,

@@ -1,0 +1,65 @@
+import { witnessRole } from '../../cluster/status/cluster-summary.ts';
+import {
+  type ClusterStatus,
+  type NodeStatus,
+  reachedOf,
+} from '../../cluster/status/node-status.ts';
+import { isOutOfService } from '../../cluster/status/rank.ts';
+import { Backlog } from '../../mysql-bridge/flow/backlog.ts';
+import { CommitFlowControl } from '../../mysql-bridge/flow/flow-control.ts';
+import type { RoleState } from '../../mysql-bridge/role/core/role-types.ts';
+import type { NodeShell } from '../shell.ts';
+import type { NodeStorage } from './storage-wiring.ts';
+
+/** The state of this node's server, and whether its responses may leave. */
+interface ServerState {
+  readonly state: RoleState;
+  readonly isGateOpen: boolean;
+}
+
+/** Flow control, with what it needs to know of this node and of the others. */
+export class NodeFlow {
+  readonly backlog: Backlog;
+  readonly control: CommitFlowControl;
+  /** The members that were not to lead when they last answered a poll. */
+  readonly #unfit = new Set<string>();
+
+  constructor(
+    { config, clock, logger }: Pick<NodeShell, 'config' | 'clock' | 'logger'>,
+    { raft, ledger }: Pick<NodeStorage, 'raft' | 'ledger'>,
+    server: () => ServerState,
+  ) {
+    this.backlog = new Backlog({ log: raft, ledger });
+    this.control = new CommitFlowControl({
+      limitMs: 1000 * config.flowControl.limitSeconds,
+      raft,
+      backlog: this.backlog,
+      role: () => roleOf(server()),
+      mayLead: (id) => !this.#unfit.has(id),
+      clock,
+      logger,
+    });
+  }
+
+  /** Call this with the result of each poll of all members. */
+  notePoll(cluster: ClusterStatus): void {
+    for (const status of reachedOf(cluster)) {
+      if (mayLead(status)) this.#unfit.delete(status.node);
+      else this.#unfit.add(status.node);
+    }
+  }
+}
+
+/** With the gate closed, commits that have bypassed semi-sync must reach the log at once. */
+function roleOf({ state, isGateOpen }: ServerState): 'primary' | 'leaving' | 'other' {
+  if (!isGateOpen) return 'other';
+  return state.kind === 'primary' ? 'primary' : 'leaving';
+}
+
+/** A poll is seconds old, so only lasting states count. Flow control sees a standstill itself. */
+function mayLead(status: NodeStatus): boolean {
+  const { mysql, verification } = status;
+  const isFlawed = Boolean(verification?.reseed) || Boolean(mysql.repair?.damage);
+  const isAllowed = mysql.repair?.mayLead ?? true;
+  return mysql.role !== witnessRole && !isOutOfService(status) && isAllowed && !isFlawed;
+}
