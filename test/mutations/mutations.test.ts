@@ -6,6 +6,7 @@ import { plantedBugs, redundantRules } from '../exploration/planted-bugs.ts';
 import { adminFaultKinds } from '../simulation/node/admin-faults.ts';
 import { applierFaultKinds } from '../simulation/node/applier-faults.ts';
 import { faultKinds, sequenceKinds, stagedKinds } from '../simulation/node/faults.ts';
+import { flowFaultKinds } from '../simulation/node/flow-faults.ts';
 import { folderFaultKinds } from '../simulation/node/folder-faults.ts';
 import { memberFaultKinds } from '../simulation/node/member-faults.ts';
 import { repairFaultKinds } from '../simulation/node/repair-faults.ts';
@@ -25,6 +26,7 @@ const clusterFaults = [
   ...adminFaultKinds,
   ...sequenceKinds,
   ...stagedKinds,
+  ...flowFaultKinds,
   ...folderFaultKinds,
   ...applierFaultKinds,
   ...memberFaultKinds,

@@ -1,5 +1,6 @@
 import { bridgeMutations } from './catalogue/bridge.ts';
 import { clusterMutations } from './catalogue/cluster.ts';
+import { flowMutations } from './catalogue/flow.ts';
 import { peopleMutations } from './catalogue/people.ts';
 import { proxyMutations } from './catalogue/proxy.ts';
 import { raftMembershipMutations } from './catalogue/raft-membership.ts';
@@ -26,6 +27,7 @@ export const mutations: readonly Mutation[] = [
   ...peopleMutations,
   ...snapshotMutations,
   ...repairMutations,
+  ...flowMutations,
 ];
 
 export function mutationOf(id: string): Mutation {

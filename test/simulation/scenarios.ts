@@ -1,10 +1,15 @@
 import { assert } from '../../base/assert.ts';
 import type { Scenario } from './kernel/index.ts';
-import { clusterScenario, repairScenario } from './node/cluster-scenario.ts';
+import { clusterScenario, flowScenario, repairScenario } from './node/cluster-scenario.ts';
 import { raftScenario } from './raft/raft-scenario.ts';
 
 /** All that can be run; the last one is the default. */
-export const scenarios: readonly Scenario[] = [raftScenario, repairScenario, clusterScenario];
+export const scenarios: readonly Scenario[] = [
+  raftScenario,
+  repairScenario,
+  flowScenario,
+  clusterScenario,
+];
 
 export const scenarioNames: readonly string[] = scenarios.map(({ name }) => name);
 

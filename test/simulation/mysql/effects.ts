@@ -24,6 +24,8 @@ export type SimWork =
   | 'engine-commit'
   /** One received transaction, up to where its turn to commit comes. */
   | 'apply'
+  /** One second of a long statement in an applier. */
+  | 'statement-second'
   /** From the signal to the exit. */
   | 'shut-down';
 

@@ -2,7 +2,7 @@ import { utf8 } from '../../../base/bytes.ts';
 import { crc32 } from '../../../base/crc32.ts';
 import { eventChecksumBytes, eventHeaderBytes } from '../../../mysql-bridge/binlog/event-header.ts';
 import { EventType } from '../../../mysql-bridge/binlog/event-types.ts';
-import { type SchemaChange, schemaChangeText, simSchema } from './sql-text.ts';
+import { type SchemaChange, schemaChangeText, secondsOf, simSchema } from './sql-text.ts';
 
 // Binlog events as MySQL 9.7 writes them. Written by hand and not with the product's codec: that
 // one is under test, and a simulation writes some hundred thousand transactions a second.
@@ -251,12 +251,12 @@ interface QueryPlace {
 function writeQuery(
   statement: Uint8Array,
   stamp: TransactionStamp,
-  options: QueryPlace & { readonly hasXid: boolean },
+  options: QueryPlace & { readonly hasXid: boolean; readonly seconds: number },
 ): void {
   buffer.open(EventType.query, stamp, suppressUse);
   buffer.need(statement.length + 128);
   buffer.u32(options.connectionId);
-  buffer.u32(0);
+  buffer.u32(options.seconds);
   buffer.u8(schemaBytes.length);
   buffer.u16(0);
   buffer.u16(statusVariables.length + (options.hasXid ? 9 : 0));
@@ -272,12 +272,13 @@ function writeQuery(
 }
 
 function writeSchemaChange(change: SchemaChange, stamp: TransactionStamp, place: QueryPlace): void {
-  writeQuery(utf8(schemaChangeText(change)), stamp, { ...place, hasXid: true });
+  const seconds = secondsOf(change);
+  writeQuery(utf8(schemaChangeText(change)), stamp, { ...place, hasXid: true, seconds });
 }
 
 function writeRows(edits: readonly RowEdit[], stamp: TransactionStamp, place: QueryPlace): void {
   const { base } = place;
-  writeQuery(begin, stamp, { ...place, hasXid: false });
+  writeQuery(begin, stamp, { ...place, hasXid: false, seconds: 0 });
   let open: { readonly table: string; readonly type: number } | null = null;
   let flagsAt = 0;
   const closeRows = (isStatementEnd: boolean): void => {

@@ -7,6 +7,7 @@ import type { GtidState } from './gtid-state.ts';
 import { globalReadLock, LockOwner } from './lock-table.ts';
 import { checkSchemaChange, takeSchemaLocks } from './schema-locks.ts';
 import type { ServerLife } from './server-life.ts';
+import { secondsOf } from './sql-text.ts';
 import { SimError, type SimRow } from './statements.ts';
 
 /** A transaction in the relay log. */
@@ -150,6 +151,7 @@ export class ReplicaApplier {
     try {
       yield* this.#life.work('apply', applying.relayed.bytes.length);
       yield* this.#change(applying);
+      yield* this.#runLong(applying);
       while (this.#applying[0] !== applying) yield* this.#turn.wait({ isInterruptible: true });
       yield* this.#commit(applying);
     } catch (thrown) {
@@ -184,6 +186,11 @@ export class ReplicaApplier {
       yield* life.locks.acquire(locks, `row:${table}:${key}`, 'X', { watch: 'rows' });
       rows.check(edit);
     }
+  }
+
+  *#runLong({ transaction }: Applying): Steps {
+    for (let left = secondsOf(transaction.schemaChange); left > 0 && !this.#isAborting; left -= 1)
+      yield* this.#life.work('statement-second');
   }
 
   *#commit(applying: Applying): Steps {

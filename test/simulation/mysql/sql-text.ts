@@ -17,6 +17,18 @@ export function isIdentifier(name: string): boolean {
   return identifier.test(name);
 }
 
+const slowComment = /^slow_(\d+)_/;
+
+/** The comment of an ALTER TABLE that stands for one which rebuilds a table for so long. */
+export function slowAlterComment(seconds: number, unique: number): string {
+  return `slow_${seconds}_${unique}`;
+}
+
+/** The duration that the binlog has for this statement, and that an applier needs for it. */
+export function secondsOf(change: SchemaChange | null): number {
+  return change?.kind === 'alter-table' ? Number(slowComment.exec(change.comment)?.[1] ?? 0) : 0;
+}
+
 export function schemaChangeText(change: SchemaChange): string {
   switch (change.kind) {
     case 'create-table':

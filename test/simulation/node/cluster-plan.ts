@@ -14,6 +14,7 @@ import { adminFaultKinds } from './admin-faults.ts';
 import { applierFaultKinds } from './applier-faults.ts';
 import { diskFaultKinds } from './disk-faults.ts';
 import { faultKinds, sequenceKinds } from './faults.ts';
+import { flowFaultKinds } from './flow-faults.ts';
 import { folderFaultKinds } from './folder-faults.ts';
 import { memberFaultKinds } from './member-faults.ts';
 import type { NodeSettings } from './sim-world.ts';
@@ -61,6 +62,7 @@ export function drawClusterPlan(scenario: string, seed: number, wishes: Wishes):
     applierWorkers: random.below(1, 5),
     isOrphaning: on(20) ? 1 : 0,
     thinkMs: random.below(300, 1_200),
+    flowLimitSeconds: 5,
   };
   const kinds = faultKinds.filter(() => on(30));
   const everyMs = random.below(1_000, 9_000);
@@ -102,8 +104,11 @@ export function drawClusterPlan(scenario: string, seed: number, wishes: Wishes):
     ...compacting,
     knobs: { ...compacting.knobs, isThrifty, largeEventMs, hasLimits },
   };
-  const cloning = withClones(drawn, random);
-  return isFromTheStart ? fromTheStart(cloning) : cloning;
+  const slowed = withSometimes(withClones(drawn, random), random, flowFaultKinds, {
+    oneRunIn: 6,
+    everyMs: [4_000, 12_000],
+  });
+  return isFromTheStart ? fromTheStart(slowed) : slowed;
 }
 
 /** Most clusters have no standing snapshots. Some begin before `upgrade --finish`. */
@@ -253,6 +258,8 @@ export function nodeSettingsOf(plan: RunPlan): NodeSettings {
     diskTimeoutMs: 5_000,
     transferDeadlineMs: 3_000,
     readerHoldMs: knobOf(plan, 'readerHoldMs') || 30_000,
+    // Plans that were saved without this knob run as they did then.
+    flowLimitSeconds: knobOf(plan, 'flowLimitSeconds'),
     raftLimits: {
       appendEntriesMax: knobOf(plan, 'appendEntriesMax') || usual.appendEntriesMax,
       appendBytesMax: Math.min(usual.appendBytesMax, uncommittedBytesMax),

@@ -1,6 +1,7 @@
 import type { RoleState } from '../../../mysql-bridge/role/core/role-types.ts';
 import { checkCutDecided } from '../checkers/cut-decided.ts';
 import { checkEngines } from '../checkers/engines.ts';
+import { FlowChecker } from '../checkers/flow.ts';
 import { GateChecker } from '../checkers/gates.ts';
 import { checkGoodCopyRemains } from '../checkers/good-copy.ts';
 import { judgeHistories } from '../checkers/histories.ts';
@@ -24,6 +25,7 @@ import { diskOf, drawClusterPlan, nodeSettingsOf, warmUpMs } from './cluster-pla
 import { CommittedLog } from './committed-log.ts';
 import { diskFaultKinds } from './disk-faults.ts';
 import { ClusterFaults, faultKinds, sequenceKinds } from './faults.ts';
+import { drawFlowPlan, missingInFlow } from './flow-plan.ts';
 import { folderCounts, folderFaultKinds } from './folder-faults.ts';
 import type { Machine } from './machine.ts';
 import { memberFaultKinds } from './member-faults.ts';
@@ -66,6 +68,14 @@ export const repairScenario: Scenario = {
     [...repairFaultKinds, 'repairs']
       .filter((name) => runs >= runsMin && !totals[name])
       .map((name) => `no ${name}`),
+};
+
+/** The same cluster with slow replicas under a sustained load. */
+export const flowScenario: Scenario = {
+  ...clusterScenario,
+  name: 'flow',
+  draw: drawFlowPlan,
+  missingIn: missingInFlow,
 };
 
 /** What changes of members must have led to. */
@@ -130,6 +140,7 @@ class ClusterRun {
   readonly #rebuilds: RebuildChecker;
   readonly #unlogged: UnloggedChecker;
   readonly #cluster: SimCluster;
+  readonly #flow: FlowChecker;
   readonly #apps: ClusterApps;
   readonly #faults: ClusterFaults;
   readonly #fates: Record<Fate, number> = { ok: 0, fail: 0, info: 0 };
@@ -153,6 +164,7 @@ class ClusterRun {
       this.#cluster.machines.find(({ mysqld }) => mysqld === host),
     );
     this.#cluster = this.#buildCluster();
+    this.#flow = new FlowChecker(this.#cluster, this.#log);
     this.#apps = new ClusterApps({
       cluster: this.#cluster,
       thinkMs: knobOf(plan, 'thinkMs') || 400,
@@ -172,6 +184,7 @@ class ClusterRun {
     });
     this.#faults = new ClusterFaults(this.#cluster, (kind) => {
       this.#rebuilds.struck(kind);
+      this.#flow.struck(kind);
       if (adminFaultKinds.includes(kind)) this.#unlogged.expect();
     });
   }
@@ -182,6 +195,7 @@ class ClusterRun {
     if (knobOf(this.#plan, 'beginsMistaken') === 1) this.#faults.beginMistaken();
     this.#cluster.startAll();
     this.#apps.start();
+    if (this.#plan.scenario === 'flow') this.#flow.start();
     this.#faults.schedule(faults.map((fault) => ({ ...fault, atMs: fault.atMs + warmUpMs })));
     await simulation.run({ untilUs: (warmUpMs + faultyMs) * 1000 });
     await this.#recover();
@@ -467,6 +481,7 @@ class ClusterRun {
         'operations unknown': this.#fates.info,
         ...this.#visibility.counts,
         ...this.#unlogged.counts,
+        ...this.#flow.counts,
         'prefix reads': this.#prefix.count,
         'fresh reads': this.#fresh.count,
         'recovery ms': this.#recoveryMs,

@@ -6,6 +6,7 @@ import type { SimStatement } from '../mysql/statements.ts';
 import { strikeAsAdmin } from './admin-faults.ts';
 import { strikeApplier } from './applier-faults.ts';
 import { strikeServerDisk } from './disk-faults.ts';
+import { strikeFlow } from './flow-faults.ts';
 import { editMembers, strikeFolder } from './folder-faults.ts';
 import type { Machine } from './machine.ts';
 import { changeMembers } from './member-faults.ts';
@@ -191,6 +192,8 @@ export class ClusterFaults {
       machine.host.setRate(1);
       machine.mysqld.mendApplier();
       machine.mysqld.diskFactor = 1;
+      machine.mysqld.applyDelayUs = 0;
+      machine.mysqld.applierHangsUntilUs = 0;
       machine.mysqld.hangDiskUntil(0);
       machine.node?.process.dieAfterActs(Number.MAX_SAFE_INTEGER);
       machine.node?.process.resume();
@@ -396,6 +399,7 @@ export class ClusterFaults {
     const asRoot: ClusterFaults['asRoot'] = (one, statements) => this.asRoot(one, statements);
     if (strikeAsAdmin(fault.kind, { machine, nowUs, asRoot })) return;
     if (strikeRepair(fault.kind, { cluster, machine, random, asRoot })) return;
+    if (strikeFlow(fault.kind, { cluster, machine, random, forUs, asRoot })) return;
     const strike =
       faultsByKind[fault.kind] ?? sequencesByKind[fault.kind] ?? stagedByKind[fault.kind];
     strike?.(this, { random, machine, forUs });

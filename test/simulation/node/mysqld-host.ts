@@ -77,6 +77,7 @@ export const usualCosts: WorkCosts = {
   'binlog-sync': [80, 400],
   'engine-commit': [20, 100],
   apply: [50, 250],
+  'statement-second': [900_000, 1_100_000],
   'shut-down': [50_000, 600_000],
 };
 
@@ -126,6 +127,10 @@ export class MysqldHost {
   #isEndedByAdmin = false;
   /** How much slower than usual the disk is now. */
   diskFactor = 1;
+  /** What an applier needs for each transaction beyond the usual time. */
+  applyDelayUs = 0;
+  /** A transaction that an applier begins before this time ends no earlier. */
+  applierHangsUntilUs = 0;
   #diskHangsUntilUs = 0;
   /** What this machine lacks, whatever data its server has; null: nothing. */
   #lack: SimSqlError | null = null;
@@ -442,6 +447,8 @@ export class MysqldHost {
     const isDisk = work === 'binlog-flush' || work === 'binlog-sync' || work === 'recover';
     const factor = isDisk ? this.diskFactor : 1;
     const usualUs = (this.#random.below(least, most) + bytes / 200) * factor;
+    const hangUs = this.applierHangsUntilUs - this.#options.simulation.nowUs;
+    if (work === 'apply') return usualUs + Math.max(this.applyDelayUs, hangUs);
     return isDisk ? usualUs + this.diskHangsForUs : usualUs;
   }
 

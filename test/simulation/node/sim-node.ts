@@ -223,6 +223,7 @@ function configOf(
     accounts: { clusterSecretFile: 'secret' },
     proxy: { workers, confirmOnce: settings.confirmOnce },
     transferDeadlineMs,
+    flowControl: { limitSeconds: settings.flowLimitSeconds },
     check: { percent: 0 },
   });
   // The list grows with the cluster, beyond what a file may name.

@@ -68,6 +68,7 @@ export interface NodeSettings {
   readonly diskTimeoutMs: number;
   readonly transferDeadlineMs: number;
   readonly readerHoldMs: number;
+  readonly flowLimitSeconds: number;
   readonly raftLimits: Pick<
     RaftConfig,
     'appendEntriesMax' | 'appendBytesMax' | 'uncommittedBytesMax'
