@@ -1,7 +1,16 @@
 import { type EChartsOption, init, type LineSeriesOption } from 'echarts';
 import type { ChartPlan, ComparisonPlan, ContenderPlan } from './core/comparison.ts';
 import { cumulative } from './core/distribution.ts';
-import { metric, pooledDistribution, roundValues, type TurnSample } from './core/sample.ts';
+import { numberText } from './core/report.ts';
+import {
+  metric,
+  p50,
+  pooledDistribution,
+  roundValues,
+  samplesOf,
+  statisticOf,
+  type TurnSample,
+} from './core/sample.ts';
 import { spreadOf } from './core/statistics.ts';
 
 export interface ChartFile {
@@ -21,14 +30,26 @@ export function renderCharts(
   samples: readonly TurnSample[],
 ): readonly ChartFile[] {
   return plan.charts.flatMap((chart) => {
-    const option =
-      chart.kind === 'throughput'
-        ? throughputChart(chart, plan, samples)
-        : distributionChart(chart, plan, samples);
+    const option = optionOf(chart, plan, samples);
     if (option === null) return [];
     const { title } = chart;
     return [{ fileName: `${plan.name}-${chart.name}.svg`, title, content: svgOf(title, option) }];
   });
+}
+
+function optionOf(
+  chart: ChartPlan,
+  plan: ComparisonPlan,
+  samples: readonly TurnSample[],
+): EChartsOption | null {
+  switch (chart.kind) {
+    case 'throughput':
+      return throughputChart(chart, plan, samples);
+    case 'distribution':
+      return distributionChart(chart, plan, samples);
+    case 'timeline':
+      return timelineChart(chart, plan, samples);
+  }
 }
 
 /**
@@ -103,6 +124,62 @@ function distributionChart(
   };
 }
 
+/** The legend has each contender's value of the distribution, such as its write gap. */
+function timelineChart(
+  { measure, panels, events }: Extract<ChartPlan, { kind: 'timeline' }>,
+  plan: ComparisonPlan,
+  samples: readonly TurnSample[],
+): EChartsOption | null {
+  const msOf = (sample: TurnSample): number => statisticOf(sample, p50) ?? 0;
+  const curves = plan.contenders.flatMap((contender, place) => {
+    const rounds = samplesOf(samples, { contender: contender.name, measure, x: 0 });
+    const sample = rounds.toSorted((left, right) => msOf(left) - msOf(right))[rounds.length >> 1];
+    if (sample?.timeline === undefined) return [];
+    const name = `${contender.name}:\n${plan.table.distribution} of ${numberText(msOf(sample) / 1000)} s`;
+    return [{ curve: { ...curveOf(contender, place), name }, timeline: sample.timeline }];
+  });
+  if (curves.length === 0) return null;
+  const max = 10 * Math.ceil(Math.max(...curves.map(({ timeline }) => timeline.length)) / 10);
+  const series = panels.flatMap((panel, at): LineSeriesOption[] => {
+    const axes = { xAxisIndex: at, yAxisIndex: at };
+    const markLine: LineSeriesOption['markLine'] = {
+      symbol: 'none',
+      lineStyle: { color: '#555555' },
+      label: { show: at === 0, formatter: '{b}' },
+      data: events.map(({ second, title }) => ({ xAxis: second, name: title })),
+    };
+    const lines = curves.map(({ curve, timeline }) => {
+      const data = timeline.map(({ second, metrics }) => [second, metrics[panel.metric] ?? null]);
+      return { ...curve, ...axes, data, symbol: 'none' };
+    });
+    return [...lines, { type: 'line', ...axes, data: [], markLine }];
+  });
+  const pitch = 310 / panels.length;
+  return {
+    grid: panels.map((_, at) => ({
+      left: 80,
+      right: 230,
+      top: 65 + at * pitch,
+      height: pitch - 30,
+    })),
+    xAxis: panels.map((_, at) => {
+      const name = at === panels.length - 1 ? 'seconds' : '';
+      return { ...axisName, type: 'value', gridIndex: at, max, name };
+    }),
+    yAxis: panels.map(({ title }, at) => {
+      return {
+        ...axisName,
+        type: 'value',
+        gridIndex: at,
+        name: title,
+        nameGap: 50,
+        splitNumber: 3,
+      };
+    }),
+    series,
+  };
+}
+
 function curveOf({ name, isOurs }: ContenderPlan, colour: number): LineSeriesOption {
   return {
     type: 'line',
@@ -117,11 +194,11 @@ function svgOf(title: string, option: EChartsOption): string {
   const chart = init(null, null, { renderer: 'svg', ssr: true, width: 780, height: 400 });
   try {
     chart.setOption({
+      grid: { left: 80, right: 230, top: 50, bottom: 55 },
       ...option,
       animation: false,
       backgroundColor: '#ffffff',
       title: { text: title, left: 70, top: 10, textStyle: { fontSize: 15 } },
-      grid: { left: 80, right: 230, top: 50, bottom: 55 },
       legend: { orient: 'vertical', left: 565, top: 50 },
     });
     return `${chart.renderToSVGString()}\n`;

@@ -10,9 +10,12 @@ import { markdownTable, type Table } from './core/report.ts';
 import { metricNames } from './core/sample.ts';
 
 const pageAt = (path: string): string => fileURLToPath(new URL(path, import.meta.url));
-export const performancePage: string = pageAt('../docs/performance.md');
 /** The pages that show results. */
-export const resultPages: readonly string[] = [performancePage, pageAt('../README.md')];
+export const resultPages: readonly string[] = [
+  pageAt('../docs/performance.md'),
+  pageAt('../README.md'),
+  pageAt('../docs/operating/flow-control.md'),
+];
 
 /** What the page needs of a result file. */
 const storedSchema = z.object({

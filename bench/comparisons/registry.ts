@@ -2,6 +2,7 @@ import { changesComparison } from './changes.ts';
 import { commitComparison } from './commit.ts';
 import type { MakeComparison } from './comparison.ts';
 import { failoverComparison } from './failover.ts';
+import { flowComparison } from './flow.ts';
 import { growthComparison } from './growth.ts';
 import { neighboursComparison } from './neighbours.ts';
 import { raftComparison } from './raft.ts';
@@ -18,6 +19,7 @@ export const comparisons: ReadonlyMap<string, MakeComparison> = new Map([
   ['raft', raftComparison],
   ['failover', failoverComparison],
   ['switchover', switchoverComparison],
+  ['flow', flowComparison],
   ['growth', growthComparison],
   ['changes', changesComparison],
 ]);

@@ -1,5 +1,5 @@
 import type { Bar } from './bars.ts';
-import type { Statistic } from './sample.ts';
+import type { Metric, Statistic } from './sample.ts';
 
 /**
  * What is said about a comparison in its report, apart from how it is measured. Contenders and
@@ -49,4 +49,14 @@ export type ChartPlan =
       readonly name: string;
       readonly title: string;
       readonly curves: readonly { readonly measure: string; readonly x: number }[];
+    }
+  /** A panel per metric, and in it a curve per contender: its median round, second by second. */
+  | {
+      readonly kind: 'timeline';
+      readonly name: string;
+      readonly title: string;
+      readonly measure: string;
+      readonly panels: readonly { readonly metric: Metric; readonly title: string }[];
+      /** What was done to all contenders. */
+      readonly events: readonly { readonly second: number; readonly title: string }[];
     };

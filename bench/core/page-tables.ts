@@ -1,5 +1,6 @@
 import { nearestRank } from '../../base/nearest-rank.ts';
 import { changesMeasures } from './changes-measures.ts';
+import { flowContenders, flowMeasure } from './flow-plan.ts';
 import { lastRelease } from './last-release.ts';
 import {
   far,
@@ -21,8 +22,7 @@ import {
 } from './sample.ts';
 import { pairByRound, spreadOf } from './statistics.ts';
 
-// The tables of docs/performance.md and the README. They use the manual's words, and show no
-// targets.
+// The tables of the manual and the README. They use the manual's words, and show no targets.
 
 type Samples = readonly TurnSample[];
 /** The rows of a table: what the page calls each contender, or each measure. */
@@ -79,6 +79,7 @@ const faults: Labels = {
 export const pageTables: readonly PageTable[] = [
   { name: 'failover', comparison: 'failover', make: writeGaps },
   { name: 'switchover', comparison: 'switchover', make: idleSessionGaps },
+  { name: 'flow', comparison: 'flow', make: slowedReplicas },
   { name: 'ratios', comparison: 'commit', make: ratios },
   { name: 'inserts', comparison: 'commit', make: speeds(insert, writers) },
   { name: 'transactions', comparison: 'commit', make: speeds(readWrite, writers) },
@@ -183,6 +184,33 @@ function idleSessionGaps(samples: Samples): Table {
     rows: sessionCounts(samples, measure).map((x) => {
       const series = { contender: 'binraft', measure, x };
       return [String(x), ...[0.5, 1].map((share) => `${quantileText(samples, series, share)} ms`)];
+    }),
+  };
+}
+
+function slowedReplicas(samples: Samples): Table {
+  const labels: Labels = { [flowContenders.on]: 'on', [flowContenders.off]: 'off' };
+  return {
+    headers: [
+      'flow control',
+      'commits',
+      'lag',
+      '`takeOverSeconds`',
+      'failover',
+      'longest failover',
+    ],
+    rows: Object.entries(labels).map(([contender, label]) => {
+      const series = { contender, measure: flowMeasure, x: 0 };
+      const gapsMs = [0.5, 1].map((share) =>
+        nearestRank(pooledDistribution(samples, series), share),
+      );
+      return [
+        label,
+        `${medianText(samples, series, 'throughput')}/s`,
+        `${medianText(samples, series, 'lagSeconds')} s`,
+        medianText(samples, series, 'takeOverSeconds'),
+        ...gapsMs.map((ms) => `${numberText((ms ?? Number.NaN) / 1000)} s`),
+      ];
     }),
   };
 }

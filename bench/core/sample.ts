@@ -17,6 +17,14 @@ export interface Sample {
    * Of which the median and the 99th percentile are told: latencies, write gaps. In milliseconds.
    */
   readonly distribution: Distribution;
+  /** How the measure went on, where that matters. */
+  readonly timeline?: readonly TimelinePoint[];
+}
+
+/** The metrics of one second, counted from the start of a measure. */
+export interface TimelinePoint {
+  readonly second: number;
+  readonly metrics: Readonly<Partial<Record<Metric, number>>>;
 }
 
 /**
@@ -37,6 +45,8 @@ export const metricNames = [
   'leaderCpuMicroseconds',
   'diskKiB',
   'writtenKiB',
+  'lagSeconds',
+  'takeOverSeconds',
 ] as const;
 export type Metric = (typeof metricNames)[number];
 
@@ -79,6 +89,10 @@ export const metricFormats: Readonly<Record<Metric, MetricFormat>> = {
   diskKiB: { title: 'disk', unit: 'KiB each', digits: 1 },
   /** Written to files and sockets by all members. */
   writtenKiB: { title: 'written', unit: 'KiB each', digits: 1 },
+  /** The age of the best replica's data. */
+  lagSeconds: { title: 'lag', unit: 's', digits: 1 },
+  /** What the best replica expects to need until it could be the primary. */
+  takeOverSeconds: { title: 'estimate to take over', unit: 's', digits: 1 },
 };
 
 /** A sample with whose and when. */

@@ -111,14 +111,14 @@ test('every code of an error has a row in the page of the benchmark', () => {
   for (const code of benchErrorCodes) expect(page).toContain(`| \`${code}\` |`);
 });
 
-test('everything together is planned to take at most 38 minutes', () => {
+test('everything together is planned to take at most 46 minutes', () => {
   const options = readOptions([], undefined);
   const seconds = [...comparisons.values()]
     .flatMap((make) => make(options).contenders)
     .filter(({ isLimit = false }) => !isLimit)
     .reduce((sum, { turnSeconds }) => sum + turnSeconds * options.rounds, 0);
 
-  expect(seconds).toBeLessThanOrEqual(38 * 60);
+  expect(seconds).toBeLessThanOrEqual(46 * 60);
 });
 
 test('each comparison has a contender of ours first, and bars about contenders it has', () => {
