@@ -123,6 +123,15 @@ groups:
           summary: "The replica at {{ $labels.instance }} is {{ $value | humanizeDuration }} behind"
           manual: docs/operating/alerts.md#binraftreplicalag
 
+      - alert: BinraftFlowControl
+        expr: avg_over_time(binraft_flow_control_is_slowing[5m]) > 0.5
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The primary at {{ $labels.instance }} slows its commits, because no replica can keep up"
+          manual: docs/operating/alerts.md#binraftflowcontrol
+
       # A disk of 1.5 times the tables stays well above this.
       - alert: BinraftDiskSpaceLow
         expr: binraft_disk_free_bytes < binraft_disk_mysql_bytes / 10 + 256 * 1024 ^ 2
