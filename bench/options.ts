@@ -87,7 +87,7 @@ export function readOptions(
   const isCommitOnly = values.quick || cluster !== null;
   const out = resolve(values.out ?? (isCommitOnly ? ownOut : defaultOut));
   if (isCommitOnly) checkCommitOnly(positionals, out);
-  const named = isCommitOnly ? ['commit'] : positionals;
+  const named = isCommitOnly ? ['commit'] : positionals.flatMap(withParts);
   const usual = values.quick ? defaults.quick : defaults.whole;
   return {
     chosen: [...comparisons.keys()].filter((name) => named.length === 0 || named.includes(name)),
@@ -115,6 +115,11 @@ export function readOptions(
     }),
     mysqld: values.mysqld ?? mysqldOfUser ?? null,
   };
+}
+
+/** `growth` includes `data-growth`, which has results of its own. */
+function withParts(name: string): readonly string[] {
+  return name === 'growth' ? [name, 'data-growth'] : [name];
 }
 
 function checkCommitOnly(named: readonly string[], out: string): void {

@@ -15,6 +15,7 @@ export const resultPages: readonly string[] = [
   pageAt('../docs/performance.md'),
   pageAt('../README.md'),
   pageAt('../docs/operating/flow-control.md'),
+  pageAt('../docs/operating/sizing.md'),
 ];
 
 /** What the page needs of a result file. */

@@ -142,14 +142,15 @@ async function run(options: BenchOptions, chosen: readonly Comparison[]): Promis
   };
   let isComplete = true;
   for (const comparison of chosen) {
+    const own = { ...options, rounds: Math.min(options.rounds, comparison.roundsMax ?? Infinity) };
     const result = await runComparison(comparison, {
       environment: benchEnvironment,
       workFolder: work.path,
-      rounds: options.rounds,
+      rounds: own.rounds,
       signal,
-      onProgress: (progress) => showProgress(comparison, options, progress),
+      onProgress: (progress) => showProgress(comparison, own, progress),
     });
-    await publish(options, { comparison, result, machine });
+    await publish(own, { comparison, result, machine });
     isComplete &&= result.failures.length === 0;
   }
   terminal.line(`Samples and charts are in ${options.out}`);

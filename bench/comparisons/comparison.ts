@@ -11,6 +11,8 @@ export interface Comparison extends ComparisonPlan {
   readonly contenders: readonly [Contender, ...Contender[]];
   /** Programs besides MySQL, found before anything is started. */
   readonly tools: readonly ToolName[];
+  /** More rounds than this would say nothing new. */
+  readonly roundsMax?: number;
 }
 
 export interface Contender extends ContenderPlan {

@@ -1,6 +1,7 @@
 import { changesComparison } from './changes.ts';
 import { commitComparison } from './commit.ts';
 import type { MakeComparison } from './comparison.ts';
+import { dataGrowthComparison } from './data-growth.ts';
 import { failoverComparison } from './failover.ts';
 import { flowComparison } from './flow.ts';
 import { growthComparison } from './growth.ts';
@@ -21,5 +22,6 @@ export const comparisons: ReadonlyMap<string, MakeComparison> = new Map([
   ['switchover', switchoverComparison],
   ['flow', flowComparison],
   ['growth', growthComparison],
+  ['data-growth', dataGrowthComparison],
   ['changes', changesComparison],
 ]);

@@ -1,5 +1,6 @@
 import { nearestRank } from '../../base/nearest-rank.ts';
 import { changesMeasures } from './changes-measures.ts';
+import { actionCosts, terabyteCosts } from './data-growth-tables.ts';
 import { flowContenders, flowMeasure } from './flow-plan.ts';
 import { lastRelease } from './last-release.ts';
 import {
@@ -93,6 +94,8 @@ export const pageTables: readonly PageTable[] = [
   { name: 'nodes', comparison: 'growth', make: speeds('oltp_insert', sizes) },
   { name: 'log-length', comparison: 'growth', make: logLengths },
   { name: 'entry-sizes', comparison: 'growth', make: entrySizes },
+  { name: 'action-costs', comparison: 'data-growth', make: actionCosts },
+  { name: 'terabyte-costs', comparison: 'data-growth', make: terabyteCosts },
   { name: 'changes', comparison: 'changes', make: changeStreams },
   { name: 'consumer-cost', comparison: 'changes', make: consumerCost },
 ];

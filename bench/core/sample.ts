@@ -45,6 +45,9 @@ export const metricNames = [
   'leaderCpuMicroseconds',
   'diskKiB',
   'writtenKiB',
+  'writtenMiB',
+  'diskRiseMiB',
+  'seconds',
   'lagSeconds',
   'takeOverSeconds',
 ] as const;
@@ -89,6 +92,11 @@ export const metricFormats: Readonly<Record<Metric, MetricFormat>> = {
   diskKiB: { title: 'disk', unit: 'KiB each', digits: 1 },
   /** Written to files and sockets by all members. */
   writtenKiB: { title: 'written', unit: 'KiB each', digits: 1 },
+  /** Sent to the disk by all processes during one action. */
+  writtenMiB: { title: 'written', unit: 'MiB', digits: 0 },
+  /** The peak size of a node's directory above its size before, on the node where that is most. */
+  diskRiseMiB: { title: 'extra disk space', unit: 'MiB', digits: 0 },
+  seconds: { title: 'duration', unit: 's', digits: 0 },
   /** The age of the best replica's data. */
   lagSeconds: { title: 'lag', unit: 's', digits: 1 },
   /** What the best replica expects to need until it could be the primary. */

@@ -111,14 +111,16 @@ test('every code of an error has a row in the page of the benchmark', () => {
   for (const code of benchErrorCodes) expect(page).toContain(`| \`${code}\` |`);
 });
 
-test('everything together is planned to take at most 46 minutes', () => {
+test('everything together is planned to take at most 60 minutes', () => {
   const options = readOptions([], undefined);
   const seconds = [...comparisons.values()]
-    .flatMap((make) => make(options).contenders)
-    .filter(({ isLimit = false }) => !isLimit)
-    .reduce((sum, { turnSeconds }) => sum + turnSeconds * options.rounds, 0);
+    .map((make) => make(options))
+    .flatMap(({ contenders, roundsMax = options.rounds }) =>
+      contenders.map(({ isLimit, turnSeconds }) => (isLimit ? 0 : turnSeconds * roundsMax)),
+    )
+    .reduce((sum, each) => sum + each, 0);
 
-  expect(seconds).toBeLessThanOrEqual(46 * 60);
+  expect(seconds).toBeLessThanOrEqual(60 * 60);
 });
 
 test('each comparison has a contender of ours first, and bars about contenders it has', () => {
