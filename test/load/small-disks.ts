@@ -15,7 +15,8 @@ import { createHosts, ids, settled } from './power-cuts/hosts.ts';
 // Three nodes with the default settings, each on a file system of the size that the manual
 // promises, take five times their data in updates. Halfway, a replica is rebuilt. No write may
 // fail, no disk may fill, and the servers must end equal. Needs root and ext4.
-// `node test/load/small-disks.ts [--tables-mib 200] [--disk-mib N] [--updates-mib N] [--no-rebuild]`
+// `node test/load/small-disks.ts [--tables-mib 200] [--disk-mib N] [--updates-mib N]
+//   [--no-rebuild]`
 
 const { values } = parseArgs({
   allowNegative: true,

@@ -46,6 +46,7 @@ export const longParts: Readonly<Record<string, readonly string[]>> = {
   'many-sessions-and-tables': load('many'),
   outcomes: load('outcomes'),
   'partition-outcomes': load('partition-outcomes'),
+  'planned-stop': load('planned-stop'),
   'rolling-restart': load('rolling-restart'),
   seeding: load('seeding'),
   'small-disks': load('small-disks'),

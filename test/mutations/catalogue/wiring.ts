@@ -71,8 +71,8 @@ export const wiringMutations: readonly Mutation[] = [
     edits: [
       {
         file: admin,
-        find: 'await stopReplica(this.#control, stopTimeoutMs);\n  }',
-        replace: '}',
+        find: 'await stopReplica(this.#control, this.#unlessStalled(stopTimeoutMs));\n    } finally',
+        replace: '} finally',
       },
     ],
     scenario: 'cluster',
