@@ -11,12 +11,12 @@ import {
 } from '../mysql-bridge/compare/compare-protocol.ts';
 import { type PeerAccess, type PeerAnswer, requestPeer } from './client/peer-request.ts';
 
-/**
- * Reading a range, or all definitions of a large schema, takes seconds; a server that hangs must
- * not be waited for.
- */
+/** For questions whose work does not grow with the data. */
 const answerTimeoutMs = scaledDeadline(60_000);
-const endTimeoutMs = scaledDeadline(2_000);
+/** For questions that a node answers without its server. */
+const quickTimeoutMs = scaledDeadline(2_000);
+/** These change nothing, and come several times for each table: they use a kept connection. */
+const repeatable: readonly CompareName[] = ['progress', 'objects', 'nextKey', 'hash', 'sample'];
 
 /** Another node, asked over its admin port. What it answers is taken at its word. */
 export function comparedPeer(
@@ -29,11 +29,18 @@ export function comparedPeer(
     async ask<Name extends CompareName>(
       name: Name,
       details: CompareRequest<Name>['with'],
+      stop?: AbortSignal,
     ): Promise<CompareAnswers[Name]> {
       let answer: PeerAnswer;
       try {
         const body = { name, session, with: details };
-        const request = { path: '/compare', body, signal: signalOf(name, signal) };
+        const isUrgentNews = repeatable.includes(name);
+        const request = {
+          path: '/compare',
+          body,
+          isUrgentNews,
+          signal: signalOf(name, signal, stop),
+        };
         answer = await requestPeer(peer, request, access);
       } catch (cause) {
         signal.throwIfAborted();
@@ -54,9 +61,10 @@ export function comparedPeer(
 }
 
 /** That a comparison is over is told also when it was given up. */
-function signalOf(name: CompareName, signal: AbortSignal): AbortSignal {
-  if (name === 'end') return AbortSignal.timeout(endTimeoutMs);
-  return AbortSignal.any([signal, AbortSignal.timeout(answerTimeoutMs)]);
+function signalOf(name: CompareName, signal: AbortSignal, stop?: AbortSignal): AbortSignal {
+  if (name === 'end') return AbortSignal.timeout(quickTimeoutMs);
+  const timeoutMs = name === 'progress' || name === 'record' ? quickTimeoutMs : answerTimeoutMs;
+  return AbortSignal.any([signal, stop ?? AbortSignal.timeout(timeoutMs)]);
 }
 
 export function answerOf(reply: CompareReply): CompareAnswers[CompareName] {

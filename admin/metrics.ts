@@ -132,6 +132,11 @@ const gauges: readonly {
     read: ({ check }) => secondsOf(check?.last?.endedAt),
   },
   {
+    name: 'binraft_check_complete_seconds',
+    help: 'Unix time at which all data was last compared on all nodes; 0 if it never was.',
+    read: ({ check }) => secondsOf(check?.background?.completedAt ?? undefined),
+  },
+  {
     name: 'binraft_check_differences',
     help: 'Differences found by the last data comparison, at most 20.',
     read: ({ check }) => check?.last?.differences.length ?? 0,

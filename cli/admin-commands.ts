@@ -5,6 +5,7 @@ import type { MovedSessions } from '../cluster/moved-sessions.ts';
 import { summarize } from '../cluster/status/cluster-summary.ts';
 import { type AdminAddress, fetchCluster } from '../tools/client/admin-client.ts';
 import { requestTransfer } from '../tools/client/request-transfer.ts';
+import { renderComparisons } from '../tools/text/comparison-text.ts';
 import { renderStatus } from '../tools/text/status-table.ts';
 import { renderHeadline, renderNotices, renderProblems } from '../tools/text/status-text.ts';
 import { renderStorage } from '../tools/text/storage-text.ts';
@@ -31,6 +32,8 @@ export async function runStatus(
     terminal.line(`${renderHeadline(summary, look)}\n\n${renderStatus(cluster, look)}`);
     const storage = renderStorage(cluster, look);
     if (storage !== '') terminal.line(`\n${storage}`);
+    const comparisons = renderComparisons(cluster, look.nowMs);
+    if (comparisons !== '') terminal.line(`\n${comparisons}`);
     if (summary.problems.length > 0) terminal.line(`\n${renderProblems(summary.problems, look)}`);
     if (summary.notices) terminal.line(`\n${renderNotices(summary.notices)}`);
   }

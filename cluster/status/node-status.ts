@@ -1,4 +1,5 @@
-import type { CheckSummary } from '../../mysql-bridge/compare/check-report.ts';
+import type { BackgroundStatus } from '../../mysql-bridge/compare/background-check.ts';
+import type { CheckProgress, CheckSummary } from '../../mysql-bridge/compare/check-report.ts';
 import type { FlowControlStatus } from '../../mysql-bridge/flow/flow-status.ts';
 import type { RepairStatus } from '../../mysql-bridge/repair/core/repair-types.ts';
 import type { ServerActivity } from '../../mysql-bridge/server/mysql-server.ts';
@@ -162,6 +163,9 @@ export interface CheckStatus {
   readonly isRunning: boolean;
   /** The last check of all tables; null if there was none since this node started. */
   readonly last: CheckSummary | null;
+  /** How far a `binraft check` on this node is. This and `background` are absent up to 0.2.0. */
+  readonly progress?: CheckProgress | null;
+  readonly background?: BackgroundStatus;
 }
 
 /** The MySQL server of a node, as its bridge sees it. */

@@ -1,10 +1,13 @@
 import type { ObjectKind } from './core/definition-text.ts';
+import type { TableName } from './core/table-sql.ts';
 
 /** Something that is not the same on all nodes; seen twice, at two places of the log. */
 export interface CheckDifference {
   readonly kind: ObjectKind;
   /** `shop.orders`, or the name of a schema or an account. */
   readonly name: string;
+  /** The parts of a table's name, which may contain dots. Release 0.2.0 does not send it. */
+  readonly table?: TableName;
   readonly what: 'definition' | 'rows';
   /**
    * The first range of keys that differs, for people; null for definitions, and tables that have no
@@ -78,9 +81,35 @@ export function summaryOf({ tables, ...report }: CheckReport): CheckSummary {
   return {
     ...report,
     differences: report.differences.slice(0, findingsMax),
-    notCompared: report.notCompared.slice(0, findingsMax),
+    notCompared: firstNotCompared(report.notCompared),
     tableCount: tables.length,
     rowCount: tables.reduce((sum, { rows }) => sum + rows, 0),
+  };
+}
+
+/** An absent node is never cut off the list, or the comparison would count as complete. */
+function firstNotCompared(all: readonly NotCompared[]): readonly NotCompared[] {
+  const rank = ({ name }: NotCompared): number => (name === null ? 0 : 1);
+  return all.toSorted((left, right) => rank(left) - rank(right)).slice(0, findingsMax);
+}
+
+/** The summary of two comparisons of different objects. */
+export function joinSummaries(earlier: CheckSummary, later: CheckSummary): CheckSummary {
+  const joined = <Item>(read: (summary: CheckSummary) => readonly Item[]): readonly Item[] => {
+    const items = [...read(earlier), ...read(later)];
+    return [...new Map(items.map((item) => [JSON.stringify(item), item])).values()];
+  };
+  const differences = joined((one) => one.differences).slice(0, findingsMax);
+  const notCompared = firstNotCompared(joined((one) => one.notCompared));
+  return {
+    ...later,
+    outcome: outcomeOf({ differences, notCompared }),
+    startedAt: earlier.startedAt,
+    differences,
+    notCompared,
+    rebuilds: joined((one) => one.rebuilds).slice(0, findingsMax),
+    tableCount: earlier.tableCount + later.tableCount,
+    rowCount: earlier.rowCount + later.rowCount,
   };
 }
 
@@ -114,6 +143,11 @@ export function outcomeOf(
 /** Whether the comparison ended before it had tried every object. */
 export function isBrokenOff({ notCompared }: Pick<CheckReport, 'notCompared'>): boolean {
   return notCompared.some(({ name, node }) => name === null && node === null);
+}
+
+/** Whether every object was tried on every node. */
+export function isComplete({ notCompared }: Pick<CheckReport, 'notCompared'>): boolean {
+  return notCompared.every(({ name }) => name !== null);
 }
 
 /** What differs in an object, in words. */

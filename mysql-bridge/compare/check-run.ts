@@ -5,43 +5,48 @@ import {
   type CheckProgress,
   type CheckReport,
   type NotCompared,
-  type OrderedRebuild,
-  oddFollower,
   outcomeOf,
 } from './check-report.ts';
 import { type ComparedNode, CompareError } from './compare-protocol.ts';
 import { ComparedViews } from './compared-views.ts';
-import { mentionTest, noMentions, wordsOf } from './core/mentions.ts';
+import { type ComparedName, nameKey, namesPerRequest, weightOf } from './core/compared-name.ts';
+import { mentionTest } from './core/mentions.ts';
 import type { StatementScope } from './core/statement-scope.ts';
-import type { TableName } from './core/table-sql.ts';
+import { nameOf, type TableName } from './core/table-sql.ts';
 import type { WantedName } from './core/wanted-names.ts';
-import { compareDefinitions } from './definition-check.ts';
-import { RowCheck } from './row-check.ts';
+import { type AlikeTable, compareDefinitions } from './definition-check.ts';
+import { listNames } from './name-list.ts';
+import type { Pacer } from './pacer.ts';
+import { orderRepairs } from './repair-orders.ts';
+import { RowCheck, type RowFindings, type RowPosition } from './row-check.ts';
 
 export interface CheckRunOptions {
   readonly nodes: readonly ComparedNode[];
   readonly clock: Clock;
   /** Empty: everything. */
   readonly wanted: readonly WantedName[];
+  /** In place of `wanted`: a part of what `listNames` has returned. */
+  readonly names?: readonly ComparedName[];
   /**
    * Compares only what some statements have touched. Replicas are then compared with the primary,
    * and the caller decides who is right.
    */
   readonly scope?: StatementScope;
-  /** A table that differs is compared again without these columns, unless this returns null. */
+  /** The statements of `scope` come after this log index. */
+  readonly statementsAfter?: number;
+  /** The columns that those statements have computed; null if they do not name the table. */
   readonly computedColumns?: (table: string) => readonly string[] | null;
   /** Gives way to a comparison that a person asked for. */
   readonly isBackground: boolean;
-  /** Part of the time that may be spent on it, up to 1. */
-  readonly share: number;
+  /** Without it, the comparison never rests. */
+  readonly pacer?: Pacer;
+  /** The rows of this table are known to be equal up to here. */
+  readonly resume?: RowPosition | null;
   readonly signal: AbortSignal;
   onProgress(progress: CheckProgress): void;
+  /** Called between two ranges, with the nodes that are left out. It may throw to end the run. */
+  onPosition?(position: RowPosition, missing: readonly string[]): void;
 }
-
-/** Work in one piece, before a rest that is as long as `share` demands. */
-const workMsMax = 300;
-/** Each rest costs new views, and after a migration hundreds of small tables may be waiting. */
-const scopedWorkMsMax = 3000;
 
 /**
  * Compares all nodes, and answers with what was found. What cannot be compared is named in the
@@ -51,9 +56,10 @@ export async function runCheck(options: CheckRunOptions): Promise<CheckReport> {
   const { clock, nodes, scope, signal } = options;
   const startedAt = new Date(clock.wallMs()).toISOString();
   const views = new ComparedViews({ ...options, isPrimaryRight: scope !== undefined });
-  const found: Findings = { tables: [], differences: [], notCompared: [] };
+  const run = new CheckRun(options, views);
+  const { found } = run;
   try {
-    await compareAll(options, views, found);
+    await run.compareAll();
   } catch (thrown) {
     signal.throwIfAborted();
     if (!(thrown instanceof CompareError)) throw thrown;
@@ -62,123 +68,140 @@ export async function runCheck(options: CheckRunOptions): Promise<CheckReport> {
     await views.close();
   }
   for (const [node, reason] of views.missing) found.notCompared.push({ name: null, node, reason });
-  const present = views.present.map(({ id }) => id);
   return {
     outcome: outcomeOf(found),
     startedAt,
     endedAt: new Date(clock.wallMs()).toISOString(),
-    nodes: nodes.map(({ id }) => id).filter((id) => present.includes(id)),
+    nodes: views.present.map(({ id }) => id),
     primary: views.primary === '' ? null : views.primary,
     logIndex: views.index,
     ...found,
-    rebuilds: scope === undefined ? await rebuildOdd(nodes, found.differences) : [],
+    rebuilds: scope === undefined ? await orderRepairs(nodes, found.differences) : [],
   };
 }
 
-/** Tells the node itself: it knows whether it has done so before, and waits for its turn. */
-async function rebuildOdd(
-  nodes: readonly ComparedNode[],
-  differences: readonly CheckDifference[],
-): Promise<readonly OrderedRebuild[]> {
-  const odd = oddFollower(differences);
-  const node = nodes.find(({ id }) => id === odd?.node);
-  if (odd === null || node === undefined) return [];
-  try {
-    await node.ask('rebuild', { names: odd.names });
-    return [{ node: node.id, refusal: null }];
-  } catch (thrown) {
-    if (!(thrown instanceof CompareError)) throw thrown;
-    return [{ node: node.id, refusal: thrown.message }];
+class CheckRun {
+  readonly found = {
+    tables: [] as CheckedTable[],
+    differences: [] as CheckDifference[],
+    notCompared: [] as NotCompared[],
+  };
+  readonly #options: CheckRunOptions;
+  readonly #views: ComparedViews;
+  /** In the unit of `weightOf`. */
+  readonly #work = { done: 0, total: 1 };
+
+  constructor(options: CheckRunOptions, views: ComparedViews) {
+    this.#options = options;
+    this.#views = views;
   }
-}
 
-interface Findings {
-  readonly tables: CheckedTable[];
-  readonly differences: CheckDifference[];
-  readonly notCompared: NotCompared[];
-}
+  async compareAll(): Promise<void> {
+    const { wanted, scope, onProgress } = this.#options;
+    onProgress({ share: 0, doing: 'the list of tables' });
+    let { names } = this.#options;
+    if (names === undefined) {
+      const listed = await listNames(this.#views, wanted, scope?.definitions);
+      this.found.notCompared.push(...listed.unknown);
+      ({ names } = listed);
+    }
+    this.#work.total = Math.max(1, weightOf(names));
+    for (let first = 0; first < names.length; first += namesPerRequest)
+      await this.#compareSome(names.slice(first, first + namesPerRequest));
+    // A statement may name nothing that exists. The report still says who was asked, and when.
+    if (names.length === 0) await this.#views.ensure();
+  }
 
-async function compareAll(
-  options: CheckRunOptions,
-  views: ComparedViews,
-  found: Findings,
-): Promise<void> {
-  const { wanted, scope, signal, onProgress } = options;
-  onProgress({ share: 0, doing: 'definitions' });
-  await views.renew();
-  const definitions = await compareDefinitions({
-    views,
-    wanted,
-    mentions: scope?.definitions,
-    signal,
-  });
-  found.differences.push(...definitions.differences);
-  found.notCompared.push(...definitions.notCompared);
-  const hasRows = scope === undefined ? () => true : mentionTest(scope.rows);
-  const tables = definitions.tables.filter((table) => hasRows(nameOf(table)));
-  const rowsMax = tables.reduce((sum, { rows }) => sum + Math.max(1, rows), 0);
-  let rowsDone = 0;
-  const rest = restBetween(options, views);
-  for (const table of tables) {
+  async #compareSome(names: readonly ComparedName[]): Promise<void> {
+    const { statementsAfter, signal } = this.#options;
+    const doneBefore = this.#work.done;
+    await this.#pause('definitions', 0);
+    const views = this.#views;
+    const definitions = await compareDefinitions({ views, names, statementsAfter, signal });
+    this.found.notCompared.push(...definitions.notCompared);
+    for (const difference of definitions.differences) await this.#add(difference, difference.table);
+    const tables = new Map(definitions.tables.map((table) => [nameKey(table), table]));
+    for (const table of names.flatMap((name) => tables.get(nameKey(name)) ?? [])) {
+      await this.#compareTable(table);
+      this.#work.done += weightOf([table]);
+    }
+    this.#work.done = doneBefore + weightOf(names);
+  }
+
+  async #compareTable(table: AlikeTable): Promise<void> {
     const name = nameOf(table);
-    const check = new RowCheck({
-      views,
-      table,
-      clock: options.clock,
+    const partitions = await this.#partitionsToRead(table);
+    if (partitions?.length === 0) return;
+    const { resume, scope, onPosition } = this.#options;
+    const { rows, difference, reason } = await this.#checkRows({
+      table: { schema: table.schema, name: table.name, ...(partitions && { partitions }) },
       isThorough: scope !== undefined,
-      pause: async (rowsOfIt) => {
-        signal.throwIfAborted();
-        const done = rowsDone + Math.min(rowsOfIt, table.rows);
-        onProgress({ share: Math.min(0.99, done / rowsMax), doing: name });
-        await rest();
+      resume: resume?.table === name ? resume : null,
+      pause: async (position) => {
+        if (position !== null) onPosition?.(position, [...this.#views.missing.keys()]);
+        await this.#pause(name, Math.min(position?.rows ?? 0, table.rows));
       },
     });
-    const { rows, difference, reason } = await check.run();
-    rowsDone += Math.max(1, table.rows);
-    if (difference !== null) found.differences.push(difference);
-    if (reason !== null) found.notCompared.push({ name, node: null, reason });
+    if (difference !== null) await this.#add(difference, table);
+    if (reason !== null) this.found.notCompared.push({ name, node: null, reason });
     const result = difference === null ? (reason === null ? 'equal' : 'not compared') : 'differs';
-    found.tables.push({ name, rows, result });
+    this.found.tables.push({ name, rows, result });
   }
-  for (const [at, difference] of found.differences.entries()) {
-    if (await isOnlyComputed(difference, options, views))
-      found.differences[at] = { ...difference, isOnlyComputed: true };
+
+  /** Null stands for the whole table. */
+  async #partitionsToRead(table: AlikeTable): Promise<readonly string[] | null> {
+    const { scope } = this.#options;
+    const name = nameOf(table);
+    if (scope === undefined || mentionTest(scope.allRows)(name)) return null;
+    if (!mentionTest(scope.rows)(name)) return [];
+    if (table.rewritten === 'all' || !this.#views.areAllCurrent) return null;
+    return (await this.#isSampleEqual(table)) ? table.rewritten : null;
   }
-}
 
-async function isOnlyComputed(
-  { kind, name }: CheckDifference,
-  options: CheckRunOptions,
-  views: ComparedViews,
-): Promise<boolean> {
-  const ignoredColumns = kind === 'table' ? options.computedColumns?.(name) : null;
-  if (!ignoredColumns) return false;
-  await views.ensure();
-  const mentions = { ...noMentions, words: wordsOf(name) };
-  const { objects } = await views.askPrimary('objects', { wanted: [], mentions });
-  const found = objects.find((object) => object.kind === kind && nameOf(object) === name);
-  if (found === undefined) return false;
-  const table = { schema: found.schema, name: found.name, ignoredColumns };
-  const pause = restBetween(options, views);
-  const check = new RowCheck({ views, table, clock: options.clock, isThorough: false, pause });
-  const { difference, reason } = await check.run();
-  return difference === null && reason === null;
-}
+  /** A column that was added without a rewrite has one default for all rows, so a few show it. */
+  async #isSampleEqual({ schema, name }: TableName): Promise<boolean> {
+    const table = { schema, name };
+    const columns = this.#options.computedColumns?.(nameOf(table)) ?? [];
+    await this.#pause(nameOf(table), 0);
+    const answers = await this.#views
+      .persist(() => this.#views.askAll('sample', { table, columns }), 3)
+      .catch((thrown: unknown) => {
+        if (thrown instanceof CompareError) return [];
+        throw thrown;
+      });
+    return new Set(answers.map(({ answer }) => answer.text)).size === 1;
+  }
 
-/** No view stays open over a rest. */
-function restBetween(options: CheckRunOptions, views: ComparedViews): () => Promise<void> {
-  const { clock, share, signal } = options;
-  const pieceMs = options.scope === undefined ? workMsMax : scopedWorkMsMax;
-  let begunMs = clock.monotonicMs();
-  return async () => {
-    const workedMs = clock.monotonicMs() - begunMs;
-    if (share >= 1 || workedMs < pieceMs) return;
-    await views.close();
-    await clock.delay(workedMs * (1 / share - 1), { signal });
-    begunMs = clock.monotonicMs();
-  };
-}
+  /** A table that differs is compared again without the columns that statements have computed. */
+  async #add(difference: CheckDifference, table: TableName | undefined): Promise<void> {
+    const at = this.found.differences.push(difference) - 1;
+    const ignoredColumns = table && this.#options.computedColumns?.(difference.name);
+    if (table === undefined || !ignoredColumns) return;
+    const { schema, name } = table;
+    const { objects } = await this.#views.persist(() =>
+      this.#views.askPrimary('objects', { wanted: [{ schema, name }] }),
+    );
+    if (objects.every(({ kind }) => kind !== 'table')) return;
+    const rest = await this.#checkRows({
+      table: { schema, name, ignoredColumns },
+      isThorough: false,
+      resume: null,
+      pause: () => this.#pause(difference.name, 0),
+    });
+    if (rest.difference === null && rest.reason === null)
+      this.found.differences[at] = { ...difference, isOnlyComputed: true };
+  }
 
-export function nameOf({ schema, name }: TableName): string {
-  return name === '' ? schema : schema === '' ? name : `${schema}.${name}`;
+  #checkRows(
+    options: Omit<ConstructorParameters<typeof RowCheck>[0], 'clock' | 'views'>,
+  ): Promise<RowFindings> {
+    return new RowCheck({ ...options, views: this.#views, clock: this.#options.clock }).run();
+  }
+
+  async #pause(doing: string, rows: number): Promise<void> {
+    const { signal, onProgress, pacer } = this.#options;
+    signal.throwIfAborted();
+    onProgress({ share: Math.min(0.99, (this.#work.done + rows) / this.#work.total), doing });
+    await pacer?.pause(this.#views);
+  }
 }

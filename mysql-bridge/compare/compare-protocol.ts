@@ -14,6 +14,12 @@ import type { WantedName } from './core/wanted-names.ts';
 export const compareMethod = 2;
 
 /**
+ * Which questions a node knows. Release 0.2.0 names no revision: it knows neither `progress` nor
+ * `sample`, and ignores the fields of a question that are new to it.
+ */
+export const compareRevision = 1;
+
+/**
  * A point of the log: what a server has executed there, and an index that is in it with all before.
  */
 export interface LogPoint {
@@ -21,18 +27,30 @@ export interface LogPoint {
   readonly index: number;
 }
 
-export interface ObjectDigest extends TableName, DefinitionDigests {
+export interface ListedObject extends TableName {
   readonly kind: ObjectKind;
+  /** The server's estimate for a table. */
+  readonly rows?: number;
+  /** When a table was last written, on a wall clock; 0 if the server does not know. */
+  readonly writtenMs?: number;
+}
+
+/** The whole table, or the names of some partitions. An empty list means that no row was. */
+export type Rewritten = 'all' | readonly string[];
+
+export interface ObjectDigest extends ListedObject, DefinitionDigests {
   /** Why the definition could not be read. */
   readonly reason?: string;
-  /** As the server estimates them; of tables alone. */
-  readonly rows?: number;
+  /** What the server has rewritten of a table since `statementsAfter`; absent if unknown. */
+  readonly rewritten?: Rewritten;
 }
 
 /** A table whose rows are compared. */
 export interface ComparedTable extends TableName {
   /** Leaves out these columns, given in lower case, and all generated ones. 0.2.0 ignores it. */
   readonly ignoredColumns?: readonly string[];
+  /** Reads only these partitions. 0.2.0 ignores it. */
+  readonly partitions?: readonly string[];
 }
 
 /** The answer to each question, by its name. */
@@ -41,7 +59,13 @@ export interface CompareAnswers {
    * A new comparison begins, or the same one anew. A follower answers once it has applied what was
    * committed.
    */
-  readonly begin: { readonly role: 'primary' | 'replica'; readonly method?: number };
+  readonly begin: {
+    readonly role: 'primary' | 'replica';
+    readonly method?: number;
+    readonly revision?: number;
+  };
+  /** A number that changes while the node works on another question of this comparison. */
+  readonly progress: { readonly work: number };
   /**
    * Of a follower: it is fed nothing new until it joins, or for a moment. What it has been fed so
    * far.
@@ -62,6 +86,8 @@ export interface CompareAnswers {
     readonly keyTypes: string;
   };
   readonly hash: { readonly rows: number; readonly text: string };
+  /** The checksum of a few rows. */
+  readonly sample: CompareAnswers['hash'];
   readonly end: Record<string, never>;
   /**
    * This node's server holds something else than the primary and most nodes: it is to be built
@@ -74,10 +100,18 @@ export interface CompareAnswers {
   readonly reseed: Record<string, never>;
   /** To the primary: a replica has refused a transaction, so the primary flushes its redo log. */
   readonly flush: Record<string, never>;
+  /** To all nodes: how far the background check is. */
+  readonly record: Record<string, never>;
 }
 
 interface CompareArguments {
-  readonly begin: { readonly isBackground: boolean; readonly method?: number };
+  readonly begin: {
+    readonly isBackground: boolean;
+    readonly method?: number;
+    /** The sender asks for `progress` while it waits, so no answer has a time limit. */
+    readonly isPolling?: boolean;
+  };
+  readonly progress: Record<string, never>;
   readonly hold: Record<string, never>;
   readonly lead: { readonly behind: readonly string[] };
   readonly join: LogPoint;
@@ -85,13 +119,21 @@ interface CompareArguments {
   readonly objects: {
     readonly wanted: readonly WantedName[];
     readonly mentions?: Mentions | undefined;
+    /** No definition is read, and every `digest` is null. */
+    readonly isListOnly?: boolean;
+    /** Asks which tables were rewritten after this log index. */
+    readonly statementsAfter?: number | undefined;
   };
   readonly nextKey: {
     readonly table: ComparedTable;
     readonly after: Key | null;
+    /** The `keyTypes` that `after` belongs to. If the table has others, no key is returned. */
+    readonly keyTypes?: string;
     readonly rows: number;
   };
   readonly hash: { readonly table: ComparedTable; readonly range: RowRange };
+  /** `columns` were added or converted, and are given in lower case. */
+  readonly sample: { readonly table: TableName; readonly columns: readonly string[] };
   readonly end: Record<string, never>;
   /** What differs. */
   readonly rebuild: { readonly names: readonly string[] };
@@ -116,6 +158,8 @@ interface CompareArguments {
     readonly isChosen?: boolean;
   };
   readonly flush: Record<string, never>;
+  /** See `CheckRecord`. The receiver validates it. */
+  readonly record: { readonly record: unknown };
 }
 
 export type CompareName = keyof CompareAnswers;
@@ -156,13 +200,15 @@ export type CompareReply =
 /** A node that can be asked. Rejects with CompareError. */
 export interface ComparedNode {
   readonly id: string;
+  /** With `stop`, the answer is awaited until that aborts, and has no other time limit. */
   ask<Name extends CompareName>(
     name: Name,
     details: CompareRequest<Name>['with'],
+    stop?: AbortSignal,
   ): Promise<CompareAnswers[Name]>;
 }
 
 /** Identifies an object in a map. */
-export function objectKey({ kind, schema, name }: ObjectDigest): string {
+export function objectKey({ kind, schema, name }: ListedObject): string {
   return JSON.stringify([kind, schema, name]);
 }

@@ -1,6 +1,6 @@
 import type { Clock } from '../../base/clock.ts';
 import { scaledDeadline } from '../../base/deadline.ts';
-import { codeOf, messageOf } from '../../base/errors.ts';
+import { messageOf } from '../../base/errors.ts';
 import { GtidSet } from '../binlog/gtid-set.ts';
 import { MySqlServerError } from '../server/errors.ts';
 import { textOf } from '../server/server-facts.ts';
@@ -10,39 +10,44 @@ import {
   type CompareAnswers,
   type ComparedTable,
   CompareError,
+  type CompareRequest,
   type ObjectDigest,
 } from './compare-protocol.ts';
-import type { Mentions } from './core/mentions.ts';
+import { allMentions, type Mentions } from './core/mentions.ts';
 import {
   hashSql,
   type Key,
   nextKeySql,
   planTable,
   type RowRange,
+  sampleSql,
   type TablePlan,
   UnknownTypeError,
 } from './core/table-sql.ts';
 import type { WantedName } from './core/wanted-names.ts';
 import { definitionSettingsSql, readDefinitions } from './definitions.ts';
+import { listAccounts, listObjects } from './object-list.ts';
 import { checksumOf, type TableChecksum } from './table-checksum.ts';
-import { readTableShape, type SqlAsk, withoutColumns } from './table-shape.ts';
+import {
+  readTableShape,
+  type SqlAsk,
+  withComputedDefaults,
+  withoutColumns,
+} from './table-shape.ts';
+import type { TablespaceAges } from './tablespace-ages.ts';
+import { WatchedReads } from './watched-reads.ts';
 
 const timeoutMs = scaledDeadline(10_000);
-const definitionTimeoutMs = scaledDeadline(30_000);
-/** The longest that one statement may read, and the undo log be kept for it. */
-const readMsMax = scaledDeadline(20_000);
-/**
- * How long a statement of ours may stand in the way of a change of its table before it is asked
- * after.
- */
-const giveWayMs = 300;
+/** The longest that one statement may read for a sender that cannot ask for progress. */
+const unpolledMsMax = scaledDeadline(20_000);
+const sampleRows = 100;
 const packetBytesMin = 1024 * 1024;
 
 /** What the answers depend on is the same on every server, whatever anybody has set. */
 const settings: readonly string[] = [
   definitionSettingsSql,
   `SET SESSION lc_time_names = 'en_US', transaction_isolation = 'REPEATABLE-READ', autocommit = ON,
-    lock_wait_timeout = 1, max_execution_time = ${readMsMax}, sql_big_selects = ON`,
+    lock_wait_timeout = 1, sql_big_selects = ON, information_schema_stats_expiry = 0`,
 ];
 /** Keys that MySQL made itself are hidden otherwise. Since 8.0.30. */
 const showGeneratedKeys = 'SET SESSION show_gipk_in_create_table_and_information_schema = ON';
@@ -52,13 +57,15 @@ const tooLong = 3024;
 const interrupted = 1317;
 /**
  * Definition changed, unknown column, no such table, no such index, lock, deadlock, no such
- * savepoint (a lost connection).
+ * savepoint (a lost connection), no such partition.
  */
-const passingErrors: ReadonlySet<number> = new Set([1412, 1054, 1146, 1176, 1205, 1213, 1305]);
+const passingErrors: ReadonlySet<number> = new Set([
+  1412, 1054, 1146, 1176, 1205, 1213, 1305, 1735,
+]);
 
 /** One comparison as it is on one server: a consistent view, and definitions as they are now. */
 export class CompareSession {
-  readonly #clock: Clock;
+  readonly #reads: WatchedReads;
   readonly #view: SqlConnection;
   readonly #facts: SqlConnection;
   #plans = new Map<string, TablePlan>();
@@ -69,12 +76,18 @@ export class CompareSession {
   #threads = '';
 
   constructor(connect: () => SqlConnection, clock: Clock) {
-    this.#clock = clock;
+    this.#reads = new WatchedReads(connect, clock);
     this.#view = connect();
     this.#facts = connect();
   }
 
-  async open(): Promise<void> {
+  /** See `WatchedReads.progress`. */
+  get progress(): number {
+    return this.#reads.progress;
+  }
+
+  /** `isPolling`: see the question `begin`. */
+  async open(isPolling = false): Promise<void> {
     for (const connection of [this.#view, this.#facts]) {
       for (const sql of settings) await this.#ask(connection, sql);
       await connection.query(showGeneratedKeys, { timeoutMs }).catch((thrown: unknown) => {
@@ -83,6 +96,7 @@ export class CompareSession {
         if (!isOld) throw faultOf(thrown);
       });
     }
+    if (!isPolling) await this.#ask(this.#view, `SET max_execution_time = ${unpolledMsMax}`);
     this.#threads = this.#threadsNow();
     const [row] = await this.#ask(this.#facts, 'SELECT @@max_allowed_packet AS bytes');
     if (Number(textOf(row, 'bytes')) >= packetBytesMin) return;
@@ -115,34 +129,57 @@ export class CompareSession {
     await this.#ask(this.#view, 'START TRANSACTION WITH CONSISTENT SNAPSHOT, READ ONLY');
   }
 
+  /** The names of what `definitions` would return. */
+  async list(
+    wanted: readonly WantedName[],
+    mentions: Mentions = allMentions,
+  ): Promise<readonly ObjectDigest[]> {
+    return await this.current(async (ask) => {
+      const accounts = wanted.length === 0 && mentions.hasAccounts ? await listAccounts(ask) : [];
+      const named = accounts.map(({ user, host }) => {
+        return { kind: 'account', schema: '', name: `${user}@${host}` } as const;
+      });
+      const objects = [...(await listObjects(ask, wanted, mentions)), ...named];
+      return objects.map((object) => ({ ...object, digest: null }));
+    });
+  }
+
   async definitions(
     wanted: readonly WantedName[],
     mentions?: Mentions,
   ): Promise<readonly ObjectDigest[]> {
-    try {
-      const objects = await readDefinitions(
-        (sql) => this.#facts.query(sql, { timeoutMs: definitionTimeoutMs }),
-        wanted,
-        mentions,
-      );
-      this.#expectSameThreads();
-      return objects;
-    } catch (thrown) {
-      throw faultOf(thrown);
-    }
+    return await this.current((ask) => readDefinitions(ask, wanted, mentions));
+  }
+
+  /** Adds to each table what the server has rewritten of it after a log index. */
+  async withRewritten(
+    objects: readonly ObjectDigest[],
+    index: number,
+    ages: TablespaceAges,
+  ): Promise<readonly ObjectDigest[]> {
+    return await this.current(async (ask) => {
+      const all: ObjectDigest[] = [];
+      for (const object of objects) {
+        const rewritten =
+          object.kind === 'table' && (await ages.rewrittenAfter(index, object, ask));
+        all.push({ ...object, ...(rewritten && { rewritten }) });
+      }
+      return all;
+    });
   }
 
   async nextKey(
     table: ComparedTable,
     from: Key | null,
     rows: number,
+    expectedTypes?: string,
   ): Promise<CompareAnswers['nextKey']> {
-    return await this.#reading(async () => {
-      const plan = await this.#planOf(table);
+    return await this.reading(table, async (ask, plan) => {
       if (plan.index === null) return { key: null, columns: [], keyTypes: '' };
       const columns = plan.keyColumns.map(({ column }) => column.name);
       const keyTypes = JSON.stringify(plan.keyColumns);
-      const [row] = await this.#read(nextKeySql(plan, from, rows));
+      const isOtherKey = from !== null && keyTypes !== (expectedTypes ?? keyTypes);
+      const [row] = isOtherKey ? [] : await ask(nextKeySql(plan, from, rows));
       if (row === undefined) return { key: null, columns, keyTypes };
       const key = columns.map((_, place) => ({
         raw: textOf(row, `k${place}`),
@@ -153,36 +190,64 @@ export class CompareSession {
   }
 
   async hash(table: ComparedTable, range: RowRange): Promise<TableChecksum> {
-    return await this.#reading(async () => {
-      const plan = await this.#planOf(table);
-      const [row] = await this.#read(hashSql(plan, range)).catch((thrown: unknown) => {
+    return await this.reading(table, async (ask, plan) => {
+      const [row] = await ask(hashSql(plan, range)).catch((thrown: unknown) => {
         const number = thrown instanceof MySqlServerError ? thrown.serverErrorNumber : null;
         if (number !== tooLong || plan.index !== null) throw thrown;
-        const message = `it has no key to divide it by, and reading it whole takes over ${readMsMax / 1000} s`;
+        const message = `it has no key to divide it by, and reading it whole takes over ${unpolledMsMax / 1000} s`;
         throw new CompareError('never', message, { cause: thrown });
       });
       return checksumOf(row);
     });
   }
 
+  /** Without a key, servers read different rows. Those are equal only in a new column's default. */
+  async sample({ table, columns }: CompareRequest<'sample'>['with']): Promise<TableChecksum> {
+    return await this.reading(table, async (ask, plan) => {
+      const sampled =
+        plan.index === null ? planTable(await withComputedDefaults(ask, table, columns)) : plan;
+      return checksumOf((await ask(sampleSql(sampled, sampleRows)))[0]);
+    });
+  }
+
   close(): void {
+    this.#reads.killRunning();
     this.#view.close();
     this.#facts.close();
   }
 
-  /**
-   * The lock on a table's definition is given back behind each question, as `mysqldump` does it: a
-   * change of the table waits for one range at most, and so do those who wait behind that change.
-   */
-  async #reading<Answer>(read: () => Promise<Answer>): Promise<Answer> {
+  /** Reads the server as it is now, outside the view. Rejects with CompareError. */
+  async current<Answer>(read: (ask: SqlAsk) => Promise<Answer>): Promise<Answer> {
+    const on = { reader: this.#facts, watcher: this.#view };
     try {
-      await this.#read('SAVEPOINT binraft_compare');
+      const answer = await read((sql) => this.#reads.read(sql, on, null));
+      this.#expectSameThreads();
+      return answer;
+    } catch (thrown) {
+      throw faultOf(thrown);
+    }
+  }
+
+  /**
+   * Reads a table in the view. Its metadata lock is released after each question, as `mysqldump`
+   * does it, and the question ends early if another session waits for that lock. Rejects with
+   * CompareError.
+   */
+  async reading<Answer>(
+    table: ComparedTable,
+    read: (ask: SqlAsk, plan: TablePlan) => Promise<Answer>,
+  ): Promise<Answer> {
+    const on = { reader: this.#view, watcher: this.#facts };
+    const ask: SqlAsk = (sql) => this.#reads.read(sql, on, table);
+    try {
+      await this.#ask(this.#view, 'SAVEPOINT binraft_compare');
       try {
-        const answer = await read();
+        const plan = await this.#planOf(table, ask);
+        const answer = await read(ask, { ...plan, partitions: table.partitions });
         this.#expectSameThreads();
         return answer;
       } finally {
-        await this.#read('ROLLBACK TO SAVEPOINT binraft_compare');
+        await this.#ask(this.#view, 'ROLLBACK TO SAVEPOINT binraft_compare');
       }
     } catch (thrown) {
       throw faultOf(thrown);
@@ -198,46 +263,15 @@ export class CompareSession {
     throw new CompareError('moment', 'the connection to its server was lost');
   }
 
-  async #planOf(table: ComparedTable): Promise<TablePlan> {
+  async #planOf(table: ComparedTable, ask: SqlAsk): Promise<TablePlan> {
     const id = JSON.stringify([table.schema, table.name, table.ignoredColumns]);
     const known = this.#plans.get(id);
     if (known !== undefined) return known;
-    const ask: SqlAsk = (sql) => this.#view.query(sql, { timeoutMs });
     const shape = await readTableShape(ask, table);
     if (shape === null) throw new CompareError('moment', 'it is not there, or not yet');
     const plan = planTable(await withoutColumns(ask, shape, table.ignoredColumns));
     this.#plans.set(id, plan);
     return plan;
-  }
-
-  /** On the view; ends early when somebody waits for what it keeps. */
-  async #read(sql: string): Promise<readonly SqlRow[]> {
-    const watch = new AbortController();
-    const watching = this.#giveWay(watch.signal);
-    try {
-      return await this.#view.query(sql, { timeoutMs: readMsMax + timeoutMs });
-    } finally {
-      watch.abort();
-      await watching;
-    }
-  }
-
-  async #giveWay(signal: AbortSignal): Promise<void> {
-    try {
-      for (;;) {
-        await this.#clock.delay(giveWayMs, { signal });
-        const sessions = await this.#facts.query('SHOW PROCESSLIST', { timeoutMs });
-        const isAwaited = sessions.some((row) => textOf(row, 'State').includes('metadata lock'));
-        const { threadId } = this.#view;
-        if (!signal.aborted && isAwaited && threadId !== null) {
-          await this.#facts.query(`KILL QUERY ${threadId}`, { timeoutMs });
-          return;
-        }
-      }
-    } catch (thrown) {
-      // The statement has ended; or the server has, and then the statement says so.
-      if (!signal.aborted && codeOf(thrown) === undefined) throw thrown;
-    }
   }
 
   async #ask(connection: SqlConnection, sql: string): Promise<readonly SqlRow[]> {

@@ -1,4 +1,6 @@
 import type { Clock } from '../../base/clock.ts';
+import { scaledDeadline } from '../../base/deadline.ts';
+import { whileProgressing } from '../../base/progress-deadline.ts';
 import {
   type CompareAnswers,
   type ComparedNode,
@@ -7,9 +9,11 @@ import {
   type CompareName,
   type CompareRequest,
   compareMethod,
+  compareRevision,
   type LogPoint,
 } from './compare-protocol.ts';
 import { type Answer, type CheckVerdict, judge, judgeByPrimary } from './core/judge.ts';
+import type { Pacer } from './pacer.ts';
 
 /** Old row versions are kept for an open view. */
 const viewMsMax = 5_000;
@@ -23,6 +27,8 @@ const faultsMax: Readonly<Record<CompareFaultKind, number>> = {
   moment: 12,
 };
 const attemptsMax = 40;
+/** A question may take any time, as long as some node makes progress within this one. */
+const stallMs = scaledDeadline(60_000);
 
 export interface NodeAnswer<Name extends CompareName> {
   readonly node: string;
@@ -38,6 +44,9 @@ export class ComparedViews {
   readonly #signal: AbortSignal;
   readonly #faults = new Map<string, number>();
   readonly #missing = new Map<string, string>();
+  readonly #pacer: Pacer | undefined;
+  /** The nodes that know every question of this version. */
+  readonly #current = new Set<string>();
   #primary: ComparedNode | null = null;
   #place: LogPoint | null = null;
   #openedMs = 0;
@@ -50,8 +59,10 @@ export class ComparedViews {
     readonly isBackground: boolean;
     /** Otherwise the majority of the nodes is right. */
     readonly isPrimaryRight: boolean;
+    readonly pacer?: Pacer;
     readonly signal: AbortSignal;
   }) {
+    this.#pacer = options.pacer;
     this.#nodes = options.nodes;
     this.#clock = options.clock;
     this.#isBackground = options.isBackground;
@@ -66,6 +77,11 @@ export class ComparedViews {
 
   get present(): readonly ComparedNode[] {
     return this.#nodes.filter(({ id }) => !this.#missing.has(id));
+  }
+
+  /** Whether no node is of an earlier release; see `compareRevision`. */
+  get areAllCurrent(): boolean {
+    return this.present.every(({ id }) => this.#current.has(id));
   }
 
   get primary(): string {
@@ -99,6 +115,7 @@ export class ComparedViews {
     let isBusy = false;
     for (let attempt = 0; attempt < attemptsMax; attempt += 1) {
       if (this.present.length < 2) break;
+      const begunMs = this.#clock.monotonicMs();
       try {
         await this.#open();
         return;
@@ -112,9 +129,24 @@ export class ComparedViews {
       // However long a person's comparison takes: this one can wait.
       if (isGivingWay) attempt -= 1;
       await this.#clock.delay(isGivingWay ? giveWayMs : pauseMs, { signal: this.#signal });
+      this.#pacer?.discount(this.#clock.monotonicMs() - begunMs);
     }
     const few = 'fewer than two nodes can be compared';
     throw new CompareError('never', this.present.length < 2 ? few : reason);
+  }
+
+  /** Runs `work` on open views, and again on new ones after a fault that may pass. */
+  async persist<Result>(work: () => Promise<Result>, triesMax = 8): Promise<Result> {
+    await this.ensure();
+    for (let tries = 1; ; tries += 1) {
+      try {
+        return await work();
+      } catch (thrown) {
+        const mayPass = thrown instanceof CompareError && thrown.kind !== 'never';
+        if (!mayPass || tries === triesMax) throw thrown;
+      }
+      await this.renew();
+    }
   }
 
   async close(): Promise<void> {
@@ -127,19 +159,22 @@ export class ComparedViews {
     name: Name,
     details: CompareRequest<Name>['with'],
   ): Promise<readonly NodeAnswer<Name>[]> {
-    return await this.#each(this.present, (node) => node.ask(name, details));
+    return await this.#each(this.present, (node, stop) => node.ask(name, details, stop));
   }
 
   async askPrimary<Name extends CompareName>(
     name: Name,
     details: CompareRequest<Name>['with'],
   ): Promise<CompareAnswers[Name]> {
-    if (this.#primary === null) throw new CompareError('moment', 'no node is primary');
-    return await this.#primary.ask(name, details);
+    const asked = this.#primary === null ? [] : [this.#primary];
+    const [result] = await this.#settle(asked, (node, stop) => node.ask(name, details, stop));
+    if (result === undefined) throw new CompareError('moment', 'no node is primary');
+    if (result.status === 'rejected') throw result.reason;
+    return result.value;
   }
 
   async #open(): Promise<void> {
-    const begun = await this.#each(this.present, (node) => this.#begin(node));
+    const begun = await this.#each(this.present, (node, stop) => this.#begin(node, stop));
     const leading = begun.filter(({ answer }) => answer.role === 'primary').map(({ node }) => node);
     const primary = this.#nodes.find(({ id }) => id === leading[0]);
     if (primary === undefined || leading.length > 1) {
@@ -159,11 +194,11 @@ export class ComparedViews {
     this.#faults.clear();
   }
 
-  async #begin(node: ComparedNode): Promise<CompareAnswers['begin']> {
-    const begun = await node.ask('begin', {
-      isBackground: this.#isBackground,
-      method: compareMethod,
-    });
+  async #begin(node: ComparedNode, stop: AbortSignal): Promise<CompareAnswers['begin']> {
+    const request = { isBackground: this.#isBackground, method: compareMethod, isPolling: true };
+    const begun = await node.ask('begin', request, stop);
+    if ((begun.revision ?? 0) >= compareRevision) this.#current.add(node.id);
+    else this.#current.delete(node.id);
     if (begun.method === compareMethod) return begun;
     await node.ask('end', {});
     throw new CompareError('never', `${node.id} runs an older version`);
@@ -172,9 +207,9 @@ export class ComparedViews {
   /** All answers, or the first fault. A node that fails too often is left out from then on. */
   async #each<Result>(
     nodes: readonly ComparedNode[],
-    ask: (node: ComparedNode) => Promise<Result>,
+    ask: (node: ComparedNode, stop: AbortSignal) => Promise<Result>,
   ): Promise<readonly { readonly node: string; readonly answer: Result }[]> {
-    const settled = await Promise.allSettled(nodes.map((node) => ask(node)));
+    const settled = await this.#settle(nodes, ask);
     const answers: { node: string; answer: Result }[] = [];
     let fault: CompareError | null = null;
     for (const [place, result] of settled.entries()) {
@@ -189,6 +224,37 @@ export class ComparedViews {
     }
     if (fault !== null) throw fault;
     return answers;
+  }
+
+  /** Waits for as long as a node that has not answered makes progress. */
+  async #settle<Result>(
+    nodes: readonly ComparedNode[],
+    ask: (node: ComparedNode, stop: AbortSignal) => Promise<Result>,
+  ): Promise<readonly PromiseSettledResult<Result>[]> {
+    const stop = new AbortController();
+    const results = new Map<string, PromiseSettledResult<Result>>();
+    const all = nodes.map(async (node) => {
+      const [result] = await Promise.allSettled([ask(node, stop.signal)]);
+      results.set(node.id, result);
+    });
+    const work = new Map<string, number>();
+    // The nodes that have answered are asked too, or they would close their idle views.
+    const progress = async (): Promise<string> => {
+      const polls = this.present.map(async (node) => {
+        work.set(node.id, (await node.ask('progress', {})).work);
+      });
+      await Promise.allSettled(polls);
+      return nodes.map(({ id }) => results.has(id) || work.get(id)).join();
+    };
+    await whileProgressing(Promise.all(all), { stallMs, progress, clock: this.#clock });
+    const settled = nodes.map(({ id }): PromiseSettledResult<Result> => {
+      const stalled = `${id} has made no progress for ${stallMs / 1000} s`;
+      return (
+        results.get(id) ?? { status: 'rejected', reason: new CompareError('unreachable', stalled) }
+      );
+    });
+    if (results.size < nodes.length) stop.abort();
+    return settled;
   }
 
   #blame(node: string, fault: CompareError): void {

@@ -11,10 +11,12 @@ import {
   type CompareReply,
   type CompareRequest,
   compareMethod,
+  compareRevision,
   type LogPoint,
 } from './compare-protocol.ts';
 import { CompareSession } from './compare-session.ts';
 import type { FeedValve } from './feed-valve.ts';
+import type { TablespaceAges } from './tablespace-ages.ts';
 
 /** The dump of a primary, which can keep commits waiting. */
 export interface AckHold {
@@ -28,6 +30,7 @@ export interface ComparerParts {
   readonly node: string;
   readonly clock: Clock;
   readonly valve: FeedValve;
+  readonly ages: TablespaceAges;
   readonly raft: { readonly status: { readonly commitIndex: LogIndex } };
   readonly ledger: {
     caughtUpTo(index: LogIndex): Promise<void>;
@@ -37,6 +40,7 @@ export interface ComparerParts {
   intake(): AckHold | null;
   connect(): SqlConnection;
   onFlush(): void;
+  onRecord(record: unknown): Promise<void>;
   /** These three carry out the orders that follow a comparison. They throw CompareError. */
   onOutvoted(names: readonly string[]): Promise<void>;
   onVerified(order: CompareRequest<'verified'>['with']): void;
@@ -58,6 +62,7 @@ const ackAttempts = 20;
 interface Comparison {
   readonly id: string;
   readonly isBackground: boolean;
+  readonly isPolling: boolean;
   readonly session: CompareSession;
 }
 
@@ -69,6 +74,7 @@ interface Comparison {
 export class Comparer {
   readonly #parts: ComparerParts;
   #current: Comparison | null = null;
+  #catchUpSteps = 0;
   #stopIdleTimer: () => void = () => undefined;
 
   constructor(parts: ComparerParts) {
@@ -79,7 +85,9 @@ export class Comparer {
   async reply(request: CompareRequest): Promise<CompareReply> {
     // A new primary that keeps asking must not keep the comparison of a dead one alive.
     const isOfCurrent = (): boolean => this.#current?.id === request.session;
-    if (isOfCurrent()) this.#stopIdleTimer();
+    // A sender that polls goes on asking while it waits, so its silence counts at any time.
+    if (isOfCurrent() && this.#current?.isPolling) this.#armIdleTimer();
+    else if (isOfCurrent()) this.#stopIdleTimer();
     try {
       return { answer: await this.#answer(request) };
     } catch (thrown) {
@@ -105,12 +113,18 @@ export class Comparer {
       this.#parts.onFlush();
       return {};
     }
+    if (request.name === 'record') {
+      await this.#parts.onRecord(request.with.record);
+      return {};
+    }
     if (request.name === 'reseed') {
       await this.#parts.onReseed(request.with);
       return {};
     }
     const { session } = this.#comparison(request.session);
     switch (request.name) {
+      case 'progress':
+        return { work: session.progress + this.#catchUpSteps };
       case 'hold':
         return { gtids: this.#parts.valve.hold().toString() };
       case 'lead':
@@ -120,9 +134,13 @@ export class Comparer {
       case 'join':
         return await this.#join(session, request.with);
       case 'objects':
-        return { objects: await session.definitions(request.with.wanted, request.with.mentions) };
-      case 'nextKey':
-        return await session.nextKey(request.with.table, request.with.after, request.with.rows);
+        return { objects: await this.#objects(session, request.with) };
+      case 'nextKey': {
+        const { table, after: from, rows, keyTypes } = request.with;
+        return await session.nextKey(table, from, rows, keyTypes);
+      }
+      case 'sample':
+        return await session.sample(request.with);
       case 'hash':
         return await session.hash(request.with.table, request.with.range);
       case 'end':
@@ -136,7 +154,7 @@ export class Comparer {
   /** A person does not wait for what runs by itself. */
   async #begin(
     id: string,
-    { isBackground, method }: CompareRequest<'begin'>['with'],
+    { isBackground, method, isPolling = false }: CompareRequest<'begin'>['with'],
   ): Promise<CompareAnswers['begin']> {
     if (method !== compareMethod) {
       throw new CompareError('never', `${this.#parts.node} runs another version of binraft`);
@@ -149,17 +167,40 @@ export class Comparer {
     this.#end();
     const { clock, connect, valve } = this.#parts;
     const session = new CompareSession(connect, clock);
-    this.#current = { id, isBackground, session };
+    this.#current = { id, isBackground, isPolling, session };
     try {
-      await session.open();
+      await session.open(isPolling);
       // Nobody is held while another one is far behind.
-      if (role === 'replica') await this.#apply(session, valve.committed);
-      return { role, method };
+      if (role === 'replica')
+        await this.#catchUp(session, valve.committed, isPolling && !isBackground);
+      return { role, method, revision: compareRevision };
     } catch (thrown) {
       // Another comparison may have taken its place meanwhile.
       if (this.#current?.session === session) this.#end();
       throw thrown;
     }
+  }
+
+  /** Only a person waits for a slow replica, because no other comparison can run meanwhile. */
+  async #catchUp(session: CompareSession, gtids: GtidSet, isPatient: boolean): Promise<void> {
+    if (!isPatient) return await this.#apply(session, gtids);
+    let before = await session.executed();
+    while (!(await session.waitForExecuted(gtids, applyMsMax))) {
+      const executed = await session.executed();
+      if (executed.equals(before)) throw this.#behind();
+      before = executed;
+      this.#catchUpSteps += 1;
+    }
+  }
+
+  async #objects(
+    session: CompareSession,
+    { wanted, mentions, isListOnly, statementsAfter }: CompareRequest<'objects'>['with'],
+  ): Promise<CompareAnswers['objects']['objects']> {
+    if (isListOnly) return await session.list(wanted, mentions);
+    const objects = await session.definitions(wanted, mentions);
+    if (statementsAfter === undefined) return objects;
+    return await session.withRewritten(objects, statementsAfter, this.#parts.ages);
   }
 
   async #lead(session: CompareSession, behind: readonly string[]): Promise<LogPoint> {
@@ -232,9 +273,12 @@ export class Comparer {
   }
 
   async #apply(session: CompareSession, gtids: GtidSet): Promise<void> {
-    if (await session.waitForExecuted(gtids, applyMsMax)) return;
+    if (!(await session.waitForExecuted(gtids, applyMsMax))) throw this.#behind();
+  }
+
+  #behind(): CompareError {
     const message = `${this.#parts.node} is behind: its server did not apply the log within ${applyMsMax / 1000} s`;
-    throw new CompareError('moment', message);
+    return new CompareError('moment', message);
   }
 
   async #rebuild(names: readonly string[]): Promise<Record<string, never>> {

@@ -1,11 +1,10 @@
 import type { CheckDifference, NotCompared } from './check-report.ts';
-import { type ObjectDigest, objectKey } from './compare-protocol.ts';
+import { type ObjectDigest, objectKey, type Rewritten } from './compare-protocol.ts';
 import type { ComparedViews, NodeAnswer } from './compared-views.ts';
 import type { CheckVerdict } from './core/judge.ts';
 import { matchDefinitions } from './core/match-definitions.ts';
-import type { Mentions } from './core/mentions.ts';
-import type { TableName } from './core/table-sql.ts';
-import { isWanted, type WantedName } from './core/wanted-names.ts';
+import { noMentions } from './core/mentions.ts';
+import { nameOf, type TableName } from './core/table-sql.ts';
 
 /**
  * Definitions are read as they are now, each a little later than the others: what changes meanwhile
@@ -13,11 +12,16 @@ import { isWanted, type WantedName } from './core/wanted-names.ts';
  */
 const looksMax = 6;
 
+/** A table that is defined alike on all nodes, so that its rows can be compared. */
+export interface AlikeTable extends TableName {
+  readonly rows: number;
+  readonly rewritten: Rewritten;
+}
+
 export interface DefinitionFindings {
   readonly differences: readonly CheckDifference[];
   readonly notCompared: readonly NotCompared[];
-  /** Defined alike on all nodes: their rows can be compared. */
-  readonly tables: readonly (TableName & { readonly rows: number })[];
+  readonly tables: readonly AlikeTable[];
 }
 
 interface OddDefinition {
@@ -35,16 +39,17 @@ interface OddDefinition {
  */
 export async function compareDefinitions(options: {
   readonly views: ComparedViews;
-  readonly wanted: readonly WantedName[];
-  /** Only the objects that these words name; absent: all that are wanted. */
-  readonly mentions?: Mentions | undefined;
+  /** See `ComparedName`. */
+  readonly names: readonly TableName[];
+  /** Tables count as rewritten unless their servers know that they were not, after this index. */
+  readonly statementsAfter?: number | undefined;
   readonly signal: AbortSignal;
 }): Promise<DefinitionFindings> {
-  const { views, wanted, mentions, signal } = options;
+  const { views, signal } = options;
   let earlier: ReadonlyMap<string, OddDefinition> = new Map();
   for (let look = 1; ; look += 1) {
     signal.throwIfAborted();
-    const answers = await views.askAll('objects', { wanted, mentions });
+    const answers = await views.persist(() => readAll(views, options));
     const objects = allObjects(answers);
     const odd = oddOnes(answers, objects, views);
     const confirmed = new Map(
@@ -55,7 +60,7 @@ export async function compareDefinitions(options: {
       }),
     );
     if (confirmed.size === odd.size || look === looksMax) {
-      return findings({ answers, objects, odd, confirmed, wanted, primary: views.primary });
+      return findings({ answers, objects, odd, confirmed });
     }
     earlier = odd;
     await views.renew();
@@ -63,6 +68,24 @@ export async function compareDefinitions(options: {
 }
 
 type Answers = readonly NodeAnswer<'objects'>[];
+
+async function readAll(
+  views: ComparedViews,
+  { names, statementsAfter }: Parameters<typeof compareDefinitions>[0],
+): Promise<Answers> {
+  const wanted = names.flatMap(({ schema, name }) => (schema === '' ? [] : { schema, name }));
+  const mentions = { ...noMentions, hasAccounts: true };
+  const parts = [
+    ...(wanted.length > 0 ? await views.askAll('objects', { wanted, statementsAfter }) : []),
+    ...(wanted.length < names.length
+      ? await views.askAll('objects', { wanted: [], mentions })
+      : []),
+  ];
+  return [...Map.groupBy(parts, ({ node }) => node)].map(([node, own]) => ({
+    node,
+    answer: { objects: own.flatMap(({ answer }) => answer.objects) },
+  }));
+}
 
 function allObjects(answers: Answers): ReadonlyMap<string, ObjectDigest> {
   const all = answers.flatMap(({ answer }) => answer.objects);
@@ -94,14 +117,12 @@ function findings(facts: {
   readonly objects: ReadonlyMap<string, ObjectDigest>;
   readonly odd: ReadonlyMap<string, OddDefinition>;
   readonly confirmed: ReadonlyMap<string, OddDefinition>;
-  readonly wanted: readonly WantedName[];
-  readonly primary: string;
 }): DefinitionFindings {
-  const { answers, objects, odd, confirmed, wanted } = facts;
+  const { answers, objects, odd, confirmed } = facts;
   const differences: CheckDifference[] = [];
   const notCompared: NotCompared[] = [];
   for (const [id, { object, verdict, texts, doubt, seenAt }] of odd) {
-    const name = fullName(object);
+    const name = nameOf(object);
     if (texts.includes('"unread"')) {
       const reason = reasonOf(answers, id) ?? 'its definition could not be read';
       notCompared.push({ name, node: null, reason });
@@ -116,6 +137,7 @@ function findings(facts: {
       differences.push({
         kind: object.kind,
         name,
+        ...(object.kind === 'table' && { table: { schema: object.schema, name: object.name } }),
         what,
         keys: null,
         verdict: verdict.kind,
@@ -124,23 +146,26 @@ function findings(facts: {
       });
     }
   }
-  for (const one of wanted) {
-    if ([...objects.values()].some((object) => isWanted([one], object))) continue;
-    const name = fullName({ schema: one.schema, name: one.name ?? '' });
-    notCompared.push({ name, node: null, reason: 'there is no such schema or table' });
-  }
+  const each = Map.groupBy(
+    answers.flatMap(({ answer }) => answer.objects),
+    objectKey,
+  );
   const tables = [...objects]
     .filter(([id, { kind }]) => kind === 'table' && !odd.has(id))
-    .map(([, { schema, name, rows }]) => ({ schema, name, rows: rows ?? 0 }));
+    .map(([id, { schema, name, rows = 0 }]) => {
+      return { schema, name, rows, rewritten: rewrittenOnAny(each.get(id) ?? []) };
+    });
   return { differences, notCompared, tables };
+}
+
+/** A server that has just started does not know, and then the others decide. */
+function rewrittenOnAny(table: readonly ObjectDigest[]): Rewritten {
+  const known = table.flatMap(({ rewritten }) => (rewritten === undefined ? [] : [rewritten]));
+  return known.length === 0 || known.includes('all') ? 'all' : [...new Set(known.flat())];
 }
 
 function reasonOf(answers: Answers, id: string): string | undefined {
   return answers
     .flatMap(({ answer }) => answer.objects)
     .find((object) => object.digest === null && objectKey(object) === id)?.reason;
-}
-
-function fullName({ schema, name }: TableName): string {
-  return [schema, name].filter((part) => part !== '').join('.');
 }

@@ -8,37 +8,11 @@ import type { ObjectDigest } from './compare-protocol.ts';
 import { canonicalDefinition, withUtf8mb3 } from './core/canonical-definition.ts';
 import { comparableText, type ObjectKind } from './core/definition-text.ts';
 import type { CanonicalDigests } from './core/match-definitions.ts';
-import { allMentions, type Mentions, mentionTest } from './core/mentions.ts';
-import { isWanted, type WantedName } from './core/wanted-names.ts';
+import { allMentions, type Mentions } from './core/mentions.ts';
+import type { WantedName } from './core/wanted-names.ts';
+import { listAccounts, listObjects } from './object-list.ts';
 import { readTableDetails, type TableDetail } from './table-details.ts';
 import type { SqlAsk } from './table-shape.ts';
-
-const ownSchemas = "('mysql', 'information_schema', 'performance_schema', 'sys')";
-
-/** Lists everything that is compared, except accounts. `rows` is the estimate for a table. */
-const objectsSql = (rows: string): string => `
-  SELECT 'schema' AS kind, SCHEMA_NAME AS \`schema\`, '' AS name, 0 AS row_count
-    FROM information_schema.SCHEMATA WHERE SCHEMA_NAME NOT IN ${ownSchemas}
-  UNION ALL SELECT IF(TABLE_TYPE = 'VIEW', 'view', 'table'), TABLE_SCHEMA, TABLE_NAME, ${rows}
-    FROM information_schema.TABLES WHERE TABLE_SCHEMA NOT IN ${ownSchemas}
-  UNION ALL SELECT LOWER(ROUTINE_TYPE), ROUTINE_SCHEMA, ROUTINE_NAME, 0
-    FROM information_schema.ROUTINES WHERE ROUTINE_SCHEMA NOT IN ${ownSchemas}
-  UNION ALL SELECT 'trigger', TRIGGER_SCHEMA, TRIGGER_NAME, 0
-    FROM information_schema.TRIGGERS WHERE TRIGGER_SCHEMA NOT IN ${ownSchemas}
-  UNION ALL SELECT 'event', EVENT_SCHEMA, EVENT_NAME, 0
-    FROM information_schema.EVENTS WHERE EVENT_SCHEMA NOT IN ${ownSchemas}`;
-
-const accountsSql = 'SELECT User AS user, Host AS host FROM mysql.user';
-
-/** Every server makes these for itself, with a password of its own. */
-const ownAccounts: ReadonlySet<string> = new Set([
-  'binraft@localhost',
-  'binraft@127.0.0.1',
-  'mysql.infoschema@localhost',
-  'mysql.session@localhost',
-  'mysql.sys@localhost',
-  'root@localhost',
-]);
 
 /** Session settings that make the text of a definition the same on every server. */
 export const definitionSettingsSql = `SET SESSION sql_mode = '', time_zone = '+00:00',
@@ -55,17 +29,9 @@ export async function readDefinitions(
 ): Promise<readonly ObjectDigest[]> {
   const digests: ObjectDigest[] = [];
   const mysqlVersion = textOf((await ask('SELECT VERSION() AS version'))[0], 'version');
-  const isMentioned = mentionTest(mentions);
-  // An estimate may open the table, which is too much for those that are not compared.
-  const rowsSql = mentions.words === null ? 'IFNULL(TABLE_ROWS, 0)' : '0';
-  for (const row of await ask(objectsSql(rowsSql))) {
-    const kind = textOf(row, 'kind') as ObjectKind;
-    const object = { kind, schema: textOf(row, 'schema'), name: textOf(row, 'name') };
-    if (!isWanted(wanted, object) || !isMentioned(`${object.schema}.${object.name}`)) continue;
-    const found = await digestOf(kind, mysqlVersion, () => readDefinition(ask, object));
-    if (found === null) continue;
-    const rows = kind === 'table' ? { rows: Number(textOf(row, 'row_count')) } : {};
-    digests.push({ ...object, ...found, ...rows });
+  for (const object of await listObjects(ask, wanted, mentions)) {
+    const found = await digestOf(object.kind, mysqlVersion, () => readDefinition(ask, object));
+    if (found !== null) digests.push({ ...object, ...found });
   }
   const hasAccounts = wanted.length === 0 && mentions.hasAccounts;
   return hasAccounts ? [...digests, ...(await readAccounts(ask, mysqlVersion))] : digests;
@@ -92,10 +58,9 @@ async function readDefinition(
 
 async function readAccounts(ask: SqlAsk, mysqlVersion: string): Promise<readonly ObjectDigest[]> {
   const digests: ObjectDigest[] = [];
-  for (const row of await ask(accountsSql)) {
-    const name = `${textOf(row, 'user')}@${textOf(row, 'host')}`;
-    if (ownAccounts.has(name)) continue;
-    const account = `${quoteName(textOf(row, 'user'))}@${quoteName(textOf(row, 'host'))}`;
+  for (const { user, host } of await listAccounts(ask)) {
+    const name = `${user}@${host}`;
+    const account = `${quoteName(user)}@${quoteName(host)}`;
     const found = await digestOf('account', mysqlVersion, async () => ({
       shown: [
         await show(ask, 'account', `CREATE USER ${account}`),

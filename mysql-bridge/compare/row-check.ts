@@ -3,15 +3,10 @@ import type { CheckDifference } from './check-report.ts';
 import { type ComparedTable, CompareError } from './compare-protocol.ts';
 import type { ComparedViews } from './compared-views.ts';
 import { type CheckVerdict, isSameVerdict } from './core/judge.ts';
-import type { Key, RowRange } from './core/table-sql.ts';
+import { RangeSize } from './core/range-size.ts';
+import { type Key, nameOf, type RowRange } from './core/table-sql.ts';
 import { keyText, namedRowsMax, nameRows } from './row-names.ts';
 
-/**
- * Reading a range takes about so long: a change of the table's definition may have to wait for it.
- */
-const rangeMs = 200;
-const rowsFirst = 1_000;
-const rowsMax = 1_000_000;
 /** In a row, without anything compared in between. */
 const troublesMax = 8;
 
@@ -20,6 +15,16 @@ export interface RowFindings {
   readonly difference: CheckDifference | null;
   /** Why the table is not known to be equal; null when it is, or differs. */
   readonly reason: string | null;
+}
+
+/** A table is equal on all nodes up to a key. */
+export interface RowPosition {
+  /** Such as `shop.orders`. */
+  readonly table: string;
+  readonly after: Key;
+  /** See the answer to `nextKey`. */
+  readonly keyTypes: string;
+  readonly rows: number;
 }
 
 interface Look {
@@ -42,14 +47,14 @@ export class RowCheck {
   readonly #views: ComparedViews;
   readonly #table: ComparedTable;
   readonly #clock: Clock;
-  readonly #pause: (rows: number) => Promise<void>;
+  readonly #pause: (position: RowPosition | null) => Promise<void>;
   readonly #isThorough: boolean;
   #difference: CheckDifference | null = null;
   #after: Key | null = null;
   #columns: readonly string[] = [];
   #keyTypes = '';
   #rows = 0;
-  #rowsPerRange = rowsFirst;
+  readonly #size = new RangeSize();
 
   constructor(options: {
     readonly views: ComparedViews;
@@ -57,20 +62,31 @@ export class RowCheck {
     readonly clock: Clock;
     /** Goes on after a difference, until it is known of each replica whether it differs. */
     readonly isThorough: boolean;
-    /** Between two ranges; told how many rows were compared so far. */
-    readonly pause: (rows: number) => Promise<void>;
+    readonly resume: RowPosition | null;
+    /** Called before each range. The position is null at first, and after a difference. */
+    readonly pause: (position: RowPosition | null) => Promise<void>;
   }) {
     this.#views = options.views;
     this.#table = options.table;
     this.#clock = options.clock;
     this.#pause = options.pause;
     this.#isThorough = options.isThorough;
+    if (options.resume === null) return;
+    this.#after = options.resume.after;
+    this.#keyTypes = options.resume.keyTypes;
+    this.#rows = options.resume.rows;
+  }
+
+  get #position(): RowPosition | null {
+    const after = this.#after;
+    if (after === null || this.#difference !== null) return null;
+    return { table: nameOf(this.#table), after, keyTypes: this.#keyTypes, rows: this.#rows };
   }
 
   async run(): Promise<RowFindings> {
     let troubles = 0;
     for (;;) {
-      await this.#pause(this.#rows);
+      await this.#pause(this.#position);
       await this.#views.ensure();
       const step = await this.#step();
       if (step.kind === 'end')
@@ -93,21 +109,21 @@ export class RowCheck {
         this.#difference = null;
         return { kind: 'end' };
       }
-      this.#rowsPerRange = Math.max(1, Math.floor(this.#rowsPerRange / 4));
+      this.#size.failed();
       return { kind: 'trouble', reason: thrown.message, isLasting: false };
     }
   }
 
   async #nextRange(): Promise<Step> {
     const begunMs = this.#clock.monotonicMs();
-    const upTo = await this.#nextKey(this.#after, this.#rowsPerRange);
+    const upTo = await this.#nextKey(this.#after, this.#size.rows);
     const range = { after: this.#after, upTo };
     const { verdict, rows } = await this.#look(range);
     if (verdict.kind !== 'equal' && this.#wouldAdd(verdict.odd))
       return await this.#confirm(await this.#narrow(range, rows));
     this.#rows += rows;
     this.#after = upTo;
-    this.#adapt(this.#clock.monotonicMs() - begunMs);
+    this.#size.took(this.#clock.monotonicMs() - begunMs);
     return { kind: upTo === null ? 'end' : 'compared' };
   }
 
@@ -116,12 +132,6 @@ export class RowCheck {
     const known = this.#difference;
     if (known === null || (known.rows?.length ?? 0) < namedRowsMax) return true;
     return odd.some((id) => !known.odd.includes(id));
-  }
-
-  #adapt(tookMs: number): void {
-    const factor = Math.min(4, Math.max(0.25, rangeMs / Math.max(1, tookMs)));
-    const rows = Math.round(this.#rowsPerRange * factor);
-    this.#rowsPerRange = Math.min(rowsMax, Math.max(1, rows));
   }
 
   async #look(range: RowRange): Promise<Look> {
@@ -166,7 +176,8 @@ export class RowCheck {
     const earlier = this.#difference;
     this.#difference = {
       kind: 'table',
-      name: `${this.#table.schema}.${this.#table.name}`,
+      name: nameOf(this.#table),
+      table: { schema: this.#table.schema, name: this.#table.name },
       what: 'rows',
       keys: earlier?.keys ?? this.#shown(range),
       verdict: verdict.kind,
@@ -184,7 +195,7 @@ export class RowCheck {
 
   /** Another key than before, as the table was changed: everything is compared anew. */
   async #nextKey(from: Key | null, rows: number): Promise<Key | null> {
-    const request = { table: this.#table, after: from, rows };
+    const request = { table: this.#table, after: from, rows, keyTypes: this.#keyTypes };
     const { key, columns, keyTypes } = await this.#views.askPrimary('nextKey', request);
     const isOther = this.#keyTypes !== keyTypes;
     this.#keyTypes = keyTypes;

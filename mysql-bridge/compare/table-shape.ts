@@ -69,3 +69,19 @@ export async function withoutColumns(
     columns: shape.columns.filter(({ name }) => !names.includes(name.toLowerCase())),
   };
 }
+
+/** Only those of the `named` columns whose default is an expression, such as `NOW()`. */
+export async function withComputedDefaults(
+  ask: SqlAsk,
+  table: TableName,
+  named: readonly string[],
+): Promise<TableShape> {
+  const rows = await ask(`
+    SELECT COLUMN_NAME AS name FROM information_schema.COLUMNS
+    WHERE ${isTableSql(table)} AND EXTRA LIKE '%DEFAULT_GENERATED%'`);
+  const computed = rows.map((row) => textOf(row, 'name'));
+  const columns = (await readColumns(ask, table)).filter(
+    ({ name }) => computed.includes(name) && named.includes(name.toLowerCase()),
+  );
+  return { schema: table.schema, name: table.name, columns, uniqueIndexes: [] };
+}

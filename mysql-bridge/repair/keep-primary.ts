@@ -24,7 +24,6 @@ export async function keepPrimary(order: KeepOrder): Promise<CheckReport> {
     scope: wholeScope,
     wanted: [],
     isBackground: false,
-    share: 1,
   });
   if (report.nodes.length > 1 && (report.primary !== primary || isBrokenOff(report))) {
     const message = `nothing was replaced, because the comparison with ${primary} did not finish; run the command again`;

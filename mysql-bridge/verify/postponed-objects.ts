@@ -1,5 +1,5 @@
 import type { CheckReport } from '../compare/check-report.ts';
-import { mentionTest, noMentions } from '../compare/core/mentions.ts';
+import { type Mentions, mentionTest, noMentions } from '../compare/core/mentions.ts';
 import { effectsOn, isTouched, mentionsOf } from './statement-causes.ts';
 import type { StatementRun } from './statement-log.ts';
 import type { VerificationFinding } from './verification-status.ts';
@@ -59,7 +59,8 @@ export class PostponedObjects {
 
 function narrowed(run: StatementRun, name: string): StatementRun {
   const definitions = mentionsOf([name]);
-  const rows = mentionTest(run.scope.rows)(name) ? definitions : noMentions;
+  const within = (some: Mentions): Mentions => (mentionTest(some)(name) ? definitions : noMentions);
+  const [rows, allRows] = [within(run.scope.rows), within(run.scope.allRows)];
   const table = name.slice(name.indexOf('.') + 1).toLowerCase();
   const columns = new Set(effectsOn(run, name).map(({ column }) => column));
   const effects = [...columns].map((column) => ({ table, column }));
@@ -67,7 +68,7 @@ function narrowed(run: StatementRun, name: string): StatementRun {
     ...run,
     count: 1,
     hasDecision: false,
-    scope: { definitions, rows, renames: noMentions },
+    scope: { definitions, rows, allRows, renames: noMentions },
     effects,
   };
 }

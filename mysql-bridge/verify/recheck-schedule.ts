@@ -37,7 +37,7 @@ export class RecheckSchedule {
 export function recheckScope({ disputes, retried }: Recheck): StatementScope {
   const names = [...disputes.map(({ name }) => name), ...(retried?.tables ?? [])];
   const mentions = retried?.tables === null ? allMentions : mentionsOf(names);
-  return { definitions: mentions, rows: mentions, renames: noMentions };
+  return { definitions: mentions, rows: mentions, allRows: mentions, renames: noMentions };
 }
 
 export function recheckFindings(

@@ -46,7 +46,14 @@ export function isTouched(runs: readonly StatementRun[], name: string): boolean 
 
 export function mentionsOf(names: readonly string[]): Mentions {
   const hasAccounts = names.some(mayBeAccount);
-  return joinMentions([{ words: names.flatMap(wordsOf), hasUndecoded: false, hasAccounts }]);
+  const words = names.flatMap(wordsOf);
+  return joinMentions([{ words, names: names.flatMap(partsOf), hasUndecoded: false, hasAccounts }]);
+}
+
+/** Any dot may be the one between the schema and the object. */
+function partsOf(name: string): readonly string[] {
+  const dots = [...name.matchAll(/\./g)];
+  return [name, ...dots.flatMap(({ index }) => [name.slice(0, index), name.slice(index + 1)])];
 }
 
 function mayBeAccount(name: string): boolean {

@@ -1,3 +1,4 @@
+import type { CheckProgress } from '../compare/check-report.ts';
 import type { ReseedWish } from '../repair/core/repair-types.ts';
 import type { Ruling } from '../repair/core/verdict.ts';
 import type { RetriedRows } from './core/retried-rows.ts';
@@ -24,6 +25,8 @@ export interface VerificationStatus {
   readonly reseed: ReseedWish | null;
   /** On the primary, why nothing can be verified now; otherwise null. */
   readonly pausedBecause: string | null;
+  /** On the primary, how far a long comparison is. Absent up to 0.2.0. */
+  readonly progress?: CheckProgress | null;
   /** On the primary, what its last verification could neither confirm nor repair. */
   readonly findings: readonly VerificationFinding[];
   /** What this node has found as the primary. This and `retried` are absent up to 0.2.0. */

@@ -57,6 +57,7 @@ export class Verification {
       unverifiedSeconds: Math.floor((nowMs - (runs[0]?.seenMs ?? nowMs)) / 1000),
       reseed: this.#note.reseed,
       pausedBecause: verifier?.pausedBecause ?? null,
+      progress: verifier?.progress ?? null,
       findings: verifier?.findings ?? [],
       disputes: this.#note.disputes,
       retried: this.#note.retried,

@@ -1,8 +1,9 @@
 import { logIndex } from '../../raft/core/types.ts';
-import { type CheckReport, isBrokenOff } from '../compare/check-report.ts';
+import { type CheckProgress, type CheckReport, isBrokenOff } from '../compare/check-report.ts';
 import { runCheck } from '../compare/check-run.ts';
 import { isEmptyMentions, joinMentions, mentionTest } from '../compare/core/mentions.ts';
 import { joinScopes, type StatementScope, wholeScope } from '../compare/core/statement-scope.ts';
+import { Pacer } from '../compare/pacer.ts';
 import { mayReseed } from '../repair/core/verdict.ts';
 import { joinRetriedRows, type RetriedRows } from './core/retried-rows.ts';
 import { disputeFindings, gatherDisputes, updateDisputes } from './disputes.ts';
@@ -32,6 +33,8 @@ const restMsMax = 30_000;
 /** The part of the time in which rows are read. */
 const rowShare = 0.5;
 const namesShownMax = 5;
+/** The progress of a shorter comparison is not shown. */
+const briefMsMax = 2000;
 
 /** One comparison of the primary with the replicas that are ready for it. */
 interface Round {
@@ -66,6 +69,7 @@ export class Verifier {
   /** A table that was renamed up to this log index may have escaped a comparison of its rows. */
   #rowsReadUpTo = 0;
   #pausedBecause: string | null = null;
+  #comparing: { readonly progress: CheckProgress; readonly begunMs: number } | null = null;
   #findings: readonly VerificationFinding[] = [];
 
   constructor(parts: VerificationParts, statements: StatementLog) {
@@ -82,6 +86,11 @@ export class Verifier {
 
   get pausedBecause(): string | null {
     return this.#pausedBecause;
+  }
+
+  get progress(): CheckProgress | null {
+    const { progress = null, begunMs = 0 } = this.#comparing ?? {};
+    return this.#parts.clock.monotonicMs() - begunMs > briefMsMax ? progress : null;
   }
 
   get findings(): readonly VerificationFinding[] {
@@ -231,12 +240,17 @@ export class Verifier {
       nodes: nodes(signal).filter(({ id }) => id === self || replicas.includes(id)),
       clock,
       scope,
+      statementsAfter: Math.min(round.after, (statements?.first ?? Infinity) - 1),
       computedColumns: (table) => statements && computedColumns(statements, table),
       signal,
       wanted: [],
       isBackground: true,
-      share: rowShare,
-      onProgress: () => undefined,
+      pacer: Pacer.withShare(rowShare, { clock, signal }),
+      onProgress: (progress) => {
+        this.#comparing = { progress, begunMs };
+      },
+    }).finally(() => {
+      this.#comparing = null;
     });
     await ledger.caughtUpTo(logIndex(raft.status.commitIndex), { signal });
     await this.#statements.readUpTo(ledger.ledgerIndex, signal);
@@ -275,7 +289,7 @@ export class Verifier {
     round.signal.throwIfAborted();
     this.#note.disputes = updateDisputes(this.#note.disputes, {
       report: this.#orders.curable(report),
-      covers: mentionTest(scope.rows),
+      covers: mentionTest(scope.allRows),
       statements: round.statements,
       later: this.#laterThan(round),
       retried,

@@ -252,8 +252,10 @@ export const nodeSchema = z
       .strictObject({
         /** Part of the time that it may take; 0 turns it off. */
         percent: z.number().min(0).max(100).default(2),
-        /** Behind the end of a comparison, and behind the start of the node. */
+        /** From the end of one pass to the next. */
         pauseMinutes: z.number().min(0.1).max(100_000).default(60),
+        /** The work that is allowed on one day in UTC; null: `percent` of the day. */
+        minutesPerDay: z.number().min(0.01).max(1440).nullable().default(null),
       })
       .readonly()
       .prefault({}),

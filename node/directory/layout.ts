@@ -27,6 +27,8 @@ export const dataLayout = {
   rebuildNote: 'built-anew-for.json',
   /** How far DDL and account statements are verified, and whether a reseed is pending. */
   verification: 'verification.json',
+  /** How far the background check is. */
+  check: 'check.json',
   /** The event history of the cluster, as far as this node knows it. */
   timeline: 'history.jsonl',
   /** The current members, for the next start and for commands on this host. */

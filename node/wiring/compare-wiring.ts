@@ -8,11 +8,12 @@ import { keepPlan } from '../../cluster/keep-plan.ts';
 import type { CheckStatus, ClusterStatus } from '../../cluster/status/node-status.ts';
 import { BackgroundCheck } from '../../mysql-bridge/compare/background-check.ts';
 import {
+  type CheckProgress,
   type CheckReport,
   type CheckSummary,
   summaryOf,
 } from '../../mysql-bridge/compare/check-report.ts';
-import { type CheckRunOptions, runCheck } from '../../mysql-bridge/compare/check-run.ts';
+import { runCheck } from '../../mysql-bridge/compare/check-run.ts';
 import {
   type CompareAnswers,
   type ComparedNode,
@@ -23,20 +24,23 @@ import {
 } from '../../mysql-bridge/compare/compare-protocol.ts';
 import { Comparer } from '../../mysql-bridge/compare/comparer.ts';
 import type { FeedValve } from '../../mysql-bridge/compare/feed-valve.ts';
+import { TablespaceAges } from '../../mysql-bridge/compare/tablespace-ages.ts';
 import type { BinlogIntake } from '../../mysql-bridge/intake/binlog-intake.ts';
 import type { TransactionLedger } from '../../mysql-bridge/ledger/transaction-ledger.ts';
 import { keepPrimary } from '../../mysql-bridge/repair/keep-primary.ts';
 import type { Bridge } from '../../mysql-bridge/role/bridge.ts';
+import { isServerUp } from '../../mysql-bridge/role/core/role-servers.ts';
 import type { SqlConnection } from '../../mysql-bridge/server/sql-connection.ts';
 import type { Verification } from '../../mysql-bridge/verify/verification.ts';
 import { isWithoutState } from '../../raft/core/membership.ts';
 import type { Raft } from '../../raft/raft-api.ts';
 import type { NodeConfig } from '../config/config-schema.ts';
+import { dataPath } from '../directory/layout.ts';
 import type { World } from '../world.ts';
 
 export interface CompareWiring {
   readonly config: NodeConfig;
-  readonly world: Pick<World, 'clock' | 'comparedNode'>;
+  readonly world: Pick<World, 'clock' | 'comparedNode' | 'stateFile'>;
   readonly logger: Logger;
   readonly raft: Raft;
   readonly ledger: TransactionLedger;
@@ -52,12 +56,16 @@ export interface CompareWiring {
   readonly access: PeerAccess;
 }
 
+const minutesOfDay = 24 * 60;
+
 /** This node's part in comparisons, and comparisons that begin here. */
 export class NodeComparison implements CheckHost {
   readonly #wiring: CompareWiring;
   readonly #comparer: Comparer;
   readonly #background: BackgroundCheck;
-  #running = 0;
+  readonly #ages: TablespaceAges;
+  /** How far each comparison is that a person has started here. */
+  readonly #running = new Map<object, CheckProgress>();
   #last: CheckSummary | null = null;
   #ended: Promise<void> = Promise.resolve();
 
@@ -65,41 +73,50 @@ export class NodeComparison implements CheckHost {
     const { config, world, bridge, intake } = wiring;
     const { clock } = world;
     this.#wiring = wiring;
+    const lastIndex = (): number => wiring.raft.status.lastIndex;
+    this.#ages = new TablespaceAges({ connect: wiring.connect, lastIndex });
     this.#comparer = new Comparer({
       ...wiring,
+      ages: this.#ages,
       clock,
       node: config.node,
       role: () => bridge.state.kind,
       intake: () => intake.current,
       onFlush: () => wiring.verification()?.flush(),
+      onRecord: (record) => this.#background.receive(record),
       onOutvoted: (names) => bridge.repairs.outvoted(names),
       onVerified: (order) => wiring.verification()?.verified(order),
       onReseed: (order) => bridge.repairs.overruled(order),
     });
+    const { percent, pauseMinutes, minutesPerDay } = config.check;
     this.#background = new BackgroundCheck({
       clock,
       logger: wiring.logger,
-      pauseMs: config.check.pauseMinutes * 60_000,
+      file: world.stateFile?.(dataPath(config.dataDirectory, 'check')) ?? null,
+      pauseMs: pauseMinutes * 60_000,
+      share: percent / 100,
+      dailyMs: (minutesPerDay ?? (minutesOfDay * percent) / 100) * 60_000,
       // Alone, there is nobody to compare with.
-      isPrimary: () => bridge.state.kind === 'primary' && wiring.raft.status.peers.length > 0,
-      check: (signal) =>
-        this.#run({
-          wanted: [],
-          signal,
-          onProgress: () => undefined,
-          isBackground: true,
-          share: config.check.percent / 100,
-        }),
+      isPrimary: () => bridge.state.kind === 'primary' && this.#serverIds.length > 1,
+      nodes: (signal) => this.nodes(signal),
+      onFindings: (summary) => {
+        this.#last = summary;
+      },
     });
+    // A simulated server has no tablespaces.
+    if (world.stateFile !== undefined && world.comparedNode === undefined) this.#watchStarts();
   }
 
   /** Begins to compare by itself, unless that is turned off. */
   open(): void {
-    if (this.#wiring.config.check.percent > 0) this.#ended = this.#background.run();
+    this.#ended = this.#background.run();
   }
 
   get status(): CheckStatus {
-    return { isRunning: this.#running > 0, last: this.#last };
+    const background = this.#background.status;
+    const [progress = null] = this.#running.values();
+    const isRunning = (progress ?? background.progress) !== null;
+    return { isRunning, last: this.#last, progress, background };
   }
 
   compare(request: CompareRequest): Promise<CompareReply> {
@@ -107,7 +124,11 @@ export class NodeComparison implements CheckHost {
   }
 
   async check(order: Parameters<CheckHost['check']>[0]): Promise<CheckReport> {
-    return await this.#run({ ...order, isBackground: false, share: 1 });
+    const { clock } = this.#wiring.world;
+    const nodes = this.nodes(order.signal);
+    return await this.#run(order, (onProgress) =>
+      runCheck({ ...order, nodes, clock, onProgress, isBackground: false }),
+    );
   }
 
   async keep(order: Parameters<CheckHost['keep']>[0]): Promise<CheckReport> {
@@ -117,38 +138,61 @@ export class NodeComparison implements CheckHost {
       throw new OperationalError('ADMIN_REFUSED', `${order.primary} must be the primary first`);
     }
     const nodes = this.nodes(order.signal);
-    const report = await keepPrimary({ ...order, ...plan, nodes, clock: world.clock });
-    this.#last = summaryOf(report);
-    return report;
+    return await this.#run({ ...order, wanted: [] }, (onProgress) =>
+      keepPrimary({ ...order, ...plan, nodes, clock: world.clock, onProgress }),
+    );
   }
 
   async close(): Promise<void> {
     this.#background.stop();
     this.#comparer.close();
+    this.#ages.forget();
     await this.#ended;
   }
 
-  async #run(order: Omit<CheckRunOptions, 'nodes' | 'clock'>): Promise<CheckReport> {
-    this.#running += 1;
+  #watchStarts(): void {
+    const { bridge } = this.#wiring;
+    let before = bridge.state.kind;
+    bridge.onState(({ kind }) => {
+      if (kind === 'starting') this.#ages.forget();
+      else if (before === 'starting' && isServerUp(kind)) void this.#ages.takeInventory();
+      before = kind;
+    });
+  }
+
+  /** A comparison that a person has asked for. */
+  async #run(
+    order: Parameters<CheckHost['check']>[0],
+    compare: (onProgress: (progress: CheckProgress) => void) => Promise<CheckReport>,
+  ): Promise<CheckReport> {
     try {
-      const { clock } = this.#wiring.world;
-      const report = await runCheck({ ...order, nodes: this.nodes(order.signal), clock });
-      if (order.wanted.length === 0) this.#last = summaryOf(report);
+      const report = await compare((progress) => {
+        this.#running.set(order, progress);
+        order.onProgress(progress);
+      });
+      if (order.wanted.length > 0) return report;
+      this.#last = summaryOf(report);
+      await this.#background.compared(this.#last);
       return report;
     } finally {
-      this.#running -= 1;
+      this.#running.delete(order);
     }
+  }
+
+  get #serverIds(): readonly string[] {
+    const { config, raft } = this.#wiring;
+    const { incoming } = raft.status.membership;
+    const logged = incoming.filter((member) => !isWithoutState(member)).map(({ id }) => id);
+    // A node that waits to be added knows of nobody.
+    return incoming.length === 0 ? config.members.map(({ id }) => id) : logged;
   }
 
   /**
    * All members that have a server: who they are is in the log, and where they are in the settings.
    */
   nodes(signal: AbortSignal): readonly ComparedNode[] {
-    const { config, access, raft, world } = this.#wiring;
-    const { incoming } = raft.status.membership;
-    const logged = incoming.filter((member) => !isWithoutState(member)).map(({ id }) => id);
-    // A node that waits to be added knows of nobody.
-    const ids = incoming.length === 0 ? config.members.map(({ id }) => id) : logged;
+    const { config, access, world } = this.#wiring;
+    const ids = this.#serverIds;
     if (world.comparedNode !== undefined) return ids.map(world.comparedNode);
     const session = randomUUID();
     return ids.map((id): ComparedNode => {

@@ -62,6 +62,23 @@ test('statements are verified without anybody asking, and another spelling is no
   expect(await check()).toMatchObject({ status: 0 });
 });
 
+test('an ALTER TABLE that rewrites no rows causes no scan', async () => {
+  await verified();
+  await using app = await connectApp(cluster, (await cluster.leader()).ports.readWrite);
+  const readAfter = async (sql: string): Promise<readonly number[]> => {
+    const before = await rowsRead();
+    await app.query(sql);
+    await verified();
+    return (await rowsRead()).map((count, at) => count - (before[at] ?? 0));
+  };
+
+  for (const change of ["COMMENT 'x'", 'ADD paid INT DEFAULT 0', 'DROP paid']) {
+    const counts = await readAfter(`ALTER TABLE shop.orders ${change}`);
+    expect(Math.max(...counts), change).toBeLessThan(900);
+  }
+  expect(Math.min(...(await readAfter('ALTER TABLE shop.orders FORCE')))).toBeGreaterThan(899);
+});
+
 test('nodes are equal under load', async () => {
   await using app = await connectApp(cluster, cluster.nodes[0]?.readWritePort ?? 0);
   await app.query('CREATE TABLE shop.writes (id VARCHAR(40) PRIMARY KEY, writer_note VARCHAR(80))');
@@ -281,6 +298,8 @@ test('the primary compares by itself, and a follower that differs is rebuilt', a
     return seen?.last?.outcome === 'equal' ? true : null;
   }, 'the next comparison finds all nodes equal');
   await cluster.settled();
+  const { output } = await runCommand(['status', '--admin', String(follower.ports.admin)]);
+  expect(output).toMatch(/The last complete comparison of all data ended .* ago/);
   await using root = await connectRoot(cluster.node(follower.node));
   expect((await root.query('SELECT * FROM shop.items'))[0]).toEqual([{ id: 1, note: 'a' }]);
 });
@@ -306,6 +325,13 @@ function serverPids(statuses: readonly NodeStatus[]): readonly (number | null)[]
 
 function onEach(sql: string): Promise<readonly unknown[]> {
   return queryEach(cluster, sql);
+}
+
+/** How many rows each server has read. */
+async function rowsRead(): Promise<readonly number[]> {
+  const answers = await onEach(`SELECT VARIABLE_VALUE AS count
+    FROM performance_schema.global_status WHERE VARIABLE_NAME = 'Innodb_rows_read'`);
+  return (answers as readonly { count: string }[][]).map(([row]) => Number(row?.count ?? 0));
 }
 
 /** Waits until another mysqld serves there, with everything applied. */

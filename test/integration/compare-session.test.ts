@@ -3,8 +3,10 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { SystemClock } from '../../base/clock.ts';
 import { CompareSession } from '../../mysql-bridge/compare/compare-session.ts';
 import { matchDefinitions } from '../../mysql-bridge/compare/core/match-definitions.ts';
+import { scopeOf } from '../../mysql-bridge/compare/core/statement-scope.ts';
 import type { Key } from '../../mysql-bridge/compare/core/table-sql.ts';
 import { checksumTable } from '../../mysql-bridge/compare/table-checksum.ts';
+import { TablespaceAges } from '../../mysql-bridge/compare/tablespace-ages.ts';
 import { SqlConnection } from '../../mysql-bridge/server/sql-connection.ts';
 import { eventually } from '../support/eventually.ts';
 import { startTestMySql, type TestMySql } from '../support/mysql-server.ts';
@@ -17,6 +19,7 @@ const whole = { after: null, upTo: null };
 let mysql: TestMySql;
 let root: Connection;
 let session: CompareSession;
+let connect: () => SqlConnection;
 
 beforeAll(async () => {
   mysql = await startTestMySql();
@@ -26,10 +29,11 @@ beforeAll(async () => {
     'SET GLOBAL read_only = OFF',
     'CREATE DATABASE one',
     'CREATE DATABASE two',
+    'CREATE TABLESPACE shared',
   ])
     await root.query(sql);
   const { adminPort } = mysql.server;
-  const connect = (): SqlConnection =>
+  connect = () =>
     new SqlConnection({ ...mysql.account, endpoint: { kind: 'port', port: adminPort } }, clock);
   session = new CompareSession(connect, clock);
   await session.open();
@@ -244,4 +248,62 @@ test('who waits for a table is let in front of a long question', async () => {
   }, 'the table is being read');
   await root.query('ALTER TABLE one.slow ADD x INT');
   await outcome;
+});
+
+const plain = '(id INT PRIMARY KEY, v VARCHAR(9))';
+const ranges = `${plain} PARTITION BY RANGE (id) (PARTITION P0 VALUES LESS THAN (5), PARTITION p1 VALUES LESS THAN (10))`;
+
+test.for([
+  [plain, "COMMENT 'x'", []],
+  [plain, 'ADD w INT DEFAULT 7', []],
+  [plain, 'ADD w INT AS (id + 1) VIRTUAL', []],
+  [plain, 'ADD INDEX (v)', []],
+  [plain, 'MODIFY v VARCHAR(20)', []],
+  [plain, 'DROP v', []],
+  [plain, 'ADD w INT AS (id + 1) STORED', 'all'],
+  [plain, 'MODIFY v INT', 'all'],
+  [plain, 'FORCE', 'all'],
+  [`${plain} TABLESPACE shared`, "COMMENT 'x'", []],
+  [`${plain} TABLESPACE shared`, 'MODIFY v INT', 'all'],
+  [ranges, 'ADD w INT', []],
+  [ranges, 'ADD PARTITION (PARTITION p2 VALUES LESS THAN (15))', ['p2']],
+  [ranges, 'REBUILD PARTITION P0', ['P0']],
+  [ranges, 'MODIFY v INT', 'all'],
+] as const)(
+  'the server tells what was rewritten of %s by %s',
+  async ([definition, change, expected]) => {
+    // In a shared tablespace, a table with such a name always counts as rewritten.
+    const table = { schema: 'one', name: definition.endsWith('shared') ? 't' : 'Größe-1' };
+    const name = `one.\`${table.name}\``;
+    let index = 1;
+    const ages = new TablespaceAges({ connect, lastIndex: () => index });
+    const rewrittenAfter = (after: number): Promise<unknown> =>
+      session.current((ask) => ages.rewrittenAfter(after, table, ask));
+    await ages.takeInventory();
+    await root.query(`DROP TABLE IF EXISTS ${name}`);
+    await root.query(`CREATE TABLE ${name} ${definition}`);
+    await root.query(`INSERT INTO ${name} VALUES (1, '1'), (7, '7')`);
+    index = 2;
+    expect(await rewrittenAfter(1)).toBe('all');
+
+    await root.query(`ALTER TABLE ${name} ${change}`);
+    index = 3;
+
+    expect(await rewrittenAfter(2)).toEqual(expected);
+    // A server that has started since then cannot tell.
+    await ages.takeInventory();
+    expect(await rewrittenAfter(2)).toBeUndefined();
+  },
+);
+
+test.for([
+  ['CREATE TABLE one.`a b``c` (id INT)', 'a b`c'],
+  ['CREATE VIEW one.Größe AS SELECT 1', 'Größe'],
+  ['CREATE PROCEDURE one.MixedCase() SELECT 1', 'MixedCase'],
+  ['CREATE TABLE /*!80000one.versioned*/ (id INT)', 'versioned'],
+] as const)('an object is looked up by the names in %s', async ([text, name]) => {
+  await root.query(text);
+  const { definitions } = scopeOf({ schema: '', text, hasUndecoded: false, isCut: false });
+
+  expect(await session.list([], definitions)).toContainEqual(expect.objectContaining({ name }));
 });

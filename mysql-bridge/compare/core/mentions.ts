@@ -6,13 +6,23 @@
 export interface Mentions {
   /** Null: every object counts as mentioned. */
   readonly words: readonly string[] | null;
+  /**
+   * Everything in the statements that can be a name, as it is spelled. With it a server looks
+   * objects up by index; without it, it lists them all.
+   */
+  readonly names?: readonly string[] | undefined;
   /** A statement has characters that were not decoded, so any word outside ASCII may be in it. */
   readonly hasUndecoded: boolean;
   /** A statement may have changed accounts. One role or grant can affect all of them. */
   readonly hasAccounts: boolean;
 }
 
-export const noMentions: Mentions = { words: [], hasUndecoded: false, hasAccounts: false };
+export const noMentions: Mentions = {
+  words: [],
+  names: [],
+  hasUndecoded: false,
+  hasAccounts: false,
+};
 export const allMentions: Mentions = { words: null, hasUndecoded: false, hasAccounts: true };
 
 /** The words must fit into one request to another node. */
@@ -21,15 +31,31 @@ const wordsMax = 4000;
 const wordLengthMax = 64;
 
 export function wordsOf(text: string): readonly string[] {
+  return spelledWordsOf(text).map((word) => word.toLowerCase());
+}
+
+/** Each word, and whatever stands between any two quotes of one kind. */
+export function namesOf(text: string): readonly string[] {
+  const quoted = [...text.matchAll(/(?=([`"])((?:(?!\1)[\s\S]|\1\1){1,64})\1)/g)].map(
+    ([, quote = '', name = '']) => name.replaceAll(quote + quote, quote),
+  );
+  // A name in MySQL has no character above U+FFFF.
+  return [...spelledWordsOf(text), ...quoted].filter((name) => !/[\ud800-\udfff]/.test(name));
+}
+
+function spelledWordsOf(text: string): readonly string[] {
   const words = text.match(/[\w$\u0080-\uffff]+/g) ?? [];
-  return words.filter(({ length }) => length <= wordLengthMax).map((word) => word.toLowerCase());
+  return words.filter(({ length }) => length <= wordLengthMax);
 }
 
 export function joinMentions(all: readonly Mentions[]): Mentions {
   const words = new Set(all.flatMap((one) => one.words ?? []));
   const isAll = words.size > wordsMax || all.some((one) => one.words === null);
+  const names = new Set(all.flatMap((one) => one.names ?? []));
+  const hasNames = !isAll && names.size <= wordsMax && all.every((one) => one.names !== undefined);
   return {
     words: isAll ? null : [...words],
+    ...(hasNames && { names: [...names] }),
     hasUndecoded: all.some((one) => one.hasUndecoded),
     hasAccounts: all.some((one) => one.hasAccounts),
   };

@@ -3,6 +3,7 @@ import {
   isEmptyMentions,
   joinMentions,
   type Mentions,
+  namesOf,
   noMentions,
   wordsOf,
 } from './mentions.ts';
@@ -21,8 +22,10 @@ export interface ReplicatedStatement {
 /** What must be compared after some statements. */
 export interface StatementScope {
   readonly definitions: Mentions;
-  /** Tables in which every server may have computed values by itself. */
+  /** Tables in which every server may have computed values by itself, if it has rewritten them. */
   readonly rows: Mentions;
+  /** Tables whose rows are compared whether or not they were rewritten. */
+  readonly allRows: Mentions;
   /** Old and new names of tables that may have been renamed. */
   readonly renames: Mentions;
 }
@@ -31,12 +34,13 @@ export interface StatementScope {
 export const wholeScope: StatementScope = {
   definitions: allMentions,
   rows: allMentions,
+  allRows: allMentions,
   renames: noMentions,
 };
 
 /** Creating or dropping a routine grants or revokes privileges on it. */
 const accountWords = ['user', 'role', 'grant', 'revoke', 'password', 'procedure', 'function'];
-/** These rebuild a table, which computes its stored generated columns again. */
+/** These may rebuild a table, which computes its stored generated columns again. */
 const rebuildWords = ['alter', 'optimize', 'repair'];
 
 const namePart = '(?:`(?:[^`]|``)+`|"(?:[^"]|"")+"|[\\w$\\u0080-\\uffff]+)';
@@ -48,10 +52,12 @@ const plainTarget = new RegExp(
 export function scopeOf(statement: ReplicatedStatement): StatementScope {
   const { schema, text, hasUndecoded, isCut } = statement;
   // The number of a versioned comment may stand directly in front of a name.
-  const words = wordsOf(text.replaceAll(/\/\*!\d{5,6}/g, ' '));
+  const plain = text.replaceAll(/\/\*!\d{5,6}/g, ' ');
+  const words = wordsOf(plain);
+  const names = [...namesOf(plain), schema];
   const has = (...some: readonly string[]): boolean => some.some((word) => words.includes(word));
   const mentionsOf = (named: readonly string[], hasAccounts = false): Mentions =>
-    joinMentions([{ words: [...named, ...wordsOf(schema)], hasUndecoded, hasAccounts }]);
+    joinMentions([{ words: [...named, ...wordsOf(schema)], names, hasUndecoded, hasAccounts }]);
   const isAboutTables = has('table', 'tables');
   const renames = isAboutTables && has('rename', 'exchange') ? mentionsOf(words) : noMentions;
   // Where the altered table is plain to see, a column named like a large table costs no scan.
@@ -63,6 +69,7 @@ export function scopeOf(statement: ReplicatedStatement): StatementScope {
   return {
     definitions: isCut ? allMentions : mentionsOf(words, has(...accountWords)),
     rows: hasRows ? mentionsOf(rebuilt) : noMentions,
+    allRows: noMentions,
     renames,
   };
 }
@@ -74,6 +81,7 @@ export function joinScopes(all: readonly StatementScope[]): StatementScope {
   return {
     definitions: joinMentions(all.map((one) => one.definitions)),
     rows: isEmptyMentions(rows) ? rows : joinMentions([rows, renames]),
+    allRows: joinMentions(all.map((one) => one.allRows)),
     renames,
   };
 }

@@ -60,6 +60,8 @@ export interface RowRange {
 
 export interface TablePlan extends TableName {
   readonly rowSql: string;
+  /** Only these partitions are read; absent: all. */
+  readonly partitions?: readonly string[] | undefined;
   /** Of the index that ranges follow; null when the table can only be read whole. */
   readonly index: string | null;
   readonly keyColumns: readonly KeyColumn[];
@@ -168,8 +170,39 @@ function valueSql({ name, type }: Column): string {
  * the order of the rows, and two equal rows do not cancel out as they would in an exclusive or.
  */
 export function hashSql(plan: TablePlan, range: RowRange): string {
-  const hash = `CAST(CONV(LEFT(SHA2(${plan.rowSql}, 256), 16), 16, 10) AS UNSIGNED)`;
-  return `SELECT COUNT(*) AS row_count, CAST(SUM(${hash}) AS CHAR) AS row_hash FROM ${fromSql(plan)}${whereSql(plan, range)}`;
+  return `SELECT ${checksumSql(digestSql(plan))} FROM ${rangeSql(plan, range)}`;
+}
+
+/** Like `hashSql`, for the first rows. In a table without a key, servers may take other rows. */
+export function sampleSql(plan: TablePlan, rows: number): string {
+  const order = plan.index === null ? 'USE INDEX ()' : `ORDER BY ${orderSql(plan)}`;
+  const first = `SELECT ${digestSql(plan)} AS digest FROM ${fromSql(plan)} ${order} LIMIT ${rows}`;
+  return `SELECT ${checksumSql('digest')} FROM (${first}) AS sample`;
+}
+
+/** An expression for the SHA-256 of a row, in hexadecimal. */
+export function digestSql(plan: TablePlan): string {
+  return `SHA2(${plan.rowSql}, 256)`;
+}
+
+/** The columns `row_count` and `row_hash` of the rows with these digests. */
+export function checksumSql(digest: string): string {
+  const hash = `CAST(CONV(LEFT(${digest}, 16), 16, 10) AS UNSIGNED)`;
+  return `COUNT(*) AS row_count, CAST(SUM(${hash}) AS CHAR) AS row_hash`;
+}
+
+/** What follows FROM to select the rows of a range that meet further conditions. */
+export function rangeSql(
+  plan: TablePlan,
+  { after, upTo }: RowRange,
+  ...further: readonly string[]
+): string {
+  const conditions = [
+    ...(after === null ? [] : [sideSql(plan.keyColumns, after, '>')]),
+    ...(upTo === null ? [] : [sideSql(plan.keyColumns, upTo, '<')]),
+    ...further,
+  ];
+  return fromSql(plan) + (conditions.length === 0 ? '' : ` WHERE ${conditions.join(' AND ')}`);
 }
 
 /**
@@ -184,22 +217,18 @@ export function nextKeySql(plan: TablePlan, after: Key | null, rows: number): st
     const shown = kind === 'text' ? `CONVERT(${name} USING utf8mb4)` : raw;
     return `${raw} AS k${place}, ${shown} AS s${place}`;
   });
-  const order = plan.keyColumns.map(({ column }) => quoteName(column.name)).join(', ');
-  const where = whereSql(plan, { after, upTo: null });
-  return `SELECT ${columns.join(', ')} FROM ${fromSql(plan)}${where} ORDER BY ${order} LIMIT 1 OFFSET ${Math.max(0, Math.floor(rows) - 1)}`;
+  const from = rangeSql(plan, { after, upTo: null });
+  return `SELECT ${columns.join(', ')} FROM ${from} ORDER BY ${orderSql(plan)} LIMIT 1 OFFSET ${Math.max(0, Math.floor(rows) - 1)}`;
 }
 
-function fromSql({ schema, name, index }: TablePlan): string {
-  const table = `${quoteName(schema)}.${quoteName(name)}`;
-  return index === null ? table : `${table} FORCE INDEX (${quoteName(index)})`;
+function orderSql({ keyColumns }: TablePlan): string {
+  return keyColumns.map(({ column }) => quoteName(column.name)).join(', ');
 }
 
-function whereSql(plan: TablePlan, { after, upTo }: RowRange): string {
-  const conditions = [
-    ...(after === null ? [] : [sideSql(plan.keyColumns, after, '>')]),
-    ...(upTo === null ? [] : [sideSql(plan.keyColumns, upTo, '<')]),
-  ];
-  return conditions.length === 0 ? '' : ` WHERE ${conditions.join(' AND ')}`;
+function fromSql(plan: TablePlan): string {
+  const { partitions, index } = plan;
+  const some = partitions ? ` PARTITION (${partitions.map(quoteName).join(', ')})` : '';
+  return tableSql(plan) + some + (index === null ? '' : ` FORCE INDEX (${quoteName(index)})`);
 }
 
 /**
@@ -231,6 +260,11 @@ function literalSql({ column, kind }: KeyColumn, { raw }: KeyPart): string {
   return `_${column.charset} X'${raw}' COLLATE ${column.collation}`;
 }
 
+/** `shop.orders`, or the name of a schema or an account. */
+export function nameOf({ schema, name }: TableName): string {
+  return name === '' ? schema : schema === '' ? name : `${schema}.${name}`;
+}
+
 export function tableSql({ schema, name }: TableName): string {
   return `${quoteName(schema)}.${quoteName(name)}`;
 }
@@ -240,7 +274,8 @@ export function isTableSql({ schema, name }: TableName): string {
   return `TABLE_SCHEMA = ${textSql(schema)} AND TABLE_NAME = ${textSql(name)}`;
 }
 
-function textSql(text: string): string {
+/** A string literal that is valid under every `sql_mode`. */
+export function textSql(text: string): string {
   const digits = Array.from(utf8(text), (byte) => byte.toString(16).padStart(2, '0'));
   return `_utf8mb4 X'${digits.join('')}'`;
 }

@@ -1,7 +1,9 @@
+import { setImmediate } from 'node:timers/promises';
 import { expect, test } from 'vitest';
 import { SystemClock } from '../../../base/clock.ts';
 import type { CheckReport } from '../../../mysql-bridge/compare/check-report.ts';
 import { runCheck } from '../../../mysql-bridge/compare/check-run.ts';
+import { FakeClock } from '../../support/fake-clock.ts';
 import { FakeNode } from './fake-nodes.ts';
 
 /**
@@ -39,7 +41,6 @@ function check(nodes: readonly FakeNode[], change = {}): Promise<CheckReport> {
     clock: new HastyClock(),
     wanted: [],
     isBackground: false,
-    share: 1,
     signal: new AbortController().signal,
     onProgress: () => undefined,
     ...change,
@@ -180,4 +181,31 @@ test('what fails for a moment is asked again, and a name that means nothing is s
 test('one node alone is no comparison', async () => {
   const [first] = three();
   expect(await check([first])).toMatchObject({ outcome: 'not-compared', tables: [] });
+});
+
+test.for([
+  { isAdvancing: true, report: { outcome: 'equal' } },
+  {
+    isAdvancing: false,
+    report: {
+      notCompared: [{ reason: expect.stringMatching(/n3 has made no progress/) }],
+    },
+  },
+])('a read of an hour fails only without progress: %o', async ({ isAdvancing, report }) => {
+  const nodes = three(10);
+  const clock = new FakeClock();
+  nodes[2].onAsk = ({ name }) => (name === 'hash' ? clock.delay(3_600_000) : undefined);
+  let found: CheckReport | null = null;
+  const checked = check(nodes, { clock }).then((ended) => {
+    found = ended;
+  });
+
+  while (found === null) {
+    await setImmediate();
+    clock.advance(1000);
+    if (isAdvancing) nodes[2].work += 1;
+  }
+
+  await checked;
+  expect(found).toMatchObject(report);
 });

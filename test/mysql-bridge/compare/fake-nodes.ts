@@ -8,12 +8,17 @@ import {
   compareMethod,
 } from '../../../mysql-bridge/compare/compare-protocol.ts';
 import type { Key } from '../../../mysql-bridge/compare/core/table-sql.ts';
+import { isWanted } from '../../../mysql-bridge/compare/core/wanted-names.ts';
 
-/** A node whose server has one table, `shop.orders`, with a number for its key. */
+/** A node whose tables in `shop` all have the same rows, with a number for their key. */
 export class FakeNode implements ComparedNode {
   readonly id: string;
   role: 'primary' | 'replica' = 'replica';
   rows: Map<number, string> = new Map();
+  /** When each table was last written. */
+  tables: Map<string, number> = new Map([['orders', 0]]);
+  /** The number of rows that the server estimates for each table. */
+  estimate = 0;
   definition = 'CREATE TABLE';
   readonly asked: string[] = [];
   readonly rebuiltFor: string[] = [];
@@ -21,6 +26,10 @@ export class FakeNode implements ComparedNode {
   fault: (name: CompareName) => readonly [CompareFaultKind, string] | null = () => null;
   /** Called when a view is opened. */
   onView: () => void = () => undefined;
+  /** The answer waits for what this returns. */
+  onAsk: (request: CompareRequest) => Promise<unknown> | undefined = () => undefined;
+  /** The answer to `progress`. */
+  work = 0;
   index = 7;
   isOld = false;
 
@@ -29,15 +38,16 @@ export class FakeNode implements ComparedNode {
     for (let key = 1; key <= rowCount; key += 1) this.rows.set(key, `row ${key}`);
   }
 
-  ask<Name extends CompareName>(
+  async ask<Name extends CompareName>(
     name: Name,
     details: CompareRequest<Name>['with'],
   ): Promise<CompareAnswers[Name]> {
     this.asked.push(name);
     const fault = this.fault(name);
-    if (fault !== null) return Promise.reject(new CompareError(fault[0], fault[1]));
+    if (fault !== null) throw new CompareError(fault[0], fault[1]);
     const request = { name, session: '', with: details } as CompareRequest;
-    return Promise.resolve(this.#answer(request) as CompareAnswers[Name]);
+    await this.onAsk(request);
+    return this.#answer(request) as CompareAnswers[Name];
   }
 
   #answer(request: CompareRequest): CompareAnswers[CompareName] {
@@ -51,9 +61,14 @@ export class FakeNode implements ComparedNode {
         this.onView();
         return { gtids: '', index: this.index };
       case 'objects': {
-        const table = { kind: 'table', schema: 'shop', name: 'orders' } as const;
-        return { objects: [{ ...table, digest: this.definition, rows: this.rows.size }] };
+        const alike = { kind: 'table', schema: 'shop', digest: this.definition } as const;
+        const objects = [...this.tables]
+          .map(([name, writtenMs]) => ({ ...alike, name, writtenMs, rows: this.estimate }))
+          .filter((table) => isWanted(request.with.wanted, table));
+        return { objects };
       }
+      case 'progress':
+        return { work: this.work };
       case 'nextKey': {
         const row = this.#between(request.with.after, null)[request.with.rows - 1];
         const key = row === undefined ? null : [{ raw: String(row[0]), shown: String(row[0]) }];

@@ -6,6 +6,7 @@ import {
   compareMethod,
 } from '../../../mysql-bridge/compare/compare-protocol.ts';
 import { allMentions, mentionTest } from '../../../mysql-bridge/compare/core/mentions.ts';
+import { isWanted } from '../../../mysql-bridge/compare/core/wanted-names.ts';
 import { tables } from '../clients/workloads.ts';
 import type { SimProcess } from '../kernel/sim-process.ts';
 import { simSchema } from '../mysql/sql-text.ts';
@@ -16,7 +17,7 @@ interface ComparedServer extends Pick<AdminServerOptions, 'comparison' | 'local'
   readonly mysqld: MysqldHost;
 }
 
-const orders: readonly string[] = ['flush', 'rebuild', 'reseed', 'verified'];
+const orders: readonly string[] = ['flush', 'rebuild', 'record', 'reseed', 'verified'];
 const notNow: CompareReply = { fault: { kind: 'moment', message: 'its server is not ready' } };
 
 /**
@@ -46,9 +47,10 @@ export async function compareReply(
         ? { answer: {} }
         : notNow;
     case 'objects': {
-      const isWanted = mentionTest(request.with.mentions ?? allMentions);
+      const isMentioned = mentionTest(request.with.mentions ?? allMentions);
       const objects = engine.tables
-        .filter(({ name }) => isWanted(`${simSchema}.${name}`))
+        .filter(({ name }) => isMentioned(`${simSchema}.${name}`))
+        .filter(({ name }) => isWanted(request.with.wanted, { schema: simSchema, name }))
         .map(({ name, comment }) => {
           const digest = `${comment} ${mysqld.flaws.diverged.includes(name)}`;
           return { kind: 'table', schema: simSchema, name, digest } as const;
