@@ -16,7 +16,14 @@ const answerTimeoutMs = scaledDeadline(60_000);
 /** For questions that a node answers without its server. */
 const quickTimeoutMs = scaledDeadline(2_000);
 /** These change nothing, and come several times for each table: they use a kept connection. */
-const repeatable: readonly CompareName[] = ['progress', 'objects', 'nextKey', 'hash', 'sample'];
+const repeatable: readonly CompareName[] = [
+  'progress',
+  'objects',
+  'nextKey',
+  'hash',
+  'sample',
+  'rows',
+];
 
 /** Another node, asked over its admin port. What it answers is taken at its word. */
 export function comparedPeer(

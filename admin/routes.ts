@@ -64,8 +64,8 @@ export type AdminRoute = readonly [
 
 /** Enough for all the statements that a node remembers, each at its maximum length. */
 const statementsBytesMax = 4 * 1024 * 1024;
-/** Enough for a GTID set, which has a few intervals for each server that ever existed. */
-const compareBytesMax = 1024 * 1024;
+/** Enough for the largest row that a repair copies, as SQL. */
+const compareBytesMax = 16 * 1024 * 1024;
 
 /** Every route of the admin port. docs/reference/admin-port.md describes them for users. */
 export function adminRoutes(parts: RouteParts): readonly AdminRoute[] {

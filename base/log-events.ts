@@ -148,6 +148,10 @@ export const logEvents = {
     'reseed-wanted':
       'Verification found that this replica differs from the primary. It will be rebuilt from a copy of the primary.',
     'role-task-failed': "A step in starting, promoting or demoting this node's MySQL failed.",
+    'rows-not-repaired':
+      'A repair of the differing rows of a replica failed for this `reason`. A repair changes all its rows or none.',
+    'rows-repaired':
+      "This replica differed in these `tables`, and has replaced `rows` of them with the primary's. The old rows are in `replaced-rows.sql`.",
     'secret-files':
       'A secret or password file has a fault that the node tolerates. `faults` says how to fix it.',
     'server-died-with':

@@ -26,6 +26,7 @@ export function renderCheck(report: CheckReport, options: { readonly colours: bo
       const what = [name, node].filter((part) => part !== null).join(' on ');
       return `  not compared: ${what || 'anything'}: ${reason}`;
     }),
+    ...repairLines(report).map((line) => `  ${line}`),
     ...report.rebuilds.map(({ node, refusal }) =>
       refusal === null
         ? `  ${node} rebuilds its server from the log; its old data is kept in mysql/data.previous`
@@ -33,6 +34,24 @@ export function renderCheck(report: CheckReport, options: { readonly colours: bo
     ),
   ];
   return [...table, ...lines.flatMap((line) => wrap(line, '    '))].join('\n');
+}
+
+/** What was repaired without a copy of all data, and why that was not possible elsewhere. */
+export function repairLines({ repairs = [], rebuilds }: CheckReport): readonly string[] {
+  return [
+    ...repairs.map(({ node, tables, rows }) =>
+      rows === 0
+        ? `${node} is equal by now`
+        : `${node} is repaired and equal: ${rowCount(rows)} of ${tables.join(', ')} replaced; its old rows are kept in replaced-rows.sql`,
+    ),
+    ...rebuilds.flatMap(({ node, copyReason }) =>
+      copyReason === undefined ? [] : `${node} needs a copy of all data: ${copyReason}`,
+    ),
+  ];
+}
+
+function rowCount(rows: number): string {
+  return rows === 1 ? '1 row' : `${rows.toLocaleString('en')} rows`;
 }
 
 function summary({ outcome, tables, nodes, logIndex }: CheckReport): string {

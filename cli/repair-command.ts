@@ -11,6 +11,7 @@ import { wrap } from '../tools/text/status-text.ts';
 import type { Terminal } from '../tools/text/terminal.ts';
 import { runTransfer } from './admin-commands.ts';
 import { type AskingArguments, askedAddress, asking } from './asking.ts';
+import { repairLines } from './check-table.ts';
 import { confirmAtTerminal } from './standard-streams.ts';
 
 const shownCodes: readonly ProblemCode[] = ['nodes-differ', 'stands-still'];
@@ -65,11 +66,14 @@ async function keepData(admin: AdminAddress, node: string, terminal: Terminal): 
   const report = await requestRepair(admin, node, (share) => terminal.progress('comparing', share));
   const open = openPoints(report);
   const reseeded = report.rebuilds.filter(({ refusal }) => refusal === null).map((one) => one.node);
-  print(terminal, [
-    ...report.differences.map((difference) => `${difference.name}: ${detailOf(difference)}`),
+  const reseedText =
     reseeded.length === 0
       ? `No further node is reseeded from ${node}.`
-      : `${reseeded.join(', ')} will be reseeded from ${node}. The old data stays in mysql/data.previous.`,
+      : `${reseeded.join(', ')} will be reseeded from ${node}. The old data stays in mysql/data.previous.`;
+  print(terminal, [
+    ...report.differences.map((difference) => `${difference.name}: ${detailOf(difference)}`),
+    ...repairLines(report),
+    ...(reseeded.length === 0 && report.repairs ? [] : [reseedText]),
     ...open,
   ]);
   return open.length === 0 ? 0 : 1;

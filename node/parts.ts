@@ -139,6 +139,8 @@ export class NodeParts {
       bridge,
       access,
       connect: () => this.#connect(),
+      copies: storage.snapshots?.forRepairs,
+      rebuilds: this.#notes?.rebuilds,
       verification: () => this.verification,
       cluster: () => peers.status(),
     });
@@ -321,7 +323,10 @@ export class NodeParts {
       {
         ...parts,
         ...(this.#replay.feed && { replay: this.#replay.feed }),
-        beforeServing: () => this.#statements.inherited,
+        beforeServing: async () => {
+          await this.comparison.rowRepairs.stop();
+          await this.#statements.inherited;
+        },
       },
       options,
     );

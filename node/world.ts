@@ -15,6 +15,7 @@ import type { LedgerLimits } from '../mysql-bridge/ledger/ledger-options.ts';
 import type { ReadableLog } from '../mysql-bridge/ledger/log-reader.ts';
 import type { Replay, ReplayOptions } from '../mysql-bridge/replay/replay.ts';
 import type { ScheduledEvents } from '../mysql-bridge/role/bridge-parts.ts';
+import type { RowTransaction } from '../mysql-bridge/row-repair/row-transaction.ts';
 import type { AppAccount } from '../mysql-bridge/server/app-account.ts';
 import type { MySqlServer } from '../mysql-bridge/server/mysql-server.ts';
 import type { MysqldOptions } from '../mysql-bridge/server/mysqld-process.ts';
@@ -106,6 +107,8 @@ export interface World {
   readonly stateFile?: (path: string) => StateFile;
   /** Replaces the comparison of real servers over HTTP. */
   readonly comparedNode?: (id: string) => ComparedNode;
+  /** Replaces the SQL with which a repair changes rows. */
+  readonly openRowTransaction?: () => RowTransaction;
   /** Statements on the node's own server. */
   readonly openSession: OpenSqlSession;
   /** Without it a new primary does not resume scheduled events. */

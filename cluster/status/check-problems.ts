@@ -3,8 +3,8 @@ import type { NodeStatus } from './node-status.ts';
 import { type Problem, problemOf } from './problems.ts';
 
 /**
- * The findings of the latest consistency check that need an operator. A follower that is being
- * rebuilt needs none.
+ * The findings of the latest consistency check that need an operator. A follower that is
+ * repaired, or being rebuilt, needs none.
  */
 export function checkProblems(statuses: readonly NodeStatus[]): Problem[] {
   const reports = statuses.flatMap(({ check }) =>
@@ -12,10 +12,10 @@ export function checkProblems(statuses: readonly NodeStatus[]): Problem[] {
   );
   const newest = reports.toSorted((left, right) => right.endedAt.localeCompare(left.endedAt))[0];
   if (newest === undefined) return [];
-  const { differences, notCompared, rebuilds, nodes } = newest;
+  const { differences, notCompared, rebuilds, repairs = [], nodes } = newest;
+  const cared = [...repairs, ...rebuilds.filter(({ refusal }) => refusal === null)];
   const isCared = ({ odd, verdict }: CheckDifference): boolean =>
-    verdict === 'followers-odd' &&
-    odd.every((id) => rebuilds.some(({ node, refusal }) => node === id && refusal === null));
+    verdict === 'followers-odd' && odd.every((id) => cared.some(({ node }) => node === id));
   const open = differences.filter((difference) => !isCared(difference));
   return [
     ...open.map(({ odd, what, name, keys, rows = [], verdict }) => {

@@ -54,6 +54,8 @@ const describers: Readonly<Partial<Record<EventName, Describe>>> = {
     error('rebuild', `The MySQL of ${self} must be rebuilt: ${reason}`),
   'reseed-wanted': ({ reason }, { self }) =>
     warn('rebuild', `${self} will be reseeded from the primary: ${reason}`),
+  'rows-repaired': ({ tables, primary }, { self }) =>
+    warn('rebuild', `${self} replaced its differing rows of ${tables} with those of ${primary}`),
   'snapshot-taken': ({ index }, { self }) =>
     info('snapshot', `${self} took a snapshot at log index ${index}`),
   'clone-received': ({ index, donor }, { self }) =>

@@ -60,12 +60,22 @@ export interface CheckReport {
   readonly notCompared: readonly NotCompared[];
   /** Nodes that were told to build their server anew, and what became of that. */
   readonly rebuilds: readonly OrderedRebuild[];
+  /** Replicas whose differing rows were replaced, and which were equal afterwards. */
+  readonly repairs?: readonly RepairedNode[];
+}
+
+export interface RepairedNode {
+  readonly node: string;
+  readonly tables: readonly string[];
+  readonly rows: number;
 }
 
 export interface OrderedRebuild {
   readonly node: string;
   /** Null: it does. */
   readonly refusal: string | null;
+  /** Why replacing rows was not enough, if that was tried. */
+  readonly copyReason?: string;
 }
 
 /** The same without its tables: what `GET /status` tells. */
@@ -108,22 +118,10 @@ export function joinSummaries(earlier: CheckSummary, later: CheckSummary): Check
     differences,
     notCompared,
     rebuilds: joined((one) => one.rebuilds).slice(0, findingsMax),
+    repairs: joined((one) => one.repairs ?? []).slice(0, findingsMax),
     tableCount: earlier.tableCount + later.tableCount,
     rowCount: earlier.rowCount + later.rowCount,
   };
-}
-
-/**
- * The follower to be rebuilt, with what it differs in: one at a time, and only what most nodes
- * agree on.
- */
-export function oddFollower(
-  differences: readonly CheckDifference[],
-): { readonly node: string; readonly names: readonly string[] } | null {
-  const odd = differences.filter(({ verdict }) => verdict === 'followers-odd');
-  const node = odd[0]?.odd[0];
-  if (node === undefined) return null;
-  return { node, names: odd.filter((one) => one.odd.includes(node)).map(({ name }) => name) };
 }
 
 export interface CheckProgress {

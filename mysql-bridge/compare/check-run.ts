@@ -1,4 +1,5 @@
 import type { Clock } from '../../base/clock.ts';
+import { repairOutvoted } from '../row-repair/repair-orders.ts';
 import {
   type CheckDifference,
   type CheckedTable,
@@ -17,7 +18,6 @@ import type { WantedName } from './core/wanted-names.ts';
 import { type AlikeTable, compareDefinitions } from './definition-check.ts';
 import { listNames } from './name-list.ts';
 import type { Pacer } from './pacer.ts';
-import { orderRepairs } from './repair-orders.ts';
 import { RowCheck, type RowFindings, type RowPosition } from './row-check.ts';
 
 export interface CheckRunOptions {
@@ -53,7 +53,7 @@ export interface CheckRunOptions {
  * report; rejects only with the signal's reason.
  */
 export async function runCheck(options: CheckRunOptions): Promise<CheckReport> {
-  const { clock, nodes, scope, signal } = options;
+  const { clock, scope, signal } = options;
   const startedAt = new Date(clock.wallMs()).toISOString();
   const views = new ComparedViews({ ...options, isPrimaryRight: scope !== undefined });
   const run = new CheckRun(options, views);
@@ -68,6 +68,8 @@ export async function runCheck(options: CheckRunOptions): Promise<CheckReport> {
     await views.close();
   }
   for (const [node, reason] of views.missing) found.notCompared.push({ name: null, node, reason });
+  const repaired =
+    scope === undefined ? await repairOutvoted(found.differences, options) : { rebuilds: [] };
   return {
     outcome: outcomeOf(found),
     startedAt,
@@ -76,7 +78,7 @@ export async function runCheck(options: CheckRunOptions): Promise<CheckReport> {
     primary: views.primary === '' ? null : views.primary,
     logIndex: views.index,
     ...found,
-    rebuilds: scope === undefined ? await orderRepairs(nodes, found.differences) : [],
+    ...repaired,
   };
 }
 

@@ -14,8 +14,8 @@ import type { WantedName } from './core/wanted-names.ts';
 export const compareMethod = 2;
 
 /**
- * Which questions a node knows. Release 0.2.0 names no revision: it knows neither `progress` nor
- * `sample`, and ignores the fields of a question that are new to it.
+ * Which questions a node knows. Release 0.2.0 names no revision: it lacks `progress`, `sample`,
+ * `rows` and `repair`, and ignores the fields of a question that are new to it.
  */
 export const compareRevision = 1;
 
@@ -53,6 +53,36 @@ export interface ComparedTable extends TableName {
   readonly partitions?: readonly string[];
 }
 
+/** Some rows of a table, as SQL. */
+export interface RowPage {
+  /** The columns that are not generated. */
+  readonly columns: readonly string[];
+  /** Such as `(1, NULL)`. Empty at the end of the range. */
+  readonly rows: readonly string[];
+}
+
+/** One step of a [row repair](../row-repair/DESIGN.md) on the replica that is repaired. */
+export type RowRepairStep =
+  | {
+      readonly step: 'begin';
+      readonly primary: string;
+      /** What the primary had executed in the view that the rows come from. */
+      readonly gtids: string;
+      readonly tables: readonly TableName[];
+      /** The names of the tables whose difference has no known cause. */
+      readonly unexplained: readonly string[];
+    }
+  | { readonly step: 'delete'; readonly table: TableName; readonly range: RowRange }
+  | { readonly step: 'insert'; readonly table: TableName; readonly page: RowPage }
+  /** The range must now have this checksum. */
+  | {
+      readonly step: 'verify';
+      readonly table: TableName;
+      readonly range: RowRange;
+      readonly checksum: string;
+    }
+  | { readonly step: 'commit' };
+
 /** The answer to each question, by its name. */
 export interface CompareAnswers {
   /**
@@ -88,6 +118,9 @@ export interface CompareAnswers {
   readonly hash: { readonly rows: number; readonly text: string };
   /** The checksum of a few rows. */
   readonly sample: CompareAnswers['hash'];
+  readonly rows: RowPage;
+  /** `rows` is how many the repair has deleted or inserted so far, whichever is more. */
+  readonly repair: { readonly rows: number };
   readonly end: Record<string, never>;
   /**
    * This node's server holds something else than the primary and most nodes: it is to be built
@@ -114,7 +147,10 @@ interface CompareArguments {
   readonly progress: Record<string, never>;
   readonly hold: Record<string, never>;
   readonly lead: { readonly behind: readonly string[] };
-  readonly join: LogPoint;
+  readonly join: LogPoint & {
+    /** The server is fed nothing more until this comparison ends or begins anew. */
+    readonly isPinned?: boolean;
+  };
   readonly view: Record<string, never>;
   readonly objects: {
     readonly wanted: readonly WantedName[];
@@ -134,6 +170,9 @@ interface CompareArguments {
   readonly hash: { readonly table: ComparedTable; readonly range: RowRange };
   /** `columns` were added or converted, and are given in lower case. */
   readonly sample: { readonly table: TableName; readonly columns: readonly string[] };
+  /** The next rows of a range, after `offset` of them. */
+  readonly rows: { readonly table: TableName; readonly range: RowRange; readonly offset: number };
+  readonly repair: RowRepairStep;
   readonly end: Record<string, never>;
   /** What differs. */
   readonly rebuild: { readonly names: readonly string[] };
@@ -211,4 +250,15 @@ export interface ComparedNode {
 /** Identifies an object in a map. */
 export function objectKey({ kind, schema, name }: ListedObject): string {
   return JSON.stringify([kind, schema, name]);
+}
+
+/** Null when the node has carried out the order. */
+export async function faultOf(order: Promise<unknown>): Promise<CompareError | null> {
+  try {
+    await order;
+    return null;
+  } catch (thrown) {
+    if (thrown instanceof CompareError) return thrown;
+    throw thrown;
+  }
 }

@@ -93,7 +93,7 @@ export class CompareSession {
       await connection.query(showGeneratedKeys, { timeoutMs }).catch((thrown: unknown) => {
         const isOld =
           thrown instanceof MySqlServerError && thrown.serverErrorNumber === unknownVariable;
-        if (!isOld) throw faultOf(thrown);
+        if (!isOld) throw compareFaultOf(thrown);
       });
     }
     if (!isPolling) await this.#ask(this.#view, `SET max_execution_time = ${unpolledMsMax}`);
@@ -118,7 +118,7 @@ export class CompareSession {
         timeoutMs: waitMs + timeoutMs,
       })
       .catch((thrown: unknown) => {
-        throw faultOf(thrown);
+        throw compareFaultOf(thrown);
       });
     return textOf(row, 'is_late') === '0';
   }
@@ -224,7 +224,7 @@ export class CompareSession {
       this.#expectSameThreads();
       return answer;
     } catch (thrown) {
-      throw faultOf(thrown);
+      throw compareFaultOf(thrown);
     }
   }
 
@@ -250,7 +250,7 @@ export class CompareSession {
         await this.#ask(this.#view, 'ROLLBACK TO SAVEPOINT binraft_compare');
       }
     } catch (thrown) {
-      throw faultOf(thrown);
+      throw compareFaultOf(thrown);
     }
   }
 
@@ -278,12 +278,13 @@ export class CompareSession {
     try {
       return await connection.query(sql, { timeoutMs });
     } catch (thrown) {
-      throw faultOf(thrown);
+      throw compareFaultOf(thrown);
     }
   }
 }
 
-function faultOf(thrown: unknown): unknown {
+/** What a server has refused, as a CompareError. */
+export function compareFaultOf(thrown: unknown): unknown {
   if (thrown instanceof CompareError) return thrown;
   if (thrown instanceof UnknownTypeError) {
     return new CompareError('never', thrown.message, { cause: thrown });

@@ -84,6 +84,11 @@ export class ComparedViews {
     return this.present.every(({ id }) => this.#current.has(id));
   }
 
+  /** What the servers have executed in the open views; null while there are none. */
+  get gtids(): string | null {
+    return this.#place?.gtids ?? null;
+  }
+
   get primary(): string {
     return this.#primary?.id ?? '';
   }
@@ -108,16 +113,16 @@ export class ComparedViews {
 
   /**
    * Opens new views, at a later place if anything was committed since. Rejects when fewer than two
-   * nodes are left, or none is primary for long.
+   * nodes are left, or none is primary for long. The replica `pinned` stays at that place.
    */
-  async renew(): Promise<void> {
+  async renew(pinned?: string): Promise<void> {
     let reason = 'no node is primary';
     let isBusy = false;
     for (let attempt = 0; attempt < attemptsMax; attempt += 1) {
       if (this.present.length < 2) break;
       const begunMs = this.#clock.monotonicMs();
       try {
-        await this.#open();
+        await this.#open(pinned);
         return;
       } catch (thrown) {
         if (!(thrown instanceof CompareError)) throw thrown;
@@ -166,14 +171,22 @@ export class ComparedViews {
     name: Name,
     details: CompareRequest<Name>['with'],
   ): Promise<CompareAnswers[Name]> {
-    const asked = this.#primary === null ? [] : [this.#primary];
+    return await this.askNode(this.primary, name, details);
+  }
+
+  async askNode<Name extends CompareName>(
+    id: string,
+    name: Name,
+    details: CompareRequest<Name>['with'],
+  ): Promise<CompareAnswers[Name]> {
+    const asked = this.#nodes.filter((node) => node.id === id);
     const [result] = await this.#settle(asked, (node, stop) => node.ask(name, details, stop));
     if (result === undefined) throw new CompareError('moment', 'no node is primary');
     if (result.status === 'rejected') throw result.reason;
     return result.value;
   }
 
-  async #open(): Promise<void> {
+  async #open(pinned: string | undefined): Promise<void> {
     const begun = await this.#each(this.present, (node, stop) => this.#begin(node, stop));
     const leading = begun.filter(({ answer }) => answer.role === 'primary').map(({ node }) => node);
     const primary = this.#nodes.find(({ id }) => id === leading[0]);
@@ -186,7 +199,9 @@ export class ComparedViews {
     const [led] = await this.#each([primary], (node) => node.ask('lead', { behind }));
     if (led === undefined) throw new CompareError('moment', 'no node is primary');
     const place = led.answer;
-    await this.#each(followers, (node) => node.ask('join', place));
+    await this.#each(followers, (node) =>
+      node.ask('join', { ...place, ...(node.id === pinned && { isPinned: true }) }),
+    );
     this.#primary = primary;
     this.#place = place;
     this.#index = place.index;

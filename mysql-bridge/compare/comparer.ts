@@ -16,6 +16,7 @@ import {
 } from './compare-protocol.ts';
 import { CompareSession } from './compare-session.ts';
 import type { FeedValve } from './feed-valve.ts';
+import { readPage } from './row-pages.ts';
 import type { TablespaceAges } from './tablespace-ages.ts';
 
 /** The dump of a primary, which can keep commits waiting. */
@@ -41,6 +42,11 @@ export interface ComparerParts {
   connect(): SqlConnection;
   onFlush(): void;
   onRecord(record: unknown): Promise<void>;
+  /** Throws CompareError. */
+  onRepair(request: CompareRequest<'repair'>): Promise<CompareAnswers['repair']>;
+  repairProgress(): number;
+  /** The present comparison has ended, and so must its repair. */
+  onEnd(): void;
   /** These three carry out the orders that follow a comparison. They throw CompareError. */
   onOutvoted(names: readonly string[]): Promise<void>;
   onVerified(order: CompareRequest<'verified'>['with']): void;
@@ -105,6 +111,7 @@ export class Comparer {
   async #answer(request: CompareRequest): Promise<CompareAnswers[CompareName]> {
     if (request.name === 'begin') return await this.#begin(request.session, request.with);
     if (request.name === 'rebuild') return await this.#rebuild(request.with.names);
+    if (request.name === 'repair') return await this.#parts.onRepair(request);
     if (request.name === 'verified') {
       this.#parts.onVerified(request.with);
       return {};
@@ -124,7 +131,7 @@ export class Comparer {
     const { session } = this.#comparison(request.session);
     switch (request.name) {
       case 'progress':
-        return { work: session.progress + this.#catchUpSteps };
+        return { work: session.progress + this.#catchUpSteps + this.#parts.repairProgress() };
       case 'hold':
         return { gtids: this.#parts.valve.hold().toString() };
       case 'lead':
@@ -141,6 +148,10 @@ export class Comparer {
       }
       case 'sample':
         return await session.sample(request.with);
+      case 'rows': {
+        const { table, range, offset } = request.with;
+        return await session.reading(table, (ask, plan) => readPage(ask, plan, { range, offset }));
+      }
       case 'hash':
         return await session.hash(request.with.table, request.with.range);
       case 'end':
@@ -256,7 +267,10 @@ export class Comparer {
     return { gtids: fed.toString(), index: await ledger.indexOfApplied(fed) };
   }
 
-  async #join(session: CompareSession, { gtids, index }: LogPoint): Promise<Record<string, never>> {
+  async #join(
+    session: CompareSession,
+    { gtids, index, isPinned }: CompareRequest<'join'>['with'],
+  ): Promise<Record<string, never>> {
     const { valve, node } = this.#parts;
     const wanted = GtidSet.parse(gtids);
     try {
@@ -265,10 +279,11 @@ export class Comparer {
       const before = await session.executed();
       await session.openView();
       const isThere = before.equals(wanted) && (await session.executed()).equals(wanted);
-      if (isThere) return {};
-      throw new CompareError('moment', `${node} went on before its view was open`);
+      if (!isThere) throw new CompareError('moment', `${node} went on before its view was open`);
+      if (isPinned && this.#current?.session === session) valve.pin();
+      return {};
     } finally {
-      valve.release();
+      if (!valve.isPinned) valve.release();
     }
   }
 
@@ -308,6 +323,7 @@ export class Comparer {
 
   #end(): void {
     this.#stopIdleTimer();
+    this.#parts.onEnd();
     this.#parts.valve.release();
     this.#current?.session.close();
     this.#current = null;

@@ -9,6 +9,8 @@ import type { DumpLedger } from '../source/dump-stream.ts';
 /** Whoever held it may be gone, and a server must not fall behind for it. */
 const holdMsMax = scaledDeadline(5_000);
 
+type Standing = Pick<RaftStatus, 'role'> & { readonly term: number };
+
 /**
  * What this node's own server is fed from the log. Held at an index it gets nothing behind that
  * one: once it has applied all, its data stands exactly there, with its applier running, and no
@@ -16,15 +18,17 @@ const holdMsMax = scaledDeadline(5_000);
  */
 export class FeedValve implements DumpLedger {
   readonly #ledger: DumpLedger & { readonly committed: GtidSet };
-  readonly #raft: { readonly status: Pick<RaftStatus, 'role'> };
+  readonly #raft: { readonly status: Standing };
   readonly #clock: Clock;
   readonly #listeners = new Set<(ledgerIndex: LogIndex) => void>();
   #heldAt: LogIndex | null = null;
+  #heldInTerm = 0;
+  #isPinned = false;
   #stopTimer: () => void = () => undefined;
 
   constructor(parts: {
     readonly ledger: DumpLedger & { readonly committed: GtidSet };
-    readonly raft: { readonly status: Pick<RaftStatus, 'role'> };
+    readonly raft: { readonly status: Standing };
     readonly clock: Clock;
   }) {
     this.#ledger = parts.ledger;
@@ -46,6 +50,8 @@ export class FeedValve implements DumpLedger {
   /** From now on nothing new is fed. Answers with all that has been, or will be soon. */
   hold(): GtidSet {
     this.#heldAt = this.#ledger.ledgerIndex;
+    this.#heldInTerm = this.#raft.status.term;
+    this.#isPinned = false;
     this.#stopTimer();
     this.#stopTimer = after(this.#clock, holdMsMax, () => this.release());
     return this.#ledger.committed;
@@ -56,6 +62,19 @@ export class FeedValve implements DumpLedger {
     if (this.#heldAt === null) return;
     this.#heldAt = logIndex(Math.max(this.#heldAt, index));
     this.#wake();
+  }
+
+  /** The present hold, if there is one, lasts until `release`. */
+  pin(): void {
+    this.#stopTimer();
+    this.#isPinned = true;
+  }
+
+  /** Whether nothing has passed since the hold that was pinned. */
+  get isPinned(): boolean {
+    const { role, term } = this.#raft.status;
+    const hasLed = role === 'leader' || term !== this.#heldInTerm;
+    return this.#isPinned && this.#heldAt !== null && !hasLed;
   }
 
   /** Idempotent. */

@@ -27,6 +27,15 @@ export async function readColumns(ask: SqlAsk, table: TableName): Promise<readon
   }));
 }
 
+/** The columns that are not generated, in order. */
+export async function readWrittenColumns(
+  ask: SqlAsk,
+  table: TableName,
+): Promise<readonly Column[]> {
+  const shape = { ...table, columns: await readColumns(ask, table), uniqueIndexes: [] };
+  return (await withoutColumns(ask, shape, [])).columns;
+}
+
 /** The columns and unique indexes of a table; null when there is no such table. */
 export async function readTableShape(ask: SqlAsk, table: TableName): Promise<TableShape | null> {
   const columns = await readColumns(ask, table);

@@ -1,8 +1,9 @@
 import { OperationalError } from '../../base/errors.ts';
-import { type CheckReport, isBrokenOff, type OrderedRebuild } from '../compare/check-report.ts';
+import { type CheckReport, isBrokenOff } from '../compare/check-report.ts';
 import { type CheckRunOptions, runCheck } from '../compare/check-run.ts';
 import { wholeScope } from '../compare/core/statement-scope.ts';
-import { faultOf } from '../verify/reseed-orders.ts';
+import { RepairOrders } from '../row-repair/repair-orders.ts';
+import type { CopySource } from './copy-source.ts';
 
 export interface KeepOrder
   extends Pick<CheckRunOptions, 'clock' | 'nodes' | 'onProgress' | 'signal'> {
@@ -12,9 +13,10 @@ export interface KeepOrder
   readonly stuck: readonly string[];
   /** The primary has applied the log at least up to here. */
   readonly appliedIndex: number;
+  readonly copies: Pick<CopySource, 'forbidReplay'> | undefined;
 }
 
-/** `binraft repair --keep`: reseeds every replica that differs from the primary, or is stuck. */
+/** `binraft repair --keep`: repairs every replica that differs from the primary, or is stuck. */
 export async function keepPrimary(order: KeepOrder): Promise<CheckReport> {
   const { primary, stuck } = order;
   const nodes = order.nodes.filter(({ id }) => !stuck.includes(id));
@@ -29,18 +31,18 @@ export async function keepPrimary(order: KeepOrder): Promise<CheckReport> {
     const message = `nothing was replaced, because the comparison with ${primary} did not finish; run the command again`;
     throw new OperationalError('ADMIN_REFUSED', message, { retryable: true });
   }
-  const odd = new Set([...stuck, ...report.differences.flatMap((difference) => difference.odd)]);
-  const reseed = {
-    primary,
-    reason: `an operator chose to keep the data of ${primary}`,
-    after: 0,
-    fromIndex: Math.max(order.appliedIndex, report.logIndex),
-    isChosen: true,
-  };
-  const rebuilds: OrderedRebuild[] = [];
-  for (const node of order.nodes.filter(({ id }) => odd.has(id))) {
-    const fault = await faultOf(node.ask('reseed', reseed));
-    rebuilds.push({ node: node.id, refusal: fault?.message ?? null });
+  const fromIndex = Math.max(order.appliedIndex, report.logIndex);
+  const reason = `an operator chose to keep the data of ${primary}`;
+  const reseed = { primary, reason, after: 0, fromIndex, isChosen: true };
+  const serverCount = order.nodes.length;
+  const orders = new RepairOrders({ ...order, nodes, serverCount, isBackground: false });
+  // The log may not reproduce the chosen data.
+  if (report.differences.length > 0)
+    await order.copies?.forbidReplay({ first: fromIndex, last: fromIndex });
+  for (const node of order.nodes) {
+    const own = report.differences.filter(({ odd }) => odd.includes(node.id));
+    if (own.length > 0 || stuck.includes(node.id))
+      await orders.repair(node.id, own, () => node.ask('reseed', reseed));
   }
-  return { ...report, rebuilds };
+  return { ...report, ...orders.report };
 }

@@ -51,6 +51,8 @@ export interface ServerAdmin {
   stopFollowing(): Promise<void>;
   /** Turning read-only waits for commits in progress. */
   setWritable(isWritable: boolean, options: { readonly timeoutMs: number }): Promise<void>;
+  /** For a row repair on a replica. `read_only` stays on. */
+  setSuperReadOnly(isOn: boolean): Promise<void>;
   setFlush(role: 'primary' | 'replica'): Promise<void>;
   setEventScheduler(isOn: boolean): Promise<void>;
   /** Faults in words; empty when every setting that safety depends on is as it must be. */

@@ -109,6 +109,11 @@ export class Bridge {
     return this.#server.admin;
   }
 
+  /** Null while no server runs. */
+  get repairAdmin(): Pick<ServerAdmin, 'setSuperReadOnly' | 'syncToDisk'> | null {
+    return this.#server.admin;
+  }
+
   /** Null unless the server is a replica. */
   get replica(): RunningReplica | null {
     const { admin, currentAppliedIndex: appliedIndex } = this.#server;

@@ -272,6 +272,15 @@ export class MySqlAdmin implements ServerAdmin, AsyncDisposable {
     }
   }
 
+  async setSuperReadOnly(isOn: boolean): Promise<void> {
+    // A repair that never lifted the protection has nothing to restore.
+    if (this.#role !== (isOn ? 'changing' : 'replica')) return;
+    this.#role = 'changing';
+    const sql = `SET GLOBAL super_read_only = ${isOn ? 'ON' : 'OFF'}`;
+    await this.#control.query(sql, { timeoutMs: statementTimeoutMs });
+    if (isOn) this.#role = 'replica';
+  }
+
   /**
    * Sets what is synced at a commit. No server needs to sync: what a crash takes from it, it
    * applies again from the Raft log. A primary still does while an older release could start on its

@@ -87,7 +87,7 @@ export function disputeFindings(disputes: readonly Dispute[]): readonly Verifica
   return disputes.map(({ name, detail, odd }) => {
     const text = `${name} differs between the primary and ${odd.join(', ')}: ${detail}`;
     return isDecided
-      ? { code: 'not-compared', text: `${text}. All other tables are compared before the reseed` }
+      ? { code: 'not-compared', text: `${text}. A repair is under way` }
       : { code: 'nodes-differ', text: `${text}. All nodes keep their data until you choose` };
   });
 }

@@ -29,6 +29,11 @@ export class RecheckSchedule {
     return nowMs - endedMs >= Math.max(restMsMin, tookMs * restFactor);
   }
 
+  /** The next recheck is due at once. */
+  hasten(): void {
+    this.#last = { ...this.#last, endedMs: Number.NEGATIVE_INFINITY };
+  }
+
   done({ situation }: Recheck, begunMs: number, endedMs: number): void {
     this.#last = { situation, endedMs, tookMs: endedMs - begunMs };
   }

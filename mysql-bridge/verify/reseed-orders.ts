@@ -1,14 +1,15 @@
-import type { CheckReport } from '../compare/check-report.ts';
-import { CompareError } from '../compare/compare-protocol.ts';
+import type { CheckProgress, CheckReport } from '../compare/check-report.ts';
+import { faultOf } from '../compare/compare-protocol.ts';
+import { type RowRepairResult, repairRows, rowTablesOf } from '../row-repair/repair-rows.ts';
 import type { ReplayBarrier } from '../snapshot/core/snapshot-trust.ts';
 import type { VerificationParts } from './verification-parts.ts';
 import type { Dispute, VerificationFinding } from './verification-status.ts';
 
 const namesShownMax = 5;
 
-/** Tells replicas to take a copy of the primary, and remembers where that did not help. */
+/** Repairs the rows of replicas or has them reseeded, and remembers where that did not help. */
 export class ReseedOrders {
-  readonly #parts: Pick<VerificationParts, 'copies' | 'nodes' | 'raft'>;
+  readonly #parts: Pick<VerificationParts, 'clock' | 'copies' | 'logger' | 'nodes' | 'raft'>;
   /** Differences that a reseed did not remove, as `node name`. */
   readonly #incurable = new Set<string>();
 
@@ -30,6 +31,42 @@ export class ReseedOrders {
       }));
   }
 
+  /** Tries to settle the disputes about the differences in this report without a reseed. */
+  async repairRows(
+    disputes: readonly Dispute[],
+    { differences }: CheckReport,
+    round: {
+      readonly replicas: readonly string[];
+      readonly peers: readonly unknown[];
+      readonly entries: ReplayBarrier;
+      readonly signal: AbortSignal;
+      onProgress(progress: CheckProgress): void;
+    },
+  ): Promise<RowRepairResult['kind']> {
+    const { clock, logger, nodes, raft } = this.#parts;
+    const { replicas, entries, signal, onProgress } = round;
+    const rulingOf = (name: string): string | undefined =>
+      disputes.find((dispute) => dispute.name === name)?.ruling;
+    const disputed = differences.filter(({ name }) => rulingOf(name) !== undefined);
+    const tables = rowTablesOf(disputed, (name) => rulingOf(name) === 'explained');
+    if (tables === null) return 'needs-copy';
+    await this.#forbidReplay(disputes, replicas, entries);
+    const primary = raft.status.id;
+    const result = await repairRows({
+      clock,
+      signal,
+      onProgress,
+      primary,
+      tables,
+      nodes: nodes(signal).filter(({ id }) => id === primary || replicas.includes(id)),
+      serverCount: round.peers.length + 1,
+      replicas: replicas.filter((id) => disputed.some(({ odd }) => odd.includes(id))),
+      isBackground: true,
+    });
+    if (result.kind !== 'repaired') logger.warn('rows-not-repaired', { reason: result.reason });
+    return result.kind;
+  }
+
   /** `entries` include whatever has caused the differences. Returns the replicas that obey. */
   async send(
     disputes: readonly Dispute[],
@@ -40,12 +77,9 @@ export class ReseedOrders {
     },
     signal: AbortSignal,
   ): Promise<readonly string[]> {
-    const { copies, nodes, raft } = this.#parts;
+    const { nodes, raft } = this.#parts;
     const { replicas, entries } = round;
-    // If any replica has the primary's result, the log replays correctly. Otherwise the barrier
-    // comes before the orders, so that no replica starts again from an older snapshot.
-    if (disputes.some(({ odd }) => replicas.every((id) => odd.includes(id))))
-      await copies.forbidReplay(entries);
+    await this.#forbidReplay(disputes, replicas, entries);
     const obeying: string[] = [];
     for (const replica of nodes(signal).filter(({ id }) => replicas.includes(id))) {
       const own = disputes.filter(({ odd }) => odd.includes(replica.id));
@@ -70,18 +104,20 @@ export class ReseedOrders {
     return obeying;
   }
 
+  /**
+   * If any replica has the primary's result, the log replays correctly. Otherwise the barrier comes
+   * before any repair, so that no replica starts again from an older snapshot.
+   */
+  async #forbidReplay(
+    disputes: readonly Dispute[],
+    replicas: readonly string[],
+    entries: ReplayBarrier,
+  ): Promise<void> {
+    if (disputes.some(({ odd }) => replicas.every((id) => odd.includes(id))))
+      await this.#parts.copies.forbidReplay(entries);
+  }
+
   #isIncurable({ name, odd }: Pick<Dispute, 'name' | 'odd'>): boolean {
     return odd.every((id) => this.#incurable.has(`${id} ${name}`));
-  }
-}
-
-/** Null when the node has carried out the order. */
-export async function faultOf(order: Promise<unknown>): Promise<CompareError | null> {
-  try {
-    await order;
-    return null;
-  } catch (thrown) {
-    if (thrown instanceof CompareError) return thrown;
-    throw thrown;
   }
 }

@@ -114,6 +114,11 @@ export class Verification {
     await this.#save();
   }
 
+  /** An operator has had replicas repaired, so the disputed objects are compared again soon. */
+  recheck(): void {
+    this.#primary?.verifier?.recheck();
+  }
+
   /** See `RedoFlusher.request`. */
   flush(): void {
     if (!this.#closing.signal.aborted) this.#flusher.request();

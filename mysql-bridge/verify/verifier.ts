@@ -1,10 +1,12 @@
 import { logIndex } from '../../raft/core/types.ts';
 import { type CheckProgress, type CheckReport, isBrokenOff } from '../compare/check-report.ts';
 import { runCheck } from '../compare/check-run.ts';
+import { faultOf } from '../compare/compare-protocol.ts';
 import { isEmptyMentions, joinMentions, mentionTest } from '../compare/core/mentions.ts';
 import { joinScopes, type StatementScope, wholeScope } from '../compare/core/statement-scope.ts';
 import { Pacer } from '../compare/pacer.ts';
 import { mayReseed } from '../repair/core/verdict.ts';
+import type { ReplayBarrier } from '../snapshot/core/snapshot-trust.ts';
 import { joinRetriedRows, type RetriedRows } from './core/retried-rows.ts';
 import { disputeFindings, gatherDisputes, updateDisputes } from './disputes.ts';
 import { PostponedObjects } from './postponed-objects.ts';
@@ -14,7 +16,7 @@ import {
   recheckFindings,
   recheckScope,
 } from './recheck-schedule.ts';
-import { faultOf, ReseedOrders } from './reseed-orders.ts';
+import { ReseedOrders } from './reseed-orders.ts';
 import { computedColumns, isTouched } from './statement-causes.ts';
 import { mergeRuns, StatementLog, type StatementRun } from './statement-log.ts';
 import type { VerificationNote } from './verification-note.ts';
@@ -99,6 +101,11 @@ export class Verifier {
 
   get postponed(): readonly StatementRun[] {
     return this.#postponed.runs;
+  }
+
+  recheck(): void {
+    this.#rechecks.hasten();
+    this.#lookedMs = Number.NEGATIVE_INFINITY;
   }
 
   /**
@@ -221,11 +228,11 @@ export class Verifier {
     await this.#judge(round, report, scope);
     const replicas = round.replicas.filter((id) => report.nodes.includes(id));
     const { disputes } = this.#note;
-    const isReseedDue =
+    const isRepairDue =
       mayReseed(disputes) &&
       disputes.some(({ name }) => report.differences.some((one) => one.name === name));
     // The other replicas are confirmed in the next round.
-    if (isReseedDue) return await this.#reseed(round);
+    if (isRepairDue) return await this.#repair(round, report);
     this.#postpone(round, report);
     await this.#confirm(round, replicas, disputes.length === 0 && report.outcome === 'equal');
   }
@@ -298,15 +305,31 @@ export class Verifier {
     round.signal.throwIfAborted();
   }
 
-  /** A reseed replaces every table, so the primary must not be wrong about any other one. */
-  async #reseed(round: Round): Promise<void> {
-    const { after, upTo, statements, peers, signal } = round;
-    const report = await this.#compare(round, wholeScope);
-    if (report === null) return;
-    await this.#judge(round, report, wholeScope);
+  /** Replaces the differing rows if that is enough. The next round verifies them again. */
+  async #repair(round: Round, report: CheckReport): Promise<void> {
     const { disputes } = this.#note;
-    if (!mayReseed(disputes)) return;
     const replicas = round.replicas.filter((id) => report.nodes.includes(id));
+    const begunMs = this.#parts.clock.monotonicMs();
+    const result = await this.#orders
+      .repairRows(disputes, report, {
+        ...round,
+        replicas,
+        entries: this.#causesOf(round),
+        onProgress: (progress) => {
+          this.#comparing = { progress, begunMs };
+        },
+      })
+      .finally(() => {
+        this.#comparing = null;
+      });
+    if (result === 'needs-copy') return await this.#reseed(round);
+    this.#owe(replicas, round.after);
+    if (result === 'repaired') this.#rechecks.hasten();
+  }
+
+  /** The log entries among which is whatever has caused the disputes. */
+  #causesOf({ upTo, statements, peers }: Round): ReplayBarrier {
+    const { disputes } = this.#note;
     const retried = joinRetriedRows([...this.#retriedOf(peers).values()]);
     const last = Math.max(statements?.last ?? 0, retried?.last ?? 0) || upTo;
     const causes = [
@@ -314,12 +337,23 @@ export class Verifier {
       this.#statements.runs[0],
       ...this.postponed.filter((run) => disputes.some(({ name }) => isTouched([run], name))),
     ];
-    const first = Math.min(last, ...causes.map((cause) => cause?.first ?? last));
+    return { first: Math.min(last, ...causes.map((cause) => cause?.first ?? last)), last };
+  }
+
+  /** A reseed replaces every table, so the primary must not be wrong about any other one. */
+  async #reseed(round: Round): Promise<void> {
+    const { after, upTo, signal } = round;
+    const report = await this.#compare(round, wholeScope);
+    if (report === null) return;
+    await this.#judge(round, report, wholeScope);
+    const { disputes } = this.#note;
+    if (!mayReseed(disputes)) return;
+    const replicas = round.replicas.filter((id) => report.nodes.includes(id));
     // The new data is compared too.
     this.#owe(replicas, after);
     const obeying = await this.#orders.send(
       disputes,
-      { replicas, after, entries: { first, last } },
+      { replicas, after, entries: this.#causesOf(round) },
       signal,
     );
     this.#note.disputes = disputes.filter(({ odd }) => odd.some((id) => !obeying.includes(id)));

@@ -29,6 +29,8 @@ export const dataLayout = {
   verification: 'verification.json',
   /** How far the background check is. */
   check: 'check.json',
+  /** The rows that the last repair has deleted. */
+  replacedRows: 'replaced-rows.sql',
   /** The event history of the cluster, as far as this node knows it. */
   timeline: 'history.jsonl',
   /** The current members, for the next start and for commands on this host. */

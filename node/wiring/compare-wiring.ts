@@ -27,9 +27,13 @@ import type { FeedValve } from '../../mysql-bridge/compare/feed-valve.ts';
 import { TablespaceAges } from '../../mysql-bridge/compare/tablespace-ages.ts';
 import type { BinlogIntake } from '../../mysql-bridge/intake/binlog-intake.ts';
 import type { TransactionLedger } from '../../mysql-bridge/ledger/transaction-ledger.ts';
+import type { CopySource } from '../../mysql-bridge/repair/copy-source.ts';
 import { keepPrimary } from '../../mysql-bridge/repair/keep-primary.ts';
+import type { RebuildNote } from '../../mysql-bridge/repair/rebuild-note.ts';
 import type { Bridge } from '../../mysql-bridge/role/bridge.ts';
 import { isServerUp } from '../../mysql-bridge/role/core/role-servers.ts';
+import { RepairTarget } from '../../mysql-bridge/row-repair/repair-target.ts';
+import { SqlRowTransaction } from '../../mysql-bridge/row-repair/row-transaction.ts';
 import type { SqlConnection } from '../../mysql-bridge/server/sql-connection.ts';
 import type { Verification } from '../../mysql-bridge/verify/verification.ts';
 import { isWithoutState } from '../../raft/core/membership.ts';
@@ -40,7 +44,7 @@ import type { World } from '../world.ts';
 
 export interface CompareWiring {
   readonly config: NodeConfig;
-  readonly world: Pick<World, 'clock' | 'comparedNode' | 'stateFile'>;
+  readonly world: Pick<World, 'clock' | 'comparedNode' | 'openRowTransaction' | 'stateFile'>;
   readonly logger: Logger;
   readonly raft: Raft;
   readonly ledger: TransactionLedger;
@@ -54,12 +58,15 @@ export interface CompareWiring {
   readonly cluster: () => Promise<ClusterStatus>;
   /** To the admin ports of the others. */
   readonly access: PeerAccess;
+  readonly copies: CopySource | undefined;
+  readonly rebuilds: RebuildNote | undefined;
 }
 
 const minutesOfDay = 24 * 60;
 
 /** This node's part in comparisons, and comparisons that begin here. */
 export class NodeComparison implements CheckHost {
+  readonly rowRepairs: RepairTarget;
   readonly #wiring: CompareWiring;
   readonly #comparer: Comparer;
   readonly #background: BackgroundCheck;
@@ -75,6 +82,7 @@ export class NodeComparison implements CheckHost {
     this.#wiring = wiring;
     const lastIndex = (): number => wiring.raft.status.lastIndex;
     this.#ages = new TablespaceAges({ connect: wiring.connect, lastIndex });
+    this.rowRepairs = buildRepairTarget(wiring);
     this.#comparer = new Comparer({
       ...wiring,
       ages: this.#ages,
@@ -84,6 +92,9 @@ export class NodeComparison implements CheckHost {
       intake: () => intake.current,
       onFlush: () => wiring.verification()?.flush(),
       onRecord: (record) => this.#background.receive(record),
+      onRepair: (request) => this.rowRepairs.step(request),
+      repairProgress: () => this.rowRepairs.progress,
+      onEnd: () => void this.rowRepairs.stop(),
       onOutvoted: (names) => bridge.repairs.outvoted(names),
       onVerified: (order) => wiring.verification()?.verified(order),
       onReseed: (order) => bridge.repairs.overruled(order),
@@ -132,15 +143,17 @@ export class NodeComparison implements CheckHost {
   }
 
   async keep(order: Parameters<CheckHost['keep']>[0]): Promise<CheckReport> {
-    const { cluster, world } = this.#wiring;
+    const { cluster, world, copies, verification } = this.#wiring;
     const plan = keepPlan(await cluster(), order.primary);
     if (!plan.isPrimary) {
       throw new OperationalError('ADMIN_REFUSED', `${order.primary} must be the primary first`);
     }
     const nodes = this.nodes(order.signal);
-    return await this.#run({ ...order, wanted: [] }, (onProgress) =>
-      keepPrimary({ ...order, ...plan, nodes, clock: world.clock, onProgress }),
+    const report = await this.#run({ ...order, wanted: [] }, (onProgress) =>
+      keepPrimary({ ...order, ...plan, nodes, copies, clock: world.clock, onProgress }),
     );
+    verification()?.recheck();
+    return report;
   }
 
   async close(): Promise<void> {
@@ -217,4 +230,25 @@ export class NodeComparison implements CheckHost {
       },
     };
   }
+}
+
+function buildRepairTarget(wiring: CompareWiring): RepairTarget {
+  const { bridge, config, connect, valve, world } = wiring;
+  const savedRowsPath = dataPath(config.dataDirectory, 'replacedRows');
+  const isPinned = (): boolean => valve.isPinned;
+  const target = new RepairTarget({
+    ...wiring,
+    clock: world.clock,
+    note: wiring.rebuilds,
+    admin: () => bridge.repairAdmin,
+    isReplica: () => bridge.state.kind === 'replica',
+    openTransaction:
+      world.openRowTransaction ??
+      (() => new SqlRowTransaction({ connect, isPinned, savedRowsPath })),
+  });
+  // The applier of a new leader must not wait for the locks of a repair.
+  bridge.onState(({ kind }) => {
+    if (kind !== 'replica') void target.stop();
+  });
+  return target;
 }

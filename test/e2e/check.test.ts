@@ -99,12 +99,15 @@ test('nodes are equal under load', async () => {
   expect({ status, output }).toMatchObject({ status: 0, output: expect.stringContaining('EQUAL') });
 });
 
-test('a follower that holds a row otherwise is named, with the key, and rebuilt', async () => {
+test('a follower that holds a row otherwise is repaired, and rebuilt if that happens again', async () => {
   const statuses = await cluster.settled();
   const follower = statuses.find(({ mysql }) => mysql.role === 'replica');
   if (follower === undefined) throw new Error('a settled cluster has followers');
   const node = cluster.node(follower.node);
-  await writeHidden(node, follower, ["UPDATE shop.orders SET note = 'other' WHERE id = 444"]);
+  const harm = ["UPDATE shop.orders SET note = 'other' WHERE id = 444"];
+  await writeHidden(node, follower, harm);
+  expect((await check('shop.orders')).output).toContain(`${node.id} is repaired and equal: 1 row`);
+  await writeHidden(node, follower, harm);
 
   const { status, output } = await check('shop.orders', '--json');
 
@@ -241,6 +244,8 @@ test('rows that an ALTER TABLE left different are found by a later primary, on a
   await using app = await connectApp(cluster, (await cluster.leader()).ports.readWrite);
   await app.query('CREATE TABLE shop.prices (id INT PRIMARY KEY, net INT)');
   await app.query('INSERT INTO shop.prices VALUES (1, 100)');
+  // A table with such a trigger can only be repaired by a reseed.
+  await app.query('CREATE TRIGGER shop.priced AFTER INSERT ON shop.prices FOR EACH ROW DO 1');
   const [away, next] = (await verified()).filter(({ mysql }) => mysql.role === 'replica');
   if (away === undefined || next === undefined) throw new Error('there are two replicas');
   await writeHidden(cluster.node(away.node), away, ['UPDATE shop.prices SET net = 7']);
@@ -272,7 +277,7 @@ test('rows that an ALTER TABLE left different are found by a later primary, on a
   );
 });
 
-test('the primary compares by itself, and a follower that differs is rebuilt', async () => {
+test('the primary compares by itself, and a follower that differs is repaired', async () => {
   const before = await cluster.settled();
   for (const { node, pid } of before) {
     const settings = join(cluster.node(node).directory, 'node.yaml');
@@ -292,7 +297,10 @@ test('the primary compares by itself, and a follower that differs is rebuilt', a
 
   await writeHidden(cluster.node(follower.node), follower, ['DELETE FROM shop.items']);
 
-  await replaced(follower);
+  await eventually(
+    async () => JSON.stringify(cluster.logOf(follower.node)).includes('["shop.items"]') || null,
+    'the follower is repaired',
+  );
   await eventually(async () => {
     const { check: seen } = await cluster.nodeStatus((await cluster.leader()).node);
     return seen?.last?.outcome === 'equal' ? true : null;

@@ -24,6 +24,8 @@ beforeAll(async () => {
     'INSERT INTO bank.acct VALUES (1, 10), (2, 20), (3, 30), (4, 40)',
     'CREATE TABLE bank.rate (id INT PRIMARY KEY, percent INT)',
     'INSERT INTO bank.rate VALUES (1, 5)',
+    // A table with such a trigger can only be repaired by a reseed.
+    'CREATE TRIGGER bank.rated AFTER INSERT ON bank.rate FOR EACH ROW DO 1',
   );
 });
 

@@ -66,6 +66,7 @@ const users = [
   'session-moves',
   'accounts',
   'clones',
+  'row-repair',
 ] as const;
 
 export type ClusterUser = (typeof users)[number];

@@ -1,6 +1,6 @@
 import type { TableName } from './table-sql.ts';
 
-/** A name that some node has, for objects of any kind. An empty `schema` stands for all accounts. */
+/** The name of objects of any kind on some node. An empty `schema` stands for all accounts. */
 export interface ComparedName extends TableName {
   /** The server's estimate for a table. */
   readonly rows: number;

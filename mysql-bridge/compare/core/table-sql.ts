@@ -175,34 +175,42 @@ export function hashSql(plan: TablePlan, range: RowRange): string {
 
 /** Like `hashSql`, for the first rows. In a table without a key, servers may take other rows. */
 export function sampleSql(plan: TablePlan, rows: number): string {
-  const order = plan.index === null ? 'USE INDEX ()' : `ORDER BY ${orderSql(plan)}`;
-  const first = `SELECT ${digestSql(plan)} AS digest FROM ${fromSql(plan)} ${order} LIMIT ${rows}`;
+  const whole = orderedSql(plan, { after: null, upTo: null });
+  const first = `SELECT ${digestSql(plan)} AS digest FROM ${whole} LIMIT ${rows}`;
   return `SELECT ${checksumSql('digest')} FROM (${first}) AS sample`;
 }
 
+/** What follows FROM to select a range, in an order that is the same for each query of a view. */
+export function orderedSql(plan: TablePlan, range: RowRange): string {
+  const order = plan.index === null ? 'USE INDEX ()' : `ORDER BY ${orderSql(plan)}`;
+  return `${rangeSql(plan, range)} ${order}`;
+}
+
+export function deleteRangeSql(plan: TablePlan, range: RowRange): string {
+  return `DELETE FROM ${tableSql(plan)}${whereSql(plan, range)}`;
+}
+
 /** An expression for the SHA-256 of a row, in hexadecimal. */
-export function digestSql(plan: TablePlan): string {
+function digestSql(plan: TablePlan): string {
   return `SHA2(${plan.rowSql}, 256)`;
 }
 
 /** The columns `row_count` and `row_hash` of the rows with these digests. */
-export function checksumSql(digest: string): string {
+function checksumSql(digest: string): string {
   const hash = `CAST(CONV(LEFT(${digest}, 16), 16, 10) AS UNSIGNED)`;
   return `COUNT(*) AS row_count, CAST(SUM(${hash}) AS CHAR) AS row_hash`;
 }
 
-/** What follows FROM to select the rows of a range that meet further conditions. */
-export function rangeSql(
-  plan: TablePlan,
-  { after, upTo }: RowRange,
-  ...further: readonly string[]
-): string {
+function rangeSql(plan: TablePlan, range: RowRange): string {
+  return fromSql(plan) + whereSql(plan, range);
+}
+
+function whereSql(plan: TablePlan, { after, upTo }: RowRange): string {
   const conditions = [
     ...(after === null ? [] : [sideSql(plan.keyColumns, after, '>')]),
     ...(upTo === null ? [] : [sideSql(plan.keyColumns, upTo, '<')]),
-    ...further,
   ];
-  return fromSql(plan) + (conditions.length === 0 ? '' : ` WHERE ${conditions.join(' AND ')}`);
+  return conditions.length === 0 ? '' : ` WHERE ${conditions.join(' AND ')}`;
 }
 
 /**

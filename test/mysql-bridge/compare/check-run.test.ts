@@ -1,39 +1,9 @@
 import { setImmediate } from 'node:timers/promises';
 import { expect, test } from 'vitest';
-import { SystemClock } from '../../../base/clock.ts';
 import type { CheckReport } from '../../../mysql-bridge/compare/check-report.ts';
 import { runCheck } from '../../../mysql-bridge/compare/check-run.ts';
 import { FakeClock } from '../../support/fake-clock.ts';
-import { FakeNode } from './fake-nodes.ts';
-
-/**
- * Nothing is waited for but what fails on purpose. No answer takes time: how many rows are compared
- * at once depends on it.
- */
-class HastyClock extends SystemClock {
-  override monotonicMs(): number {
-    return 0;
-  }
-
-  override async delay(
-    _ms: number,
-    options: { readonly signal?: AbortSignal } = {},
-  ): Promise<void> {
-    await super.delay(0, options);
-  }
-}
-
-type Three = readonly [FakeNode, FakeNode, FakeNode];
-
-function three(rowCount = 5000): Three {
-  const nodes: Three = [
-    new FakeNode('n1', rowCount),
-    new FakeNode('n2', rowCount),
-    new FakeNode('n3', rowCount),
-  ];
-  nodes[0].role = 'primary';
-  return nodes;
-}
+import { type FakeNode, HastyClock, threeNodes as three } from './fake-nodes.ts';
 
 function check(nodes: readonly FakeNode[], change = {}): Promise<CheckReport> {
   return runCheck({

@@ -8,7 +8,14 @@ test('the comparison of a dead node ends, although another node keeps asking for
   const clock = new FakeClock();
   // Only the timer is tested, so the server answers every statement with its packet size.
   const connect = () => ({ query: () => Promise.resolve([{ bytes: 2 ** 30 }]), close() {} });
-  const parts = { node: 'n1', role: () => 'primary', valve: { release() {} }, connect, clock };
+  const parts = {
+    node: 'n1',
+    role: () => 'primary',
+    valve: { release() {} },
+    onEnd() {},
+    connect,
+    clock,
+  };
   const comparer = new Comparer(parts as unknown as ComparerParts);
   const begin = (session: string) =>
     comparer.reply({ name: 'begin', session, with: { isBackground: true, method: compareMethod } });

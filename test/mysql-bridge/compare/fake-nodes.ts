@@ -1,3 +1,4 @@
+import { SystemClock } from '../../../base/clock.ts';
 import {
   type CompareAnswers,
   type ComparedNode,
@@ -6,6 +7,8 @@ import {
   type CompareName,
   type CompareRequest,
   compareMethod,
+  compareRevision,
+  type RowRepairStep,
 } from '../../../mysql-bridge/compare/compare-protocol.ts';
 import type { Key } from '../../../mysql-bridge/compare/core/table-sql.ts';
 import { isWanted } from '../../../mysql-bridge/compare/core/wanted-names.ts';
@@ -32,6 +35,10 @@ export class FakeNode implements ComparedNode {
   work = 0;
   index = 7;
   isOld = false;
+  /** As a node of release 0.2.0, which cannot repair rows. */
+  isReleased = true;
+  /** The rows as an open repair has changed them. */
+  #repairing: Map<number, string> | null = null;
 
   constructor(id: string, rowCount: number) {
     this.id = id;
@@ -53,7 +60,11 @@ export class FakeNode implements ComparedNode {
   #answer(request: CompareRequest): CompareAnswers[CompareName] {
     switch (request.name) {
       case 'begin':
-        return { role: this.role, ...(!this.isOld && { method: compareMethod }) };
+        return {
+          role: this.role,
+          ...(!this.isOld && { method: compareMethod }),
+          ...(!this.isReleased && { revision: compareRevision }),
+        };
       case 'hold':
         return { gtids: '' };
       case 'lead':
@@ -78,12 +89,30 @@ export class FakeNode implements ComparedNode {
         const rows = this.#between(request.with.range.after, request.with.range.upTo);
         return { rows: rows.length, text: JSON.stringify(rows) };
       }
+      case 'rows': {
+        const { range, offset } = request.with;
+        const rows = this.#between(range.after, range.upTo).slice(offset, offset + 300);
+        return { columns: [], rows: rows.map((row) => JSON.stringify(row)) };
+      }
+      case 'repair':
+        return this.#repair(request.with);
       case 'rebuild':
         this.rebuiltFor.push(...request.with.names);
         return {};
       default:
         return {};
     }
+  }
+
+  #repair(step: RowRepairStep): CompareAnswers['repair'] {
+    const rows = step.step === 'begin' ? new Map(this.rows) : (this.#repairing ?? new Map());
+    this.#repairing = rows;
+    if (step.step === 'delete')
+      for (const [key] of this.#between(step.range.after, step.range.upTo)) rows.delete(key);
+    if (step.step === 'insert')
+      for (const [key, value] of step.page.rows.map((row) => JSON.parse(row))) rows.set(key, value);
+    if (step.step === 'commit') this.rows = rows;
+    return { rows: 1 };
   }
 
   #between(after: Key | null, upTo: Key | null): readonly (readonly [number, string])[] {
@@ -93,4 +122,33 @@ export class FakeNode implements ComparedNode {
       .filter(([key]) => key > low && key <= high)
       .sort(([left], [right]) => left - right);
   }
+}
+
+/**
+ * Nothing is waited for but what fails on purpose. No answer takes time: how many rows are compared
+ * at once depends on it.
+ */
+export class HastyClock extends SystemClock {
+  override monotonicMs(): number {
+    return 0;
+  }
+
+  override async delay(
+    _ms: number,
+    options: { readonly signal?: AbortSignal } = {},
+  ): Promise<void> {
+    await super.delay(0, options);
+  }
+}
+
+type Three = readonly [FakeNode, FakeNode, FakeNode];
+
+export function threeNodes(rowCount = 5000): Three {
+  const nodes: Three = [
+    new FakeNode('n1', rowCount),
+    new FakeNode('n2', rowCount),
+    new FakeNode('n3', rowCount),
+  ];
+  nodes[0].role = 'primary';
+  return nodes;
 }

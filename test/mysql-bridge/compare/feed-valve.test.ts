@@ -7,7 +7,7 @@ import { FakeClock } from '../../support/fake-clock.ts';
 interface Site {
   readonly valve: FeedValve;
   readonly clock: FakeClock;
-  readonly status: { role: 'follower' | 'leader' };
+  readonly status: { role: 'follower' | 'leader'; term: number };
   /** What whoever feeds the server was told. */
   readonly heard: number[];
   commitUpTo(index: number): void;
@@ -15,7 +15,7 @@ interface Site {
 
 function site(): Site {
   const clock = new FakeClock();
-  const status: Site['status'] = { role: 'follower' };
+  const status: Site['status'] = { role: 'follower', term: 1 };
   const listeners = new Set<(index: LogIndex) => void>();
   const ledger = {
     ledgerIndex: logIndex(10),
@@ -62,4 +62,19 @@ test('a node that leads holds nothing back: its server is to be primary', () => 
   status.role = 'leader';
   commitUpTo(20);
   expect(heard).toEqual([20]);
+});
+
+test('a pinned hold has no time limit, and counts as broken once the node may have led', () => {
+  const { valve, clock, status, commitUpTo } = site();
+  valve.pin();
+  expect(valve.isPinned).toBe(false);
+  valve.hold();
+  valve.pin();
+  commitUpTo(20);
+
+  clock.advance(3_600_000);
+
+  expect([valve.isPinned, valve.ledgerIndex]).toEqual([true, 10]);
+  status.term += 1;
+  expect(valve.isPinned).toBe(false);
 });

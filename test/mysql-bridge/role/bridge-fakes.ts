@@ -120,6 +120,9 @@ export class FakeAdmin implements ServerAdmin {
   setWritable(isWritable: boolean): Promise<void> {
     return this.#calls.make(isWritable ? 'writable' : 'read-only');
   }
+  setSuperReadOnly(isOn: boolean): Promise<void> {
+    return this.#calls.make(`super-read-only-${isOn}`);
+  }
   setFlush(role: string): Promise<void> {
     return this.#calls.make(`flush-${role}`);
   }

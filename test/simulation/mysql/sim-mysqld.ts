@@ -76,6 +76,11 @@ export class SimMysqld {
     return this.#server === null ? 'starting' : 'running';
   }
 
+  /** Null while no process runs. */
+  get settings(): ServerLife['settings'] | null {
+    return this.#life?.settings ?? null;
+  }
+
   get isPaused(): boolean {
     return this.#isPaused;
   }

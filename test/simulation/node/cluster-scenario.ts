@@ -475,6 +475,7 @@ class ClusterRun {
         elections: this.#elections,
         promotions: this.#gates.promotions,
         rebuilds: this.#rebuilds.count,
+        'row repairs': sum(this.#cluster.machines.map(({ mysqld }) => mysqld.rowRepairs)),
         statements: this.#statements.count,
         'operations ok': this.#fates.ok,
         'operations failed': this.#fates.fail,

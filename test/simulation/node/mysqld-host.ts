@@ -143,6 +143,7 @@ export class MysqldHost {
   /** In the data folder: the snapshot that it began from. */
   origin: SnapshotOrigin | null = null;
   flaws: DataFlaws = noFlaws;
+  rowRepairs = 0;
 
   constructor(options: MysqldHostOptions) {
     this.#options = options;

@@ -31,6 +31,7 @@ const faultsByKind: FaultTable<RepairFaultContext> = {
     if (happens(random, 500))
       asRoot(primary, [{ kind: 'alter-table', table: tables.bank, comment: 'indexed' }]);
   },
+  'check-run': ({ machine }) => void machine.node?.adminPort?.check().catch(() => undefined),
   'page-damaged': ({ cluster, machine }) => {
     if (machine.isWitness || cluster.machines.some(({ mysqld }) => mysqld.flaws.isDamaged)) return;
     machine.mysqld.flaws = { ...machine.mysqld.flaws, isDamaged: true };

@@ -9,6 +9,7 @@ import { withClones } from './cluster-plan.ts';
  */
 const flawMixes: readonly (readonly string[])[] = [
   ['row-lost', 'statement-diverges'],
+  ['row-lost', 'check-run'],
   ['page-damaged', 'statement-diverges'],
   ['entry-refused', 'statement-diverges', 'primary-lost-before-copy'],
   ['entry-refused', 'statement-diverges', 'primary-lost-after-copy'],

@@ -4,6 +4,7 @@ import {
   type CompareReply,
   type CompareRequest,
   compareMethod,
+  compareRevision,
 } from '../../../mysql-bridge/compare/compare-protocol.ts';
 import { allMentions, mentionTest } from '../../../mysql-bridge/compare/core/mentions.ts';
 import { isWanted } from '../../../mysql-bridge/compare/core/wanted-names.ts';
@@ -17,7 +18,7 @@ interface ComparedServer extends Pick<AdminServerOptions, 'comparison' | 'local'
   readonly mysqld: MysqldHost;
 }
 
-const orders: readonly string[] = ['flush', 'rebuild', 'record', 'reseed', 'verified'];
+const orders: readonly string[] = ['flush', 'rebuild', 'record', 'repair', 'reseed', 'verified'];
 const notNow: CompareReply = { fault: { kind: 'moment', message: 'its server is not ready' } };
 
 /**
@@ -38,7 +39,7 @@ export async function compareReply(
     return notNow;
   switch (request.name) {
     case 'begin':
-      return { answer: { role, method: compareMethod } };
+      return { answer: { role, method: compareMethod, revision: compareRevision } };
     case 'hold':
     case 'lead':
       return { answer: { gtids: engine.gtids.toString(), index: appliedIndex } };
@@ -60,10 +61,18 @@ export async function compareReply(
     case 'nextKey':
       return { answer: { key: null, columns: [], keyTypes: '' } };
     case 'hash': {
-      const rows = request.with.table.name === tables.bank && !mysqld.flaws.lacksRow ? 1 : 0;
+      const rows = rowsOf(request.with.table, mysqld).length;
       return { answer: { rows, text: String(rows) } };
+    }
+    case 'rows': {
+      const rows = rowsOf(request.with.table, mysqld).slice(request.with.offset);
+      return { answer: { columns: [], rows } };
     }
     default:
       return { answer: {} };
   }
+}
+
+function rowsOf({ name }: { readonly name: string }, { flaws }: MysqldHost): readonly string[] {
+  return name === tables.bank && !flaws.lacksRow ? ['()'] : [];
 }

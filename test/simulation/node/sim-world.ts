@@ -26,6 +26,7 @@ import type { Greetings } from './greetings.ts';
 import type { MysqldHost } from './mysqld-host.ts';
 import { writeDurably } from './sim-copy.ts';
 import { type DumpConnections, type DumpObserver, SimDump } from './sim-dump.ts';
+import { SimRowTransaction } from './sim-row-transaction.ts';
 import { SimServer } from './sim-server.ts';
 import type { SimShelfOptions } from './sim-shelf.ts';
 import { SimShelf } from './sim-shelf.ts';
@@ -138,6 +139,7 @@ export function simWorld(options: SimWorldOptions): World {
     ...(settings.isVerifying && {
       stateFile: (path) => simStateFile(options, path),
       comparedNode: (id) => link.comparedNode(id),
+      openRowTransaction: () => new SimRowTransaction(process, mysqld),
     }),
     openSession: adminSessions({ process, connections: wires.admin, server }),
     openDump: ({ loginTimeoutMs, replicaUuid }) =>

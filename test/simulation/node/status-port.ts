@@ -107,6 +107,12 @@ export class StatusPort implements NodeAdmin {
     await this.#options.comparison?.keep({ primary, signal, onProgress: () => undefined });
   }
 
+  /** As `POST /check` from an operator. */
+  async check(): Promise<void> {
+    const { signal } = new AbortController();
+    await this.#options.comparison?.check({ wanted: [], signal, onProgress: () => undefined });
+  }
+
   /** As `POST /transfer` from an operator. `receipt` is null unless the node forwarded it. */
   async transfer(
     target: string | null,

@@ -1,5 +1,3 @@
-import { assert } from '../../base/assert.ts';
-
 // MySQL stores JSON with types that its text cannot express: as text, a DECIMAL becomes a DOUBLE
 // and a DATE becomes a STRING. So a document is copied as an expression that builds each value with
 // its own type. Pure.
@@ -30,7 +28,8 @@ export function jsonSql(text: string, typeList: string): string {
   const root = parse(text);
   const nodes = [root, ...childrenOf(root, 'array'), ...childrenOf(root, 'object')];
   const names = typeList.split(',');
-  assert(names.length === nodes.length, 'the server names one type for each JSON value');
+  if (names.length !== nodes.length)
+    throw new Error('the server did not name the type of each value in a JSON document');
   const types = new Map(nodes.map((node, at) => [node, names[at] ?? '']));
   return `CAST(${typedSql(root, types) ?? stringSql(text)} AS JSON)`;
 }
