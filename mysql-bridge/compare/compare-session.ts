@@ -157,14 +157,11 @@ export class CompareSession {
     index: number,
     ages: TablespaceAges,
   ): Promise<readonly ObjectDigest[]> {
-    return await this.current(async (ask) => {
-      const all: ObjectDigest[] = [];
-      for (const object of objects) {
-        const rewritten =
-          object.kind === 'table' && (await ages.rewrittenAfter(index, object, ask));
-        all.push({ ...object, ...(rewritten && { rewritten }) });
-      }
-      return all;
+    const tables = objects.filter(({ kind }) => kind === 'table');
+    const found = await this.current((ask) => ages.rewrittenAfter(index, tables, ask));
+    return objects.map((object) => {
+      const rewritten = found[tables.indexOf(object)];
+      return { ...object, ...(rewritten && { rewritten }) };
     });
   }
 

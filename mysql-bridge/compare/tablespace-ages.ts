@@ -29,6 +29,11 @@ interface Inventory {
   readonly seenAt: Map<string, number>;
 }
 
+interface Place {
+  readonly partition: string;
+  readonly id: string | undefined;
+}
+
 /**
  * Knows since when InnoDB has stored each table in its present place. A statement that rewrites a
  * table or a partition gives it a new tablespace, or in a shared tablespace a new table id.
@@ -69,22 +74,33 @@ export class TablespaceAges {
     this.#inventory = null;
   }
 
-  /** What may have been rewritten after this log index; undefined if that is unknown here. */
+  /** What of each table may have been rewritten after this log index; undefined if unknown. */
   async rewrittenAfter(
     index: number,
-    table: TableName,
+    tables: readonly TableName[],
     ask: SqlAsk,
-  ): Promise<Rewritten | undefined> {
+  ): Promise<readonly (Rewritten | undefined)[]> {
     const inventory = this.#inventory;
-    if (inventory === null) return undefined;
-    const places = await placesOf(ask, table);
+    if (inventory === null) return [];
+    let shared: Promise<readonly SqlRow[]> | null = null;
+    const readShared = (): Promise<readonly SqlRow[]> => {
+      shared ??= ask(sharedTablesSql);
+      return shared;
+    };
+    const all: (Rewritten | undefined)[] = [];
+    for (const table of tables)
+      all.push(this.#judge(inventory, index, await placesOf(ask, table, readShared)));
+    if (inventory.seenAt.size > newIdsMax) void this.takeInventory();
+    return all;
+  }
+
+  #judge(inventory: Inventory, index: number, places: readonly Place[]): Rewritten | undefined {
     const rewritten = places.filter(({ id }) => {
       if (id === undefined || inventory.ids.has(id)) return id === undefined;
       const seenAt = inventory.seenAt.get(id) ?? this.#lastIndex();
       inventory.seenAt.set(id, seenAt);
       return seenAt > index;
     });
-    if (inventory.seenAt.size > newIdsMax) void this.takeInventory();
     if (rewritten.length === places.length) return 'all';
     return inventory.index > index ? undefined : rewritten.map(({ partition }) => partition);
   }
@@ -94,14 +110,15 @@ export class TablespaceAges {
 async function placesOf(
   ask: SqlAsk,
   table: TableName,
-): Promise<readonly { readonly partition: string; readonly id: string | undefined }[]> {
+  readShared: () => Promise<readonly SqlRow[]>,
+): Promise<readonly Place[]> {
   const whole = `${table.schema}/${table.name}`;
   const partitions = await ask(`SELECT PARTITION_NAME AS part, SUBPARTITION_NAME AS subpart
     FROM information_schema.PARTITIONS WHERE ${isTableSql(table)}`);
   const isOfTable = `(NAME = ${textSql(whole)}
     OR NAME BETWEEN ${textSql(`${whole}#p#`)} AND ${textSql(`${whole}#p$`)})`;
   const own = await ask(`${tablespacesSql} AND ${isOfTable}`);
-  const rows = own.length > 0 ? own : await ask(`${sharedTablesSql} AND ${isOfTable}`);
+  const rows = own.length > 0 ? own : await readShared();
   const ids = new Map(rows.map((row) => [textOf(row, 'name'), textOf(row, 'id')]));
   return partitions.map((row) => ({
     partition: textOf(row, 'subpart') || textOf(row, 'part'),

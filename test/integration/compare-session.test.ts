@@ -278,7 +278,7 @@ test.for([
     let index = 1;
     const ages = new TablespaceAges({ connect, lastIndex: () => index });
     const rewrittenAfter = (after: number): Promise<unknown> =>
-      session.current((ask) => ages.rewrittenAfter(after, table, ask));
+      session.current(async (ask) => (await ages.rewrittenAfter(after, [table], ask))[0]);
     await ages.takeInventory();
     await root.query(`DROP TABLE IF EXISTS ${name}`);
     await root.query(`CREATE TABLE ${name} ${definition}`);
