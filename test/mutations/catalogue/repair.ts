@@ -45,6 +45,21 @@ export const repairMutations: readonly Mutation[] = [
     ...withFaults('statement-diverges'),
   },
   {
+    id: 'row-repair-outlives-promotion',
+    rule: 'G11',
+    breaks: 'A repair of rows commits on a server that has become the primary meanwhile.',
+    edits: [
+      { file: 'node/parts.ts', find: 'await this.comparison.rowRepairs.stop();', replace: '' },
+      { file: 'node/wiring/compare-wiring.ts', find: "kind !== 'replica'", replace: 'false' },
+      {
+        file: 'mysql-bridge/row-repair/repair-target.ts',
+        find: '!isSame || !isReplica()',
+        replace: 'false',
+      },
+    ],
+    ...withFaults('row-lost', 'check-run', 'transfer'),
+  },
+  {
     id: 'flawed-replica-never-leads',
     rule: 'C10',
     breaks: 'Replicas that differ wait for ever for a lost primary, and Raft has no last resort.',
