@@ -55,8 +55,11 @@ export class RebuildSource implements CopySource {
   /** Whether a repair waits for a copy of another node. */
   get isCopyWanted(): boolean {
     const isFetching = this.#parts.bridge.status.repair.state === 'fetching';
-    const isMissing = this.#memory.isMissing && this.#incoming === null;
-    return this.missingSeed !== null || (isFetching && isMissing);
+    return this.missingSeed !== null || (isFetching && this.#lacksCopy);
+  }
+
+  get #lacksCopy(): boolean {
+    return this.#memory.isMissing && this.#incoming === null;
   }
 
   close(): Promise<void> {
@@ -170,7 +173,9 @@ export class RebuildSource implements CopySource {
 
   cloneSpaceFault(): string | null {
     const { error } = this.#jobs.failure ?? {};
-    const isCurrent = this.#jobs.progress === null && this.#obstacle === null && this.isCopyWanted;
+    // The fault must last while the repair claims its turn, and so is not fetching.
+    const isNeeded = this.missingSeed !== null || this.#lacksCopy;
+    const isCurrent = this.#jobs.progress === null && this.#obstacle === null && isNeeded;
     return isCurrent && error instanceof OldDataInTheWayError ? error.message : null;
   }
 
