@@ -78,6 +78,16 @@ describe.each([releases['0.1.0b'], releases['0.2.0']])('release $version', (rele
       await expectMovesTo('n1');
       await expectMovesTo('n3');
     });
+
+    test('a node of either version finds the nodes of both versions equal', async () => {
+      await restart('n1');
+      await settled();
+
+      for (const id of ['n1', 'n2']) {
+        const { status, output } = await runCommand(['check', '--admin', nodes.adminAddress(id)]);
+        expect(status, output).toBe(0);
+      }
+    });
   }
 
   test('a second upgrade, finished under load, loses no write', async () => {
