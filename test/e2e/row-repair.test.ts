@@ -21,7 +21,7 @@ let cluster: BinraftCluster;
 
 beforeAll(async () => {
   cluster = await BinraftCluster.start({ basePort: basePortOf('row-repair'), isPatient: true });
-  await run('CREATE DATABASE shop');
+  await run('CREATE DATABASE shop CHARSET utf8mb4');
 });
 
 afterAll(async () => {
