@@ -32,6 +32,7 @@ const readingSteps: readonly string[] = [
   'objects',
   'nextKey',
   'hash',
+  'progress',
   'end',
 ];
 

@@ -3,6 +3,7 @@ import { answerOf as compareAnswerOf } from '../../admin/compare-peer.ts';
 import type { Clock } from '../../base/clock.ts';
 import { scaledDeadline } from '../../base/deadline.ts';
 import { messageOf } from '../../base/errors.ts';
+import { ProgressDeadline, whileProgressing } from '../../base/progress-deadline.ts';
 import type {
   CompareAnswers,
   ComparedNode,
@@ -17,8 +18,10 @@ import {
   compareMethod,
   objectKey,
 } from '../../mysql-bridge/compare/compare-protocol.ts';
+import { RangeSize } from '../../mysql-bridge/compare/core/range-size.ts';
 import type { Key, RowRange, TableName } from '../../mysql-bridge/compare/core/table-sql.ts';
 import { answerOf, askNode } from '../client/admin-client.ts';
+import { stallMs, stallText } from '../restore/restore-progress.ts';
 import { type ChecksumShell, ChecksumSource } from './checksum-source.ts';
 import type { LogNode } from './cluster-log.ts';
 
@@ -44,12 +47,8 @@ export interface ChecksumFindings {
 
 /** MySQL keeps old row versions while a view is open. */
 const viewMsMax = 60_000;
-const answerTimeoutMs = scaledDeadline(120_000);
-/** A change of a table's definition may have to wait while a range is read. */
-const rangeMs = 500;
-const rowsMin = 100;
-const rowsMax = 1_000_000;
-const attemptsMax = 30;
+/** For a question that a node answers without its server. */
+const quickTimeoutMs = scaledDeadline(5000);
 const pauseMs = 1000;
 
 /** Rejects with CompareError if no node can be asked. */
@@ -83,23 +82,22 @@ async function hashTable(
 ): Promise<string | null> {
   let after: Key | null = null;
   let firstKeyTypes: string | null = null;
-  let rows = 10 * rowsMin;
+  const size = new RangeSize();
   const hashNext = async (): Promise<string | null> => {
     const { node, view } = await reader.current();
     const begunMs = clock.monotonicMs();
     try {
-      const { key, keyTypes } = await node.ask('nextKey', { table, after, rows });
+      const { key, keyTypes } = await node.ask('nextKey', { table, after, rows: size.rows });
       firstKeyTypes ??= keyTypes;
       if (keyTypes !== firstKeyTypes) return 'its key was changed meanwhile';
       const range = { after, upTo: key };
       view.ranges.push({ table, range, text: (await node.ask('hash', { table, range })).text });
       after = key;
-      const factor = Math.min(4, rangeMs / Math.max(1, clock.monotonicMs() - begunMs));
-      rows = Math.min(rowsMax, Math.max(rowsMin, Math.round(rows * factor)));
+      size.took(clock.monotonicMs() - begunMs);
       return null;
     } catch (thrown) {
       if (thrown instanceof CompareError && thrown.kind === 'never') return thrown.message;
-      rows = rowsMin;
+      size.failed();
       const { objects } = await node.ask('objects', { wanted: [table] });
       if (objects.some(({ kind }) => kind === 'table')) throw thrown;
       return 'it was dropped meanwhile';
@@ -128,7 +126,8 @@ class ReadViews {
   /** Repeats `work` with a new view after faults that pass, such as a change of the primary. */
   async persist<Result>(work: () => Promise<Result>): Promise<Result> {
     const { clock, signal } = this.#shell;
-    for (let attempt = 1; ; attempt += 1) {
+    let failing: ProgressDeadline | undefined;
+    for (;;) {
       try {
         const result = await work();
         this.#source.succeeded();
@@ -136,7 +135,8 @@ class ReadViews {
       } catch (thrown) {
         if (!(thrown instanceof CompareError)) throw thrown;
         const isFinal = thrown.kind === 'never' && !this.#source.isReplica;
-        if (isFinal || attempt === attemptsMax) throw thrown;
+        failing ??= new ProgressDeadline(stallMs, clock);
+        if (isFinal || failing.hasPassed) throw thrown;
         this.#source.failed(thrown);
       }
       await this.close();
@@ -174,8 +174,8 @@ class ReadViews {
 
   async #begin(): Promise<ComparedNode> {
     await this.close();
-    this.#node = checksumNode(await this.#source.choose(), this.#shell.signal);
-    await this.#node.ask('begin', { isBackground: true, method: compareMethod });
+    this.#node = checksumNode(await this.#source.choose(), this.#shell);
+    await this.#node.ask('begin', { isBackground: true, method: compareMethod, isPolling: true });
     return this.#node;
   }
 
@@ -189,30 +189,46 @@ class ReadViews {
   }
 }
 
-function checksumNode({ id, address }: LogNode, stop: AbortSignal): ComparedNode {
+/** An answer is awaited for as long as the node makes progress. Release 0.2.0 reports none. */
+function checksumNode(node: LogNode, { clock, signal }: ChecksumShell): ComparedNode {
   const session = randomUUID();
+  const quickly = (name: 'end' | 'progress'): Promise<CompareAnswers[CompareName]> =>
+    send(node, { name, session, with: {} }, AbortSignal.timeout(quickTimeoutMs));
+  const progress = async (): Promise<string> => JSON.stringify(await quickly('progress'));
   return {
-    id,
+    id: node.id,
     async ask<Name extends CompareName>(
       name: Name,
       details: CompareRequest<Name>['with'],
     ): Promise<CompareAnswers[Name]> {
-      const body = { name, session, with: details };
-      const signal = AbortSignal.any([stop, AbortSignal.timeout(answerTimeoutMs)]);
-      const unreachable = (cause: unknown): never => {
-        stop.throwIfAborted();
-        throw new CompareError('unreachable', `${id}: ${messageOf(cause)}`, { cause });
-      };
-      const response = await askNode(address, '/backup/checksums', { body, signal }).catch(
-        unreachable,
-      );
-      if (response.status === 404 || response.status === 400)
-        throw new CompareError(
-          'never',
-          `${id} runs a version that computes no checksums: upgrade it`,
-        );
-      const reply = await answerOf(response).catch(unreachable);
-      return compareAnswerOf(reply as CompareReply) as CompareAnswers[Name];
+      if (name === 'end') return (await quickly('end')) as CompareAnswers[Name];
+      const stalled = new AbortController();
+      const stop = AbortSignal.any([signal, stalled.signal]);
+      const answer = send(node, { name, session, with: details } as CompareRequest, stop);
+      try {
+        if (await whileProgressing(answer, { stallMs, progress, clock }))
+          return (await answer) as CompareAnswers[Name];
+      } finally {
+        signal.throwIfAborted();
+      }
+      stalled.abort();
+      throw new CompareError('unreachable', `${node.id} has made ${stallText}`);
     },
   };
+}
+
+async function send(
+  { id, address }: LogNode,
+  body: CompareRequest,
+  signal: AbortSignal,
+): Promise<CompareAnswers[CompareName]> {
+  const unreachable = (cause: unknown): never => {
+    throw new CompareError('unreachable', `${id}: ${messageOf(cause)}`, { cause });
+  };
+  const response = await askNode(address, '/backup/checksums', { body, signal }).catch(unreachable);
+  if (response.status === 404 || response.status === 400) {
+    await response.body?.cancel();
+    throw new CompareError('never', `${id} runs a version that computes no checksums: upgrade it`);
+  }
+  return compareAnswerOf((await answerOf(response).catch(unreachable)) as CompareReply);
 }

@@ -1,6 +1,8 @@
+import { addAbortListener } from 'node:events';
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { BackupError } from '../../backup/errors.ts';
+import { whileProgressing } from '../../base/progress-deadline.ts';
 import { visibleLine } from '../../base/visible-text.ts';
 import { GtidSet } from '../../mysql-bridge/binlog/gtid-set.ts';
 import { objectKey } from '../../mysql-bridge/compare/compare-protocol.ts';
@@ -11,6 +13,7 @@ import { SqlConnection } from '../../mysql-bridge/server/sql-connection.ts';
 import { logIndex } from '../../raft/core/types.ts';
 import type { Restoration, RestoreShell, RestoreSource } from '../restore/restoration.ts';
 import { archiveSource, restore } from '../restore/restoration.ts';
+import { stallMs, stallText } from '../restore/restore-progress.ts';
 import { counted } from '../restore/transaction-text.ts';
 import type { ProofSubject } from './archive-care.ts';
 import { type ClusterChecksums, clusterChecksums } from './cluster-checksums.ts';
@@ -86,23 +89,34 @@ async function compare(
 ): Promise<void> {
   const target = { ...login, endpoint: { kind: 'socket', path: login.socketPath } } as const;
   const session = new CompareSession(() => new SqlConnection(target, clock), clock);
+  using _stop = addAbortListener(signal, () => session.close());
   try {
-    await session.open();
-    await session.openView();
-    const objects = view.definitions.length === 0 ? [] : await session.definitions([]);
-    const digests = new Map(objects.map((one) => [objectKey(one), one]));
-    for (const one of view.definitions) {
-      const { texts } = matchDefinitions([one, digests.get(objectKey(one))]);
-      if (texts[0] !== texts[1])
-        throw new Difference(`the definition of ${one.kind} ${nameOf(one)}`, view);
-    }
-    for (const { table, range, text } of view.ranges) {
-      signal.throwIfAborted();
-      if ((await session.hash(table, range)).text !== text)
-        throw new Difference(`the content of ${nameOf(table)}`, view);
-    }
+    const progress = (): number => session.progress;
+    if (!(await whileProgressing(compareIn(session, view, signal), { stallMs, progress, clock })))
+      throw new BackupError('BACKUP_INTERRUPTED', `the restored server has made ${stallText}`);
   } finally {
     session.close();
+  }
+}
+
+async function compareIn(
+  session: CompareSession,
+  view: ClusterChecksums,
+  signal: AbortSignal,
+): Promise<void> {
+  await session.open(true);
+  await session.openView();
+  const objects = view.definitions.length === 0 ? [] : await session.definitions([]);
+  const digests = new Map(objects.map((one) => [objectKey(one), one]));
+  for (const one of view.definitions) {
+    const { texts } = matchDefinitions([one, digests.get(objectKey(one))]);
+    if (texts[0] !== texts[1])
+      throw new Difference(`the definition of ${one.kind} ${nameOf(one)}`, view);
+  }
+  for (const { table, range, text } of view.ranges) {
+    signal.throwIfAborted();
+    if ((await session.hash(table, range)).text !== text)
+      throw new Difference(`the content of ${nameOf(table)}`, view);
   }
 }
 
