@@ -113,8 +113,9 @@ const gauges: readonly {
   },
   {
     name: 'binraft_disk_set_aside_bytes',
-    help: 'Size of the old MySQL data that a rebuild has set aside on this node, in bytes.',
-    read: ({ snapshots }) => snapshots?.setAside?.bytes ?? 0,
+    help: 'Size of the old data and rows that repairs have set aside on this node, in bytes.',
+    read: ({ disk, snapshots }) =>
+      (snapshots?.setAside?.bytes ?? 0) + (disk?.replacedRowsBytes ?? 0),
   },
   {
     name: 'binraft_snapshot_bytes',

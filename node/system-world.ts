@@ -1,5 +1,5 @@
 import { randomInt } from 'node:crypto';
-import { existsSync } from 'node:fs';
+import { existsSync, statSync } from 'node:fs';
 import { AdminServer } from '../admin/admin-server.ts';
 import { HttpClusterLink } from '../admin/client/http-cluster-link.ts';
 import type { Clock } from '../base/clock.ts';
@@ -51,6 +51,8 @@ export function systemWorld(clock: Clock): World {
       freeBytes: await leastFreeBytes(directory),
       logBytes: await bytesBelow(dataPath(directory, 'log')),
       mysqlBytes: await bytesBelow(dataPath(directory, 'mysql')),
+      replacedRowsBytes:
+        statSync(dataPath(directory, 'replacedRows'), { throwIfNoEntry: false })?.size ?? 0,
       snapshotBytes: await bytesBelow(dataPath(directory, 'snapshots')),
     }),
     openLogStore: async (options, config) => {

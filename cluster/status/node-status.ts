@@ -155,6 +155,8 @@ export interface DiskStatus {
   readonly mysqlBytes: number;
   /** Absent in the answer of an earlier version. */
   readonly snapshotBytes?: number;
+  /** The size of the file with the rows that a repair has replaced. Absent up to version 0.2.0. */
+  readonly replacedRowsBytes?: number;
   /** A forecast from the growth of the last day; null if unknown, or if the disk is not filling. */
   readonly fullInHours: number | null;
 }

@@ -13,6 +13,7 @@ export interface DiskUse {
   /** Tables, binlogs and whatever else MySQL keeps. */
   readonly mysqlBytes: number;
   readonly snapshotBytes: number;
+  readonly replacedRowsBytes: number;
 }
 
 interface DiskSpaceWatchOptions {

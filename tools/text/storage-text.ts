@@ -59,7 +59,7 @@ function holdLines(statuses: readonly NodeStatus[]): string[] {
 }
 
 /** The copies of a node's data that the table does not show. */
-function copyLines({ node, snapshots }: NodeStatus, nowMs: number): string[] {
+function copyLines({ node, disk, snapshots }: NodeStatus, nowMs: number): string[] {
   const { taking, clonedBy, setAside } = snapshots ?? {};
   const lines: string[] = [];
   if (taking) lines.push(`${node} is taking a snapshot: ${transferText(taking)}.`);
@@ -68,6 +68,11 @@ function copyLines({ node, snapshots }: NodeStatus, nowMs: number): string[] {
     const age = duration(nowMs - Date.parse(setAside.since));
     lines.push(
       `${node} set aside ${sizeText(setAside.bytes)} of old data ${age} ago, in ${setAside.path}. Delete it when you no longer need it.`,
+    );
+  }
+  if (disk?.replacedRowsBytes) {
+    lines.push(
+      `${node} keeps the rows that its last repair replaced in replaced-rows.sql (${sizeText(disk.replacedRowsBytes)}). Delete it when you no longer need it.`,
     );
   }
   return lines;

@@ -1,0 +1,22 @@
+import { expect, test } from 'vitest';
+import type { ClusterStatus } from '../../../cluster/status/node-status.ts';
+import { renderStorage } from '../../../tools/text/storage-text.ts';
+
+const mebibyte = 1024 * 1024;
+
+test('what repairs have set aside is listed with its size', () => {
+  const sizes = { freeBytes: 0, logBytes: 0, mysqlBytes: 0, fullInHours: null };
+  const setAside = { path: '/d/data.previous', bytes: 300 * mebibyte, since: '1970-01-01T00:00Z' };
+  const status = {
+    node: 'n2',
+    raft: { firstIndex: 1 },
+    disk: { ...sizes, replacedRowsBytes: 12 * mebibyte },
+    snapshots: { held: [], readers: [], setAside },
+  };
+  const cluster = { nodes: [{ kind: 'reached', id: 'n2', status }] } as unknown as ClusterStatus;
+
+  const text = renderStorage(cluster, { colours: false, nowMs: 60_000 }).replaceAll(/\s+/g, ' ');
+
+  expect(text).toMatch(/n2 set aside 300 MiB of old data .* ago, in \/d\/data\.previous/);
+  expect(text).toContain('replaced in replaced-rows.sql (12 MiB)');
+});
