@@ -132,7 +132,7 @@ export class NodeParts {
     this.freshness = lifetime.own(this.#buildFreshness());
     this.control = shell.createControlPlane(this.#localMember(), storage.hasLeft);
 
-    const { server, proxy, bridge } = this;
+    const { proxy, bridge } = this;
     const { access, peers } = this.control;
     this.comparison = new NodeComparison({
       ...wiring,
@@ -144,10 +144,7 @@ export class NodeParts {
       verification: () => this.verification,
       cluster: () => peers.status(),
     });
-    const isFencing = (): boolean => bridge.state.kind === 'fencing';
-    this.#statements = lifetime.own(
-      new StatementWatch({ server, proxy, peers, isFencing, clock, logger }),
-    );
+    this.#statements = lifetime.own(this.#buildStatementWatch());
     raft.onChange((status) => this.#statements.noteRaft(status));
     const takesCertificates = config.clientAuthorityFile !== null;
     this.#accountWatch = lifetime.own(
@@ -176,6 +173,13 @@ export class NodeParts {
       gate: this.#gate,
       connection,
     });
+  }
+
+  #buildStatementWatch(): StatementWatch {
+    const { clock, logger } = this.#foundation.shell;
+    const { server, proxy, bridge, control } = this;
+    const isFencing = (): boolean => bridge.state.kind === 'fencing';
+    return new StatementWatch({ server, proxy, peers: control.peers, isFencing, clock, logger });
   }
 
   #buildSnapshots(): void {
