@@ -114,7 +114,7 @@ test('one command raises the formats and ends links without TLS, also for a node
   );
   await nodes.stop(follower);
   nodes.start(follower, released.main);
-  expect((await nodes.ended(follower)).output).toContain('has format 2, this version reads 1');
+  expect((await nodes.ended(follower)).output).toContain('has format 3, this version reads 1');
   nodes.start(follower);
 });
 
