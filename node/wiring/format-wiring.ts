@@ -11,11 +11,12 @@ export function buildFormats(
   wiring: { readonly config: NodeConfig; readonly world: World; readonly logger: Logger },
 ): FormatSwitch {
   const { config, world, logger } = wiring;
-  const { newest } = directoryFormats;
+  const { first, newest } = directoryFormats;
   const current = world.directoryFormat?.read(config.dataDirectory) ?? newest;
   // A restore leaves the first node of a new cluster with a snapshot of term 1, and no entry.
   const isUnused = log.lastIndex < log.firstIndex && log.hardState.term <= 1;
-  const mayBeNewCluster = current < newest && isUnused && !config.newcomer;
+  // A new directory has the first format. Any other one was chosen by the cluster already.
+  const mayBeNewCluster = current === first && isUnused && !config.newcomer;
   return new FormatSwitch({
     status: { current, newest, mayBeNewCluster },
     markDirectory: async (format) =>

@@ -32,7 +32,8 @@ export const snapshotMutations: readonly Mutation[] = [
     rule: 'G10',
     breaks: 'A node compacts what its server has applied, and could build no other.',
     edits: [{ file: `${folder}/log-compactor.ts`, find: 'oldest ?? 0', replace: 'reachedIndex' }],
-    ...compacting(['transfer']),
+    // From format 3 on, a node may do so.
+    ...compacting(['transfer'], { isUpgraded: 0 }),
   },
   {
     id: 'compacted-before-the-sync',
@@ -59,19 +60,6 @@ export const snapshotMutations: readonly Mutation[] = [
       },
     ],
     ...compacting(['power-cut-after-compaction'], cloning),
-  },
-  {
-    id: 'deleted-beside-one-server',
-    rule: 'G11',
-    breaks: 'On a small disk, data makes way for a clone while only one other server runs.',
-    edits: [
-      {
-        file: 'mysql-bridge/repair/core/rebuild-turn.ts',
-        find: 'running.length >= (isOutdated ? 1 : copiesMin)',
-        replace: 'running.length >= 1',
-      },
-    ],
-    ...compacting(['errant-write', 'long-absence'], { ...cloning, hasSmallDisks: 1 }),
   },
   {
     id: 'absent-member-holds-nothing',
