@@ -15,13 +15,13 @@ import { createHosts, ids, settled } from './power-cuts/hosts.ts';
 // Three nodes with the default settings, each on a file system of the size that the manual
 // promises, take five times their data in updates. Halfway, a replica is rebuilt. No write may
 // fail, no disk may fill, and the servers must end equal. Needs root and ext4.
-// `node test/load/small-disks.ts [--tables-mib 200] [--disk-mib N] [--updates-mib N]
+// `node test/load/small-disks.ts [--tables-mib 400] [--disk-mib N] [--updates-mib N]
 //   [--no-rebuild]`
 
 const { values } = parseArgs({
   allowNegative: true,
   options: {
-    'tables-mib': { type: 'string', default: '200' },
+    'tables-mib': { type: 'string', default: '400' },
     'disk-mib': { type: 'string' },
     'updates-mib': { type: 'string' },
     rebuild: { type: 'boolean', default: true },
@@ -32,8 +32,8 @@ const { values } = parseArgs({
 
 if (!values.inside) restartWithOwnMounts();
 
-/** See docs/operating/sizing.md: 1 GiB, and MySQL's default redo log. */
-const fixedMiB = 1024 + 100;
+/** See docs/operating/sizing.md: 2 GiB, and MySQL's default redo log. */
+const fixedMiB = 2048 + 100;
 const mebibyte = 1024 * 1024;
 const table = 'shop.big';
 const tablesMiB = Number(values['tables-mib']);
