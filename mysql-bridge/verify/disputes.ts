@@ -21,9 +21,12 @@ export function gatherDisputes(
 ): readonly Dispute[] {
   const all = new Map(own.map((dispute) => [dispute.name, dispute]));
   for (const { id, told } of peers) {
-    for (const { name, detail, odd, ruling } of told?.verification?.disputes ?? []) {
-      // A statement that explains a difference is still unverified, and is verified again.
-      if (all.has(name) || ruling === 'explained') continue;
+    const theirs = told?.verification?.disputes ?? [];
+    // A statement that explains a difference is still unverified, and is verified again. But
+    // verification has moved on if another dispute forbade the reseed.
+    const isStillUnverified = mayReseed(theirs);
+    for (const { name, detail, odd, ruling } of theirs) {
+      if (all.has(name) || (ruling === 'explained' && isStillUnverified)) continue;
       all.set(name, { name, detail, odd: odd.includes(self) ? [id] : odd, ruling: 'tied' });
     }
   }
