@@ -77,7 +77,12 @@ export function awaitedSuccessor(
       const own = judge({ kind: 'reached', id, status }, takeOverMsMax);
       const isOnlyBehind = own.obstacle === backlogText(takeOverMsOf(mysql)) && reseed === null;
       const takeOverMs = isOnlyBehind ? own.takeOverMs : Number.MAX_VALUE;
-      return { id, obstacle: reseed?.obstacle ?? own.obstacle, takeOverMs };
+      const obstacle = reseed?.obstacle ?? own.obstacle;
+      // A replica may need longer for a statement than the estimate says, and a stop can wait.
+      const lagMs = 1000 * (mysql.lagSeconds ?? 0);
+      if (obstacle === null && lagMs > takeOverMsMax)
+        return { id, obstacle: `it is ${Math.ceil(lagMs / 1000)} s behind`, takeOverMs: lagMs };
+      return { id, obstacle, takeOverMs: Math.max(takeOverMs, lagMs) };
     });
   const [soonest] = candidates.toSorted((one, other) => one.takeOverMs - other.takeOverMs);
   if (soonest === undefined || candidates.some(({ obstacle }) => obstacle === null)) return null;

@@ -117,6 +117,16 @@ test('a stop waits for the replica that is least behind, also beside a dead node
   expect(awaited(dead, behind)).toEqual(expected);
 });
 
+test('a stop waits for a replica that is still in a statement when its estimate has run out', () => {
+  const overdue = member('n2', { takeOverSeconds: 0.8, lagSeconds: 21 });
+
+  expect(awaited(overdue)).toEqual({
+    reason: 'n2 cannot take over now: it is 21 s behind',
+    takeOverMs: 21_000,
+  });
+  expect(awaited(overdue, member('n3', { lagSeconds: 0.4 }))).toBeNull();
+});
+
 test.each([
   ['is starting', { role: 'starting' }],
   ['is blocked by a reader', held],
