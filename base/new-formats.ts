@@ -7,7 +7,7 @@ export const directoryFormats = {
   first: 1,
   /** Release 0.2.0: the log has a journal, and the primary does not sync its commits. */
   withJournal: 2,
-  /** Release 0.3.0: the log may be compacted although the node has no snapshot. */
+  /** Release 0.3.0: the log is in segments, and may be compacted although there is no snapshot. */
   withoutSnapshots: 3,
   newest: 3,
 } as const;

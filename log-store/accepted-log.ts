@@ -33,12 +33,6 @@ export interface AcceptedBatch {
 }
 
 /**
- * For a store in which a durable entry is not readable at once. Null if the entries up to `last`
- * are; otherwise a promise that resolves when they are, or when the store has failed.
- */
-export type MakeReadable = (last: LogIndex) => Promise<void> | null;
-
-/**
  * The part that every store has in common: which calls are taken, in which order they are written,
  * and when a read may start. It knows the log as it will be when all that was accepted is durable.
  *
@@ -49,7 +43,6 @@ export type MakeReadable = (last: LogIndex) => Promise<void> | null;
 export class AcceptedLog {
   readonly #outline: LogOutline;
   readonly #carryOut: (accepted: AcceptedBatch) => Promise<void>;
-  readonly #makeReadable: MakeReadable;
   #latestWrite: Promise<void> = Promise.resolve();
   #bytesAccepted = 0;
   #truncationsWaiting = 0;
@@ -58,12 +51,7 @@ export class AcceptedLog {
   #isClosed = false;
 
   /** `carryOut` makes a batch durable, whole. One call at a time; a rejection ends the store. */
-  constructor(
-    opened: LogStoreState,
-    carryOut: (accepted: AcceptedBatch) => Promise<void>,
-    makeReadable: MakeReadable = () => null,
-  ) {
-    this.#makeReadable = makeReadable;
+  constructor(opened: LogStoreState, carryOut: (accepted: AcceptedBatch) => Promise<void>) {
     this.#outline = new LogOutline(opened);
     this.#durableLastIndex = opened.lastIndex;
     this.#carryOut = carryOut;
@@ -126,8 +114,8 @@ export class AcceptedLog {
       `entry ${range.last} was never written, the last is ${lastIndex}`,
     );
     this.#checkHeld(range.first);
-    for (let wait = this.#waitFor(range); wait !== null; wait = this.#waitFor(range)) {
-      await wait;
+    while (this.#isBeingWritten(range)) {
+      await this.#latestWrite;
       if (this.refusal !== null) throw this.refusal;
       this.#checkHeld(range.first);
     }
@@ -145,13 +133,10 @@ export class AcceptedLog {
     await this.#latestWrite;
   }
 
-  /** Null if the range can be read now. */
-  #waitFor(range: ReadRange): Promise<void> | null {
-    const last = this.#outlineLast(range);
+  #isBeingWritten(range: ReadRange): boolean {
     // While a truncation is under way the outline is ahead of the disk, and the disk may be ahead
     // of its promise.
-    const isWriting = this.#truncationsWaiting > 0 || this.#durableLastIndex < last;
-    return isWriting ? this.#latestWrite : this.#makeReadable(last);
+    return this.#truncationsWaiting > 0 || this.#durableLastIndex < this.#outlineLast(range);
   }
 
   async #makeDurable(accepted: AcceptedBatch): Promise<void> {

@@ -2,10 +2,14 @@ import { mkdir, readdir } from 'node:fs/promises';
 import { Level } from 'level';
 import { codeOf, messageOf, type OperationalError } from '../base/errors.ts';
 import { FatalError } from '../base/fatal.ts';
-import { engineCause, logStoreCorrupt, writeFailure } from './errors.ts';
+import { engineCause, logStoreCorrupt, readFailure, writeFailure } from './errors.ts';
 
 /** LevelDB through the level package, bytes in and out. */
 export type Engine = Level<Uint8Array, Uint8Array>;
+
+export type BatchOperation =
+  | { readonly type: 'put'; readonly key: Uint8Array; readonly value: Uint8Array }
+  | { readonly type: 'del'; readonly key: Uint8Array };
 
 export interface EngineOptions {
   /** Bytes of a block inside a table, the unit of a read from disk. */
@@ -53,6 +57,25 @@ export async function openEngine(
   } catch (thrown) {
     throw openFailure(directory, thrown);
   }
+}
+
+export function readKey(engine: Engine, key: Uint8Array): Promise<Uint8Array | undefined> {
+  return engine.get(key).catch((thrown: unknown) => {
+    throw readFailure(null, thrown);
+  });
+}
+
+/** Reads a value that must be there. Rejects with LOG_STORE_CORRUPT, using `name` for the value. */
+export async function readValue<Value>(
+  engine: Engine,
+  key: Uint8Array,
+  { decode, name }: { readonly decode: (bytes: Uint8Array) => Value | null; readonly name: string },
+): Promise<Value> {
+  const bytes = await readKey(engine, key);
+  const value = bytes === undefined ? null : decode(bytes);
+  if (value !== null) return value;
+  const reason = `${name} is ${bytes === undefined ? 'missing' : 'damaged'}`;
+  throw logStoreCorrupt({ index: null, reason });
 }
 
 /** Whether the folder holds anything a store has put there, however incomplete. */

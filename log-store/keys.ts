@@ -1,22 +1,26 @@
 import { type LogIndex, logIndex } from '../raft/core/types.ts';
 
 /**
- * Keys are one byte of kind, then a big-endian index, so that the order of bytes is the order of
- * the log. The few records that are not entries stand behind them: a file of newest entries then
- * overlaps only the end of the key space, not the whole log, and is not merged with all of it.
+ * The keys in LevelDB: one byte of kind, and for some kinds a big-endian number, so that they sort
+ * like their numbers.
  *
  * ```text
+ * 0x40             whose log this is, and its format
+ * 0x48             the name of the disk that it is on
+ * 0x58             the checkpoint
+ * 0x60 number:u64  the index of a full segment
+ *
+ * written by formats 2 to 4 only:
  * 0x10 index:u64   an entry
  * 0x20 index:u64   the first index of a term
  * 0x30             the state of the log, rewritten by every batch
  * 0x38             what takes the place of the entries that were compacted away
- * 0x40             whose log this is
- * 0x48             the name of the disk that it is on
- * 0x50             the label of its journal
+ * 0x50             the label of the journal
  * ```
  */
 const entryKind = 0x10;
 const termRunKind = 0x20;
+const segmentKind = 0x60;
 const halfBits = 32;
 
 export const stateKey: Uint8Array = Uint8Array.of(0x30);
@@ -24,6 +28,7 @@ export const snapshotKey: Uint8Array = Uint8Array.of(0x38);
 export const identityKey: Uint8Array = Uint8Array.of(0x40);
 export const diskKey: Uint8Array = Uint8Array.of(0x48);
 export const journalKey: Uint8Array = Uint8Array.of(0x50);
+export const checkpointKey: Uint8Array = Uint8Array.of(0x58);
 
 /** All keys of a kind: `gte` inclusive, `lt` exclusive. */
 export interface KeyRange {
@@ -44,6 +49,10 @@ export function termRunKey(firstIndex: LogIndex): Uint8Array {
   return indexedKey(termRunKind, firstIndex);
 }
 
+export function segmentKey(number: number): Uint8Array {
+  return indexedKey(segmentKind, number);
+}
+
 /** The index in an entry's key, or null if no entry can have this key. */
 export function entryKeyIndex(key: Uint8Array): LogIndex | null {
   const view = new DataView(key.buffer, key.byteOffset, key.byteLength);
@@ -52,7 +61,7 @@ export function entryKeyIndex(key: Uint8Array): LogIndex | null {
   return Number.isSafeInteger(index) && index > 0 ? logIndex(index) : null;
 }
 
-function indexedKey(kind: number, index: LogIndex): Uint8Array {
+function indexedKey(kind: number, index: number): Uint8Array {
   const key = new Uint8Array(9);
   const view = new DataView(key.buffer);
   view.setUint8(0, kind);

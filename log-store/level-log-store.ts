@@ -1,38 +1,24 @@
 import { type Clock, SystemClock } from '../base/clock.ts';
-import { messageOf, type OperationalError } from '../base/errors.ts';
+import type { OperationalError } from '../base/errors.ts';
 import { FatalError } from '../base/fatal.ts';
 import type { Logger } from '../base/logger.ts';
 import type { Disk } from '../raft/core/disk.ts';
-import { type Entry, EntryKind } from '../raft/core/entry.ts';
-import { isWithDisks } from '../raft/core/membership-codec.ts';
+import type { Entry } from '../raft/core/entry.ts';
 import type { LogIndex, NodeId } from '../raft/core/types.ts';
-import { logIndex } from '../raft/core/types.ts';
 import type { LogBatch, LogStore, LogStoreState } from '../raft/log-store.ts';
-import { type AcceptedBatch, AcceptedLog, type ReadRange, truncates } from './accepted-log.ts';
-import { BatchWriter } from './batch-writer.ts';
-import type { DurableMarker } from './durable-marker.ts';
-import { bytesBetween, defaultEngineOptions, type Engine, type EngineOptions } from './engine.ts';
+import { type AcceptedBatch, AcceptedLog, type ReadRange } from './accepted-log.ts';
+import { DurableLog } from './durable-log.ts';
+import { defaultEngineOptions, type EngineOptions } from './engine.ts';
 import { writeFailure } from './errors.ts';
-import { defaultJournalBytes, Journal } from './journal.ts';
-import { entryKey, identityKey, journalKey } from './keys.ts';
-import {
-  encodeIdentity,
-  encodeJournalLabel,
-  formatVersions,
-  type Identity,
-  type StoredSnapshot,
-  type StoredState,
-} from './meta-codec.ts';
-import { checkEntries, readMemberships, readOutline } from './open-check.ts';
-import { openFiles } from './open-files.ts';
-import { RecheckWindow } from './recheck-window.ts';
-import { chainStart, type DecodedRecord } from './record-codec.ts';
+import { checkEntries, readMemberships } from './open-check.ts';
+import { type OpenedFiles, openFiles } from './open-files.ts';
+import type { DecodedRecord } from './record-codec.ts';
 import { RecordReader } from './record-reader.ts';
 import { scrubRecords, scrubTables } from './scrub.ts';
-import { Sweeper } from './sweeper.ts';
-import { type BatchOperation, planWrite } from './write-plan.ts';
+import { defaultSegmentSizes, type SegmentSizes } from './segments/segment-log.ts';
 
 export interface LevelLogStoreOptions extends Partial<EngineOptions> {
+  readonly segmentSizes?: SegmentSizes;
   /** The store's own folder; made if it is missing. */
   readonly directory: string;
   readonly clusterId: string;
@@ -60,125 +46,76 @@ export async function openLevelLogStore(options: LevelLogStoreOptions): Promise<
   };
   const files = await openFiles({ ...options, engineOptions });
   try {
-    const { engine, state, snapshot } = files;
-    const outline = await readOutline(engine, state, snapshot?.meta ?? null);
-    const { checkedFrom } = await checkEntries(engine, { state, snapshot }, outline);
-    const membershipEntries = await readMemberships(engine, state, outline);
-    const { hardState } = state;
-    const opened: LogStoreState = { hardState, ...outline.state(), membershipEntries };
+    const store = await LevelLogStore.open({ ...options, files, clock, engineOptions });
     options.logger.info('log-store-opened', {
-      firstIndex: opened.firstIndex,
-      lastIndex: opened.lastIndex,
-      term: opened.hardState.term,
-      checkedFrom,
+      firstIndex: store.opened.firstIndex,
+      lastIndex: store.opened.lastIndex,
+      term: store.opened.hardState.term,
+      checkedFrom: store.checkedFrom,
       tookMs: Math.round(clock.monotonicMs() - startedMs),
     });
-    const store = new LevelLogStore({ ...files, ...options, clock, opened, engineOptions });
-    store.startBackgroundWork(checkedFrom);
     return store;
   } catch (thrown) {
-    await Promise.allSettled([files.marker.close(), files.journal?.close(), files.engine.close()]);
+    await Promise.allSettled([files.marker.close(), files.engine.close()]);
     throw thrown;
   }
 }
 
-interface LevelLogStoreParts {
-  readonly engine: Engine;
-  readonly marker: DurableMarker;
-  readonly journal: Journal | null;
-  readonly directory: string;
-  readonly state: StoredState;
-  readonly snapshot: StoredSnapshot | null;
-  readonly identity: Identity;
-  readonly disk: Disk;
-  readonly uncheckedTables: readonly string[];
-  readonly opened: LogStoreState;
+interface LevelLogStoreParts extends LevelLogStoreOptions {
+  readonly files: OpenedFiles;
   readonly engineOptions: EngineOptions;
   readonly clock: Clock;
-  readonly logger: Logger;
-  readonly onFailure?: (cause: OperationalError) => void;
 }
 
-/** The durable log on LevelDB; made by `openLevelLogStore`. */
+/** The durable log: entries in segment files, and all else in LevelDB. */
 export class LevelLogStore implements LogStore {
   readonly opened: LogStoreState;
   /** What this log is on, for Raft to tell others. */
   readonly disk: Disk;
+  /** The entries from here on were checked at open. The background check reads the others. */
+  readonly checkedFrom: LogIndex;
   readonly #parts: LevelLogStoreParts;
   readonly #log: AcceptedLog;
-  readonly #writer: BatchWriter;
+  readonly #durable: DurableLog;
   readonly #reader: RecordReader;
-  readonly #window: RecheckWindow;
-  readonly #sweeper: Sweeper;
   readonly #closing = new AbortController();
-  readonly #reads = new Set<Promise<unknown>>();
-  #scrubbing: Promise<void> = Promise.resolve();
-  #journalCreation: Promise<void> | null = null;
-  /** Created, and not yet named by the engine. */
-  #newJournal: Journal | null = null;
-  #state: StoredState;
-  #identity: Identity;
-  #baseChecksum: number;
+  readonly #scrubbing: Promise<void>;
   /** Since the background check last asked. */
   #wasWritten = false;
   #closed: Promise<void> | null = null;
 
-  constructor(parts: LevelLogStoreParts) {
+  /** Checks the entries of open files, and then starts the work in the background. */
+  static async open(parts: LevelLogStoreParts): Promise<LevelLogStore> {
+    const { files, segmentSizes = defaultSegmentSizes } = parts;
+    const durable = new DurableLog({ ...parts, segmentSizes });
+    const reader = new RecordReader((range) => durable.read(range), files.outline);
+    await checkEntries(reader, files, durable.recentFrom);
+    const membershipEntries = await readMemberships(reader, files.state);
+    const opened = {
+      hardState: files.state.hardState,
+      ...files.outline.state(),
+      membershipEntries,
+    };
+    return new LevelLogStore(parts, durable, opened);
+  }
+
+  private constructor(parts: LevelLogStoreParts, durable: DurableLog, opened: LogStoreState) {
     this.#parts = parts;
-    this.opened = parts.opened;
-    this.disk = parts.disk;
-    this.#identity = parts.identity;
-    this.#state = parts.state;
-    this.#baseChecksum = parts.snapshot?.checksum ?? chainStart;
-    this.#log = new AcceptedLog(
-      parts.opened,
-      (accepted) => this.#carryOut(accepted),
-      (last) => (last <= this.#writer.engineLastIndex ? null : this.#flush()),
-    );
-    this.#writer = new BatchWriter({
-      ...parts,
-      lastIndex: parts.state.lastIndex,
-      onFailure: (cause) => this.#end(writeFailure(cause)),
-    });
-    this.#reader = new RecordReader(parts.engine, this.#log.outline);
-    this.#window = new RecheckWindow({
-      from: parts.state.recheckFrom,
-      segmentBytes: parts.engineOptions.writeBufferBytes,
-    });
-    this.#sweeper = new Sweeper({
-      engine: parts.engine,
-      clock: parts.clock,
-      signal: this.#closing.signal,
-      onFailure: (cause) => this.#end(writeFailure(cause)),
-    });
+    this.#durable = durable;
+    this.opened = opened;
+    this.disk = parts.files.disk;
+    this.checkedFrom = durable.recentFrom;
+    this.#log = new AcceptedLog(opened, (accepted) => this.#carryOut(accepted));
+    this.#reader = new RecordReader((range) => durable.read(range), this.#log.outline);
+    const onFailure = (cause: unknown): void => this.#end(writeFailure(cause));
+    parts.files.marker.keepSynced(parts.clock, onFailure);
+    durable.start(onFailure);
+    this.#scrubbing = this.#scrub();
   }
 
-  /**
-   * Begins to keep the mark synced and to read what was not read at open. Called once, by the
-   * opener.
-   */
-  startBackgroundWork(checkedFrom: LogIndex): void {
-    const { clock, marker } = this.#parts;
-    marker.keepSynced(clock, (cause) => this.#end(writeFailure(cause)));
-    // The node before this one may have ended between a compaction and its sweeping.
-    if (this.#state.firstIndex > 1) this.#sweeper.sweepTo(this.#state.firstIndex);
-    this.#scrubbing = this.#scrub(checkedFrom);
-  }
-
-  /**
-   * Gives the log a journal, unless it has one. The next write raises the format, and older
-   * releases then refuse the log. Never rejects: without a journal the store is only slower.
-   */
-  startJournal(bytes: number = defaultJournalBytes): Promise<void> {
-    const { directory, journal, logger } = this.#parts;
-    if (journal !== null || this.#log.refusal !== null) return Promise.resolve();
-    this.#journalCreation ??= Journal.create(directory, bytes).then(
-      (created) => {
-        this.#newJournal = created;
-      },
-      (thrown: unknown) => logger.warn('journal-not-created', { reason: messageOf(thrown) }),
-    );
-    return this.#journalCreation;
+  /** From the next write on, entries go to segment files, and releases up to 0.2.0 refuse the log. */
+  startSegments(): void {
+    this.#durable.startSegments();
   }
 
   write(batch: LogBatch): Promise<void> {
@@ -196,11 +133,9 @@ export class LevelLogStore implements LogStore {
     }
   }
 
-  /** About what the entries behind `index` take on disk; the newest few MiB are not counted. */
+  /** About what the entries behind `index` take on disk. */
   bytesBehind(index: number): Promise<number> {
-    const [from, to] = [Math.max(index + 1, this.#state.firstIndex), this.#state.lastIndex + 1];
-    if (from >= to) return Promise.resolve(0);
-    return bytesBetween(this.#parts.engine, entryKey(logIndex(from)), entryKey(logIndex(to)));
+    return this.#durable.bytesBehind(index);
   }
 
   /**
@@ -217,80 +152,26 @@ export class LevelLogStore implements LogStore {
   }
 
   async #carryOut(accepted: AcceptedBatch): Promise<void> {
-    // These read records from the engine, and the sweeper acts on the engine's first index.
-    const removesEntries = truncates(accepted) || accepted.batch.snapshot !== null;
-    if (removesEntries) await this.#writer.flush();
-    const plan = await planWrite(accepted, {
-      state: this.#state,
-      baseChecksum: this.#baseChecksum,
-      window: this.#window,
-      isJoined: this.#writer.hasWaiting,
-      checksumAt: (index) => this.#reader.checksumAt(index),
-    });
-    const journal = this.#newJournal;
-    const raising = this.#raiseFormat(accepted, journal);
-    if (removesEntries || raising.length > 0) {
-      await this.#writer.writeToEngine({ ...plan, operations: [...raising, ...plan.operations] });
-    } else await this.#writer.write(plan);
-    if (journal !== null) {
-      this.#writer.useJournal(journal);
-      this.#newJournal = null;
-    }
+    await this.#durable.write(accepted, (index) => this.#reader.checksumAt(index));
     this.#wasWritten = true;
-    const { firstIndex: firstIndexBefore } = this.#state;
-    this.#state = plan.state;
-    this.#baseChecksum = plan.baseChecksum;
-    const { sequence, hardState, firstIndex, lastIndex } = plan.state;
-    this.#parts.marker.write({ sequence, term: hardState.term, lastIndex });
-    if (firstIndex > firstIndexBefore) this.#sweeper.sweepTo(firstIndex);
-  }
-
-  /**
-   * Together with the first journal, configuration or compaction that an older program misreads.
-   */
-  #raiseFormat({ batch }: AcceptedBatch, journal: Journal | null): readonly BatchOperation[] {
-    const { withDisks, withJournal } = formatVersions;
-    if (journal !== null) {
-      const value = encodeJournalLabel(journal.label);
-      return [this.#setFormat(withJournal), { type: 'put', key: journalKey, value }];
-    }
-    if (this.#identity.formatVersion >= withDisks) return [];
-    const isDue = batch.entries.some(
-      ({ kind, payload }) => kind === EntryKind.membership && isWithDisks(payload),
-    );
-    return isDue || batch.snapshot !== null ? [this.#setFormat(withDisks)] : [];
-  }
-
-  #setFormat(formatVersion: number): BatchOperation {
-    this.#identity = { ...this.#identity, formatVersion };
-    return { type: 'put', key: identityKey, value: encodeIdentity(this.#identity) };
-  }
-
-  /** Brings the engine up to date. A failure ends the store. */
-  #flush(): Promise<void> {
-    return this.#writer.flush().catch((cause: unknown) => this.#end(writeFailure(cause)));
+    const { sequence, hardState, lastIndex } = this.#durable.state;
+    this.#parts.files.marker.write({ sequence, term: hardState.term, lastIndex });
   }
 
   #readRecords(range: ReadRange & { readonly countMin: number }): Promise<DecodedRecord[]> {
-    return this.#log.read(range, async (last) => {
-      if (last < range.first) return [];
-      const reading = this.#reader.range({ ...range, last });
-      this.#reads.add(reading);
-      try {
-        return await reading;
-      } finally {
-        this.#reads.delete(reading);
-      }
-    });
+    return this.#log.read(range, (last) =>
+      last < range.first ? [] : this.#durable.keepFilesFor(this.#reader.range({ ...range, last })),
+    );
   }
 
-  async #scrub(checkedFrom: LogIndex): Promise<void> {
-    const { clock, logger, opened, uncheckedTables } = this.#parts;
+  async #scrub(): Promise<void> {
+    const { clock, logger, files } = this.#parts;
+    const { opened, checkedFrom } = this;
     const startedMs = clock.monotonicMs();
     const pace = { clock, signal: this.#closing.signal, wasWritten: () => this.#takeWasWritten() };
     try {
       // First, because the engine does not survive every damage that a read of records could meet.
-      await scrubTables(uncheckedTables, pace);
+      await scrubTables(files.uncheckedTables, pace);
       await scrubRecords({
         ...pace,
         first: opened.firstIndex,
@@ -324,16 +205,13 @@ export class LevelLogStore implements LogStore {
   async #close(): Promise<void> {
     this.#closing.abort();
     await this.#log.close();
-    await this.#journalCreation;
-    if (!this.#log.hasFailed) await this.#flush();
     await this.#scrubbing;
-    await this.#sweeper.idle();
-    await Promise.allSettled(this.#reads);
-    await Promise.allSettled([this.#writer.close(), this.#newJournal?.close()]);
+    await this.#durable.close({ hasFailed: this.#log.hasFailed });
+    const { marker, engine } = this.#parts.files;
     try {
-      await this.#parts.marker.close();
+      await marker.close();
     } finally {
-      await this.#parts.engine.close();
+      await engine.close();
     }
   }
 }

@@ -1,5 +1,4 @@
-import { ByteReader, BytesError, ByteWriter, fromUtf8, utf8 } from '../base/bytes.ts';
-import { crc32c } from '../base/crc32c.ts';
+import { type ByteReader, BytesError, type ByteWriter } from '../base/bytes.ts';
 import { type Disk, isDiskId } from '../raft/core/disk.ts';
 import { decodeMembership, encodeMembership } from '../raft/core/membership-codec.ts';
 import type { SnapshotMeta } from '../raft/core/snapshot.ts';
@@ -13,15 +12,30 @@ import {
   type Term,
   term,
 } from '../raft/core/types.ts';
+import {
+  frame,
+  frameKind,
+  readInteger,
+  readText,
+  unframe,
+  writeInteger,
+  writeText,
+} from './frame-codec.ts';
 
 /**
  * Raised when a record or key changes its meaning, or there is a new one that an older program
- * would overlook; a store of a version that is not known is refused. 1: before membership indexes
- * in the state, and before what a log begins behind. 3: has configurations that name disks. 4: has
- * a journal. A store is made as version 2 and raised with the first use of either, so that a
- * program is free to go back until then.
+ * would overlook. A store of an unknown version is refused. A store is created as version 2, and
+ * raised when it first needs more, so that a node can go back to an older release until then.
  */
-export const formatVersions = { plain: 2, withDisks: 3, withJournal: 4 } as const;
+export const formatVersions = {
+  plain: 2,
+  /** A configuration names disks, or the log is compacted. */
+  withDisks: 3,
+  /** Written by release 0.2.0: the newest batches may be in a journal only. */
+  withJournal: 4,
+  /** New entries are in segment files. */
+  withSegments: 5,
+} as const;
 
 export function isKnownFormat(version: number): boolean {
   return Object.values(formatVersions).some((known) => known === version);
@@ -46,10 +60,7 @@ export interface StoredState {
   readonly lastIndex: LogIndex;
   /** Checksum of the newest entry's record: the end of the chain. */
   readonly lastChecksum: number;
-  /**
-   * Entries from here on may have been in the engine's write-ahead log alone when the batch was
-   * written.
-   */
+  /** Entries that LevelDB holds from here on may have been in its write-ahead log alone. */
   readonly recheckFrom: LogIndex;
   /** Where the newest membership entries stand, ascending, at most `membershipIndexesMax`. */
   readonly membershipIndexes: readonly LogIndex[];
@@ -68,14 +79,6 @@ export interface StoredSnapshot {
   readonly checksum: number;
 }
 
-/** Which journal belongs to the log. */
-export interface JournalLabel {
-  /** The size of the file. */
-  readonly bytes: number;
-  /** The value from which the checksums of its frames start. */
-  readonly salt: number;
-}
-
 /** Newest batch that was reported durable, kept outside the engine. */
 export interface DurableMark {
   readonly sequence: number;
@@ -83,188 +86,139 @@ export interface DurableMark {
   readonly lastIndex: LogIndex;
 }
 
-/**
- * Small records share a frame: `u32 CRC-32C of the rest, u8 kind, body`. Decoders answer null to
- * anything that is not exactly what an encoder wrote.
- */
-const frameKind = {
-  identity: 1,
-  state: 2,
-  termRun: 3,
-  durableMark: 4,
-  snapshot: 5,
-  disk: 6,
-  journal: 7,
-} as const;
-type FrameKind = (typeof frameKind)[keyof typeof frameKind];
-
 export function encodeIdentity(identity: Identity): Uint8Array {
   return frame(frameKind.identity, (body) =>
-    text(text(body.u32(identity.formatVersion), identity.clusterId), identity.nodeId),
+    writeText(writeText(body.u32(identity.formatVersion), identity.clusterId), identity.nodeId),
   );
 }
 
 export function decodeIdentity(bytes: Uint8Array): Identity | null {
   return unframe(bytes, frameKind.identity, (body) => ({
     formatVersion: body.u32(),
-    clusterId: fromUtf8(body.bytes(body.u16())),
-    nodeId: fromUtf8(body.bytes(body.u16())),
+    clusterId: readText(body),
+    nodeId: readText(body),
   }));
 }
 
 export function encodeDisk({ id, isNew }: Disk): Uint8Array {
-  return frame(frameKind.disk, (body) => text(body, id).u8(isNew ? 1 : 0));
+  return frame(frameKind.disk, (body) => writeText(body, id).u8(isNew ? 1 : 0));
 }
 
 export function decodeDisk(bytes: Uint8Array): Disk | null {
   return unframe(bytes, frameKind.disk, (body) => {
-    const id = fromUtf8(body.bytes(body.u16()));
+    const id = readText(body);
     if (!isDiskId(id)) throw new BytesError(`${id} is no disk id`);
     return { id, isNew: body.u8() === 1 };
   });
 }
 
-export function encodeJournalLabel({ bytes, salt }: JournalLabel): Uint8Array {
-  return frame(frameKind.journal, (body) => body.u32(bytes).u32(salt));
-}
-
-export function decodeJournalLabel(bytes: Uint8Array): JournalLabel | null {
-  return unframe(bytes, frameKind.journal, (body) => ({ bytes: body.u32(), salt: body.u32() }));
-}
-
 export function encodeState(state: StoredState): Uint8Array {
-  return frame(frameKind.state, (body) => {
-    integer(body, state.sequence);
-    integer(body, state.hardState.term);
-    integer(body, state.firstIndex);
-    integer(body, state.lastIndex);
-    integer(body, state.recheckFrom);
-    body.u32(state.lastChecksum);
-    // No node id is empty, so the empty text can stand for "no vote".
-    text(body, state.hardState.votedFor ?? '');
-    body.u8(state.membershipIndexes.length);
-    for (const index of state.membershipIndexes) integer(body, index);
-  });
+  return frame(frameKind.state, (body) => writeState(body, state));
 }
 
 export function decodeState(bytes: Uint8Array): StoredState | null {
-  return unframe(bytes, frameKind.state, (body) => {
-    const sequence = safeInteger(body);
-    const hardTerm = term(safeInteger(body));
-    const firstIndex = logIndex(safeInteger(body));
-    const lastIndex = logIndex(safeInteger(body));
-    const recheckFrom = logIndex(safeInteger(body));
-    const lastChecksum = body.u32();
-    const vote = fromUtf8(body.bytes(body.u16()));
-    if (vote !== '' && !isNodeId(vote)) throw new BytesError(`${vote} is no node id`);
-    const hardState = { term: hardTerm, votedFor: vote === '' ? null : nodeId(vote) };
-    const membershipIndexes = readIndexes(body);
-    return {
-      sequence,
-      hardState,
-      firstIndex,
-      lastIndex,
-      lastChecksum,
-      recheckFrom,
-      membershipIndexes,
-    };
-  });
+  return unframe(bytes, frameKind.state, readState);
+}
+
+export function writeState(body: ByteWriter, state: StoredState): void {
+  writeInteger(body, state.sequence);
+  writeInteger(body, state.hardState.term);
+  writeInteger(body, state.firstIndex);
+  writeInteger(body, state.lastIndex);
+  writeInteger(body, state.recheckFrom);
+  body.u32(state.lastChecksum);
+  // No node id is empty, so the empty text can stand for "no vote".
+  writeText(body, state.hardState.votedFor ?? '');
+  body.u8(state.membershipIndexes.length);
+  for (const index of state.membershipIndexes) writeInteger(body, index);
+}
+
+export function readState(body: ByteReader): StoredState {
+  const sequence = readInteger(body);
+  const hardTerm = term(readInteger(body));
+  const firstIndex = logIndex(readInteger(body));
+  const lastIndex = logIndex(readInteger(body));
+  const recheckFrom = logIndex(readInteger(body));
+  const lastChecksum = body.u32();
+  const vote = readText(body);
+  if (vote !== '' && !isNodeId(vote)) throw new BytesError(`${vote} is no node id`);
+  const hardState = { term: hardTerm, votedFor: vote === '' ? null : nodeId(vote) };
+  const membershipIndexes = readIndexes(body);
+  return {
+    sequence,
+    hardState,
+    firstIndex,
+    lastIndex,
+    lastChecksum,
+    recheckFrom,
+    membershipIndexes,
+  };
 }
 
 export function encodeTermRun(run: TermRun): Uint8Array {
-  return frame(frameKind.termRun, (body) => integer(integer(body, run.term), run.firstIndex));
+  return frame(frameKind.termRun, (body) => writeTermRun(body, run));
 }
 
 export function decodeTermRun(bytes: Uint8Array): TermRun | null {
-  return unframe(bytes, frameKind.termRun, (body) => ({
-    term: term(safeInteger(body)),
-    firstIndex: logIndex(safeInteger(body)),
-  }));
+  return unframe(bytes, frameKind.termRun, readTermRun);
 }
 
-export function encodeSnapshot({ meta, checksum }: StoredSnapshot): Uint8Array {
-  const { last, membership } = meta;
-  return frame(frameKind.snapshot, (body) => {
-    integer(integer(body, last.term), last.index);
-    body.u32(checksum);
-    // No configuration stands at index 0, so it can stand for "as configured".
-    integer(body, membership?.index ?? 0);
-    if (membership !== null) body.bytes(encodeMembership(membership.membership));
-  });
+export function writeTermRun(body: ByteWriter, run: TermRun): void {
+  writeInteger(writeInteger(body, run.term), run.firstIndex);
+}
+
+export function readTermRun(body: ByteReader): TermRun {
+  return { term: term(readInteger(body)), firstIndex: logIndex(readInteger(body)) };
+}
+
+export function encodeSnapshot(snapshot: StoredSnapshot): Uint8Array {
+  return frame(frameKind.snapshot, (body) => writeSnapshot(body, snapshot));
 }
 
 export function decodeSnapshot(bytes: Uint8Array): StoredSnapshot | null {
-  return unframe(bytes, frameKind.snapshot, (body) => {
-    const last = { term: term(safeInteger(body)), index: logIndex(safeInteger(body)) };
-    const checksum = body.u32();
-    const index = logIndex(safeInteger(body));
-    if (index === 0) return { meta: { last, membership: null }, checksum };
-    const decoded = decodeMembership(body.rest());
-    if (decoded.kind === 'malformed') throw new BytesError(decoded.reason);
-    return { meta: { last, membership: { index, membership: decoded.membership } }, checksum };
-  });
+  return unframe(bytes, frameKind.snapshot, readSnapshot);
+}
+
+/** Must come last in its frame, because the membership has no length of its own. */
+export function writeSnapshot(body: ByteWriter, { meta, checksum }: StoredSnapshot): void {
+  const { last, membership } = meta;
+  writeInteger(writeInteger(body, last.term), last.index);
+  body.u32(checksum);
+  // No configuration stands at index 0, so it can stand for "as configured".
+  writeInteger(body, membership?.index ?? 0);
+  if (membership !== null) body.bytes(encodeMembership(membership.membership));
+}
+
+export function readSnapshot(body: ByteReader): StoredSnapshot {
+  const last = { term: term(readInteger(body)), index: logIndex(readInteger(body)) };
+  const checksum = body.u32();
+  const index = logIndex(readInteger(body));
+  if (index === 0) return { meta: { last, membership: null }, checksum };
+  const decoded = decodeMembership(body.rest());
+  if (decoded.kind === 'malformed') throw new BytesError(decoded.reason);
+  return { meta: { last, membership: { index, membership: decoded.membership } }, checksum };
 }
 
 export function encodeDurableMark(mark: DurableMark): Uint8Array {
   return frame(frameKind.durableMark, (body) =>
-    integer(integer(integer(body, mark.sequence), mark.term), mark.lastIndex),
+    writeInteger(writeInteger(writeInteger(body, mark.sequence), mark.term), mark.lastIndex),
   );
 }
 
 export function decodeDurableMark(bytes: Uint8Array): DurableMark | null {
   return unframe(bytes, frameKind.durableMark, (body) => ({
-    sequence: safeInteger(body),
-    term: term(safeInteger(body)),
-    lastIndex: logIndex(safeInteger(body)),
+    sequence: readInteger(body),
+    term: term(readInteger(body)),
+    lastIndex: logIndex(readInteger(body)),
   }));
 }
 
 /** Bytes of an encoded mark; they do not depend on its values. */
 export const durableMarkLength = 29;
 
-function frame(kind: FrameKind, write: (body: ByteWriter) => unknown): Uint8Array {
-  const writer = new ByteWriter().u32(0).u8(kind);
-  write(writer);
-  const bytes = writer.finish();
-  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
-  view.setUint32(0, crc32c(bytes.subarray(4)), true);
-  return bytes;
-}
-
-function unframe<Value>(
-  bytes: Uint8Array,
-  kind: FrameKind,
-  read: (body: ByteReader) => Value,
-): Value | null {
-  try {
-    const reader = new ByteReader(bytes);
-    if (reader.u32() !== crc32c(bytes.subarray(4)) || reader.u8() !== kind) return null;
-    const value = read(reader);
-    return reader.left === 0 ? value : null;
-  } catch (thrown) {
-    if (thrown instanceof BytesError) return null;
-    throw thrown;
-  }
-}
-
-function text(body: ByteWriter, value: string): ByteWriter {
-  const bytes = utf8(value);
-  return body.u16(bytes.length).bytes(bytes);
-}
-
 /** Logs that were written before there were membership entries end before the list. */
 function readIndexes(body: ByteReader): readonly LogIndex[] {
   const count = body.left === 0 ? 0 : body.u8();
   if (count > membershipIndexesMax) throw new BytesError(`${count} indexes`);
-  return Array.from({ length: count }, () => logIndex(safeInteger(body)));
-}
-
-function integer(body: ByteWriter, value: number): ByteWriter {
-  return body.u64(BigInt(value));
-}
-
-function safeInteger(body: ByteReader): number {
-  const value = body.u64();
-  if (value > BigInt(Number.MAX_SAFE_INTEGER)) throw new BytesError(`${value} is too large`);
-  return Number(value);
+  return Array.from({ length: count }, () => logIndex(readInteger(body)));
 }

@@ -7,28 +7,36 @@ import { FatalError } from '../base/fatal.ts';
 import { type Disk, isDiskId } from '../raft/core/disk.ts';
 import { logIndex, type NodeId, term } from '../raft/core/types.ts';
 import { DurableMarker } from './durable-marker.ts';
-import { type Engine, type EngineOptions, holdsTables, openEngine } from './engine.ts';
-import { logStoreCorrupt, readFailure, writeFailure } from './errors.ts';
-import { Journal, readJournal } from './journal.ts';
-import { allKeys, diskKey, identityKey, journalKey, snapshotKey, stateKey } from './keys.ts';
+import { replayJournal } from './earlier-formats/journal.ts';
+import { readLevelLog, readLevelState } from './earlier-formats/level-state.ts';
 import {
+  type Engine,
+  type EngineOptions,
+  holdsTables,
+  openEngine,
+  readKey,
+  readValue,
+} from './engine.ts';
+import { logStoreCorrupt, writeFailure } from './errors.ts';
+import { allKeys, diskKey, identityKey, stateKey } from './keys.ts';
+import type { LogOutline } from './log-outline.ts';
+import {
+  type DurableMark,
   decodeDisk,
   decodeIdentity,
-  decodeJournalLabel,
-  decodeSnapshot,
-  decodeState,
   encodeDisk,
   encodeIdentity,
   encodeState,
   formatVersions,
   type Identity,
   isKnownFormat,
-  type JournalLabel,
   type StoredSnapshot,
   type StoredState,
 } from './meta-codec.ts';
 import { checkMark } from './open-check.ts';
 import { chainStart } from './record-codec.ts';
+import { SegmentFiles } from './segments/segment-files.ts';
+import { type Recovered, recoverSegments } from './segments/segment-recovery.ts';
 import { checkTablesBeforeOpen } from './table-check.ts';
 
 const engineFolder = 'level';
@@ -47,14 +55,19 @@ export interface OpenFilesOptions {
   readonly engineOptions: EngineOptions;
 }
 
-export interface OpenedFiles {
-  readonly engine: Engine;
-  readonly marker: DurableMarker;
-  /** Null until the formats of this release are on. */
-  readonly journal: Journal | null;
+/** What a log holds when it is opened. */
+export interface FoundLog {
   readonly state: StoredState;
   /** Null when nothing was compacted away. */
   readonly snapshot: StoredSnapshot | null;
+  readonly outline: LogOutline;
+  /** Null in the formats before segments. */
+  readonly recovered: Recovered | null;
+}
+
+export interface OpenedFiles extends FoundLog {
+  readonly engine: Engine;
+  readonly marker: DurableMarker;
   readonly identity: Identity;
   readonly disk: Disk;
   /** Tables of the engine whose blocks were not read yet. */
@@ -72,7 +85,7 @@ const emptyState: StoredState = {
 };
 
 /**
- * Opens or makes the engine and the mark, replays the journal, and checks that they are this node's
+ * Opens or makes the engine and the mark, replays the newest batches, and checks that they are this node's
  * and agree. The mark is made last and before the first write: a folder without it never had
  * anything reported durable, or has lost it.
  */
@@ -98,20 +111,14 @@ async function openBoth(options: OpenFilesOptions): Promise<OpenedFiles> {
     // tables.
     const mayCreate = existing === null && !hadTables;
     engine = await openEngine(engineDirectory, { ...options.engineOptions, mayCreate });
-    const { state: stored, identity } = await readOrMakeState(engine, {
-      ...options,
-      isNew: existing === null,
-    });
-    const label = await readJournalLabel(engine, identity);
-    const state = label === null ? stored : await replay(engine, { ...options, label, stored });
-    if (existing !== null) checkMark(state, existing.mark);
-    const snapshot = await readSnapshot(engine, state);
-    const disk = await readOrNameDisk(engine, state);
-    marker ??= await makeMarker(markerPath, state);
-    const { sequence, hardState, lastIndex } = state;
+    if (existing === null) await createIfEmpty(engine, options);
+    const identity = await readIdentity(engine, options);
+    const found = await readLog(engine, { ...options, identity, mark: existing?.mark ?? null });
+    const disk = await readOrNameDisk(engine, found.state);
+    marker ??= await makeMarker(markerPath, found.state);
+    const { sequence, hardState, lastIndex } = found.state;
     marker.write({ sequence, term: hardState.term, lastIndex });
-    const journal = label === null ? null : await Journal.open(options.directory, label);
-    return { engine, marker, journal, state, snapshot, identity, disk, uncheckedTables };
+    return { ...found, engine, marker, identity, disk, uncheckedTables };
   } catch (thrown) {
     // Whatever else goes wrong, the reason of the refusal is what must be told.
     await Promise.allSettled([marker?.close(), engine?.close()]);
@@ -119,28 +126,26 @@ async function openBoth(options: OpenFilesOptions): Promise<OpenedFiles> {
   }
 }
 
-async function readJournalLabel(engine: Engine, identity: Identity): Promise<JournalLabel | null> {
-  if (identity.formatVersion < formatVersions.withJournal) return null;
-  const bytes = await engine.get(journalKey).catch((thrown: unknown) => {
-    throw readFailure(null, thrown);
-  });
-  const label = bytes === undefined ? null : decodeJournalLabel(bytes);
-  if (label !== null) return label;
-  throw logStoreCorrupt({ index: null, reason: 'the label of its journal is missing or damaged' });
-}
-
-/** Gives the engine the batches that are only in the journal, and returns the state after them. */
-async function replay(
+async function readLog(
   engine: Engine,
-  found: { readonly directory: string; readonly label: JournalLabel; readonly stored: StoredState },
-): Promise<StoredState> {
-  const operations = await readJournal(found.directory, found.label, found.stored.sequence);
-  const last = operations.at(-1);
-  if (last === undefined) return found.stored;
-  const state = last.type === 'put' ? decodeState(last.value) : null;
-  assert(state !== null, 'a batch ends with the state');
-  await engine.batch(operations, { sync: true });
-  return state;
+  known: {
+    readonly directory: string;
+    readonly identity: Identity;
+    readonly mark: DurableMark | null;
+  },
+): Promise<FoundLog> {
+  const { directory, identity, mark } = known;
+  if (identity.formatVersion === formatVersions.withSegments) {
+    const recovered = await recoverSegments(engine, new SegmentFiles(directory));
+    const { state, snapshot, outline } = recovered.contents;
+    if (mark !== null) checkMark(state, mark);
+    return { state, snapshot, outline, recovered };
+  }
+  if (identity.formatVersion === formatVersions.withJournal)
+    await replayJournal(engine, directory, (await readLevelState(engine)).sequence);
+  const state = await readLevelState(engine);
+  if (mark !== null) checkMark(state, mark);
+  return { state, ...(await readLevelLog(engine, state)), recovered: null };
 }
 
 async function makeMarker(path: string, state: StoredState): Promise<DurableMarker> {
@@ -154,43 +159,9 @@ async function makeMarker(path: string, state: StoredState): Promise<DurableMark
   return marker;
 }
 
-async function readOrMakeState(
-  engine: Engine,
-  options: OpenFilesOptions & { readonly isNew: boolean },
-): Promise<Pick<OpenedFiles, 'state' | 'identity'>> {
-  const [identityBytes, stateBytes] = await engine
-    .getMany([identityKey, stateKey])
-    .catch((thrown: unknown) => {
-      throw readFailure(null, thrown);
-    });
-  if (identityBytes === undefined && stateBytes === undefined && options.isNew) {
-    return makeState(engine, options);
-  }
-  const identity = checkIdentity(identityBytes, options);
-  const state = stateBytes === undefined ? null : decodeState(stateBytes);
-  if (state !== null) return { state, identity };
-  const reason = `the record of its state is ${stateBytes === undefined ? 'missing' : 'damaged'}`;
-  throw logStoreCorrupt({ index: null, reason });
-}
-
-/** A log that begins behind entry 1 must know behind what. */
-async function readSnapshot(engine: Engine, state: StoredState): Promise<StoredSnapshot | null> {
-  const bytes = await engine.get(snapshotKey).catch((thrown: unknown) => {
-    throw readFailure(null, thrown);
-  });
-  const snapshot = bytes === undefined ? null : decodeSnapshot(bytes);
-  const isFound = bytes === undefined || snapshot !== null;
-  const last = snapshot?.meta.last.index ?? 0;
-  if (isFound && last + 1 === state.firstIndex) return snapshot;
-  const reason = `the log begins at ${state.firstIndex}, and what it begins behind is ${isFound ? `entry ${last}` : 'damaged'}`;
-  throw logStoreCorrupt({ index: null, reason });
-}
-
 /** A log that has entries and no name for its disk was written before there were any. */
 async function readOrNameDisk(engine: Engine, { lastIndex }: StoredState): Promise<Disk> {
-  const bytes = await engine.get(diskKey).catch((thrown: unknown) => {
-    throw readFailure(null, thrown);
-  });
+  const bytes = await readKey(engine, diskKey);
   if (bytes !== undefined) {
     const disk = decodeDisk(bytes);
     if (disk !== null) return disk;
@@ -203,14 +174,9 @@ async function readOrNameDisk(engine: Engine, { lastIndex }: StoredState): Promi
   return disk;
 }
 
-async function makeState(
-  engine: Engine,
-  options: OpenFilesOptions,
-): Promise<Pick<OpenedFiles, 'state' | 'identity'>> {
-  const [strayKey] = await engine.keys({ ...allKeys, limit: 1 }).all();
-  if (strayKey !== undefined) {
-    throw logStoreCorrupt({ index: null, reason: 'it holds records, but not whose they are' });
-  }
+async function createIfEmpty(engine: Engine, options: OpenFilesOptions): Promise<void> {
+  const [anyKey] = await engine.keys({ ...allKeys, limit: 1 }).all();
+  if (anyKey !== undefined) return;
   const { clusterId, nodeId } = options;
   const identity = { formatVersion: formatVersions.plain, clusterId, nodeId };
   await engine.batch(
@@ -220,20 +186,16 @@ async function makeState(
     ],
     { sync: true },
   );
-  return { state: emptyState, identity };
 }
 
-function checkIdentity(bytes: Uint8Array | undefined, options: OpenFilesOptions): Identity {
-  const identity = bytes === undefined ? null : decodeIdentity(bytes);
-  if (identity === null) {
-    const reason = `the record of whose it is is ${bytes === undefined ? 'missing' : 'damaged'}`;
-    throw logStoreCorrupt({ index: null, reason });
-  }
+async function readIdentity(engine: Engine, options: OpenFilesOptions): Promise<Identity> {
+  const name = 'the record of whose it is';
+  const identity = await readValue(engine, identityKey, { decode: decodeIdentity, name });
   const { directory, clusterId, nodeId } = options;
   if (!isKnownFormat(identity.formatVersion)) {
     throw new FatalError(
       'DATA_FOREIGN',
-      `${directory} has log format ${identity.formatVersion}, this program has ${formatVersions.withJournal}; use the program that wrote it`,
+      `${directory} has log format ${identity.formatVersion}, this program has ${formatVersions.withSegments}; use the program that wrote it`,
     );
   }
   if (identity.clusterId !== clusterId || identity.nodeId !== nodeId) {

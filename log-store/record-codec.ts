@@ -24,8 +24,12 @@ const kinds = Object.values(EntryKind);
 /** What stands in place of a checksum before the first entry. */
 export const chainStart = 0;
 
+/** A smaller payload is copied behind its header, which is cheaper than handling two pieces. */
+const copiedBytesMax = 16 * 1024;
+
 export interface EncodedRecord {
-  readonly bytes: Uint8Array;
+  /** The record is these bytes in a row. A large payload is among them as it is, not as a copy. */
+  readonly pieces: readonly Uint8Array[];
   readonly checksum: number;
 }
 
@@ -40,18 +44,32 @@ export type RecordResult =
   | { readonly kind: 'damaged'; readonly reason: string };
 
 export function encodeRecord(entry: Entry, previousChecksum: number): EncodedRecord {
-  const bytes = new Uint8Array(headerLength + entry.payload.length);
-  const view = new DataView(bytes.buffer);
+  const { payload } = entry;
+  const isCopied = payload.length <= copiedBytesMax;
+  const bytes = Buffer.allocUnsafe(headerLength + (isCopied ? payload.length : 0));
+  const view = new DataView(bytes.buffer, bytes.byteOffset, headerLength);
   view.setUint8(0, recordVersion);
   view.setUint8(1, entry.kind);
-  view.setUint32(4, entry.payload.length, true);
+  view.setUint16(2, 0);
+  view.setUint32(4, payload.length, true);
   setSafeInteger(view, 8, entry.term);
   setSafeInteger(view, 16, entry.index);
   view.setUint32(24, previousChecksum, true);
-  bytes.set(entry.payload, headerLength);
-  const checksum = checksumOf(bytes);
+  const checksum = checksumOf(bytes, payload);
   view.setUint32(checksumOffset, checksum, true);
-  return { bytes, checksum };
+  if (isCopied) bytes.set(payload, headerLength);
+  return { pieces: isCopied ? [bytes] : [bytes, payload], checksum };
+}
+
+export function recordLength(entry: Entry): number {
+  return headerLength + entry.payload.length;
+}
+
+/** The length that the record at `offset` claims to have. Only `decodeRecord` checks it. */
+export function recordLengthAt(bytes: Buffer, offset: number): number {
+  return (
+    headerLength + (offset + headerLength <= bytes.length ? bytes.readUInt32LE(offset + 4) : 0)
+  );
 }
 
 /**
@@ -70,7 +88,8 @@ export function decodeRecord(bytes: Uint8Array, index: LogIndex): RecordResult {
     );
   }
   const stored = view.getUint32(checksumOffset, true);
-  const checksum = checksumOf(bytes);
+  const payload = plainBytes(bytes, headerLength);
+  const checksum = checksumOf(bytes, payload);
   if (stored !== checksum) {
     return damaged(`its checksum is ${hex(checksum)}, ${hex(stored)} was stored`);
   }
@@ -90,7 +109,7 @@ export function decodeRecord(bytes: Uint8Array, index: LogIndex): RecordResult {
         term: term(entryTerm),
         index: logIndex(entryIndex),
         kind,
-        payload: plainBytes(bytes, headerLength),
+        payload,
       },
       checksum,
       previousChecksum: view.getUint32(24, true),
@@ -106,8 +125,8 @@ function plainBytes(bytes: Uint8Array, offset: number): Uint8Array {
   return new Uint8Array(bytes.buffer, bytes.byteOffset + offset, bytes.length - offset);
 }
 
-function checksumOf(bytes: Uint8Array): number {
-  return crc32c(bytes.subarray(headerLength), crc32c(bytes.subarray(0, checksumOffset)));
+function checksumOf(header: Uint8Array, payload: Uint8Array): number {
+  return crc32c(payload, crc32c(header.subarray(0, checksumOffset)));
 }
 
 function damaged(reason: string): RecordResult {

@@ -49,7 +49,7 @@ export type NodeLogStore = LogStore & {
   readonly disk: Disk;
   bytesBehind(index: number): Promise<number>;
   /** Absent in the simulation, whose log has no files. */
-  startJournal?(): Promise<void>;
+  startSegments?(): void;
   close(): Promise<void>;
 };
 export type NodeTransport = Transport &

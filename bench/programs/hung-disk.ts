@@ -10,7 +10,7 @@ import { logIndex, nodeId, term } from '../../raft/core/types.ts';
 import { restartWithOwnMounts, Volume } from '../../test/support/volume.ts';
 import { renderTable } from '../../tools/text/table.ts';
 
-// Freezes the file system under a log store, with and without its journal, and counts how often
+// Freezes the file system under a log store, before and after it has segments, and counts how often
 // that stops the main thread, which sends a node's heartbeats. Needs root and ext4.
 // `node bench/programs/hung-disk.ts [--hangs 10] [--write-every-ms 20]`
 
@@ -31,21 +31,21 @@ const folder = join(directory, 'disk');
 const volume = await Volume.create(folder);
 try {
   const rows = [await measure(false), await measure(true)];
-  const headers = ['journal', 'hangs', 'blocked a write', 'blocked the main thread'];
+  const headers = ['segments', 'hangs', 'blocked a write', 'blocked the main thread'];
   process.stdout.write(`${renderTable(headers, rows, { colours: false })}\n`);
 } finally {
   await volume.unmount();
   rmSync(directory, { recursive: true });
 }
 
-async function measure(hasJournal: boolean): Promise<string[]> {
+async function measure(hasSegments: boolean): Promise<string[]> {
   await using store = await openLevelLogStore({
-    directory: join(folder, hasJournal ? 'with' : 'without'),
+    directory: join(folder, hasSegments ? 'with' : 'without'),
     clusterId: 'hung',
     nodeId: nodeId('n1'),
     logger: silentLogger,
   });
-  if (hasJournal) await store.startJournal();
+  if (hasSegments) store.startSegments();
   const write = async (index: number): Promise<void> => {
     const payload = new Uint8Array(300);
     const entries = [{ index: logIndex(index), term: term(1), kind: EntryKind.data, payload }];
@@ -59,7 +59,7 @@ async function measure(hasJournal: boolean): Promise<string[]> {
     await volume.hang(hangSeconds);
   }
   stop.abort();
-  return [hasJournal ? 'yes' : 'no', values.hangs, ...(await Promise.all(counts)).map(String)];
+  return [hasSegments ? 'yes' : 'no', values.hangs, ...(await Promise.all(counts)).map(String)];
 }
 
 /** Repeats a step until the signal aborts, and answers how often it was blocked. */

@@ -165,7 +165,7 @@ export function buildRaft(
   wiring.lifetime.own(raft);
   wiring.book.follow(raft, transport);
   const formats = buildFormats(store.opened, wiring);
-  formats.since(directoryFormats.withJournal).whenOn(() => void store.startJournal?.());
+  formats.since(directoryFormats.withoutSnapshots).whenOn(() => store.startSegments?.());
   return { raft, transport, formats, hasLeft: (id) => hasLeft(raft.status, nodeId(id)) };
 }
 

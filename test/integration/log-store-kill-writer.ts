@@ -23,11 +23,17 @@ async function writeForEver(directory: string, seed: number): Promise<void> {
     clusterId: 'kill-test',
     nodeId: nodeId('n1'),
     logger: silentLogger,
-    // Small, so that kills also meet the engine while it writes and merges tables.
+    // Small, so that kills also meet the engine while it writes and merges tables, and the
+    // store while it begins a segment or writes a checkpoint.
     writeBufferBytes: 64 * 1024,
+    segmentSizes: {
+      segmentBytesMin: 32 * 1024,
+      segmentBytesMax: 64 * 1024,
+      checkpointBytes: 48 * 1024,
+    },
   });
-  // The first writers of a test run without a journal. It is small, so that it wraps often.
-  if (store.opened.lastIndex > 500) await store.startJournal(64 * 1024);
+  // The first writers of a test keep the earlier format.
+  if (store.opened.lastIndex > 500) store.startSegments();
   let last = store.opened.lastIndex;
   let current = store.opened.hardState.term;
   let first: number = store.opened.firstIndex;

@@ -1,5 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { concatBytes } from '../../base/bytes.ts';
 import { entryKey, entryKeyIndex } from '../../log-store/keys.ts';
 import {
   decodeDurableMark,
@@ -32,7 +33,8 @@ const entries = fc.record({
 test('a record gives back its entry and its place in the chain', () => {
   fc.assert(
     fc.property(entries, checksums, (entry, previousChecksum) => {
-      const { bytes, checksum } = encodeRecord(entry, previousChecksum);
+      const { pieces, checksum } = encodeRecord(entry, previousChecksum);
+      const bytes = concatBytes(pieces);
 
       expect(decodeRecord(bytes, entry.index)).toEqual({
         kind: 'record',
@@ -45,7 +47,7 @@ test('a record gives back its entry and its place in the chain', () => {
 test('a record with any bit flipped or any part cut off is damaged, with a reason', () => {
   fc.assert(
     fc.property(entries, anyShare, fc.nat(7), (entry, share, bit) => {
-      const { bytes } = encodeRecord(entry, 7);
+      const bytes = concatBytes(encodeRecord(entry, 7).pieces);
       const at = Math.round(share * (bytes.length - 1));
       const flipped = bytes.map((byte, offset) => (offset === at ? byte ^ (1 << bit) : byte));
 

@@ -1,7 +1,5 @@
-import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { SystemClock } from '../../base/clock.ts';
-import { defaultEngineOptions, type Engine, openEngine } from '../../log-store/engine.ts';
 import { type LevelLogStoreOptions, openLevelLogStore } from '../../log-store/index.ts';
 import { allKeys, entryKey, snapshotKey, termRunKey } from '../../log-store/keys.ts';
 import { encodeTermRun } from '../../log-store/meta-codec.ts';
@@ -14,6 +12,7 @@ import {
   rejection,
   snapshot,
   temporaryDirectory,
+  withEngine,
 } from './support.ts';
 
 // Goal: what was compacted away leaves the disk in pieces, and nothing depends on how far that has
@@ -33,21 +32,6 @@ const standingClock = {
       signal?.addEventListener('abort', () => reject(signal.reason));
     }),
 };
-
-async function withEngine<Result>(
-  directory: string,
-  use: (engine: Engine) => Promise<Result>,
-): Promise<Result> {
-  const engine = await openEngine(join(directory, 'level'), {
-    ...defaultEngineOptions,
-    mayCreate: false,
-  });
-  try {
-    return await use(engine);
-  } finally {
-    await engine.close();
-  }
-}
 
 function keysOf(directory: string): Promise<string[]> {
   return withEngine(directory, async (engine) => {

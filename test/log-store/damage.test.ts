@@ -14,6 +14,7 @@ import {
   batch,
   entries,
   entry,
+  filesOf,
   hardState,
   levelOptions,
   readAll,
@@ -22,7 +23,7 @@ import {
 } from './support.ts';
 
 // What was durable and is damaged must be refused by name, never dropped, cut or repaired (HAZARDS
-// R16, H25, N7).
+// R16, H25, N7). These logs have their entries in LevelDB; `segment-damage.test.ts` has the others.
 
 test.each([
   ['a flipped bit in a payload', 4, flipBit(4, 40), /log entry 4 .*checksum/],
@@ -427,7 +428,7 @@ function replace(stale: Entry): (db: Raw) => Promise<void> {
   return (db) =>
     change(db, stale.index, (bytes) => {
       const previousChecksum = Buffer.from(bytes).readUInt32LE(24);
-      return encodeRecord(stale, previousChecksum).bytes;
+      return Buffer.concat(encodeRecord(stale, previousChecksum).pieces);
     });
 }
 
@@ -450,12 +451,4 @@ async function newestWriteAheadLog(
   const names = (await readdir(level)).filter((name) => name.endsWith('.log')).toSorted();
   const path = join(level, names.at(-1) ?? '');
   return { path, length: (await readFile(path)).length };
-}
-
-async function filesOf(directory: string): Promise<string[]> {
-  const found = await readdir(directory, { recursive: true, withFileTypes: true });
-  return found
-    .filter((one) => one.isFile())
-    .map((one) => join(one.parentPath, one.name).slice(directory.length + 1))
-    .toSorted();
 }

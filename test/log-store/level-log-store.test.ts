@@ -70,7 +70,7 @@ async function setFormatVersion(directory: string, version: number): Promise<voi
 }
 
 test.each([
-  ['a later', formatVersions.withJournal + 1],
+  ['a later', formatVersions.withSegments + 1],
   ['an earlier', formatVersions.plain - 1],
 ])('a log of %s format is refused and stays as it is', async (_case, version) => {
   await using directory = await temporaryDirectory();
@@ -86,7 +86,7 @@ test.each([
     code: 'DATA_FOREIGN',
     exitStatus: 12,
     message: expect.stringContaining(
-      `has log format ${version}, this program has ${formatVersions.withJournal}`,
+      `has log format ${version}, this program has ${formatVersions.withSegments}`,
     ),
   });
   await setFormatVersion(directory.path, formatVersions.plain);
@@ -102,7 +102,7 @@ test('a folder of another format is refused for that, even where its state canno
   const engine = await openEngine(engineDirectory, { ...defaultEngineOptions, mayCreate: false });
   await engine.put(stateKey, new Uint8Array([9, 9, 9]));
   await engine.close();
-  await setFormatVersion(directory.path, formatVersions.withJournal + 1);
+  await setFormatVersion(directory.path, formatVersions.withSegments + 1);
 
   const foreign = await rejection(openLevelLogStore(levelOptions(directory.path)));
 
@@ -138,12 +138,11 @@ test.each([
   const options = levelOptions(directory.path);
   const engineOptions = { blockBytes: 4096, writeBufferBytes: 1024 * 1024 };
   const files = await openFiles({ ...options, engineOptions });
-  await using store = new LevelLogStore({
-    ...files,
+  await using store = await LevelLogStore.open({
     ...options,
+    files,
     engineOptions,
     clock: { monotonicMs: () => 0, wallMs: () => 0, delay: async () => {}, every: () => () => {} },
-    opened: { ...files.state, snapshot: null, termRuns: [], membershipEntries: [] },
   });
   await store.write(batch({ entries: entries(1, 2) }));
   Object.assign(files.engine, { batch: () => Promise.reject(new Error(message)) });

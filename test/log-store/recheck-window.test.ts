@@ -1,10 +1,10 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { RecheckWindow } from '../../log-store/recheck-window.ts';
+import { RecheckWindow } from '../../log-store/earlier-formats/recheck-window.ts';
 import { logIndex } from '../../raft/core/types.ts';
 import { mustReach } from '../support/must-reach.ts';
 
-const segmentBytes = 100;
+const stretchBytes = 100;
 
 /**
  * The engine's rule (LevelDB `DBImpl::MakeRoomForWrite`): before a write, a buffer above its size
@@ -17,7 +17,7 @@ class EngineBuffers {
   #usage = 0;
 
   write(write: number, usage: number): void {
-    if (this.#usage > segmentBytes) {
+    if (this.#usage > stretchBytes) {
       this.#immutable = this.#current;
       this.#current = [];
       this.#usage = 0;
@@ -39,7 +39,7 @@ test('the window covers all that the engine may still hold in its write-ahead lo
   const reach = mustReach({ moved: 1000 });
   fc.assert(
     fc.property(writes, (sequence) => {
-      const window = new RecheckWindow({ from: logIndex(1), segmentBytes });
+      const window = new RecheckWindow({ from: logIndex(1), stretchBytes });
       const engine = new EngineBuffers();
       for (const [at, { bytes, overhead }] of sequence.entries()) {
         const index = at + 1;
@@ -53,7 +53,7 @@ test('the window covers all that the engine may still hold in its write-ahead lo
 });
 
 test('the window moves on, so that a long log is not read whole', () => {
-  const window = new RecheckWindow({ from: logIndex(1), segmentBytes });
+  const window = new RecheckWindow({ from: logIndex(1), stretchBytes });
 
   for (let index = 1; index <= 1000; index += 1) window.add(logIndex(index), 50);
 
@@ -61,7 +61,7 @@ test('the window moves on, so that a long log is not read whole', () => {
 });
 
 test('a truncation moves the window back', () => {
-  const window = new RecheckWindow({ from: logIndex(500), segmentBytes });
+  const window = new RecheckWindow({ from: logIndex(500), stretchBytes });
 
   window.truncate(logIndex(20));
   window.add(logIndex(20), 10);

@@ -1,8 +1,9 @@
-import { mkdtemp, rm } from 'node:fs/promises';
+import { mkdtemp, readdir, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { utf8 } from '../../base/bytes.ts';
 import { silentLogger } from '../../base/logger.ts';
+import { defaultEngineOptions, type Engine, openEngine } from '../../log-store/engine.ts';
 import type { LevelLogStoreOptions } from '../../log-store/index.ts';
 import { type Entry, EntryKind } from '../../raft/core/entry.ts';
 import { membershipOfVoters } from '../../raft/core/membership.ts';
@@ -89,6 +90,22 @@ export function levelOptions(directory: string): LevelLogStoreOptions {
   return { directory, clusterId: 'test', nodeId: nodeId('n1'), logger: silentLogger };
 }
 
+/** Uses the LevelDB of a store that is not open. */
+export async function withEngine<Result>(
+  directory: string,
+  use: (engine: Engine) => Promise<Result>,
+): Promise<Result> {
+  const engine = await openEngine(join(directory, 'level'), {
+    ...defaultEngineOptions,
+    mayCreate: false,
+  });
+  try {
+    return await use(engine);
+  } finally {
+    await engine.close();
+  }
+}
+
 /** The error a promise rejects with; a promise that settles is the failure of the test. */
 export async function rejection(promise: Promise<unknown>): Promise<unknown> {
   try {
@@ -97,4 +114,12 @@ export async function rejection(promise: Promise<unknown>): Promise<unknown> {
     return thrown;
   }
   throw new Error('it did not reject');
+}
+
+export async function filesOf(directory: string): Promise<string[]> {
+  const found = await readdir(directory, { recursive: true, withFileTypes: true });
+  return found
+    .filter((one) => one.isFile())
+    .map((one) => join(one.parentPath, one.name).slice(directory.length + 1))
+    .toSorted();
 }

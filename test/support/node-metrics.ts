@@ -67,7 +67,7 @@ export function diskUseOf(directory: string): ReadonlyMap<string, number> {
   const data = join(directory, 'mysql', 'data');
   return new Map([
     ['node log', sizeMiB(directory, /^node\.log/)],
-    ['Raft log', sizeMiB(join(directory, 'log', 'level'), /./)],
+    ['Raft log', sizeMiB(join(directory, 'log'), /./)],
     ['binlogs', sizeMiB(data, /^binlog\./)],
     ['relay logs', sizeMiB(data, /^relay/)],
     ['mysqld log', sizeMiB(join(directory, 'mysql', 'log'), /./)],
@@ -75,7 +75,7 @@ export function diskUseOf(directory: string): ReadonlyMap<string, number> {
 }
 
 function sizeMiB(directory: string, names: RegExp): number {
-  const bytes = readdirSync(directory)
+  const bytes = readdirSync(directory, { recursive: true, encoding: 'utf8' })
     .filter((name) => names.test(name))
     .reduce(
       (sum, name) => sum + (statSync(join(directory, name), { throwIfNoEntry: false })?.size ?? 0),

@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { copyFile, mkdir, mkdtemp, readdir, rm, symlink } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join, relative } from 'node:path';
 import type { Clock } from '../../base/clock.ts';
 import { FatalError } from '../../base/fatal.ts';
 import { silentLogger } from '../../base/logger.ts';
@@ -84,16 +84,15 @@ export function logOf({ store, last }: SurvivingNode, first: number): ReadableLo
 }
 
 /**
- * LevelDB writes when it opens, but never into a table: so tables are linked, and the rest is
- * copied. The linked lock keeps the node from running meanwhile.
+ * Opening a log writes to some of its files, but never into a table or a segment: so those are
+ * linked, and the rest is copied. The linked lock keeps the node from running meanwhile.
  */
 async function mirrorLog(log: string, mirror: string): Promise<void> {
-  await mkdir(join(mirror, 'level'));
-  for (const name of await readdir(log, { recursive: true })) {
-    if (name !== 'level')
-      await (/(?:\.ldb|LOCK)$/.test(name) ? symlink : copyFile)(
-        join(log, name),
-        join(mirror, name),
-      );
+  for (const found of await readdir(log, { recursive: true, withFileTypes: true })) {
+    const from = join(found.parentPath, found.name);
+    const to = join(mirror, relative(log, from));
+    await mkdir(found.isDirectory() ? to : dirname(to), { recursive: true });
+    if (!found.isDirectory())
+      await (/(?:\.ldb|\.segment|LOCK)$/.test(from) ? symlink : copyFile)(from, to);
   }
 }

@@ -95,9 +95,9 @@ export const namedFaults: Readonly<Record<string, NamedFault>> = {
     alerts: ['BinraftLogDiskSlow', 'BinraftProblem'],
     commandShows: /disk sync +(?:warning|failed) +3\d\d/,
     async make({ site, leader }) {
-      // The node writes its journal with O_DSYNC, so each of these writes is a sync too.
+      // The node writes its log with O_DSYNC, so each of these writes is a sync too.
       const tracers = [
-        [...delaying(`${syncs},pwrite64`), '-p', String(site.sidecarPid(leader))],
+        [...delaying(`${syncs},pwrite64,pwritev,pwritev2`), '-p', String(site.sidecarPid(leader))],
         [...delaying(syncs), '-p', String(await serverPid(site, leader))],
       ].map((args) => spawn('strace', args, { stdio: 'ignore' }));
       await Promise.all(tracers.map((tracer) => once(tracer, 'spawn')));

@@ -1,7 +1,7 @@
-import type { Clock } from '../base/clock.ts';
-import { type LogIndex, logIndex } from '../raft/core/types.ts';
-import { bytesBetween, type Engine, reclaim } from './engine.ts';
-import { entryKey, type KeyRange, termRunKey } from './keys.ts';
+import type { Clock } from '../../base/clock.ts';
+import { type LogIndex, logIndex } from '../../raft/core/types.ts';
+import { bytesBetween, type Engine, reclaim } from '../engine.ts';
+import { entryKey, type KeyRange, termRunKey } from '../keys.ts';
 
 /** Keys removed in one write. */
 const pieceKeysMax = 1024;

@@ -1,0 +1,182 @@
+import type { Clock } from '../base/clock.ts';
+import { type LogIndex, logIndex } from '../raft/core/types.ts';
+import type { AcceptedBatch } from './accepted-log.ts';
+import { removeJournal } from './earlier-formats/journal.ts';
+import { readLevelRecords } from './earlier-formats/level-records.ts';
+import { readLevelLog } from './earlier-formats/level-state.ts';
+import { LevelWriter } from './earlier-formats/level-writer.ts';
+import { Sweeper } from './earlier-formats/sweeper.ts';
+import { type BatchOperation, bytesBetween, type EngineOptions } from './engine.ts';
+import { entryKey, identityKey, journalKey, snapshotKey, stateKey } from './keys.ts';
+import {
+  encodeIdentity,
+  formatVersions,
+  type StoredSnapshot,
+  type StoredState,
+} from './meta-codec.ts';
+import type { OpenedFiles } from './open-files.ts';
+import type { RecordRange } from './record-reader.ts';
+import { SegmentFiles } from './segments/segment-files.ts';
+import { SegmentLog, type SegmentLogOptions, type SegmentSizes } from './segments/segment-log.ts';
+import { planWrite, type WritePlanContext } from './write-plan.ts';
+
+export interface DurableLogOptions {
+  readonly directory: string;
+  readonly files: OpenedFiles;
+  readonly engineOptions: EngineOptions;
+  readonly segmentSizes: SegmentSizes;
+  readonly clock: Clock;
+}
+
+/**
+ * The log as it is on disk, in one of two forms. Before `startSegments`, all of it is in LevelDB.
+ * Afterwards new batches go to segments, and the older entries stay in LevelDB until they are
+ * compacted. So the change takes the same short time for a log of any size.
+ */
+export class DurableLog {
+  readonly #options: DurableLogOptions;
+  readonly #levelWriter: LevelWriter;
+  readonly #sweeper: Sweeper;
+  readonly #closing = new AbortController();
+  readonly #reads = new Set<Promise<unknown>>();
+  #segments: SegmentLog | null;
+  #areSegmentsWanted = false;
+  #state: StoredState;
+  #snapshot: StoredSnapshot | null;
+  #onFailure: (cause: unknown) => void = () => undefined;
+
+  constructor(options: DurableLogOptions) {
+    const { engine, identity, state, snapshot, recovered } = options.files;
+    this.#options = options;
+    this.#state = state;
+    this.#snapshot = snapshot;
+    this.#segments = recovered === null ? null : new SegmentLog(recovered, this.#segmentOptions);
+    this.#levelWriter = new LevelWriter({
+      ...options.engineOptions,
+      engine,
+      identity,
+      recheckFrom: state.recheckFrom,
+    });
+    this.#sweeper = new Sweeper({
+      engine,
+      clock: options.clock,
+      signal: this.#closing.signal,
+      onFailure: (cause) => this.#onFailure(cause),
+    });
+  }
+
+  get state(): StoredState {
+    return this.#state;
+  }
+
+  /** Where the newest part of the log begins, which every open checks completely. */
+  get recentFrom(): LogIndex {
+    const { firstIndex, lastIndex, recheckFrom } = this.#state;
+    const recent = this.#segments?.contents.index.indexBefore(
+      this.#options.segmentSizes.checkpointBytes,
+    );
+    return logIndex(Math.max(firstIndex, Math.min(recent ?? recheckFrom, lastIndex)));
+  }
+
+  /** Removes what a crash has left of compacted entries. `onFailure` hears of work in the background. */
+  start(onFailure: (cause: unknown) => void): void {
+    this.#onFailure = onFailure;
+    if (this.#state.firstIndex > 1) this.#sweeper.sweepTo(this.#state.firstIndex);
+    if (this.#segments === null) return;
+    this.#segments.checkpoint();
+    removeJournal(this.#options.directory).catch(onFailure);
+  }
+
+  startSegments(): void {
+    this.#areSegmentsWanted = true;
+  }
+
+  /** Resolves when the batch is durable. One call at a time. */
+  async write(accepted: AcceptedBatch, checksumAt: WritePlanContext['checksumAt']): Promise<void> {
+    if (this.#areSegmentsWanted && this.#segments === null)
+      this.#segments = await this.#beginSegments();
+    const plan = await planWrite(accepted, {
+      state: this.#state,
+      snapshot: this.#snapshot,
+      checksumAt,
+    });
+    if (this.#segments === null) this.#state = await this.#levelWriter.write(accepted, plan);
+    else {
+      await this.#segments.write(plan);
+      this.#state = plan.state;
+    }
+    if (plan.snapshot === null) return;
+    this.#snapshot = plan.snapshot;
+    this.#sweeper.sweepTo(plan.state.firstIndex);
+  }
+
+  /** A `RecordSource`. */
+  read(range: RecordRange): AsyncIterable<readonly Uint8Array[]> {
+    const { engine } = this.#options.files;
+    const border = this.#segmentsFrom;
+    if (this.#segments === null || range.last < border) return readLevelRecords(engine, range);
+    if (range.first >= border) return this.#segments.read(range.first, range.last);
+    const older = readLevelRecords(engine, { ...range, last: logIndex(border - 1) });
+    return inTurn(older, this.#segments.read(border, range.last));
+  }
+
+  /** No segment is removed while this read is under way. */
+  async keepFilesFor<Result>(reading: Promise<Result>): Promise<Result> {
+    this.#reads.add(reading);
+    try {
+      return await reading;
+    } finally {
+      this.#reads.delete(reading);
+    }
+  }
+
+  async bytesBehind(index: number): Promise<number> {
+    const from = logIndex(Math.max(index + 1, this.#state.firstIndex));
+    const border = this.#segmentsFrom;
+    const inSegments = this.#segments?.contents.index.bytesFrom(from) ?? 0;
+    if (from >= border) return inSegments;
+    return (
+      inSegments +
+      (await bytesBetween(this.#options.files.engine, entryKey(from), entryKey(border)))
+    );
+  }
+
+  async close({ hasFailed }: { readonly hasFailed: boolean }): Promise<void> {
+    this.#closing.abort();
+    await this.#sweeper.idle();
+    await Promise.allSettled(this.#reads);
+    if (!hasFailed) this.#segments?.checkpoint();
+    await this.#segments?.close();
+  }
+
+  /** Older entries are in LevelDB. A truncation can move this index back. */
+  get #segmentsFrom(): LogIndex {
+    return this.#segments?.contents.index.firstIndex ?? logIndex(this.#state.lastIndex + 1);
+  }
+
+  get #segmentOptions(): SegmentLogOptions {
+    return {
+      engine: this.#options.files.engine,
+      files: new SegmentFiles(this.#options.directory),
+      sizes: this.#options.segmentSizes,
+      awaitReads: () => Promise.allSettled(this.#reads),
+      onFailure: (cause) => this.#onFailure(cause),
+    };
+  }
+
+  async #beginSegments(): Promise<SegmentLog> {
+    const { engine, identity } = this.#options.files;
+    const { snapshot, outline } = await readLevelLog(engine, this.#state);
+    const value = encodeIdentity({ ...identity, formatVersion: formatVersions.withSegments });
+    const operations: BatchOperation[] = [{ type: 'put', key: identityKey, value }];
+    for (const key of [stateKey, snapshotKey, journalKey]) operations.push({ type: 'del', key });
+    const log = { state: this.#state, snapshot, termRuns: outline.termRuns };
+    const segments = await SegmentLog.begin(log, operations, this.#segmentOptions);
+    await removeJournal(this.#options.directory);
+    return segments;
+  }
+}
+
+async function* inTurn<Item>(...parts: readonly AsyncIterable<Item>[]): AsyncGenerator<Item> {
+  for (const part of parts) yield* part;
+}

@@ -1,0 +1,112 @@
+import { bytesEqual } from '../../base/bytes.ts';
+import type { SnapshotMeta } from '../../raft/core/snapshot.ts';
+import type { TermRun } from '../../raft/core/term-runs.ts';
+import type { LogIndex } from '../../raft/core/types.ts';
+import { type Engine, readKey, readValue } from '../engine.ts';
+import { logStoreCorrupt } from '../errors.ts';
+import {
+  entryKey,
+  entryKeyIndex,
+  entryKeys,
+  snapshotKey,
+  stateKey,
+  termRunKey,
+  termRunKeys,
+} from '../keys.ts';
+import { LogOutline } from '../log-outline.ts';
+import {
+  decodeSnapshot,
+  decodeState,
+  decodeTermRun,
+  type StoredSnapshot,
+  type StoredState,
+} from '../meta-codec.ts';
+
+// Opens a log of the formats 2 to 4, which releases up to 0.2.0 wrote.
+
+export function readLevelState(engine: Engine): Promise<StoredState> {
+  return readValue(engine, stateKey, { decode: decodeState, name: 'the record of its state' });
+}
+
+/** Also checks that LevelDB's entries begin and end where the state says. */
+export async function readLevelLog(
+  engine: Engine,
+  state: StoredState,
+): Promise<{ readonly snapshot: StoredSnapshot | null; readonly outline: LogOutline }> {
+  const snapshot = await readSnapshot(engine, state);
+  const outline = await readOutline(engine, state, snapshot?.meta ?? null);
+  await checkEnds(engine, outline);
+  return { snapshot, outline };
+}
+
+/** A log that begins behind entry 1 must know behind what. */
+async function readSnapshot(engine: Engine, state: StoredState): Promise<StoredSnapshot | null> {
+  const bytes = await readKey(engine, snapshotKey);
+  const snapshot = bytes === undefined ? null : decodeSnapshot(bytes);
+  const isFound = bytes === undefined || snapshot !== null;
+  const last = snapshot?.meta.last.index ?? 0;
+  if (isFound && last + 1 === state.firstIndex) return snapshot;
+  const reason = `the log begins at ${state.firstIndex}, and what it begins behind is ${isFound ? `entry ${last}` : 'damaged'}`;
+  throw logStoreCorrupt({ index: null, reason });
+}
+
+/** The log's shape from its term runs alone: no entry is read for it. */
+async function readOutline(
+  engine: Engine,
+  state: StoredState,
+  snapshot: SnapshotMeta | null,
+): Promise<LogOutline> {
+  const { firstIndex, lastIndex } = state;
+  const termRuns: TermRun[] = [];
+  // Runs that end before the first index are on their way out.
+  const range = { ...termRunKeys, gte: termRunKey(firstIndex), fillCache: false };
+  for await (const [key, value] of engine.iterator(range)) {
+    const run = decodeTermRun(value);
+    if (run === null || !bytesEqual(key, termRunKey(run.firstIndex))) {
+      throw logStoreCorrupt({ index: null, reason: 'the record of a term is damaged' });
+    }
+    const previous = termRuns.at(-1);
+    if (run.firstIndex > lastIndex || (previous !== undefined && run.term <= previous.term)) {
+      const reason = `term ${run.term} cannot begin here, in a log up to ${lastIndex}`;
+      throw logStoreCorrupt({ index: run.firstIndex, reason });
+    }
+    termRuns.push(run);
+  }
+  const isEmpty = lastIndex < firstIndex;
+  if (!isEmpty && termRuns[0]?.firstIndex !== firstIndex) {
+    throw logStoreCorrupt({ index: firstIndex, reason: 'no term is known for it' });
+  }
+  return new LogOutline({ snapshot, firstIndex, lastIndex, termRuns });
+}
+
+async function checkEnds(engine: Engine, outline: LogOutline): Promise<void> {
+  // What lies before the first index counts for nothing: a crash may have come between a compaction
+  // and its sweeping.
+  const { firstIndex, lastIndex } = outline;
+  const [oldest, newest] = await Promise.all([
+    oneKey(engine, { gte: entryKey(firstIndex), reverse: false }),
+    oneKey(engine, { gte: entryKey(firstIndex), reverse: true }),
+  ]);
+  if (lastIndex < firstIndex) {
+    if (oldest === undefined) return;
+    throw logStoreCorrupt({ index: oldest, reason: 'it is there, but the log should be empty' });
+  }
+  if (oldest !== firstIndex) {
+    const reason = oldest === undefined ? 'no entry is there' : `the oldest entry is ${oldest}`;
+    throw logStoreCorrupt({ index: firstIndex, reason });
+  }
+  if (newest !== lastIndex) {
+    throw logStoreCorrupt({ index: lastIndex, reason: `the newest entry is ${newest}` });
+  }
+}
+
+async function oneKey(
+  engine: Engine,
+  options: { readonly gte: Uint8Array; readonly reverse: boolean },
+): Promise<LogIndex | undefined> {
+  const [key] = await engine.keys({ ...entryKeys, ...options, limit: 1, fillCache: false }).all();
+  if (key === undefined) return undefined;
+  const index = entryKeyIndex(key);
+  if (index === null) throw logStoreCorrupt({ index: null, reason: 'it holds a foreign key' });
+  return index;
+}

@@ -1,0 +1,79 @@
+import { mkdir, open, readdir, rm, stat } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
+import { syncFolder } from '../../base/durable-files.ts';
+import { codeOf } from '../../base/errors.ts';
+import { logStoreCorrupt } from '../errors.ts';
+
+export const segmentsDirectory = 'segments';
+const namePattern = /^\d{10}\.segment$/;
+
+/** The directory of the segment files, which are named by their numbers. */
+export class SegmentFiles {
+  readonly #directory: string;
+
+  constructor(storeDirectory: string) {
+    this.#directory = join(storeDirectory, segmentsDirectory);
+  }
+
+  pathOf(number: number): string {
+    return join(this.#directory, `${String(number).padStart(10, '0')}.segment`);
+  }
+
+  /** Creates the directory durably, and empty: an interrupted change of format may have left one. */
+  async createDirectory(): Promise<void> {
+    await rm(this.#directory, { recursive: true, force: true });
+    await mkdir(this.#directory);
+    await syncFolder(dirname(this.#directory));
+  }
+
+  /** In ascending order. */
+  async numbers(): Promise<number[]> {
+    const names = await readdir(this.#directory).catch(refuseIfGone(this.#directory));
+    return names
+      .filter((name) => namePattern.test(name))
+      .map((name) => Number.parseInt(name, 10))
+      .toSorted((left, right) => left - right);
+  }
+
+  async sizeOf(number: number): Promise<number> {
+    const path = this.pathOf(number);
+    return (await stat(path).catch(refuseIfGone(path))).size;
+  }
+
+  async read(number: number, start: number, end: number): Promise<Buffer> {
+    const path = this.pathOf(number);
+    await using file = await open(path, 'r').catch(refuseIfGone(path));
+    const bytes = Buffer.allocUnsafeSlow(end - start);
+    for (let done = 0; done < bytes.length; ) {
+      const { bytesRead } = await file.read(bytes, done, bytes.length - done, start + done);
+      if (bytesRead === 0) throw tooShort(path, { bytes: start + done, expected: end });
+      done += bytesRead;
+    }
+    return bytes;
+  }
+
+  async sync(number: number): Promise<void> {
+    await using file = await open(this.pathOf(number), 'r');
+    await file.datasync();
+  }
+
+  /** The removal is not synced: a file that comes back after a power cut is removed again. */
+  async removeBefore(number: number): Promise<void> {
+    for (const found of await this.numbers()) if (found < number) await rm(this.pathOf(found));
+  }
+}
+
+export function tooShort(
+  path: string,
+  { bytes, expected }: { readonly bytes: number; readonly expected: number },
+): Error {
+  const reason = `${path} ends after ${bytes} bytes, but ${expected} were written`;
+  return logStoreCorrupt({ index: null, reason });
+}
+
+function refuseIfGone(path: string): (thrown: unknown) => never {
+  return (thrown) => {
+    if (codeOf(thrown) !== 'ENOENT') throw thrown;
+    throw logStoreCorrupt({ index: null, reason: `${path} is gone` });
+  };
+}

@@ -1,0 +1,173 @@
+import { randomInt } from 'node:crypto';
+import type { LogIndex } from '../../raft/core/types.ts';
+import type { BatchOperation, Engine } from '../engine.ts';
+import { checkpointKey, segmentKey } from '../keys.ts';
+import { recordLengthAt } from '../record-codec.ts';
+import type { WritePlan } from '../write-plan.ts';
+import { batchHeaderLength, encodeBatchHeader } from './batch-codec.ts';
+import { type Checkpoint, encodeCheckpoint, encodeSegment } from './checkpoint-codec.ts';
+import { SegmentContents } from './segment-contents.ts';
+import type { SegmentFiles } from './segment-files.ts';
+import { emptySegment, type Span } from './segment-index.ts';
+import type { Recovered } from './segment-recovery.ts';
+import { SegmentWriter } from './segment-writer.ts';
+
+const mebibyte = 1024 * 1024;
+
+export interface SegmentSizes {
+  /**
+   * A segment is full at an eighth of the log's size, within these limits. So a small log keeps
+   * little space that it has compacted, and a large one has few files.
+   */
+  readonly segmentBytesMin: number;
+  readonly segmentBytesMax: number;
+  /** A checkpoint follows so many bytes of batches, which bounds what an open replays. */
+  readonly checkpointBytes: number;
+}
+
+export const defaultSegmentSizes: SegmentSizes = {
+  segmentBytesMin: 8 * mebibyte,
+  segmentBytesMax: 128 * mebibyte,
+  checkpointBytes: 16 * mebibyte,
+};
+
+export interface SegmentLogOptions {
+  readonly engine: Engine;
+  readonly files: SegmentFiles;
+  readonly sizes: SegmentSizes;
+  /** Settles when the reads that are under way now have ended. */
+  readonly awaitReads: () => Promise<unknown>;
+  /** A checkpoint in the background has failed. No other is tried (HAZARDS R17). */
+  readonly onFailure: (cause: unknown) => void;
+}
+
+/** Makes batches durable in segment files, and gives LevelDB a checkpoint from time to time. */
+export class SegmentLog {
+  readonly contents: SegmentContents;
+  readonly #options: SegmentLogOptions;
+  #stored: Recovered['stored'];
+  #writer: SegmentWriter | null = null;
+  #fullAtBytes = 0;
+  #bytesSinceCheckpoint = 0;
+  #isCheckpointWaiting = false;
+  #checkpoints: Promise<void> = Promise.resolve();
+
+  constructor({ contents, stored }: Recovered, options: SegmentLogOptions) {
+    this.contents = contents;
+    this.#stored = stored;
+    this.#options = options;
+  }
+
+  /**
+   * Continues a log of an earlier format in segments. One synced write to LevelDB makes the change,
+   * together with `operations`, so a crash leaves either format. No entry is moved.
+   */
+  static async begin(
+    log: Pick<Checkpoint, 'state' | 'snapshot' | 'termRuns'>,
+    operations: readonly BatchOperation[],
+    options: SegmentLogOptions,
+  ): Promise<SegmentLog> {
+    const salt = randomInt(1, 2 ** 32);
+    const checkpoint = { ...log, salt, firstSegment: 1, active: emptySegment(1) };
+    await options.files.createDirectory();
+    const value = encodeCheckpoint(checkpoint);
+    await options.engine.batch([...operations, { type: 'put', key: checkpointKey, value }], {
+      sync: true,
+    });
+    const contents = new SegmentContents(checkpoint, []);
+    return new SegmentLog({ contents, stored: { from: 1, to: 1 } }, options);
+  }
+
+  /** Resolves when the batch is durable. One call at a time. */
+  async write({ truncateFrom, snapshot, entries, records, state }: WritePlan): Promise<void> {
+    const { index, salt } = this.contents;
+    if (this.#writer === null || index.active.bytes >= this.#fullAtBytes) {
+      await this.#writer?.close();
+      this.#writer = await this.#openWriter();
+    }
+    const header = { entryCount: entries.length, truncateFrom, state, snapshot };
+    const encoded = encodeBatchHeader(header, salt);
+    const start = index.active.bytes;
+    await this.#writer.write([encoded, ...records.flat()], start);
+    this.contents.apply({ header, headerBytes: encoded.length, entries });
+    this.#bytesSinceCheckpoint += index.active.bytes - start;
+    if (snapshot !== null || this.#bytesSinceCheckpoint >= this.#options.sizes.checkpointBytes)
+      this.checkpoint();
+  }
+
+  /** The stored records of the range, unchecked. Later writes do not change what it yields. */
+  read(first: LogIndex, last: LogIndex): AsyncIterable<Uint8Array[]> {
+    return readSpans(this.#options.files, this.contents.index.spans(first, last), first);
+  }
+
+  /** Writes a checkpoint in the background, and then removes the segments that it does not need. */
+  checkpoint(): void {
+    if (this.#isCheckpointWaiting) return;
+    this.#isCheckpointWaiting = true;
+    this.#checkpoints = this.#checkpoints.then(() => this.#writeCheckpoint());
+    this.#checkpoints.catch(this.#options.onFailure);
+  }
+
+  async close(): Promise<void> {
+    await this.#checkpoints.catch(() => undefined);
+    await this.#writer?.close();
+  }
+
+  async #openWriter(): Promise<SegmentWriter> {
+    const { index } = this.contents;
+    const { segmentBytesMin, segmentBytesMax } = this.#options.sizes;
+    const share = index.bytesFrom(this.contents.state.firstIndex) / 8;
+    this.#fullAtBytes = Math.min(Math.max(share, segmentBytesMin), segmentBytesMax);
+    const isFull = this.#writer !== null || index.active.bytes >= this.#fullAtBytes;
+    if (isFull) index.beginSegment();
+    const { number, bytes } = index.active;
+    return await SegmentWriter.open(this.#options.files.pathOf(number), { isEmpty: bytes === 0 });
+  }
+
+  async #writeCheckpoint(): Promise<void> {
+    const { engine, files, awaitReads } = this.#options;
+    const { checkpoint, index } = this.contents;
+    this.#isCheckpointWaiting = false;
+    this.#bytesSinceCheckpoint = 0;
+    const before = this.#stored;
+    const after = { from: checkpoint.firstSegment, to: checkpoint.active.number };
+    const operations: BatchOperation[] = [
+      { type: 'put', key: checkpointKey, value: encodeCheckpoint(checkpoint) },
+    ];
+    for (let number = before.from; number < Math.min(before.to, after.from); number += 1)
+      operations.push({ type: 'del', key: segmentKey(number) });
+    for (const segment of index.segments) {
+      if (segment.number >= before.to && segment.number < after.to)
+        operations.push({
+          type: 'put',
+          key: segmentKey(segment.number),
+          value: encodeSegment(segment),
+        });
+    }
+    await engine.batch(operations, { sync: true });
+    this.#stored = after;
+    await awaitReads();
+    await files.removeBefore(after.from);
+  }
+}
+
+async function* readSpans(
+  files: SegmentFiles,
+  spans: Iterable<Span>,
+  first: LogIndex,
+): AsyncGenerator<Uint8Array[]> {
+  for (const span of spans) {
+    const bytes = await files.read(span.segment, span.start, span.end);
+    const records: Uint8Array[] = [];
+    for (let [index, offset]: [number, number] = [span.firstIndex, 0]; index <= span.lastIndex; ) {
+      const headerLength = batchHeaderLength(bytes, offset);
+      const length = headerLength ?? recordLengthAt(bytes, offset);
+      if (headerLength === null) {
+        if (index >= first) records.push(bytes.subarray(offset, offset + length));
+        index += 1;
+      }
+      offset += length;
+    }
+    yield records;
+  }
+}

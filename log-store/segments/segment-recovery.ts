@@ -1,0 +1,94 @@
+import type { Entry } from '../../raft/core/entry.ts';
+import { logIndex } from '../../raft/core/types.ts';
+import { type Engine, readValue } from '../engine.ts';
+import { logStoreCorrupt } from '../errors.ts';
+import { checkpointKey, segmentKey } from '../keys.ts';
+import { decodeRecord, recordLengthAt } from '../record-codec.ts';
+import { batchHeaderLength, decodeBatchHeader, findBatchHeaders } from './batch-codec.ts';
+import { decodeCheckpoint, decodeSegment } from './checkpoint-codec.ts';
+import { type DurableBatch, SegmentContents } from './segment-contents.ts';
+import { type SegmentFiles, tooShort } from './segment-files.ts';
+import type { Segment } from './segment-index.ts';
+
+export interface Recovered {
+  readonly contents: SegmentContents;
+  /** The numbers of the segments whose index LevelDB has under a key of its own: `[from, to)`. */
+  readonly stored: { readonly from: number; readonly to: number };
+}
+
+/**
+ * Loads the checkpoint, and replays the batches after it. Changes nothing on disk. A last batch
+ * that is incomplete is left out; whether it was torn or damaged, only the mark can tell.
+ */
+export async function recoverSegments(engine: Engine, files: SegmentFiles): Promise<Recovered> {
+  const checkpoint = await readValue(engine, checkpointKey, {
+    decode: decodeCheckpoint,
+    name: 'its checkpoint',
+  });
+  const stored = { from: checkpoint.firstSegment, to: checkpoint.active.number };
+  const full: Segment[] = [];
+  for (let number = stored.from; number < stored.to; number += 1) {
+    const name = `the index of segment ${number}`;
+    full.push(await readValue(engine, segmentKey(number), { decode: decodeSegment, name }));
+  }
+  const contents = new SegmentContents(checkpoint, full);
+  for (const { number, bytes: expected } of contents.index.segments) {
+    const bytes = expected === 0 ? 0 : await files.sizeOf(number);
+    if (bytes < expected) throw tooShort(files.pathOf(number), { bytes, expected });
+  }
+  for (const number of await files.numbers())
+    if (number >= stored.to) await replaySegment(contents, files, number);
+  return { contents, stored };
+}
+
+async function replaySegment(
+  contents: SegmentContents,
+  files: SegmentFiles,
+  number: number,
+): Promise<void> {
+  const { index } = contents;
+  const start = number === index.active.number ? index.active.bytes : 0;
+  const bytes = await files.read(number, start, await files.sizeOf(number));
+  let offset = 0;
+  while (number <= index.active.number + 1) {
+    const batch = nextBatch(contents, bytes, offset);
+    if (batch === null) break;
+    if (number > index.active.number) index.beginSegment();
+    contents.apply(batch);
+    offset = index.active.bytes - start;
+  }
+  // A batch is begun only when the one before it is durable, so a gap is damage.
+  const next = contents.state.sequence + 1;
+  for (const { state } of findBatchHeaders(bytes.subarray(offset), contents.salt)) {
+    if (state.sequence <= next) continue;
+    const reason = `${files.pathOf(number)} holds batch ${state.sequence}, but batch ${next} is missing or damaged`;
+    throw logStoreCorrupt({ index: null, reason });
+  }
+  // A killed process may have left its last batch in the page cache only.
+  if (offset > 0) await files.sync(number);
+}
+
+/** Null unless the next batch of the log begins at `offset`, and is complete. */
+function nextBatch(contents: SegmentContents, bytes: Buffer, offset: number): DurableBatch | null {
+  const header = decodeBatchHeader(bytes, offset, contents.salt);
+  if (header?.state.sequence !== contents.state.sequence + 1) return null;
+  const { entryCount, state } = header;
+  const headerBytes = batchHeaderLength(bytes, offset) ?? 0;
+  const entries: Entry[] = [];
+  let checksum: number | null = null;
+  for (let at = offset + headerBytes; entries.length < entryCount; ) {
+    const stored = bytes.subarray(at, at + recordLengthAt(bytes, at));
+    const result = decodeRecord(
+      stored,
+      logIndex(state.lastIndex - entryCount + 1 + entries.length),
+    );
+    if (result.kind === 'damaged') return null;
+    if (checksum !== null && result.record.previousChecksum !== checksum) return null;
+    entries.push(result.record.entry);
+    checksum = result.record.checksum;
+    at += stored.length;
+  }
+  return checksum === null || checksum === state.lastChecksum
+    ? { header, headerBytes, entries }
+    : null;
+}

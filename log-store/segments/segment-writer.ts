@@ -1,0 +1,99 @@
+import { constants, writev } from 'node:fs';
+import { type FileHandle, open } from 'node:fs/promises';
+import { dirname } from 'node:path';
+import { syncFolder } from '../../base/durable-files.ts';
+
+/** For a larger batch, the time to transfer its bytes outweighs the cost of growing the file. */
+const smallBatchBytesMax = 64 * 1024;
+/** Space is preallocated after so many small batches in a row, and not between large ones. */
+const smallBatchesMin = 16;
+const preallocatedBytes = 512 * 1024;
+const syncedWrites = constants.O_WRONLY | constants.O_DSYNC;
+
+/**
+ * Writes batches to the end of one segment, each with one synced system call.
+ *
+ * A synced write that makes a file grow also waits for the file system's own journal. So while
+ * batches are small, the blocks ahead of them are filled with zeros in the background. Large batches
+ * are only appended, because the zeros would double the bytes written.
+ *
+ * Writes run in the thread pool: a disk that hangs must not stop heartbeats.
+ */
+export class SegmentWriter {
+  readonly #path: string;
+  readonly #file: FileHandle;
+  /** The size of the file, without a preallocation that is under way. */
+  #size: number;
+  #smallBatches = 0;
+  /** Stays set if it fails, so that the failure reaches the batch that needs the space. */
+  #preallocation: Promise<void> | null = null;
+
+  private constructor(path: string, file: FileHandle, size: number) {
+    this.#path = path;
+    this.#file = file;
+    this.#size = size;
+  }
+
+  /** A file that has no batch yet is created anew, and its name is made durable. */
+  static async open(
+    path: string,
+    { isEmpty }: { readonly isEmpty: boolean },
+  ): Promise<SegmentWriter> {
+    const file = await open(
+      path,
+      syncedWrites | (isEmpty ? constants.O_CREAT | constants.O_TRUNC : 0),
+    );
+    try {
+      if (isEmpty) await syncFolder(dirname(path));
+      return new SegmentWriter(path, file, (await file.stat()).size);
+    } catch (thrown) {
+      await file.close();
+      throw thrown;
+    }
+  }
+
+  /** Resolves when the pieces are durable. One call at a time. */
+  async write(pieces: readonly Uint8Array[], start: number): Promise<void> {
+    const bytes = pieces.reduce((sum, piece) => sum + piece.length, 0);
+    const end = start + bytes;
+    // The zeros must not land on top of the batch.
+    if (end > this.#size && this.#preallocation !== null) await this.#preallocation;
+    await writeAll(this.#file, pieces, { start, bytes });
+    this.#size = Math.max(this.#size, end);
+    this.#smallBatches = bytes <= smallBatchBytesMax ? this.#smallBatches + 1 : 0;
+    const isDue = this.#smallBatches >= smallBatchesMin && this.#size - end < preallocatedBytes / 2;
+    if (!isDue || this.#preallocation !== null) return;
+    this.#preallocation = this.#preallocate();
+    this.#preallocation.catch(() => undefined);
+  }
+
+  async close(): Promise<void> {
+    await this.#preallocation?.catch(() => undefined);
+    await this.#file.close();
+  }
+
+  /**
+   * Linux reports a failed write-back once for each open file. So this opens its own: it must not
+   * receive the error that a batch has to get.
+   */
+  async #preallocate(): Promise<void> {
+    await using file = await open(this.#path, syncedWrites);
+    const bytes = preallocatedBytes;
+    await writeAll(file, [Buffer.alloc(bytes)], { start: this.#size, bytes });
+    this.#size += bytes;
+    this.#preallocation = null;
+  }
+}
+
+function writeAll(
+  file: FileHandle,
+  pieces: readonly Uint8Array[],
+  { start, bytes }: { readonly start: number; readonly bytes: number },
+): Promise<void> {
+  return new Promise((resolve, reject) => {
+    writev(file.fd, pieces, start, (error, written) => {
+      if (error === null && written === bytes) resolve();
+      else reject(error ?? new Error(`no space left: ${written} of ${bytes} bytes were written`));
+    });
+  });
+}
