@@ -5,7 +5,7 @@ import { MemberWork } from './member-work.ts';
 import { Slowdown } from './slowdown/slowdown.ts';
 import { readSettings, withSql } from './sql.ts';
 import { type Link, prepareTables, runLoad, type SysbenchTest } from './sysbench.ts';
-import type { RunningSystem, StartSystem } from './systems/system.ts';
+import { awaitFollowers, type RunningSystem, type StartSystem } from './systems/system.ts';
 
 /** One run of sysbench that is measured. */
 export interface Load {
@@ -148,21 +148,7 @@ async function catchUpMs(turn: Turn, system: RunningSystem): Promise<number | nu
   if (system.followers.length === 0) return null;
   const { clock } = turn;
   const beganMs = clock.monotonicMs();
-  const executed = await withSql(system.primary, clock, async (query) => {
-    const [row] = await query('SELECT @@GLOBAL.gtid_executed AS executed');
-    return String(row?.['executed']).replaceAll(/\s/g, '');
-  });
-  const lates = await Promise.all(
-    system.followers.map((follower) =>
-      withSql(follower, clock, async (query) => {
-        const [row] = await query(
-          `SELECT WAIT_FOR_EXECUTED_GTID_SET('${executed}', ${catchUpMsMax / 1000}) AS is_late`,
-          catchUpMsMax + 5000,
-        );
-        return String(row?.['is_late']) !== '0';
-      }),
-    ),
-  );
-  if (lates.includes(true)) turn.note(`followers were more than ${catchUpMsMax / 1000} s behind`);
+  if (!(await awaitFollowers(turn, system, catchUpMsMax)))
+    turn.note(`followers were more than ${catchUpMsMax / 1000} s behind`);
   return clock.monotonicMs() - beganMs;
 }

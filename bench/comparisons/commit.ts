@@ -1,4 +1,5 @@
 import type { Bar } from '../core/bars.ts';
+import { lastRelease } from '../core/last-release.ts';
 import {
   far,
   farWithOwnDisk,
@@ -11,7 +12,7 @@ import { sessionsText } from '../core/report.ts';
 import { metric } from '../core/sample.ts';
 import { isSlowed, type Load, loadsOf, loadTurn } from '../load-turn.ts';
 import type { SysbenchTest } from '../sysbench.ts';
-import { startBinraft } from '../systems/binraft.ts';
+import { startBinraft, startLastRelease } from '../systems/binraft.ts';
 import { startGroupBehindRouter } from '../systems/front-ends.ts';
 import { startGroupReplication } from '../systems/group-replication.ts';
 import { startCommitHops } from '../systems/hops.ts';
@@ -47,7 +48,7 @@ export function commitComparison(options: ComparisonOptions): Comparison {
     loads: readonly Load[],
   ): Contender => {
     const isOurs = name === ours;
-    const isJavaScript = isOurs || name === hops;
+    const isJavaScript = isOurs || name === hops || name === lastRelease.name;
     const warmUpSeconds = isJavaScript
       ? options.warmUpSeconds
       : Math.min(options.warmUpSeconds, peerWarmUpSecondsMax);
@@ -76,6 +77,12 @@ export function commitComparison(options: ComparisonOptions): Comparison {
         (turn) => startBinraft(turn, { nodes: 3, reads: 'read-index', load: 'writes' }),
         all,
       ),
+      contender(
+        lastRelease.name,
+        `binraft ${lastRelease.version}, from the history of this checkout`,
+        startLastRelease,
+        local,
+      ),
       contender(group, 'Group Replication, 3 members, single primary', startGroupReplication, all),
       contender(routed, 'the same behind MySQL Router', startGroupBehindRouter, local),
       contender(
@@ -99,7 +106,8 @@ export function commitComparison(options: ComparisonOptions): Comparison {
       ...bars(insert, loopback, group, { 1: 0.7, 16: 1, 64: 1 }),
       ...bars(insert, near, group, { 1: 1.15, 16: 1.15, 64: 1.1 }),
       ...bars(insert, loopback, durable, { 1: 1.2, 16: 2, 64: 2.2 }),
-      ...bars(readWrite, loopback, routed, { 1: 0.65, 16: 0.95, 64: 0.8 }),
+      ...bars(readWrite, loopback, routed, { 1: 0.8, 16: 0.95, 64: 0.95 }),
+      ...bars(insert, loopback, lastRelease.name, { 1: 1, 16: 1, 64: 1 }),
       ...bars(readWrite, far, group, { 1: 0.65 }),
       ...bars(readWrite, farWithOwnDisk, group, { 1: 0.65 }),
     ],

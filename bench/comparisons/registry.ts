@@ -1,3 +1,4 @@
+import { bulkComparison } from './bulk.ts';
 import { changesComparison } from './changes.ts';
 import { commitComparison } from './commit.ts';
 import type { MakeComparison } from './comparison.ts';
@@ -14,6 +15,7 @@ import { tlsComparison } from './tls.ts';
 /** Every comparison, by its name on the command line, in the order of a whole run. */
 export const comparisons: ReadonlyMap<string, MakeComparison> = new Map([
   ['commit', commitComparison],
+  ['bulk', bulkComparison],
   ['reads', readsComparison],
   ['tls', tlsComparison],
   ['neighbours', neighboursComparison],

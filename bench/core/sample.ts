@@ -50,6 +50,7 @@ export const metricNames = [
   'seconds',
   'lagSeconds',
   'takeOverSeconds',
+  'slowestMs',
 ] as const;
 export type Metric = (typeof metricNames)[number];
 
@@ -101,6 +102,7 @@ export const metricFormats: Readonly<Record<Metric, MetricFormat>> = {
   lagSeconds: { title: 'lag', unit: 's', digits: 1 },
   /** What the best replica expects to need until it could be the primary. */
   takeOverSeconds: { title: 'estimate to take over', unit: 's', digits: 1 },
+  slowestMs: { title: 'slowest', unit: 'ms', digits: 0 },
 };
 
 /** A sample with whose and when. */

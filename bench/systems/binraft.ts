@@ -2,7 +2,9 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { newAuthority } from '../../base/x509.ts';
 import { BinraftCluster } from '../../test/support/binraft-cluster.ts';
+import { ReleasedProgram } from '../../test/support/released-program.ts';
 import { unlessAborted } from '../../test/support/unless-aborted.ts';
+import { lastRelease } from '../core/last-release.ts';
 import type { Turn } from '../environment.ts';
 import { BenchError } from '../errors.ts';
 import { type SqlEndpoint, withSql } from '../sql.ts';
@@ -17,6 +19,8 @@ export interface BinraftOptions {
    * followers.
    */
   readonly load: 'writes' | 'follower reads';
+  /** The `main.ts` of another release. */
+  readonly main?: string;
 }
 
 /** With these, each commit waits for the Raft log, which is what makes it durable. */
@@ -61,13 +65,21 @@ export async function startBinraft(turn: Turn, options: BinraftOptions): Promise
   }
 }
 
+/** Three nodes of the last release, taken from the history of this checkout. */
+export async function startLastRelease(turn: Turn): Promise<RunningSystem> {
+  await using started = new AsyncDisposableStack();
+  const { main } = started.use(new ReleasedProgram(lastRelease.commit));
+  const system = started.use(
+    await startBinraft(turn, { nodes: 3, reads: 'read-index', load: 'writes', main }),
+  );
+  const kept = started.move();
+  return { ...system, [Symbol.asyncDispose]: () => kept.disposeAsync() };
+}
+
 /** The processes alone; their folder goes with the turn. */
 export async function startCluster(
   turn: Turn,
-  options: Pick<BinraftOptions, 'nodes' | 'reads'> & {
-    readonly main?: string;
-    readonly settings?: string;
-  },
+  options: Pick<BinraftOptions, 'nodes' | 'reads' | 'main'> & { readonly settings?: string },
 ): Promise<BinraftCluster> {
   try {
     return await BinraftCluster.start({

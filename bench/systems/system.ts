@@ -1,6 +1,6 @@
 import type { Turn } from '../environment.ts';
 import { BenchError } from '../errors.ts';
-import { type Query, readGlobals, type SqlEndpoint } from '../sql.ts';
+import { type Query, readGlobals, type SqlEndpoint, withSql } from '../sql.ts';
 
 /** Servers that together take a load: one MySQL, a group of them, or a cluster of this project. */
 export interface RunningSystem extends AsyncDisposable {
@@ -42,4 +42,23 @@ export async function requireGlobals(
     .map(([name, value]) => `${name} is ${actual.get(name) ?? 'not there'}, not ${value}`);
   if (faults.length === 0) return;
   throw new BenchError('BENCH_MISCONFIGURED', `${who}: ${faults.join('; ')}`);
+}
+
+/** Whether all followers have applied, within `waitMs`, what the primary has now. */
+export async function awaitFollowers(
+  { clock }: Turn,
+  system: RunningSystem,
+  waitMs: number,
+): Promise<boolean> {
+  const executed = await withSql(system.primary, clock, async (query) => {
+    const [row] = await query('SELECT @@GLOBAL.gtid_executed AS executed');
+    return String(row?.['executed']).replaceAll(/\s/g, '');
+  });
+  const sql = `SELECT WAIT_FOR_EXECUTED_GTID_SET('${executed}', ${waitMs / 1000}) AS is_late`;
+  const answers = await Promise.all(
+    system.followers.map((follower) =>
+      withSql(follower, clock, (query) => query(sql, waitMs + 5000)),
+    ),
+  );
+  return answers.every(([row]) => String(row?.['is_late']) === '0');
 }
