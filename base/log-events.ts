@@ -98,8 +98,6 @@ export const logEvents = {
       'The node refused a session that was forwarded to it, because the sender did not prove that it is a current member.',
     'hello-refused':
       'This node refused a Raft connection from `peer`. `reason` and `detail` say why.',
-    'journal-not-created':
-      'The node could not create the journal of its Raft log. Commits are as safe and slower, until a restart creates it.',
     isolated:
       'This node is cut off from the leader or from the majority, and refuses new read-write sessions at once.',
     'kill-failed':

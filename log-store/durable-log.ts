@@ -78,7 +78,10 @@ export class DurableLog {
     return logIndex(Math.max(firstIndex, Math.min(recent ?? recheckFrom, lastIndex)));
   }
 
-  /** Removes what a crash has left of compacted entries. `onFailure` hears of work in the background. */
+  /**
+   * Removes what a crash has left of compacted entries. `onFailure` is called if work in the
+   * background fails.
+   */
   start(onFailure: (cause: unknown) => void): void {
     this.#onFailure = onFailure;
     if (this.#state.firstIndex > 1) this.#sweeper.sweepTo(this.#state.firstIndex);

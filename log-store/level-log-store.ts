@@ -113,7 +113,7 @@ export class LevelLogStore implements LogStore {
     this.#scrubbing = this.#scrub();
   }
 
-  /** From the next write on, entries go to segment files, and releases up to 0.2.0 refuse the log. */
+  /** From the next write on, entries go to segments, and releases up to 0.2.0 refuse the log. */
   startSegments(): void {
     this.#durable.startSegments();
   }

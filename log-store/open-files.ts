@@ -85,9 +85,9 @@ const emptyState: StoredState = {
 };
 
 /**
- * Opens or makes the engine and the mark, replays the newest batches, and checks that they are this node's
- * and agree. The mark is made last and before the first write: a folder without it never had
- * anything reported durable, or has lost it.
+ * Opens or creates the engine and the mark, replays the newest batches, and checks that they are
+ * this node's and agree. The mark is created last and before the first write: a directory without
+ * it never had anything reported durable, or has lost it.
  */
 export async function openFiles(options: OpenFilesOptions): Promise<OpenedFiles> {
   try {

@@ -19,7 +19,7 @@ export class SegmentFiles {
     return join(this.#directory, `${String(number).padStart(10, '0')}.segment`);
   }
 
-  /** Creates the directory durably, and empty: an interrupted change of format may have left one. */
+  /** Creates the directory durably. An interrupted change of format may have left one. */
   async createDirectory(): Promise<void> {
     await rm(this.#directory, { recursive: true, force: true });
     await mkdir(this.#directory);

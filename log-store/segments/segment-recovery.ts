@@ -26,19 +26,26 @@ export async function recoverSegments(engine: Engine, files: SegmentFiles): Prom
     name: 'its checkpoint',
   });
   const stored = { from: checkpoint.firstSegment, to: checkpoint.active.number };
-  const full: Segment[] = [];
-  for (let number = stored.from; number < stored.to; number += 1) {
-    const name = `the index of segment ${number}`;
-    full.push(await readValue(engine, segmentKey(number), { decode: decodeSegment, name }));
-  }
-  const contents = new SegmentContents(checkpoint, full);
-  for (const { number, bytes: expected } of contents.index.segments) {
-    const bytes = expected === 0 ? 0 : await files.sizeOf(number);
-    if (bytes < expected) throw tooShort(files.pathOf(number), { bytes, expected });
-  }
+  const numbers = Array.from({ length: stored.to - stored.from }, (_, at) => stored.from + at);
+  const contents = new SegmentContents(
+    checkpoint,
+    await Promise.all(numbers.map((number) => readIndex(engine, number))),
+  );
+  await Promise.all(contents.index.segments.map((segment) => checkSize(files, segment)));
   for (const number of await files.numbers())
     if (number >= stored.to) await replaySegment(contents, files, number);
   return { contents, stored };
+}
+
+function readIndex(engine: Engine, number: number): Promise<Segment> {
+  const name = `the index of segment ${number}`;
+  return readValue(engine, segmentKey(number), { decode: decodeSegment, name });
+}
+
+/** A segment without a batch may not have a file yet. */
+async function checkSize(files: SegmentFiles, { number, bytes: expected }: Segment): Promise<void> {
+  const bytes = expected === 0 ? 0 : await files.sizeOf(number);
+  if (bytes < expected) throw tooShort(files.pathOf(number), { bytes, expected });
 }
 
 async function replaySegment(

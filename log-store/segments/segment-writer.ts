@@ -14,8 +14,8 @@ const syncedWrites = constants.O_WRONLY | constants.O_DSYNC;
  * Writes batches to the end of one segment, each with one synced system call.
  *
  * A synced write that makes a file grow also waits for the file system's own journal. So while
- * batches are small, the blocks ahead of them are filled with zeros in the background. Large batches
- * are only appended, because the zeros would double the bytes written.
+ * batches are small, the blocks ahead of them are filled with zeros in the background. Large
+ * batches are only appended, because the zeros would double the bytes written.
  *
  * Writes run in the thread pool: a disk that hangs must not stop heartbeats.
  */

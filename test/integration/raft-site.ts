@@ -15,7 +15,7 @@ import { temporaryDirectory } from '../log-store/support.ts';
 import { FileSnapshots } from '../support/file-snapshots.ts';
 import { type Member, RaftCluster, until } from './raft-cluster.ts';
 
-// Nodes in one process, on real TCP, logs in LevelDB and snapshots in files; the state is the list
+// Nodes in one process, on real TCP, with logs and snapshots in files; the state is the list
 // of all that was proposed.
 
 /**
@@ -83,13 +83,16 @@ export async function openSite(): Promise<Site> {
   const states = new Map<NodeId, TextState>();
   const stores = new Map<NodeId, FileSnapshots>();
   const cluster = await RaftCluster.start({
-    openStore: (id) =>
-      openLevelLogStore({
+    openStore: async (id) => {
+      const store = await openLevelLogStore({
         directory: join(directory.path, id, 'log'),
         clusterId: 'test',
         nodeId: id,
         logger: silentLogger,
-      }),
+      });
+      store.startSegments();
+      return store;
+    },
     openSnapshots: (id) => {
       const state = new TextState();
       const store = new FileSnapshots(join(directory.path, id), (meta, text) =>

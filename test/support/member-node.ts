@@ -41,6 +41,7 @@ export async function openMemberNode(options: MemberNodeOptions): Promise<RaftNo
     nodeId: self,
     logger: silentLogger,
   });
+  store.startSegments();
   const voters = Object.keys(ports).map(nodeId);
   const transport = new TcpTransport({
     self,
