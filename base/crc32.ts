@@ -1,9 +1,13 @@
 import { crc32 as zlibCrc32 } from 'node:zlib';
+import { crc32 as vectorCrc32 } from '@node-rs/crc32';
+
+/** From this length on, the processor's vector instructions make up for the dearer call. */
+const vectorBytesMin = 256;
 
 /**
  * CRC-32 (IEEE 802.3) of `bytes`, continuing from `previous`. Deterministic, so pure folders may
- * use it; it is zlib's because that is several times faster than tables in JavaScript.
+ * use it.
  */
 export function crc32(bytes: Uint8Array, previous = 0): number {
-  return zlibCrc32(bytes, previous);
+  return bytes.length < vectorBytesMin ? zlibCrc32(bytes, previous) : vectorCrc32(bytes, previous);
 }
