@@ -4,6 +4,12 @@ import type { LogIndex } from './core/types.ts';
 
 /** What an entry costs in memory besides its payload, roughly. */
 const entryOverheadBytes = 128;
+/**
+ * A large payload counts several times, so that it leaves while it is still in V8's young
+ * generation. Later only a full collection frees it, which costs more than reading it again.
+ */
+const smallBytesMax = 64 * 1024;
+const largeWeight = 5;
 
 /**
  * The newest entries of the log, so that sending and applying rarely read the store. Bounded by
@@ -140,5 +146,6 @@ export class EntryCache {
 }
 
 function costOf(entry: Entry): number {
-  return entry.payload.length + entryOverheadBytes;
+  const { length } = entry.payload;
+  return (length > smallBytesMax ? largeWeight * length : length) + entryOverheadBytes;
 }

@@ -22,6 +22,16 @@ test('the oldest durable entries leave when memory is short', () => {
   );
 });
 
+test('large entries leave long before their bytes fill the cache', () => {
+  const mebibyte = 1024 * 1024;
+  const cache = new EntryCache({ bytesMax: 12 * mebibyte });
+  cache.append(entries(1, 10, { bytes: mebibyte }));
+
+  cache.markDurable(logIndex(10));
+
+  expect(cache.firstIndex).toBe(9);
+});
+
 test('an entry that is not durable stays, however short memory is', () => {
   const cache = new EntryCache({ bytesMax: 1 });
 
