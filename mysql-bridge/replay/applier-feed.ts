@@ -15,6 +15,9 @@ import { RelayWindow } from './relay-window.ts';
 import type { CarefulTry } from './row-rewriter.ts';
 import { loggedZoneOf } from './settings/row-settings.ts';
 
+/** The shortcut for plain transactions copies their rows, which does not pay for larger ones. */
+const plainBytesMax = 64 * 1024;
+
 export interface ApplierFeedOptions extends FeedParts {
   readonly carefulTryOf: (gtid: Gtid) => CarefulTry | null;
   /** What an operator has decided to apply in place of this transaction. */
@@ -80,7 +83,8 @@ export class ApplierFeed implements EventFeed {
       return 'sent';
     }
     const careful = carefulTryOf(payload.gtid);
-    if (careful === null && payload.isFinal && this.#sendPlain(payload)) return 'sent';
+    const isSmall = payload.isFinal && payload.events.length <= plainBytesMax;
+    if (careful === null && isSmall && this.#sendPlain(payload)) return 'sent';
     const mayUseSql =
       careful === null ? catalog.mayNeedSql(payload.events) : careful.form.sql !== 'never';
     const isUnread = this.#options.isUnread(payload.gtid);

@@ -2,6 +2,7 @@ import { assert } from '../../base/assert.ts';
 import type { Clock } from '../../base/clock.ts';
 import { scaledDeadline } from '../../base/deadline.ts';
 import { codeOf } from '../../base/errors.ts';
+import { joinSmallParts } from '../../base/join-small-parts.ts';
 import type { Entry } from '../../raft/core/entry.ts';
 import { EntryKind } from '../../raft/core/entry.ts';
 import { type LogIndex, logIndex } from '../../raft/core/types.ts';
@@ -430,11 +431,11 @@ export class DumpStream {
 
   async #flush(): Promise<void> {
     if (this.#partsBytes === 0) return;
-    const bytes = Buffer.concat(this.#parts, this.#partsBytes);
+    const writes = joinSmallParts(this.#parts);
     this.#parts = [];
     this.#partsBytes = 0;
     this.#lastWriteMs = this.#options.clock.monotonicMs();
-    await this.#options.sink.write(bytes);
+    await Promise.all(writes.map((bytes) => this.#options.sink.write(bytes)));
   }
 }
 
