@@ -20,6 +20,7 @@ import type { PacketPiece } from '../protocol/packet-piece.ts';
 import type { Intake } from '../role/bridge-parts.ts';
 import { AckQueue } from '../semisync/ack-queue.ts';
 import type { InternalAccount } from '../server/mysql-server.ts';
+import type { BinlogWriteBack } from './binlog-write-back.ts';
 import type { IntakeTimings } from './commit-timings.ts';
 import { Gathering } from './gathering.ts';
 import { ProposalOutbox, type ProposedTransaction } from './proposal-outbox.ts';
@@ -43,6 +44,7 @@ export interface BinlogIntakeOptions {
   readonly timings?: IntakeTimings;
   readonly commitRounds?: IntakeRounds;
   readonly flow?: IntakeFlow;
+  readonly writeBack?: Pick<BinlogWriteBack, 'acked'>;
   /** Gets each transaction of a primary before it is acknowledged. */
   readonly onTransaction?: (transaction: ReceivedTransaction) => void;
 }
@@ -373,6 +375,7 @@ export class BinlogIntake implements Intake {
   #sendAck(position: BinlogPosition): void {
     this.#unacked.acking(position);
     this.#client?.sendAck(position);
+    this.#options.writeBack?.acked(position);
   }
 
   #lose(reason: string): void {

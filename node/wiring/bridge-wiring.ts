@@ -2,6 +2,7 @@ import type { Logger } from '../../base/logger.ts';
 import type { NewFormats } from '../../base/new-formats.ts';
 import { cutBinlog } from '../../mysql-bridge/cut/binlog-cut.ts';
 import { BinlogIntake, type BinlogIntakeOptions } from '../../mysql-bridge/intake/binlog-intake.ts';
+import { BinlogWriteBack } from '../../mysql-bridge/intake/binlog-write-back.ts';
 import type { ReadableLog } from '../../mysql-bridge/ledger/log-reader.ts';
 import { LogWalk } from '../../mysql-bridge/ledger/log-walk.ts';
 import type { TransactionLedger } from '../../mysql-bridge/ledger/transaction-ledger.ts';
@@ -101,6 +102,9 @@ export function bridgeParts(wiring: BridgeWiring): BridgeParts {
         logger,
         openDump,
         ...(sizes !== undefined && { fragmentBytesMax: sizes.fragmentBytesMax }),
+        ...(files === undefined && {
+          writeBack: BinlogWriteBack.inDirectory(server.dataDirectory),
+        }),
         ...wiring.listeners,
       });
       return intake.current;
