@@ -40,8 +40,10 @@ const params = {
   [constants.ZSTD_c_checksumFlag]: 1,
 };
 
+/** With room for any result, zstd works in one pass and copies neither its input nor its output. */
 export function compress(bytes: Uint8Array): Promise<Uint8Array> {
-  return promisify(zstdCompress)(bytes, { chunkSize: chunkSizeFor(bytes), params });
+  const chunkSize = bytes.length + (bytes.length >>> 7) + 1024;
+  return promisify(zstdCompress)(bytes, { chunkSize, params });
 }
 
 /** A stream that compresses in the same way. */

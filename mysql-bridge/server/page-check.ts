@@ -28,7 +28,14 @@ export class PageScanner {
 
   /** Takes the next bytes of the file, and returns the damaged pages that end within them. */
   take(piece: Uint8Array): readonly DamagedPage[] {
-    if (this.#isDone) return [];
+    if (this.#format === null || this.#partial.length === 0) return this.#scan(piece);
+    // Only the page that began in the previous piece is copied.
+    const missing = this.#format.bytes - this.#partial.length;
+    return [...this.#scan(piece.subarray(0, missing)), ...this.#scan(piece.subarray(missing))];
+  }
+
+  #scan(piece: Uint8Array): readonly DamagedPage[] {
+    if (this.#isDone || piece.length === 0) return [];
     let rest =
       this.#partial.length === 0
         ? Buffer.from(piece.buffer, piece.byteOffset, piece.length)
