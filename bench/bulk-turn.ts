@@ -16,8 +16,12 @@ const statementRows = 1024;
 const rowCharacters = 1012;
 const patienceMs = 180_000;
 
-/** One large transaction beside small commits, and then a load as a dump file would make it. */
-export async function bulkTurn(turn: Turn, start: StartSystem): Promise<void> {
+/** One large transaction beside small commits, and then a load for each number of sessions. */
+export async function bulkTurn(
+  turn: Turn,
+  start: StartSystem,
+  loadSessions: readonly number[],
+): Promise<void> {
   turn.doing('start');
   await using system = await start(turn);
   await system.check();
@@ -25,14 +29,13 @@ export async function bulkTurn(turn: Turn, start: StartSystem): Promise<void> {
     await query('CREATE DATABASE bulk');
     await query(`SET cte_max_recursion_depth = ${largeRows}`);
     await query('CREATE TABLE bulk.small (id INT AUTO_INCREMENT PRIMARY KEY)');
-    for (const name of ['warm', 'large', 'loaded'])
-      await query(`CREATE TABLE bulk.${name} (id INT PRIMARY KEY, text VARCHAR(2000))`);
+    for (const table of ['bulk.warm', 'bulk.large']) await query(createTableSql(table));
     turn.doing('warm up');
     await query(insertRowsSql('warm', warmUpRows), patienceMs);
     await allHaveIt(turn, system);
     await measureLarge(turn, system, query);
-    await measureLoad(turn, system, query);
   });
+  for (const sessions of loadSessions) await measureLoad(turn, system, sessions);
   await system.check();
 }
 
@@ -52,7 +55,7 @@ async function measureLarge(turn: Turn, system: RunningSystem, query: Query): Pr
   await allHaveIt(turn, system);
   turn.record({
     measure: bulkMeasures.large,
-    x: 0,
+    x: 1,
     metrics: {
       slowestMs: Math.max(...latenciesMs),
       seconds: (clock.monotonicMs() - beganMs) / 1000,
@@ -61,33 +64,43 @@ async function measureLarge(turn: Turn, system: RunningSystem, query: Query): Pr
   });
 }
 
-async function measureLoad(turn: Turn, system: RunningSystem, query: Query): Promise<void> {
+async function measureLoad(turn: Turn, system: RunningSystem, sessions: number): Promise<void> {
   const { clock } = turn;
+  turn.doing(`${loadStatements} inserts (${sessions})`);
+  const table = `bulk.loaded${sessions}`;
+  await withSql(system.primary, clock, (query) => query(createTableSql(table)));
   const texts = Array.from({ length: statementRows }, () =>
     randomBytes(rowCharacters / 2).toString('hex'),
   );
-  const work = await MemberWork.ofContender();
-  const beganMs = clock.monotonicMs();
+  const statements = Array.from({ length: loadStatements }).keys();
   const latenciesMs: number[] = [];
   let bytes = 0;
-  for (let statement = 0; statement < loadStatements; statement += 1) {
-    turn.doing(`insert ${statement + 1} of ${loadStatements}`);
-    const rows = texts.map((text, row) => `(${statement * statementRows + row},'${text}')`);
-    const sql = `INSERT INTO bulk.loaded VALUES ${rows.join()}`;
-    const sentMs = clock.monotonicMs();
-    await query(sql, patienceMs);
-    latenciesMs.push(clock.monotonicMs() - sentMs);
-    bytes += sql.length;
-  }
+  const load = async (query: Query): Promise<void> => {
+    for (const statement of statements) {
+      const rows = texts.map((text, row) => `(${statement * statementRows + row},'${text}')`);
+      const sql = `INSERT INTO ${table} VALUES ${rows.join()}`;
+      const sentMs = clock.monotonicMs();
+      await query(sql, patienceMs);
+      latenciesMs.push(clock.monotonicMs() - sentMs);
+      bytes += sql.length;
+    }
+  };
+  const work = await MemberWork.ofContender();
+  const beganMs = clock.monotonicMs();
+  await Promise.all(Array.from({ length: sessions }, () => withSql(system.primary, clock, load)));
   await allHaveIt(turn, system);
   const seconds = (clock.monotonicMs() - beganMs) / 1000;
   const { cpuMicroseconds, diskKiB } = await work.per(loadStatements);
   turn.record({
     measure: bulkMeasures.load,
-    x: 0,
+    x: sessions,
     metrics: { megabytesPerSecond: bytes / 1e6 / seconds, seconds, cpuMicroseconds, diskKiB },
     distribution: distributionOf(latenciesMs),
   });
+}
+
+function createTableSql(table: string): string {
+  return `CREATE TABLE ${table} (id INT PRIMARY KEY, text VARCHAR(2000))`;
 }
 
 function insertRowsSql(table: string, rows: number): string {

@@ -1,3 +1,4 @@
+import { memoryOf } from '../test/support/process-memory.ts';
 import { loopback, measureUnder, type Profile } from './core/profiles.ts';
 import type { SysbenchReport } from './core/sysbench-report.ts';
 import type { Turn } from './environment.ts';
@@ -124,6 +125,9 @@ async function measure(
       cpuMicroseconds,
       leaderCpuMicroseconds: leader.cpuMicroseconds,
       ignoredErrors: report.ignoredErrors,
+      ...(system.nodePids && {
+        memoryMiB: Math.max(...system.nodePids.map((pid) => memoryOf(pid).privateMiB)),
+      }),
       ...(behindMs === null ? {} : catchUpMetrics(report, behindMs)),
     },
     distribution: report.latenciesMs,

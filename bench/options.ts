@@ -3,7 +3,7 @@ import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import { codeOf, messageOf } from '../base/errors.ts';
 import type { ComparisonOptions } from './comparisons/comparison.ts';
-import { comparisons } from './comparisons/registry.ts';
+import { comparisons, usualComparisons } from './comparisons/registry.ts';
 import { BenchError } from './errors.ts';
 import type { OwnCluster } from './own-cluster.ts';
 import { defaultBasePort, portsUsed } from './ports.ts';
@@ -90,7 +90,10 @@ export function readOptions(
   const named = isCommitOnly ? ['commit'] : positionals.flatMap(withParts);
   const usual = values.quick ? defaults.quick : defaults.whole;
   return {
-    chosen: [...comparisons.keys()].filter((name) => named.length === 0 || named.includes(name)),
+    chosen:
+      named.length === 0
+        ? usualComparisons
+        : [...comparisons.keys()].filter((name) => named.includes(name)),
     cluster,
     isQuick: values.quick,
     isLoopbackOnly: values.loopback || values.quick,

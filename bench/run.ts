@@ -79,9 +79,9 @@ function chosenComparison(name: string, options: BenchOptions): Comparison {
   const whole = make(options);
   const { peers, withLimits } = options;
   const [first, ...others] = whole.contenders.filter((contender) => {
-    const { isOurs, isLimit = false } = contender;
+    const { isOurs, isLimit = false, isOnRequest = false } = contender;
     if (isOurs || (isLimit && withLimits)) return true;
-    return peers === null ? !isLimit : peers.includes(contender.name);
+    return peers === null ? !isLimit && !isOnRequest : peers.includes(contender.name);
   });
   return { ...whole, contenders: [first ?? whole.contenders[0], ...others] };
 }

@@ -2,7 +2,8 @@ import { bulkTurn } from '../bulk-turn.ts';
 import type { Bar } from '../core/bars.ts';
 import { bulkMeasures } from '../core/bulk-measures.ts';
 import { lastRelease } from '../core/last-release.ts';
-import { type Metric, metric } from '../core/sample.ts';
+import { sessionsText } from '../core/report.ts';
+import { type Metric, metric, type Series } from '../core/sample.ts';
 import { startBinraft, startLastRelease } from '../systems/binraft.ts';
 import { startGroupReplication } from '../systems/group-replication.ts';
 import type { StartSystem } from '../systems/system.ts';
@@ -10,7 +11,10 @@ import type { Comparison, Contender } from './comparison.ts';
 
 const ours = 'binraft';
 const group = 'group-replication';
-const turnSeconds = 70;
+/** One session loads a dump file, and `binraft import` uses four. */
+const loadSessions = [1, 4];
+const largeSeconds = 30;
+const loadSeconds = 35;
 
 /** Large transactions and large loads, beside the last release and Group Replication. */
 export function bulkComparison(): Comparison {
@@ -32,31 +36,41 @@ export function bulkComparison(): Comparison {
     bars: [
       {
         title: 'slowest small commit, to the last release',
-        subject: ratio(bulkMeasures.large, 'slowestMs', lastRelease.name),
+        subject: ratio({ measure: bulkMeasures.large, x: 1 }, 'slowestMs', lastRelease.name),
         limit: { kind: 'at most', value: 0.6 },
         unit: '',
       },
-      {
-        title: `throughput of the load until all nodes have it, to ${group}`,
-        subject: ratio(bulkMeasures.load, 'megabytesPerSecond', group),
-        limit: { kind: 'at least', value: 1 },
-        unit: '',
-      },
+      ...loadSessions.map(
+        (x): Bar => ({
+          title: `throughput of the load until all nodes have it, ${sessionsText(x)}, to ${group}`,
+          subject: ratio({ measure: bulkMeasures.load, x }, 'megabytesPerSecond', group),
+          limit: { kind: 'at least', value: 1 },
+          unit: '',
+        }),
+      ),
     ],
     charts: [],
-    table: { x: '', distribution: 'latency', ratioOf: metric('seconds') },
+    table: { x: 'sessions', distribution: 'latency', ratioOf: metric('seconds') },
   };
 }
 
+/** The last release runs only the large transaction. */
 function contender(name: string, title: string, start: StartSystem): Contender {
-  return { name, title, isOurs: name === ours, turnSeconds, run: (turn) => bulkTurn(turn, start) };
+  const sessions = name === lastRelease.name ? [] : loadSessions;
+  return {
+    name,
+    title,
+    isOurs: name === ours,
+    turnSeconds: largeSeconds + sessions.length * loadSeconds,
+    run: (turn) => bulkTurn(turn, start, sessions),
+  };
 }
 
-function ratio(measure: string, name: Metric, peer: string): Bar['subject'] {
+function ratio(series: Omit<Series, 'contender'>, name: Metric, peer: string): Bar['subject'] {
   return {
     kind: 'ratio',
     statistic: metric(name),
-    ours: { contender: ours, measure, x: 0 },
-    theirs: { contender: peer, measure, x: 0 },
+    ours: { ...series, contender: ours },
+    theirs: { ...series, contender: peer },
   };
 }

@@ -57,6 +57,7 @@ export function commitComparison(options: ComparisonOptions): Comparison {
       title,
       isOurs,
       isLimit: name === hops,
+      isOnRequest: name === lastRelease.name,
       tools: [
         ...(name === routed ? ['mysqlrouter' as const] : []),
         ...(loads.some(isSlowed) ? ['cc' as const] : []),

@@ -25,6 +25,8 @@ export interface Contender extends ContenderPlan {
    * asked for.
    */
   readonly isLimit?: boolean;
+  /** Runs only if `--peers` names it. */
+  readonly isOnRequest?: boolean;
   /**
    * Records its samples in the turn. What it throws ends this turn alone, and is part of the
    * results.

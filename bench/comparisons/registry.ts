@@ -27,3 +27,8 @@ export const comparisons: ReadonlyMap<string, MakeComparison> = new Map([
   ['data-growth', dataGrowthComparison],
   ['changes', changesComparison],
 ]);
+
+/** A run that names none has these, and takes an hour. `bulk` runs only if it is named. */
+export const usualComparisons: readonly string[] = [...comparisons.keys()].filter(
+  (name) => name !== 'bulk',
+);

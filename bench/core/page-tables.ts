@@ -1,4 +1,5 @@
 import { nearestRank } from '../../base/nearest-rank.ts';
+import { bulkMeasures } from './bulk-measures.ts';
 import { changesMeasures } from './changes-measures.ts';
 import { actionCosts, terabyteCosts } from './data-growth-tables.ts';
 import { flowContenders, flowMeasure } from './flow-plan.ts';
@@ -19,6 +20,7 @@ import {
   pooledDistribution,
   roundValues,
   type Series,
+  samplesOf,
   type TurnSample,
 } from './sample.ts';
 import { pairByRound, spreadOf } from './statistics.ts';
@@ -87,6 +89,7 @@ export const pageTables: readonly PageTable[] = [
   { name: 'distant-inserts', comparison: 'commit', make: slowedSpeeds(insert) },
   { name: 'distant-transactions', comparison: 'commit', make: slowedSpeeds(readWrite) },
   { name: 'leader-cpu', comparison: 'commit', make: leaderCpu },
+  { name: 'bulk', comparison: 'bulk', make: bulkWork },
   { name: 'reads', comparison: 'reads', make: speeds('oltp_point_select', readers) },
   { name: 'tls', comparison: 'tls', make: tlsCost },
   { name: 'neighbours', comparison: 'neighbours', make: speeds('orders', neighbours) },
@@ -159,6 +162,26 @@ function leaderCpu(samples: Samples): Table {
     }),
   );
   return { headers: ['load', '', ...xs.map(sessionsText)], rows };
+}
+
+function bulkWork(samples: Samples): Table {
+  const { large, load } = bulkMeasures;
+  const labels: Labels = {
+    binraft: '**binraft**',
+    [lastRelease.name]: `binraft ${lastRelease.version}`,
+    [group]: 'Group Replication',
+  };
+  const xs = sessionCounts(samples, load);
+  const text = (series: Series, name: Metric, unit: string): string =>
+    samplesOf(samples, series).length === 0 ? '-' : `${medianText(samples, series, name)} ${unit}`;
+  return {
+    headers: ['', 'slowest small commit', ...xs.map((x) => `load, ${sessionsText(x)}`)],
+    rows: Object.entries(labels).map(([contender, label]) => [
+      label,
+      text({ contender, measure: large, x: 1 }, 'slowestMs', 'ms'),
+      ...xs.map((x) => text({ contender, measure: load, x }, 'megabytesPerSecond', 'MB/s')),
+    ]),
+  };
 }
 
 function writeGaps(samples: Samples): Table {

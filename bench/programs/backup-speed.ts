@@ -12,10 +12,10 @@ import { StockMySql } from '../../test/support/stock-mysql.ts';
 import { temporaryFolder } from '../../test/support/temporary-folder.ts';
 import { renderTable } from '../../tools/text/table.ts';
 
-// Backs up and restores the same rows with binraft, cp and mysqldump, each up to the disk, and then
-// with binraft again from many tables. binraft's time includes taking the snapshot. While the log
-// has never been compacted, binraft copies the rows twice, in the snapshot and in the log. One
-// node, because this needs eight times their size.
+// Backs up and restores the same rows with binraft, cp and mysqldump, each up to the disk. A first
+// backup copies the log if that has never been compacted, and otherwise a snapshot, whose time is
+// included. With `--snapshot` and a whole log it copies both. One node, because this needs eight
+// times the size of the rows. `--tables 0` leaves out the last part, with many tables.
 // `node bench/programs/backup-speed.ts [--mebibytes 1024] [--tables 2000] [--no-restore]`
 
 const { values } = parseArgs({
@@ -50,7 +50,8 @@ const rows: string[][] = [];
 
 {
   await using cluster = await filledCluster(1);
-  await measureBinraft('binraft, 1 table');
+  await measureBinraft('binraft, from the log', []);
+  await measureBinraft('binraft, log and snapshot');
   await measure('cp', {
     out: () => copy(join(cluster.node('n1').directory, 'mysql', 'data', 'speed'), at('out')),
     back: () => copy(at('out'), at('back')),
@@ -73,11 +74,11 @@ const rows: string[][] = [];
 {
   await using cluster = await filledCluster(1, Math.ceil(mebibytes / 4));
   await compactLog(cluster);
-  await measureBinraft('binraft, 1 table, compacted log');
+  await measureBinraft('binraft, from a snapshot');
 }
-{
+if (Number(values.tables) > 0) {
   await using _cluster = await filledCluster(Number(values.tables));
-  await measureBinraft(`binraft, ${values.tables} tables`);
+  await measureBinraft(`binraft, log and snapshot of ${values.tables} tables`);
 }
 const headers = [
   `${mebibytes} MiB of rows`,
@@ -143,11 +144,14 @@ async function runAll(cluster: BinraftCluster, statements: readonly string[]): P
   await Promise.all(Array.from({ length: fillingSessions }, run));
 }
 
-async function measureBinraft(name: string): Promise<void> {
+async function measureBinraft(
+  name: string,
+  flags: readonly string[] = ['--snapshot'],
+): Promise<void> {
   const before = process.env['NODE_OPTIONS'] ?? '';
   process.env['NODE_OPTIONS'] = `${before} ${reportMemory}`;
   await measure(name, {
-    out: () => runCommand(['backup', at('out'), '--snapshot', ...admin]),
+    out: () => runCommand(['backup', at('out'), ...flags, ...admin]),
     back: () =>
       runCommand([
         'restore',

@@ -13,8 +13,8 @@ import { renderTable } from '../../tools/text/table.ts';
 import { lastRelease } from '../core/last-release.ts';
 import { spreadOf } from '../core/statistics.ts';
 
-// What entries cost in the log store, beside the store of the last release, and how long it takes to
-// open a log. Each measurement has a process of its own. It needs 6 GiB of disk space.
+// What entries cost in the log store, beside the store of the last release, and how long it takes
+// to open a log. Each measurement has a process of its own. It needs 6 GiB of disk space.
 // `node bench/programs/log-store.ts [--rounds 3]`
 
 const { values } = parseArgs({

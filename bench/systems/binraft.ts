@@ -53,6 +53,7 @@ export async function startBinraft(turn: Turn, options: BinraftOptions): Promise
         }),
       followers: others.map(({ ports }): SqlEndpoint => ({ ...app, port: ports.mysql })),
       leaderPids: [leader.pid, leader.mysql.pid],
+      nodePids: all.map(({ pid }) => pid),
       check: async () => {
         await check({ turn, cluster, options, leader: leader.node, primary });
         if (options.load === 'follower reads') await requireReplicas(turn, readers);

@@ -11,6 +11,8 @@ export interface RunningSystem extends AsyncDisposable {
   readonly followers: readonly SqlEndpoint[];
   /** The processes that would run on the primary's host: its server, and what stands in front. */
   readonly leaderPids: readonly number[];
+  /** Of binraft: its nodes, without their servers. */
+  readonly nodePids?: readonly number[];
   /** What sysbench needs in its folder for TLS; only where a load uses that. */
   writeClientFiles?(folder: string): Promise<void>;
   /** Rejects with BENCH_MISCONFIGURED when it is not, or no longer, what its name says. */

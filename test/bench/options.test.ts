@@ -8,7 +8,7 @@ import { benchPorts, portsUsed } from '../../bench/ports.ts';
 
 test('without arguments everything is compared, with 1, 16 and 64 threads in three rounds', () => {
   expect(readOptions([], undefined)).toMatchObject({
-    chosen: [...comparisons.keys()],
+    chosen: [...comparisons.keys()].filter((name) => name !== 'bulk'),
     threads: [1, 16, 64],
     rounds: 3,
     peers: null,
@@ -111,12 +111,14 @@ test('every code of an error has a row in the page of the benchmark', () => {
   for (const code of benchErrorCodes) expect(page).toContain(`| \`${code}\` |`);
 });
 
-test('everything together is planned to take at most 60 minutes', () => {
+test('a run without options is planned to take at most 60 minutes', () => {
   const options = readOptions([], undefined);
-  const seconds = [...comparisons.values()]
-    .map((make) => make(options))
+  const seconds = options.chosen
+    .flatMap((name) => comparisons.get(name)?.(options) ?? [])
     .flatMap(({ contenders, roundsMax = options.rounds }) =>
-      contenders.map(({ isLimit, turnSeconds }) => (isLimit ? 0 : turnSeconds * roundsMax)),
+      contenders.map(({ isLimit, isOnRequest, turnSeconds }) =>
+        isLimit || isOnRequest ? 0 : turnSeconds * roundsMax,
+      ),
     )
     .reduce((sum, each) => sum + each, 0);
 

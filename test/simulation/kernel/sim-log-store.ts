@@ -12,7 +12,7 @@ import type { SimProcess } from './sim-process.ts';
 
 /**
  * The log store of a simulated process: the queue and the order of calls are those of the real
- * store (`log-store/accepted-log.ts`); below them lies a `SimLogDisk` in the place of LevelDB.
+ * store (`log-store/accepted-log.ts`); below them lies a `SimLogDisk` in the place of its files.
  */
 export class SimLogStore implements LogStore {
   readonly opened: LogStoreState;
