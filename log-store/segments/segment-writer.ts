@@ -8,7 +8,8 @@ const smallBatchBytesMax = 64 * 1024;
 /** Space is preallocated after so many small batches in a row, and not between large ones. */
 const smallBatchesMin = 16;
 const preallocatedBytes = 512 * 1024;
-const syncedWrites = constants.O_WRONLY | constants.O_DSYNC;
+/** Linux caches each write as one unit, and every later batch would dirty all of a large one. */
+const zeros = new Uint8Array(16 * 1024);
 
 /**
  * Writes batches to the end of one segment, each with one synced system call.
@@ -41,7 +42,9 @@ export class SegmentWriter {
   ): Promise<SegmentWriter> {
     const file = await open(
       path,
-      syncedWrites | (isEmpty ? constants.O_CREAT | constants.O_TRUNC : 0),
+      constants.O_WRONLY |
+        constants.O_DSYNC |
+        (isEmpty ? constants.O_CREAT | constants.O_TRUNC : 0),
     );
     try {
       if (isEmpty) await syncFolder(dirname(path));
@@ -77,10 +80,14 @@ export class SegmentWriter {
    * receive the error that a batch has to get.
    */
   async #preallocate(): Promise<void> {
-    await using file = await open(this.#path, syncedWrites);
-    const bytes = preallocatedBytes;
-    await writeAll(file, [Buffer.alloc(bytes)], { start: this.#size, bytes });
-    this.#size += bytes;
+    await using file = await open(this.#path, constants.O_WRONLY);
+    const writes = Array.from({ length: preallocatedBytes / zeros.length }, (_, at) =>
+      writeAll(file, [zeros], { start: this.#size + at * zeros.length, bytes: zeros.length }),
+    );
+    await Promise.allSettled(writes);
+    await Promise.all(writes);
+    await file.datasync();
+    this.#size += preallocatedBytes;
     this.#preallocation = null;
   }
 }
