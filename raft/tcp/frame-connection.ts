@@ -1,5 +1,5 @@
 import type { Socket } from 'node:net';
-import { utf8 } from '../../base/bytes.ts';
+import { concatBytes, utf8 } from '../../base/bytes.ts';
 import { after, type Clock } from '../../base/clock.ts';
 import { scaledDeadline } from '../../base/deadline.ts';
 import { codeOf, messageOf } from '../../base/errors.ts';
@@ -73,14 +73,15 @@ export class FrameConnection {
    * False when the system takes no more at present: the frame waits, and what follows should wait
    * where it can still be packed.
    */
-  write(kind: number, content: Uint8Array): boolean {
+  write(kind: number, ...pieces: readonly Uint8Array[]): boolean {
     if (this.#isOver) return true;
     this.#hasWritten = true;
     const { socket } = this.#options;
-    if (content.length <= copiedBytesMax) return socket.write(frameOf(kind, content));
+    const bytes = pieces.reduce((sum, piece) => sum + piece.length, 0);
+    if (bytes <= copiedBytesMax) return socket.write(frameOf(kind, concatBytes(pieces)));
     socket.cork();
-    socket.write(frameHeader(kind, content.length));
-    const hasRoom = socket.write(content);
+    let hasRoom = socket.write(frameHeader(kind, bytes));
+    for (const piece of pieces) hasRoom = socket.write(piece);
     socket.uncork();
     return hasRoom;
   }

@@ -64,8 +64,8 @@ export class OutboundStream {
   }
 
   /** Messages as `encodeFrame` packs them. False when the next should wait for `onRoom`. */
-  write(messages: Uint8Array): boolean {
-    return this.#connection.write(FrameKind.messages, messages);
+  write(messages: readonly Uint8Array[]): boolean {
+    return this.#connection.write(FrameKind.messages, ...messages);
   }
 
   close(reason: string): void {

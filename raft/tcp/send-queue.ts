@@ -7,7 +7,7 @@ export interface SendQueueOptions {
   /** What the other side speaks: what is newer is not sent. */
   readonly wireVersion: number;
   /** Hands a frame to the stream; false when the next should wait for `resume`. */
-  readonly write: (frame: Uint8Array) => boolean;
+  readonly write: (frame: readonly Uint8Array[]) => boolean;
   /** A single message larger than the other side accepts was dropped. */
   readonly onOversize: (bytes: number) => void;
 }
@@ -83,8 +83,9 @@ export class SendQueue {
       const messages = this.#takeBatch();
       if (messages.length === 0) return;
       const frame = encodeFrame(messages);
-      if (frame.length > this.#options.limits.frameBytesMax) {
-        this.#options.onOversize(frame.length);
+      const bytes = frame.reduce((sum, piece) => sum + piece.length, 0);
+      if (bytes > this.#options.limits.frameBytesMax) {
+        this.#options.onOversize(bytes);
         continue;
       }
       this.#isBlocked = !this.#options.write(frame);

@@ -23,7 +23,7 @@ import {
   term,
 } from '../core/types.ts';
 import { frameValuesMax } from './limits.ts';
-import { packValues, type TupleReader, unpackValues, WireFault } from './wire-values.ts';
+import { packPieces, type TupleReader, unpackValues, WireFault } from './wire-values.ts';
 
 /**
  * What this node speaks. Raised with every new tuple below; a tuple once released stays as it is.
@@ -79,8 +79,9 @@ export type DecodedFrame =
   | { readonly kind: 'messages'; readonly messages: readonly Message[] }
   | { readonly kind: 'malformed'; readonly reason: string };
 
-export function encodeFrame(messages: readonly Message[]): Uint8Array {
-  return packValues(messages.map(tupleOf));
+/** The frame is these pieces in a row. */
+export function encodeFrame(messages: readonly Message[]): readonly Uint8Array[] {
+  return packPieces(messages.map(tupleOf));
 }
 
 /**

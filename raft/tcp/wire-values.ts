@@ -1,4 +1,5 @@
 import { Packr } from 'msgpackr';
+import { joinSmallParts } from '../../base/join-small-parts.ts';
 
 /**
  * Arrays of plain values only: no records, no extensions, so that the bytes mean the same to every
@@ -6,6 +7,9 @@ import { Packr } from 'msgpackr';
  */
 const packr = new Packr({ useRecords: false });
 const decoder = new TextDecoder();
+/** Longer bytes have a length of 32 bits, and cost more to copy than to send as a piece. */
+const packedBytesMax = 0xffff;
+const [fixedArrayType, array16Type, array32Type, bytes32Type] = [0x90, 0xdc, 0xdd, 0xc6];
 
 /**
  * A peer sent bytes that mean nothing here. Caught at the boundary of each decoder and turned into
@@ -17,6 +21,34 @@ export class WireFault extends Error {
 
 export function packValues(values: readonly unknown[]): Uint8Array {
   return packr.pack(values);
+}
+
+/** The bytes of `packValues` in pieces. Large values are among them as they are, not as copies. */
+export function packPieces(values: readonly unknown[]): readonly Uint8Array[] {
+  return hasLargeBytes(values) ? joinSmallParts(piecesOf(values)) : [packValues(values)];
+}
+
+function hasLargeBytes(value: unknown): boolean {
+  if (Array.isArray(value)) return value.some(hasLargeBytes);
+  return value instanceof Uint8Array && value.length > packedBytesMax;
+}
+
+function piecesOf(value: unknown): Uint8Array[] {
+  if (!hasLargeBytes(value)) return [packr.pack(value)];
+  if (value instanceof Uint8Array) return [headOf(bytes32Type, value.length, 4), value];
+  const items = value as readonly unknown[];
+  return [arrayHead(items.length), ...items.flatMap(piecesOf)];
+}
+
+function arrayHead(length: number): Uint8Array {
+  if (length < 16) return Uint8Array.of(fixedArrayType | length);
+  return length <= 0xffff ? headOf(array16Type, length, 2) : headOf(array32Type, length, 4);
+}
+
+function headOf(type: number, length: number, lengthBytes: number): Uint8Array {
+  const head = Buffer.alloc(1 + lengthBytes, type);
+  head.writeUIntBE(length, 1, lengthBytes);
+  return head;
 }
 
 /**

@@ -26,8 +26,8 @@ function bench(
   const queue = new SendQueue({
     limits: { ...defaultTransportLimits, ...limits },
     wireVersion: limits.wireVersion ?? wireVersion,
-    write: (bytes) => {
-      const frame = decodeFrame(bytes);
+    write: (pieces) => {
+      const frame = decodeFrame(Buffer.concat(pieces));
       frames.push(frame.kind === 'messages' ? frame.messages : []);
       return hasRoom;
     },

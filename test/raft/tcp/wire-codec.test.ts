@@ -1,14 +1,38 @@
 import fc from 'fast-check';
 import { pack } from 'msgpackr';
 import { expect, test } from 'vitest';
-import { utf8 } from '../../../base/bytes.ts';
+import { concatBytes, utf8 } from '../../../base/bytes.ts';
 import type { Message } from '../../../raft/core/messages.ts';
 import { logIndex, term } from '../../../raft/core/types.ts';
-import { decodeFrame, encodeFrame, wireBytes } from '../../../raft/tcp/wire-codec.ts';
-import { packValues, unpackValues, WireFault } from '../../../raft/tcp/wire-values.ts';
+import {
+  decodeFrame,
+  encodeFrame as encodePieces,
+  wireBytes,
+} from '../../../raft/tcp/wire-codec.ts';
+import { packPieces, packValues, unpackValues, WireFault } from '../../../raft/tcp/wire-values.ts';
 import { anyBytes } from '../../support/any-bytes.ts';
 import { mustReach } from '../../support/must-reach.ts';
 import { message } from './wire-arbitraries.ts';
+
+const encodeFrame = (messages: readonly Message[]) => concatBytes(encodePieces(messages));
+
+test('values in pieces are the same bytes, and large ones are not copied', () => {
+  const bytes = fc
+    .constantFrom(0, 9, 65_535, 65_536, 70_000)
+    .map((length) => new Uint8Array(length).fill(7));
+  const tuple = fc.array(fc.oneof(fc.nat(), fc.boolean(), bytes), { maxLength: 20, size: 'max' });
+  fc.assert(
+    fc.property(fc.array(tuple, { maxLength: 3 }), (values) => {
+      const pieces = packPieces(values);
+
+      expect(Buffer.concat(pieces).equals(packValues(values))).toBe(true);
+      const large = values
+        .flat()
+        .filter((one) => one instanceof Uint8Array && one.length === 70_000);
+      expect(large.every((one) => pieces.some((piece) => piece === one))).toBe(true);
+    }),
+  );
+});
 
 test('every message comes back as it was sent', () => {
   fc.assert(
