@@ -76,7 +76,7 @@ export class AcceptedLog {
    * before.
    */
   async write(batch: LogBatch): Promise<void> {
-    const bytes = batch.entries.reduce((sum, { payload }) => sum + payload.length, 0);
+    const bytes = payloadBytesOf(batch);
     const refusal = oversized(batch) ?? this.refusal ?? this.#full(bytes);
     if (refusal !== null) throw refusal;
     const accepted = this.#accept(batch);
@@ -181,6 +181,10 @@ export class AcceptedLog {
 /** Whether entries are removed, and not only would be. */
 export function truncates({ batch, lastIndexBefore }: AcceptedBatch): boolean {
   return batch.truncateFrom !== null && batch.truncateFrom <= lastIndexBefore;
+}
+
+export function payloadBytesOf({ entries }: LogBatch): number {
+  return entries.reduce((sum, { payload }) => sum + payload.length, 0);
 }
 
 function oversized(batch: LogBatch): OperationalError | null {

@@ -6,7 +6,7 @@ import type { Disk } from '../raft/core/disk.ts';
 import type { Entry } from '../raft/core/entry.ts';
 import type { LogIndex, NodeId } from '../raft/core/types.ts';
 import type { LogBatch, LogStore, LogStoreState } from '../raft/log-store.ts';
-import { type AcceptedBatch, AcceptedLog, type ReadRange } from './accepted-log.ts';
+import { type AcceptedBatch, AcceptedLog, payloadBytesOf, type ReadRange } from './accepted-log.ts';
 import { DurableLog } from './durable-log.ts';
 import { defaultEngineOptions, type EngineOptions } from './engine.ts';
 import { writeFailure } from './errors.ts';
@@ -25,6 +25,8 @@ export interface LevelLogStoreOptions extends Partial<EngineOptions> {
   readonly nodeId: NodeId;
   readonly logger: Logger;
   readonly clock?: Clock;
+  /** Called with the payload bytes of each batch, before it is written. */
+  readonly onWrite?: (payloadBytes: number) => void;
   /**
    * Called once if the store ends other than by a failed write: a read or the background check met
    * damage, or a write in the background failed. Every later call is refused for the same reason.
@@ -152,6 +154,7 @@ export class LevelLogStore implements LogStore {
   }
 
   async #carryOut(accepted: AcceptedBatch): Promise<void> {
+    this.#parts.onWrite?.(payloadBytesOf(accepted.batch));
     await this.#durable.write(accepted, (index) => this.#reader.checksumAt(index));
     this.#wasWritten = true;
     const { sequence, hardState, lastIndex } = this.#durable.state;

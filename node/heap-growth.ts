@@ -7,11 +7,35 @@ import { setFlagsFromString } from 'node:v8';
  * load.
  */
 const heapGrowingPercent = 50;
+/**
+ * Large entries in flight count towards that limit, and would cause a full collection for every
+ * 25 MiB. While they flow, this limit saves a third of a node's CPU time for some 40 MiB of memory.
+ */
+const bulkGrowingPercent = 150;
+const bulkBatchBytesMin = 512 * 1024;
+const bulkEndsAfterMs = 5000;
+
+let bulkTimer: NodeJS.Timeout | null = null;
 
 /** Applies to every heap of this process, worker threads included. Call it early in the start. */
 export function boundHeapGrowth(): void {
-  setFlagsFromString(`--heap-growing-percent=${heapGrowingPercent}`);
+  setHeapGrowth(heapGrowingPercent);
   collectBuffersYoung();
+}
+
+/** Gets the size of each write to the log, and lets the heap grow further while they are large. */
+export function noteLogWrite(payloadBytes: number): void {
+  if (payloadBytes < bulkBatchBytesMin) return;
+  if (bulkTimer === null) setHeapGrowth(bulkGrowingPercent);
+  bulkTimer ??= setTimeout(() => {
+    bulkTimer = null;
+    setHeapGrowth(heapGrowingPercent);
+  }, bulkEndsAfterMs).unref();
+  bulkTimer.refresh();
+}
+
+function setHeapGrowth(percent: number): void {
+  setFlagsFromString(`--heap-growing-percent=${percent}`);
 }
 
 /**
@@ -29,7 +53,7 @@ export function collectBuffersYoung(): void {
  * of its CPU time would go to full collections; this lets the heap double between two of them.
  */
 export function tuneHeapForCopying(): void {
-  setFlagsFromString('--heap-growing-percent=100');
+  setHeapGrowth(100);
   collectBuffersYoung();
 }
 

@@ -26,6 +26,7 @@ import { readSecrets } from './config/secret-files.ts';
 import { formatOf, raiseFormat } from './directory/data-folder.ts';
 import { dataPath } from './directory/layout.ts';
 import { openMarkFile } from './directory/mark-file.ts';
+import { noteLogWrite } from './heap-growth.ts';
 import { authoritiesOf } from './identity/authorities.ts';
 import { makeNodeCredentials } from './identity/node-credentials.ts';
 import { deriveSecretCheck } from './identity/secrets.ts';
@@ -56,7 +57,7 @@ export function systemWorld(clock: Clock): World {
       snapshotBytes: await bytesBelow(dataPath(directory, 'snapshots')),
     }),
     openLogStore: async (options, config) => {
-      const store = await openLevelLogStore(options);
+      const store = await openLevelLogStore({ ...options, onWrite: noteLogWrite });
       try {
         checkMembers(store.opened, config, readMembersFile(config).listed);
         return store;
