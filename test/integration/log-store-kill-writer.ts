@@ -8,7 +8,8 @@ import type { SnapshotMeta } from '../../raft/core/snapshot.ts';
 import { logIndex, nodeId, type Term, term } from '../../raft/core/types.ts';
 
 // Writes to a log for ever, compacts it now and then, and reports on standard output what it was
-// told is durable, until it is killed. Usage: node log-store-kill-writer.ts DIRECTORY SEED
+// told is durable, until it is killed.
+// Usage: node log-store-kill-writer.ts DIRECTORY SEED WRITES_BEFORE_SEGMENTS
 
 /** What an entry of the test holds, computable from its id alone. */
 export function killPayload(entryTerm: number, index: number): Uint8Array {
@@ -16,7 +17,7 @@ export function killPayload(entryTerm: number, index: number): Uint8Array {
   return new Uint8Array(size).fill((index * 7 + entryTerm * 13) & 0xff);
 }
 
-async function writeForEver(directory: string, seed: number): Promise<void> {
+async function writeForEver(directory: string, seed: number, segmentsAfter: number): Promise<void> {
   const random = new SeededRandom(seed);
   const store = await openLevelLogStore({
     directory,
@@ -32,15 +33,14 @@ async function writeForEver(directory: string, seed: number): Promise<void> {
       checkpointBytes: 48 * 1024,
     },
   });
-  // The first writers of a test keep the earlier format.
-  if (store.opened.lastIndex > 500) store.startSegments();
   let last = store.opened.lastIndex;
   let current = store.opened.hardState.term;
   let first: number = store.opened.firstIndex;
   /** Term of each entry, as far as it was written by this process. */
   const terms = new Map<number, Term>();
   let waiting = 0;
-  for (;;) {
+  for (let writes = 0; ; writes += 1) {
+    if (writes === segmentsAfter) store.startSegments();
     const { truncates, from } = drawFrom(random, { first, last });
     if (truncates || random.below(0, 30) === 0) current = term(current + 1);
     const count = random.below(0, 16);
@@ -105,9 +105,9 @@ function drawSnapshot(
   return { last: { term: last, index: logIndex(index) }, membership: null };
 }
 
-const [path, seedText] = process.argv.slice(2);
+const [path, seedText, segmentsText] = process.argv.slice(2);
 if (import.meta.main && path !== undefined) {
   // Killed, it would leave it to the next one to compile all again.
   flushCompileCache();
-  await writeForEver(path, Number(seedText));
+  await writeForEver(path, Number(seedText), Number(segmentsText));
 }

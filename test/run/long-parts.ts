@@ -34,6 +34,7 @@ export const longParts: Readonly<Record<string, readonly string[]>> = {
   pools: script('test:pools'),
   alerts: script('test:alerts'),
   'power-cuts': load('power-cuts/run'),
+  'log-power-cuts': load('log-power-cuts'),
   'following-backup': load('backup-faults'),
   'backup-memory': load('backup-memory'),
   flink: load('flink/run'),

@@ -152,7 +152,7 @@ test('a malformed frame is not heard, and ends the stream (S1)', async () => {
   const stream = dialAsN2(one.transport.port);
   expect(await stream.answer).toMatchObject({ kind: 'accepted' });
 
-  stream.write(Uint8Array.from([0x91, 0xff]));
+  stream.write([Uint8Array.from([0x91, 0xff])]);
 
   expect(await stream.ended).toContain('malformed frame');
   expect(one.received).toEqual([]);
