@@ -10,6 +10,12 @@ export async function syncFolder(path: string): Promise<void> {
   }
 }
 
+/** Makes durable what any process has written to this file. */
+export async function syncFile(path: string): Promise<void> {
+  await using file = await open(path, 'r');
+  await file.datasync();
+}
+
 /**
  * Puts a text in place of a file whole or not at all, for its owner alone. It is durable but for
  * its name, which `syncFolder` takes care of. Each attempt writes a new file: after a failed sync

@@ -52,11 +52,6 @@ export class SegmentFiles {
     return bytes;
   }
 
-  async sync(number: number): Promise<void> {
-    await using file = await open(this.pathOf(number), 'r');
-    await file.datasync();
-  }
-
   /** The removal is not synced: a file that comes back after a power cut is removed again. */
   async removeBefore(number: number): Promise<void> {
     for (const found of await this.numbers()) if (found < number) await rm(this.pathOf(found));

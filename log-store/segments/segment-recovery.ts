@@ -1,3 +1,4 @@
+import { syncFile } from '../../base/durable-files.ts';
 import type { Entry } from '../../raft/core/entry.ts';
 import { logIndex } from '../../raft/core/types.ts';
 import { type Engine, readValue } from '../engine.ts';
@@ -72,7 +73,7 @@ async function replaySegment(
     throw logStoreCorrupt({ index: null, reason });
   }
   // A killed process may have left its last batch in the page cache only.
-  if (offset > 0) await files.sync(number);
+  if (offset > 0) await syncFile(files.pathOf(number));
 }
 
 /** Null unless the next batch of the log begins at `offset`, and is complete. */

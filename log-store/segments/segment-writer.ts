@@ -1,6 +1,7 @@
 import { constants, writev } from 'node:fs';
 import { type FileHandle, open } from 'node:fs/promises';
 import { dirname } from 'node:path';
+import { totalLength } from '../../base/bytes.ts';
 import { syncFolder } from '../../base/durable-files.ts';
 
 /** For a larger batch, the time to transfer its bytes outweighs the cost of growing the file. */
@@ -57,7 +58,7 @@ export class SegmentWriter {
 
   /** Resolves when the pieces are durable. One call at a time. */
   async write(pieces: readonly Uint8Array[], start: number): Promise<void> {
-    const bytes = pieces.reduce((sum, piece) => sum + piece.length, 0);
+    const bytes = totalLength(pieces);
     const end = start + bytes;
     // The zeros must not land on top of the batch.
     if (end > this.#size && this.#preallocation !== null) await this.#preallocation;

@@ -1,5 +1,5 @@
-import { open } from 'node:fs/promises';
 import { basename, join } from 'node:path';
+import { syncFile } from '../../base/durable-files.ts';
 import type { BinlogPosition } from '../binlog/position.ts';
 
 const unsyncedBytesMax = 2n * 1024n * 1024n;
@@ -19,10 +19,7 @@ export class BinlogWriteBack {
   }
 
   static inDirectory(dataDirectory: string): BinlogWriteBack {
-    return new BinlogWriteBack(async (file) => {
-      await using handle = await open(join(dataDirectory, basename(file)), 'r');
-      await handle.datasync();
-    });
+    return new BinlogWriteBack((file) => syncFile(join(dataDirectory, basename(file))));
   }
 
   /** Called after an ack, so that the sync does not compete with the log's write of those bytes. */

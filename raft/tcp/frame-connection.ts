@@ -1,5 +1,5 @@
 import type { Socket } from 'node:net';
-import { concatBytes, utf8 } from '../../base/bytes.ts';
+import { concatBytes, totalLength, utf8 } from '../../base/bytes.ts';
 import { after, type Clock } from '../../base/clock.ts';
 import { scaledDeadline } from '../../base/deadline.ts';
 import { codeOf, messageOf } from '../../base/errors.ts';
@@ -77,7 +77,7 @@ export class FrameConnection {
     if (this.#isOver) return true;
     this.#hasWritten = true;
     const { socket } = this.#options;
-    const bytes = pieces.reduce((sum, piece) => sum + piece.length, 0);
+    const bytes = totalLength(pieces);
     if (bytes <= copiedBytesMax) return socket.write(frameOf(kind, concatBytes(pieces)));
     socket.cork();
     let hasRoom = socket.write(frameHeader(kind, bytes));

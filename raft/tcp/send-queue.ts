@@ -1,3 +1,4 @@
+import { totalLength } from '../../base/bytes.ts';
 import type { Message } from '../core/messages.ts';
 import type { TransportLimits } from './limits.ts';
 import { encodeFrame, isUnderstood, wireBytes } from './wire-codec.ts';
@@ -83,7 +84,7 @@ export class SendQueue {
       const messages = this.#takeBatch();
       if (messages.length === 0) return;
       const frame = encodeFrame(messages);
-      const bytes = frame.reduce((sum, piece) => sum + piece.length, 0);
+      const bytes = totalLength(frame);
       if (bytes > this.#options.limits.frameBytesMax) {
         this.#options.onOversize(bytes);
         continue;
