@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
+import { distributionOf } from '../base/distribution.ts';
 import { bulkMeasures } from './core/bulk-measures.ts';
-import { distributionOf } from './core/distribution.ts';
 import type { Turn } from './environment.ts';
 import { BenchError } from './errors.ts';
 import { MemberWork } from './member-work.ts';

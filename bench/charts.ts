@@ -1,6 +1,6 @@
 import { type EChartsOption, init, type LineSeriesOption } from 'echarts';
+import { cumulative } from '../base/distribution.ts';
 import type { ChartPlan, ComparisonPlan, ContenderPlan } from './core/comparison.ts';
-import { cumulative } from './core/distribution.ts';
 import { numberText } from './core/report.ts';
 import {
   metric,

@@ -1,4 +1,5 @@
 import { setTimeout as delay } from 'node:timers/promises';
+import { distributionOf } from '../base/distribution.ts';
 import type { BinraftCluster } from '../test/support/binraft-cluster.ts';
 import { kill } from '../test/support/processes.ts';
 import { allNodesBack, type LeaderFault, strikeLeader } from '../test/support/strike-leader.ts';
@@ -6,7 +7,6 @@ import { unlessAborted } from '../test/support/unless-aborted.ts';
 import { verify } from '../test/support/verify.ts';
 import { createWritesTable, Workload } from '../test/support/workload.ts';
 import { aroundMs, dipPercentAround, steadyMs } from './core/dip.ts';
-import { distributionOf } from './core/distribution.ts';
 import { median } from './core/statistics.ts';
 import type { Turn } from './environment.ts';
 import { BenchError } from './errors.ts';

@@ -1,4 +1,5 @@
 import { setTimeout as delay } from 'node:timers/promises';
+import { distributionOf } from '../base/distribution.ts';
 import type { BinraftCluster } from '../test/support/binraft-cluster.ts';
 import { kill } from '../test/support/processes.ts';
 import { SlowedProcesses } from '../test/support/slowed-processes.ts';
@@ -6,7 +7,6 @@ import { allNodesBack } from '../test/support/strike-leader.ts';
 import { unlessAborted } from '../test/support/unless-aborted.ts';
 import { verify } from '../test/support/verify.ts';
 import { createWritesTable, Workload } from '../test/support/workload.ts';
-import { distributionOf } from './core/distribution.ts';
 import { flowMeasure, flowSeconds } from './core/flow-plan.ts';
 import type { TimelinePoint } from './core/sample.ts';
 import { median } from './core/statistics.ts';

@@ -1,8 +1,8 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { messageOf } from '../base/errors.ts';
+import { LatencyRecorder } from '../base/latency-recorder.ts';
 import { unlessAborted } from '../test/support/unless-aborted.ts';
-import { LatencyRecorder } from './core/latency-recorder.ts';
 import type { Turn } from './environment.ts';
 import { BenchError } from './errors.ts';
 import { type Query, type SqlEndpoint, withSql } from './sql.ts';

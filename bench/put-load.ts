@@ -1,6 +1,6 @@
 import type { Clock } from '../base/clock.ts';
-import type { Distribution } from './core/distribution.ts';
-import { LatencyRecorder } from './core/latency-recorder.ts';
+import type { Distribution } from '../base/distribution.ts';
+import { LatencyRecorder } from '../base/latency-recorder.ts';
 import { encodePut } from './etcd-wire.ts';
 import { PutClient } from './put-client.ts';
 

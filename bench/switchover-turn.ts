@@ -1,10 +1,10 @@
+import { distributionOf } from '../base/distribution.ts';
 import { reachedOf } from '../cluster/status/node-status.ts';
 import type { BinraftCluster } from '../test/support/binraft-cluster.ts';
 import { eventually } from '../test/support/eventually.ts';
 import { allNodesBack, strikeLeader } from '../test/support/strike-leader.ts';
 import { unlessAborted } from '../test/support/unless-aborted.ts';
 import { createWritesTable, Workload } from '../test/support/workload.ts';
-import { distributionOf } from './core/distribution.ts';
 import type { Turn } from './environment.ts';
 import { BenchError } from './errors.ts';
 import { IdleSessions } from './idle-sessions.ts';

@@ -1,9 +1,9 @@
 import { readFileSync } from 'node:fs';
+import { pooled } from '../../base/distribution.ts';
 import { descendantsOf } from '../../test/support/processes.ts';
 import { unlessAborted } from '../../test/support/unless-aborted.ts';
 import { localPorts } from '../../tools/local/local-cluster.ts';
 import { changesMeasures } from '../core/changes-measures.ts';
-import { pooled } from '../core/distribution.ts';
 import type { SysbenchReport } from '../core/sysbench-report.ts';
 import type { Turn } from '../environment.ts';
 import { MemberWork } from '../member-work.ts';

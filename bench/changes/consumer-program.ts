@@ -1,5 +1,5 @@
 import { SystemClock } from '../../base/clock.ts';
-import { LatencyRecorder } from '../core/latency-recorder.ts';
+import { LatencyRecorder } from '../../base/latency-recorder.ts';
 import type { ConsumerOrder, ConsumerReport } from './consumer.ts';
 
 // A consumer of changes in a process of its own. Both kinds end with every row as an object. It is

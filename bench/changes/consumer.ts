@@ -1,7 +1,7 @@
 import { type ChildProcess, fork } from 'node:child_process';
 import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
-import type { Distribution } from '../core/distribution.ts';
+import type { Distribution } from '../../base/distribution.ts';
 import { BenchError } from '../errors.ts';
 import type { SqlEndpoint } from '../sql.ts';
 

@@ -1,5 +1,5 @@
+import { type Distribution, pooled } from '../../base/distribution.ts';
 import { nearestRank } from '../../base/nearest-rank.ts';
-import { type Distribution, pooled } from './distribution.ts';
 import type { RoundValue } from './statistics.ts';
 
 /** What one contender's measure said in one round. */

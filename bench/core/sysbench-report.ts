@@ -1,4 +1,4 @@
-import type { Distribution } from './distribution.ts';
+import type { Distribution } from '../../base/distribution.ts';
 
 /** What one run of sysbench 1.0 printed. */
 export interface SysbenchReport {

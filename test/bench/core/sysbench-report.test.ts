@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
+import { countOf } from '../../../base/distribution.ts';
 import { nearestRank } from '../../../base/nearest-rank.ts';
-import { countOf } from '../../../bench/core/distribution.ts';
 import { parseSysbench } from '../../../bench/core/sysbench-report.ts';
 
 const output = readFileSync(new URL('testdata/sysbench-insert.txt', import.meta.url), 'utf8');

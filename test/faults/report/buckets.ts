@@ -1,5 +1,5 @@
+import { distributionOf } from '../../../base/distribution.ts';
 import { nearestRank } from '../../../base/nearest-rank.ts';
-import { distributionOf } from '../../../bench/core/distribution.ts';
 import type { EndedOperation } from '../judge/operation-times.ts';
 
 /** What ended within one stretch of time. */

@@ -1,5 +1,5 @@
+import { distributionOf } from '../../../base/distribution.ts';
 import { nearestRank } from '../../../base/nearest-rank.ts';
-import { distributionOf } from '../../../bench/core/distribution.ts';
 import type { Failover } from '../judge/failovers.ts';
 import { logScale, tickText } from './scale.ts';
 import { clockText, durationText } from './summary.ts';

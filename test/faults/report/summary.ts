@@ -1,5 +1,5 @@
+import { distributionOf } from '../../../base/distribution.ts';
 import { nearestRank } from '../../../base/nearest-rank.ts';
-import { distributionOf } from '../../../bench/core/distribution.ts';
 import { type Check, isSound } from '../judge/check.ts';
 import type { Failover } from '../judge/failovers.ts';
 import type { SeenFault } from '../judge/faults.ts';

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { countOf, cumulative, distributionOf, pooled } from '../../../bench/core/distribution.ts';
+import { countOf, cumulative, distributionOf, pooled } from '../../base/distribution.ts';
 
 const values = fc.array(fc.integer({ min: 0, max: 50 }), { minLength: 1, maxLength: 60 });
 

@@ -1,8 +1,8 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { nearestRank } from '../../../base/nearest-rank.ts';
-import { countOf } from '../../../bench/core/distribution.ts';
-import { LatencyRecorder } from '../../../bench/core/latency-recorder.ts';
+import { countOf } from '../../base/distribution.ts';
+import { LatencyRecorder } from '../../base/latency-recorder.ts';
+import { nearestRank } from '../../base/nearest-rank.ts';
 
 test('every latency is counted, and shown within half a percent of what it was', () => {
   fc.assert(
