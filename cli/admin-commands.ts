@@ -1,24 +1,75 @@
+import { type Command, Option } from 'commander';
 import type { Clock } from '../base/clock.ts';
 import { OperationalError } from '../base/errors.ts';
 import type { TransferReport } from '../cluster/local-member.ts';
 import type { MovedSessions } from '../cluster/moved-sessions.ts';
 import { summarize } from '../cluster/status/cluster-summary.ts';
 import { type AdminAddress, fetchCluster } from '../tools/client/admin-client.ts';
+import { runSnapshot } from '../tools/client/request-snapshot.ts';
 import { requestTransfer } from '../tools/client/request-transfer.ts';
 import { renderComparisons } from '../tools/text/comparison-text.ts';
 import { renderStatus } from '../tools/text/status-table.ts';
 import { renderHeadline, renderNotices, renderProblems } from '../tools/text/status-text.ts';
 import { renderStorage } from '../tools/text/storage-text.ts';
 import type { Terminal } from '../tools/text/terminal.ts';
+import { type AskingArguments, askedAddress, asking } from './asking.ts';
+import type { CommandShell } from './command-shell.ts';
+import { previewTransfer } from './transfer-preview.ts';
 
 /** The cluster answered, and writes are not possible, or more than one node leads. */
 const exitNoWrites = 3;
+
+export function addStatus(program: Command, { terminal, clock, end }: CommandShell): void {
+  asking(
+    program
+      .command('status')
+      .description('show whether writes are possible, every node, and any problems'),
+  )
+    .option('--json', 'print the full status as JSON', false)
+    .action(async (options: AskingArguments & { readonly json: boolean }) =>
+      end(await runStatus({ ...options, admin: askedAddress(options) }, { terminal, clock })),
+    );
+}
+
+interface TransferArguments extends AskingArguments {
+  readonly dryRun?: boolean;
+  readonly json?: boolean;
+}
+
+export function addTransfer(program: Command, { terminal }: CommandShell): void {
+  asking(
+    program
+      .command('transfer')
+      .description('switch the primary over to another node (switchover)')
+      .argument('[node]', 'the new primary (default: the best follower)')
+      .option('--dry-run', 'list the sessions that would not move; nothing is changed')
+      .addOption(new Option('--json', 'print the report as JSON').conflicts('dryRun')),
+  ).action((node: string | undefined, options: TransferArguments) =>
+    options.dryRun === true
+      ? previewTransfer(askedAddress(options), terminal)
+      : runTransfer(askedAddress(options), node ?? null, terminal, options),
+  );
+}
+
+export function addSnapshot(program: Command, { terminal, clock }: CommandShell): void {
+  asking(
+    program
+      .command('snapshot')
+      .description('take a snapshot of a replica now')
+      .argument(
+        '[node]',
+        'node to take it on (default: the node that is asked, or another replica)',
+      ),
+  ).action((node: string | undefined, options: AskingArguments) =>
+    runSnapshot(askedAddress(options), node ?? null, { terminal, clock }),
+  );
+}
 
 /**
  * `binraft status`: what it comes to, the table, and each problem; or everything as JSON. Answers
  * the exit status.
  */
-export async function runStatus(
+async function runStatus(
   options: { readonly admin: AdminAddress; readonly json: boolean },
   shell: { readonly terminal: Terminal; readonly clock: Clock },
 ): Promise<number> {

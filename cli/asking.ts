@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { type Command, InvalidArgumentError } from 'commander';
 import { readAddress } from '../base/host.ts';
-import { environment } from '../node/config/config.ts';
+import { environment } from '../node/config/environment.ts';
 import { ownAdminAddress } from '../node/config/own-node.ts';
 import { readExactPassword } from '../node/config/secret-files.ts';
 import type { AdminAddress } from '../tools/client/admin-client.ts';

@@ -4,7 +4,7 @@ import type { Clock } from '../base/clock.ts';
 import { messageOf } from '../base/errors.ts';
 import type { TableName } from '../mysql-bridge/compare/core/table-sql.ts';
 import { parseWantedName } from '../mysql-bridge/compare/core/wanted-names.ts';
-import { environment } from '../node/config/config.ts';
+import { environment } from '../node/config/environment.ts';
 import type { CareOptions } from '../tools/backup/archive-care.ts';
 import { locateMySql, terminalLogger } from '../tools/install/locate-mysql.ts';
 import type { RestoreShell } from '../tools/restore/restoration.ts';

@@ -1,7 +1,8 @@
 import { SystemClock } from '../base/clock.ts';
 import { codeOf, messageOf } from '../base/errors.ts';
-import { environment, readNodeConfig } from '../node/config/config.ts';
+import { readNodeConfig } from '../node/config/config.ts';
 import type { NodeConfig } from '../node/config/config-schema.ts';
+import { environment } from '../node/config/environment.ts';
 import { adminAddressOf } from '../node/config/own-node.ts';
 import { tuneHeapForCopying } from '../node/heap-growth.ts';
 import { openStore } from '../tools/backup/open-store.ts';

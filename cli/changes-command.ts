@@ -3,10 +3,11 @@ import { type Command, InvalidArgumentError, Option } from 'commander';
 import type { Clock } from '../base/clock.ts';
 import { readAddress } from '../base/host.ts';
 import type { DebeziumOptions } from '../changes/debezium/debezium-format.ts';
-import { environment } from '../node/config/config.ts';
+import { environment } from '../node/config/environment.ts';
 import { readExactPassword } from '../node/config/secret-files.ts';
 import type { PortSearch } from '../tools/changes/find-ports.ts';
 import { type AskingArguments, askedAddress, asking } from './asking.ts';
+import type { CommandShell } from './command-shell.ts';
 import { jsonOutput, standardError } from './standard-streams.ts';
 import { untilStopped } from './until-stopped.ts';
 
@@ -24,7 +25,7 @@ interface ChangesArguments extends AskingArguments {
 }
 
 /** `binraft changes`. */
-export function addChanges(program: Command, clock: Clock): void {
+export function addChanges(program: Command, { clock }: CommandShell): void {
   const command = program
     .command('changes')
     .description('print committed row changes as JSON lines (change data capture)')

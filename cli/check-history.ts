@@ -1,10 +1,17 @@
 import { writeFileSync } from 'node:fs';
+import { type Command, Option } from 'commander';
 import { assertNever } from '../base/assert.ts';
 import { messageOf } from '../base/errors.ts';
 import { checkHistory, checkLimits } from '../history/check-history.ts';
 import { HistoryFileError, HistoryModelError } from '../history/errors.ts';
 import type { HistoryValue } from '../history/history.ts';
-import { type HistoryFormat, readHistory, readValue } from '../history/parse/read-history.ts';
+import { modelNames } from '../history/models/registry.ts';
+import {
+  type HistoryFormat,
+  historyFormats,
+  readHistory,
+  readValue,
+} from '../history/parse/read-history.ts';
 import { withTextFile } from '../history/parse/text-file.ts';
 import { htmlReport } from '../history/report/html-report.ts';
 import { jsonReport } from '../history/report/json-report.ts';
@@ -12,8 +19,10 @@ import type { Report } from '../history/report/report.ts';
 import { textReport } from '../history/report/text-report.ts';
 import type { Verdict } from '../history/verdict.ts';
 import type { Terminal } from '../tools/text/terminal.ts';
+import type { CommandShell } from './command-shell.ts';
+import { exitUsage, reportError } from './report-error.ts';
 
-export interface CheckHistoryArguments {
+interface CheckHistoryArguments {
   readonly model?: string;
   readonly consistency?: string;
   readonly format?: HistoryFormat;
@@ -25,10 +34,54 @@ export interface CheckHistoryArguments {
 }
 
 /**
+ * Exit status 1 says that the history is not valid, and nothing else: whatever goes wrong here ends
+ * with 2.
+ */
+export function addCheckHistory(program: Command, { terminal, end }: CommandShell): void {
+  program
+    .command('check-history')
+    .summary('check a Jepsen-style history for consistency')
+    .description(
+      'check a Jepsen-style history; exit status 0: valid, 1: not valid, 2: unreadable or undecided',
+    )
+    .argument('<file>', 'operations as EDN, a JSON array, or JSON lines')
+    .addOption(
+      new Option('--model <model>', 'model to check against (default: detected)').choices(
+        modelNames,
+      ),
+    )
+    .option(
+      '--consistency <level>',
+      'level to check, for list-append and set-full (default: the strictest)',
+    )
+    .addOption(
+      new Option('--format <format>', 'format of the file (default: detected)').choices(
+        historyFormats,
+      ),
+    )
+    .option('--initial <value>', 'value of a register before the first write (default: nil)')
+    .option('--total <number>', 'sum of all accounts of a bank (default: as first read)')
+    .option(
+      '--steps <number>',
+      'steps of a search before it gives up (default: 4e8, about a minute)',
+    )
+    .option('--html <file>', 'write a page with a timeline')
+    .option('--json', 'print the verdict as JSON', false)
+    .action(async (file: string, options: CheckHistoryArguments) => {
+      try {
+        end(await runCheckHistory(file, options, terminal));
+      } catch (thrown) {
+        reportError(thrown);
+        end(exitUsage);
+      }
+    });
+}
+
+/**
  * `binraft check-history FILE`: prints the verdict; gives the exit status 0 valid, 1 not valid, 2
  * undecided.
  */
-export async function runCheckHistory(
+async function runCheckHistory(
   file: string,
   options: CheckHistoryArguments,
   terminal: Terminal,

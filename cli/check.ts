@@ -1,14 +1,41 @@
+import type { Command } from 'commander';
 import type { AdminAddress } from '../tools/client/admin-client.ts';
 import { requestCheck } from '../tools/client/request-check.ts';
 import type { Terminal } from '../tools/text/terminal.ts';
+import { type AskingArguments, askedAddress, asking } from './asking.ts';
 import { renderCheck } from './check-table.ts';
+import type { CommandShell } from './command-shell.ts';
+import { exitUsage, reportError } from './report-error.ts';
 
-export interface CheckArguments {
+interface CheckArguments {
   readonly admin: AdminAddress;
   readonly json: boolean;
 }
 
 const exitStatuses = { equal: 0, differ: 1, 'not-compared': 2 } as const;
+
+/** Exit status 1 means only that nodes differ: every failure of the command exits with 2. */
+export function addCheck(program: Command, { terminal, end }: CommandShell): void {
+  asking(
+    program
+      .command('check')
+      .summary('compare the data of all nodes')
+      .description(
+        'compare the data of all nodes; exit status 0: equal, 1: different, 2: could not compare',
+      )
+      .argument('[tables...]', 'schema.table, or a schema (default: all tables and accounts)'),
+  )
+    .option('--json', 'print the report as JSON', false)
+    .action(async (tables: readonly string[], options: AskingArguments & CheckArguments) => {
+      try {
+        const admin = askedAddress(options);
+        end(await runCheckNodes(tables, { ...options, admin }, terminal));
+      } catch (thrown) {
+        reportError(thrown);
+        end(exitUsage);
+      }
+    });
+}
 
 /**
  * `binraft check`: has a node compare them all, and shows how far that is. Answers with the exit

@@ -1,10 +1,10 @@
 import type { Command } from 'commander';
 import { runDrain, runUndrain } from '../tools/members/drain-node.ts';
-import type { Terminal } from '../tools/text/terminal.ts';
 import { type AskingArguments, askedAddress, asking } from './asking.ts';
+import type { CommandShell } from './command-shell.ts';
 
 /** Adds the commands that take a node out of service and put it back. */
-export function addDrainCommands(program: Command, terminal: Terminal): void {
+export function addDrainCommands(program: Command, { terminal }: CommandShell): void {
   asking(
     program
       .command('drain')

@@ -1,5 +1,7 @@
 import { statSync } from 'node:fs';
 import { resolve } from 'node:path';
+import type { Command } from 'commander';
+import { environment } from '../node/config/environment.ts';
 import { readExactPassword } from '../node/config/secret-files.ts';
 import { collectBuffersYoung } from '../node/heap-growth.ts';
 import { ImportError } from '../tools/import/errors.ts';
@@ -7,10 +9,13 @@ import { sqlFileName } from '../tools/import/input/open-inputs.ts';
 import { type OldServerAddress, parseSource } from '../tools/import/old-server.ts';
 import { type ImportShell, runImport } from '../tools/import/run-import.ts';
 import { findTarget, type TargetOptions } from '../tools/import/target.ts';
+import { locateMySql, terminalLogger } from '../tools/install/locate-mysql.ts';
+import { type AskingArguments, askedAddress, asking } from './asking.ts';
+import type { CommandShell } from './command-shell.ts';
 import { askSecret } from './standard-streams.ts';
 
 /** The options of `binraft import`, besides those of every command that connects to a node. */
-export interface ImportArguments {
+interface ImportArguments {
   readonly fromPasswordFile?: string;
   readonly defaultCharacterSet?: string;
   readonly check: boolean;
@@ -19,8 +24,40 @@ export interface ImportArguments {
   readonly mysqld?: string;
 }
 
+export function addImport(program: Command, { terminal, clock }: CommandShell): void {
+  asking(
+    program
+      .command('import')
+      .description('import SQL files, or the schemas and accounts of a MySQL or MariaDB server')
+      .argument(
+        '<from>',
+        'a file, a directory, - for standard input, USER@HOST:PORT or USER@/SOCKET',
+      )
+      .argument('[more...]', 'more files, and the schemas to import (default: all)'),
+  )
+    .option('--from-password-file <file>', 'read the password of the source from this file')
+    .option(
+      '--default-character-set <name>',
+      'encoding of files without SET NAMES (default: UTF-8)',
+    )
+    .option('--check', 'check the source and the cluster; nothing is changed', false)
+    .option('--force', 'import the rest when something cannot be imported', false)
+    .option('--follow', 'apply later changes too, until the source is read-only', false)
+    .option('--mysqld <path>', 'read the source with the client programs of this MySQL')
+    .action((from: string, more: readonly string[], options: AskingArguments & ImportArguments) => {
+      const mysqld = options.mysqld ?? environment.mysqld ?? '';
+      const findMySql = (): ReturnType<typeof locateMySql> =>
+        locateMySql(mysqld, { logger: terminalLogger(terminal), terminal });
+      const passwordFile = options.passwordFile ?? environment.passwordFile ?? '';
+      return importCommand(
+        { ...options, admin: askedAddress(options), passwordFile, from, more },
+        { terminal, clock, findMySql },
+      );
+    });
+}
+
 /** `more` are the arguments after the first: further files, and the names of schemas. */
-export async function importCommand(
+async function importCommand(
   options: ImportArguments &
     TargetOptions & { readonly from: string; readonly more: readonly string[] },
   shell: Omit<ImportShell, 'target'>,

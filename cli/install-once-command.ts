@@ -1,7 +1,7 @@
 import { type Command, InvalidArgumentError } from 'commander';
-import { environment } from '../node/config/config.ts';
-import type { Terminal } from '../tools/text/terminal.ts';
+import { environment } from '../node/config/environment.ts';
 import { type AskingArguments, askedAddress, asking } from './asking.ts';
+import type { CommandShell } from './command-shell.ts';
 import { wholeNumber } from './numbers.ts';
 
 /** The limit of `once_forget` in `deploy/once.sql`. */
@@ -12,7 +12,7 @@ interface InstallOnceArguments extends AskingArguments {
 }
 
 /** `binraft install-once SCHEMA`. */
-export function addInstallOnce(program: Command, terminal: Terminal): void {
+export function addInstallOnce(program: Command, { terminal }: CommandShell): void {
   asking(program.command('install-once'))
     .description('install once(), which makes transactions safe to repeat')
     .argument('<schema>', "the application's schema")

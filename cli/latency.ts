@@ -1,3 +1,4 @@
+import { type Command, InvalidArgumentError } from 'commander';
 import type { Clock } from '../base/clock.ts';
 import { countedBetween } from '../base/histogram-snapshot.ts';
 import type {
@@ -9,22 +10,46 @@ import { commitStages } from '../cluster/status/latency-report.ts';
 import type { AdminAddress } from '../tools/client/admin-client.ts';
 import { fetchLatency } from '../tools/client/admin-client.ts';
 import type { Terminal } from '../tools/text/terminal.ts';
+import { type AskingArguments, askedAddress, asking } from './asking.ts';
+import type { CommandShell } from './command-shell.ts';
 import { renderLatency } from './latency-table.ts';
+import { wholeNumber } from './numbers.ts';
 
 /** Long enough for a p99 of a busy cluster, short enough to wait for. */
-export const defaultLatencySeconds: number = 5;
+const defaultLatencySeconds: number = 5;
 
-export interface LatencyArguments {
+interface LatencyArguments {
   readonly admin: AdminAddress;
   readonly seconds: number;
   readonly json: boolean;
+}
+
+export function addLatency(program: Command, { terminal, clock }: CommandShell): void {
+  asking(program.command('latency').description('show the latency of each stage of a commit'))
+    .option(
+      '--seconds <number>',
+      'how long to measure; 0 shows all commits since each node started',
+      watchSeconds,
+      defaultLatencySeconds,
+    )
+    .option('--json', 'print the histograms as JSON', false)
+    .action((options: AskingArguments & LatencyArguments) =>
+      runLatency({ ...options, admin: askedAddress(options) }, { terminal, clock }),
+    );
+}
+
+/** Limited to an hour, far below the 24 days at which a timer of Node overflows. */
+function watchSeconds(text: string): number {
+  const seconds = wholeNumber(text);
+  if (seconds > 3600) throw new InvalidArgumentError('at most 3600, an hour');
+  return seconds;
 }
 
 /**
  * `binraft latency`: what commits took while it watched, because that is the trouble of now; what
  * happened since each node began, a good week included, would hide it.
  */
-export async function runLatency(
+async function runLatency(
   options: LatencyArguments,
   shell: { readonly terminal: Terminal; readonly clock: Clock },
 ): Promise<void> {

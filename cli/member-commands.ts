@@ -23,7 +23,6 @@ import {
   withServer,
 } from './backup-arguments.ts';
 import { type DecisionArguments, decisionsOf, withDecisions } from './decision-arguments.ts';
-import { addDrainCommands } from './drain-commands.ts';
 import { portNumber } from './numbers.ts';
 import { confirmAtTerminal } from './standard-streams.ts';
 import { untilStopped } from './until-stopped.ts';
@@ -79,7 +78,6 @@ export function addMemberCommands(program: Command, shell: MemberShell): void {
   ).action((old: string, node: string, options: AddArguments & RemoveArguments) =>
     runReplace(askedAddress(options), { old, node, ...placed(options) }, confirming(options)),
   );
-  addDrainCommands(program, shell.terminal);
   asking(
     program.command('upgrade').description('finish an upgrade of binraft, or plan one of MySQL'),
   )

@@ -12,15 +12,12 @@ import type { Terminal } from '../tools/text/terminal.ts';
 import { runTransfer } from './admin-commands.ts';
 import { type AskingArguments, askedAddress, asking } from './asking.ts';
 import { repairLines } from './check-table.ts';
+import type { CommandShell } from './command-shell.ts';
 import { confirmAtTerminal } from './standard-streams.ts';
 
 const shownCodes: readonly ProblemCode[] = ['nodes-differ', 'stands-still'];
 
-export function addRepair(
-  program: Command,
-  terminal: Terminal,
-  end: (exitStatus: number) => void,
-): void {
+export function addRepair(program: Command, { terminal, end }: CommandShell): void {
   asking(
     program
       .command('repair')

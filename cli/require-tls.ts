@@ -1,17 +1,28 @@
+import type { Command } from 'commander';
 import { scaledDeadline } from '../base/deadline.ts';
 import { OperationalError } from '../base/errors.ts';
 import type { RequireTlsReport } from '../raft/index.ts';
 import type { AdminAddress } from '../tools/client/admin-client.ts';
 import { answerOf, askNode } from '../tools/client/admin-client.ts';
 import type { Terminal } from '../tools/text/terminal.ts';
+import { type AskingArguments, askedAddress, asking } from './asking.ts';
+import type { CommandShell } from './command-shell.ts';
 
 const timeoutMs = scaledDeadline(30_000);
+
+export function addRequireTls(program: Command, { terminal }: CommandShell): void {
+  asking(
+    program
+      .command('require-tls')
+      .description('permanently require TLS between nodes, after an upgrade from 0.1.0a'),
+  ).action((options: AskingArguments) => runRequireTls(askedAddress(options), terminal));
+}
 
 /**
  * `binraft require-tls`: has all nodes refuse links without TLS, for ever. ADMIN_TLS_NOT_REQUIRED
  * when that did not come about everywhere.
  */
-export async function runRequireTls(address: AdminAddress, terminal: Terminal): Promise<void> {
+async function runRequireTls(address: AdminAddress, terminal: Terminal): Promise<void> {
   const response = await askNode(address, '/require-tls', { body: {}, timeoutMs });
   const { outcome, reason } = (await answerOf(response)) as RequireTlsReport;
   if (outcome === 'required') {

@@ -1,7 +1,7 @@
 import { resolve } from 'node:path';
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import type { TableName } from '../mysql-bridge/compare/core/table-sql.ts';
-import { environment } from '../node/config/config.ts';
+import { environment } from '../node/config/environment.ts';
 import { tuneHeapForCopying } from '../node/heap-growth.ts';
 import { openStore, type StoreArguments } from '../tools/backup/open-store.ts';
 import type { WantedMoment } from '../tools/restore/find-moment.ts';

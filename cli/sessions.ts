@@ -1,4 +1,4 @@
-import { InvalidArgumentError } from 'commander';
+import { type Command, InvalidArgumentError } from 'commander';
 import type { EndConsumerReport } from '../admin/consumer-routes.ts';
 import { scaledDeadline } from '../base/deadline.ts';
 import { OperationalError } from '../base/errors.ts';
@@ -9,6 +9,8 @@ import { answerOf, askNode } from '../tools/client/admin-client.ts';
 import { duration } from '../tools/text/status-table.ts';
 import { renderTable } from '../tools/text/table.ts';
 import type { Terminal } from '../tools/text/terminal.ts';
+import { type AskingArguments, askedAddress, asking } from './asking.ts';
+import type { CommandShell } from './command-shell.ts';
 
 const timeoutMs = scaledDeadline(5000);
 const headers = ['node', 'port', 'account', 'client', 'TLS', 'since', 'id'];
@@ -26,7 +28,7 @@ type ReachedNode = MemberSessions & {
 };
 
 /** Parses the argument of `--end`. */
-export function consumerId(text: string): ConsumerId {
+function consumerId(text: string): ConsumerId {
   const [, node, id] = /^(.+):(\d{1,15})$/.exec(text) ?? [];
   if (node !== undefined) return { node, id: Number(id) };
   throw new InvalidArgumentError(
@@ -34,8 +36,17 @@ export function consumerId(text: string): ConsumerId {
   );
 }
 
+export function addSessions(program: Command, { terminal }: CommandShell): void {
+  asking(program.command('sessions').description('list the client sessions of all nodes'))
+    .option('--json', 'print the sessions as JSON', false)
+    .option('--end <id>', 'end a consumer of the binlog port or of gRPC, such as n2:17', consumerId)
+    .action((options: AskingArguments & { readonly json: boolean }) =>
+      runSessions({ ...options, admin: askedAddress(options) }, terminal),
+    );
+}
+
 /** `binraft sessions`: who is connected from where, on every node. */
-export async function runSessions(
+async function runSessions(
   options: { readonly admin: AdminAddress; readonly json: boolean; readonly end?: ConsumerId },
   terminal: Terminal,
 ): Promise<void> {

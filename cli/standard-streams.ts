@@ -1,7 +1,7 @@
 import { createInterface } from 'node:readline/promises';
 import { Writable } from 'node:stream';
 import { visibleLine } from '../base/visible-text.ts';
-import { environment } from '../node/config/config.ts';
+import { environment } from '../node/config/environment.ts';
 import { createJsonOutput, createTerminal, type Terminal } from '../tools/text/terminal.ts';
 
 // Commands reach standard output and standard error only through this file, so that nothing they

@@ -9,7 +9,7 @@ import { type NodeConfig, nodeSchema } from './config-schema.ts';
 import { memberIssues } from './member-issues.ts';
 import { readPassword } from './secret-files.ts';
 
-// The only reader of configuration files and of the environment.
+// The only reader of configuration files.
 
 /** One thing wrong with a configuration. */
 export interface ConfigFault {
@@ -134,21 +134,6 @@ export function readAppAccount({
   const password = readPassword(passwordFile);
   return { user, password, writtenMs: statSync(passwordFile).mtimeMs };
 }
-
-/** What the environment may say. */
-export const environment: {
-  readonly mysqld: string | undefined;
-  readonly noColor: boolean;
-  readonly passwordFile: string | undefined;
-  readonly searchPath: string;
-  readonly xdgCacheHome: string | undefined;
-} = {
-  mysqld: process.env['BINRAFT_MYSQLD'],
-  noColor: process.env['NO_COLOR'] !== undefined,
-  passwordFile: process.env['BINRAFT_PASSWORD_FILE'],
-  searchPath: process.env['PATH'] ?? '',
-  xdgCacheHome: process.env['XDG_CACHE_HOME'],
-};
 
 function readYaml(path: string): unknown {
   try {
