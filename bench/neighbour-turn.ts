@@ -2,7 +2,7 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { messageOf } from '../base/errors.ts';
 import { LatencyRecorder } from '../base/latency-recorder.ts';
-import { unlessAborted } from '../test/support/unless-aborted.ts';
+import { unlessAborted } from '../base/unless-aborted.ts';
 import type { Turn } from './environment.ts';
 import { BenchError } from './errors.ts';
 import { type Query, type SqlEndpoint, withSql } from './sql.ts';

@@ -14,7 +14,7 @@ import { writeHidden } from '../../test/support/hidden-write.ts';
 import { killAndAwait, whilePaused } from '../../test/support/processes.ts';
 import { connectRoot } from '../../test/support/root-connection.ts';
 import { strikeLeader } from '../../test/support/strike-leader.ts';
-import { unlessAborted } from '../../test/support/unless-aborted.ts';
+import { unlessAborted } from '../../base/unless-aborted.ts';
 import { untilVerified } from '../../test/support/verified-nodes.ts';
 import { createWritesTable, Workload } from '../../test/support/workload.ts';
 import { type DataSize, dataActions } from '../core/data-growth-plan.ts';

@@ -5,7 +5,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { NodeStatus } from '../../cluster/status/node-status.ts';
 import { parseEvent } from '../changes/change-event.ts';
 import { RunningProgram } from '../changes/running-program.ts';
-import { statuses } from '../faults/nemesis/serving-leader.ts';
+import { statuses } from '../../tools/scratch/serving-leader.ts';
 import { emptyDataFolder } from '../faults/site/cluster-files.ts';
 import { isolate, primaryOf, startPlainSite } from '../faults/site/plain-site.ts';
 import type { RunningSite } from '../faults/site/start-site.ts';

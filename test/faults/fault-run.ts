@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { withColours } from '../../base/paint.ts';
-import { unlessAborted } from '../support/unless-aborted.ts';
+import { unlessAborted } from '../../base/unless-aborted.ts';
 import { type ConductOptions, conduct } from './conduct.ts';
 import { BackupTrial } from './judge/backup-trial.ts';
 import { ChangesTrial } from './judge/changes-trial.ts';

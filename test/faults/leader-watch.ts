@@ -1,5 +1,5 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import { statuses } from './nemesis/serving-leader.ts';
+import { statuses } from '../../tools/scratch/serving-leader.ts';
 import type { FaultSite } from './site.ts';
 
 /** From when on a node was seen to serve writes, or that none was. */

@@ -15,7 +15,7 @@ import { connectRoot } from '../../support/root-connection.ts';
 import { mustSucceed, whileRunning } from '../../support/run-command.ts';
 import { Workload, type WriteHistory } from '../../support/workload.ts';
 import { faultsDatabase } from '../load/client-workload.ts';
-import { servingLeader } from '../nemesis/serving-leader.ts';
+import { servingLeader } from '../../../tools/scratch/serving-leader.ts';
 import { appSession, nodeOf } from '../nemesis/sql-faults.ts';
 import type { RunningSite } from '../site/start-site.ts';
 import { type Check, simpleCheck } from './check.ts';

@@ -10,7 +10,7 @@ import { type EventRow, parseEvent } from '../../changes/change-event.ts';
 import { rowText, TableReplica } from '../../changes/table-replica.ts';
 import { eventually } from '../../support/eventually.ts';
 import { faultsDatabase } from '../load/client-workload.ts';
-import { servingLeader } from '../nemesis/serving-leader.ts';
+import { servingLeader } from '../../../tools/scratch/serving-leader.ts';
 import { appSession } from '../nemesis/sql-faults.ts';
 import type { RunningSite } from '../site/start-site.ts';
 import { type Check, simpleCheck } from './check.ts';

@@ -2,7 +2,7 @@ import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { SeededRandom } from '../../../base/random.ts';
 import { until } from '../../support/eventually.ts';
-import { unlessAborted } from '../../support/unless-aborted.ts';
+import { unlessAborted } from '../../../base/unless-aborted.ts';
 import type { ClientConfig } from './client-config.ts';
 import { ClientSlot, sumOfCounts } from './client-slot.ts';
 import { type ClientWorkload, readWriteSession } from './client-workload.ts';

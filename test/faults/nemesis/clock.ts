@@ -1,7 +1,7 @@
 import type { ClockFault, FaultSite } from '../site.ts';
 import { clockFaults } from './catalogue.ts';
 import type { Nemesis, Observation, StruckFault } from './nemesis.ts';
-import { servingLeader } from './serving-leader.ts';
+import { servingLeader } from '../../../tools/scratch/serving-leader.ts';
 
 const faultsByName: Readonly<Record<(typeof clockFaults)[number], ClockFault>> = {
   forward: { offsetSeconds: 3_600, rate: 1 },

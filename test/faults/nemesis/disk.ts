@@ -5,7 +5,7 @@ import type { DiskPart, FaultDisks, FaultSite } from '../site.ts';
 import { type DiskFault, diskFaults } from './catalogue.ts';
 import { allPlayRoles } from './everyone-back.ts';
 import type { Nemesis, StruckFault } from './nemesis.ts';
-import { servingLeader } from './serving-leader.ts';
+import { servingLeader } from '../../../tools/scratch/serving-leader.ts';
 
 /** What hangs most of the time is slow: each hang lasts as long as it takes to see it. */
 const slowWorkMs = 200;

@@ -2,7 +2,7 @@ import { eventually } from '../../support/eventually.ts';
 import { isDead, type ProcessLife } from '../../support/processes.ts';
 import type { FaultSite } from '../site.ts';
 import type { Observation } from './nemesis.ts';
-import { statuses } from './serving-leader.ts';
+import { statuses } from '../../../tools/scratch/serving-leader.ts';
 
 /**
  * A server may have to recover from a crash, be rebuilt, and be fed what it missed, on a machine

@@ -6,7 +6,7 @@ import { requestMemberChange } from '../../support/request-member-change.ts';
 import type { FaultSite } from '../site.ts';
 import { allPlayRoles } from './everyone-back.ts';
 import type { Nemesis, Observation, StruckFault } from './nemesis.ts';
-import { servingLeader, statuses } from './serving-leader.ts';
+import { servingLeader, statuses } from '../../../tools/scratch/serving-leader.ts';
 import { nodeOf, randomFollower } from './sql-faults.ts';
 
 // A node leaves the cluster while it works and comes back later, with its data and what it missed

@@ -2,7 +2,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import type { FaultSite, LinkFault, LinkProof } from '../site.ts';
 import { partitionVariants } from './catalogue.ts';
 import type { Nemesis, Observation, StruckFault } from './nemesis.ts';
-import { type ServingLeader, servingLeader } from './serving-leader.ts';
+import { type ServingLeader, servingLeader } from '../../../tools/scratch/serving-leader.ts';
 import { cutLinks, isMajorityWhole, pairs } from './topology.ts';
 
 /**

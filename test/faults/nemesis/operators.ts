@@ -7,7 +7,7 @@ import type { FaultNode } from '../site.ts';
 import { operatorVariants } from './catalogue.ts';
 import { allPlayRoles } from './everyone-back.ts';
 import type { Nemesis, Strike, StruckFault } from './nemesis.ts';
-import { servingLeader } from './serving-leader.ts';
+import { servingLeader } from '../../../tools/scratch/serving-leader.ts';
 import { randomFollower } from './sql-faults.ts';
 
 // What the people do who run the nodes: one follower is stopped, something of it is changed, and it

@@ -7,7 +7,7 @@ import { peopleVariants } from './catalogue.ts';
 import { allPlayRoles } from './everyone-back.ts';
 import type { Nemesis, Strike, StruckFault } from './nemesis.ts';
 import { schemaChanges } from './schema-changes.ts';
-import { type ServingLeader, servingLeader } from './serving-leader.ts';
+import { type ServingLeader, servingLeader } from '../../../tools/scratch/serving-leader.ts';
 import { appSession, repeat, stormFault } from './sql-faults.ts';
 
 // What the people at a database do on an ordinary day, with the application's own account.

@@ -14,7 +14,7 @@ import type { FaultSite } from '../site.ts';
 import { type ProcessPart, processVariant, type Victims } from './catalogue.ts';
 import { allPlayRoles } from './everyone-back.ts';
 import type { Nemesis, Observation, StruckFault } from './nemesis.ts';
-import { servingLeader } from './serving-leader.ts';
+import { servingLeader } from '../../../tools/scratch/serving-leader.ts';
 import { shuffled } from './topology.ts';
 
 /** SIGKILL: no goodbye. The supervisor starts a sidecar again, a sidecar its server. */

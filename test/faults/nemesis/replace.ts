@@ -6,7 +6,7 @@ import { mustSucceed } from '../../support/run-command.ts';
 import type { FaultNode, FaultSite } from '../site.ts';
 import { allPlayRoles } from './everyone-back.ts';
 import type { Nemesis, Observation, StruckFault } from './nemesis.ts';
-import { servingLeader } from './serving-leader.ts';
+import { servingLeader } from '../../../tools/scratch/serving-leader.ts';
 import { appSession, nodeOf, randomFollower } from './sql-faults.ts';
 
 // A machine dies for good, and an empty one takes its place under a new name, by `binraft replace`.

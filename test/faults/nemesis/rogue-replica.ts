@@ -9,7 +9,7 @@ import { eventually } from '../../support/eventually.ts';
 import { isDead, lifeOf } from '../../support/processes.ts';
 import type { FaultNode } from '../site.ts';
 import type { Strike, StruckFault } from './nemesis.ts';
-import type { ServingLeader } from './serving-leader.ts';
+import type { ServingLeader } from '../../../tools/scratch/serving-leader.ts';
 import { nodeOf, randomFollower, replacedFault } from './sql-faults.ts';
 
 // A second semisynchronous replica on a node's own server (HAZARDS H11): an administrator's, since

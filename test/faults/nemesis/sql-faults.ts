@@ -4,7 +4,7 @@ import { eventually } from '../../support/eventually.ts';
 import type { FaultNode, FaultSite } from '../site.ts';
 import { allPlayRoles } from './everyone-back.ts';
 import type { Observation, Strike, StruckFault } from './nemesis.ts';
-import type { ServingLeader } from './serving-leader.ts';
+import type { ServingLeader } from '../../../tools/scratch/serving-leader.ts';
 
 // What nemeses that speak SQL have in common: a storm of statements, and a server that must not
 // live on.

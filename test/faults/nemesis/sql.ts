@@ -5,7 +5,7 @@ import type { FaultSite } from '../site.ts';
 import { sqlVariants } from './catalogue.ts';
 import type { Nemesis, Strike, StruckFault } from './nemesis.ts';
 import { rogueFollower, rogueLeader, rogueThatLeaves } from './rogue-replica.ts';
-import { type ServingLeader, servingLeader } from './serving-leader.ts';
+import { type ServingLeader, servingLeader } from '../../../tools/scratch/serving-leader.ts';
 import {
   appSession,
   nodeOf,

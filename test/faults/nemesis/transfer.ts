@@ -2,7 +2,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { requestTransfer } from '../../../tools/client/request-transfer.ts';
 import type { FaultSite } from '../site.ts';
 import type { Nemesis, StruckFault } from './nemesis.ts';
-import { servingLeader } from './serving-leader.ts';
+import { servingLeader } from '../../../tools/scratch/serving-leader.ts';
 
 const pauseMs = 700;
 /**

@@ -5,7 +5,7 @@ import { connectRoot } from '../../support/root-connection.ts';
 import type { FaultSite } from '../site.ts';
 import { allPlayRoles } from './everyone-back.ts';
 import type { Strike, StruckFault } from './nemesis.ts';
-import type { ServingLeader } from './serving-leader.ts';
+import type { ServingLeader } from '../../../tools/scratch/serving-leader.ts';
 import { nodeOf, randomFollower } from './sql-faults.ts';
 
 // An administrator writes where nothing sees it: without the binlog (HAZARDS N8, H10).

@@ -5,7 +5,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import type { NodeStatus } from '../../../cluster/status/node-status.ts';
 import { reportOn } from '../../support/cluster-report.ts';
 import { eventually } from '../../support/eventually.ts';
-import { statuses } from '../nemesis/serving-leader.ts';
+import { statuses } from '../../../tools/scratch/serving-leader.ts';
 import type { NodeSettings } from './cluster-files.ts';
 import { forgetRun, noteRun } from './leftovers.ts';
 import { ownIdentity } from './run-identity.ts';

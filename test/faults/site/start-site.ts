@@ -10,7 +10,7 @@ import { NodeChild } from '../../../tools/local/node-child.ts';
 import { eventually, until } from '../../support/eventually.ts';
 import { testInstallation } from '../../support/mysql-server.ts';
 import { kill, processesNaming } from '../../support/processes.ts';
-import { unlessAborted } from '../../support/unless-aborted.ts';
+import { unlessAborted } from '../../../base/unless-aborted.ts';
 import type { FaultDisks, FaultNetwork, FaultSite } from '../site.ts';
 import { Clocks } from './clocks.ts';
 import {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { unlessAborted } from './unless-aborted.ts';
+import { unlessAborted } from '../../base/unless-aborted.ts';
 
 test('work that ends first is answered, well or not', async () => {
   const { signal } = new AbortController();

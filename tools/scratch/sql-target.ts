@@ -1,0 +1,50 @@
+import { type Connection, type ConnectionOptions, createConnection } from 'mysql2/promise';
+import { scaledDeadline } from '../../base/deadline.ts';
+
+export interface SqlAddress {
+  readonly host: string;
+  readonly port: number;
+}
+
+export interface SqlLogin {
+  readonly user: string;
+  readonly password: string;
+  /** The CA certificate, as PEM, that verifies the nodes. Null: they are not verified. */
+  readonly authority: string | null;
+}
+
+/** A cluster as an application knows it. */
+export interface SqlTarget extends SqlLogin {
+  /** The read-write ports of nodes, or of a load balancer. */
+  readonly addresses: readonly SqlAddress[];
+}
+
+const connectTimeoutMs = scaledDeadline(3_000);
+
+/** Uses TLS, except on loopback without a CA certificate. */
+export async function connectTo(
+  { host, port }: SqlAddress,
+  { user, password, authority }: SqlLogin,
+  options: ConnectionOptions = {},
+): Promise<Connection> {
+  const isLoopback = /^(?:127(?:\.\d+){3}|::1|localhost)$/.test(host);
+  const ssl = authority === null ? { rejectUnauthorized: false } : { ca: authority };
+  const connection = await createConnection({
+    host,
+    port,
+    user,
+    password,
+    connectTimeout: connectTimeoutMs,
+    ...((!isLoopback || authority !== null) && { ssl }),
+    ...options,
+  });
+  // Without a listener, an error on an idle connection would end the process.
+  connection.on('error', () => undefined);
+  return connection;
+}
+
+/** The SQLSTATE of an error that a server or the proxy sent. Null if no answer came. */
+export function sqlStateOf(thrown: unknown): string | null {
+  const hasState = typeof thrown === 'object' && thrown !== null && 'sqlState' in thrown;
+  return hasState && thrown.sqlState ? String(thrown.sqlState) : null;
+}
