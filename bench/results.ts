@@ -4,7 +4,7 @@ import { renderCharts } from './charts.ts';
 import type { ComparisonOptions } from './comparisons/comparison.ts';
 import { judge, type Verdict } from './core/bars.ts';
 import type { ComparisonPlan } from './core/comparison.ts';
-import { barTable } from './core/report.ts';
+import { barTable, summaryTables } from './core/report.ts';
 import { settingDifferences } from './core/settings.ts';
 import type { MachineReport } from './machine.ts';
 import type { ClusterReport } from './own-cluster.ts';
@@ -47,6 +47,7 @@ function jsonOf(file: ResultFile, verdicts: readonly Verdict[]): string {
         return settings === undefined ? [] : [{ name, settings }];
       }),
     ),
+    summary: summaryTables(comparison, result.samples),
     bars: barTable(verdicts).rows,
     notes: result.notes,
     failures: result.failures,

@@ -14,7 +14,7 @@ import {
   type Statistic,
   type TurnSample,
 } from './sample.ts';
-import { pairByRound, type Spread, spreadOf } from './statistics.ts';
+import { median, pairByRound, type Spread, spreadOf } from './statistics.ts';
 
 /** Headers and cells, before anybody decides how a table looks. */
 export interface Table {
@@ -75,6 +75,35 @@ export function barTable(verdicts: readonly Verdict[]): Table {
   };
 }
 
+/**
+ * The `summary` of a result file, which scripts read: a row per measure and x, a column per
+ * contender, and `throughput (p50/p99)` in each cell. Measures with the same first contender share
+ * a table. There is no table if nothing is varied.
+ */
+export function summaryTables(
+  plan: ComparisonPlan,
+  samples: readonly TurnSample[],
+): readonly Table[] {
+  if (plan.table.x === '') return [];
+  const tookPart = (name: string, { measure, x }: Group): boolean =>
+    samples.some((sample) => matches(sample, { contender: name, measure, x }));
+  const names = plan.contenders.map(({ name }) => name);
+  const byFirst = Map.groupBy(groupsOf(samples), (group) =>
+    names.find((name) => tookPart(name, group)),
+  );
+  return [...byFirst.values()].map((groups) => {
+    const columns = names.filter((name) => groups.some((group) => tookPart(name, group)));
+    return {
+      headers: ['measure', plan.table.x, ...columns],
+      rows: groups.map(({ measure, x }) => [
+        measure,
+        String(x),
+        ...columns.map((contender) => summaryCell(samples, { contender, measure, x })),
+      ]),
+    };
+  });
+}
+
 /** A table as Markdown. */
 export function markdownTable({ headers, rows }: Table): string {
   const line = (cells: readonly string[]): string =>
@@ -115,6 +144,15 @@ function metricCell(samples: readonly TurnSample[], series: Series, name: Metric
   const text = (value: number): string => value.toFixed(metricFormats[name].digits);
   if (spread.min === spread.max) return text(spread.median);
   return `${text(spread.median)} (${text(spread.min)} to ${text(spread.max)})`;
+}
+
+function summaryCell(samples: readonly TurnSample[], series: Series): string {
+  if (!samples.some((sample) => matches(sample, series))) return nothing;
+  const throughputs = roundValues(samples, series, metric('throughput')).map(({ value }) => value);
+  const values = pooledDistribution(samples, series);
+  const figures = [median(throughputs), nearestRank(values, 0.5), nearestRank(values, 0.99)];
+  const [throughput, middle, tail] = figures.map((figure) => numberText(figure ?? Number.NaN));
+  return `${throughput} (${middle}/${tail})`;
 }
 
 function distributionCell(

@@ -35,8 +35,9 @@ test.skipIf(lacksTools)(
     expect(ended).toMatchObject({ status: 0 });
     const results = join(folder, 'results');
     const text = readFileSync(join(results, 'commit.json'), 'utf8');
-    const { samples, failures } = JSON.parse(text);
+    const { samples, summary, failures } = JSON.parse(text);
     expect(failures).toEqual([]);
+    expect(summary[0].headers).toEqual(['measure', 'threads', 'binraft', 'single']);
     const measured = samples.map((sample: { contender: string; measure: string }) =>
       [sample.contender, sample.measure].join(' '),
     );

@@ -2,7 +2,13 @@ import { expect, test } from 'vitest';
 import { judge } from '../../../bench/core/bars.ts';
 import type { ComparisonPlan } from '../../../bench/core/comparison.ts';
 import { replaceSection } from '../../../bench/core/page-section.ts';
-import { barTable, markdownTable, numberText, resultTable } from '../../../bench/core/report.ts';
+import {
+  barTable,
+  markdownTable,
+  numberText,
+  resultTable,
+  summaryTables,
+} from '../../../bench/core/report.ts';
 import { metric, type TurnSample } from '../../../bench/core/sample.ts';
 
 const ours = { contender: 'ours', measure: 'insert', x: 16 };
@@ -54,6 +60,15 @@ const samples: readonly TurnSample[] = [1, 2, 3].flatMap((round) => [
     distribution: [[7.5, 100]],
   },
 ]);
+
+test('the summary has a column for each contender, with throughput, p50 and p99 in each cell', () => {
+  expect(summaryTables(plan, samples)).toEqual([
+    {
+      headers: ['measure', 'threads', 'ours', 'theirs'],
+      rows: [['insert', '16', '600 (2.00/2.00)', '200 (7.50/7.50)']],
+    },
+  ]);
+});
 
 test('a row tells medians with their spread, percentiles of all rounds, and ours to it pair by pair', () => {
   expect(resultTable(plan, samples)).toEqual({
