@@ -162,3 +162,13 @@ test('files are listed with size and checksum, empty folders too', async () => {
     { path: 'shop/a.sdi', bytes: 300_000, crc32: crc32(large) },
   ]);
 });
+
+test('the checksum of a file covers each of its many reads once, and in order', async () => {
+  using temporary = temporaryFolder();
+  const bytes = new Uint8Array(Uint32Array.from({ length: 400_001 }, (_, at) => at).buffer);
+  writeFileSync(join(temporary.path, 'a.sdi'), bytes);
+
+  const files = await settleFiles(temporary.path, () => undefined);
+
+  expect(files).toEqual([{ path: 'a.sdi', bytes: bytes.length, crc32: crc32(bytes) }]);
+});
