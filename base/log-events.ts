@@ -11,6 +11,8 @@ export const logEvents = {
       'A request to the admin port failed with an internal error. Report it with its `stack`.',
     'backup-failed':
       'The backup process of this node exited with `code` and `message`, and is restarted.',
+    'bootstrap-failed':
+      'The restore for `binraft bootstrap --from` failed with `code` and `message`. The node waits for another request.',
     'grpc-failed':
       'The process that serves gRPC failed with `message`. If it has exited, the next client starts it again.',
     'certificates-not-renewed':
@@ -23,6 +25,8 @@ export const logEvents = {
     'frame-refused': 'A peer sent a malformed Raft message, and the connection was closed.',
     'links-not-kept':
       'The node could not record on disk whether links without TLS are allowed. The rule still applies until the node restarts.',
+    'log-damaged':
+      'The Raft log of this declared member is damaged. The node discards its data once the others have a primary and a healthy majority.',
     'log-store-failed':
       'The Raft log cannot be read or written, so the node stops. `code` is explained in the list of errors.',
     'message-too-large': 'A Raft message for `peer` exceeded the size limit and was not sent.',
@@ -108,6 +112,16 @@ export const logEvents = {
       '`ledger.json` is damaged or does not match the log. The node rebuilds its content from the log.',
     'link-refused':
       'A connection to the Raft port failed the TLS handshake, or had no certificate of this cluster.',
+    'bootstrap-awaited':
+      'No declared member that answers has any data. The node waits for one that has, or for `binraft bootstrap`.',
+    'data-discarded':
+      'The node deletes its Raft log and its MySQL data because of `reason`, and starts empty.',
+    'declaration-refused':
+      'The changed node.yaml cannot be used because of `reason`. The node keeps its last list of members.',
+    'member-step-failed':
+      'A step towards the declared members was not confirmed. The leader plans again after its next poll.',
+    'vote-not-suspended':
+      'This node stops although the leader has not suspended the votes of the stopping nodes in time.',
     'members-not-kept':
       'The node could not write `members.json`. Commands on this host may use an old list of members.',
     'mysql-disk-fault': "The disk under this node's MySQL is full, failing or not responding.",
@@ -235,6 +249,12 @@ export const logEvents = {
       'The node removed the Raft log up to index `upTo`. `heldBy` says what needs the rest.',
     'log-store-checked': 'The background verification of the Raft log found no damage.',
     'log-store-opened': 'The node opened its Raft log.',
+    'bootstrap-accepted':
+      '`binraft bootstrap` has asked this node to create a cluster of `members`, empty or from `backup`.',
+    'bootstrap-restoring': 'A `message` of the restore for `binraft bootstrap --from`.',
+    'member-step':
+      'The leader takes a `step` towards the declared members: `add`, `remove`, `suspend`, `resume` or `hand-over`.',
+    'members-declared': 'The node has read this list of `members` from node.yaml.',
     'membership-changed': 'The list of members changed at log index `index`.',
     'mysqld-busy':
       'MySQL has been in this `phase` for `seconds`: `starting`, `recovering` or `stopping`. The node waits while it makes progress.',

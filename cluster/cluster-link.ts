@@ -1,3 +1,4 @@
+import type { BootstrapReport, BootstrapRequest } from './declared/bootstrap.ts';
 import type { Readable } from 'node:stream';
 import type { CloneReply, CloneRequest } from '../mysql-bridge/snapshot/clone-protocol.ts';
 import type { SnapshotLabel } from '../mysql-bridge/snapshot/core/snapshot-status.ts';
@@ -33,6 +34,7 @@ export type NodeRequest =
   | { readonly kind: 'transfer'; readonly target: string | null }
   | { readonly kind: 'drain'; readonly node: string; readonly isDrained: boolean }
   | { readonly kind: 'change-members'; readonly change: MemberRequest }
+  | { readonly kind: 'bootstrap'; readonly request: BootstrapRequest }
   | { readonly kind: 'replay'; readonly decision: DecisionRequest | null }
   | { readonly kind: 'require-tls' }
   | { readonly kind: 'restart'; readonly node: string }
@@ -54,6 +56,7 @@ export interface NodeAnswers {
   readonly transfer: TransferReport;
   readonly drain: DrainReport;
   readonly 'change-members': MemberReport;
+  readonly bootstrap: BootstrapReport;
   readonly replay: ReplayReport;
   readonly 'require-tls': RequireTlsReport;
   readonly restart: RestartReport;

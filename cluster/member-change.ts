@@ -35,6 +35,9 @@ export interface MemberReport {
   readonly isOutdated?: boolean;
 }
 
+const unfinishedUpgrade =
+  'cannot add a new name while nodes may run version 0.1.0a: upgrade all nodes, then run binraft upgrade --finish';
+
 const requestSchema = z.union([
   z.strictObject({ remove: z.string(), ifMembershipIndex: z.int().min(0).optional() }),
   z.strictObject({ add: z.string(), replica: z.boolean().optional() }),
@@ -79,12 +82,17 @@ export function newcomerFault(
   { leader, raftPort }: { readonly leader: NodeStatus; readonly raftPort: number },
 ): string | null {
   const { id } = answer;
-  if (leader.isTlsRequired === false)
-    return 'cannot add a new name while nodes may run version 0.1.0a: upgrade all nodes, then run binraft upgrade --finish';
+  if (leader.isTlsRequired === false) return unfinishedUpgrade;
   if (answer.kind === 'unreachable')
     return `${id} of this cluster does not answer at ${answer.address} (${answer.reason}); nothing was changed`;
-  const { ports, mysql } = answer.status;
+  const { ports } = answer.status;
   if (ports.raft !== raftPort) return `the Raft port of ${id} is ${ports.raft}, not ${raftPort}`;
+  return versionFault(answer.status, leader);
+}
+
+/** Why the versions of binraft or MySQL keep this node from being added; null if they do not. */
+export function versionFault({ node: id, mysql }: NodeStatus, leader: NodeStatus): string | null {
+  if (leader.isTlsRequired === false) return unfinishedUpgrade;
   const order = mysql.version === '' ? 0 : versionOrder(mysql.version, leader.mysql.version, 2);
   const isFit = order === 0 || (order > 0 && leader.raft.firstIndex === 1);
   return isFit

@@ -170,7 +170,12 @@ export class Operations {
   async #changeMembersHere(change: MemberRequest): Promise<MemberReport> {
     const { local, self } = this.#options;
     const { node: id, address, ifMembershipIndex } = change;
-    const { raft } = local.status();
+    const { raft, declared } = local.status();
+    if (declared !== undefined)
+      return {
+        outcome: 'refused',
+        reason: 'the members are declared: change `members` in node.yaml on all nodes',
+      };
     if (ifMembershipIndex !== undefined && ifMembershipIndex !== raft.membershipIndex)
       return { outcome: 'refused', reason: 'the members have changed meanwhile', isOutdated: true };
     if (change.kind === 'remove' && id === self && raft.role === 'leader')

@@ -1,5 +1,3 @@
-import type { Clock } from '../base/clock.ts';
-import type { Logger } from '../base/logger.ts';
 import { waitingRole } from '../cluster/status/cluster-summary.ts';
 import {
   type ClusterStatus,
@@ -7,29 +5,22 @@ import {
   withoutRelays,
 } from '../cluster/status/node-status.ts';
 import type { OwnProblem } from '../cluster/status/problems.ts';
-import type { EventTimeline } from '../cluster/timeline/timeline.ts';
 import type { ProxyView } from '../proxy/index.ts';
 import { emptyMembership } from '../raft/core/membership.ts';
 import { logIndex, nodeId, term } from '../raft/core/types.ts';
 import type { RaftStatus } from '../raft/raft-api.ts';
-import type { MemberConfig, NodeConfig } from './config/config-schema.ts';
+import type { MemberConfig } from './config/config-schema.ts';
 import type { Lifetime } from './lifetime.ts';
-import { type ControlPlane, NodeShell } from './shell.ts';
-import { readOnlyWorld } from './system-world.ts';
+import { type ControlPlane, NodeShell, type ShellOptions } from './shell.ts';
 import { localMemberWithoutServer, noBackend, noServerStatus } from './without-server.ts';
 
-export interface DegradedModeOptions {
-  readonly config: NodeConfig;
-  readonly configFile: string;
+export interface DegradedModeOptions extends ShellOptions {
   /** Why the node cannot run. */
-  readonly problem: OwnProblem;
-  readonly timeline?: EventTimeline;
-  readonly clock: Clock;
-  readonly logger: Logger;
+  readonly problem: () => OwnProblem;
 }
 
 /**
- * Serves the ports of a node that cannot run now, because its disk is full. The status says why,
+ * Serves the ports of a node that cannot run now, as when its disk is full. The status says why,
  * and clients are forwarded to other nodes. The node does not vote, and writes nothing to disk.
  * Rejects with FatalError CONFIG_INVALID or PORT_TAKEN. The caller must close `lifetime` in any
  * case.
@@ -37,9 +28,10 @@ export interface DegradedModeOptions {
 export async function startDegradedMode(
   options: DegradedModeOptions,
   lifetime: Lifetime,
-): Promise<void> {
-  const { config, clock, problem } = options;
-  const shell = await NodeShell.create({ ...options, world: readOnlyWorld(clock) }, lifetime);
+): Promise<ControlPlane> {
+  const { problem } = options;
+  const shell = await NodeShell.create(options, lifetime);
+  const { config, clock } = shell;
   const since = new Date(clock.wallMs()).toISOString();
   const proxy = shell.createProxy(noBackend);
   const status = (): NodeStatus => ({
@@ -48,26 +40,27 @@ export async function startDegradedMode(
     mysql: {
       ...noServerStatus,
       role: waitingRole,
-      reason: problem.text,
+      reason: problem().text,
       since,
-      complaints: [problem.text],
+      complaints: [problem().text],
     },
-    problems: [problem],
+    problems: [problem()],
     refusals: [],
     writes: control.watch.writes,
   });
-  const reason = `${config.node} cannot run now: ${problem.text}`;
+  const reason = `${config.node} cannot run now: ${problem().text}`;
   const local = localMemberWithoutServer(shell, { proxy, status, reason });
   const control: ControlPlane = shell.createControlPlane(local, () => false);
   control.watch.subscribe((cluster) =>
     proxy.setView({
       ...forwardingView(withoutRelays(cluster), config.members),
-      reason: control.watch.reason ?? problem.text,
+      reason: control.watch.reason ?? problem().text,
     }),
   );
   await shell.openClientPorts(proxy);
   await shell.openAdminPort(control);
   shell.startPolling(control);
+  return control;
 }
 
 /** Sends writers to the node that accepts writes, and readers to any replica. */

@@ -25,7 +25,7 @@ export interface SlowParts {
 export class Lifetime {
   readonly #logger: Logger;
   readonly #closers: (() => Promise<void> | void)[] = [];
-  #drain: (() => Promise<void>) | null = null;
+  readonly #drains: (() => Promise<void>)[] = [];
   #slowParts: SlowParts | null = null;
   #closed: Promise<void> | null = null;
 
@@ -49,9 +49,9 @@ export class Lifetime {
     this.own(part);
   }
 
-  /** `drain` runs before anything is closed, unless the stop has `skipHandover`. */
+  /** Each `drain` runs in turn before anything is closed, unless the stop has `skipHandover`. */
   drainFirst(drain: () => Promise<void>): void {
-    this.#drain = drain;
+    this.#drains.push(drain);
   }
 
   attach(parts: SlowParts): void {
@@ -88,7 +88,7 @@ export class Lifetime {
   }
 
   async #close({ skipHandover, isBroken }: StopOptions): Promise<void> {
-    if (!skipHandover) await this.#drain?.();
+    if (!skipHandover) for (const drain of this.#drains) await drain();
     const failures: unknown[] = [];
     // A part that fails to close must not keep the others open.
     for (let close = this.#closers.pop(); close !== undefined; close = this.#closers.pop()) {

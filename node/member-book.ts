@@ -1,3 +1,4 @@
+import type { NodeStatus } from '../cluster/status/node-status.ts';
 import { messageOf } from '../base/errors.ts';
 import type { Logger } from '../base/logger.ts';
 import type { MemberAddress, Membership } from '../raft/core/membership.ts';
@@ -21,7 +22,8 @@ export function usualMember(id: string, { host, port }: MemberAddress): MemberCo
 
 export interface MemberBookOptions {
   readonly config: NodeConfig;
-  readonly world: Pick<World, 'keepMembers'>;
+  readonly configFile: string | null;
+  readonly world: Pick<World, 'keepMembers' | 'readDeclaration'>;
   readonly logger: Logger;
 }
 
@@ -30,14 +32,45 @@ export class MemberBook {
   readonly #options: MemberBookOptions;
   readonly #places: MemberConfig[];
   readonly #witnesses: string[];
+  /** The addresses from `node.yaml`, which take precedence over those in the log. */
+  readonly #listed: MemberConfig[];
+  #declared: NodeStatus['declared'];
   /** The settings, with lists of members that grow in place: all parts of a node share them. */
   readonly config: NodeConfig;
 
   constructor(options: MemberBookOptions) {
     this.#options = options;
     this.#places = [...options.config.members];
+    this.#listed = [...options.config.members];
     this.#witnesses = [...options.config.witnesses];
     this.config = { ...options.config, members: this.#places, witnesses: this.#witnesses };
+  }
+
+  /** Undefined until `reloadDeclaration` is called. */
+  get declared(): NodeStatus['declared'] {
+    return this.#declared;
+  }
+
+  /** Reads the declared members again. If the file is not valid, the last list stays in effect. */
+  reloadDeclaration(): void {
+    const { config, configFile, world, logger } = this.#options;
+    const before = this.#declared;
+    try {
+      const { clusterId, members: places } = world.readDeclaration(configFile ?? '');
+      if (clusterId !== config.clusterId) throw new Error(`${configFile} has another clusterId`);
+      const members = places.map(({ id }) => id);
+      // Raft keeps the addresses with which the node has started, so only the others can change.
+      for (const place of places.filter(({ id }) => config.members.every((one) => one.id !== id))) {
+        put(this.#listed, place);
+        put(this.#places, place);
+      }
+      this.#declared = { members };
+      if (members.join() !== before?.members.join()) logger.info('members-declared', { members });
+    } catch (thrown) {
+      const fault = messageOf(thrown).replaceAll(/\s+/g, ' ');
+      this.#declared = { members: before?.members ?? [], fault };
+      if (fault !== before?.fault) logger.warn('declaration-refused', { reason: fault });
+    }
   }
 
   /** Follows membership changes. Call it before any other part subscribes to Raft. */
@@ -53,7 +86,9 @@ export class MemberBook {
       }
       // After a long absence or with an empty directory, a node's log may not name its leader.
       if (leaderId !== null) this.#note(leaderId, transport.addressOf?.(leaderId) ?? null);
-      if (membership !== seen?.membership) this.#keep(membership);
+      // Before the bootstrap, the declared list may still change freely.
+      const isProvisional = this.#declared !== undefined && status.lastIndex === 0;
+      if (membership !== seen?.membership && !isProvisional) this.#keep(membership);
       seen = status;
     };
     raft.onChange(look);
@@ -61,10 +96,9 @@ export class MemberBook {
   }
 
   #note(id: string, address: MemberAddress | null): void {
-    const listed = this.#options.config.members.find((member) => member.id === id);
+    const listed = this.#listed.find((member) => member.id === id);
     const place = listed ?? (address && usualMember(id, address));
-    const at = this.#places.findIndex((member) => member.id === id);
-    if (place !== null) this.#places[at === -1 ? this.#places.length : at] = place;
+    if (place !== null) put(this.#places, place);
   }
 
   #keep(membership: Membership): void {
@@ -79,4 +113,9 @@ export class MemberBook {
       logger.warn('members-not-kept', { reason: messageOf(thrown) });
     }
   }
+}
+
+function put(places: MemberConfig[], place: MemberConfig): void {
+  const at = places.findIndex(({ id }) => id === place.id);
+  places[at === -1 ? places.length : at] = place;
 }

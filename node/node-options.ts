@@ -1,3 +1,4 @@
+import type { BootstrapGateOptions } from '../cluster/declared/bootstrap-gate.ts';
 import type { RetireOptions } from '../admin/retire-route.ts';
 import type { Logger } from '../base/logger.ts';
 import type { EventTimeline } from '../cluster/timeline/timeline.ts';
@@ -22,6 +23,7 @@ export interface NodeOptions extends RetireOptions {
   readonly onProgress: (text: string) => void;
   /** Asks for a restart with `node.yaml` as it is now. Resolves with the refusal, or null. */
   readonly onRestart?: () => Promise<string | null>;
+  readonly onRestore?: BootstrapGateOptions['onRestore'];
   /** The event history, which outlives this start of the node. The simulation has none. */
   readonly timeline?: EventTimeline;
   readonly observer?: NodeObserver;

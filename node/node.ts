@@ -1,3 +1,4 @@
+import { buildDeclared } from './wiring/declared-wiring.ts';
 import { RankWatch } from '../cluster/rank-watch.ts';
 import { handOverForDrain, handOverForStop, successorToAwait } from './hand-over.ts';
 import type { Certificates } from './identity/own-certificates.ts';
@@ -40,12 +41,15 @@ export async function startNode(options: NodeOptions, lifetime: Lifetime): Promi
   shell.openDrain(parts.proxy, (state) =>
     state === 'stopping' ? handOverForStop(parts, shell.logger) : handOverForDrain(parts),
   );
+  const declared = buildDeclared(options, { shell, raft, control });
+  if (declared !== null) lifetime.drainFirst(() => declared.members.awaitSuspension());
   const publishView = followChanges(foundation, parts);
   bridge.onState((state) => {
     const text = stageText(state);
     if (text !== null) onProgress(text);
   });
   await shell.openAdminPort(control, {
+    bootstrap: declared?.bootstrap,
     comparison,
     consumers: parts.buildConsumerHost(),
     snapshots: snapshots?.forAdmin,

@@ -72,6 +72,8 @@ export interface ControlPlane {
 /** The fields of the status that every kind of node fills in the same way. */
 export type ShellStatus = Omit<NodeStatus, 'mysql' | 'raft'>;
 
+const declarationPollMs = 2000;
+
 /**
  * What every kind of node has: settings, certificates, passwords, the client ports and the admin
  * port. A node in degraded mode is only this; a witness adds Raft; a full node also adds MySQL.
@@ -99,6 +101,10 @@ export class NodeShell {
   /** Rejects with FatalError CONFIG_INVALID if the secret or a password file cannot be read. */
   static async create(options: ShellOptions, lifetime: Lifetime): Promise<NodeShell> {
     const book = new MemberBook(options);
+    if (options.config.membership === 'declared') {
+      book.reloadDeclaration();
+      lifetime.defer(options.world.clock.every(declarationPollMs, () => book.reloadDeclaration()));
+    }
     const certificates = await OwnCertificates.make({ ...options, config: book.config });
     return new NodeShell(options, { book, certificates, lifetime });
   }
@@ -158,8 +164,11 @@ export class NodeShell {
     return createProxy(options, this.#options.world.proxyPlatform);
   }
 
-  /** `hasLeft` says whether a member was removed from the cluster, as far as this node knows. */
-  createControlPlane(local: LocalMember, hasLeft: (id: string) => boolean): ControlPlane {
+  /** `isRemoved` says whether a member was removed from the cluster, as far as this node knows. */
+  createControlPlane(local: LocalMember, isRemoved: (id: string) => boolean): ControlPlane {
+    // A declared node must be polled, and may poll, before it is a member.
+    const hasLeft = (id: string): boolean =>
+      isRemoved(id) && this.book.declared?.members.includes(id) !== true;
     const { config, clock, logger } = this;
     const access = adminAccess(config, this.certificates, {
       administrator: () => this.accounts.current.administrator,
@@ -207,7 +216,10 @@ export class NodeShell {
   /** Rejects with FatalError PORT_TAKEN. */
   async openAdminPort(
     control: ControlPlane,
-    services: Pick<AdminServerOptions, 'comparison' | 'consumers' | 'log' | 'snapshots'> = {},
+    services: Pick<
+      AdminServerOptions,
+      'bootstrap' | 'comparison' | 'consumers' | 'log' | 'snapshots'
+    > = {},
   ): Promise<void> {
     const { config, clock, logger } = this;
     const { world, onRetire } = this.#options;
@@ -267,6 +279,7 @@ export class NodeShell {
       clockMs: this.clock.wallMs(),
       priority: config.priority,
       zone: config.zone,
+      ...(this.book.declared && { declared: this.book.declared }),
       drain: this.drain.state,
       ...(pendingStop && { pendingStop }),
       diskSync: this.#diskSync.times,

@@ -19,7 +19,7 @@ import { SnapshotFolder } from '../mysql-bridge/snapshot/snapshot-folder.ts';
 import { SourceServer } from '../mysql-bridge/source/source-server.ts';
 import { systemPlatform } from '../proxy/node-proxy.ts';
 import { createRaftNode, TcpTransport } from '../raft/index.ts';
-import { readAppAccount } from './config/config.ts';
+import { readAppAccount, readDeclaration } from './config/config.ts';
 import { checkMembers } from './config/known-members.ts';
 import { readMembersFile, writeMembersFile } from './config/members-file.ts';
 import { readSecrets } from './config/secret-files.ts';
@@ -103,6 +103,7 @@ function shellWorld(clock: Clock, keepAuthority: typeof writeAuthority | null): 
     openDrainMark: (dataDirectory) => openMarkFile(dataDirectory, 'drained'),
     openLockMark: (dataDirectory) => openMarkFile(dataDirectory, 'administratorLocked'),
     readAccount: readAppAccount,
+    readDeclaration,
     readSecrets,
     secretCheck: deriveSecretCheck,
     tlsIdentity: async (config, secrets) => {

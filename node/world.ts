@@ -96,6 +96,8 @@ export interface World {
   readonly findHalfOpenCallers?: FindHalfOpenCallers;
   /** Rejects with CONFIG_INVALID when the log has other members than the settings. */
   openLogStore(options: LevelLogStoreOptions, config: NodeConfig): Promise<NodeLogStore>;
+  /** Reads `node.yaml` again, for `membership: declared`. Throws if the file is not valid. */
+  readDeclaration(path: string): Pick<NodeConfig, 'clusterId' | 'members'>;
   /** For the next start, and for commands on this host. */
   keepMembers?(config: NodeConfig, current: Pick<NodeConfig, 'members' | 'witnesses'>): void;
   createTransport(options: TcpTransportOptions): NodeTransport;
@@ -160,6 +162,7 @@ export type ShellWorld = Pick<
   | 'openSyncProbe'
   | 'proxyPlatform'
   | 'readAccount'
+  | 'readDeclaration'
   | 'readSecrets'
   | 'secretCheck'
   | 'tlsIdentity'

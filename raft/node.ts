@@ -186,6 +186,11 @@ export class RaftNode implements Raft {
     this.#loop.enqueue({ kind: 'set-electable', isElectable });
   }
 
+  /** See `RaftConfig.needsBootstrapPermit`. */
+  permitBootstrap(): void {
+    this.#loop.enqueue({ kind: 'permit-bootstrap' });
+  }
+
   setServerUp(isServerUp: boolean): void {
     this.#loop.enqueue({ kind: 'set-server-up', isServerUp });
   }

@@ -88,13 +88,16 @@ export const nodeSchema = z
     /** Followers that commits do not wait for get their entries once per tick. */
     thrifty: z.boolean().default(true),
 
+    /** `declared`: the cluster follows `members`. `manual`: commands change the members. */
+    membership: z.enum(['manual', 'declared']).default('manual'),
+
     /** Members that vote and keep the log, and run no MySQL. */
     witnesses: z.array(nodeIdText).max(membersMax).readonly().default([]),
 
     // This node's own.
     /** It is none of those that the cluster began with, and waits until it is added. */
     newcomer: z.boolean().default(false),
-    node: nodeIdText,
+    node: z.string('the name of this node is needed, here or in BINRAFT_NODE').pipe(nodeIdText),
     dataDirectory: z.string().min(1),
     /** Of two equally healthy nodes, the one with the higher priority leads. */
     priority: z.int().min(0).max(100).default(defaultPriority),

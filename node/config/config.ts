@@ -1,3 +1,5 @@
+import { environment } from './environment.ts';
+import { withCurrentMembers } from './members-file.ts';
 import { createHash } from 'node:crypto';
 import { readFileSync, statSync } from 'node:fs';
 import { dirname, isAbsolute, resolve } from 'node:path';
@@ -40,7 +42,37 @@ export interface JudgedConfig {
 
 /** FatalError CONFIG_INVALID when the file cannot be read, or is no YAML. */
 export function judgeNodeConfig(path: string): JudgedConfig {
-  return judgeSettings(readYaml(path), path);
+  const { node, zone } = environment;
+  const judged = judgeSettings(
+    withDefaults(readYaml(path), { ...(node && { node }), ...(zone && { zone }) }),
+    path,
+  );
+  if (judged.config?.membership !== 'declared') return judged;
+  // Members that are no longer declared must run, and be reached, until they are removed.
+  const config = withCurrentMembers(judged.config);
+  const ids = config.members.map(({ id }) => id);
+  if (ids.includes(config.node)) return { ...judged, config };
+  const fault = `node: is "${config.node}"; must be one of the members: ${ids.join(', ')}`;
+  return { ...judged, config: null, faults: [fault] };
+}
+
+/**
+ * Reads a `node.yaml` with `membership: declared` for a caller that may have no name and no data
+ * directory. `node` defaults to the first member. Throws FatalError CONFIG_INVALID.
+ */
+export function readDeclaration(path: string): NodeConfig {
+  const input = readYaml(path);
+  if (valueAt(input, ['membership']) !== 'declared')
+    throw new FatalError('CONFIG_INVALID', `${path} does not have membership: declared`);
+  const node = valueAt(input, ['members', 0, 'id']);
+  return configOf(withDefaults(input, { node }), path);
+}
+
+/** A file that is not a mapping stays as it is, for the schema to refuse. */
+function withDefaults(input: unknown, defaults: object): unknown {
+  return typeof input === 'object' && input !== null && !Array.isArray(input)
+    ? { ...defaults, ...input }
+    : input;
 }
 
 /** Of a `node.yaml` that is about to be written there. FatalError CONFIG_INVALID. */
@@ -62,7 +94,9 @@ function judgeSettings(input: unknown, path: string): JudgedConfig {
  * is allowed.
  */
 export function readNodeConfig(path: string): NodeConfig {
-  return configOf(readYaml(path), path);
+  const { config, faults } = judgeNodeConfig(path);
+  if (config === null) throw configRefusal(path, faults);
+  return config;
 }
 
 /** All that is wrong with a `node.yaml` or with the files that it names, a line each. */
@@ -135,9 +169,14 @@ export function readAppAccount({
   return { user, password, writtenMs: statSync(passwordFile).mtimeMs };
 }
 
+/** YAML allows a lone CR as a line end, but the parser does not. */
+export function readConfigText(path: string): string {
+  return readFileSync(path, 'utf8').replaceAll(/\r\n?/g, '\n');
+}
+
 function readYaml(path: string): unknown {
   try {
-    return parseYaml(readFileSync(path, 'utf8'));
+    return parseYaml(readConfigText(path));
   } catch (cause) {
     const what = cause instanceof YAMLParseError ? 'is not valid YAML' : 'cannot be read';
     throw new FatalError('CONFIG_INVALID', `${path} ${what}: ${messageOf(cause)}`, { cause });

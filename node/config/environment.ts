@@ -1,11 +1,17 @@
 /** The environment variables that binraft reads. */
 export const environment: {
+  readonly configFile: string | undefined;
+  readonly node: string | undefined;
+  readonly zone: string | undefined;
   readonly mysqld: string | undefined;
   readonly noColor: boolean;
   readonly passwordFile: string | undefined;
   readonly searchPath: string;
   readonly xdgCacheHome: string | undefined;
 } = {
+  configFile: process.env['BINRAFT_CONFIG'] || undefined,
+  node: process.env['BINRAFT_NODE'] || undefined,
+  zone: process.env['BINRAFT_ZONE'] || undefined,
   mysqld: process.env['BINRAFT_MYSQLD'],
   noColor: process.env['NO_COLOR'] !== undefined,
   passwordFile: process.env['BINRAFT_PASSWORD_FILE'],

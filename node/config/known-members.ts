@@ -14,7 +14,8 @@ import type { NodeConfig } from './config-schema.ts';
  */
 export function checkMembers(
   log: Pick<LogStoreState, 'membershipEntries' | 'snapshot'>,
-  file: Pick<NodeConfig, 'members' | 'node' | 'witnesses'>,
+  file: Pick<NodeConfig, 'members' | 'node' | 'witnesses'> &
+    Partial<Pick<NodeConfig, 'membership'>>,
   listedBefore: readonly string[] = [],
 ): void {
   const configurations = [
@@ -29,6 +30,12 @@ export function checkMembers(
   const self = memberOf(current, nodeId(file.node));
   if (self !== null && isWithoutState(self) !== file.witnesses.includes(file.node)) {
     const message = `${file.node} is ${isWithoutState(self) ? 'a' : 'not a'} witness according to the Raft log: correct witnesses in node.yaml, or replace the node`;
+    throw new FatalError('CONFIG_INVALID', message);
+  }
+  if (file.membership === 'declared') {
+    const witness = allMembers(current).find(isWithoutState);
+    if (witness === undefined) return;
+    const message = `${witness.id} is a witness according to the Raft log: replace it with a full node before you set membership: declared`;
     throw new FatalError('CONFIG_INVALID', message);
   }
   const members: readonly string[] = allMembers(current).map(({ id }) => id);

@@ -30,6 +30,7 @@ const port = z.number().catch(0);
  */
 const relatedFields = z.object({
   node: text,
+  membership: text,
   newcomer: z.boolean().catch(false),
   witnesses: z.array(text).catch([]),
   members: z
@@ -59,10 +60,18 @@ type RelatedFields = z.infer<typeof relatedFields>;
 /** What the members of a `node.yaml` have to do with each other and with the node. Pure. */
 export function memberIssues(input: unknown): readonly FieldIssue[] {
   const { data } = relatedFields.safeParse(input);
-  return data === undefined ? [] : [...idIssues(data), ...addressIssues(data)];
+  return data === undefined
+    ? []
+    : [...idIssues(data), ...declarationIssues(data), ...addressIssues(data)];
 }
 
-function idIssues({ node, members, newcomer, witnesses }: RelatedFields): readonly FieldIssue[] {
+function idIssues({
+  node,
+  members,
+  membership,
+  newcomer,
+  witnesses,
+}: RelatedFields): readonly FieldIssue[] {
   const ids = members.map(({ id }) => id);
   const issues: FieldIssue[] = ids.flatMap((id, at) => {
     const first = ids.indexOf(id);
@@ -79,10 +88,27 @@ function idIssues({ node, members, newcomer, witnesses }: RelatedFields): readon
     (!newcomer && 2 * witnesses.length >= ids.length)
   )
     issues.push({ path: ['witnesses'], message: 'must be members, and fewer than half of them' });
-  if (node !== '' && !ids.includes(node)) {
+  // A node that is no longer declared may still be a member. Only its data directory can tell.
+  if (node !== '' && membership !== 'declared' && !ids.includes(node)) {
     issues.push({ path: ['node'], message: `must be one of the members: ${ids.join(', ')}` });
   }
   return issues;
+}
+
+function declarationIssues({
+  membership,
+  newcomer,
+  witnesses,
+}: RelatedFields): readonly FieldIssue[] {
+  if (membership !== 'declared') return [];
+  const fields = [
+    ...(newcomer ? ['newcomer'] : []),
+    ...(witnesses.length > 0 ? ['witnesses'] : []),
+  ];
+  return fields.map((field) => ({
+    path: [field],
+    message: 'cannot be used with membership: declared',
+  }));
 }
 
 function addressIssues(config: RelatedFields): readonly FieldIssue[] {

@@ -41,7 +41,10 @@ export function withCurrentMembers(config: NodeConfig): NodeConfig {
   const { members: current, witnesses } = readMembersFile(config);
   if (current.length === 0) return config;
   const listed = config.members.filter(
-    ({ id }) => id === config.node || current.some((member) => member.id === id),
+    ({ id }) =>
+      config.membership === 'declared' ||
+      id === config.node ||
+      current.some((member) => member.id === id),
   );
   const added = current.filter(({ id }) => listed.every((member) => member.id !== id));
   return { ...config, witnesses, members: [...listed, ...added] };

@@ -1,3 +1,4 @@
+import { environment } from './environment.ts';
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import type { Command } from 'commander';
@@ -13,7 +14,10 @@ import { readSecrets } from './secret-files.ts';
 /** Where a host keeps the files of its node, unless they are in the current folder. */
 export const hostFolder = '/var/lib/binraft';
 /** Where a command looks for the node of its host, in this order. */
-export const usualConfigFiles: readonly string[] = ['node.yaml', `${hostFolder}/node.yaml`];
+export const usualConfigFiles: readonly string[] =
+  environment.configFile === undefined
+    ? ['node.yaml', `${hostFolder}/node.yaml`]
+    : [environment.configFile];
 
 /** The `node.yaml` of this host; null when there is none, or this user may not look. */
 export function findConfigFile(): string | null {

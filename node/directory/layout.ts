@@ -49,6 +49,8 @@ export const dataLayout = {
   predecessor: 'predecessor.json',
   /** Exists while a restore makes this node the first of a new cluster. */
   restoring: 'restoring',
+  /** Exists while the node deletes or replaces its data. A start deletes what is left. */
+  discarding: 'discarding',
 } as const;
 
 export function dataPath(dataDirectory: string, entry: keyof typeof dataLayout): string {

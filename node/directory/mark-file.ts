@@ -6,6 +6,7 @@ import { dataPath } from './layout.ts';
 /** What each file says to a person who finds it. */
 const texts = {
   drained: 'This node is drained: see `binraft undrain`.\n',
+  discarding: 'The data in this directory is incomplete. The next start of the node deletes it.\n',
   administratorLocked: "The administrator's account is locked or dropped in MySQL.\n",
 } as const;
 

@@ -148,6 +148,7 @@ export function buildRaft(
       self: nodeId(config.node),
       disk: store.disk,
       birthTicks: Math.ceil(bootstrapWaitMs / tickMs),
+      needsBootstrapPermit: config.membership === 'declared',
       initialMembers: config.newcomer ? [] : listedMembers(config),
       isStateless: isWitness(config),
     },

@@ -24,6 +24,7 @@ function isUnborn(state: RaftState): boolean {
 /** Also for who is alone, and has nobody to wait for. */
 export function tickBirth(state: RaftState): void {
   if (!isUnborn(state) || state.birthStage !== 'ready') return;
+  if (state.config.needsBootstrapPermit === true && !state.hasBootstrapPermit) return;
   const membership = membersAtBirth(state);
   if (membership !== null) beBorn(state, membership);
 }
@@ -41,6 +42,7 @@ export function hearOfBirth(state: RaftState, birth: Membership): void {
 export function waitsFor(state: RaftState): readonly NodeId[] | null {
   if (state.hasStanding) return null;
   if (!isUnborn(state) || state.birthStage === 'born') return nobody;
+  if (state.config.needsBootstrapPermit === true) return nobody;
   return state.peers.filter((peer) => !state.disks.has(peer));
 }
 

@@ -23,6 +23,11 @@ export interface RaftConfig {
    */
   readonly birthTicks?: number;
   /**
+   * The node bootstraps a cluster only after the input `permit-bootstrap`, or when another member
+   * has done so with this disk. Default: false.
+   */
+  readonly needsBootstrapPermit?: boolean;
+  /**
    * The node runs without a database, whatever a configuration makes of it: it stores the log,
    * takes of a snapshot only what that is of, and as a voter does what a witness does. Default:
    * false.

@@ -55,6 +55,8 @@ export type Input =
    * start.
    */
   | { readonly kind: 'set-server-up'; readonly isServerUp: boolean }
+  /** See `RaftConfig.needsBootstrapPermit`. */
+  | { readonly kind: 'permit-bootstrap' }
   /** There is a new connection to the peer. */
   | { readonly kind: 'peer-connected'; readonly peer: NodeId }
   /** The transport lost the peer: what was in flight is gone; fall back to probing. */

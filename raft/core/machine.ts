@@ -136,6 +136,9 @@ function receive(state: RaftState, input: Input): void {
     case 'set-server-up':
       state.isServerUp = input.isServerUp;
       break;
+    case 'permit-bootstrap':
+      state.hasBootstrapPermit = true;
+      break;
     case 'peer-connected':
       introduceTo(state, input.peer);
       break;

@@ -75,6 +75,8 @@ export class RaftState {
   isLagging = false;
   /** The operator has not ended an upgrade yet, so the previous release must still read the log. */
   isUpgrading = false;
+  /** See `RaftConfig.needsBootstrapPermit`. */
+  hasBootstrapPermit = false;
   /** The newest quorum round seen from the leader of the current term. */
   seenReadRound = 0;
   /** The write that the latest answer to a heartbeat waits for. */
@@ -235,7 +237,10 @@ export class RaftState {
 
   /** See `BirthStage`. */
   get birthStage(): BirthStage {
-    const isHeardOf = [...this.disks.values()].some(({ stage }) => stage === 'born');
+    // Empty nodes would tell each other of a lost cluster for ever, and no permit could end that.
+    const isHeardOf =
+      this.config.needsBootstrapPermit !== true &&
+      [...this.disks.values()].some(({ stage }) => stage === 'born');
     if (this.log.lastIndex > 0 || isHeardOf) return 'born';
     return this.tick < (this.config.birthTicks ?? 0) ? 'waiting' : 'ready';
   }

@@ -1,3 +1,4 @@
+import type { BootstrapBackup } from '../../cluster/declared/bootstrap.ts';
 import { isDeepStrictEqual } from 'node:util';
 import { after, type Clock } from '../../base/clock.ts';
 import { messageOf } from '../../base/errors.ts';
@@ -9,24 +10,29 @@ export interface RestartOrderOptions {
   readonly configFile: string;
   /** Does what `binraft node --check` does. Rejects with the faults of `node.yaml`. */
   readonly checkConfig: () => Promise<void>;
+  readonly failedRestore?: { readonly attempt: string; readonly reason: string };
   readonly clock: Clock;
 }
+
+export type OrderedEnd =
+  | { readonly kind: 'restart'; readonly config: NodeConfig }
+  | { readonly kind: 'restore'; readonly backup: BootstrapBackup };
 
 const answerMs = 200;
 /** The process, or the command that waits for it, depends on these fields. */
 const fixedFields = ['node', 'clusterId', 'dataDirectory', 'logLevel', 'listen'] as const;
 
-/** Takes the request of `binraft restart` for one run of a node. */
+/** Takes the requests of `binraft restart` and `binraft bootstrap --from` for one run of a node. */
 export class RestartOrder {
   readonly #options: RestartOrderOptions;
-  readonly #given = Promise.withResolvers<NodeConfig>();
+  readonly #given = Promise.withResolvers<OrderedEnd>();
 
   constructor(options: RestartOrderOptions) {
     this.#options = options;
   }
 
-  /** Resolves with the settings for the next run, when the node is to stop. */
-  get given(): Promise<NodeConfig> {
+  /** Resolves when the node is to stop. */
+  get given(): Promise<OrderedEnd> {
     return this.#given.promise;
   }
 
@@ -35,18 +41,30 @@ export class RestartOrder {
    * that case, and otherwise the reason for the refusal.
    */
   async request(): Promise<string | null> {
-    const { config, configFile, checkConfig, clock } = this.#options;
+    const { config, configFile, checkConfig } = this.#options;
     try {
       const next = readNodeConfig(configFile);
       const fault = changeFault(config, next);
       if (fault !== null) return `${configFile}: ${fault}`;
       if (!isDeepStrictEqual(config, next)) await checkConfig();
-      // The answer to the request must leave before the admin port closes.
-      after(clock, answerMs, () => this.#given.resolve(next));
+      this.#give({ kind: 'restart', config: next });
       return null;
     } catch (thrown) {
       return messageOf(thrown);
     }
+  }
+
+  /** Orders the restore and returns null, or returns why this attempt has failed already. */
+  restore(backup: BootstrapBackup): string | null {
+    const { failedRestore } = this.#options;
+    if (failedRestore?.attempt === backup.attempt) return failedRestore.reason;
+    this.#give({ kind: 'restore', backup });
+    return null;
+  }
+
+  /** The answer to the request must leave before the admin port closes. */
+  #give(end: OrderedEnd): void {
+    after(this.#options.clock, answerMs, () => this.#given.resolve(end));
   }
 }
 

@@ -1,3 +1,6 @@
+import { suspensionMsMax } from '../../cluster/declared/declared-members.ts';
+import { discardData, isDiscardUnfinished } from '../../node/directory/discard-data.ts';
+import { discardIfSafe, restoreFirstNode, waitForSpace } from './offline-work.ts';
 import { randomBytes } from 'node:crypto';
 import { dirname } from 'node:path';
 import { HttpClusterLink } from '../../admin/client/http-cluster-link.ts';
@@ -18,11 +21,10 @@ import type { NodeConfig } from '../../node/config/config-schema.ts';
 import { withCurrentMembers } from '../../node/config/members-file.ts';
 import { fileFaults } from '../../node/config/named-files.ts';
 import { accessOfHost } from '../../node/config/own-node.ts';
-import { startDegradedMode } from '../../node/degraded-mode.ts';
 import { DataDirectoryWatch } from '../../node/directory/data-directory-watch.ts';
 import {
   claimDataFolder,
-  hasRoomToStart,
+  checkDataFolder,
   isClaimed,
   retiredError,
   retireFolder,
@@ -46,12 +48,12 @@ import { tellWhenReady } from '../local/ready-notice.ts';
 import type { Terminal } from '../text/terminal.ts';
 import { Parent } from './parent.ts';
 import { createLogger } from './pino-logger.ts';
-import { RestartOrder } from './restart-order.ts';
+import { type OrderedEnd, RestartOrder, type RestartOrderOptions } from './restart-order.ts';
 
 /** The next repeated signal calls back instead of ending the process. Returns what cancels that. */
 export type TakeNextSignal = (callback: () => void) => () => void;
 
-export interface RunNodeOptions {
+export interface RunNodeOptions extends Pick<RestartOrderOptions, 'failedRestore'> {
   readonly takeNextSignal?: TakeNextSignal;
   readonly config: NodeConfig;
   /** The path from which `config` was read. */
@@ -67,7 +69,6 @@ export interface RunNodeOptions {
 const closeStallMs = scaledDeadline(15_000);
 const killDeadlineMs = scaledDeadline(2000);
 const timelineDeadlineMs = scaledDeadline(1000);
-const spacePollMs = 1000;
 const activityEveryMs = 10_000;
 
 /**
@@ -125,21 +126,30 @@ export async function runNode(options: RunNodeOptions, signal: AbortSignal): Pro
   }
 }
 
-/** Starts the node again after `binraft restart`, and when a full disk has free space again. */
+/** Starts the node again after `binraft restart`, and after the work of degraded mode. */
 async function runUntilStopped(first: RunNodeOptions, around: Around): Promise<void> {
   const { clock } = first;
+  const { parent } = around;
   const pause = new RestartDelay();
+  const parentStop = new AbortController();
+  void parent.stopped.then(() => parentStop.abort());
+  const signal = AbortSignal.any([around.signal, parentStop.signal]);
   let options = first;
   do {
     const begunMs = clock.monotonicMs();
     const end = await runOnce(options, around);
     if (end.kind === 'stopped') return;
+    const pauseMs = pause.after(clock.monotonicMs() - begunMs);
+    const offline = { ...options, ...around, signal, pauseMs };
     if (end.kind === 'restart') options = { ...first, config: end.config };
-    else {
-      const pauseMs = pause.after(clock.monotonicMs() - begunMs);
-      if (!(await waitForSpace(options, around, { full: end.error, pauseMs }))) return;
+    else if (end.kind === 'restore') {
+      const reason = await restoreFirstNode(offline, end.backup);
+      if (reason !== null) options = { ...options, failedRestore: { ...end.backup, reason } };
+    } else {
+      parent.tell(end);
+      await (end.code === 'DISK_FULL' ? waitForSpace : discardIfSafe)(offline, end.message);
     }
-  } while (!around.signal.aborted && !around.parent.isClusterStopping);
+  } while (!signal.aborted);
 }
 
 function watchPredecessor(
@@ -176,8 +186,12 @@ interface Around {
 /** Why a node has shut down cleanly. */
 type RunEnd =
   | { readonly kind: 'stopped' }
-  | { readonly kind: 'restart'; readonly config: NodeConfig }
-  | { readonly kind: 'disk-full'; readonly error: Error };
+  | OrderedEnd
+  | {
+      readonly kind: 'waiting';
+      readonly code: 'DISK_FULL' | 'LOG_STORE_CORRUPT';
+      readonly message: string;
+    };
 
 /** Rejects with any error that the process must exit with. */
 async function runOnce(options: RunNodeOptions, around: Around): Promise<RunEnd> {
@@ -189,19 +203,30 @@ async function runOnce(options: RunNodeOptions, around: Around): Promise<RunEnd>
   };
   try {
     checkFiles(options, around.logger);
-    claimDataFolder(config.dataDirectory, {
-      formatVersion: 1,
-      clusterId: config.clusterId,
-      node: config.node,
-    });
+    await claimDirectory(config, around.logger);
     await checkPortsFree(config.listen.host, portsOf(config));
     await around.timelineFile.open();
     return await runClaimed(options, { ...around, onHang });
   } catch (thrown) {
-    if (!isHanging && codeOf(thrown) === 'DISK_FULL' && thrown instanceof Error)
-      return { kind: 'disk-full', error: thrown };
+    const code = codeOf(thrown);
+    const canWait =
+      code === 'DISK_FULL' || (code === 'LOG_STORE_CORRUPT' && config.membership === 'declared');
+    if (canWait && !isHanging) return { kind: 'waiting', code, message: messageOf(thrown) };
     throw thrown;
   }
+}
+
+async function claimDirectory(config: NodeConfig, logger: Logger): Promise<void> {
+  const { dataDirectory, clusterId, node } = config;
+  const identity = { formatVersion: 1, clusterId, node };
+  if (isDiscardUnfinished(dataDirectory)) {
+    checkDataFolder(dataDirectory, identity);
+    // A process that is still at work in this directory holds the ports.
+    await checkPortsFree(config.listen.host, portsOf(config));
+    logger.warn('data-discarded', { reason: 'a deletion or a restore did not finish' });
+    await discardData(dataDirectory);
+  }
+  claimDataFolder(dataDirectory, identity);
 }
 
 /**
@@ -215,41 +240,6 @@ function checkFiles({ config, configFile }: RunNodeOptions, logger: Logger): voi
   });
   if (refused.length > 0) throw configRefusal(configFile, refused);
   if (tolerated.length > 0) logger.warn('secret-files', { faults: tolerated });
-}
-
-/**
- * Runs degraded mode for at least `pauseMs`, and until the disk has free space. False if the node
- * was asked to stop.
- */
-async function waitForSpace(
-  options: RunNodeOptions,
-  around: Around,
-  { full, pauseMs }: { readonly full: Error; readonly pauseMs: number },
-): Promise<boolean> {
-  const { config, clock } = options;
-  const { logger, parent, signal, timeline } = around;
-  const { message } = full;
-  logger.error('node-waits', { code: 'DISK_FULL', message });
-  parent.tell({ kind: 'waiting', code: 'DISK_FULL', message });
-  const over = new AbortController();
-  const stopped = Promise.race([aborted(signal), parent.stopped]).then(() => over.abort());
-  const problem = { code: 'disk-full', text: message } as const;
-  const lifetime = new Lifetime(logger);
-  try {
-    const degraded = { ...options, config: withCurrentMembers(config), problem, logger, timeline };
-    await startDegradedMode(degraded, lifetime);
-    const pause = (ms: number): Promise<void> =>
-      clock.delay(ms, { signal: over.signal }).catch(() => undefined);
-    await pause(pauseMs);
-    while (!over.signal.aborted && !hasRoomToStart(config.dataDirectory)) await pause(spacePollMs);
-  } finally {
-    await lifetime.close({ skipHandover: true, isBroken: false });
-    over.abort();
-    stopped.catch(() => undefined);
-  }
-  if (signal.aborted || parent.isClusterStopping) return false;
-  logger.info('node-goes-on');
-  return true;
 }
 
 async function runClaimed(
@@ -298,6 +288,7 @@ async function runClaimed(
       );
     },
     onRestart: () => restart.request(),
+    onRestore: (backup) => restart.restore(backup),
     onProgress,
   };
   let isBroken = false;
@@ -313,12 +304,12 @@ async function runClaimed(
     if (terminal !== null)
       void tellWhenReady(options.config, { ...options, terminal }, closing.signal);
     const stopped = Promise.race([aborted(signal), parent.stopped]).then(() => null);
-    const config = await Promise.race([stopped, fatal.promise, retired.promise, restart.given]);
+    const end = await Promise.race([stopped, fatal.promise, retired.promise, restart.given]);
     const failed = Promise.race([fatal.promise, retired.promise]);
     await awaitSuccessor(lifetime, { ...options, parent, failed, onProgress });
-    if (config === null) return { kind: 'stopped' };
-    logger.info('node-restarting');
-    return { kind: 'restart', config };
+    if (end === null) return { kind: 'stopped' };
+    if (end.kind === 'restart') logger.info('node-restarting');
+    return end;
   } catch (thrown) {
     isBroken = true;
     throw thrown;
@@ -358,11 +349,12 @@ async function awaitSuccessor(
 }
 
 /** A switchover is tried before the sessions are ended, and again afterwards. */
-function drainMsMax({ drain, transferDeadlineMs }: NodeConfig): number {
+function drainMsMax({ drain, membership, transferDeadlineMs }: NodeConfig): number {
   return (
     Math.max(drain.noticeMs, transferDeadlineMs) +
     drain.deadlineMs +
     drainTailMs +
+    (membership === 'declared' ? suspensionMsMax : 0) +
     transferDeadlineMs
   );
 }

@@ -1,3 +1,4 @@
+import type { MySqlInstallation } from '../../mysql-bridge/server/mysql-server.ts';
 import { existsSync, readdirSync } from 'node:fs';
 import { mkdir, readdir, readFile, rename, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
@@ -54,8 +55,36 @@ export async function foundCluster(
 ): Promise<void> {
   const { config, command, configFiles } = founderIn(into, source.clusterId);
   const options = withOptionsOf(configFiles[0], source.options);
+  const installation = await restoreFounder(
+    { ...source, options },
+    { config, configFiles, port },
+    shell,
+    signal,
+  );
+  const notes = settingsNotes(config, { configFiles, mysqlOptions: mergedOptions(options) });
+  const done = `${config.node} of the new cluster ${config.clusterId} has the data, and seeds the others. ${command}`;
+  const { origin, version } = installation;
+  const series = `The nodes need MySQL ${seriesOf(version)} too: set mysql.mysqld in each node.yaml, or give --mysqld to binraft up.`;
+  shell.terminal.line([...notes, ...(origin === 'option' ? [series] : []), done].join('\n'));
+}
+
+/** Fills the data directory of the first node. `configFiles` get the options of the data. */
+export async function restoreFounder(
+  source: RestoreSource,
+  {
+    config,
+    configFiles,
+    port,
+  }: {
+    readonly config: NodeConfig;
+    readonly configFiles: readonly string[];
+    readonly port: number;
+  },
+  shell: RestoreShell,
+  signal: AbortSignal,
+): Promise<MySqlInstallation> {
   const directory = dataPath(config.dataDirectory, 'restoring');
-  const restored = await restore({ ...source, options }, { directory, port }, shell, signal);
+  const restored = await restore(source, { directory, port }, shell, signal);
   await restored[Symbol.asyncDispose]();
   if ((await restored.ended).status !== 0)
     throw new BackupError(
@@ -64,8 +93,7 @@ export async function foundCluster(
     );
 
   const { clusterId, dataDirectory, node } = config;
-  const mysqlOptions = mergedOptions(options);
-  for (const file of configFiles) addOptionsTo(file, mysqlOptions);
+  for (const file of configFiles) addOptionsTo(file, mergedOptions(source.options));
   for (const name of ['log', 'snapshots'] as const)
     await rm(dataPath(dataDirectory, name), { recursive: true, force: true });
   await using store = await openLevelLogStore({
@@ -111,11 +139,7 @@ export async function foundCluster(
   // The other nodes clone this one, also if some member of the new cluster never starts.
   claimDataFolder(dataDirectory, { formatVersion: directoryFormats.newest, clusterId, node });
   await syncFolder(dataDirectory);
-  const notes = settingsNotes(config, { configFiles, mysqlOptions });
-  const done = `${node} of the new cluster ${clusterId} has the data, and seeds the others. ${command}`;
-  const { origin, version } = restored.installation;
-  const series = `The nodes need MySQL ${seriesOf(version)} too: set mysql.mysqld in each node.yaml, or give --mysqld to binraft up.`;
-  shell.terminal.line([...notes, ...(origin === 'option' ? [series] : []), done].join('\n'));
+  return restored.installation;
 }
 
 /** What the user must know about the settings of the new cluster. */

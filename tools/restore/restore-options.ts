@@ -1,8 +1,7 @@
-import { readFileSync } from 'node:fs';
 import { parseDocument } from 'yaml';
 import { BackupError } from '../../backup/errors.ts';
 import { optionsText } from '../../backup/server-settings.ts';
-import { readNodeConfig } from '../../node/config/config.ts';
+import { readConfigText, readNodeConfig } from '../../node/config/config.ts';
 import { sharedOptions } from '../../node/config/shared-options.ts';
 import { writePrivateFile } from '../../node/directory/data-folder.ts';
 
@@ -63,7 +62,7 @@ export function addOptionsTo(configFile: string, options: MySqlOptions): void {
   const configured = sharedOptions(readNodeConfig(configFile).mysql.options);
   const missing = Object.entries(options).filter(([name]) => !(name in configured));
   if (missing.length === 0) return;
-  const document = parseDocument(readFileSync(configFile, 'utf8'));
+  const document = parseDocument(readConfigText(configFile));
   for (const [name, value] of missing) document.setIn(['mysql', 'options', name], value);
   writePrivateFile(configFile, document.toString());
 }

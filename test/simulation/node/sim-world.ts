@@ -120,6 +120,7 @@ export function simWorld(options: SimWorldOptions): World {
     random: (purpose) => simulation.random(`${purpose} ${host.name}`),
     readSecrets: () => ({ secret: 'secret', oldSecret: null }),
     readAccount: ({ user }) => ({ user, password: 'secret' }),
+    readDeclaration: () => ({ clusterId: 'simulated', members: [] }),
     secretCheck: () => Promise.resolve(''),
     exists: () => mysqld.program !== null,
     directoryFormat: {

@@ -146,6 +146,13 @@ export class StatusPort implements NodeAdmin {
         return operations.drain(request, request);
       case 'change-members':
         return operations.changeMembers(request.change, request);
+      case 'bootstrap':
+        return (
+          this.#options.bootstrap?.request(request.request) ?? {
+            outcome: 'wait',
+            reason: 'offline',
+          }
+        );
       case 'replay':
         return operations.replay(request.decision, request);
       case 'require-tls':

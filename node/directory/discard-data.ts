@@ -1,0 +1,41 @@
+import { existsSync } from 'node:fs';
+import { readdir, rm } from 'node:fs/promises';
+import { join } from 'node:path';
+import { syncFolder } from '../../base/durable-files.ts';
+import { dataPath } from './layout.ts';
+import { openMarkFile } from './mark-file.ts';
+
+/** These may be mount points or links to other disks, so only their contents are deleted. */
+const emptied = ['log', 'mysql', 'snapshots'] as const;
+const deleted = [
+  'ledger',
+  'logStarts',
+  'rebuildNote',
+  'verification',
+  'check',
+  'members',
+  'restoring',
+] as const;
+
+/**
+ * Deletes the Raft log, MySQL's data and all that describes them, and then runs `refill`. A mark
+ * covers both steps. After a crash or an error, `isDiscardUnfinished` keeps the remains from use.
+ */
+export async function discardData(directory: string, refill?: () => Promise<void>): Promise<void> {
+  const mark = openMarkFile(directory, 'discarding');
+  await mark.write(true);
+  for (const path of emptied.map((entry) => dataPath(directory, entry)).filter(existsSync)) {
+    for (const name of await readdir(path))
+      if (name !== 'lost+found') await rm(join(path, name), { recursive: true, force: true });
+    await syncFolder(path);
+  }
+  for (const entry of deleted)
+    await rm(dataPath(directory, entry), { recursive: true, force: true });
+  await syncFolder(directory);
+  await refill?.();
+  await mark.write(false);
+}
+
+export function isDiscardUnfinished(directory: string): boolean {
+  return existsSync(dataPath(directory, 'discarding'));
+}
