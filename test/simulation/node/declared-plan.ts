@@ -1,0 +1,27 @@
+import { SeededRandom } from '../../../base/random.ts';
+import { happens, pickFrom } from '../kernel/random-streams.ts';
+import { drawFaults, type RunPlan, type Wishes } from '../kernel/scenario.ts';
+
+const troubles = ['wrong-declaration', 'log-damaged', 'other-logs-unreadable', 'empty-folder', 'stop-node', 'hasty-restarts', 'power-cut', 'power-cut-all', 'partition', 'isolate', 'pause-sidecar', 'crash-mysqld', 'crash-mid-step', 'transfer'];
+
+/** Declared members that are scaled up and down. Three of four runs have other faults too. */
+export function drawDeclaredPlan(seed: number, wishes: Wishes): RunPlan {
+  const random = new SeededRandom(seed);
+  const nodeCount = wishes.nodeCount ?? pickFrom(random, [3, 5]);
+  const faultyMs = wishes.faultyMs ?? 80_000;
+  const knobs = {
+    delayUsMax: random.below(200, 3_000),
+    thinkMs: random.below(1_000, 2_000),
+    bootstrapMs: random.below(0, 4_000),
+    fileDelayMsMax: pickFrom(random, [0, 5_000, 20_000, 60_000]),
+    snapshotEveryBytes: pickFrom(random, [1, 5_000, 1_000_000_000]),
+    isUpgraded: 1,
+    isCloning: 1,
+    isThrifty: 1,
+  };
+  const mixes = [['scale'], troubles.filter(() => seed % 4 !== 0 && happens(random, 400))];
+  const faults = mixes
+    .flatMap((kinds) => drawFaults({ random, kinds, everyMs: random.below(4_000, 20_000), faultyMs, forMsMax: 9_000 }))
+    .toSorted((left, right) => left.atMs - right.atMs);
+  return { scenario: 'declared', seed, nodeCount, faultyMs, knobs, faults };
+}
