@@ -1,5 +1,7 @@
 import type { FastifyRequest } from 'fastify';
 import type { AdminPeer } from '../cluster/cluster-link.ts';
+import { bootstrapSchema } from '../cluster/declared/bootstrap.ts';
+import type { BootstrapGate } from '../cluster/declared/bootstrap-gate.ts';
 import { exitReasonOf } from '../cluster/exit-reason.ts';
 import type { LocalMember } from '../cluster/local-member.ts';
 import { memberRequestOf } from '../cluster/member-change.ts';
@@ -34,6 +36,15 @@ export function membersRoute({ members, operations }: OperationParts): Handler {
     if (change === null || (change.address === undefined && !isMember(change.node, members)))
       return badRequest(reply, expected('{"add": NODE} or {"remove": NODE}', members));
     return operations.changeMembers(change, sourceOf(request));
+  };
+}
+
+export function bootstrapRoute(gate: BootstrapGate): Handler {
+  return (request, reply) => {
+    const { data } = bootstrapSchema.safeParse(request.body);
+    if (data === undefined)
+      return badRequest(reply, 'the body is {} or {"backup": {"attempt", "target"}}');
+    return gate.request(data);
   };
 }
 

@@ -2,6 +2,7 @@ import type { FedLog } from '../backup/log-feed.ts';
 import type { Clock } from '../base/clock.ts';
 import type { Logger } from '../base/logger.ts';
 import type { BackupLeases } from '../cluster/backup-leases.ts';
+import type { BootstrapGate } from '../cluster/declared/bootstrap-gate.ts';
 import type { ClusterMonitor } from '../cluster/timeline/monitor.ts';
 import { TopologyFeed, type TopologyFeedOptions } from '../cluster/topology-feed.ts';
 import { backupLeaseRoute, checksumsRoute, forgetBackupRoute } from './backup-routes.ts';
@@ -17,6 +18,7 @@ import { drainRoute } from './drain-route.ts';
 import { clusterHistoryRoute, historyRoute, samplesRoute } from './history-routes.ts';
 import { backupRoute, logRoute } from './log-route.ts';
 import {
+  bootstrapRoute,
   exitReasonRoute,
   membersRoute,
   type OperationParts,
@@ -42,6 +44,7 @@ export interface RouteParts extends OperationParts, RetireOptions {
   readonly self: string;
   readonly members: readonly (OperationParts['members'][number] | DialledPeer)[];
   readonly access: AdminAccess;
+  readonly bootstrap?: BootstrapGate | undefined;
   readonly consumers?: ConsumerHost | undefined;
   readonly comparison?: CheckHost | undefined;
   readonly snapshots?: (SnapshotLender & CloneHost) | undefined;
@@ -70,7 +73,7 @@ const compareBytesMax = 16 * 1024 * 1024;
 /** Every route of the admin port. docs/reference/admin-port.md describes them for users. */
 export function adminRoutes(parts: RouteParts): readonly AdminRoute[] {
   const { local, peers, comparison, snapshots, backups, log, onRetire, clock, logger } = parts;
-  const { consumers, monitor } = parts;
+  const { bootstrap, consumers, monitor } = parts;
   return [
     ['GET', '/', 'public', pageRoute()],
     ['GET', '/page/:file', 'public', pageFileRoute()],
@@ -111,6 +114,7 @@ export function adminRoutes(parts: RouteParts): readonly AdminRoute[] {
     ['POST', '/access', 'node', consumers && accessRoute(consumers), accessBytesMax],
     ['POST', '/compare', 'node', comparison && compareRoute(comparison), compareBytesMax],
     ['POST', '/last-words', 'node', exitReasonRoute(parts)],
+    ['POST', '/bootstrap', 'node', bootstrap && bootstrapRoute(bootstrap)],
     ['POST', '/retire', 'node', onRetire && retireRoute(local, onRetire)],
     ...copyRoutes(parts),
   ];

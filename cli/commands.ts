@@ -11,6 +11,7 @@ export const definitions: readonly Definition[] = [
   [['init', 'join', 'invite'], async () => (await import('./host-commands.ts')).addHosts],
   [['doctor'], async () => (await import('./host-commands.ts')).addDoctor],
   [['node'], async () => (await import('./node-command.ts')).addNode],
+  [['bootstrap'], async () => (await import('./bootstrap-command.ts')).addBootstrap],
   [['status'], async () => (await import('./admin-commands.ts')).addStatus],
   [['transfer'], async () => (await import('./admin-commands.ts')).addTransfer],
   [['snapshot'], async () => (await import('./admin-commands.ts')).addSnapshot],

@@ -5,7 +5,7 @@ import { type Command, Help, type Option } from 'commander';
 
 /** In the order in which they are listed. */
 const groups: Readonly<Record<string, readonly string[]>> = {
-  'Set up and run:': ['up', 'init', 'join', 'node'],
+  'Set up and run:': ['up', 'init', 'join', 'node', 'bootstrap'],
   'Monitor and diagnose:': [
     'status',
     'history',
@@ -29,6 +29,7 @@ const pages: Readonly<Record<string, string>> = {
   init: 'docs/operating/set-up-hosts.md',
   join: 'docs/operating/set-up-hosts.md',
   node: 'docs/reference/configuration.md',
+  bootstrap: 'docs/operating/declared-members.md',
   status: 'docs/operating/status.md',
   history: 'docs/operating/history.md',
   doctor: 'docs/operating/doctor.md',
@@ -85,6 +86,10 @@ const examples: Readonly<Record<string, readonly Example[]>> = {
   node: [
     ['node', 'Run the node of this host until Ctrl-C or SIGTERM'],
     ['node --config /srv/binraft/node.yaml --check', 'Validate that file before a restart'],
+  ],
+  bootstrap: [
+    ['bootstrap', 'Create an empty cluster when all declared members run'],
+    ['bootstrap --from s3://backups/shop', 'Create it from a backup'],
   ],
   status: [
     ['status', 'Ask the node on this host'],

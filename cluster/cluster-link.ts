@@ -1,4 +1,3 @@
-import type { BootstrapReport, BootstrapRequest } from './declared/bootstrap.ts';
 import type { Readable } from 'node:stream';
 import type { CloneReply, CloneRequest } from '../mysql-bridge/snapshot/clone-protocol.ts';
 import type { SnapshotLabel } from '../mysql-bridge/snapshot/core/snapshot-status.ts';
@@ -7,6 +6,7 @@ import type { SnapshotCopy } from '../mysql-bridge/snapshot/snapshot-files.ts';
 import type { TunnelOrder } from '../mysql-bridge/snapshot/snapshot-parts.ts';
 import type { SessionList } from '../proxy/index.ts';
 import type { RequireTlsReport } from '../raft/index.ts';
+import type { BootstrapReport, BootstrapRequest } from './declared/bootstrap.ts';
 import type { DrainReport } from './drain.ts';
 import type { RestartReport, SnapshotReport, TransferReport } from './local-member.ts';
 import type { MemberReport, MemberRequest } from './member-change.ts';

@@ -1,7 +1,7 @@
-import type { NodeStatus } from '../cluster/status/node-status.ts';
 import { messageOf } from '../base/errors.ts';
 import type { Logger } from '../base/logger.ts';
-import type { MemberAddress, Membership } from '../raft/core/membership.ts';
+import type { NodeStatus } from '../cluster/status/node-status.ts';
+import type { MemberAddress } from '../raft/core/membership.ts';
 import { allMembers, isWithoutState, memberOf } from '../raft/core/membership.ts';
 import { nodeId } from '../raft/core/types.ts';
 import type { RaftStatus } from '../raft/raft-api.ts';
@@ -86,9 +86,7 @@ export class MemberBook {
       }
       // After a long absence or with an empty directory, a node's log may not name its leader.
       if (leaderId !== null) this.#note(leaderId, transport.addressOf?.(leaderId) ?? null);
-      // Before the bootstrap, the declared list may still change freely.
-      const isProvisional = this.#declared !== undefined && status.lastIndex === 0;
-      if (membership !== seen?.membership && !isProvisional) this.#keep(membership);
+      if (membership !== seen?.membership) this.#keep(status);
       seen = status;
     };
     raft.onChange(look);
@@ -101,7 +99,9 @@ export class MemberBook {
     if (place !== null) put(this.#places, place);
   }
 
-  #keep(membership: Membership): void {
+  #keep({ membership, lastIndex }: RaftStatus): void {
+    // Before the bootstrap, the declared list may still change freely.
+    if (this.#declared !== undefined && lastIndex === 0) return;
     const { config, logger, world } = this.#options;
     const isCurrent = ({ id }: MemberConfig): boolean => memberOf(membership, nodeId(id)) !== null;
     try {

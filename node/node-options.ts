@@ -1,6 +1,6 @@
-import type { BootstrapGateOptions } from '../cluster/declared/bootstrap-gate.ts';
 import type { RetireOptions } from '../admin/retire-route.ts';
 import type { Logger } from '../base/logger.ts';
+import type { BootstrapGateOptions } from '../cluster/declared/bootstrap-gate.ts';
 import type { EventTimeline } from '../cluster/timeline/timeline.ts';
 import type { TransactionLedger } from '../mysql-bridge/ledger/transaction-ledger.ts';
 import type { Bridge } from '../mysql-bridge/role/bridge.ts';

@@ -1,4 +1,3 @@
-import { buildDeclared } from './wiring/declared-wiring.ts';
 import { RankWatch } from '../cluster/rank-watch.ts';
 import { handOverForDrain, handOverForStop, successorToAwait } from './hand-over.ts';
 import type { Certificates } from './identity/own-certificates.ts';
@@ -9,6 +8,7 @@ import { NodeShell } from './shell.ts';
 import { PortRoutes } from './status/port-routes.ts';
 import { isOnlyProgress } from './status/proxy-view.ts';
 import { stageText } from './status/stage-text.ts';
+import { buildDeclared } from './wiring/declared-wiring.ts';
 import { openGrpcPort } from './wiring/grpc-wiring.ts';
 import { knownPasswords } from './wiring/proxy-options.ts';
 import { otherNodesView, raftWiring } from './wiring/raft-wiring.ts';

@@ -81,6 +81,8 @@ function encode(request: NodeRequest): Pick<PeerRequest, 'path' | 'body' | 'isUr
       return { path: request.isDrained ? '/drain' : '/undrain', body: { node: request.node } };
     case 'change-members':
       return { path: '/members', body: bodyOfRequest(request.change) };
+    case 'bootstrap':
+      return { path: '/bootstrap', body: request.request };
     case 'replay':
       return { path: '/replay', body: { decision: request.decision } };
     case 'require-tls':

@@ -1,3 +1,4 @@
+import { withDeclaredProblems } from '../declared/declared-problems.ts';
 import { backupProblems } from './backup-status.ts';
 import { checkProblems } from './check-problems.ts';
 import { clockProblems } from './clock-problems.ts';
@@ -76,7 +77,7 @@ export function summarize(cluster: ClusterStatus, nowMs: number): ClusterSummary
     failuresSurvived: areWritesPossible ? view.failuresSurvived : 0,
     ...(takeOvers.length > 0 && { takeOverSeconds: Math.min(...takeOvers) }),
     ...(zones !== null && { criticalZones: zones }),
-    problems: [
+    problems: withDeclaredProblems(view, [
       ...leaderProblems(leaders),
       ...view.reached.flatMap((status) => ownProblems(status, nowMs)),
       ...refusalProblems(view.reached),
@@ -92,7 +93,7 @@ export function summarize(cluster: ClusterStatus, nowMs: number): ClusterSummary
       ...view.reached.flatMap(drainProblem),
       ...evenVotersProblem(view),
       ...upgradeProblems(view.reached),
-    ],
+    ]),
     ...(notices.length > 0 && { notices }),
   };
 }

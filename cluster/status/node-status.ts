@@ -87,6 +87,11 @@ export interface NodeStatus {
   readonly priority?: number;
   /** `zone` in `node.yaml`; null if it names none. */
   readonly zone?: string | null;
+  /**
+   * Present with `membership: declared`: the members in this node's `node.yaml`. While the file has
+   * a `fault`, they are those of its last valid version.
+   */
+  readonly declared?: { readonly members: readonly string[]; readonly fault?: string };
   readonly drain?: DrainState;
   /** Present while this primary has been asked to stop, and waits for a successor. */
   readonly pendingStop?: PendingStop;

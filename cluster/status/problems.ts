@@ -12,6 +12,9 @@ export const problemCodes = [
   'unreachable',
   'link-cut',
   'no-majority',
+  'not-bootstrapped',
+  'log-damaged',
+  'members-differ',
   'even-voters',
   'drained',
   'wrong-clock',
@@ -39,6 +42,7 @@ export const problemCodes = [
   'drill',
   'not-admitted',
   'seeding',
+  'restoring',
   'no-snapshot',
   'backup-late',
   'backup-gap',
@@ -236,6 +240,22 @@ const remedies: Readonly<Record<ProblemCode, Remedy>> = {
     advice: 'Start the other nodes; this node then joins automatically. To check:',
     command: ask('status'),
   },
+  'not-bootstrapped': {
+    advice:
+      'If this cluster had data, bring back its volumes or start from a backup (docs/operating/declared-members.md). To create a new, empty cluster:',
+    command: ({ files }) =>
+      `binraft bootstrap --config ${quoteForShell(files?.config ?? 'node.yaml')}`,
+  },
+  'members-differ': {
+    advice:
+      'Give all nodes the same members in node.yaml, and run those nodes. To follow the change:',
+    command: ask('status'),
+  },
+  'log-damaged': {
+    advice: 'Check its disk, and start the other nodes; it then rebuilds itself. To check:',
+    command: ask('status'),
+  },
+  restoring: { advice: 'No action is needed. To see its progress:', command: ask('status') },
   seeding: {
     advice: 'No action is needed. To see its progress:',
     command: ask('status'),

@@ -50,6 +50,8 @@ const describers: Readonly<Partial<Record<EventName, Describe>>> = {
     by: `${by}`,
   }),
   'membership-changed': membersChanged,
+  'data-discarded': ({ reason }, { self }) =>
+    error('rebuild', `${self} discarded its data, because ${reason}`),
   'server-condemned': ({ reason }, { self }) =>
     error('rebuild', `The MySQL of ${self} must be rebuilt: ${reason}`),
   'reseed-wanted': ({ reason }, { self }) =>

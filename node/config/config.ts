@@ -1,5 +1,3 @@
-import { environment } from './environment.ts';
-import { withCurrentMembers } from './members-file.ts';
 import { createHash } from 'node:crypto';
 import { readFileSync, statSync } from 'node:fs';
 import { dirname, isAbsolute, resolve } from 'node:path';
@@ -8,7 +6,9 @@ import { messageOf } from '../../base/errors.ts';
 import { FatalError } from '../../base/fatal.ts';
 import type { AppAccount } from '../../mysql-bridge/server/app-account.ts';
 import { type NodeConfig, nodeSchema } from './config-schema.ts';
+import { environment } from './environment.ts';
 import { memberIssues } from './member-issues.ts';
+import { withCurrentMembers } from './members-file.ts';
 import { readPassword } from './secret-files.ts';
 
 // The only reader of configuration files.

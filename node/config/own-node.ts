@@ -1,4 +1,3 @@
-import { environment } from './environment.ts';
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import type { Command } from 'commander';
@@ -9,6 +8,7 @@ import { makeNodeCredentials } from '../identity/node-credentials.ts';
 import { ownMember } from '../wiring/raft-wiring.ts';
 import { judgeNodeConfig } from './config.ts';
 import type { NodeConfig } from './config-schema.ts';
+import { environment } from './environment.ts';
 import { readSecrets } from './secret-files.ts';
 
 /** Where a host keeps the files of its node, unless they are in the current folder. */

@@ -12,19 +12,33 @@ const three = ['n1', 'n2', 'n3'];
 const five = [...three, 'n4', 'n5'];
 const down = 'connection refused';
 const stopping: NodeChange = { drain: 'stopping' };
-const empty: NodeChange = { raft: { role: 'follower', leaderId: null, lastIndex: logIndex(0), waitsFor: [] } };
-const offline: NodeChange = { raft: { ...empty.raft, term: term(0), waitsFor: null }, mysql: { role: 'waiting' } };
+const empty: NodeChange = {
+  raft: { role: 'follower', leaderId: null, lastIndex: logIndex(0), waitsFor: [] },
+};
+const offline: NodeChange = {
+  raft: { ...empty.raft, term: term(0), waitsFor: null },
+  mysql: { role: 'waiting' },
+};
 const declaring = (members: readonly string[]): NodeChange => ({ declared: { members } });
 
 function votersOn(disk: string, ids: readonly string[]): Membership {
-  return { incoming: ids.map((id) => ({ ...voterMember(nodeId(id)), disk: (disk + id) as DiskId })), outgoing: [] };
+  return {
+    incoming: ids.map((id) => ({ ...voterMember(nodeId(id)), disk: (disk + id) as DiskId })),
+    outgoing: [],
+  };
 }
 
 /** Nodes n1, n2 and so on, which declare `list` unless their change says otherwise. n1 leads. */
-function viewOf(voters: readonly string[], list: readonly string[], changes: readonly (NodeChange | string)[]): ClusterView {
+function viewOf(
+  voters: readonly string[],
+  list: readonly string[],
+  changes: readonly (NodeChange | string)[],
+): ClusterView {
   const membership = votersOn('a', voters);
   const nodes = changes.map((change) =>
-    typeof change === 'string' ? change : { ...declaring(list), ...change, raft: { membership, ...change.raft } },
+    typeof change === 'string'
+      ? change
+      : { ...declaring(list), ...change, raft: { membership, ...change.raft } },
   );
   return new ClusterView(clusterWith(...nodes));
 }
@@ -36,17 +50,65 @@ test.each([
   ['a declared node is added when it runs', three, five, [{}, {}, {}, down, empty], 'add n5'],
   ['a removed node returns with its old data', three, five, [{}, {}, {}, {}, down], 'add n4'],
   ['data of an earlier cluster is kept out', three, five, [{}, {}, {}, foreign, down], 'wait n4'],
-  ['a leader with an old list removes no node', five, five, [declaring(three), {}, {}, {}, {}], 'wait n1'],
+  [
+    'a leader with an old list removes no node',
+    five,
+    five,
+    [declaring(three), {}, {}, {}, {}],
+    'wait n1',
+  ],
   ['a dead node does not hold up a change', three, five, [{}, {}, down, empty, empty], 'add n4'],
-  ['surplus nodes need not get the new list', five, three, [{}, {}, {}, declaring(five), declaring(five)], 'remove n4'],
-  ['a surplus leader hands over, whatever its file says', five, ['n3', 'n4', 'n5'], [declaring(five), {}, {}, {}, {}], 'hand-over n3'],
-  ['running surplus nodes stay while a declared one is down', five, three, [{}, {}, down, {}, {}], 'wait n4'],
+  [
+    'surplus nodes need not get the new list',
+    five,
+    three,
+    [{}, {}, {}, declaring(five), declaring(five)],
+    'remove n4',
+  ],
+  [
+    'a surplus leader hands over, whatever its file says',
+    five,
+    ['n3', 'n4', 'n5'],
+    [declaring(five), {}, {}, {}, {}],
+    'hand-over n3',
+  ],
+  [
+    'running surplus nodes stay while a declared one is down',
+    five,
+    three,
+    [{}, {}, down, {}, {}],
+    'wait n4',
+  ],
   ['a dead surplus node is removed even then', five, three, [{}, {}, down, {}, down], 'remove n5'],
-  ['the third voter stays until its replacement votes', three, replaced, [{}, {}, down, down], 'wait n4'],
-  ['stopping nodes lose their votes before the list changes', five, five, [{}, {}, {}, stopping, stopping], 'suspend n5,n4'],
-  ['three voters remain if a rollout begins too', five, five, [{}, {}, stopping, stopping, stopping], 'suspend n5,n4'],
-  ['a cluster that stops as a whole keeps its voters', five, five, [{}, stopping, stopping, stopping, stopping], 'none'],
-])('%s', (_, voters, list, nodes, expected) => {
+  [
+    'the third voter stays until its replacement votes',
+    three,
+    replaced,
+    [{}, {}, down, down],
+    'wait n4',
+  ],
+  [
+    'stopping nodes lose their votes before the list changes',
+    five,
+    five,
+    [{}, {}, {}, stopping, stopping],
+    'suspend n5,n4',
+  ],
+  [
+    'three voters remain if a rollout begins too',
+    five,
+    five,
+    [{}, {}, stopping, stopping, stopping],
+    'suspend n5,n4',
+  ],
+  [
+    'a cluster that stops as a whole keeps its voters',
+    five,
+    five,
+    [{}, stopping, stopping, stopping, stopping],
+    'none',
+  ],
+])('%s', (_, ...[voters, list, nodes, expected]) => {
   const view = viewOf(voters, list, nodes);
 
   const plan = planMembers(view);
@@ -62,7 +124,9 @@ test.each([
   ['one cannot open its log', offline, 'wait'],
   ['one declares other members', { ...empty, ...declaring(five) }, 'wait'],
 ])('a bootstrap needs every member to be empty: %s (C16)', (_, third, outcome) => {
-  expect(bootstrapObstacle(viewOf(three, three, [empty, empty, third]), three)?.outcome).toBe(outcome);
+  expect(bootstrapObstacle(viewOf(three, three, [empty, empty, third]), three)?.outcome).toBe(
+    outcome,
+  );
 });
 
 test.each([
@@ -73,6 +137,9 @@ test.each([
   ['the replica has no MySQL data', {}, { mysql: { role: 'rebuilding' } }, false],
   ['the replica lacks a committed entry', { raft: { commitIndex: logIndex(9) } }, {}, false],
   ['the primary is deposed', {}, { raft: { term: term(4) } }, false],
-])('a damaged log is discarded only if the other two have everything: %s (G12)', (_, primary, replica, expected) => {
-  expect(mayDiscard(viewOf(three, three, [primary, replica, offline]))).toBe(expected);
-});
+])(
+  'a damaged log is discarded only if the other two have everything: %s (G12)',
+  (_, primary, replica, expected) => {
+    expect(mayDiscard(viewOf(three, three, [primary, replica, offline]))).toBe(expected);
+  },
+);

@@ -58,15 +58,21 @@ async function write(): Promise<void> {
 }
 
 async function settled(ids: readonly string[]): Promise<void> {
-  await eventually(async () => {
-    const statuses = await Promise.all(ids.map((id) => nodes.status(id)));
-    const primary = statuses.find(({ proxy }) => proxy.isGateOpen);
-    const isSettled = statuses.every(
-      ({ raft, mysql }) =>
-        raft.memberKind === 'voter' && raft.peers.length === ids.length - 1 && mysql.health === 'ok' && mysql.appliedIndex === primary?.raft.lastIndex,
-    );
-    return isSettled || null;
-  }, `the members are ${ids.join(', ')}, and all have caught up`);
+  await eventually(
+    async () => {
+      const statuses = await Promise.all(ids.map((id) => nodes.status(id)));
+      const primary = statuses.find(({ proxy }) => proxy.isGateOpen);
+      const isSettled = statuses.every(
+        ({ raft, mysql }) =>
+          raft.memberKind === 'voter' &&
+          raft.peers.length === ids.length - 1 &&
+          mysql.health === 'ok' &&
+          mysql.appliedIndex === primary?.raft.lastIndex,
+      );
+      return isSettled || null;
+    },
+    `the members are ${ids.join(', ')}, and all have caught up`,
+  );
 }
 
 test('empty nodes wait for binraft bootstrap, which can be repeated (C16)', async () => {
@@ -78,7 +84,10 @@ test('empty nodes wait for binraft bootstrap, which can be repeated (C16)', asyn
   await using app = await nodes.connect('n1');
   await app.query('CREATE DATABASE shop');
   await app.query('CREATE TABLE shop.t (id INT PRIMARY KEY)');
-  expect(await bootstrap()).toEqual({ status: 0, output: expect.stringContaining('exists already') });
+  expect(await bootstrap()).toEqual({
+    status: 0,
+    output: expect.stringContaining('exists already'),
+  });
   await write();
 });
 
@@ -88,7 +97,9 @@ test('the cluster grows to the declared five, and refuses a manual change', asyn
 
   await settled(five);
 
-  expect((await runCommand(atFirst('remove', 'n5', '--yes'))).output).toContain('the members are declared');
+  expect((await runCommand(atFirst('remove', 'n5', '--yes'))).output).toContain(
+    'the members are declared',
+  );
   await write();
 });
 
@@ -156,12 +167,18 @@ test('after the loss of all volumes, a backup starts a new cluster, but not unde
     start(three);
   };
   await loseVolumes({});
-  expect(await bootstrap('--from', backup)).toEqual({ status: 1, output: expect.stringContaining('a new clusterId') });
+  expect(await bootstrap('--from', backup)).toEqual({
+    status: 1,
+    output: expect.stringContaining('a new clusterId'),
+  });
   expect(await nodes.primaries()).toEqual([]);
 
   await loseVolumes({ clusterId: 'restored-cluster' });
 
-  expect(await bootstrap('--from', backup)).toEqual({ status: 0, output: expect.stringContaining('was created') });
+  expect(await bootstrap('--from', backup)).toEqual({
+    status: 0,
+    output: expect.stringContaining('was created'),
+  });
   await settled(three);
   await write();
 });

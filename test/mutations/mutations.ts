@@ -1,5 +1,6 @@
 import { bridgeMutations } from './catalogue/bridge.ts';
 import { clusterMutations } from './catalogue/cluster.ts';
+import { declaredMutations } from './catalogue/declared.ts';
 import { flowMutations } from './catalogue/flow.ts';
 import { peopleMutations } from './catalogue/people.ts';
 import { proxyMutations } from './catalogue/proxy.ts';
@@ -28,6 +29,7 @@ export const mutations: readonly Mutation[] = [
   ...snapshotMutations,
   ...repairMutations,
   ...flowMutations,
+  ...declaredMutations,
 ];
 
 export function mutationOf(id: string): Mutation {

@@ -1,6 +1,11 @@
 import { assert } from '../../base/assert.ts';
 import type { Scenario } from './kernel/index.ts';
-import { clusterScenario, flowScenario, repairScenario } from './node/cluster-scenario.ts';
+import {
+  clusterScenario,
+  declaredScenario,
+  flowScenario,
+  repairScenario,
+} from './node/cluster-scenario.ts';
 import { raftScenario } from './raft/raft-scenario.ts';
 
 /** All that can be run; the last one is the default. */
@@ -8,6 +13,7 @@ export const scenarios: readonly Scenario[] = [
   raftScenario,
   repairScenario,
   flowScenario,
+  declaredScenario,
   clusterScenario,
 ];
 

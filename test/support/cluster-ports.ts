@@ -67,6 +67,7 @@ const users = [
   'accounts',
   'clones',
   'row-repair',
+  'declared-members',
 ] as const;
 
 export type ClusterUser = (typeof users)[number];

@@ -121,6 +121,10 @@ function planInvitation(
 } {
   const { input, config, faults } = judgeNodeConfig(configFile);
   if (config === null) throw configRefusal(configFile, faults);
+  if (config.membership === 'declared')
+    throw configRefusal(configFile, [
+      'membership: is "declared"; instead of an invitation, list the node in members, and copy this file and the secrets to its host',
+    ]);
   const now = withCurrentMembers(config);
   const isSame = JSON.stringify(now.members) === JSON.stringify(config.members);
   if (newcomer === undefined) {

@@ -1,7 +1,7 @@
-import type { BootstrapBackup } from '../../cluster/declared/bootstrap.ts';
 import { isDeepStrictEqual } from 'node:util';
 import { after, type Clock } from '../../base/clock.ts';
 import { messageOf } from '../../base/errors.ts';
+import type { BootstrapBackup } from '../../cluster/declared/bootstrap.ts';
 import { clusterFingerprint, readNodeConfig } from '../../node/config/config.ts';
 import type { NodeConfig } from '../../node/config/config-schema.ts';
 

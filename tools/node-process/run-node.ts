@@ -1,6 +1,3 @@
-import { suspensionMsMax } from '../../cluster/declared/declared-members.ts';
-import { discardData, isDiscardUnfinished } from '../../node/directory/discard-data.ts';
-import { discardIfSafe, restoreFirstNode, waitForSpace } from './offline-work.ts';
 import { randomBytes } from 'node:crypto';
 import { dirname } from 'node:path';
 import { HttpClusterLink } from '../../admin/client/http-cluster-link.ts';
@@ -12,6 +9,7 @@ import type { Logger } from '../../base/logger.ts';
 import { whileProgressing } from '../../base/progress-deadline.ts';
 import { RestartDelay } from '../../base/restart-delay.ts';
 import { withinDeadline } from '../../base/within-deadline.ts';
+import { suspensionMsMax } from '../../cluster/declared/declared-members.ts';
 import { announceExit } from '../../cluster/exit-reason.ts';
 import { activityText } from '../../cluster/status/server-progress.ts';
 import { recordingLogger } from '../../cluster/timeline/logged-events.ts';
@@ -23,13 +21,14 @@ import { fileFaults } from '../../node/config/named-files.ts';
 import { accessOfHost } from '../../node/config/own-node.ts';
 import { DataDirectoryWatch } from '../../node/directory/data-directory-watch.ts';
 import {
-  claimDataFolder,
   checkDataFolder,
+  claimDataFolder,
   isClaimed,
   retiredError,
   retireFolder,
 } from '../../node/directory/data-folder.ts';
 import { checkSeries } from '../../node/directory/data-series.ts';
+import { discardData, isDiscardUnfinished } from '../../node/directory/discard-data.ts';
 import { readPredecessor } from '../../node/directory/predecessor-file.ts';
 import { TimelineFile } from '../../node/directory/timeline-file.ts';
 import { boundHeapGrowth } from '../../node/heap-growth.ts';
@@ -46,6 +45,7 @@ import { superviseBackup } from '../backup/backup-supervisor.ts';
 import { locateMySql } from '../install/locate-mysql.ts';
 import { tellWhenReady } from '../local/ready-notice.ts';
 import type { Terminal } from '../text/terminal.ts';
+import { discardIfSafe, restoreFirstNode, waitForSpace } from './offline-work.ts';
 import { Parent } from './parent.ts';
 import { createLogger } from './pino-logger.ts';
 import { type OrderedEnd, RestartOrder, type RestartOrderOptions } from './restart-order.ts';

@@ -1,4 +1,3 @@
-import type { MySqlInstallation } from '../../mysql-bridge/server/mysql-server.ts';
 import { existsSync, readdirSync } from 'node:fs';
 import { mkdir, readdir, readFile, rename, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
@@ -12,6 +11,7 @@ import { openLevelLogStore } from '../../log-store/level-log-store.ts';
 import { encodeCheckpoint } from '../../mysql-bridge/ledger/ledger-checkpoint.ts';
 import { emptyRecord } from '../../mysql-bridge/ledger/ledger-state.ts';
 import { dataDirectoryOf, rootPasswordName } from '../../mysql-bridge/server/data-folder.ts';
+import type { MySqlInstallation } from '../../mysql-bridge/server/mysql-server.ts';
 import { encodeLogStarts, logStartOf } from '../../mysql-bridge/snapshot/log-start.ts';
 import { incomingDirectoryOf } from '../../mysql-bridge/snapshot/server-directory.ts';
 import { settleFiles } from '../../mysql-bridge/snapshot/snapshot-files.ts';

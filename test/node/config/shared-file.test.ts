@@ -23,7 +23,10 @@ function write(folder: string, change: object = {}, lineEnd = '\n'): string {
     accounts: { clusterSecretFile: 'secret' },
   };
   const path = join(folder, 'shared.yaml');
-  writeFileSync(path, `# A comment\n${stringify({ ...settings, ...change })}`.replaceAll('\n', lineEnd));
+  writeFileSync(
+    path,
+    `# A comment\n${stringify({ ...settings, ...change })}`.replaceAll('\n', lineEnd),
+  );
   return path;
 }
 
@@ -63,11 +66,19 @@ test.each([
   using folder = temporaryFolder();
   const configFile = write(folder.path);
   const config = readDeclaration(configFile);
-  const book = new MemberBook({ config, configFile, world: { readDeclaration }, logger: silentLogger });
+  const book = new MemberBook({
+    config,
+    configFile,
+    world: { readDeclaration },
+    logger: silentLogger,
+  });
   book.reloadDeclaration();
 
   write(folder.path, change);
   book.reloadDeclaration();
 
-  expect(book.declared).toEqual({ members: ['n1', 'n2', 'n3'], fault: expect.stringContaining(fault) });
+  expect(book.declared).toEqual({
+    members: ['n1', 'n2', 'n3'],
+    fault: expect.stringContaining(fault),
+  });
 });

@@ -23,6 +23,8 @@ import { applierFaultKinds } from './applier-faults.ts';
 import { ClusterApps } from './cluster-apps.ts';
 import { diskOf, drawClusterPlan, nodeSettingsOf, warmUpMs } from './cluster-plan.ts';
 import { CommittedLog } from './committed-log.ts';
+import { declaredFaultKinds } from './declared-faults.ts';
+import { drawDeclaredPlan, orchestrationOf } from './declared-plan.ts';
 import { diskFaultKinds } from './disk-faults.ts';
 import { ClusterFaults, faultKinds, sequenceKinds } from './faults.ts';
 import { drawFlowPlan, missingInFlow } from './flow-plan.ts';
@@ -64,10 +66,7 @@ export const repairScenario: Scenario = {
   ...clusterScenario,
   name: 'repair',
   draw: drawRepairPlan,
-  missingIn: (totals, runs) =>
-    [...repairFaultKinds, 'repairs']
-      .filter((name) => runs >= runsMin && !totals[name])
-      .map((name) => `no ${name}`),
+  missingIn: missingOf([...repairFaultKinds, 'repairs']),
 };
 
 /** The same cluster with slow replicas under a sustained load. */
@@ -77,6 +76,24 @@ export const flowScenario: Scenario = {
   draw: drawFlowPlan,
   missingIn: missingInFlow,
 };
+
+/** The same cluster with declared members, which no operator adds, removes or rebuilds. */
+export const declaredScenario: Scenario = {
+  ...clusterScenario,
+  name: 'declared',
+  draw: drawDeclaredPlan,
+  missingIn: missingOf([
+    ...declaredFaultKinds,
+    'scale-ups',
+    'scale-downs',
+    'damaged logs discarded',
+  ]),
+};
+
+function missingOf(names: readonly string[]): typeof missingIn {
+  return (totals, runs) =>
+    names.filter((name) => runs >= runsMin && !totals[name]).map((name) => `no ${name}`);
+}
 
 /** What changes of members must have led to. */
 const churnCounts = [
@@ -213,6 +230,8 @@ class ClusterRun {
     this.#simulation.log('phase', 'healed', 'news');
     this.#faults.healAll();
     if (this.#plan.scenario === 'repair') await this.#repair();
+    const isAsDeclared = (): boolean => this.#cluster.orchestrator?.isAtRest ?? true;
+    await this.#until(isAsDeclared, repairMsMax, () => `not as declared: ${this.#describe()}`);
     const wanted = this.#fates.ok + operationsAfterHeal;
     const isServing = (): boolean =>
       this.#fates.ok >= wanted &&
@@ -368,7 +387,12 @@ class ClusterRun {
 
   #buildCluster(): SimCluster {
     const plan = this.#plan;
-    const renewals = [...memberFaultKinds, ...folderFaultKinds, ...repairFaultKinds];
+    const renewals = [
+      ...memberFaultKinds,
+      ...folderFaultKinds,
+      ...repairFaultKinds,
+      ...declaredFaultKinds,
+    ];
     const snapshots = new SnapshotChecker({
       simulation: this.#simulation,
       log: this.#log,
@@ -387,6 +411,7 @@ class ClusterRun {
         knobOf(plan, 'snapshotEveryBytes') > 0 &&
         (knobOf(plan, 'isUpgraded') === 1 ||
           plan.faults.some(({ kind }) => kind === 'upgrade-finished')),
+      orchestration: orchestrationOf(plan),
       disk: diskOf(plan),
       settings: nodeSettingsOf(plan),
       binlogBytesMax: knobOf(plan, 'binlogBytesMax') || 1_073_741_824,

@@ -12,7 +12,8 @@ interface DeclaredFaultContext {
 
 const faultsByKind: FaultTable<DeclaredFaultContext> = {
   scale: ({ cluster, random }) => cluster.orchestrator?.scale(random),
-  'wrong-declaration': ({ cluster, machine, forUs }) => cluster.orchestrator?.misdeclare(machine, forUs),
+  'wrong-declaration': ({ cluster, machine, forUs }) =>
+    cluster.orchestrator?.misdeclare(machine, forUs),
   'log-damaged': ({ cluster, machine }) => {
     if (cluster.mayRuin(machine)) damageLog(machine);
   },

@@ -1,8 +1,24 @@
 import { SeededRandom } from '../../../base/random.ts';
 import { happens, pickFrom } from '../kernel/random-streams.ts';
-import { drawFaults, type RunPlan, type Wishes } from '../kernel/scenario.ts';
+import { drawFaults, knobOf, type RunPlan, type Wishes } from '../kernel/scenario.ts';
+import type { SimClusterOptions } from './sim-cluster.ts';
 
-const troubles = ['wrong-declaration', 'log-damaged', 'other-logs-unreadable', 'empty-folder', 'stop-node', 'hasty-restarts', 'power-cut', 'power-cut-all', 'partition', 'isolate', 'pause-sidecar', 'crash-mysqld', 'crash-mid-step', 'transfer'];
+const troubles = [
+  'wrong-declaration',
+  'log-damaged',
+  'other-logs-unreadable',
+  'empty-folder',
+  'stop-node',
+  'hasty-restarts',
+  'power-cut',
+  'power-cut-all',
+  'partition',
+  'isolate',
+  'pause-sidecar',
+  'crash-mysqld',
+  'crash-mid-step',
+  'transfer',
+];
 
 /** Declared members that are scaled up and down. Three of four runs have other faults too. */
 export function drawDeclaredPlan(seed: number, wishes: Wishes): RunPlan {
@@ -21,7 +37,24 @@ export function drawDeclaredPlan(seed: number, wishes: Wishes): RunPlan {
   };
   const mixes = [['scale'], troubles.filter(() => seed % 4 !== 0 && happens(random, 400))];
   const faults = mixes
-    .flatMap((kinds) => drawFaults({ random, kinds, everyMs: random.below(4_000, 20_000), faultyMs, forMsMax: 9_000 }))
+    .flatMap((kinds) =>
+      drawFaults({
+        random,
+        kinds,
+        everyMs: random.below(4_000, 20_000),
+        faultyMs,
+        forMsMax: 9_000,
+      }),
+    )
     .toSorted((left, right) => left.atMs - right.atMs);
   return { scenario: 'declared', seed, nodeCount, faultyMs, knobs, faults };
+}
+
+export function orchestrationOf(plan: RunPlan): SimClusterOptions['orchestration'] {
+  if (plan.scenario !== 'declared') return null;
+  return {
+    bootstrapMs: knobOf(plan, 'bootstrapMs'),
+    fileDelayMsMax: knobOf(plan, 'fileDelayMsMax'),
+    isCalm: plan.faults.every(({ kind }) => kind === 'scale'),
+  };
 }

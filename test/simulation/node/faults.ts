@@ -5,6 +5,7 @@ import { type FaultEvent, luckOf } from '../kernel/scenario.ts';
 import type { SimStatement } from '../mysql/statements.ts';
 import { strikeAsAdmin } from './admin-faults.ts';
 import { strikeApplier } from './applier-faults.ts';
+import { strikeDeclared } from './declared-faults.ts';
 import { strikeServerDisk } from './disk-faults.ts';
 import { strikeFlow } from './flow-faults.ts';
 import { editMembers, strikeFolder } from './folder-faults.ts';
@@ -392,14 +393,19 @@ export class ClusterFaults {
     const forUs = fault.forMs * 1000;
     const { nowUs } = cluster.simulation;
     const count = (what: string): void => this.#count(what);
-    if (strikeFolder(fault.kind, { cluster, machine, random, forUs, count })) return;
-    if (strikeApplier(fault.kind, { cluster, machine, random, forUs })) return;
-    if (strikeSnapshots(fault.kind, { cluster, machine, forUs })) return;
-    if (strikeServerDisk(fault.kind, { machine, nowUs, forUs })) return;
     const asRoot: ClusterFaults['asRoot'] = (one, statements) => this.asRoot(one, statements);
-    if (strikeAsAdmin(fault.kind, { machine, nowUs, asRoot })) return;
-    if (strikeRepair(fault.kind, { cluster, machine, random, asRoot })) return;
-    if (strikeFlow(fault.kind, { cluster, machine, random, forUs, asRoot })) return;
+    const context = { cluster, machine, random, forUs, nowUs, count, asRoot };
+    const tables = [
+      strikeFolder,
+      strikeDeclared,
+      strikeApplier,
+      strikeSnapshots,
+      strikeServerDisk,
+      strikeAsAdmin,
+      strikeRepair,
+      strikeFlow,
+    ];
+    if (tables.some((strikeFrom) => strikeFrom(fault.kind, context))) return;
     const strike =
       faultsByKind[fault.kind] ?? sequencesByKind[fault.kind] ?? stagedByKind[fault.kind];
     strike?.(this, { random, machine, forUs });

@@ -116,7 +116,9 @@ export class LastCopy {
     const { canApply, mark, program } = machine.mysqld;
     if (loss === 'lineage')
       return mark.text?.isInCopies === true || (program !== null && !canApply);
-    return loss === 'machine' && !(machine.isWhole && this.#isMember(machine));
+    return (
+      loss === 'machine' && !(machine.isWhole && !machine.isScaledAway && this.#isMember(machine))
+    );
   }
 
   /** By the newest configuration that a running node has. */

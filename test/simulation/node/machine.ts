@@ -55,6 +55,13 @@ export class Machine implements OperatedNode {
   isHeld = false;
   /** The members by its `node.yaml`, where that is wrong. */
   mistake: readonly MemberConfig[] | null = null;
+  /** For declared members: the list in its `node.yaml`, and the one in `members.json`. */
+  declared: readonly string[] = [];
+  keptMembers: readonly string[] = [];
+  /** It is not declared, so it is not started. Its disks are kept. */
+  isScaledAway = false;
+  /** Its log is damaged together with those of a majority. */
+  isDamageShared = false;
   #copy: FolderCopy | null = null;
   readonly #membership: () => Membership | null;
   readonly #simulation: Simulation;
@@ -88,6 +95,7 @@ export class Machine implements OperatedNode {
   }
 
   get isWhole(): boolean {
+    if (this.disk.content.damage.size > 0) return false;
     return this.#ruin === null && (this.disk.former.length === 0 || this.#isBackIn);
   }
 
@@ -97,7 +105,7 @@ export class Machine implements OperatedNode {
 
   /** A supervisor starts its sidecar again when it dies, unless it must not run any more. */
   get isSupervised(): boolean {
-    return this.#ruin === null && !this.#isRetired && !this.isHeld;
+    return this.#ruin === null && !this.#isRetired && !this.isHeld && !this.isScaledAway;
   }
 
   start(): void {
@@ -126,6 +134,7 @@ export class Machine implements OperatedNode {
     this.mysqld.wipe();
     this.mysqld.replayed = null;
     this.disk.empty();
+    this.keptMembers = [];
     this.shelf = new ShelfDisk();
     this.checkpoint.putBack(null);
     this.#copy = null;

@@ -45,9 +45,12 @@ export class Orchestrator {
   }
 
   /** Whether the declared nodes all vote, and no other node is a member. */
-  get isSettled(): boolean {
+  get #isSettled(): boolean {
     const members = this.#cluster.operator.settledMembership?.incoming ?? [];
-    return members.length === this.#size && members.every((one) => isVoting(one) && this.#list.includes(one.id));
+    return (
+      members.length === this.#size &&
+      members.every((one) => isVoting(one) && this.#list.includes(one.id))
+    );
   }
 
   start(): void {
@@ -59,7 +62,7 @@ export class Orchestrator {
   scale(random: Random): void {
     const { machines } = this.#cluster;
     if (machines.every(({ disk }) => disk.content.lastIndex === 0)) return;
-    if (this.#options.isCalm && !this.#isAtRest) return;
+    if (this.#options.isCalm && !this.isAtRest) return;
     const isDown = this.#size > sizeMin;
     if (isDown && !this.#cluster.lastCopy.risk('machine', ...machines.slice(sizeMin))) return;
     this.#options.count(isDown ? 'scale-downs' : 'scale-ups');
@@ -83,19 +86,29 @@ export class Orchestrator {
   discard(machine: Machine): void {
     const { machines, simulation } = this.#cluster;
     const index = Math.min(this.#options.log.commitIndexMax, machine.disk.content.lastIndex);
-    const holders = machines.filter((one) => one !== machine && one.disk.content.lastIndex >= index);
-    const isNeeded = machine.isDamageShared;
-    simulation.check(holders.length >= 2 && !isNeeded, 'G12', () => `${machine.id} discards entry ${index} without a majority of other copies`);
+    const holders = machines.filter(
+      (one) => one !== machine && one.disk.content.lastIndex >= index,
+    );
+    simulation.check(
+      holders.length >= 2 && !machine.isDamageShared,
+      'G12',
+      () => `${machine.id} discards entry ${index} without a majority of other copies`,
+    );
     this.#options.count('damaged logs discarded');
     this.#cluster.hold(machine, 'it discards its data');
     machine.emptyFolder();
     simulation.after(inspectionUs, () => this.#cluster.release(machine));
   }
 
-  get #isAtRest(): boolean {
-    const isAsDeclared = ({ isScaledAway, node }: Machine): boolean =>
-      isScaledAway ? node === null : node?.isClosing === false && ['primary', 'replica'].includes(node.bridge?.state.kind ?? '');
-    return this.isSettled && this.#cluster.machines.every(isAsDeclared);
+  /** Whether exactly the declared nodes run, vote and have the current file. */
+  get isAtRest(): boolean {
+    const isAsDeclared = ({ declared, isScaledAway, node }: Machine): boolean =>
+      isScaledAway
+        ? node === null
+        : declared.length === this.#size &&
+          node?.isClosing === false &&
+          ['primary', 'replica'].includes(node.bridge?.state.kind ?? '');
+    return this.#isSettled && this.#cluster.machines.every(isAsDeclared);
   }
 
   #resize(size: number, random: Random): void {
@@ -138,10 +151,15 @@ export class Orchestrator {
     const { machines, simulation, leader, isHealed } = this.#cluster;
     simulation.after(inspectionUs, () => this.#inspect());
     const isEmpty = machines.every(({ disk }) => disk.content.lastIndex === 0);
-    simulation.check(this.#hasBootstrapRun || isEmpty, 'C16', () => 'empty nodes have created a cluster by themselves');
+    simulation.check(
+      this.#hasBootstrapRun || isEmpty,
+      'C16',
+      () => 'empty nodes have created a cluster by themselves',
+    );
     const members = leader?.raft?.status.membership.incoming;
     if (members !== undefined) this.#checkMembers(members);
-    else if (isHealed && this.#needsSurplusNodes) this.#resize(machines.length, simulation.random('operator'));
+    else if (isHealed && this.#needsSurplusNodes)
+      this.#resize(machines.length, simulation.random('operator'));
   }
 
   #checkMembers(members: readonly Member[]): void {
@@ -149,17 +167,28 @@ export class Orchestrator {
     const kept = members.filter((one) => isVoting(one) || one.promotion !== null);
     const hasFirst = ids.slice(0, sizeMin).every((id) => members.some((one) => one.id === id));
     const describe = (): string => members.map(({ id, kind }) => `${id} ${kind}`).join(', ');
-    simulation.check(hasFirst && kept.length >= sizeMin, 'C15', () => `too few are left: ${describe()}`);
-    const isRunning = !this.#options.isCalm || this.#hasMajority(members, ({ node }) => node !== null);
+    simulation.check(
+      hasFirst && kept.length >= sizeMin,
+      'C15',
+      () => `too few are left: ${describe()}`,
+    );
+    const isRunning =
+      !this.#options.isCalm || this.#hasMajority(members, ({ node }) => node !== null);
     simulation.check(isRunning, 'C15', () => `scaling has stopped a majority of ${describe()}`);
   }
 
   /** A scale-down during an outage can stop voters that are needed. The operator then undoes it. */
   get #needsSurplusNodes(): boolean {
     const { machines } = this.#cluster;
-    const votes = ({ isScaledAway, raft }: Machine): boolean => !isScaledAway && raft?.status.waitsFor === null;
-    const sets = machines.flatMap(({ raft }) => Object.values(raft?.status.membership ?? {}) as (readonly Member[])[]);
-    return this.#size < machines.length && sets.some((set) => set.length > 0 && !this.#hasMajority(set, votes));
+    const votes = ({ isScaledAway, raft }: Machine): boolean =>
+      !isScaledAway && raft?.status.waitsFor === null;
+    const sets = machines.flatMap(
+      ({ raft }) => Object.values(raft?.status.membership ?? {}) as (readonly Member[])[],
+    );
+    return (
+      this.#size < machines.length &&
+      sets.some((set) => set.length > 0 && !this.#hasMajority(set, votes))
+    );
   }
 
   #hasMajority(members: readonly Member[], counts: (machine: Machine) => boolean): boolean {

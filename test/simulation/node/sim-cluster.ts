@@ -24,9 +24,10 @@ import { Greetings } from './greetings.ts';
 import { LastCopy, type LastCopyOptions } from './last-copy.ts';
 import { Machine } from './machine.ts';
 import { MysqldHost, type ServerObserver } from './mysqld-host.ts';
+import { Orchestrator, type OrchestratorOptions } from './orchestrator.ts';
 import { raftCheckers } from './raft-checkers.ts';
 import { type DumpObserver, listenForDumps } from './sim-dump.ts';
-import { judgeEnd, SimNode } from './sim-node.ts';
+import { judgeEnd, SimNode, type SimNodeOptions } from './sim-node.ts';
 import type { ShelfObserver } from './sim-shelf.ts';
 import { sourceLinkOf } from './sim-source.ts';
 import { portNumbers } from './sim-workers.ts';
@@ -58,6 +59,8 @@ export interface SimClusterOptions extends LastCopyOptions {
   readonly largeEventMs: number;
   readonly log: CommittedLog;
   readonly observers: ClusterObservers;
+  /** Null unless the members are declared. */
+  readonly orchestration: Omit<OrchestratorOptions, 'count' | 'log'> | null;
   /** Counts what the operator did. */
   readonly count: (what: string) => void;
 }
@@ -84,6 +87,7 @@ export class SimCluster {
   /** No applier can create these tables, until an operator replaces the statement. */
   readonly refusedTables = new Set<string>();
   readonly lastCopy: LastCopy;
+  readonly orchestrator: Orchestrator | null;
   /** When each node last began to accept writes. */
   readonly gateOpenedUs = new Map<string, number>();
   readonly #options: SimClusterOptions;
@@ -106,11 +110,14 @@ export class SimCluster {
       simulation,
       nodeCount,
       hasWitness,
+      isDeclared: options.orchestration !== null,
       membersMax: nodeCount + newcomersMax,
       create: (member, initialMembers) => this.#buildMachine(member, initialMembers),
       count,
     });
     const { operator } = this;
+    this.orchestrator =
+      options.orchestration && new Orchestrator(this, { ...options, ...options.orchestration });
     this.#raftCheckers = raftCheckers(simulation, operator.initial, () => operator.everyMember);
   }
 
@@ -130,7 +137,7 @@ export class SimCluster {
 
   /** The nodes that applications know. */
   get proxyIds(): readonly string[] {
-    return this.machines.filter(({ isWitness }) => !isWitness).map(({ id }) => id);
+    return this.machines.filter((one) => !one.isWitness && !one.isScaledAway).map(({ id }) => id);
   }
 
   machine(id: string): Machine {
@@ -168,6 +175,7 @@ export class SimCluster {
 
   startAll(): void {
     this.operator.start();
+    this.orchestrator?.start();
   }
 
   /** Network and disks, also those of machines to come, are good from now on. */
@@ -224,8 +232,7 @@ export class SimCluster {
       stateFiles: machine.stateFiles,
       shelf: { disk: machine.shelf, observer: observers.shelf },
       isWitness: machine.isWitness,
-      initialMembers: this.#initialMembersOf(machine),
-      addresses: machine.mistake ?? this.#addresses,
+      ...this.#membersAtStart(machine),
       isFileWrong: machine.mistake !== null,
       wires: this.wires,
       settings,
@@ -251,6 +258,29 @@ export class SimCluster {
   startClients(): SimProcess {
     const host = new SimHost(this.simulation, 'clients');
     return this.processes.start(host, 'apps');
+  }
+
+  #membersAtStart(
+    machine: Machine,
+  ): Pick<SimNodeOptions, 'addresses' | 'declaration' | 'initialMembers'> {
+    const { orchestrator } = this;
+    if (orchestrator === null) {
+      const addresses = machine.mistake ?? this.#addresses;
+      return { initialMembers: this.#initialMembersOf(machine), addresses, declaration: null };
+    }
+    orchestrator.refreshFile(machine);
+    const ids = [...new Set([...machine.declared, ...machine.keptMembers])];
+    return {
+      initialMembers: ids.map((id) => voterMember(nodeId(id))),
+      addresses: ids.map(addressesOf),
+      declaration: {
+        read: () => machine.declared.map(addressesOf),
+        keep: (members) => {
+          machine.keptMembers = members.map(({ id }) => id);
+        },
+        discardData: () => orchestrator.discard(machine),
+      },
+    };
   }
 
   #initialMembersOf({ initialMembers, mistake }: Machine): readonly Member[] {

@@ -1,4 +1,5 @@
 import { codeOf, messageOf } from '../../../base/errors.ts';
+import { awaitSafeDiscard } from '../../../cluster/declared/discard.ts';
 import type { Bridge, TransferOutcome } from '../../../mysql-bridge/role/bridge.ts';
 import type { RoleState } from '../../../mysql-bridge/role/core/role-types.ts';
 import type { MySqlInstallation } from '../../../mysql-bridge/server/mysql-server.ts';
@@ -7,6 +8,7 @@ import {
   type NodeConfig,
   nodeSchema,
 } from '../../../node/config/config-schema.ts';
+import { startDegradedMode } from '../../../node/degraded-mode.ts';
 import { Lifetime } from '../../../node/lifetime.ts';
 import { startNode } from '../../../node/node.ts';
 import type { NodeOptions } from '../../../node/node-options.ts';
@@ -39,7 +41,9 @@ const newsEvents: ReadonlySet<string> = new Set([
 ]);
 
 function isNews(event: string): boolean {
-  return newsEvents.has(event) || /snapshot|clone|deleted|format/.test(event);
+  return (
+    newsEvents.has(event) || /member|bootstrap|suspended|snapshot|clone|deleted|format/.test(event)
+  );
 }
 
 export interface SimNodeOptions extends Omit<SimWorldOptions, 'onRaft' | 'onAdminPort'> {
@@ -78,6 +82,7 @@ export function judgeEnd(process: SimProcess, error: unknown, isFileWrong: boole
 export class SimNode {
   readonly id: string;
   readonly process: SimProcess;
+  isClosing = false;
   readonly #options: SimNodeOptions;
   readonly #world: World;
   readonly #config: NodeConfig;
@@ -95,6 +100,7 @@ export class SimNode {
     const founders = options.initialMembers.filter(isWithoutState);
     this.#config = {
       ...configOf(this.id, addresses, settings),
+      membership: options.declaration === null ? 'manual' : 'declared',
       witnesses: [
         ...new Set([...founders.map(({ id }) => id), ...(options.isWitness ? [this.id] : [])]),
       ],
@@ -145,6 +151,7 @@ export class SimNode {
 
   /** SIGTERM: once it is open it closes, and the process ends. */
   async close(): Promise<void> {
+    this.isClosing = true;
     const close = await this.#opened;
     try {
       await close?.();
@@ -176,8 +183,27 @@ export class SimNode {
       },
     };
     const lifetime = new Lifetime(options.logger);
-    await (this.#options.isWitness ? startWitness : startNode)(options, lifetime);
+    try {
+      await (this.#options.isWitness ? startWitness : startNode)(options, lifetime);
+    } catch (thrown) {
+      if (this.#options.declaration !== null && codeOf(thrown) === 'LOG_STORE_CORRUPT') {
+        await lifetime.close({ skipHandover: true, isBroken: true });
+        await this.#discardIfSafe(options);
+      }
+      throw thrown;
+    }
     return () => lifetime.close({ skipHandover: false, isBroken: false });
+  }
+
+  /** As the product's process does it, with the simulated disks in place of a directory. */
+  async #discardIfSafe(options: NodeOptions): Promise<void> {
+    const problem = () => ({ code: 'log-damaged', text: 'its log is damaged' }) as const;
+    const { peers } = await startDegradedMode(
+      { ...options, problem },
+      new Lifetime(options.logger),
+    );
+    const isSafe = await awaitSafeDiscard(peers, this.process.clock, new AbortController().signal);
+    if (isSafe && this.process.act()) this.#options.declaration?.discardData();
   }
 }
 

@@ -76,6 +76,13 @@ export interface NodeSettings {
   >;
 }
 
+/** The files of a declared member. */
+export interface Declaration {
+  read(): NodeConfig['members'];
+  keep(members: NodeConfig['members']): void;
+  discardData(): void;
+}
+
 /** A machine as one life of its sidecar finds it. */
 export interface SimWorldOptions {
   readonly process: SimProcess;
@@ -92,6 +99,8 @@ export interface SimWorldOptions {
    * there will ever be, which no log knows.
    */
   readonly isFileWrong: boolean;
+  /** Null unless the members are declared. */
+  readonly declaration: Declaration | null;
   readonly wires: Wires;
   readonly settings: NodeSettings;
   readonly dumpObserver: DumpObserver;
@@ -120,7 +129,8 @@ export function simWorld(options: SimWorldOptions): World {
     random: (purpose) => simulation.random(`${purpose} ${host.name}`),
     readSecrets: () => ({ secret: 'secret', oldSecret: null }),
     readAccount: ({ user }) => ({ user, password: 'secret' }),
-    readDeclaration: () => ({ clusterId: 'simulated', members: [] }),
+    readDeclaration: () => ({ clusterId: 'simulated', members: options.declaration?.read() ?? [] }),
+    keepMembers: (_, { members }) => options.declaration?.keep(members),
     secretCheck: () => Promise.resolve(''),
     exists: () => mysqld.program !== null,
     directoryFormat: {

@@ -35,6 +35,8 @@ export interface RaftClusterOptions<Node extends OperatedNode> {
   readonly nodeCount: number;
   /** Whether the last of the first nodes keeps the log only. */
   readonly hasWitness: boolean;
+  /** The nodes change the members themselves, so the operator only watches. */
+  readonly isDeclared?: boolean;
   /** Members beyond which nobody is added. */
   readonly membersMax: number;
   /**
@@ -203,11 +205,17 @@ export class RaftCluster<Node extends OperatedNode> {
     );
   }
 
-  #newLearner(promotion: Member['promotion']): Member {
+  /** Makes a node with a new name, and does not start it. */
+  provide(promotion: Member['promotion']): { readonly member: Member; readonly node: Node } {
     const id = nodeId(`n${this.#members.length + 1}`);
     const member: Member = { id, kind: 'learner', address: null, promotion };
     const node = this.#options.create(member, []);
     this.#members.push(node);
+    return { member, node };
+  }
+
+  #newLearner(promotion: Member['promotion']): Member {
+    const { member, node } = this.provide(promotion);
     node.start();
     return member;
   }
@@ -240,6 +248,7 @@ export class RaftCluster<Node extends OperatedNode> {
     const membership = this.settledMembership;
     if (membership === null) return;
     for (const member of membership.incoming) this.#noteJoined(member);
+    if (this.#options.isDeclared === true) return;
     const ruined = membership.incoming.find(({ id }) => this.#find(id)?.ruin !== null);
     if (ruined !== undefined) this.replace(ruined.id, 1);
     for (const member of this.members) {
