@@ -7,7 +7,7 @@ import { ClusterView, hasWorkingServer } from '../status/cluster-view.ts';
 // When a node whose Raft log is damaged may discard its data.
 
 const pollMs = 1000;
-/** Then the node tries its log again: with damage in an old entry, it can still vote for a while. */
+/** Then the node tries its log again: with damage in an old entry, it can still vote. */
 const waitMsMax = scaledDeadline(30_000);
 
 /**

@@ -71,7 +71,7 @@ export function declares(status: NodeStatus | undefined, list: readonly string[]
   return status?.declared?.members.join() === list.join();
 }
 
-/** None, unless the voters that stay are a majority afterwards: the whole cluster may be stopping. */
+/** The voters that stay must be a majority afterwards. Otherwise the whole cluster is stopping. */
 function votersToSuspend(view: ClusterView, stays: (id: string) => boolean): readonly string[] {
   // A leader whose members are not declared would not give the vote back.
   if (view.reached.some(({ declared }) => declared === undefined)) return [];

@@ -16,6 +16,7 @@ import { adminAccess } from '../../node/identity/admin-access.ts';
 import { makeNodeCredentials } from '../../node/identity/node-credentials.ts';
 import { clusterAuthority, tlsIdentity } from '../../node/identity/tls-identity.ts';
 import { Lifetime } from '../../node/lifetime.ts';
+import { readOnlyWorld } from '../../node/system-world.ts';
 import type { ProxyOptions, TlsIdentity } from '../../proxy/options.ts';
 import { nodeId } from '../../raft/core/types.ts';
 import { RawStream } from '../proxy/raw-stream.ts';
@@ -179,9 +180,9 @@ test('a node that has no room for its data still forwards, as a node with a cert
   const lifetime = new Lifetime(silentLogger);
   const problem = { code: 'disk-full', text: 'full' } as const;
   try {
-    const clock = new SystemClock();
+    const world = readOnlyWorld(new SystemClock());
     await startDegradedMode(
-      { config, configFile: '', clock, logger: silentLogger, problem },
+      { config, configFile: '', world, logger: silentLogger, problem: () => problem },
       lifetime,
     );
     const login = { host: '127.0.0.1', port: config.listen.readWritePort };

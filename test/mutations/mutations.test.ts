@@ -33,6 +33,7 @@ const clusterFaults = [
   ...repairFaultKinds,
   ...snapshotFaultKinds,
   ...cloneFaultKinds,
+  ...declaredFaultKinds,
 ];
 
 test.each(mutations)(
