@@ -5,6 +5,7 @@ import { ackQueueFile, roleMachineFile, serverTrustFile } from '../exploration/c
 import { plantedBugs, redundantRules } from '../exploration/planted-bugs.ts';
 import { adminFaultKinds } from '../simulation/node/admin-faults.ts';
 import { applierFaultKinds } from '../simulation/node/applier-faults.ts';
+import { declaredFaultKinds } from '../simulation/node/declared-faults.ts';
 import { faultKinds, sequenceKinds, stagedKinds } from '../simulation/node/faults.ts';
 import { flowFaultKinds } from '../simulation/node/flow-faults.ts';
 import { folderFaultKinds } from '../simulation/node/folder-faults.ts';
