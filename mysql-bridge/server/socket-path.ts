@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import { lstat, mkdir, rm } from 'node:fs/promises';
+import { chmod, lstat, mkdir, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { FatalError } from '../../base/fatal.ts';
@@ -27,11 +27,12 @@ export async function makeSocketFolder(socketPath: string): Promise<void> {
   await mkdir(folder, { recursive: true, mode: 0o700 });
   const status = await lstat(folder);
   const isOurs = status.uid === (process.getuid?.() ?? status.uid);
-  if (status.isDirectory() && isOurs && (status.mode & 0o022) === 0) return;
-  throw new FatalError(
-    'DATA_NOT_WRITABLE',
-    `${folder} must be a folder that this user alone can write to; remove it or use a shorter data folder`,
-  );
+  if (!status.isDirectory() || !isOurs || (status.mode & 0o002) !== 0) {
+    const message = `${folder} must be a directory that this user alone can write to; remove it, and the node creates it again`;
+    throw new FatalError('DATA_NOT_WRITABLE', message);
+  }
+  // Kubernetes gives the pod's `fsGroup` write access to all of a volume whenever it mounts it.
+  if ((status.mode & 0o020) !== 0) await chmod(folder, 0o700);
 }
 
 /**

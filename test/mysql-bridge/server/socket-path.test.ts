@@ -1,4 +1,4 @@
-import { chmod, mkdir, readdir, writeFile } from 'node:fs/promises';
+import { chmod, mkdir, readdir, stat, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { expect, test } from 'vitest';
@@ -31,6 +31,17 @@ test('a socket folder that others can write to is refused', async () => {
   await chmod(dirname(path), 0o777);
 
   await expect(makeSocketFolder(path)).rejects.toMatchObject({ code: 'DATA_NOT_WRITABLE' });
+});
+
+test('a socket folder that Kubernetes has opened to its fsGroup is made private again', async () => {
+  await using folder = await temporaryFolder();
+  const path = join(folder.path, 'run/mysqld.sock');
+  await makeSocketFolder(path);
+  await chmod(dirname(path), 0o2770);
+
+  await makeSocketFolder(path);
+
+  expect((await stat(dirname(path))).mode & 0o777).toBe(0o700);
 });
 
 test('what a killed server leaves is removed, and nothing else', async () => {
