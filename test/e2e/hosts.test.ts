@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { keyBytes, writeInvitation } from '../../tools/hosts/invitation-text.ts';
 import { eventually, until } from '../support/eventually.ts';
 import { HostNetwork } from '../support/host-network.ts';
 import { chosenMysqld, testInstallation } from '../support/mysql-server.ts';
@@ -117,6 +118,17 @@ test('an application writes after two commands on each host', async ({ annotate 
   const local = "SELECT CONVERT_TZ('2026-07-01 12:00', 'UTC', 'Europe/Berlin')";
   const { output } = await typedToEnd(first, `${client} --execute="${local}"`);
   expect(output).toContain('2026-07-01 14:00');
+});
+
+test('join tells a host that cannot be reached from an invitation that is over', async () => {
+  const joinAt = async (host: string): Promise<string> => {
+    const key = Buffer.alloc(keyBytes);
+    const token = writeInvitation({ host, port: 7100, key, fingerprint: key });
+    return (await typedToEnd(spare, `binraft join ${token}`)).output;
+  };
+
+  expect(await joinAt('10.0.0.99')).toMatch(/INVITATION_UNREACHABLE.*firewalls/s);
+  expect(await joinAt('10.0.0.1')).toContain('INVITATION_OVER');
 });
 
 test('on every host the other two are found well, and no command needs an address', async () => {

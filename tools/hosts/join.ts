@@ -5,7 +5,7 @@ import type { z } from 'zod';
 import { dialPeer, peerPorts } from '../../admin/reach-route.ts';
 import type { Clock } from '../../base/clock.ts';
 import { scaledDeadline } from '../../base/deadline.ts';
-import { messageOf, OperationalError } from '../../base/errors.ts';
+import { codeOf, messageOf, OperationalError } from '../../base/errors.ts';
 import { addressText } from '../../base/host.ts';
 import { allOwnAddresses } from '../../base/own-addresses.ts';
 import { configOf } from '../../node/config/config.ts';
@@ -101,10 +101,14 @@ export async function runJoin(
   }
 }
 
-/** Rejects with INVITATION_OVER if nothing listens there, or its certificate is not the token's. */
+/** Rejects with INVITATION_UNREACHABLE or INVITATION_OVER. */
 async function connectTo({ host, port, fingerprint }: InvitationText): Promise<TLSSocket> {
   // The certificate is self-signed, so it is verified by the fingerprint in the token.
   const socket = connect({ host, port, rejectUnauthorized: false });
+  let wasConnected = false;
+  socket.once('connect', () => {
+    wasConnected = true;
+  });
   try {
     await once(socket, 'secureConnect', { signal: AbortSignal.timeout(connectTimeoutMs) });
     socket.on('error', () => undefined);
@@ -113,9 +117,31 @@ async function connectTo({ host, port, fingerprint }: InvitationText): Promise<T
     throw new Error('the join token is from an earlier invitation');
   } catch (cause) {
     socket.on('error', () => undefined).destroy();
-    const message = `no invitation is open at ${addressText(host, port)}: ${messageOf(cause)}. A join token expires after one hour, or when the command that printed it exits: run \`${asTyped('binraft invite')}\` there for a new one`;
-    throw new OperationalError('INVITATION_OVER', message, { cause });
+    throw connectionError({ host, port, wasConnected }, cause);
   }
+}
+
+/** Only a host that answers can show that the invitation is over. */
+function connectionError(
+  {
+    host,
+    port,
+    wasConnected,
+  }: Pick<InvitationText, 'host' | 'port'> & { readonly wasConnected: boolean },
+  cause: unknown,
+): OperationalError {
+  const address = addressText(host, port);
+  const reason =
+    codeOf(cause) === 'ABORT_ERR' ? `no answer in ${connectTimeoutMs / 1000} s` : messageOf(cause);
+  if (!wasConnected && codeOf(cause) !== 'ECONNREFUSED') {
+    const message = `the inviting host cannot be reached at ${address}: ${reason}. Check its address, and that firewalls let TCP port ${port} pass. Then run this command again`;
+    return new OperationalError('INVITATION_UNREACHABLE', message, { cause, retryable: true });
+  }
+  const firewall = wasConnected
+    ? ''
+    : `. If that command is still running, a firewall rejects port ${port}`;
+  const message = `no invitation is open at ${address}: ${reason}. A join token expires after one hour, or when the command that printed it exits: run \`${asTyped('binraft invite')}\` there for a new one${firewall}`;
+  return new OperationalError('INVITATION_OVER', message, { cause });
 }
 
 async function settingsOfThisHost(

@@ -1,15 +1,20 @@
 import { randomBytes, randomUUID } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
 import { stringify } from 'yaml';
+import type { Clock } from '../../base/clock.ts';
 import { codeOf, messageOf } from '../../base/errors.ts';
 import { FatalError } from '../../base/fatal.ts';
 import { makeFolder } from '../../base/make-folder.ts';
 import { directoryFormats } from '../../base/new-formats.ts';
+import { poll } from '../../base/poll.ts';
 import { tickMsMax, tickMsMin } from '../../node/config/config-schema.ts';
+import type { ClusterSecrets } from '../../node/config/secret-files.ts';
 import { readSecrets } from '../../node/config/secret-files.ts';
 import { formatOf, isClaimed, writePrivateFile } from '../../node/directory/data-folder.ts';
 import { authoritiesOf } from '../../node/identity/authorities.ts';
+import { mayChange } from '../../node/identity/secret-change.ts';
 import { clusterAuthority, writeAuthority } from '../../node/identity/tls-identity.ts';
 import type { PortUse } from '../../node/ports.ts';
 import { joined, withKeptSettings } from './kept-settings.ts';
@@ -199,12 +204,34 @@ export function writeClusterIdentity({
   );
 }
 
-/** Writes what clients verify the nodes with, and answers the path. */
-export async function writeClusterAuthority(cluster: LocalCluster): Promise<string> {
-  const { directory, clusterId } = cluster;
-  const secrets = readSecrets(join(directory, secretFile));
+/** Writes the `ca.pem` with which clients verify the nodes, and returns its path. */
+export async function writeClusterAuthority(
+  { directory, clusterId }: LocalCluster,
+  secrets: ClusterSecrets = readSecrets(join(directory, secretFile)),
+): Promise<string> {
   const { current, old } = await authoritiesOf(secrets, (one) => clusterAuthority(one, clusterId));
   return writing(directory, () => writeAuthority(directory, current, old));
+}
+
+const secretPollMs = 1000;
+
+/** Writes `ca.pem` now, and again whenever the cluster secret changes. */
+export async function keepClusterAuthority(
+  cluster: LocalCluster,
+  clock: Clock,
+): Promise<Disposable & { readonly path: string }> {
+  const secretPath = join(cluster.directory, secretFile);
+  let written = readSecrets(secretPath);
+  const path = await writeClusterAuthority(cluster, written);
+  const update = async (): Promise<void> => {
+    const secrets = readSecrets(secretPath);
+    if (isDeepStrictEqual(secrets, written) || !mayChange(written, secrets)) return;
+    await writeClusterAuthority(cluster, secrets);
+    written = secrets;
+  };
+  // `binraft status` reports a secret that cannot be read, and a full disk.
+  const stop = poll(clock, { everyMs: secretPollMs }, () => update().catch(() => undefined));
+  return { path, [Symbol.dispose]: stop };
 }
 
 interface ClusterIdentity {

@@ -23,13 +23,13 @@ import { writeClientScript } from './client-script.ts';
 import type { LocalNode } from './local-cluster.ts';
 import {
   defaultBasePort,
+  keepClusterAuthority,
   type LocalCluster,
   type LocalClusterOptions,
   localPorts,
   makeClusterFolder,
   planLocalCluster,
   portUses,
-  writeClusterAuthority,
   writeClusterIdentity,
   writeLocalCluster,
 } from './local-cluster.ts';
@@ -67,9 +67,10 @@ export async function runUp(options: UpOptions, signal: AbortSignal): Promise<vo
     const cluster = planLocalCluster(options);
     await checkPortsFree(loopback, cluster.nodes.flatMap(portUses));
     writeLocalCluster(cluster, options);
+    using authority = await keepClusterAuthority(cluster, clock);
     const access = {
       clientCommand: writeClientScript(cluster.directory, installation),
-      authorityPath: await writeClusterAuthority(cluster),
+      authorityPath: authority.path,
     };
     const failure = Promise.withResolvers<never>();
     const stages = new Stages(terminal);

@@ -1,15 +1,28 @@
-import { existsSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { X509Certificate } from 'node:crypto';
+import {
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { readNodeConfig } from '../../../node/config/config.ts';
 import { readSecret } from '../../../node/config/secret-files.ts';
+import { clusterAuthority } from '../../../node/identity/tls-identity.ts';
 import {
+  keepClusterAuthority,
   type LocalClusterOptions,
   makeClusterFolder,
   planLocalCluster,
   portUses,
   writeLocalCluster,
 } from '../../../tools/local/local-cluster.ts';
+import { until } from '../../support/eventually.ts';
+import { FakeClock } from '../../support/fake-clock.ts';
 import { temporaryFolder } from '../../support/temporary-folder.ts';
 
 function optionsFor(directory: string, change: Partial<LocalClusterOptions> = {}) {
@@ -207,4 +220,21 @@ test('no two nodes share a port, and each port says what it is for', () => {
   const uses = nodes.flatMap(portUses);
   expect(new Set(uses.map(({ port }) => port)).size).toBe(7 * 10);
   expect(uses).toContainEqual({ port: 7108, purpose: 'n1 forward-read-write' });
+});
+
+test('the ca.pem of a running cluster follows a change of the cluster secret', async () => {
+  using folder = temporaryFolder();
+  const cluster = plannedAndWritten(optionsFor(folder.path));
+  const clock = new FakeClock();
+  using authority = await keepClusterAuthority(cluster, clock);
+  const before = readFileSync(authority.path, 'utf8');
+  const [path, secret] = [join(folder.path, 'cluster.secret'), 'a new secret that is long enough'];
+
+  renameSync(path, `${path}.old`);
+  writeFileSync(path, secret);
+  clock.advance(1000);
+
+  await until(() => readFileSync(authority.path, 'utf8') !== before, 'ca.pem has changed');
+  const { publicKey } = await clusterAuthority(secret, cluster.clusterId);
+  expect(new X509Certificate(readFileSync(authority.path)).verify(publicKey)).toBe(true);
 });
