@@ -2,6 +2,7 @@ import { z } from 'zod';
 import type { LocalMember } from '../cluster/local-member.ts';
 import type { NodeStatus } from '../cluster/status/node-status.ts';
 import { isOutOfService } from '../cluster/status/rank.ts';
+import { hasCaughtUp, isServing, isVoting } from '../cluster/status/readiness.ts';
 import { badRequest, type Handler } from './route.ts';
 
 const conditionsSchema = z.object({
@@ -11,18 +12,23 @@ const conditionsSchema = z.object({
     .regex(/^\d{1,9}$/)
     .transform(Number)
     .optional(),
+  caughtUp: z.literal('true').optional(),
+  voter: z.literal('true').optional(),
 });
 
 /**
  * `GET /ready`: status 200 while a leader is known, this node's MySQL is healthy, and the node is
- * neither drained nor stopping. The query may
- * also ask for a role, and for a lag of at most `staleMs`.
+ * neither drained nor stopping. The query may also ask for a role, for a lag of at most `staleMs`,
+ * and for what a rollout waits for: that the node has caught up, and votes.
  */
 export function readyRoute(local: LocalMember): Handler {
   return (request, reply) => {
     const conditions = conditionsSchema.safeParse(request.query);
     if (!conditions.success)
-      return badRequest(reply, 'role must be primary or replica, and staleMs a whole number');
+      return badRequest(
+        reply,
+        'role must be primary or replica, staleMs a whole number, and caughtUp and voter can only be true',
+      );
     local.drain?.noteReadyCheck();
     const status = local.status();
     const isReady = isServing(status) && !isOutOfService(status) && meets(status, conditions.data);
@@ -30,15 +36,13 @@ export function readyRoute(local: LocalMember): Handler {
   };
 }
 
-function isServing({ raft, mysql }: NodeStatus): boolean {
-  return raft.leaderId !== null && mysql.health === 'ok';
-}
-
 function meets(
-  { mysql }: NodeStatus,
-  { role, staleMs }: z.output<typeof conditionsSchema>,
+  status: NodeStatus,
+  { role, staleMs, caughtUp, voter }: z.output<typeof conditionsSchema>,
 ): boolean {
+  const { mysql } = status;
   const { lagSeconds = null } = mysql;
+  if ((caughtUp && !hasCaughtUp(status)) || (voter && !isVoting(status))) return false;
   if (role !== undefined && mysql.role !== role) return false;
   return staleMs === undefined || (lagSeconds !== null && lagSeconds <= staleMs / 1000);
 }

@@ -30,6 +30,8 @@ export function watchRoute(feed: Pick<TopologyFeed, 'subscribe'>, clock: Clock):
       unsubscribe();
       stopKeepAlive();
     });
-    return reply.type('text/event-stream').header('cache-control', 'no-store').send(events);
+    // Without these, nginx buffers the events, and so does any proxy that compresses.
+    reply.headers({ 'cache-control': 'no-store, no-transform', 'x-accel-buffering': 'no' });
+    return reply.type('text/event-stream').send(events);
   };
 }

@@ -1,5 +1,6 @@
 import { connect } from 'node:net';
 import { codeOf, messageOf } from './errors.ts';
+import { lookupHost } from './host-resolver.ts';
 
 /** What becomes of a connection to a port. */
 export interface PortAnswer {
@@ -20,7 +21,7 @@ export function dialPort(
 ): Promise<PortAnswer> {
   const { port } = at;
   const { promise, resolve } = Promise.withResolvers<PortAnswer>();
-  const socket = connect(at);
+  const socket = connect({ ...at, lookup: lookupHost });
   socket.setTimeout(timeoutMs, () => resolve({ port, kind: 'silent', reason: 'no answer' }));
   socket.once('connect', () => resolve({ port, kind: 'open', reason: '' }));
   socket.on('error', (error) => {

@@ -1,7 +1,7 @@
-import { lookup } from 'node:dns/promises';
 import { readFile } from 'node:fs/promises';
 import { BlockList, isIPv6 } from 'node:net';
 import { endianness } from 'node:os';
+import { hostResolver } from './host-resolver.ts';
 
 const synReceivedState = '03';
 
@@ -23,7 +23,7 @@ export async function findHalfOpenCallers(
   for (const address of addresses) callers.addAddress(address, familyOf(address));
   const found: string[] = [];
   for (const host of hosts) {
-    const resolved = await lookup(host, { all: true }).catch(() => []);
+    const { addresses: resolved } = await hostResolver.resolve(host);
     if (resolved.some(({ address }) => callers.check(address, familyOf(address)))) found.push(host);
   }
   return found;

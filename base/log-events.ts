@@ -30,6 +30,8 @@ export const logEvents = {
     'log-store-failed':
       'The Raft log cannot be read or written, so the node stops. `code` is explained in the list of errors.',
     'message-too-large': 'A Raft message for `peer` exceeded the size limit and was not sent.',
+    'mysqld-error':
+      'An error or a crash report in the error log of MySQL, copied because of `mysql.logToStdout`.',
     'node-bug': 'The process is exiting because of a bug in binraft. Report it with its `stack`.',
     'node-close-hangs':
       'The shutdown of the node made no progress, so its mysqld is killed. No acknowledged write is lost.',
@@ -72,10 +74,17 @@ export const logEvents = {
       'The binlog or gRPC port refused the login of `user` from `address`, for this `reason`.',
     'data-deleted':
       'The node deleted its MySQL data before a rebuild, because the disk had no space for the old and the new data.',
+    'dns-failed':
+      'The host name of the member `peer` does not resolve. The node uses `lastAddress`, if it has one.',
     'login-refused':
       'The login of `user` from `address` failed because of how binraft treats the hosts of accounts. `reason` says what to change.',
+    'mysqld-warning': 'A warning in the error log of MySQL, copied because of `mysql.logToStdout`.',
+    'notify-failed':
+      'The node could not run `systemd-notify`, so `systemctl start` keeps waiting. The node itself runs as usual.',
     'set-aside-deleted':
       'The node deleted the data that a rebuild had set aside at `path`, because it needed the space.',
+    'stop-ends-session':
+      'This primary is stopping, and ended a session whose statement or transaction blocked the switchover.',
     'transaction-replaced':
       'As an operator has decided, this node applies `statements` other statements in place of the transaction `gtid`. With none, the transaction is skipped.',
     'binlog-cut':
@@ -232,6 +241,7 @@ export const logEvents = {
     'clone-sent': "`recipient` has cloned this node's MySQL.",
     'consumer-ended':
       'The node ended the session of `user` from `client` at the binlog or gRPC port, for this `reason`.',
+    'dns-recovered': 'The host name of the member `peer` resolves again.',
     'drain-before-stop':
       'The node drained itself before shutting down. `reason` says whether it still led or ran commands.',
     'event-resumed':
@@ -258,6 +268,7 @@ export const logEvents = {
     'membership-changed': 'The list of members changed at log index `index`.',
     'mysqld-busy':
       'MySQL has been in this `phase` for `seconds`: `starting`, `recovering` or `stopping`. The node waits while it makes progress.',
+    'mysqld-log': 'A note in the error log of MySQL, copied because of `mysql.logToStdout`.',
     'node-closed': 'The node has shut down.',
     'node-drained': 'The node was taken out of service by `binraft drain`.',
     'node-goes-on': 'The disk has free space again, and the node restarts.',

@@ -31,11 +31,14 @@ export interface NodeDrainOptions {
   readonly logger: Logger;
 }
 
+/** `last-chance`: a stop cannot wait any longer, and ends the sessions that are in the way. */
+export type HandOverCause = 'drained' | 'stopping' | 'last-chance';
+
 /** What a drain acts on. */
 export interface DrainedParts {
-  readonly sessions: Pick<SessionDrain, 'count' | 'run' | 'resume'>;
+  readonly sessions: Pick<SessionDrain, 'count' | 'leaving' | 'run' | 'resume'>;
   /** Transfers leadership if this node has it. Returns why it still leads; null if it does not. */
-  handOver(state: 'drained' | 'stopping'): Promise<string | null>;
+  handOver(cause: HandOverCause): Promise<string | null>;
 }
 
 /** If `/ready` was not requested for this long, no load balancer needs notice. */
@@ -47,6 +50,7 @@ const readyCheckMsMax = 60_000;
  */
 export class NodeDrain {
   readonly #options: NodeDrainOptions;
+  readonly #listeners: (() => void)[] = [];
   #parts: DrainedParts | null = null;
   #isDrained: boolean;
   #isStopping = false;
@@ -64,7 +68,7 @@ export class NodeDrain {
     return this.#isDrained ? 'drained' : 'none';
   }
 
-  /** Whether a drain is or a stop is in progress, which then transfers leadership itself. */
+  /** Whether a drain or a stop is in progress, which then transfers leadership itself. */
   get isRunning(): boolean {
     return this.#running !== null || this.#isStopping;
   }
@@ -80,6 +84,11 @@ export class NodeDrain {
     this.#running?.abort();
   }
 
+  /** Calls back after `state` has changed. */
+  onChange(listener: () => void): void {
+    this.#listeners.push(listener);
+  }
+
   noteReadyCheck(): void {
     this.#readyCheckedMs = this.#options.clock.monotonicMs();
   }
@@ -92,6 +101,7 @@ export class NodeDrain {
     if (parts === null || this.#isStopping)
       return { outcome: 'incomplete', reason: 'it is stopping' };
     this.#options.logger.info(isDrained ? 'node-drained' : 'node-undrained');
+    for (const listener of this.#listeners) listener();
     if (isDrained) return await this.#drain(parts, 'drained');
     this.#running?.abort();
     parts.sessions.resume();
@@ -102,6 +112,7 @@ export class NodeDrain {
   async stop(): Promise<void> {
     this.#isStopping = true;
     if (this.#parts === null) return;
+    for (const listener of this.#listeners) listener();
     const { outcome, reason } = await this.#drain(this.#parts, 'stopping');
     this.#options.logger.info('drain-before-stop', { outcome, reason });
   }
@@ -134,11 +145,13 @@ export class NodeDrain {
       const notice = sessions.count > 0 ? this.#giveNotice(signal) : null;
       let stillLeads = await parts.handOver(state);
       await notice;
-      const hadSessions = sessions.count > 0;
+      const isStop = state === 'stopping';
+      const hadSessions = sessions.count > 0 || (isStop && sessions.leaving > 0);
       await sessions.run(this.#options.deadlineMs, signal);
       if (signal.aborted) return { outcome: 'incomplete', reason: 'a later request took over' };
-      // One of this node's own sessions may have been in the way.
-      if (stillLeads !== null && hadSessions) stillLeads = await parts.handOver(state);
+      // A session may have been in the way. Only a stop also ends those of other nodes.
+      if (stillLeads !== null && hadSessions)
+        stillLeads = await parts.handOver(isStop ? 'last-chance' : state);
       return reportOf(stillLeads, sessions.count);
     } finally {
       if (this.#running === running) this.#running = null;

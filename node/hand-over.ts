@@ -1,5 +1,10 @@
+import type { Clock } from '../base/clock.ts';
 import { scaledDeadline } from '../base/deadline.ts';
+import { messageOf } from '../base/errors.ts';
 import type { Logger } from '../base/logger.ts';
+import { poll } from '../base/poll.ts';
+import { withinDeadline } from '../base/within-deadline.ts';
+import type { HandOverCause } from '../cluster/drain.ts';
 import {
   type AwaitedSuccessor,
   awaitedSuccessor,
@@ -11,9 +16,52 @@ import type { NodeParts } from './parts.ts';
 /** How long a primary that is stopping waits for its last statements to be verified. */
 const verifyMsMax = scaledDeadline(3000);
 const takeOverMsMax = scaledDeadline(2000);
+/** How long a server may need to take writes again after an aborted switchover. */
+const resumeMsMax = scaledDeadline(3000);
+/** In the last switchover before a stop, a statement or transaction may run for this long. */
+const busyMsMax = scaledDeadline(1000);
+const blockerPollMs = 200;
 
-/** A switchover for `binraft drain`. Returns why this node still leads; null if it does not. */
-export async function handOverForDrain({ control }: NodeParts): Promise<string | null> {
+/** See `DrainedParts.handOver`. */
+export async function handOver(
+  cause: HandOverCause,
+  parts: NodeParts,
+  { clock, logger }: { readonly clock: Clock; readonly logger: Logger },
+): Promise<string | null> {
+  if (cause === 'drained') return await handOverForDrain(parts);
+  if (cause === 'stopping') return await handOverForStop(parts, logger);
+  await untilResumed(parts, clock);
+  // Clients may begin new long statements until the switchover holds them, so once is not enough.
+  const stop = poll(clock, { everyMs: blockerPollMs }, () => endBlockers(parts, logger));
+  return await handOverForStop(parts, logger).finally(stop);
+}
+
+async function untilResumed({ bridge }: NodeParts, clock: Clock): Promise<void> {
+  if (bridge.state.kind !== 'resuming') return;
+  const changed = Promise.withResolvers<void>();
+  const unsubscribe = bridge.onState(() => changed.resolve());
+  await withinDeadline(changed.promise, resumeMsMax, clock);
+  unsubscribe();
+}
+
+/**
+ * The stop would end these sessions anyway, and by a failover. `KILL` does not release a commit
+ * that waits for a majority (docs/internals/mysql-facts.md).
+ */
+async function endBlockers({ bridge, proxy }: NodeParts, logger: Logger): Promise<void> {
+  const { sessions } = await proxy.listSessions();
+  if (bridge.state.kind !== 'quiescing') return;
+  const blockers = sessions.filter(
+    ({ port, busyMs }) => port === 'read-write' && (busyMs ?? 0) > busyMsMax,
+  );
+  for (const { user, client, busyMs } of blockers)
+    logger.warn('stop-ends-session', { user, client, busyMs });
+  await bridge
+    .killConnections(blockers.map(({ connectionId }) => connectionId))
+    .catch((thrown) => logger.warn('kill-failed', { reason: messageOf(thrown) }));
+}
+
+async function handOverForDrain({ control }: NodeParts): Promise<string | null> {
   if (control.local.status().raft.role !== 'leader') return null;
   const { outcome, reason } = await control.operations.transfer(null, { isForwarded: true });
   return outcome === 'handed-over' ? null : reason;
@@ -32,7 +80,7 @@ export async function successorToAwait(parts: NodeParts): Promise<AwaitedSuccess
  * the one that is least behind, or leaves the choice to Raft: any successor is better than a
  * failover. Returns why this node still leads; null if it does not.
  */
-export async function handOverForStop(parts: NodeParts, logger: Logger): Promise<string | null> {
+async function handOverForStop(parts: NodeParts, logger: Logger): Promise<string | null> {
   const { bridge, control, verification } = parts;
   if (verification?.status.unverifiedStatements) await verification.verifyNow(verifyMsMax);
   if (bridge.state.kind !== 'primary') return null;

@@ -1,5 +1,5 @@
 import { RankWatch } from '../cluster/rank-watch.ts';
-import { handOverForDrain, handOverForStop, successorToAwait } from './hand-over.ts';
+import { handOver, successorToAwait } from './hand-over.ts';
 import type { Certificates } from './identity/own-certificates.ts';
 import type { Lifetime } from './lifetime.ts';
 import type { NodeOptions } from './node-options.ts';
@@ -38,9 +38,7 @@ export async function startNode(options: NodeOptions, lifetime: Lifetime): Promi
   observer?.built({ bridge, ledger });
 
   await openClientPorts(shell, parts);
-  shell.openDrain(parts.proxy, (state) =>
-    state === 'stopping' ? handOverForStop(parts, shell.logger) : handOverForDrain(parts),
-  );
+  shell.openDrain(parts.proxy, (cause) => handOver(cause, parts, shell));
   const declared = buildDeclared(options, { shell, raft, control });
   if (declared !== null) lifetime.drainFirst(() => declared.members.awaitSuspension());
   const publishView = followChanges(foundation, parts);

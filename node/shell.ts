@@ -28,6 +28,7 @@ import { type Certificates, OwnCertificates } from './identity/own-certificates.
 import type { Lifetime } from './lifetime.ts';
 import { MemberBook } from './member-book.ts';
 import { DiskSyncWatch } from './status/disk-sync-watch.ts';
+import { DnsWatch } from './status/dns-watch.ts';
 import { HalfOpenWatch } from './status/half-open-watch.ts';
 import { latencyReport } from './status/latency-report-view.ts';
 import { packageVersion } from './version.ts';
@@ -97,6 +98,7 @@ export class NodeShell {
   #monitor: ClusterMonitor | undefined;
   readonly #diskSync: DiskSyncWatch;
   readonly #halfOpen: HalfOpenWatch;
+  readonly #dns: DnsWatch;
 
   /** Rejects with FatalError CONFIG_INVALID if the secret or a password file cannot be read. */
   static async create(options: ShellOptions, lifetime: Lifetime): Promise<NodeShell> {
@@ -150,6 +152,7 @@ export class NodeShell {
     ]);
     this.#diskSync = lifetime.own(new DiskSyncWatch(probe, this.clock));
     this.#halfOpen = new HalfOpenWatch(members, world.findHalfOpenCallers);
+    this.#dns = new DnsWatch({ members, resolver: world.hostResolver, logger: this.logger });
   }
 
   createProxy(backend: ProxyBackend): NodeProxy {
@@ -249,6 +252,7 @@ export class NodeShell {
   startPolling({ watch, access }: ControlPlane): void {
     this.lifetime.defer(this.accessWatch.start(watch, access));
     watch.subscribe((cluster) => void this.#halfOpen.look(cluster));
+    watch.subscribe((cluster) => this.#dns.check(cluster));
     watch.subscribe((cluster) => this.#monitor?.look(cluster));
     void this.lifetime.own(watch).run();
   }
@@ -284,6 +288,7 @@ export class NodeShell {
       ...(pendingStop && { pendingStop }),
       diskSync: this.#diskSync.times,
       halfOpenFrom: this.#halfOpen.callers,
+      dnsFaults: this.#dns.faults,
       admin: addressText(self.host, self.adminPort),
       files: {
         config: this.#options.configFile,

@@ -4,6 +4,7 @@ import { AdminServer } from '../admin/admin-server.ts';
 import { HttpClusterLink } from '../admin/client/http-cluster-link.ts';
 import type { Clock } from '../base/clock.ts';
 import { findHalfOpenCallers } from '../base/half-open-callers.ts';
+import { hostResolver } from '../base/host-resolver.ts';
 import { SeededRandom } from '../base/random.ts';
 import { stateFile } from '../base/state-file.ts';
 import { openLevelLogStore } from '../log-store/index.ts';
@@ -96,6 +97,7 @@ export function readOnlyWorld(clock: Clock): ShellWorld {
 function shellWorld(clock: Clock, keepAuthority: typeof writeAuthority | null): ShellWorld {
   return {
     clock,
+    hostResolver,
     proxyPlatform: systemPlatform,
     createAdmin: (options) => new AdminServer(options),
     createClusterLink: (access) => new HttpClusterLink(access, clock),

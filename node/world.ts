@@ -1,6 +1,7 @@
 import type { AdminServer, AdminServerOptions } from '../admin/admin-server.ts';
 import type { PeerAccess } from '../admin/client/peer-request.ts';
 import type { Clock } from '../base/clock.ts';
+import type { HostResolver } from '../base/host-resolver.ts';
 import type { Random } from '../base/random.ts';
 import type { StateFile } from '../base/state-file.ts';
 import type { ClusterLink } from '../cluster/cluster-link.ts';
@@ -94,6 +95,7 @@ export interface World {
   /** Without it the speed of the disks under these directories is unknown. */
   openSyncProbe?(directories: readonly string[]): SyncProbe;
   readonly findHalfOpenCallers?: FindHalfOpenCallers;
+  readonly hostResolver?: HostResolver;
   /** Rejects with CONFIG_INVALID when the log has other members than the settings. */
   openLogStore(options: LevelLogStoreOptions, config: NodeConfig): Promise<NodeLogStore>;
   /** Reads `node.yaml` again, for `membership: declared`. Throws if the file is not valid. */
@@ -152,6 +154,7 @@ export type ShellWorld = Pick<
   | 'createAdmin'
   | 'createClusterLink'
   | 'findHalfOpenCallers'
+  | 'hostResolver'
   | 'isIdentityReplaced'
   | 'keepMembers'
   | 'keepServerPassword'

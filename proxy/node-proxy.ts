@@ -1,5 +1,6 @@
 import { assert, assertNever } from '../base/assert.ts';
 import { messageOf } from '../base/errors.ts';
+import { hostResolver } from '../base/host-resolver.ts';
 import { AccountLookups } from './account-lookups.ts';
 import type { AdmissionNews } from './admission-messages.ts';
 import { AdmissionService } from './admission-service.ts';
@@ -109,6 +110,7 @@ export class NodeProxy implements ProxyContract {
       findCommit: async (question) => (await options.findCommit?.(question)) ?? 'unknown',
       readSettings: async () => await this.#admission?.readSettings(),
       killQuery: async (connectionId) => await this.#admission?.killQuery(connectionId),
+      resolveHost: (host) => hostResolver.resolve(host),
     };
     const post = (worker: number, news: AdmissionNews): void =>
       this.#pool?.post(worker, { kind: 'admission', news });
@@ -295,7 +297,7 @@ export class NodeProxy implements ProxyContract {
     const isGivenUp = (): boolean =>
       order !== this.#holdOrders || epoch !== this.#gate.epoch('gate');
     const wait = { clock: this.#options.clock, deadlineMs };
-    const sessions = waitsFirst ? await awaitLongWork(() => this.#listSessions(), wait) : [];
+    const sessions = waitsFirst ? await awaitLongWork(() => this.listSessions(), wait) : [];
     if (sessions.length > 0 || isGivenUp()) return { kind: 'blocked', sessions };
     // Without workers there is nothing to wait for, and nobody who could say so.
     if (this.#pool === null) return { kind: 'quiet' };
@@ -320,10 +322,11 @@ export class NodeProxy implements ProxyContract {
 
   /** Lists the sessions of clients on this node's server. */
   async sessions(): Promise<SessionList> {
-    return await this.#holdings.addObstacles(await this.#listSessions());
+    return await this.#holdings.addObstacles(await this.listSessions());
   }
 
-  async #listSessions(): Promise<SessionList> {
+  /** Like `sessions`, but does not ask the server what they hold. */
+  async listSessions(): Promise<SessionList> {
     return this.#pool === null ? { sessions: [], total: 0 } : await this.#lists.read();
   }
 

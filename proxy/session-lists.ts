@@ -3,6 +3,15 @@ import type { ListedSession, SessionList } from './proxy-api.ts';
 /** As many as one can look through; more are only counted. */
 export const listedMax = 1000;
 
+/** The oldest first. Idle sessions are left out first, because busy ones can block a switchover. */
+export function sessionsToList(sessions: readonly ListedSession[]): readonly ListedSession[] {
+  const byAge = (left: ListedSession, right: ListedSession): number => right.ageMs - left.ageMs;
+  return sessions
+    .toSorted((left, right) => (right.busyMs ?? -1) - (left.busyMs ?? -1) || byAge(left, right))
+    .slice(0, listedMax)
+    .sort(byAge);
+}
+
 interface Question {
   readonly answer: PromiseWithResolvers<SessionList>;
   readonly sessions: ListedSession[];
@@ -44,9 +53,8 @@ export class SessionLists {
   end(): void {
     const question = this.#question;
     this.#question = null;
-    const sessions = question?.sessions.toSorted((left, right) => right.ageMs - left.ageMs) ?? [];
     question?.answer.resolve({
-      sessions: sessions.slice(0, listedMax),
+      sessions: sessionsToList(question.sessions),
       total: question.total,
     });
   }

@@ -2,6 +2,7 @@ import { type IncomingMessage, request as requestHttp } from 'node:http';
 import { type RequestOptions, request as requestHttps } from 'node:https';
 import type { Readable } from 'node:stream';
 import { scaledDeadline } from '../../base/deadline.ts';
+import { lookupHost } from '../../base/host-resolver.ts';
 
 /** One request to an admin port, from a node or from a tool. */
 export interface HttpRequest {
@@ -35,6 +36,7 @@ export function sendHttp(request: HttpRequest): Promise<IncomingMessage> {
     ...tls,
     host,
     port,
+    lookup: lookupHost,
     path,
     signal,
     timeout: connectTimeoutMs,

@@ -102,11 +102,11 @@ export function problemList(
   staleNote: string | null,
 ): ComponentChildren {
   if (problems.length === 0) return null;
-  const items = problems.map(({ code, nodes, text, advice, command }) =>
+  const items = problems.map(({ code, level = 'warn', nodes, text, advice, command }) =>
     h(
       'li',
-      { class: 'card' },
-      icon('warn'),
+      { class: `card ${level}` },
+      icon(level === 'info' ? 'neutral' : level),
       h(
         'div',
         null,

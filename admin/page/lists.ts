@@ -139,6 +139,6 @@ function sessionRemarks({ nodes }: ClusterSessions): string[] {
   return nodes.flatMap((node) => {
     if (node.kind === 'unreachable') return [`${node.id} does not answer.`];
     const left = node.report.total - node.report.sessions.length;
-    return left === 0 ? [] : [`${node.id} has ${countText(left, 'newer session')} too.`];
+    return left === 0 ? [] : [`${node.id} has ${countText(left, 'other session')} too.`];
   });
 }

@@ -3,6 +3,7 @@ import { type Connection, createConnection, type QueryError } from 'mysql2';
 import { after, type Clock } from '../../base/clock.ts';
 import { scaledDeadline } from '../../base/deadline.ts';
 import { codeOf, messageOf } from '../../base/errors.ts';
+import { lookupHost } from '../../base/host-resolver.ts';
 import type { InternalAccount } from '../../mysql-bridge/server/mysql-server.ts';
 import { ownSessionSettings } from '../../mysql-bridge/server/session-settings.ts';
 import { ChangesError } from '../errors.ts';
@@ -33,7 +34,7 @@ export class CopySession implements Disposable {
 
   private constructor({ host, port, tls }: NodeEndpoint, account: InternalAccount, clock: Clock) {
     this.#clock = clock;
-    this.#socket = connect({ host, port, noDelay: true });
+    this.#socket = connect({ host, port, lookup: lookupHost, noDelay: true });
     this.#connection = createConnection({
       stream: this.#socket,
       host,

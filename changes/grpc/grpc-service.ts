@@ -18,6 +18,7 @@ import { ReflectionService } from '@grpc/reflection';
 import { HealthImplementation } from 'grpc-health-check';
 import type { Clock } from '../../base/clock.ts';
 import { messageOf } from '../../base/errors.ts';
+import { hostResolver } from '../../base/host-resolver.ts';
 import { summarize } from '../../cluster/status/cluster-summary.ts';
 import { type Topology, topologyOf } from '../../cluster/topology.ts';
 import { type ConsumerLogin, userOfLogin } from '../../mysql-bridge/consumers/consumer-list.ts';
@@ -109,8 +110,9 @@ export class GrpcService {
     if (!isDeepStrictEqual(settings.identity, this.#settings.identity))
       this.#connections.setIdentity(settings.identity);
     this.#settings = settings;
+    for (const [host, addresses] of settings.knownAddresses) hostResolver.remember(host, addresses);
     for (const name of ['', changesService, clusterService])
-      this.#health.setStatus(name, settings.hasLeader ? 'SERVING' : 'NOT_SERVING');
+      this.#health.setStatus(name, settings.isServing ? 'SERVING' : 'NOT_SERVING');
   }
 
   accept(socket: Socket): void {

@@ -1,3 +1,4 @@
+import type { KnownAddresses } from '../../base/host-resolver.ts';
 import type { PortCertificate } from '../../base/tls-acceptor.ts';
 import type { ClusterStatus } from '../../cluster/status/node-status.ts';
 import type { Topology } from '../../cluster/topology.ts';
@@ -27,7 +28,10 @@ export interface ServiceSettings {
   readonly readWritePort: NodeEndpoint;
   /** By node. */
   readonly readOnlyPorts: Readonly<Record<string, ReplicaPort>>;
-  readonly hasLeader: boolean;
+  /** The service may start while DNS is down. */
+  readonly knownAddresses: KnownAddresses;
+  /** The node knows a leader, and is neither drained nor stopping. */
+  readonly isServing: boolean;
 }
 
 /** An open stream, for the node's list of consumers. */

@@ -4,12 +4,13 @@ import { checkProblems } from './check-problems.ts';
 import { clockProblems } from './clock-problems.ts';
 import { ClusterView, hasWorkingServer } from './cluster-view.ts';
 import { slowDiskProblems } from './disk-speed.ts';
+import { dnsProblems } from './dns-problems.ts';
 import { flowNotice } from './flow-notice.ts';
 import { linkProblems } from './link-problems.ts';
 import type { ClusterStatus, NodeStatus } from './node-status.ts';
 import { crashNotice, type NodeNotice, pendingStopNotice } from './notices.ts';
 import { optionProblems } from './option-problems.ts';
-import { type Problem, problemOf, withRemedyForRefusal } from './problems.ts';
+import { type Problem, problemOf, withRemedyForRefusal, worstFirst } from './problems.ts';
 import { secretProblems } from './secret-problems.ts';
 import { activityNotice, isServerBusy } from './server-progress.ts';
 import { placeOf } from './status-place.ts';
@@ -42,6 +43,7 @@ export interface ClusterSummary {
    * Absent while no writes are possible, or if the nodes name no zones.
    */
   readonly criticalZones?: readonly string[];
+  /** The worst first. */
   readonly problems: readonly Problem[];
   /** Absent if there are none. */
   readonly notices?: readonly NodeNotice[];
@@ -82,6 +84,7 @@ export function summarize(cluster: ClusterStatus, nowMs: number): ClusterSummary
       ...view.reached.flatMap((status) => ownProblems(status, nowMs)),
       ...refusalProblems(view.reached),
       ...linkProblems(cluster),
+      ...dnsProblems(view.reached),
       ...slowDiskProblems(view.reached),
       ...clockProblems(cluster),
       ...secretProblems(view.reached, view.unreachable),
@@ -93,7 +96,7 @@ export function summarize(cluster: ClusterStatus, nowMs: number): ClusterSummary
       ...view.reached.flatMap(drainProblem),
       ...evenVotersProblem(view),
       ...upgradeProblems(view.reached),
-    ]),
+    ]).toSorted(worstFirst),
     ...(notices.length > 0 && { notices }),
   };
 }

@@ -102,6 +102,8 @@ export interface NodeStatus {
    * packets reach this node, and its answers do not reach them.
    */
   readonly halfOpenFrom?: readonly string[];
+  /** The members whose host names do not resolve on this node. */
+  readonly dnsFaults?: readonly DnsFault[];
 }
 
 /**
@@ -109,6 +111,15 @@ export interface NodeStatus {
  * `stopping`: it is shutting down gracefully.
  */
 export type DrainState = 'none' | 'drained' | 'stopping';
+
+export interface DnsFault {
+  readonly peer: string;
+  readonly host: string;
+  /** `no answer`, or an error code such as `ENOTFOUND`. */
+  readonly reason: string;
+  /** The address in use meanwhile; null if the name has not resolved since the node started. */
+  readonly lastAddress: string | null;
+}
 
 export interface PendingStop {
   /** Why no replica can take over yet. */
@@ -229,6 +240,11 @@ export interface MySqlStatus {
    * and absent on a witness and in the answer of an earlier version.
    */
   readonly lagSeconds?: number | null;
+  /**
+   * Whether this is the primary, or has been nearly up to date at some time since it became a
+   * replica. Absent on a witness, and up to version 0.2.0.
+   */
+  readonly hasCaughtUp?: boolean;
   /** CRC chain over the committed log up to `logHashIndex`; equal on all nodes at equal indexes. */
   readonly logHash: string;
   readonly logHashIndex: number;

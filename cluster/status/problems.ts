@@ -1,59 +1,64 @@
 import { quoteForShell } from '../../base/shell-quote.ts';
 import type { NodeFiles } from './node-files.ts';
 
-/**
- * What can be wrong with a cluster, as far as `binraft status` tells it apart. Each has a heading
- * in `docs/operating/status.md`.
- */
-export const problemCodes = [
-  'two-leaders',
-  'refused',
-  'other-version',
-  'unreachable',
-  'link-cut',
-  'no-majority',
-  'not-bootstrapped',
-  'log-damaged',
-  'members-differ',
-  'even-voters',
-  'drained',
-  'wrong-clock',
-  'other-secret',
-  'other-options',
-  'wrong-secret',
-  'secret-change',
+/** The whole cluster is down, or its data is in doubt. */
+const errorCodes = ['two-leaders', 'no-majority', 'not-bootstrapped', 'nodes-differ'] as const;
+/** First a node is lost, then clients are refused, then a reserve is lost. Causes lead effects. */
+const warningCodes = [
   'disk-full',
   'disk-fault',
-  'disk-fills',
-  'slow-disk',
-  'port-taken',
-  'server-down',
-  'applier-waits',
-  'behind',
-  'nodes-differ',
+  'log-damaged',
   'pages-damaged',
-  'not-compared',
+  'wrong-secret',
+  'other-secret',
+  'other-version',
+  'refused',
+  'port-taken',
+  'unreachable',
+  'server-down',
+  'stands-still',
   'no-app-account',
-  'password-file',
-  'account-hosts',
-  'account-settings',
   'sessions-full',
   'breaker-open',
-  'drill',
+  'dns',
+  'link-cut',
   'not-admitted',
-  'seeding',
-  'restoring',
-  'no-snapshot',
-  'backup-late',
+  'applier-waits',
+  'other',
+  'other-options',
+  'members-differ',
   'backup-gap',
   'backup-proof',
+  'backup-late',
+  'disk-fills',
+  'behind',
+  'slow-disk',
+  'no-snapshot',
+  'password-file',
+  'secret-change',
+  'wrong-clock',
+  'not-compared',
+  'account-hosts',
+  'account-settings',
+] as const;
+/** Work in progress, and states that an operator has chosen. */
+const infoCodes = [
+  'restoring',
+  'seeding',
+  'drill',
+  'drained',
+  'removed',
+  'even-voters',
   'tls-optional',
   'upgrade-unfinished',
-  'removed',
-  'stands-still',
-  'other',
 ] as const;
-export type ProblemCode = (typeof problemCodes)[number];
+
+export type ProblemCode = (typeof errorCodes | typeof warningCodes | typeof infoCodes)[number];
+/**
+ * What can be wrong with a cluster, as far as `binraft status` tells it apart, the worst first.
+ * Each has a heading in `docs/operating/status.md`.
+ */
+export const problemCodes: readonly ProblemCode[] = [...errorCodes, ...warningCodes, ...infoCodes];
 
 /** A problem that a node has detected in itself. */
 export interface OwnProblem {
@@ -65,6 +70,8 @@ export interface OwnProblem {
 /** Something that an operator should know or act on. */
 export interface Problem {
   readonly code: ProblemCode;
+  /** Absent up to version 0.2.0. */
+  readonly level?: 'error' | 'warn' | 'info';
   /** The nodes that have the problem. */
   readonly nodes: readonly string[];
   /** What was observed, and why. */
@@ -124,6 +131,11 @@ const remedies: Readonly<Record<ProblemCode, Remedy>> = {
   },
   'link-cut': {
     advice: 'Both nodes are running. Check firewalls and routes between them. To test each port:',
+    command: runDoctor,
+  },
+  dns: {
+    advice:
+      'Repair DNS before you restart a node, because it could not find the others. To test the names:',
     command: runDoctor,
   },
   'no-majority': {
@@ -304,7 +316,19 @@ export function problemOf(
 ): Problem {
   // A later version may know codes that this one does not.
   const { advice, command } = remedies[found.code] ?? remedies.other;
-  return { ...found, advice, command: command(place, found.nodes) };
+  return { ...found, level: levelOf(found.code), advice, command: command(place, found.nodes) };
+}
+
+function levelOf(code: ProblemCode): NonNullable<Problem['level']> {
+  if (errorCodes.some((one) => one === code)) return 'error';
+  return infoCodes.some((one) => one === code) ? 'info' : 'warn';
+}
+
+/** Compares two problems for sorting. */
+export function worstFirst(left: Problem, right: Problem): number {
+  const rankOf = ({ code }: Problem): number =>
+    problemCodes.indexOf(code in remedies ? code : 'other');
+  return rankOf(left) - rankOf(right);
 }
 
 /** Replaces the advice for a replica that refuses a transaction, and that nothing will repair. */

@@ -1,3 +1,4 @@
+import { dnsFaultText } from './dns-problems.ts';
 import { isLinkUp } from './link-problems.ts';
 import type { NodeStatus, UnreachableMember } from './node-status.ts';
 import { type Problem, problemOf, withRemedyForSilence } from './problems.ts';
@@ -18,7 +19,11 @@ export function unreachableProblem(
 ): Problem {
   const place = { pid: null, admin: address, files: lastSeen?.files ?? null };
   const nodes = [id];
-  if (otherAuthority.test(reason)) {
+  const unresolved = reached
+    .flatMap(({ dnsFaults = [] }) => dnsFaults)
+    .filter(({ peer }) => peer === id);
+  // The last known address of a name may belong to a node of another cluster by now.
+  if (otherAuthority.test(reason) && unresolved.length === 0) {
     const text = 'it has another cluster secret than the other nodes';
     return problemOf({ code: 'other-secret', nodes, text }, place);
   }
@@ -26,6 +31,15 @@ export function unreachableProblem(
     const text = `it exited with ${lastWords.code}: ${lastWords.message}`;
     const advice = 'Correct the cause. Then start the node, unless it has restarted by itself:';
     return { ...problemOf({ code: 'unreachable', nodes, text }, place), advice };
+  }
+  if (unresolved.length > 0) {
+    const text = `it does not answer, and ${dnsFaultText(unresolved)}`;
+    const advice =
+      'The name of a container resolves only while it runs. If the node is running, repair DNS. To check its host:';
+    return {
+      ...withRemedyForSilence(problemOf({ code: 'unreachable', nodes, text }), place, false),
+      advice,
+    };
   }
   const where = reason.includes(address) ? '' : ` at ${address}`;
   const sign = signOfLife(id, reached);

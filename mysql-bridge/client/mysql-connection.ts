@@ -3,6 +3,7 @@ import { type ConnectionOptions, connect as connectTls } from 'node:tls';
 import { assert } from '../../base/assert.ts';
 import type { Clock } from '../../base/clock.ts';
 import { OperationalError } from '../../base/errors.ts';
+import { lookupHost } from '../../base/host-resolver.ts';
 import { type Command, writeCommand } from '../protocol/commands.ts';
 import { CommandCode } from '../protocol/constants.ts';
 import { isErr, readErr } from '../protocol/err-packet.ts';
@@ -322,7 +323,7 @@ export class MySqlConnection implements AsyncDisposable {
 function dial(endpoint: MySqlEndpoint): Socket {
   if (endpoint.kind === 'forwarded') return endpoint.connect();
   if (endpoint.kind === 'unix') return connect({ path: endpoint.path });
-  return connect({ host: endpoint.host, port: endpoint.port, noDelay: true });
+  return connect({ host: endpoint.host, port: endpoint.port, lookup: lookupHost, noDelay: true });
 }
 
 /**

@@ -55,4 +55,6 @@ export interface BridgeStatus {
   readonly isAppAccountReady: boolean;
   /** Why it could not be made yet; null when that was not tried, or worked. */
   readonly appAccountFault: string | null;
+  /** Whether the server had no transactions when it last became the primary. */
+  readonly isFirstPrimary: boolean;
 }

@@ -56,6 +56,7 @@ export class Bridge {
   readonly #cancels = new Map<number, AbortController>();
   readonly #stateListeners = new Set<(state: RoleState) => void>();
   #isStepping = false;
+  #isFirstPrimary = false;
   #isClosed = false;
   #isDeferring = false;
   /** What the role machine says, and what a pending repair says; Raft is told when both agree. */
@@ -145,6 +146,7 @@ export class Bridge {
       heldBy: this.#server.applier.heldBy,
       isAppAccountReady: this.#appAccount.isReady,
       appAccountFault: this.#appAccount.fault,
+      isFirstPrimary: this.#isFirstPrimary,
     };
   }
 
@@ -457,6 +459,7 @@ export class Bridge {
     this.#parts.server.watchForCrash(writableTerm(state) !== null);
     this.#tellRaft();
     if (state.kind === 'primary') {
+      this.#isFirstPrimary = this.#server.executed.isEmpty;
       this.repairs.promoted();
       this.#ensureAccounts();
     }

@@ -10,6 +10,8 @@ const probeMs = 500;
 /** One wait inside the server. Between two of them, the progress of a lagging server is noted. */
 const waitMs = 200;
 const marksMax = 1024;
+/** A replica that lacks a commit for longer than this counts as behind. */
+export const overdueMsMax = 10_000;
 
 /** The local server while it is a replica. */
 export interface RunningReplica {
@@ -55,6 +57,7 @@ export class Freshness {
   #role: RoleState['kind'] = 'undecided';
   /** Grows with each change of role, which makes answers that are under way worthless. */
   #generation = 0;
+  #hasCaughtUp = false;
   #isProbing = false;
   #mustProbeAgain = false;
   #isWaiting = false;
@@ -90,6 +93,14 @@ export class Freshness {
     return this.#options.clock.monotonicMs() - oldest.atMs;
   }
 
+  /**
+   * See `MySqlStatus.hasCaughtUp`. A small `lagMs` does not prove this, because it counts from the
+   * start of the node.
+   */
+  get hasCaughtUp(): boolean {
+    return this.#role === 'primary' || this.#hasCaughtUp;
+  }
+
   /** Calls back whenever the lag has shrunk, and periodically while it grows. */
   onChange(listener: () => void): void {
     this.#onChange = listener;
@@ -102,6 +113,7 @@ export class Freshness {
     this.#generation += 1;
     this.#marks = [];
     this.#provenIndex = 0;
+    this.#hasCaughtUp = false;
     this.#options.publish(null);
     this.#onChange();
     this.refresh();
@@ -154,6 +166,7 @@ export class Freshness {
     if (reached === undefined) return;
     this.#marks.splice(0, this.#marks.indexOf(reached) + 1);
     this.#currentAtMs = Math.max(this.#currentAtMs, reached.atMs);
+    this.#hasCaughtUp ||= this.#options.clock.monotonicMs() - reached.atMs < overdueMsMax;
     if (this.#wantedAtMs !== null && reached.atMs >= this.#wantedAtMs) this.#wantedAtMs = null;
     this.#options.publish(reached.atMs);
     this.#onChange();

@@ -24,7 +24,7 @@ import {
   rebuildFaultOf,
   removeDiscarded,
 } from './data-folder.ts';
-import { lastErrorsOf, rotateErrorLog, trimErrorLog } from './error-log.ts';
+import { copyErrorLog, lastErrorsOf, rotateErrorLog, trimErrorLog } from './error-log.ts';
 import { MySqlServerError } from './errors.ts';
 import { endedWhileStarting, startFailureOf } from './explain-failure.ts';
 import { writeIdentity } from './identity-file.ts';
@@ -66,6 +66,8 @@ export interface MysqldOptions {
   readonly tuning: ServerTuning;
   /** Certificate and key that it shows, PEM one behind the other; it has no TLS without them. */
   readonly identity?: string | null;
+  /** Whether the lines of the error log also go to `logger`. */
+  readonly isLogCopied?: boolean;
   /** A start fails when the server has made no progress for this long. */
   readonly startTimeoutMs: number;
   readonly clock: Clock;
@@ -355,6 +357,7 @@ export class MysqldProcess implements MySqlServer {
     const hasCrashed = await pathExists(this.#pidPath);
     const log = await open(this.errorLogPath, 'a', 0o600);
     try {
+      const logEnd = { path: this.errorLogPath, offset: (await log.stat()).size };
       if (this.#endsAsked !== endsAsked) throw endedWhileStarting();
       // A process group of its own: what a terminal sends to ours at Ctrl-C would end mysqld
       // politely, and a polite end lets commits through that nobody acknowledged (HAZARDS H2).
@@ -367,6 +370,7 @@ export class MysqldProcess implements MySqlServer {
       const run: Run = {
         child,
         stopTrimming,
+        finishLogCopy: this.#options.isLogCopied ? copyErrorLog(logEnd, this.#options) : null,
         stopCrashPolls: null,
         phase: null,
         exited,
@@ -395,6 +399,7 @@ export class MysqldProcess implements MySqlServer {
     const { exitCode: status, signalCode: signal } = run.child;
     const isSudden = run.isSudden || !run.isEndWanted;
     if (isSudden && status !== 0) this.#reportCrash(run);
+    await run.finishLogCopy?.();
     const lastErrors = [...(await lastErrorsOf(this.errorLogPath).catch(() => [])), ...words];
     await removeSocketFiles(this.socketPath).catch(() => undefined);
     // Only now, or the next start could lose its new socket to this clean-up.
@@ -465,6 +470,7 @@ export class MysqldProcess implements MySqlServer {
 interface Run {
   readonly child: ChildProcess;
   readonly stopTrimming: () => void;
+  readonly finishLogCopy: (() => Promise<void>) | null;
   readonly exited: PromiseWithResolvers<MySqlExit>;
   stopCrashPolls: (() => void) | null;
   /** Null once the process was killed. */

@@ -132,6 +132,8 @@ export const nodeSchema = z
         timeZones: z.boolean().default(false),
         /** The server keeps all statistics that MySQL keeps by default. */
         statistics: z.boolean().default(false),
+        /** The node copies the error log of MySQL into its own log. */
+        logToStdout: z.boolean().default(false),
         bufferPoolMiB: z.int().min(5).max(1_048_576).default(128),
         /** Null leaves the size of the redo log to MySQL. */
         redoLogMiB: z.int().min(8).max(131_072).nullable().default(null),
@@ -188,6 +190,8 @@ export const nodeSchema = z
       .readonly()
       .nullable()
       .default(null),
+    /** Further names in the certificate that clients see, such as that of a load balancer. */
+    certificateNames: z.array(host).max(100).readonly().default([]),
     /** PEM: who has signed the certificates of clients. They are asked for none without it. */
     clientAuthorityFile: z.string().min(1).nullable().default(null),
     /** Who says for whom it connects, by the PROXY protocol: load balancers. */

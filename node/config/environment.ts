@@ -18,3 +18,10 @@ export const environment: {
   searchPath: process.env['PATH'] ?? '',
   xdgCacheHome: process.env['XDG_CACHE_HOME'],
 };
+
+/** Removes systemd's socket from the environment, or mysqld would report there as the service. */
+export function takeNotifySocket(): string | undefined {
+  const socket = process.env['NOTIFY_SOCKET'];
+  delete process.env['NOTIFY_SOCKET'];
+  return socket;
+}

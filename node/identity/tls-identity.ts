@@ -92,6 +92,7 @@ export function writeAuthority(
 export function tlsIdentity(
   config: Pick<NodeConfig, 'node' | 'tls'> & {
     readonly members: readonly Pick<MemberConfig, 'id' | 'host'>[];
+    readonly certificateNames?: readonly string[];
   },
   authority: Signer,
   nowMs: number = Date.now(),
@@ -99,7 +100,13 @@ export function tlsIdentity(
   if (config.tls !== null) return givenIdentity(config.tls);
   const { publicKey, privateKey } = newKeys();
   const own = config.members.filter(({ id }) => id === config.node).map(({ host }) => host);
-  const hosts = new Set([...own, 'localhost', '127.0.0.1', '::1']);
+  const hosts = new Set([
+    ...own,
+    ...(config.certificateNames ?? []),
+    'localhost',
+    '127.0.0.1',
+    '::1',
+  ]);
   const subject = { organization: 'binraft', common: config.node };
   const owner = { subject, publicKey, validity: validityFrom(nowMs) };
   return {

@@ -29,7 +29,7 @@ export interface StatusFacts {
   readonly config: NodeConfig;
   readonly raft: Raft;
   readonly bridge: Bridge;
-  readonly freshness: Pick<Freshness, 'lagMs' | 'overdueMs'>;
+  readonly freshness: Pick<Freshness, 'hasCaughtUp' | 'lagMs' | 'overdueMs'>;
   readonly flowControl: FlowControlStatus;
   readonly proxy: Pick<NodeProxy, 'accounts' | 'fullPorts'>;
   readonly ledger: TransactionLedger;
@@ -116,16 +116,22 @@ export function withAddresses(status: RaftStatus, places: readonly MemberConfig[
   };
 }
 
-/** Null when it is there, or nobody but a primary could tell. */
-function missingAccount(status: BridgeStatus): string | null {
+/**
+ * Why applications may be unable to log in; null if nothing suggests it. Each new primary checks
+ * the accounts, which is no problem: only the first primary of a cluster has yet to create them.
+ */
+export function missingAccount(
+  status: Pick<BridgeStatus, 'appAccountFault' | 'isAppAccountReady' | 'isFirstPrimary' | 'state'>,
+): string | null {
   if (status.state.kind !== 'primary' || status.isAppAccountReady) return null;
-  const reason = status.appAccountFault === null ? '' : `: ${status.appAccountFault}`;
-  return `the account for applications is not there yet${reason}`;
+  if (status.appAccountFault !== null)
+    return `the accounts of node.yaml could not be created or updated: ${status.appAccountFault}`;
+  return status.isFirstPrimary ? 'the account for applications is not there yet' : null;
 }
 
 function mysqlStatus(facts: StatusFacts): MySqlStatus {
   const { bridge, ledger, server, raft, version } = facts;
-  const { lagMs } = facts.freshness;
+  const { lagMs, hasCaughtUp } = facts.freshness;
   const status = bridge.status;
   const { activity } = server;
   const crash = status.lastCrash;
@@ -151,6 +157,7 @@ function mysqlStatus(facts: StatusFacts): MySqlStatus {
     appliedIndex: status.appliedIndex,
     entriesBehind: Math.max(0, raft.status.commitIndex - status.appliedIndex),
     lagSeconds: lagMs === null ? null : Math.floor(lagMs / 100) / 10,
+    hasCaughtUp,
     logHash: ledger.logHash,
     logHashIndex: ledger.ledgerIndex,
     unackedTransactions: status.unackedTransactions,
@@ -171,14 +178,15 @@ function mysqlStatus(facts: StatusFacts): MySqlStatus {
  * nobody tells that node what is committed.
  */
 export function healthOf(
-  { state }: Pick<BridgeStatus, 'state'>,
+  { state, isAppAccountReady }: Pick<BridgeStatus, 'isAppAccountReady' | 'state'>,
   complaints: readonly string[],
   raft: Pick<RaftStatus, 'leaderId' | 'isRemoved'>,
 ): MySqlStatus['health'] {
   switch (state.kind) {
     case 'primary':
     case 'replica':
-      return complaints.length > 0 || raft.leaderId === null ? 'degraded' : 'ok';
+      if (complaints.length > 0 || raft.leaderId === null) return 'degraded';
+      return state.kind === 'primary' && !isAppAccountReady ? 'starting' : 'ok';
     case 'fencing':
     case 'backing-off':
     case 'condemning':

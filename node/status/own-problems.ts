@@ -3,6 +3,7 @@ import type { DiskStatus } from '../../cluster/status/node-status.ts';
 import type { OwnProblem, ProblemCode } from '../../cluster/status/problems.ts';
 import { transferKind, transferText } from '../../cluster/status/transfer-text.ts';
 import type { BridgeStatus } from '../../mysql-bridge/role/bridge.ts';
+import { overdueMsMax } from '../../mysql-bridge/role/freshness.ts';
 import { isFull } from '../../mysql-bridge/server/data-disk.ts';
 import type { SnapshotStatus } from '../../mysql-bridge/snapshot/core/snapshot-status.ts';
 import type { VerificationStatus } from '../../mysql-bridge/verify/verification-status.ts';
@@ -15,9 +16,6 @@ const fullInHoursMax = 7 * 24;
 const freeBytesLow = 128 * 1024 * 1024;
 /** Statements are normally verified within seconds. */
 const unverifiedSecondsMax = 60;
-
-/** A replica that lacks a commit for longer than this is reported. */
-const overdueMsMax = 10_000;
 
 /** Failures that name a cause of their own. */
 const codes: Readonly<Record<string, ProblemCode>> = {

@@ -1,5 +1,6 @@
 import { connect } from 'node:tls';
 import type { ConsumerHost } from '../../admin/consumer-routes.ts';
+import { lookupHost } from '../../base/host-resolver.ts';
 import { dialOptions } from '../../base/node-tls.ts';
 import type { MySqlEndpoint } from '../../mysql-bridge/client/mysql-connection.ts';
 import type { ConsumerCaller } from '../../mysql-bridge/consumers/consumer-access.ts';
@@ -36,7 +37,8 @@ function forwardingPortFor(
   return {
     kind: 'forwarded',
     connect: () => {
-      const socket = connect({ host, port, ...dialOptions(credentials, id) }).setNoDelay(true);
+      const socket = connect({ host, port, lookup: lookupHost, ...dialOptions(credentials, id) });
+      socket.setNoDelay(true);
       socket.write(writeProxyHeader(origin));
       return socket;
     },

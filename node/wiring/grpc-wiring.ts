@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { assert } from '../../base/assert.ts';
 import { ownAddress } from '../../base/host.ts';
+import { hostResolver } from '../../base/host-resolver.ts';
 import { GrpcPort } from '../../changes/grpc/grpc-port.ts';
 import type { ServiceSettings } from '../../changes/grpc/service-messages.ts';
 import type { NodeEndpoint } from '../../changes/node-turns.ts';
@@ -46,6 +47,7 @@ export async function openGrpcPort(parts: GrpcParts): Promise<void> {
     logger,
   });
   shell.accessWatch.onChange(() => port.refresh());
+  shell.drain.onChange(() => port.refresh());
   // Each poll also picks up new certificates.
   control.watch.subscribe((cluster) => {
     for (const { node, mysql, ports } of reachedOf(cluster))
@@ -88,7 +90,8 @@ function settingsOf(
     otherBinlogPorts: others,
     readWritePort: { ...own, port: config.listen.readWritePort },
     readOnlyPorts: Object.fromEntries(readOnlyPorts),
-    hasLeader: raft.status.leaderId !== null,
+    knownAddresses: hostResolver.known,
+    isServing: raft.status.leaderId !== null && shell.drain.state === 'none',
   };
 }
 

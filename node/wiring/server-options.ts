@@ -49,6 +49,7 @@ export function serverOptions(
       performanceSchema: config.mysql.statistics,
       extraOptions: extraOptions(config),
     },
+    isLogCopied: config.mysql.logToStdout,
     startTimeoutMs,
   };
 }

@@ -1,3 +1,4 @@
+import type { Resolution } from '../../base/host-resolver.ts';
 import type { CommitQuestion, CommitVerdict } from '../../mysql-bridge/ledger/commit-search.ts';
 import type { SessionHoldings } from '../../mysql-bridge/protocol/holdings.ts';
 import type { UserLookup } from '../account-lookups.ts';
@@ -15,6 +16,8 @@ export interface MainServices {
   /** Settles when the workers have been sent the settings that the accounts have now. */
   readSettings(nothing: null): Promise<void>;
   killQuery(connectionId: number): Promise<void>;
+  /** The main thread also knows the addresses of nodes that a worker has never called. */
+  resolveHost(host: string): Promise<Resolution>;
 }
 
 type Service = keyof MainServices;

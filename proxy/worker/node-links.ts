@@ -7,7 +7,7 @@ import { beginsTls, TlsAcceptor } from '../../base/tls-acceptor.ts';
 import { type ClientOrigin, writeProxyHeader } from '../core/login/proxy-header.ts';
 import { framedLinkProtocol } from '../core/wire/link-frames.ts';
 import { readHeader } from './header-reader.ts';
-import type { SessionSocket } from './session-socket.ts';
+import type { ServerAddress, SessionSocket } from './session-socket.ts';
 
 /**
  * A node of a release before TLS waits for a greeting. One that has TLS speaks at once; if it is
@@ -64,15 +64,8 @@ export class NodeLinks {
   }
 
   /** Connects to another node for this client. */
-  dial(
-    {
-      host,
-      port,
-      nodeId,
-    }: { readonly host: string; readonly port: number; readonly nodeId: string },
-    origin: ClientOrigin,
-  ): SessionSocket {
-    const socket = connect({ host, port, ...dialOptions(this.#credentials, nodeId), ...protocols });
+  dial(address: ServerAddress, nodeId: string, origin: ClientOrigin): SessionSocket {
+    const socket = connect({ ...address, ...dialOptions(this.#credentials, nodeId), ...protocols });
     socket.setNoDelay(true);
     socket.write(writeProxyHeader(origin));
     return socket;

@@ -1,3 +1,4 @@
+import type { LookupFunction } from 'node:net';
 import type { CommitForecast } from '../core/commit-forecast.ts';
 import type { ClientTls } from '../core/login/client-tls.ts';
 import type { LoginSecret } from '../core/login/heard-password.ts';
@@ -49,6 +50,7 @@ export interface ServerAddress {
   readonly localAddress?: string;
   /** The server's Unix socket, which is used in place of the port. */
   readonly path?: string;
+  readonly lookup?: LookupFunction;
 }
 
 /**

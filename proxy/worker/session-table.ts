@@ -1,4 +1,5 @@
 import { assertNever } from '../../base/assert.ts';
+import { lookupBy } from '../../base/host-resolver.ts';
 import type { LogEvent } from '../../base/log-events.ts';
 import type { LogFields } from '../../base/logger.ts';
 import type { ClientErrorCode } from '../core/client-error.ts';
@@ -11,7 +12,7 @@ import { Suspects } from '../core/suspects.ts';
 import type { Survey } from '../holdings-service.ts';
 import { confirmingOf, type PortName, type ProxyLimits } from '../options.ts';
 import type { ProxyView, SessionList } from '../proxy-api.ts';
-import { listedMax } from '../session-lists.ts';
+import { sessionsToList } from '../session-lists.ts';
 import { SharedGate } from '../shared-gate.ts';
 import { SharedMovedIds } from '../shared-moved-ids.ts';
 import { SharedTimings } from '../shared-timings.ts';
@@ -77,6 +78,7 @@ export class SessionTable implements SessionHost {
   readonly #readNowMs: () => number;
   readonly #readOnlyServers: ReadOnlyServers;
   readonly #places: ClientPlaces;
+  readonly #lookup = lookupBy((host) => this.main.ask('resolveHost', host));
   readonly #replicas = new ReplicaChoice();
   readonly #reserves: ReadonlyMap<PortName, AdministratorReserve>;
   #view: ProxyView = { readWrite: null, readOnly: null };
@@ -322,11 +324,10 @@ export class SessionTable implements SessionHost {
   }
 
   connect({ host, port, nodeId, isPlain }: Binding, { origin, tls }: SessionClient): SessionSocket {
+    const node = { host, port, lookup: this.#lookup };
     // Nodes of an earlier release neither say where a client is, nor want to hear it.
-    if (origin === null || isPlain === true) return this.world.connect({ host, port });
-    if (nodeId !== null) {
-      return this.links?.dial({ host, port, nodeId }, origin) ?? this.world.connect({ host, port });
-    }
+    if (origin === null || isPlain === true) return this.world.connect(node);
+    if (nodeId !== null) return this.links?.dial(node, nodeId, origin) ?? this.world.connect(node);
     const { address } = origin;
     const { serverSocket: path } = this.#settings;
     const places = this.#places.of(address, this.#nowMs);
@@ -443,7 +444,7 @@ export class SessionTable implements SessionHost {
       const sinceMs = this.#sinceMs.get(session) ?? this.#nowMs;
       return listed === null ? [] : [{ ...listed, ageMs: Math.round(this.#nowMs - sinceMs) }];
     });
-    return { sessions: sessions.slice(0, listedMax), total: sessions.length };
+    return { sessions: sessionsToList(sessions), total: sessions.length };
   }
 
   #reportBlocking(): void {

@@ -174,6 +174,23 @@ test('a node is ready while a leader is known and its MySQL serves, and only the
   expect(await ready()).toEqual([503, { ready: false, role: 'replica' }]);
 });
 
+test('a rollout can wait until a ready node has caught up, and votes', async () => {
+  const { n2, ports } = await pair();
+  const answers = (change: Parameters<typeof nodeStatus>[0]): Promise<number[]> => {
+    n2.current = nodeStatus({ mysql: { hasCaughtUp: true }, ...change });
+    const queries = ['', '?caughtUp=true', '?voter=true'];
+    return Promise.all(
+      queries.map(async (query) => (await get(ports.n2, `/ready${query}`)).status),
+    );
+  };
+
+  expect(await answers({})).toEqual([200, 200, 200]);
+  expect(await answers({ mysql: { hasCaughtUp: false } })).toEqual([200, 503, 200]);
+  expect(await answers({ raft: { memberKind: 'learner' } })).toEqual([200, 200, 503]);
+  expect(await answers({ raft: { waitsFor: [] } })).toEqual([200, 200, 503]);
+  expect((await get(ports.n2, '/ready?caughtUp=yes')).status).toBe(400);
+});
+
 test('status is what the node says of itself', async () => {
   const { n2, ports } = await pair();
   expect(await (await get(ports.n2, '/status')).json()).toEqual(n2.current);

@@ -20,7 +20,8 @@ const settings: ServiceSettings = {
   otherBinlogPorts: [],
   readOnlyPorts: {},
   readWritePort: unused,
-  hasLeader: true,
+  knownAddresses: [],
+  isServing: true,
 };
 const [serving, notServing] = [1, 2];
 
@@ -56,6 +57,6 @@ test('health needs no login, and only its watch outlasts the deadline for one', 
   clock.advance(defaultPendingLimits.deadlineMs);
   await closed.get('Check');
 
-  service.apply({ ...settings, hasLeader: false });
+  service.apply({ ...settings, isServing: false });
   expect(await statusOf(watch)).toBe(notServing);
 });

@@ -6,7 +6,12 @@ import { clusterWith } from '../support/cluster-status.ts';
 import { FakeClock } from '../support/fake-clock.ts';
 
 /** An open drain that notes what it does. `obstacles` are the answers of its handovers. */
-function drainOf(node: { sessions: number; obstacles?: string[]; mark?: DrainMark }): {
+function drainOf(node: {
+  sessions: number;
+  forwarded?: number;
+  obstacles?: string[];
+  mark?: DrainMark;
+}): {
   readonly drain: NodeDrain;
   readonly steps: readonly string[];
   readonly pass: (ms: number) => Promise<void>;
@@ -17,6 +22,7 @@ function drainOf(node: { sessions: number; obstacles?: string[]; mark?: DrainMar
   const drain = new NodeDrain({ noticeMs: 4000, deadlineMs: 1, mark, clock, logger: silentLogger });
   const sessions = {
     count: node.sessions,
+    leaving: node.forwarded ?? 0,
     run: (_deadlineMs: number, signal: AbortSignal): Promise<void> => {
       if (!signal.aborted) steps.push('end sessions');
       if (!signal.aborted) sessions.count = 0;
@@ -26,8 +32,8 @@ function drainOf(node: { sessions: number; obstacles?: string[]; mark?: DrainMar
   };
   drain.open({
     sessions,
-    handOver: () => {
-      steps.push(`hand over as ${drain.state}`);
+    handOver: (cause) => {
+      steps.push(`hand over as ${cause}`);
       return Promise.resolve(node.obstacles?.shift() ?? null);
     },
   });
@@ -72,6 +78,17 @@ test('a switchover that sessions were in the way of is tried again without them'
     outcome: 'incomplete',
     reason: 'it still leads: n2 lags',
   });
+});
+
+test('only a stop ends the sessions of other nodes that block its switchover', async () => {
+  const stopping = drainOf({ sessions: 0, forwarded: 1, obstacles: ['a transaction'] });
+  const draining = drainOf({ sessions: 0, forwarded: 1, obstacles: ['a transaction'] });
+
+  await stopping.drain.stop();
+  await draining.drain.set(true);
+
+  expect(stopping.steps.at(-1)).toBe('hand over as last-chance');
+  expect(draining.steps).toEqual(['hand over as drained', 'end sessions']);
 });
 
 test('an undrain during the notice keeps the sessions', async () => {

@@ -325,7 +325,9 @@ test('a copy that nobody reads gives way to a schema change', async () => {
   await expect(Array.fromAsync(copy)).rejects.toThrow(/COPY_FAILED.* needs the table shop.notes/);
 });
 
-test('grpcurl finds the services by reflection, and the node is healthy', async ({ skip }) => {
+test('grpcurl finds the services by reflection, and a node is healthy unless it is drained', async ({
+  skip,
+}) => {
   skip(spawnSync('grpcurl', ['-version']).error !== undefined, 'grpcurl is not installed');
   const password = readFileSync(path('binlog.password'), 'utf8').trim();
   const header = `authorization: ${basicAuthorization('binlog', password)}`;
@@ -340,6 +342,10 @@ test('grpcurl finds the services by reflection, and the node is healthy', async 
   expect(state.primary).toBe((await cluster.leader()).node);
   const request = { tables: ['shop.products'], copy: true, end_when_caught_up: true };
   expect(await grpcurl('binraft.v1.Changes/Follow', request)).toContain('9.90');
+  for (const [command, health] of Object.entries({ drain: 'NOT_SERVING', undrain: 'SERVING' })) {
+    await mustSucceed([command, 'n1', '--admin', String(cluster.node('n1').adminPort)]);
+    expect(await grpcurl('grpc.health.v1.Health/Check')).toContain(`"${health}"`);
+  }
 });
 
 test('the Python example misses no order while it is stopped', async ({ skip }) => {
@@ -399,6 +405,7 @@ async function firstOf(
 async function* serverSentEvents(adminPort: number): AsyncGenerator<Topology> {
   const response = await fetch(`http://127.0.0.1:${adminPort}/watch`);
   expect(response.headers.get('content-type')).toBe('text/event-stream');
+  expect(response.headers.get('x-accel-buffering')).toBe('no');
   let unread = '';
   for await (const chunk of response.body ?? []) {
     const events = (unread + Buffer.from(chunk)).split('\n\n');

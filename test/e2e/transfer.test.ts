@@ -6,6 +6,7 @@ import { connectApp } from '../support/app-connection.ts';
 import { BinraftCluster } from '../support/binraft-cluster.ts';
 import { basePortOf } from '../support/cluster-ports.ts';
 import { eventually } from '../support/eventually.ts';
+import { kill } from '../support/processes.ts';
 import { connectRoot } from '../support/root-connection.ts';
 import { mustSucceed } from '../support/run-command.ts';
 import { verify } from '../support/verify.ts';
@@ -270,4 +271,31 @@ test('writers go on while a switchover waits for a long statement, and fails', a
   expect(await transfer).toMatchObject({ outcome: 'aborted' });
   await writer.query(`KILL QUERY ${reader.threadId}`);
   await sleeping;
+});
+
+test('a primary that is stopped ends the sessions in its way, and hands over', async () => {
+  const { node, pid } = await cluster.leader();
+  const port = cluster.nodes.find(({ id }) => id !== node)?.readWritePort ?? 0;
+  await using bystander = await connectApp(cluster, port);
+  await using sleeper = await connectApp(cluster, port);
+  await using idler = await connectApp(cluster, port);
+  await bystander.query('CREATE TABLE moves.blocked (id INT AUTO_INCREMENT PRIMARY KEY)');
+  await bystander.query('SET @kept = 7');
+  for (const session of [sleeper, idler]) {
+    await session.query('BEGIN');
+    await session.query('INSERT INTO moves.blocked VALUES ()');
+  }
+  const sleeping = sleeper.query('SELECT SLEEP(1000)');
+
+  kill(pid, 'SIGTERM');
+
+  await expect(sleeping).rejects.toThrow('PROXY_TRANSACTION_ROLLED_BACK');
+  await eventually(
+    async () => (await cluster.leader()).node !== node || null,
+    'another node leads',
+  );
+  await expect(idler.query('COMMIT')).rejects.toThrow();
+  // Only a switchover keeps the state of a session.
+  const sql = 'SELECT @kept AS kept, COUNT(*) AS count FROM moves.blocked';
+  expect(await rowOf(bystander, sql)).toEqual({ kept: 7, count: 0 });
 });

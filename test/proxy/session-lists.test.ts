@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { ListedSession } from '../../proxy/index.ts';
-import { listedMax, SessionLists } from '../../proxy/session-lists.ts';
+import { listedMax, SessionLists, sessionsToList } from '../../proxy/session-lists.ts';
 
 const session: ListedSession = {
   ...{ connectionId: 1, port: 'read-write', user: 'app', client: '10.0.0.5:1', isSecure: false },
@@ -25,4 +25,11 @@ test('one question to the workers answers everybody who asks meanwhile, the olde
   const late = lists.read();
   lists.end();
   expect(await late).toEqual({ sessions: [], total: 0 });
+});
+
+test('a list that is too long keeps its busy sessions, however young they are', () => {
+  const idle = Array.from({ length: listedMax }, () => ({ ...session, ageMs: 9 }));
+  const busy = { ...session, ageMs: 5, busyMs: 5 };
+
+  expect(sessionsToList([...idle, busy])).toEqual([...idle.slice(1), busy]);
 });

@@ -1,9 +1,9 @@
-import { lookup } from 'node:dns/promises';
 import { once } from 'node:events';
 import { type ConnectionOptions, connect } from 'node:tls';
 import { nodesServerName } from '../../admin/admin-tls.ts';
 import { scaledDeadline } from '../../base/deadline.ts';
 import { messageOf, OperationalError } from '../../base/errors.ts';
+import { hostResolver, lookupHost } from '../../base/host-resolver.ts';
 import { allOwnAddresses } from '../../base/own-addresses.ts';
 import type { NodeStatus } from '../../cluster/status/node-status.ts';
 import { readSecrets } from '../../node/config/secret-files.ts';
@@ -59,7 +59,7 @@ export async function verifyNode(
   { host, port }: { readonly host: string; readonly port: number },
   { tls }: SecretLogin,
 ): Promise<void> {
-  const socket = connect({ host, port, ...tls });
+  const socket = connect({ host, port, lookup: lookupHost, ...tls });
   try {
     await once(socket, 'secureConnect', { signal: AbortSignal.timeout(proofTimeoutMs) });
   } catch (thrown) {
@@ -83,7 +83,8 @@ async function credentialsFor(
 
 /** The file paths that a node reports are trusted only on that node's own machine. */
 export async function isThisMachine(host: string): Promise<boolean> {
-  const { address } = await lookup(host);
+  const { addresses } = await hostResolver.resolve(host);
+  const address = addresses[0]?.address ?? '';
   return allOwnAddresses().includes(address) || address.startsWith('127.');
 }
 

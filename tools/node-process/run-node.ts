@@ -49,6 +49,7 @@ import { discardIfSafe, restoreFirstNode, waitForSpace } from './offline-work.ts
 import { Parent } from './parent.ts';
 import { createLogger } from './pino-logger.ts';
 import { type OrderedEnd, RestartOrder, type RestartOrderOptions } from './restart-order.ts';
+import { SystemdStart } from './systemd.ts';
 
 /** The next repeated signal calls back instead of ending the process. Returns what cancels that. */
 export type TakeNextSignal = (callback: () => void) => () => void;
@@ -106,6 +107,7 @@ export async function runNode(options: RunNodeOptions, signal: AbortSignal): Pro
     logger.error('node-bug', { origin, message: messageOf(error), stack: error.stack });
   process.on('uncaughtExceptionMonitor', logBug);
   try {
+    using _start = await SystemdStart.begin({ config, clock, logger }, signal);
     using _watch = watchPredecessor(options, logger);
     await runUntilStopped(options, around);
   } catch (thrown) {

@@ -109,7 +109,7 @@ test.each<{
     isPossible: false,
     survived: 0,
     reason: '1 of 3 voting nodes is reachable, 2 are needed',
-    problems: ['unreachable n2', 'unreachable n3', 'no-majority n1'],
+    problems: ['no-majority n1', 'unreachable n2', 'unreachable n3'],
   },
   {
     what: 'the leader is cut off, and has not noticed',

@@ -118,11 +118,11 @@ test('disaster recovery is named when a majority is lost, and not while a cluste
   const alone = { ...leaderless, cutFrom: ['n2', 'n3'] };
   const unborn = { ...alone, raft: { ...alone.raft, waitsFor: [nodeId('n2')] } };
 
-  expect(summaryOf(alone, refused, refused).problems.at(-1)).toMatchObject({
+  expect(summaryOf(alone, refused, refused).problems.at(0)).toMatchObject({
     code: 'no-majority',
     command: 'binraft recover data --plan',
   });
-  expect(summaryOf(unborn, refused, refused).problems.at(-1)?.code).toBe('unreachable');
+  expect(summaryOf(unborn, refused, refused).problems.at(0)?.code).toBe('unreachable');
 });
 
 test.each<[readonly (string | null)[], readonly string[] | undefined]>([
@@ -146,4 +146,43 @@ test('a read replica is no spare server', () => {
     failuresSurvived: 0,
     problems: [],
   });
+});
+
+test('problems are listed with the worst first', () => {
+  const survivor = {
+    raft: { role: 'follower', leaderId: null },
+    drain: 'drained',
+    problems: [{ code: 'disk-fills', text: 'soon' }],
+  } as const;
+
+  const { problems } = summarize(clusterWith(survivor, 'timeout', 'timeout'), 0);
+
+  expect(problems.map(({ level, code }) => `${level} ${code}`)).toEqual([
+    'error no-majority',
+    'warn unreachable',
+    'warn unreachable',
+    'warn disk-fills',
+    'info drained',
+  ]);
+});
+
+test('a name that does not resolve is a problem of DNS only if its node is running', () => {
+  const blind = {
+    dnsFaults: [{ peer: 'n3', host: 'db3', reason: 'ENOTFOUND', lastAddress: '10.0.0.3' }],
+  };
+
+  expect(summarize(clusterWith(blind, blind, {}), 0).problems).toMatchObject([
+    {
+      code: 'dns',
+      nodes: ['n1', 'n2'],
+      text: 'DNS does not resolve db3 (ENOTFOUND). The last known addresses are in use',
+    },
+  ]);
+  expect(summarize(clusterWith(blind, blind, 'timeout'), 0).problems).toMatchObject([
+    {
+      code: 'unreachable',
+      nodes: ['n3'],
+      text: 'it does not answer, and DNS does not resolve db3 (ENOTFOUND)',
+    },
+  ]);
 });

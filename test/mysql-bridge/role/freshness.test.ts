@@ -138,3 +138,23 @@ test('what a server said before it restarted proves nothing', async () => {
 
   expect(replica.freshAsOfMs).toBeNull();
 });
+
+test('a new replica has caught up once it is nearly up to date, and later lag does not undo that', async () => {
+  const replica = new Replica();
+  const seen: boolean[] = [];
+  const run = async (appliedIndex: number, commitIndex: number, ms: number): Promise<void> => {
+    Object.assign(replica, { appliedIndex, commitIndex });
+    await replica.pass(ms);
+    seen.push(replica.freshness.hasCaughtUp);
+  };
+
+  await run(0, 5, 1000);
+  await run(0, 900, 20_000);
+  await run(5, 900, 1000);
+  await run(900, 900, 1000);
+  await run(900, 2000, 20_000);
+  replica.freshness.roleChanged({ kind: 'replica' });
+  await run(900, 2000, 1000);
+
+  expect(seen).toEqual([false, false, false, true, true, false]);
+});

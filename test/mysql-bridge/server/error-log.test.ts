@@ -1,11 +1,15 @@
-import { readdir, readFile, stat, truncate, writeFile } from 'node:fs/promises';
+import { appendFile, readdir, readFile, stat, truncate, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import { type LogFields, silentLogger } from '../../../base/logger.ts';
 import {
+  copyErrorLog,
   lastErrorsOf,
   rotateErrorLog,
   trimErrorLog,
 } from '../../../mysql-bridge/server/error-log.ts';
+import { eventually } from '../../support/eventually.ts';
+import { FakeClock } from '../../support/fake-clock.ts';
 import { temporaryFolder } from './fixtures.ts';
 
 test('each start has a log of its own, and five earlier ones are kept', async () => {
@@ -66,4 +70,37 @@ test('the log of a run that goes on is emptied in place once it is large', async
 
   expect((await stat(path)).size).toBe(0);
   expect((await stat(`${path}.1`)).size).toBe(17 * 1024 * 1024);
+});
+
+test('new lines are copied whole and once, also after a trim, and a flood is cut short', async () => {
+  await using folder = await temporaryFolder();
+  const path = join(folder.path, 'mysqld.log');
+  const clock = new FakeClock();
+  const lines: string[] = [];
+  const note = (event: string, fields?: LogFields): void =>
+    void lines.push(`${event} ${fields?.['line']}`);
+  const logger = { ...silentLogger, info: note, warn: note, error: note };
+  const copied = (count: number): Promise<boolean> =>
+    eventually(() => {
+      clock.advance(500);
+      return Promise.resolve(lines.length >= count || null);
+    }, `${count} lines are copied`);
+  await writeFile(path, 'old\n[System] café\n[Warning] ha');
+  const finish = copyErrorLog({ path, offset: 4 }, { clock, logger });
+
+  await copied(1);
+  await appendFile(path, 'lf\n');
+  await copied(2);
+  await writeFile(path, 'trimmed\n');
+  await copied(3);
+  await appendFile(path, `${'flood\n'.repeat(100_000)}[ERROR] last\n`);
+  await finish();
+
+  expect([...lines.slice(0, 4), lines.at(-1)]).toEqual([
+    'mysqld-log [System] café',
+    'mysqld-warning [Warning] half',
+    'mysqld-log trimmed',
+    expect.stringContaining(`bytes are only in ${path}`),
+    'mysqld-error [ERROR] last',
+  ]);
 });

@@ -18,6 +18,7 @@ const node = {
     { id: 'n1', host: 'one.test' },
     { id: 'n2', host: 'fd00::1:2' },
   ],
+  certificateNames: ['db.shop.svc', '10.96.0.7'],
   tls: null,
 };
 
@@ -47,7 +48,8 @@ test('the certificate that one node writes verifies the others, by each of their
   expect(certificate.checkIssued(authority)).toBe(true);
   expect(certificate.verify(authority.publicKey)).toBe(true);
   expect(certificate.checkHost('localhost')).toBe('localhost');
-  for (const address of ['127.0.0.1', '::1', 'fd00::1:2']) {
+  expect(certificate.checkHost('db.shop.svc')).toBe('db.shop.svc');
+  for (const address of ['127.0.0.1', '::1', 'fd00::1:2', '10.96.0.7']) {
     expect(certificate.checkIP(address)).toBe(address);
   }
   expect(certificate.checkHost('one.test')).toBeUndefined();
