@@ -1,7 +1,7 @@
 import { type EChartsOption, init, type LineSeriesOption } from 'echarts';
 import { cumulative } from '../base/distribution.ts';
+import { numberText } from '../base/latency-text.ts';
 import type { ChartPlan, ComparisonPlan, ContenderPlan } from './core/comparison.ts';
-import { numberText } from './core/report.ts';
 import {
   metric,
   p50,

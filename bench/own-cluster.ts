@@ -1,9 +1,11 @@
-import { randomBytes } from 'node:crypto';
 import { mkdtempDisposable, readFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { createConnection, type RowDataPacket } from 'mysql2/promise';
+import type { Connection, RowDataPacket } from 'mysql2/promise';
 import { messageOf } from '../base/errors.ts';
+import { createSchema, dropSchema, scratchSchemaName } from '../tools/scratch/scratch-schema.ts';
+import { connectTo } from '../tools/scratch/sql-target.ts';
+import type { Terminal } from '../tools/text/terminal.ts';
 import { commitComparison, commitTests } from './comparisons/commit.ts';
 import type { ComparisonOptions } from './comparisons/comparison.ts';
 import type { ComparisonPlan } from './core/comparison.ts';
@@ -32,7 +34,7 @@ export interface ClusterReport {
 }
 
 interface Surroundings extends Omit<SysbenchHost, 'folder'> {
-  line(text: string): void;
+  readonly terminal: Terminal;
   progress(doing: string, share: number): void;
 }
 
@@ -55,17 +57,21 @@ export async function measureOwnCluster(
   surroundings: Surroundings,
 ): Promise<{ readonly result: ComparisonResult; readonly report: ClusterReport }> {
   const endpoint = { ...cluster, password: await readPassword(cluster.passwordFile) };
-  const [server] = await ask(endpoint, 'SELECT VERSION() AS version');
-  const database = `binraft_bench_${randomBytes(4).toString('hex')}`;
-  surroundings.line(`Writing to the new database ${database}, which is dropped at the end.`);
-  await ask(endpoint, `CREATE DATABASE ${database}`);
+  const target = { ...endpoint, addresses: [endpoint], authority: null };
+  const { terminal } = surroundings;
+  const refused = (cause: unknown): never => {
+    const message = `${cluster.user} at ${addressOf(cluster)}: ${messageOf(cause)}`;
+    throw new BenchError('BENCH_CLUSTER_REFUSED', message, { cause });
+  };
+  const mysql = await connectTo(endpoint, target).then(readVersion).catch(refused);
+  const database = scratchSchemaName('bench');
+  terminal.line(`Writing to the new database ${database}, which is dropped at the end.`);
+  await createSchema(target, database, [], surroundings).catch(refused);
   try {
     const result = await runLoads({ endpoint, database }, options, surroundings);
-    return { result, report: { address: addressOf(cluster), mysql: String(server?.['version']) } };
+    return { result, report: { address: addressOf(cluster), mysql } };
   } finally {
-    await ask(endpoint, `DROP DATABASE ${database}`).catch((thrown: unknown) => {
-      surroundings.line(`Drop the database ${database} yourself: ${messageOf(thrown)}`);
-    });
+    await dropSchema(target, database, terminal);
   }
 }
 
@@ -116,20 +122,11 @@ async function readPassword(path: string): Promise<string> {
   }
 }
 
-/** Each statement has a connection of its own, because a failover may come in between. */
-async function ask(endpoint: Required<LoadEndpoint>, sql: string): Promise<RowDataPacket[]> {
-  const { host, port, user, password } = endpoint;
-  try {
-    const connection = await createConnection({ host, port, user, password });
-    connection.on('error', () => undefined);
-    const [rows] = await connection
-      .query<RowDataPacket[]>({ sql, timeout: statementTimeoutMs })
-      .finally(() => connection.destroy());
-    return rows;
-  } catch (cause) {
-    const message = `${sql} as ${user} at ${addressOf(endpoint)}: ${messageOf(cause)}`;
-    throw new BenchError('BENCH_CLUSTER_REFUSED', message, { cause });
-  }
+async function readVersion(connection: Connection): Promise<string> {
+  const [[server]] = await connection
+    .query<RowDataPacket[]>({ sql: 'SELECT VERSION() AS version', timeout: statementTimeoutMs })
+    .finally(() => connection.destroy());
+  return String(server?.['version']);
 }
 
 function addressOf({ host, port }: Pick<OwnCluster, 'host' | 'port'>): string {

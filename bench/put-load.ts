@@ -1,6 +1,6 @@
 import type { Clock } from '../base/clock.ts';
 import type { Distribution } from '../base/distribution.ts';
-import { LatencyRecorder } from '../base/latency-recorder.ts';
+import { runClosedLoop } from '../tools/bench/closed-loop.ts';
 import { encodePut } from './etcd-wire.ts';
 import { PutClient } from './put-client.ts';
 
@@ -34,31 +34,16 @@ const keyBytes = 16;
  */
 export async function runPutLoad(clock: Clock, load: PutLoad): Promise<PutReport> {
   using client = new PutClient(load.port, Math.min(load.clients, connectionsMax));
-  const recorder = new LatencyRecorder();
   const value = valueOfLength(load.valueBytes);
   const text = new TextEncoder();
-  const beganMs = clock.monotonicMs();
-  const untilMs = beganMs + load.seconds * 1000;
   let next = 0;
-  const loop = async (number: number): Promise<void> => {
-    for (;;) {
-      const startedMs = clock.monotonicMs();
-      if (startedMs >= untilMs) return;
-      load.signal.throwIfAborted();
-      next += 1;
-      const key = text.encode(String(next % keys).padStart(keyBytes, 'k'));
-      await client.put(encodePut(key, value), number);
-      recorder.add(clock.monotonicMs() - startedMs);
-    }
-  };
-  await Promise.all(Array.from({ length: load.clients }, (_, number) => loop(number)));
-  // Every client ends with a whole put: the time to its end belongs to it.
-  const seconds = (clock.monotonicMs() - beganMs) / 1000;
-  return {
-    puts: recorder.count,
-    putsPerSecond: recorder.count / seconds,
-    latenciesMs: recorder.distribution,
-  };
+  const clients = Array.from({ length: load.clients }, (_, number) => () => {
+    next += 1;
+    const key = text.encode(String(next % keys).padStart(keyBytes, 'k'));
+    return client.put(encodePut(key, value), number);
+  });
+  const { count, perSecond, latenciesMs } = await runClosedLoop(clients, { ...load, clock });
+  return { puts: count, putsPerSecond: perSecond, latenciesMs };
 }
 
 /** The same bytes for everybody, and not all alike: a log may compress. */

@@ -107,7 +107,7 @@ async function runOnCluster(options: BenchOptions, cluster: OwnCluster): Promise
     tools: await findTools(['sysbench'], await fetchOptions()),
     launcher: await deathLauncher(),
     signal: stop.signal,
-    line: terminal.line,
+    terminal,
     progress: (doing, share) => terminal.progress(doing.padEnd(30), share),
   });
   await publish(options, { comparison: ownClusterPlan(options, cluster), result, machine });

@@ -1,9 +1,8 @@
 import { mkdir, mkdtemp, readdir, readFile, rm, statfs, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { isInMemory } from '../tools/bench/memory-disk.ts';
 import { BenchError } from './errors.ts';
 
-/** statfs(2): file systems in memory, on which a sync costs nothing. */
-const memoryFileSystems: ReadonlySet<number> = new Set([0x01021994, 0x858458f6]);
 const prefix = 'run-';
 const ownerFile = 'owner.pid';
 const bytesNeeded = 8 * 1024 ** 3;
@@ -17,8 +16,8 @@ export async function makeWorkFolder(
   parent: string,
 ): Promise<AsyncDisposable & { readonly path: string }> {
   await mkdir(parent, { recursive: true });
-  const { type, bavail, bsize } = await statfs(parent);
-  if (memoryFileSystems.has(type)) {
+  const { bavail, bsize } = await statfs(parent);
+  if (await isInMemory(parent)) {
     const message = `${parent} is in memory, where a sync costs nothing; name a folder on a disk with --data-dir`;
     throw new BenchError('BENCH_DISK', message);
   }

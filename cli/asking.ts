@@ -47,7 +47,7 @@ export function askedAddress(asked: AskingArguments): AdminAddress {
   return { ...admin, authorization: basicAuthorization(user, readExactPassword(resolve(file))) };
 }
 
-function adminAddress(text: string): AdminAddress {
+export function adminAddress(text: string): AdminAddress {
   const read = readAddress(text);
   if (read === null) throw new InvalidArgumentError('HOST:PORT or PORT is needed');
   return { host: read.host ?? '127.0.0.1', port: read.port };

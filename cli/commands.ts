@@ -34,6 +34,7 @@ export const definitions: readonly Definition[] = [
   [['install-once'], async () => (await import('./install-once-command.ts')).addInstallOnce],
   [['repair'], async () => (await import('./repair-command.ts')).addRepair],
   [['replay'], async () => (await import('./replay-command.ts')).addReplay],
+  [['bench'], async () => (await import('./bench-command.ts')).addBench],
   [['check-history'], async () => (await import('./check-history.ts')).addCheckHistory],
 ];
 

@@ -20,7 +20,7 @@ const groups: Readonly<Record<string, readonly string[]>> = {
   'Back up, restore and import:': ['backup', 'restore', 'import'],
   'Develop applications:': ['changes', 'install-once'],
   'Recover from a disaster:': ['repair', 'replay', 'recover', 'rescue'],
-  'Test:': ['check-history'],
+  'Test:': ['bench', 'check-history'],
 };
 
 /** The page of the manual for each command. A subcommand has the name of its command in front. */
@@ -61,11 +61,19 @@ const pages: Readonly<Record<string, string>> = {
   replay: 'docs/operating/stuck-transaction.md',
   recover: 'docs/operating/disaster-recovery.md',
   rescue: 'docs/operating/disaster-recovery.md',
+  bench: 'docs/operating/bench.md',
   'check-history': 'docs/reference/check-history.md',
 };
 
 /** Most commands have these options, which are listed apart and last. */
-const connectionFlags: readonly string[] = ['--admin', '--user', '--password-file', '--ca-file'];
+const connectionFlags: readonly string[] = [
+  '--admin',
+  '--admin-user',
+  '--admin-password-file',
+  '--user',
+  '--password-file',
+  '--ca-file',
+];
 
 /** A command line, and what it does. */
 type Example = readonly [line: string, effect: string];
@@ -211,6 +219,13 @@ const examples: Readonly<Record<string, readonly Example[]>> = {
     ],
   ],
   rescue: [['rescue', 'Start the MySQL of this stopped node, and print how to import from it']],
+  bench: [
+    ['bench', 'Measure three temporary nodes on this machine, in about a minute'],
+    [
+      'bench --cluster 10.0.0.1:7101 --password-file app.password --threads 1',
+      'Measure your own cluster with one session',
+    ],
+  ],
   'check-history': [
     ['check-history history.edn --html page.html', 'Check it, and draw a timeline'],
   ],

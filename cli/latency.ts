@@ -1,14 +1,8 @@
 import { type Command, InvalidArgumentError } from 'commander';
 import type { Clock } from '../base/clock.ts';
-import { countedBetween } from '../base/histogram-snapshot.ts';
-import type {
-  ClusterLatency,
-  LatencyReport,
-  MemberLatency,
-} from '../cluster/status/latency-report.ts';
-import { commitStages } from '../cluster/status/latency-report.ts';
 import type { AdminAddress } from '../tools/client/admin-client.ts';
 import { fetchLatency } from '../tools/client/admin-client.ts';
+import { latencyBetween } from '../tools/client/latency-between.ts';
 import type { Terminal } from '../tools/text/terminal.ts';
 import { type AskingArguments, askedAddress, asking } from './asking.ts';
 import type { CommandShell } from './command-shell.ts';
@@ -65,28 +59,4 @@ async function runLatency(
     return;
   }
   terminal.line(renderLatency(shown, { seconds: options.seconds, colours: terminal.hasColours }));
-}
-
-/** A node that was restarted meanwhile, or not reached at first, shows all it has counted since. */
-export function latencyBetween(before: ClusterLatency, after: ClusterLatency): ClusterLatency {
-  const earlier = new Map(before.nodes.map((member) => [member.id, member]));
-  return {
-    askedNode: after.askedNode,
-    nodes: after.nodes.map((member) => memberBetween(earlier.get(member.id), member)),
-  };
-}
-
-function memberBetween(before: MemberLatency | undefined, after: MemberLatency): MemberLatency {
-  if (before?.kind !== 'reached' || after.kind !== 'reached') return after;
-  const isSameLife =
-    before.report.pid === after.report.pid && before.report.uptimeMs <= after.report.uptimeMs;
-  return isSameLife ? { ...after, report: reportBetween(before.report, after.report) } : after;
-}
-
-function reportBetween(before: LatencyReport, after: LatencyReport): LatencyReport {
-  const stages = { ...after.stages };
-  for (const stage of commitStages) {
-    stages[stage] = countedBetween(before.stages[stage], after.stages[stage]);
-  }
-  return { ...after, stages, logWrite: countedBetween(before.logWrite, after.logWrite) };
 }

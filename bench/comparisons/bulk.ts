@@ -1,8 +1,8 @@
+import { sessionsText } from '../../base/latency-text.ts';
 import { bulkTurn } from '../bulk-turn.ts';
 import type { Bar } from '../core/bars.ts';
 import { bulkMeasures } from '../core/bulk-measures.ts';
 import { lastRelease } from '../core/last-release.ts';
-import { sessionsText } from '../core/report.ts';
 import { type Metric, metric, type Series } from '../core/sample.ts';
 import { startBinraft, startLastRelease } from '../systems/binraft.ts';
 import { startGroupReplication } from '../systems/group-replication.ts';

@@ -1,3 +1,4 @@
+import { sessionsText } from '../../base/latency-text.ts';
 import type { Bar } from '../core/bars.ts';
 import { lastRelease } from '../core/last-release.ts';
 import {
@@ -8,7 +9,6 @@ import {
   near,
   type Profile,
 } from '../core/profiles.ts';
-import { sessionsText } from '../core/report.ts';
 import { metric } from '../core/sample.ts';
 import { isSlowed, type Load, loadsOf, loadTurn } from '../load-turn.ts';
 import type { SysbenchTest } from '../sysbench.ts';

@@ -1,5 +1,6 @@
+import { numberText } from '../../base/latency-text.ts';
 import { dataActions, dataSizes } from './data-growth-plan.ts';
-import { numberText, type Table } from './report.ts';
+import type { Table } from './report.ts';
 import type { Metric, TurnSample } from './sample.ts';
 
 // The tables of docs/operating/sizing.md.

@@ -1,3 +1,4 @@
+import { numberText, sessionsText } from '../../base/latency-text.ts';
 import { nearestRank } from '../../base/nearest-rank.ts';
 import { bulkMeasures } from './bulk-measures.ts';
 import { changesMeasures } from './changes-measures.ts';
@@ -13,7 +14,7 @@ import {
   profileText,
   slowProfiles,
 } from './profiles.ts';
-import { numberText, sessionsText, type Table } from './report.ts';
+import type { Table } from './report.ts';
 import {
   type Metric,
   metric,

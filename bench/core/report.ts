@@ -1,3 +1,4 @@
+import { numberText } from '../../base/latency-text.ts';
 import { nearestRank } from '../../base/nearest-rank.ts';
 import type { Verdict } from './bars.ts';
 import type { ComparisonPlan, ContenderPlan } from './comparison.ts';
@@ -109,17 +110,6 @@ export function markdownTable({ headers, rows }: Table): string {
   const line = (cells: readonly string[]): string =>
     `| ${cells.map((cell) => cell.replaceAll('|', '\\|')).join(' | ')} |`;
   return [line(headers), `|${'---|'.repeat(headers.length)}`, ...rows.map(line)].join('\n');
-}
-
-/** Three digits that count, as far as there are so many. */
-export function numberText(value: number): string {
-  if (!Number.isFinite(value)) return nothing;
-  if (Math.abs(value) >= 100) return String(Math.round(value));
-  return value.toFixed(Math.abs(value) >= 10 ? 1 : 2);
-}
-
-export function sessionsText(count: number): string {
-  return count === 1 ? '1 session' : `${count} sessions`;
 }
 
 function barValue(value: Spread, unit: Verdict['bar']['unit']): string {

@@ -2,9 +2,9 @@ import { stripVTControlCharacters } from 'node:util';
 import { expect, test } from 'vitest';
 import type { HistogramSnapshot } from '../../base/histogram-snapshot.ts';
 import { withColours } from '../../base/paint.ts';
-import { latencyBetween } from '../../cli/latency.ts';
 import { renderLatency } from '../../cli/latency-table.ts';
 import type { ClusterLatency, MemberLatency } from '../../cluster/status/latency-report.ts';
+import { latencyBetween } from '../../tools/client/latency-between.ts';
 import { latencyReport, nothingCounted } from '../support/latency-report.ts';
 
 function snapshot(...buckets: [number, number][]): HistogramSnapshot {

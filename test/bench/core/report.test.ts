@@ -1,14 +1,9 @@
 import { expect, test } from 'vitest';
+import { numberText } from '../../../base/latency-text.ts';
 import { judge } from '../../../bench/core/bars.ts';
 import type { ComparisonPlan } from '../../../bench/core/comparison.ts';
 import { replaceSection } from '../../../bench/core/page-section.ts';
-import {
-  barTable,
-  markdownTable,
-  numberText,
-  resultTable,
-  summaryTables,
-} from '../../../bench/core/report.ts';
+import { barTable, markdownTable, resultTable, summaryTables } from '../../../bench/core/report.ts';
 import { metric, type TurnSample } from '../../../bench/core/sample.ts';
 
 const ours = { contender: 'ours', measure: 'insert', x: 16 };
