@@ -6,16 +6,24 @@
 ARG MYSQL=8.4
 
 FROM node:24-slim AS program
-COPY binraft-*.tgz /binraft.tgz
-# Without the Node that npm would bring: that of this stage comes along.
-RUN npm install --global --ignore-scripts --prefix /opt/binraft /binraft.tgz
+COPY binraft-*.tgz /package/
+# Without its install scripts, the package downloads no Node. The image gets the Node of this stage.
+RUN set -- /package/*.tgz \
+ && { [ $# -eq 1 ] || { echo "The build context has several packages. Keep one of: $*" >&2; exit 1; }; } \
+ && npm install --global --ignore-scripts --prefix /opt/binraft "$1"
+
+# `binraft import --follow` needs mysqlbinlog. Only the images of MySQL 9 have it, inside MySQL Shell.
+FROM mysql:9.7 AS shell
 
 FROM mysql:${MYSQL}
+COPY --from=shell /usr/libexec/mysqlsh/mysqlbinlog /usr/bin/mysqlbinlog
 COPY --from=program /usr/local/bin/node /usr/local/bin/node
 COPY --from=program /opt/binraft /opt/binraft
 RUN ln -s /opt/binraft/bin/binraft /usr/local/bin/binraft \
- && install --directory --mode 700 --owner mysql --group mysql /var/lib/binraft
-USER mysql
+ && install --directory --mode 700 --owner 999 --group 999 /var/lib/binraft \
+ && binraft --version && mysqlbinlog --version
+# This is the user mysql. Kubernetes needs a number to verify that it is not root.
+USER 999:999
 ENV HOME=/var/lib/binraft NODE_OPTIONS=--max-semi-space-size=8
 WORKDIR /var/lib/binraft
 VOLUME /var/lib/binraft
@@ -23,7 +31,7 @@ EXPOSE 7100-7105 7108 7109
 ENTRYPOINT ["binraft"]
 CMD ["node"]
 
-# Healthy while the node answers, whatever it says: whoever restarts an unhealthy container must not
-# end a recovery. Before it answers it checks its log, for as long as that takes.
+# The container is healthy while the node answers at all, so that no restart interrupts a recovery.
+# The start period is long because a node checks its whole log before it answers.
 HEALTHCHECK --start-period=24h --interval=30s --timeout=20s --retries=10 \
   CMD binraft status > /dev/null || [ $? -eq 3 ]
