@@ -1,0 +1,89 @@
+import { type ChildProcess, execFile, execFileSync, spawn, spawnSync } from 'node:child_process';
+import { closeSync, cpSync, mkdirSync, openSync, readdirSync, rmSync } from 'node:fs';
+import { homedir, hostname } from 'node:os';
+import { basename, dirname, join } from 'node:path';
+import { promisify } from 'node:util';
+
+// Runs a test program in closed namespaces, where it may start Kubernetes, Docker or systemd.
+
+export const checkout: string = join(import.meta.dirname, '../..');
+/** The address of the box on its bridge `pods`, whose network is 10.244.0.0/24. */
+export const boxAddress = '10.244.0.1';
+export const boxHostname = 'binraft-box';
+
+/** Read-only directories in a box. */
+export const boxPaths = {
+  /** A root file system of Debian with systemd. */
+  debianRoot: '/run/tools/root',
+  /** MySQL 8.4 and its clients. */
+  mysql: '/run/tools/mysql',
+  networkPlugins: '/run/tools/debian/usr/lib/cni',
+  /** The packed package, and the files of a checkout that `docker build` reads. */
+  buildContext: '/run/package/context',
+  /** The prefix of `npm install --global --ignore-scripts` of that package. */
+  installed: '/run/package/installed',
+  npmCache: '/run/package/npm',
+} as const;
+
+/**
+ * Call this first. Outside a box, it installs the tools, packs binraft, runs the calling program
+ * again in a new box, and exits with its status. In the box it returns at once. The box's /var/log
+ * stays in `test-results/NAME`.
+ */
+export function enterBox(name: string): void {
+  if (hostname() === boxHostname) return;
+  if (process.getuid?.() !== 0) throw new Error('this test needs root, to create namespaces');
+  const tools = join(homedir(), '.cache', 'binraft-test-deploy');
+  const directory = join(tools, 'boxes', name);
+  execFileSync(join(import.meta.dirname, 'install.sh'), [tools], { stdio: 'inherit' });
+  pack(join(directory, 'package'));
+
+  const programs = ['debian/usr/bin', 'debian/usr/sbin', 'conda/bin'].map((at) => join(tools, at));
+  const path = [dirname(process.execPath), ...programs, process.env['PATH']].join(':');
+  const { status } = spawnSync(
+    join(import.meta.dirname, 'box.sh'),
+    [tools, directory, join(checkout, 'test-results', name), ...process.argv],
+    { stdio: 'inherit', env: { PATH: path } },
+  );
+  process.exit(status ?? 1);
+}
+
+/** The installation also fills npm's cache, from which the image is built without a network. */
+function pack(directory: string): void {
+  process.stdout.write('Packing and installing binraft\n');
+  const [context, installed] = [join(directory, 'context'), join(directory, 'installed')];
+  for (const old of [context, installed]) rmSync(old, { recursive: true, force: true });
+  mkdirSync(context, { recursive: true });
+  const npm = (...args: string[]): unknown =>
+    execFileSync('npm', [...args, '--loglevel=error'], { cwd: checkout });
+  npm('pack', '--pack-destination', context);
+  const packed = readdirSync(context).map((file) => join(context, file));
+  const options = ['--ignore-scripts', '--prefer-offline', '--cache', join(directory, 'npm')];
+  npm('install', '--global', '--prefix', installed, ...options, ...packed);
+  for (const path of ['deploy', '.dockerignore'])
+    cpSync(join(checkout, path), join(context, path), { recursive: true });
+}
+
+/** Returns the standard output of a command. If it fails, the error has its standard error. */
+export async function run(
+  [program = '', ...args]: readonly string[],
+  input?: string,
+): Promise<string> {
+  const limits = { maxBuffer: 256 * 1024 ** 2, timeout: 15 * 60_000 };
+  const running = promisify(execFile)(program, args, limits);
+  running.child.stdin?.end(input);
+  return (await running).stdout.trimEnd();
+}
+
+/** Starts a program that runs until the box ends, with its output in /var/log/NAME.log. */
+export function startDaemon(
+  [program = '', ...args]: readonly string[],
+  name: string = basename(program),
+): ChildProcess {
+  if (hostname() !== boxHostname) throw new Error(`${name} may run only in a box`);
+  const log = openSync(`/var/log/${name}.log`, 'a');
+  const daemon = spawn(program, args, { stdio: ['ignore', log, log], cwd: '/var/lib' });
+  closeSync(log);
+  daemon.unref();
+  return daemon;
+}

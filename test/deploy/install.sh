@@ -1,0 +1,53 @@
+#!/bin/bash
+# Usage: install.sh CACHE
+# Installs Kubernetes, Docker, MySQL 8.4 and a Debian root file system in CACHE, unless they are
+# there already. Needs Debian 12, root and micromamba.
+set -euo pipefail
+cache=$1
+
+# Runs a command that fills the folder CACHE/NAME, unless the same command has done so before.
+cached() {
+  local folder=$cache/$1
+  shift
+  [ "$(cat "$folder.complete" 2> /dev/null)" != "$*" ] || return 0
+  echo "Installing $folder"
+  rm -rf "$folder" "$folder.complete"
+  "$1" "$folder" "${@:2}" > /dev/null
+  echo "$*" > "$folder.complete"
+}
+
+from_conda() {
+  micromamba create --yes --quiet --override-channels --channel conda-forge --prefix "$@"
+}
+
+# An ordinary installation of these packages would start their daemons on this machine.
+unpack_debian() (
+  mkdir "$1"
+  cd "$1"
+  apt-get -qq -o APT::Sandbox::User=root download "${@:2}"
+  for package in *.deb; do dpkg --extract "$package" .; done
+  rm ./*.deb
+)
+
+debian_root() {
+  # In a namespace of its own, an interrupted run leaves nothing mounted.
+  unshare --mount debootstrap --variant=minbase --include="$2" bookworm "$1"
+  rm -rf "$1"/var/{cache/apt,lib/apt/lists} "$1"/usr/share/{doc,locale,man}
+}
+
+mkdir -p "$cache"
+exec 9> "$cache/install.lock"
+flock 9
+
+packages=(debootstrap iproute2 iptables libdevmapper1.02.1 nftables openssl systemd-container tini)
+if ! dpkg --status "${packages[@]}" > /dev/null 2>&1; then
+  apt-get -qq update
+  DEBIAN_FRONTEND=noninteractive apt-get -qq -o DPkg::Lock::Timeout=600 install --no-install-recommends \
+    "${packages[@]}" > /dev/null
+fi
+
+cached debian unpack_debian containerd containernetworking-plugins docker.io runc
+cached conda from_conda kubernetes-{server,node,client}=1.34.3 etcd=3.4.16 coredns=1.8.4 \
+  kubernetes-helm=3.19.0 docker-compose minio-server
+cached mysql from_conda mysql-server=8.4.0 mysql-client=8.4.0
+cached root debian_root systemd,dbus,sudo,procps,iproute2,tzdata,haproxy
