@@ -33,6 +33,8 @@ export const longParts: Readonly<Record<string, readonly string[]>> = {
   applications: script('test:applications'),
   pools: script('test:pools'),
   alerts: script('test:alerts'),
+  'kubernetes-load': ['node', 'test/deploy/kubernetes/run.ts', 'load'],
+  'kubernetes-lifecycle': ['node', 'test/deploy/kubernetes/run.ts', 'lifecycle'],
   'power-cuts': load('power-cuts/run'),
   'log-power-cuts': load('log-power-cuts'),
   'following-backup': load('backup-faults'),

@@ -18,6 +18,7 @@ export const oneServerFiles: readonly string[] = [
 export const toolFiles: readonly string[] = [
   'test/bench/slowdown.test.ts',
   'test/deploy.test.ts',
+  'test/deploy/chart.test.ts',
   'test/monitoring/alert-rules.test.ts',
   'test/run/workflow.test.ts',
   'test/tools/import/input.test.ts',

@@ -1,0 +1,61 @@
+{{/* node.yaml without the identity and the members. A change of this text restarts the pods. */}}
+{{- define "binraft.settings" -}}
+{{- $own := include "binraft.ownSettings" . | fromYaml -}}
+{{- $given := deepCopy (.Values.config | default dict) -}}
+{{- $names := concat $own.certificateNames ($given.certificateNames | default list) -}}
+{{- $reserved := dict "clusterId" 1 "members" 1 "node" 1 "newcomer" 1 "witnesses" 1 "backup" 1 -}}
+{{- include "binraft.refuseOverlap" (list "config" (omit $given "certificateNames") (merge $reserved $own)) -}}
+{{- $defaults := dict "admin" (dict "openReads" "loopback") -}}
+{{- mergeOverwrite $defaults $given $own (dict "certificateNames" $names) | toYaml -}}
+{{- end }}
+
+{{/* Takes a path and two maps, and fails if both maps set the same field. */}}
+{{- define "binraft.refuseOverlap" -}}
+{{- $own := index . 2 -}}
+{{- range $key, $value := index . 1 -}}
+{{- $path := printf "%s.%s" (first $) $key -}}
+{{- if and (kindIs "map" $value) (kindIs "map" (get $own $key)) -}}
+{{- include "binraft.refuseOverlap" (list $path $value (get $own $key)) -}}
+{{- else if hasKey $own $key -}}
+{{- fail (printf "%s is managed by the chart. Remove it from your values." $path) -}}
+{{- end -}}
+{{- end -}}
+{{- end }}
+
+{{- define "binraft.ownSettings" -}}
+{{- $name := include "binraft.name" . -}}
+membership: declared
+dataDirectory: /var/lib/binraft/data
+listen: { host: 0.0.0.0, readWritePort: 7101, readOnlyPort: 7102, binlogPort: 7103 }
+mysql: { mysqld: /usr/sbin/mysqld, port: 7106, adminPort: 7107, logToStdout: true }
+drain:
+  successorWaitMs: {{ sub .Values.terminationGracePeriodSeconds 120 | mul 1000 }}
+accounts:
+  clusterSecretFile: /etc/binraft/secrets/cluster.secret
+  {{- range list "app" "administrator" "binlog" }}
+  {{ . }}: { user: {{ . }}, passwordFile: /etc/binraft/secrets/{{ . }}.password }
+  {{- end }}
+certificateNames:
+  {{- range list $name (print $name "-read-only") }}
+  - {{ quote . }}
+  - {{ . }}.{{ $.Release.Namespace }}
+  - {{ . }}.{{ $.Release.Namespace }}.svc
+  - {{ . }}.{{ $.Release.Namespace }}.svc.{{ $.Values.clusterDomain }}
+  {{- end }}
+{{- if .Values.tls.existingSecret }}
+tls: { certificateFile: /etc/binraft/tls/tls.crt, keyFile: /etc/binraft/tls/tls.key }
+{{- end }}
+{{- if .Values.backup.target }}
+backup:
+  target: {{ quote .Values.backup.target }}
+  {{- if .Values.backup.keySecret }}
+  keyFile: /etc/binraft/backup/backup.key
+  {{- end }}
+  {{- with .Values.backup.keepDays }}
+  keepDays: {{ . }}
+  {{- end }}
+  {{- if .Values.backup.prove }}
+  proveIn: /var/lib/binraft/proof
+  {{- end }}
+{{- end }}
+{{- end }}

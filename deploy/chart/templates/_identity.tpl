@@ -1,0 +1,45 @@
+{{/*
+The identity of the cluster that already has this name, if there is one. It is an annotation of the
+volume claims, so it outlives `helm uninstall` exactly as the data does.
+*/}}
+{{- define "binraft.existingId" -}}
+{{- $name := include "binraft.name" . -}}
+{{- $claims := lookup "apps/v1" "StatefulSet" .Release.Namespace $name | dig "spec" "volumeClaimTemplates" list -}}
+{{- range until 7 -}}
+{{- $claims = append $claims (lookup "v1" "PersistentVolumeClaim" $.Release.Namespace (printf "data-%s-%d" $name .)) -}}
+{{- end -}}
+{{- $id := "" -}}
+{{- range $claims -}}
+{{- $id = $id | default (dig "metadata" "annotations" "binraft/cluster-id" "" .) -}}
+{{- end -}}
+{{- $id -}}
+{{- end }}
+
+{{/* The result is kept in .Release, so that all templates get the same generated identity. */}}
+{{- define "binraft.clusterId" -}}
+{{- $key := printf "binraft/%s" (include "binraft.name" .) -}}
+{{- if not (hasKey .Release $key) -}}
+{{- $existing := include "binraft.existingId" . -}}
+{{- $id := coalesce .Values.clusterId $existing uuidv4 -}}
+{{- if and $existing (ne $id $existing) -}}
+{{- fail (printf "clusterId is %s, but the volumes belong to the cluster %s. Install a new cluster under another name." $id $existing) -}}
+{{- end -}}
+{{- $_ := set .Release $key $id -}}
+{{- end -}}
+{{- get .Release $key -}}
+{{- end }}
+
+{{/*
+Not empty if the chart bootstraps the cluster. It does so only for an identity that it has just
+generated, and in an upgrade that corrects an installation whose bootstrap has not succeeded.
+*/}}
+{{- define "binraft.bootstraps" -}}
+{{- if .Release.IsInstall -}}
+{{- if not (or .Values.clusterId (include "binraft.existingId" .)) }}yes{{ end -}}
+{{- else -}}
+{{- range (lookup "batch/v1" "Job" .Release.Namespace "").items -}}
+{{- $id := dig "metadata" "annotations" "binraft/cluster-id" "" . -}}
+{{- if and (eq $id (include "binraft.clusterId" $)) (not .status.succeeded) }}yes{{ end -}}
+{{- end -}}
+{{- end -}}
+{{- end }}

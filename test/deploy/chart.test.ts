@@ -1,0 +1,133 @@
+import { spawnSync } from 'node:child_process';
+import { readFileSync } from 'node:fs';
+import { describe, expect, test } from 'vitest';
+import { parse, parseAllDocuments } from 'yaml';
+import { configOf } from '../../node/config/config.ts';
+import type { NodeConfig } from '../../node/config/config-schema.ts';
+
+// What Helm makes of the chart without a Kubernetes. `kubernetes/run.ts` runs the result.
+
+const chart = new URL('../../deploy/chart/', import.meta.url).pathname;
+const hasHelm = spawnSync('helm', ['version']).status === 0;
+
+const allOptions = {
+  replicas: 5,
+  existingSecret: 'accounts',
+  tls: { existingSecret: 'certificate' },
+  backup: { target: 's3://backups/new: #1', keySecret: 'new-key', keepDays: 14, prove: true },
+  restore: { from: 's3://backups/old', keySecret: 'old-key', toTime: '2026-12-26T17:27:00Z' },
+  s3: { existingSecret: 's3', region: 'eu-west-3', endpoint: 'http://127.0.0.1:9000' },
+  prometheus: { podMonitor: true, rules: true, labels: { release: 'monitoring' } },
+  spread: { requireHosts: true, requireZones: true },
+  terminationGracePeriodSeconds: 7200,
+  config: {
+    certificateNames: ['db.example.com'],
+    mysql: { options: { tmp_table_size: 8_589_934_592, slow_query_log: 'ON' } },
+  },
+};
+
+function helm(args: readonly string[], values: object): string {
+  const options = { input: JSON.stringify(values), encoding: 'utf8' } as const;
+  const { status, stdout, stderr } = spawnSync('helm', [...args, chart, '--values=-'], options);
+  if (status !== 0) throw new Error(stdout + stderr);
+  return stdout;
+}
+
+/** Returns the rendered objects by `KIND/NAME`. */
+function render(values: object, ...args: readonly string[]): ReturnType<typeof parse> {
+  const text = helm(['template', 'db', '--namespace=shop', ...args], values);
+  const objects = parseAllDocuments(text).map((document) => document.toJS());
+  return Object.fromEntries(objects.map((each) => [`${each.kind}/${each.metadata.name}`, each]));
+}
+
+function nodeConfig(objects: ReturnType<typeof render>): NodeConfig {
+  const fields = parse(objects['ConfigMap/db'].data['node.yaml']);
+  return configOf({ ...fields, node: 'db-0' }, '/etc/binraft/config/node.yaml');
+}
+
+test("the chart's copy of the alert rules is current (regenerate it with -u)", async () => {
+  const rules = readFileSync(`${chart}../prometheus-alerts.yaml`, 'utf8');
+  await expect(rules).toMatchFileSnapshot(`${chart}files/prometheus-alerts.yaml`);
+});
+
+describe.skipIf(!hasHelm)('node.yaml', () => {
+  test.each([3, 5, 7])('is valid for %i replicas, and declares each pod', (replicas) => {
+    const { members } = nodeConfig(render({ replicas }));
+    expect(members).toHaveLength(replicas);
+    expect(members[2]).toMatchObject({ id: 'db-2', host: 'db-2.db-peers.shop.svc.cluster.local' });
+  });
+
+  test("keeps the user's text and large numbers", () => {
+    expect(nodeConfig(render(allOptions))).toMatchObject({
+      backup: { target: allOptions.backup.target, keepDays: 14 },
+      mysql: { options: allOptions.config.mysql.options, bufferPoolMiB: 512 },
+      drain: { successorWaitMs: 7_080_000 },
+      certificateNames: expect.arrayContaining(['db', 'db-read-only.shop.svc', 'db.example.com']),
+    });
+  });
+
+  test('names only files in directories that the pods mount', () => {
+    const objects = render(allOptions);
+    const [{ volumeMounts }] = objects['StatefulSet/db'].spec.template.spec.containers;
+    const named = new Set(JSON.stringify(objects).match(/\/etc\/binraft\/\w+(?=\/)/g));
+    expect(named.size).toBe(5);
+    for (const mountPath of named)
+      expect(volumeMounts).toContainEqual(expect.objectContaining({ mountPath }));
+  });
+
+  test('restarts the pods when a setting changes, but not when the members do', () => {
+    const pod = (values: object): unknown => render(values)['StatefulSet/db'].spec.template;
+    expect(pod({ replicas: 5 })).toEqual(pod({}));
+    expect(pod({ config: { logLevel: 'debug' } })).not.toEqual(pod({}));
+  });
+});
+
+describe.skipIf(!hasHelm)('the chart', () => {
+  test('passes the linter, with the default values and with all options', () => {
+    for (const values of [{}, allOptions])
+      expect(helm(['lint', '--strict'], values)).toContain('0 chart(s) failed');
+  });
+
+  test('generates a new identity for each installation, and records it on the volumes', () => {
+    const objects = render({});
+    const { clusterId } = nodeConfig(objects);
+    const [{ metadata }] = objects['StatefulSet/db'].spec.volumeClaimTemplates;
+    expect(metadata.annotations).toEqual({ 'binraft/cluster-id': clusterId });
+    expect(nodeConfig(render({})).clusterId).not.toBe(clusterId);
+  });
+
+  test('bootstraps neither in an upgrade nor under an identity that the user gives', () => {
+    expect(render({})).toHaveProperty('Job/db-bootstrap-1');
+    expect(render({}, '--is-upgrade')).not.toHaveProperty('Job/db-bootstrap-1');
+    expect(render({ clusterId: 'shop-2026' })).not.toHaveProperty('Job/db-bootstrap-1');
+  });
+
+  test('renders the same objects each time if the identity and the Secret are given', () => {
+    const values = { clusterId: 'shop-2026', existingSecret: 'accounts' };
+    expect(render(values)).toEqual(render(values));
+  });
+
+  test('gives Prometheus the alert rules, and a job whose name they match', () => {
+    const objects = render(allOptions);
+    const rules = parse(readFileSync(`${chart}../prometheus-alerts.yaml`, 'utf8'));
+    expect(objects['PrometheusRule/db'].spec).toEqual(rules);
+    const [{ relabelings }] = objects['PodMonitor/db'].spec.podMetricsEndpoints;
+    expect(relabelings).toContainEqual({ targetLabel: 'job', replacement: 'binraft/shop/db' });
+  });
+
+  test.each([
+    [{ replicas: 1 }, /replicas.*3, 5, 7/],
+    [{ replicas: 4 }, /replicas.*3, 5, 7/],
+    [{ replicaCount: 5 }, /replicaCount.*not allowed/],
+    [{ persistence: { size: '20GB' } }, /persistence.size/],
+    [{ backup: { target: 'bucket/db' } }, /backup.target/],
+    [{ terminationGracePeriodSeconds: 30 }, /terminationGracePeriodSeconds.*120/],
+    [{ fullnameOverride: 'a'.repeat(31) }, /at most 30 letters/],
+    [{ config: { members: [] } }, /config.members is managed by the chart/],
+    [{ config: { mysql: { port: 3306 } } }, /config.mysql.port is managed by the chart/],
+    [{ backup: { target: 's3://b/db/' }, restore: { from: 's3://b/db' } }, /a new target/],
+    [{ clusterId: 'shop-2026', restore: { from: 's3://b/db' } }, /needs a new cluster/],
+  ])('refuses %j', (values, message) => {
+    expect(() => render(values)).toThrow(message);
+  });
+});

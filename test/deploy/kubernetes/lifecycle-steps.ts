@@ -1,0 +1,132 @@
+import assert from 'node:assert/strict';
+import { randomUUID } from 'node:crypto';
+import { mkdirSync } from 'node:fs';
+import { eventually } from '../../support/eventually.ts';
+import { boxAddress, startDaemon } from '../box.ts';
+import { apply, fieldOf, kubectl } from './kubectl.ts';
+import { loseVolumes } from './load-steps.ts';
+import { Release } from './release.ts';
+import type { Site, Step } from './step.ts';
+
+/** The steps that run without load, because they remove the Services or need no cluster. */
+export const lifecycleSteps: Readonly<Record<string, Step>> = {
+  clients,
+  spread,
+  'lose-all-and-restore': loseAllAndRestore,
+  reinstall,
+};
+
+/** `helm test` passes, the certificates hold the Services' names, and MySQL's log is the pod's. */
+async function clients({ db }: Site): Promise<void> {
+  assert.match(await db.helm('test', '--logs'), /leads to the primary[\s\S]*leads to a replica/);
+  const pod = `${db.name}-0`;
+  const login = ['--user=app', `--password=${await db.password('app')}`, '--execute=DO 1'];
+  const verify = ['--ssl-mode=VERIFY_IDENTITY', '--ssl-ca=data/ca.pem'];
+  for (const host of [db.name, `${db.name}-read-only.default.svc`])
+    await kubectl('exec', pod, '--', 'mysql', `--host=${host}`, ...login, ...verify);
+  assert.match(await kubectl('logs', pod), /ready for connections/);
+}
+
+/** The real scheduler places the pods on six hosts in three zones. These hosts have no kubelet. */
+async function spread(): Promise<void> {
+  const hosts = ['a-1', 'a-2', 'a-3', 'a-4', 'b-1', 'c-1'];
+  await apply(
+    hosts.map((name) => ({
+      apiVersion: 'v1',
+      kind: 'Node',
+      metadata: {
+        name,
+        labels: {
+          pool: 'spread',
+          'kubernetes.io/hostname': name,
+          'topology.kubernetes.io/zone': name[0],
+        },
+      },
+      status: { capacity: { cpu: 8, memory: '32Gi', pods: 10 } },
+    })),
+  );
+  const release = new Release('spread');
+  await release.install('--set=nodeSelector.pool=spread,tolerations[0].operator=Exists');
+  const placed = (count: number): Promise<readonly string[]> =>
+    eventually(async () => {
+      const names = await release.podFields('.spec.nodeName');
+      return names.length === count ? names : null;
+    }, `${count} pods are scheduled`);
+  assert.deepEqual((await placed(3)).map(([zone]) => zone).sort(), ['a', 'b', 'c']);
+  await release.upgrade('--set=replicas=5');
+  assert.equal(new Set(await placed(5)).size, 5);
+  await release.helm('uninstall');
+  await kubectl('delete', 'nodes', ...hosts);
+}
+
+/** The data, the identity and the passwords outlive the release. */
+async function reinstall({ db }: Site): Promise<void> {
+  const password = await db.password('app');
+  await db.uninstall();
+  await assert.rejects(db.install('--set=clusterId=another-one'), /volumes belong to the cluster/);
+  await assert.rejects(db.install('--set=restore.from=s3://old'), /needs a new cluster/);
+  await db.install('--wait');
+  assert.doesNotMatch(await db.helm('status', '--show-resources'), /v1\/Job/);
+  assert.equal(await db.password('app'), password);
+}
+
+async function loseAllAndRestore({ db }: Site): Promise<void> {
+  const s3 = await startS3();
+  const target = 's3://backups/db';
+  await db.upgrade(s3, `--set=backup.target=${target},backup.keySecret=backup-key`, '--wait');
+  await kubectl('rollout', 'status', `statefulset/${db.name}`);
+  const key = '--key-file=/etc/binraft/backup/backup.key';
+  await eventually(
+    async () =>
+      /backup .* runs on/.exec(await kubectl('exec', `${db.name}-0`, '--', 'binraft', 'status')),
+    'a node runs the backup',
+  );
+  // This returns when the backup has everything that is committed.
+  await kubectl('exec', `${db.name}-0`, '--', 'binraft', 'backup', target, key);
+
+  await loseVolumes(await db.podFields('.metadata.name'));
+  await db.problem('not-bootstrapped');
+  // Neither an upgrade nor a rollback to the installation may start an empty cluster.
+  await db.upgrade();
+  await db.helm('rollback', '1');
+  const job = `job/${db.name}-bootstrap-1`;
+  await kubectl('wait', job, '--for=condition=Complete', '--timeout=3m');
+  assert.match(await kubectl('logs', job), /not bootstrapped again/);
+  await db.problem('not-bootstrapped');
+  await db.uninstall();
+
+  // The first attempt names a wrong backup, and an upgrade corrects it.
+  await kubectl('delete', 'pvc', db.selector);
+  await db.install(s3, '--set=restore.from=s3://backups/typo,restore.keySecret=backup-key');
+  await eventually(async () => (await fieldOf('.status.failed', job)) || null, 'the restore fails');
+  await db.upgrade(`--set=restore.from=${target}`, '--wait', '--wait-for-jobs');
+}
+
+/** Starts MinIO with the bucket `backups`, and returns the argument of Helm that leads to it. */
+async function startS3(): Promise<string> {
+  const [address, password] = [`${boxAddress}:9000`, randomUUID()];
+  mkdirSync('/var/lib/minio/backups', { recursive: true });
+  const settings = [
+    'MINIO_UPDATE=off',
+    'MINIO_BROWSER=off',
+    'MINIO_ROOT_USER=binraft',
+    `MINIO_ROOT_PASSWORD=${password}`,
+  ];
+  startDaemon(
+    ['env', ...settings, 'minio', 'server', `--address=${address}`, '/var/lib/minio'],
+    'minio',
+  );
+  const secrets = {
+    s3: { AWS_ACCESS_KEY_ID: 'binraft', AWS_SECRET_ACCESS_KEY: password },
+    'backup-key': { 'backup.key': randomUUID() },
+  };
+  await apply(
+    Object.entries(secrets).map(([name, stringData]) => ({
+      apiVersion: 'v1',
+      kind: 'Secret',
+      metadata: { name },
+      stringData,
+    })),
+  );
+  return `--set=s3.existingSecret=s3,s3.endpoint=http://${address}`;
+}
