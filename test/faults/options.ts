@@ -1,6 +1,6 @@
 import { parseArgs } from 'node:util';
 import { tickMsMax, tickMsMin } from '../../node/config/config-schema.ts';
-import { workloadNames } from './load/workload.ts';
+import { workloadNames } from '../../fault-test/load/load.ts';
 import { catalogue, killNemeses, type NemesisEntry } from './nemesis/catalogue.ts';
 
 /** What `npm run test:faults` was asked for. */

@@ -1,6 +1,6 @@
 import { parseArgs } from 'node:util';
 import { renderTable } from '../../tools/text/table.ts';
-import { allPlayRoles } from '../faults/nemesis/everyone-back.ts';
+import { allPlayRoles } from '../../fault-test/nemesis/recovery.ts';
 import { cutOff, primaryOf, startPlainSite } from '../faults/site/plain-site.ts';
 import { OutcomeLoad, type OutcomeReport, type Told } from '../support/outcome-load.ts';
 

@@ -10,7 +10,7 @@ import { replaceSection } from '../../../bench/core/page-section.ts';
 import { markdownTable } from '../../../bench/core/report.ts';
 import { defaultCacheDirectory } from '../../../tools/install/find-mysql.ts';
 import { renderTable } from '../../../tools/text/table.ts';
-import { allPlayRoles } from '../../faults/nemesis/everyone-back.ts';
+import { allPlayRoles } from '../../../fault-test/nemesis/recovery.ts';
 import { cutOff, primaryOf, startPlainSite } from '../../faults/site/plain-site.ts';
 import type { RunningSite } from '../../faults/site/start-site.ts';
 import { balancerMs, startBalancer } from '../../support/balancer.ts';

@@ -14,11 +14,11 @@ import { kill } from '../../support/processes.ts';
 import { connectRoot } from '../../support/root-connection.ts';
 import { mustSucceed, whileRunning } from '../../support/run-command.ts';
 import { Workload, type WriteHistory } from '../../support/workload.ts';
-import { faultsDatabase } from '../load/client-workload.ts';
+import { faultsDatabase } from '../../../fault-test/load/client-workload.ts';
 import { servingLeader } from '../../../tools/scratch/serving-leader.ts';
 import { appSession, nodeOf } from '../nemesis/sql-faults.ts';
 import type { RunningSite } from '../site/start-site.ts';
-import { type Check, simpleCheck } from './check.ts';
+import { type Check, simpleCheck } from '../../../fault-test/checks/check.ts';
 import { contentDifferences, contentsOf } from './node-contents.ts';
 
 // A backup follows the cluster through all faults. In the end a table is dropped, the leader dies,

@@ -3,8 +3,8 @@ import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Operation } from '../../../history/history.ts';
 import { startTestMySql, type TestMySql, testAccount } from '../../support/mysql-server.ts';
-import { startLoad } from '../load/start-load.ts';
-import { anomalyNamesIn, controlledStream, readStream } from './stream-checks.ts';
+import { startLoad } from '../../../fault-test/load/start-load.ts';
+import { anomalyNamesIn, controlledStream, readStream } from '../../../fault-test/checks/stream-checks.ts';
 
 /** What one plain server shows at REPEATABLE READ, under the same transactions (HAZARDS C3). */
 export interface ControlRun {

@@ -1,4 +1,4 @@
-import type { SeenFault } from './faults.ts';
+import type { SeenFault } from '../../../fault-test/checks/faults.ts';
 import { serviceMs } from './minima.ts';
 
 // The stretches of a run in which service is judged. Pure. Times in milliseconds since the origin.

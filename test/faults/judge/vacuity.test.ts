@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import type { FaultEvent } from '../site.ts';
-import { faultsOf } from './faults.ts';
+import { faultsOf } from '../../../fault-test/checks/faults.ts';
 import type { Minima } from './minima.ts';
-import type { EndedOperation } from './operation-times.ts';
+import type { EndedOperation } from '../../../fault-test/checks/operation-times.ts';
 import { completenessChecks, type VacuityInput, vacuityChecks } from './vacuity.ts';
 
 // Each run here is vacuous in one way, and is refused for that one alone (HAZARDS C11).

@@ -1,8 +1,8 @@
-import { type Check, simpleCheck } from './check.ts';
+import { type Check, simpleCheck } from '../../../fault-test/checks/check.ts';
 import { type FaultWindow, faultWindows } from './fault-windows.ts';
-import type { SeenFault } from './faults.ts';
+import type { SeenFault } from '../../../fault-test/checks/faults.ts';
 import { isEnough, type Minima, type Rates, serviceMs, serviceWithinMs } from './minima.ts';
-import { type EndedOperation, okTimes, ratePerSecond } from './operation-times.ts';
+import { type EndedOperation, okTimes, ratePerSecond } from '../../../fault-test/checks/operation-times.ts';
 
 /** How many faults the plan had, and how many of them were left out because the time was over. */
 export interface FaultSchedule {

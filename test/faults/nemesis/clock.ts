@@ -1,6 +1,6 @@
 import type { ClockFault, FaultSite } from '../site.ts';
 import { clockFaults } from './catalogue.ts';
-import type { Nemesis, Observation, StruckFault } from './nemesis.ts';
+import type { Nemesis, Observation, StruckFault } from '../../../fault-test/nemesis/nemesis.ts';
 import { servingLeader } from '../../../tools/scratch/serving-leader.ts';
 
 const faultsByName: Readonly<Record<(typeof clockFaults)[number], ClockFault>> = {

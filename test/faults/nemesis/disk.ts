@@ -3,8 +3,8 @@ import { eventually } from '../../support/eventually.ts';
 import { isDead, lifeOf } from '../../support/processes.ts';
 import type { DiskPart, FaultDisks, FaultSite } from '../site.ts';
 import { type DiskFault, diskFaults } from './catalogue.ts';
-import { allPlayRoles } from './everyone-back.ts';
-import type { Nemesis, StruckFault } from './nemesis.ts';
+import { allPlayRoles } from '../../../fault-test/nemesis/recovery.ts';
+import type { Nemesis, StruckFault } from '../../../fault-test/nemesis/nemesis.ts';
 import { servingLeader } from '../../../tools/scratch/serving-leader.ts';
 
 /** What hangs most of the time is slow: each hang lasts as long as it takes to see it. */

@@ -4,8 +4,8 @@ import type { MemberRequest } from '../../../cluster/member-change.ts';
 import { eventually } from '../../support/eventually.ts';
 import { requestMemberChange } from '../../support/request-member-change.ts';
 import type { FaultSite } from '../site.ts';
-import { allPlayRoles } from './everyone-back.ts';
-import type { Nemesis, Observation, StruckFault } from './nemesis.ts';
+import { allPlayRoles } from '../../../fault-test/nemesis/recovery.ts';
+import type { Nemesis, Observation, StruckFault } from '../../../fault-test/nemesis/nemesis.ts';
 import { servingLeader, statuses } from '../../../tools/scratch/serving-leader.ts';
 import { nodeOf, randomFollower } from './sql-faults.ts';
 

@@ -1,11 +1,11 @@
 import { clock } from './clock.ts';
 import { disk } from './disk.ts';
 import { membership } from './membership.ts';
-import type { Nemesis } from './nemesis.ts';
-import { delays, loss, partition, sessions } from './network.ts';
+import type { Nemesis } from '../../../fault-test/nemesis/nemesis.ts';
+import { delays, loss, partition, sessions } from '../../../fault-test/nemesis/network.ts';
 import { operators } from './operators.ts';
 import { keyless, people } from './people.ts';
-import { kill, pause, terminate } from './processes.ts';
+import { kill, pause, terminate } from '../../../fault-test/nemesis/processes.ts';
 import { replace } from './replace.ts';
 import { sql } from './sql.ts';
 import { transfer } from './transfer.ts';

@@ -5,8 +5,8 @@ import { eventually } from '../../support/eventually.ts';
 import { emptyDataFolder } from '../site/cluster-files.ts';
 import type { FaultNode } from '../site.ts';
 import { operatorVariants } from './catalogue.ts';
-import { allPlayRoles } from './everyone-back.ts';
-import type { Nemesis, Strike, StruckFault } from './nemesis.ts';
+import { allPlayRoles } from '../../../fault-test/nemesis/recovery.ts';
+import type { Nemesis, Strike, StruckFault } from '../../../fault-test/nemesis/nemesis.ts';
 import { servingLeader } from '../../../tools/scratch/serving-leader.ts';
 import { randomFollower } from './sql-faults.ts';
 

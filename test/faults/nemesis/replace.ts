@@ -4,8 +4,8 @@ import { fillLog, LogFlood } from '../../support/fill-log.ts';
 import { kill } from '../../support/processes.ts';
 import { mustSucceed } from '../../support/run-command.ts';
 import type { FaultNode, FaultSite } from '../site.ts';
-import { allPlayRoles } from './everyone-back.ts';
-import type { Nemesis, Observation, StruckFault } from './nemesis.ts';
+import { allPlayRoles } from '../../../fault-test/nemesis/recovery.ts';
+import type { Nemesis, Observation, StruckFault } from '../../../fault-test/nemesis/nemesis.ts';
 import { servingLeader } from '../../../tools/scratch/serving-leader.ts';
 import { appSession, nodeOf, randomFollower } from './sql-faults.ts';
 

@@ -8,7 +8,7 @@ import { socketPathFor } from '../../../mysql-bridge/server/socket-path.ts';
 import { eventually } from '../../support/eventually.ts';
 import { isDead, lifeOf } from '../../support/processes.ts';
 import type { FaultNode } from '../site.ts';
-import type { Strike, StruckFault } from './nemesis.ts';
+import type { Strike, StruckFault } from '../../../fault-test/nemesis/nemesis.ts';
 import type { ServingLeader } from '../../../tools/scratch/serving-leader.ts';
 import { nodeOf, randomFollower, replacedFault } from './sql-faults.ts';
 

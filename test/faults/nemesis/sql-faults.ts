@@ -2,8 +2,8 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { type Connection, createConnection } from 'mysql2/promise';
 import { eventually } from '../../support/eventually.ts';
 import type { FaultNode, FaultSite } from '../site.ts';
-import { allPlayRoles } from './everyone-back.ts';
-import type { Observation, Strike, StruckFault } from './nemesis.ts';
+import { allPlayRoles } from '../../../fault-test/nemesis/recovery.ts';
+import type { Observation, Strike, StruckFault } from '../../../fault-test/nemesis/nemesis.ts';
 import type { ServingLeader } from '../../../tools/scratch/serving-leader.ts';
 
 // What nemeses that speak SQL have in common: a storm of statements, and a server that must not

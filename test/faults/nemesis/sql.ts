@@ -3,7 +3,7 @@ import { isDead, lifeOf } from '../../support/processes.ts';
 import { connectRoot } from '../../support/root-connection.ts';
 import type { FaultSite } from '../site.ts';
 import { sqlVariants } from './catalogue.ts';
-import type { Nemesis, Strike, StruckFault } from './nemesis.ts';
+import type { Nemesis, Strike, StruckFault } from '../../../fault-test/nemesis/nemesis.ts';
 import { rogueFollower, rogueLeader, rogueThatLeaves } from './rogue-replica.ts';
 import { type ServingLeader, servingLeader } from '../../../tools/scratch/serving-leader.ts';
 import {

@@ -1,7 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { requestTransfer } from '../../../tools/client/request-transfer.ts';
 import type { FaultSite } from '../site.ts';
-import type { Nemesis, StruckFault } from './nemesis.ts';
+import type { Nemesis, StruckFault } from '../../../fault-test/nemesis/nemesis.ts';
 import { servingLeader } from '../../../tools/scratch/serving-leader.ts';
 
 const pauseMs = 700;

@@ -3,8 +3,8 @@ import { eventually } from '../../support/eventually.ts';
 import { lifeOf } from '../../support/processes.ts';
 import { connectRoot } from '../../support/root-connection.ts';
 import type { FaultSite } from '../site.ts';
-import { allPlayRoles } from './everyone-back.ts';
-import type { Strike, StruckFault } from './nemesis.ts';
+import { allPlayRoles } from '../../../fault-test/nemesis/recovery.ts';
+import type { Strike, StruckFault } from '../../../fault-test/nemesis/nemesis.ts';
 import type { ServingLeader } from '../../../tools/scratch/serving-leader.ts';
 import { nodeOf, randomFollower } from './sql-faults.ts';
 

@@ -21,7 +21,7 @@ import {
   writeNewcomer,
 } from './cluster-files.ts';
 import { removeRun, thawAll } from './leftovers.ts';
-import { LinkProxies, proxyHost } from './link-proxies.ts';
+import { LinkProxies, proxyHost } from '../../../fault-test/nemesis/link-proxies.ts';
 import { NamespaceNetwork, Namespaces } from './namespaces.ts';
 import type { RunIdentity } from './run-identity.ts';
 import { Volumes } from './volumes.ts';

@@ -4,7 +4,7 @@ import {
   readWriteSession,
   type SessionContext,
   type Step,
-} from '../client-workload.ts';
+} from '../../../../fault-test/load/client-workload.ts';
 import { change, lookUp, type ObjectChange } from './objects.ts';
 
 // CREATE USER, DROP USER, GRANT and REVOKE (HAZARDS G8): an account or a grant that was

@@ -4,9 +4,9 @@ import {
   readWriteSession,
   type SessionContext,
   type Step,
-} from '../client-workload.ts';
-import type { Recorded } from '../recorder.ts';
-import { addElement, readElements } from './elements.ts';
+} from '../../../../fault-test/load/client-workload.ts';
+import type { Recorded } from '../../../../fault-test/load/recorder.ts';
+import { addElement, readElements } from '../../../../fault-test/workloads/elements.ts';
 import { change, lookUp } from './objects.ts';
 
 // Schema changes beside writes (HAZARDS H5, G8): tables made, altered and dropped, and rows

@@ -5,8 +5,8 @@ import {
   readOnlySession,
   readWriteSession,
   type SessionContext,
-} from '../client-workload.ts';
-import type { Recorded } from '../recorder.ts';
+} from '../../../../fault-test/load/client-workload.ts';
+import type { Recorded } from '../../../../fault-test/load/recorder.ts';
 
 // Registers that are written on the read-write port and read on the read-only port, by an account
 // with `staleMs: 0` and limits (HAZARDS C12). Each read sees what was acknowledged before it, and

@@ -4,9 +4,9 @@ import {
   readWriteSession,
   type SessionContext,
   type Step,
-} from '../client-workload.ts';
-import type { Recorded } from '../recorder.ts';
-import { addElement, readElements } from './elements.ts';
+} from '../../../../fault-test/load/client-workload.ts';
+import type { Recorded } from '../../../../fault-test/load/recorder.ts';
+import { addElement, readElements } from '../../../../fault-test/workloads/elements.ts';
 
 // Transactions of 1 to 64 MiB among small ones (HAZARDS G9, H19). The server builds the bytes; what
 // they are follows from the row's id, so a read can tell whether a row is whole.

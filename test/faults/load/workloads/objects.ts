@@ -1,6 +1,6 @@
-import type { SessionContext } from '../client-workload.ts';
-import type { JsonValue } from '../operation-log.ts';
-import type { Recorded } from '../recorder.ts';
+import type { SessionContext } from '../../../../fault-test/load/client-workload.ts';
+import type { JsonValue } from '../../../../fault-test/load/operation-log.ts';
+import type { Recorded } from '../../../../fault-test/load/recorder.ts';
 
 // Tables, columns, accounts and grants as registers that hold `there` or `gone`: each is changed by
 // one session, with statements that are one atomic DDL each (MySQL manual, "Atomic Data Definition

@@ -7,11 +7,11 @@ import {
   readWriteSession,
   type SessionContext,
   type Step,
-} from '../client-workload.ts';
-import { Abandoned } from '../outcome.ts';
-import type { Recorded } from '../recorder.ts';
-import type { SqlSession } from '../sql-session.ts';
-import { addElement, readElements } from './elements.ts';
+} from '../../../../fault-test/load/client-workload.ts';
+import { Abandoned } from '../../../../fault-test/load/outcome.ts';
+import type { Recorded } from '../../../../fault-test/load/recorder.ts';
+import type { SqlSession } from '../../../../fault-test/load/sql-session.ts';
+import { addElement, readElements } from '../../../../fault-test/workloads/elements.ts';
 
 // Exactly once by an idempotency key: three sessions place the same order at the same time, and
 // each repeats it blindly after any error. The table has no key that would stop a second row.

@@ -4,10 +4,10 @@ import {
   readWriteSession,
   type SessionContext,
   type Step,
-} from '../client-workload.ts';
-import type { Recorded } from '../recorder.ts';
-import type { Leaving } from '../sql-session.ts';
-import { addElement, readElements } from './elements.ts';
+} from '../../../../fault-test/load/client-workload.ts';
+import type { Recorded } from '../../../../fault-test/load/recorder.ts';
+import type { Leaving } from '../../../../fault-test/load/sql-session.ts';
+import { addElement, readElements } from '../../../../fault-test/workloads/elements.ts';
 
 // Clients that go away in COMMIT (HAZARDS N12, C9): by closing the connection, and by SIGKILL of
 // the whole process. Each transaction puts a row into two tables; it is in both or in neither.

@@ -1,0 +1,46 @@
+import { expect, test } from 'vitest';
+import type { CheckReport } from '../../../mysql-bridge/compare/check-report.ts';
+import { comparisonCheck } from '../../../fault-test/checks/node-comparison.ts';
+
+const equal: CheckReport = {
+  outcome: 'equal',
+  startedAt: '2026-01-01T00:00:00Z',
+  endedAt: '2026-01-01T00:00:01Z',
+  nodes: ['n1', 'n2', 'n3'],
+  primary: 'n1',
+  logIndex: 7,
+  tables: [{ name: 'shop.orders', rows: 5, result: 'equal' }],
+  differences: [],
+  notCompared: [],
+  rebuilds: [],
+};
+
+test('nodes that are equal hold; a difference, and what was not compared, do not', () => {
+  expect(comparisonCheck(equal)).toMatchObject({
+    outcome: 'held',
+    summary: '1 tables with 5 rows on n1, n2, n3',
+  });
+  const differs = comparisonCheck({
+    ...equal,
+    outcome: 'differ',
+    differences: [
+      {
+        kind: 'table',
+        name: 'shop.orders',
+        what: 'rows',
+        keys: '1 to 4',
+        verdict: 'followers-odd',
+        odd: ['n3'],
+        seenAt: [6, 7],
+      },
+    ],
+  });
+  expect(differs).toMatchObject({
+    outcome: 'violated',
+    violations: ['table shop.orders differs in its rows on n3, keys 1 to 4'],
+  });
+  const silent = [{ name: null, node: 'n2', reason: 'it does not answer' }];
+  expect(comparisonCheck({ ...equal, outcome: 'not-compared', notCompared: silent })).toMatchObject(
+    { violations: ['not compared: n2: it does not answer'] },
+  );
+});
