@@ -35,6 +35,7 @@ export const definitions: readonly Definition[] = [
   [['repair'], async () => (await import('./repair-command.ts')).addRepair],
   [['replay'], async () => (await import('./replay-command.ts')).addReplay],
   [['bench'], async () => (await import('./bench-command.ts')).addBench],
+  [['fault-test'], async () => (await import('./fault-test-command.ts')).addFaultTest],
   [['check-history'], async () => (await import('./check-history.ts')).addCheckHistory],
 ];
 

@@ -20,7 +20,7 @@ const groups: Readonly<Record<string, readonly string[]>> = {
   'Back up, restore and import:': ['backup', 'restore', 'import'],
   'Develop applications:': ['changes', 'install-once'],
   'Recover from a disaster:': ['repair', 'replay', 'recover', 'rescue'],
-  'Test:': ['bench', 'check-history'],
+  'Test:': ['fault-test', 'bench', 'check-history'],
 };
 
 /** The page of the manual for each command. A subcommand has the name of its command in front. */
@@ -62,6 +62,7 @@ const pages: Readonly<Record<string, string>> = {
   recover: 'docs/operating/disaster-recovery.md',
   rescue: 'docs/operating/disaster-recovery.md',
   bench: 'docs/operating/bench.md',
+  'fault-test': 'docs/operating/fault-test.md',
   'check-history': 'docs/reference/check-history.md',
 };
 
@@ -224,6 +225,14 @@ const examples: Readonly<Record<string, readonly Example[]>> = {
     [
       'bench --cluster 10.0.0.1:7101 --password-file app.password --threads 1',
       'Measure your own cluster with one session',
+    ],
+  ],
+  'fault-test': [
+    ['fault-test', 'Test a scratch cluster of three nodes, in about two minutes'],
+    ['fault-test --read-only-as-linearizable', 'See the test fail'],
+    [
+      'fault-test --cluster db1:7101,db2:7101,db3:7101 --until-stopped',
+      'Load and check your cluster while you cause the faults',
     ],
   ],
   'check-history': [

@@ -1,49 +1,49 @@
 import { SeededRandom } from '../base/random.ts';
-import type { NemesisEntry } from '../test/faults/nemesis/catalogue.ts';
 import { shuffled } from './nemesis/topology.ts';
+import type { NemesisEntry } from './nemesis/variants.ts';
 
-// When which fault comes. Pure: the same seed and options give the same plan, whatever the machine.
+// The schedule of faults. The same seed and options give the same plan on every machine.
 
 export interface PlanOptions {
   readonly seed: number;
   readonly durationMs: number;
-  /** What may come; none is a run without faults. */
+  /** The faults to choose from. If there are none, the plan is empty. */
   readonly nemeses: readonly NemesisEntry[];
+  /** These come first and in this order, however short the run is. */
+  readonly opening?: readonly NemesisEntry[];
 }
 
 export interface PlannedFault {
-  /** From 0, by its begin. */
+  /** Faults are numbered from 0, in the order in which they begin. */
   readonly fault: number;
   readonly nemesis: string;
   readonly variant: string;
-  /** From the start of the load. */
+  /** Times count from the start of the load. */
   readonly beginMs: number;
   readonly endMs: number;
-  /** Of the luck with which it chooses its victims. */
+  /** The seed for the choice of nodes. */
   readonly seed: number;
-  /** Another fault is under way at some moment of it. */
+  /** Another fault overlaps with this one. */
   readonly overlaps: boolean;
 }
 
-/** Without faults at the start: what the rate is compared with. */
+/** The run starts without faults, to show the normal rate. */
 const leadMs = 8_000;
-/** Without faults at the end: the last of them must be overcome as well. */
+/** The run ends without faults, so that the cluster can recover from the last one. */
 const tailMs = 12_000;
 const restMs = [6_000, 10_000] as const;
-/** Of three faults that another may join, one is joined. */
+/** One in this many faults gets an overlapping fault, if it allows one. */
 const joinedOneIn = 3;
-/**
- * The first must have been overcome as far as it can be, or its victims cannot be told from the
- * other's.
- */
+/** The cluster gets this long to react to a fault before an overlapping one begins. */
 const joinAfterMs = 2_500;
 
-/** A fault that lasts longer comes only where it leaves three quarters of the run to others. */
+/** A fault of this length is planned only if it takes less than a quarter of the run. */
 const longMs = 60_000;
 
 /**
- * Every nemesis in turn, in an order of its own each round, and every variant of it before any
- * comes again. Between faults there is a rest; now and then a fault of another family joins one.
+ * Each round uses every nemesis once, in random order. No variant repeats before all others have
+ * been used. There is a rest between faults, and sometimes two faults of different families
+ * overlap.
  */
 export function planFaults(options: PlanOptions): readonly PlannedFault[] {
   return planTurns(options, Infinity);
@@ -63,15 +63,15 @@ export function plannedMsOf(plan: readonly PlannedFault[]): number {
 }
 
 function planTurns(
-  { seed, durationMs, nemeses }: PlanOptions,
+  { seed, durationMs, nemeses, opening = [] }: PlanOptions,
   turns: number,
 ): readonly PlannedFault[] {
   if (nemeses.length === 0) return [];
   const random = new SeededRandom(seed);
   const between = ([low, high]: readonly [number, number]): number => random.below(low, high);
-  const isRoomFor = ({ lastsMs: [, high] }: NemesisEntry): boolean =>
+  const fitsRun = ({ lastsMs: [, high] }: NemesisEntry): boolean =>
     high < longMs || 4 * high < durationMs || nemeses.length === 1;
-  const draw = new Draw(nemeses.filter(isRoomFor), random);
+  const draw = new Draw(nemeses.filter(fitsRun), opening, random);
   const planned: PlannedFault[] = [];
   const add = (drawn: Drawn, beginMs: number, endMs: number, overlaps: boolean): void => {
     const { entry, variant } = drawn;
@@ -89,7 +89,7 @@ function planTurns(
   for (let turn = 0, beginMs = leadMs; turn < turns; turn += 1) {
     const first = draw.next();
     const endMs = beginMs + between(first.entry.lastsMs);
-    if (endMs > durationMs - tailMs) return planned;
+    if (endMs > durationMs - tailMs && turn >= opening.length) return planned;
     const joined = random.below(0, joinedOneIn) === 0 ? draw.otherFamily(first) : null;
     const joinMs = beginMs + joinAfterMs;
     const joinEndMs = joined === null ? 0 : joinMs + between(joined.entry.lastsMs);
@@ -106,14 +106,19 @@ interface Drawn {
   readonly variant: string;
 }
 
-/** Bags that are filled again when they are empty. */
+/** Draws nemeses and variants without replacement, and starts again when none is left. */
 class Draw {
   readonly #nemeses: readonly NemesisEntry[];
   readonly #random: SeededRandom;
-  #entries: NemesisEntry[] = [];
+  #entries: NemesisEntry[];
   readonly #variants = new Map<string, string[]>();
 
-  constructor(nemeses: readonly NemesisEntry[], random: SeededRandom) {
+  constructor(
+    nemeses: readonly NemesisEntry[],
+    opening: readonly NemesisEntry[],
+    random: SeededRandom,
+  ) {
+    this.#entries = [...opening];
     this.#nemeses = nemeses;
     this.#random = random;
   }
@@ -125,15 +130,12 @@ class Draw {
     return this.#variantOf(entry);
   }
 
-  /**
-   * One that can come beside another: of another family, and both leave a majority to work with.
-   * Null when there is none.
-   */
+  /** Draws a fault that may overlap with the given one. Null if there is none. */
   otherFamily({ entry, variant }: Drawn): Drawn | null {
     const others = this.#nemeses.filter(
       ({ family, isAlone }) => family !== entry.family && !isAlone,
     );
-    if (others.length === 0 || entry.isAlone || !isGentle(variant)) return null;
+    if (others.length === 0 || entry.isAlone || !leavesLeader(variant)) return null;
     const other = others[this.#random.below(0, others.length)];
     return other === undefined ? null : this.#variantOf(other);
   }
@@ -148,7 +150,7 @@ class Draw {
   }
 }
 
-/** A fault that is aimed at the leader needs one, so nothing joins what leaves none. */
-function isGentle(variant: string): boolean {
+/** A fault may be aimed at the leader, so none overlaps with a fault that leaves no leader. */
+function leavesLeader(variant: string): boolean {
   return !/^(majority|all)-|^(ring|everyone-alone|flapping)$/.test(variant);
 }

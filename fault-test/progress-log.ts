@@ -1,72 +1,70 @@
-import type { LeaderWatch } from './leader-watch.ts';
-import type { FaultEvent } from '../test/faults/site.ts';
+import type { Style } from '../base/paint.ts';
+import { paintOf } from '../base/paint.ts';
+import type { Terminal } from '../tools/text/terminal.ts';
+import type { LeaderPoller } from './leader-poller.ts';
+import type { RunningLoad } from './load/load.ts';
+import { clockText, countText } from './report/summary.ts';
 
 export interface ProgressSources {
-  /** `performance.now()` of the planned end. */
+  readonly terminal: Terminal;
+  readonly load: Pick<RunningLoad, 'originMs' | 'counts'>;
+  /** `performance.now()` at the planned end. */
   readonly endMs: number;
-  /** Grows while the line is shown. */
-  readonly events: readonly FaultEvent[];
-  readonly watch: Pick<LeaderWatch, 'latest'>;
-  counts(): { readonly ok: number; readonly failed: number; readonly unknown: number };
+  readonly watch?: Pick<LeaderPoller, 'latest'>;
 }
 
-/** On a terminal the line is drawn over itself; elsewhere a new one now and then. */
-const terminalMs = 1000;
-const fileMs = 10_000;
+const pollMs = 500;
+const totalsEveryMs = 10_000;
+/** Clients report twice a second, so a shorter silence need not be a pause. */
+const stallMs = 2_000;
 
-/** Time left, operations per second, which faults are on, who leads. */
-export class ProgressLine implements Disposable {
+/** Prints faults, new primaries and long pauses as they happen, and the totals in between. */
+export class ProgressLog implements Disposable {
   readonly #sources: ProgressSources;
-  readonly #isTerminal: boolean = process.stdout.isTTY === true;
-  readonly #timer: NodeJS.Timeout;
-  #last: {
-    readonly atMs: number;
-    readonly ok: number;
-    readonly failed: number;
-    readonly unknown: number;
-  };
+  readonly #timer = setInterval(() => this.#poll(), pollMs);
+  #totalsAtMs = performance.now();
+  #lastWrite = { count: 0, atMs: performance.now() };
+  #isStalled = false;
+  #primary: string | null = null;
 
   constructor(sources: ProgressSources) {
     this.#sources = sources;
-    this.#last = { atMs: performance.now(), ...sources.counts() };
-    this.#timer = setInterval(() => this.#draw(), this.#isTerminal ? terminalMs : fileMs);
   }
 
-  /** A line that stays, above the one that is drawn again. */
-  line(text: string): void {
-    process.stdout.write(this.#isTerminal ? `\r\u001b[K${text}\n` : `${text}\n`);
+  /** The time in front of the text is that of the report's timeline. */
+  line(text: string, style?: Style): void {
+    const { terminal, load } = this.#sources;
+    const line = `${clockText(performance.now() - load.originMs).padStart(5)}  ${text}`;
+    terminal.line(style === undefined ? line : paintOf(terminal.hasColours)(style, line));
   }
 
   [Symbol.dispose](): void {
     clearInterval(this.#timer);
   }
 
-  #draw(): void {
-    const { endMs, counts, events, watch } = this.#sources;
-    const now = { atMs: performance.now(), ...counts() };
-    const last = this.#last;
-    this.#last = now;
-    const seconds = (now.atMs - last.atMs) / 1000;
-    const rate = (name: 'ok' | 'failed' | 'unknown'): string =>
-      ((now[name] - last[name]) / seconds).toFixed(name === 'ok' ? 0 : 1);
-    const left = Math.max(0, Math.round((endMs - now.atMs) / 1000));
-    const { latest } = watch;
-    const text = [
-      `${Math.floor(left / 60)}:${String(left % 60).padStart(2, '0')} left`,
-      `ops/s ${rate('ok')} ok ${rate('failed')} fail ${rate('unknown')} unknown`,
-      faultsOn(events) || 'no fault',
-      latest?.leader == null ? 'nobody leads' : `${latest.leader} leads, term ${latest.term}`,
-    ].join('  ');
-    if (this.#isTerminal)
-      process.stdout.write(`\r\u001b[K${text.slice(0, (process.stdout.columns || 80) - 1)}`);
-    else process.stdout.write(`${text}\n`);
+  #poll(): void {
+    const { load, watch, endMs } = this.#sources;
+    const nowMs = performance.now();
+    const { ok, writes } = load.counts();
+    const primary = watch?.latest?.leader ?? this.#primary;
+    if (primary !== this.#primary) this.line(`${primary} is the primary`);
+    this.#primary = primary;
+    this.#reportPause(writes, nowMs);
+    if (nowMs - this.#totalsAtMs < totalsEveryMs) return;
+    this.#totalsAtMs = nowMs;
+    const left = endMs > nowMs ? `, about ${clockText(endMs - nowMs)} left` : '';
+    this.line(
+      `… ${countText(writes)} writes and ${countText(ok - writes)} reads so far${left}`,
+      'dim',
+    );
   }
-}
 
-function faultsOn(events: readonly FaultEvent[]): string {
-  const ended = new Set(events.flatMap(({ fault, phase }) => (phase === 'end' ? [fault] : [])));
-  return events
-    .filter(({ fault, phase }) => phase === 'begin' && !ended.has(fault))
-    .map(({ nemesis, variant }) => `${nemesis} ${variant}`)
-    .join(' + ');
+  #reportPause(count: number, nowMs: number): void {
+    if (count > this.#lastWrite.count) this.#lastWrite = { count, atMs: nowMs };
+    const isStalled = nowMs - this.#lastWrite.atMs >= stallMs;
+    if (isStalled === this.#isStalled) return;
+    this.#isStalled = isStalled;
+    if (isStalled) this.line(`No write has been acknowledged for ${stallMs / 1000} s`, 'yellow');
+    else this.line('Writes are acknowledged again');
+  }
 }

@@ -1,73 +1,107 @@
-import { join } from 'node:path';
-import { type Check, simpleCheck } from './checks/check.ts';
-import { type ControlRun, runControl } from '../test/faults/judge/control-run.ts';
+import { setTimeout as delay } from 'node:timers/promises';
+import { unlessAborted } from '../base/unless-aborted.ts';
+import type { ScratchCluster } from '../tools/scratch/scratch-cluster.ts';
+import type { Terminal } from '../tools/text/terminal.ts';
+import type { Check } from './checks/check.ts';
+import { simpleCheck } from './checks/check.ts';
+import type { RunRecord } from './checks/check-run.ts';
 import { checkConvergence } from './checks/convergence.ts';
-import { lastResortMs } from '../test/faults/judge/minima.ts';
 import { checkComparison } from './checks/node-comparison.ts';
-import { controlledStream } from './checks/stream-checks.ts';
-import type { RecordedLoad, RunningLoad, WorkloadName } from './load/load.ts';
-import type { RunningSite } from '../test/faults/site/start-site.ts';
-import type { FaultEvent } from '../test/faults/site.ts';
+import { LeaderPoller } from './leader-poller.ts';
+import type { RunningLoad } from './load/load.ts';
+import type { FaultEvent, NemesisSite } from './nemesis/site.ts';
+import { ProgressLog } from './progress-log.ts';
+import type { PlanRun } from './run-plan.ts';
+import { runPlan } from './run-plan.ts';
+import { lastResortMs, WriteMeter } from './write-meter.ts';
 
-/** In a timed run, all nodes must agree this soon after the healing. */
-const settleMsMax = 60_000;
-const controlRoundMs = 15_000;
-const controlRatePerSecond = 200;
+// The part of a run that `binraft fault-test` and `npm run test:faults` share.
 
-/**
- * What one plain server shows, before there is a cluster to share the machine with; null where
- * nothing is compared with it.
- */
-export async function controlFor(
-  workloads: readonly WorkloadName[],
-  options: { readonly out: string; readonly seed: number; readonly signal: AbortSignal },
-): Promise<ControlRun | null> {
-  if (!workloads.includes(controlledStream)) return null;
-  return await runControl({
-    out: join(options.out, 'control'),
-    seed: options.seed,
-    signal: options.signal,
-    ratePerSecond: controlRatePerSecond,
-    roundMs: controlRoundMs,
-  });
-}
-
-/** Ends the load on a healed cluster, and sees all nodes become equal. */
-export async function concludeLoad(run: {
-  readonly site: RunningSite;
+export interface FaultRun<Site extends NemesisSite>
+  extends Pick<PlanRun<Site>, 'site' | 'plan' | 'nemeses'> {
+  readonly cluster: ScratchCluster;
   readonly load: RunningLoad;
-  readonly events: readonly FaultEvent[];
-  readonly isTimed: boolean;
-}): Promise<{ readonly load: RecordedLoad; readonly others: readonly Check[] }> {
-  const { site, load, events } = run;
-  await load.quiesce();
-  const convergence = await checkConvergence({
-    nodes: site.nodes,
-    ask: (id) => site.status(id),
-    withinMs: run.isTimed ? settleMsMax : lastResortMs,
-  });
-  const [asked] = site.nodes;
-  const compared =
-    convergence.outcome === 'held' && asked !== undefined
-      ? [
-          await checkComparison({
-            host: asked.host,
-            port: asked.adminPort,
-            authorization: `Bearer ${site.adminPassword}`,
-          }),
-        ]
-      : [];
-  const recorded = await load.stop(
-    events.map(({ nemesis, variant, ...note }) => ({ ...note, nemesis: `${nemesis}-${variant}` })),
-  );
-  return { load: recorded, others: [convergence, ...compared, nodesCheck(site)] };
+  readonly terminal: Terminal;
+  /** The load runs for at least this long. */
+  readonly durationMs: number;
+  /** It also runs for at least this long after the last fault. */
+  readonly quietMs: number;
+  /**
+   * Makes the run a timed one: it waits for this meter, and leaves out faults for which no time is
+   * left. Otherwise every planned fault happens, however slow the machine is.
+   */
+  readonly timedBy?: Pick<PlanRun<Site>, 'served'>;
+  eventText(event: FaultEvent): string;
 }
 
-function nodesCheck({ nodes, givenUp }: RunningSite): Check {
+/** In a timed run, all nodes must agree this soon after the load has stopped. */
+const settleMsMax = 60_000;
+
+/** Causes the planned faults under load. Then it stops the load, and compares the nodes. */
+export async function recordRun<Site extends NemesisSite>(
+  run: FaultRun<Site>,
+  signal: AbortSignal,
+): Promise<RunRecord> {
+  const { site, plan, nemeses, load, terminal, durationMs, timedBy } = run;
+  await using watch = new LeaderPoller(site);
+  const originMs = performance.now();
+  const plannedMs = Math.max(durationMs, ...plan.map(({ endMs }) => endMs + run.quietMs));
+  using progress = new ProgressLog({ terminal, load, watch, endMs: originMs + plannedMs });
+  const events: FaultEvent[] = [];
+  const onEvent = (event: FaultEvent): void => {
+    events.push(event);
+    if (!signal.aborted)
+      progress.line(run.eventText(event), event.phase === 'begin' ? 'bold' : undefined);
+  };
+  const writes = new WriteMeter(() => load.counts());
+  const served = (until: AbortSignal): Promise<void> => (timedBy ?? writes).served(until);
+  if (timedBy === undefined) await served(signal);
+  const faults = runPlan(
+    { site, plan, nemeses, originMs, onEvent, served, durationMs: timedBy ? durationMs : Infinity },
+    AbortSignal.any([signal, writes.standstill]),
+  );
+  const leftOut = await unlessAborted(signal, faults);
+  await served(signal);
+  await delay(Math.max(run.quietMs, originMs + durationMs - performance.now()), null, { signal });
+  progress[Symbol.dispose]();
+  terminal.line('… comparing the nodes, and reading the data back');
+  await unlessAborted(signal, load.quiesce());
+  const others = await unlessAborted(
+    signal,
+    checkNodes(run.cluster, timedBy ? settleMsMax : lastResortMs),
+  );
+  const notes = events.map(({ nemesis, variant, ...note }) => ({
+    ...note,
+    nemesis: `${nemesis}-${variant}`,
+  }));
+  return {
+    load: await unlessAborted(signal, load.stop(notes)),
+    events,
+    leaders: [...watch.samples],
+    schedule: { planned: plan.length, leftOut },
+    others: timedBy ? others : [...others, writes.check()],
+  };
+}
+
+async function checkNodes(cluster: ScratchCluster, withinMs: number): Promise<readonly Check[]> {
+  const { nodes, adminPassword } = cluster;
+  const convergence = await checkConvergence({ nodes, ask: (id) => cluster.status(id), withinMs });
+  const [asked] = nodes;
+  if (convergence.outcome !== 'held' || asked === undefined)
+    return [convergence, nodesCheck(cluster)];
+  const admin = {
+    host: asked.host,
+    port: asked.adminPort,
+    authorization: `Bearer ${adminPassword}`,
+  };
+  return [convergence, await checkComparison(admin), nodesCheck(cluster)];
+}
+
+function nodesCheck({ nodes, givenUp }: ScratchCluster): Check {
   return simpleCheck({
     group: 'convergence',
     name: 'nodes that run',
-    summary: `${nodes.length - givenUp.length} of ${nodes.length} nodes run`,
-    violations: givenUp.map((id) => `${id} stopped for good`),
+    summary: `${nodes.length - givenUp.length} of ${nodes.length} nodes are running`,
+    violations: givenUp.map((id) => `${id} stopped with a permanent error`),
   });
 }

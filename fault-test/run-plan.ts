@@ -1,115 +1,114 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { messageOf } from '../base/errors.ts';
 import { SeededRandom } from '../base/random.ts';
-import { allPlayRoles } from './nemesis/recovery.ts';
-import { nemeses } from '../test/faults/nemesis/nemeses.ts';
 import type { Nemesis } from './nemesis/nemesis.ts';
+import { allNodesBack } from './nemesis/recovery.ts';
+import type { FaultEvent, NemesisSite } from './nemesis/site.ts';
 import type { PlannedFault } from './plan.ts';
-import type { FaultEvent, FaultSite } from '../test/faults/site.ts';
 
-export interface ConductOptions {
-  readonly site: FaultSite;
+export interface PlanRun<Site extends NemesisSite> {
+  readonly site: Site;
+  /** The implementation of each nemesis that the plan names. */
+  readonly nemeses: Readonly<Record<string, Nemesis<Site>>>;
   readonly plan: readonly PlannedFault[];
   /** `performance.now()` at time 0 of the plan. */
   readonly originMs: number;
-  /** No fault begins later than that after time 0. */
+  /** No fault begins later than this after time 0. */
   readonly durationMs: number;
   onEvent(event: FaultEvent): void;
-  /**
-   * Settles when clients were served for some seconds on end, from the call on, or were not for too
-   * long.
-   */
+  /** Waits until clients are being served, or until a timeout. */
   served(signal: AbortSignal): Promise<void>;
 }
 
-/**
- * Between the moment at which all nodes are back and the wait for service before the next fault.
- */
+/** The shortest rest between the recovery of all nodes and the next fault. */
 const restMsMin = 4_000;
 
-interface Course {
-  /** When it struck; `performance.now()`. Null when it was left out. */
+type Timing = Omit<PlanRun<NemesisSite>, 'nemeses'>;
+
+interface FaultProgress {
+  /** `performance.now()` when the fault began. Null if it was left out. */
   readonly begun: Promise<number | null>;
   readonly ended: Promise<void>;
 }
 
 /**
- * Does what is planned. Settles when every fault has ended; when `signal` aborts, no fault begins
- * any more and those under way end at once. A fault that cannot be done is told as one that was not
- * confirmed. A fault begins when clients are served, and where it leaves a majority whole it lasts
- * until they are again. So on a slow machine all that follows comes later: faults that do not
- * overlap in the plan never do, and one that joins another comes as long after it as planned.
- * Answers how many were left out because the time was over.
+ * Causes the planned faults, and returns how many were left out for lack of time. When `signal`
+ * aborts, current faults end and no new one begins. A fault that fails is reported as unconfirmed.
+ * Each fault begins only when clients are served, and if it leaves a majority, it lasts until they
+ * are served again. A slow machine therefore delays the plan, but causes no unplanned overlap.
  */
-export async function conduct(options: ConductOptions, signal: AbortSignal): Promise<number> {
-  const courses = new Map<number, Course>();
+export async function runPlan<Site extends NemesisSite>(
+  options: PlanRun<Site>,
+  signal: AbortSignal,
+): Promise<number> {
+  const progress = new Map<number, FaultProgress>();
   let leftOut = 0;
   for (const planned of options.plan) {
-    const due = dueMs(planned, options, { courses, signal });
+    const due = dueMs(planned, options, { progress, signal });
     const begun = Promise.withResolvers<number | null>();
     const ended = due.then(async (atMs) => {
       if (atMs !== null) return await runFault(planned, options, { atMs, begun, signal });
       leftOut += 1;
       begun.resolve(null);
     });
-    courses.set(planned.fault, { begun: begun.promise, ended });
+    progress.set(planned.fault, { begun: begun.promise, ended });
   }
-  await Promise.all([...courses.values()].map(({ ended }) => ended));
+  await Promise.all([...progress.values()].map(({ ended }) => ended));
   return leftOut;
 }
 
-interface Conducted {
-  /** Of all faults that begin earlier. */
-  readonly courses: ReadonlyMap<number, Course>;
+interface EarlierFaults {
+  /** The progress of each earlier fault, by its number. */
+  readonly progress: ReadonlyMap<number, FaultProgress>;
   readonly signal: AbortSignal;
 }
 
-/** When a fault is to begin; settles not long before. Null when there is no time left for it. */
+/** Waits until a fault may begin, and returns its time. Null if no time is left for it. */
 async function dueMs(
   planned: PlannedFault,
-  options: ConductOptions,
-  conducted: Conducted,
+  options: Timing,
+  earlier: EarlierFaults,
 ): Promise<number | null> {
-  const { courses } = conducted;
+  const { progress } = earlier;
   const joined = options.plan.find(
     ({ beginMs, endMs }) => beginMs < planned.beginMs && endMs > planned.beginMs,
   );
-  if (joined === undefined) return await dueAloneMs(planned, options, conducted);
-  const partnerMs = await courses.get(joined.fault)?.begun;
+  if (joined === undefined) return await dueAloneMs(planned, options, earlier);
+  const partnerMs = await progress.get(joined.fault)?.begun;
   return partnerMs == null ? null : partnerMs + planned.beginMs - joined.beginMs;
 }
 
 async function dueAloneMs(
   planned: PlannedFault,
-  { site, plan, originMs, durationMs, served }: ConductOptions,
-  { courses, signal }: Conducted,
+  { site, plan, originMs, durationMs, served }: Timing,
+  { progress, signal }: EarlierFaults,
 ): Promise<number | null> {
   const before = plan.filter(({ endMs }) => endMs <= planned.beginMs);
-  await Promise.all(before.map(({ fault }) => courses.get(fault)?.ended));
+  await Promise.all(before.map(({ fault }) => progress.get(fault)?.ended));
   const plannedMs = originMs + planned.beginMs;
   if (before.length === 0) return plannedMs;
   if (signal.aborted || performance.now() > originMs + durationMs) return null;
-  await allPlayRoles(site);
+  await allNodesBack(site);
   await reached(Math.max(plannedMs, performance.now() + restMsMin), signal);
   await served(signal);
   return performance.now();
 }
 
-async function runFault(
+async function runFault<Site extends NemesisSite>(
   planned: PlannedFault,
-  options: ConductOptions,
-  course: {
+  options: PlanRun<Site>,
+  start: {
     readonly atMs: number;
     readonly begun: PromiseWithResolvers<number | null>;
     readonly signal: AbortSignal;
   },
 ): Promise<void> {
   const { site, onEvent } = options;
-  const { atMs: dueAtMs, begun, signal } = course;
+  const { atMs: dueAtMs, begun, signal } = start;
   const isDue = await reached(dueAtMs, signal);
   begun.resolve(performance.now());
   if (!isDue) return;
-  const nemesis: Nemesis | undefined = nemeses[planned.nemesis];
+  const nemesis = options.nemeses[planned.nemesis];
   if (nemesis === undefined) throw new Error(`no nemesis ${planned.nemesis}`);
   const { fault, nemesis: name, variant } = planned;
   const event = { fault, nemesis: name, variant };
@@ -117,15 +116,14 @@ async function runFault(
   try {
     const random = new SeededRandom(planned.seed);
     const struck = await nemesis.strike({ site, variant, random, over: over.signal });
-    const { atMs, detail, confirmed } = struck;
+    const { end, ...beginning } = struck;
     const isMajorityWhole = struck.isMajorityWhole && !planned.overlaps;
-    onEvent({ ...event, phase: 'begin', atMs, detail, confirmed, isMajorityWhole });
+    onEvent({ ...event, phase: 'begin', ...beginning, isMajorityWhole });
     const served = isMajorityWhole ? options.served(signal) : Promise.resolve();
     await reached(performance.now() + planned.endMs - planned.beginMs, signal);
     await served;
     over.abort();
-    const { atMs: endedMs, ...end } = await struck.end();
-    onEvent({ ...event, phase: 'end', atMs: endedMs, ...end, isMajorityWhole });
+    onEvent({ ...event, phase: 'end', ...(await end()), isMajorityWhole });
   } catch (thrown) {
     over.abort();
     const detail = `failed: ${describe(thrown)}`;
@@ -141,7 +139,7 @@ function describe(thrown: unknown): string {
     : `${messageOf(thrown)}: ${messageOf(cause)}`;
 }
 
-/** False when aborted before. */
+/** Waits until the given time. Returns false if the signal aborts first. */
 async function reached(atMs: number, signal: AbortSignal): Promise<boolean> {
   const leftMs = Math.max(0, atMs - performance.now());
   return await delay(leftMs, true, { signal }).catch(() => false);

@@ -1,13 +1,17 @@
 import { type Clock, SystemClock } from '../base/clock.ts';
 import { type Check, simpleCheck } from './checks/check.ts';
-import { lastResortMs, writesMin } from '../test/faults/judge/minima.ts';
-import type { LoadCounts } from './load/load.ts';
+import type { LoadCounts } from './load/recorder.ts';
 
+/** Clients count as served after this many new writes. */
+const writesMin = 10;
+
+/** A wait that takes this long means that the cluster is stuck, not that the machine is slow. */
+export const lastResortMs = 300_000;
 const everyMs = 250;
 /** Clients report twice a second, so their next reports include writes from before a wait. */
 const reportLagMs = 2_000;
 
-/** Paces a run in rounds by the number of acknowledged writes, however slowly they come. */
+/** Paces a run by the number of acknowledged writes, however slowly they come. */
 export class WriteMeter {
   readonly #counts: () => Pick<LoadCounts, 'writes'>;
   readonly #clock: Clock;
@@ -24,7 +28,7 @@ export class WriteMeter {
     return this.#standstill.signal;
   }
 
-  /** Settles when enough new writes were acknowledged, or when the cluster stands still. */
+  /** Waits until enough new writes are acknowledged, for at most `lastResortMs`. */
   async served(signal: AbortSignal): Promise<void> {
     const deadlineMs = this.#clock.monotonicMs() + lastResortMs;
     await this.#clock.delay(reportLagMs, { signal }).catch(() => undefined);
@@ -40,9 +44,9 @@ export class WriteMeter {
   check(): Check {
     const complaint = `fewer than ${writesMin} writes were acknowledged in ${lastResortMs / 1000} s`;
     return simpleCheck({
-      group: 'non-vacuity',
+      group: 'availability',
       name: 'writes around faults',
-      summary: `${this.#servedCount} waits for ${writesMin} new writes succeeded; needed: all`,
+      summary: `writes were acknowledged at ${this.#servedCount} points before, during and after faults`,
       violations: this.standstill.aborted ? [complaint] : [],
     });
   }

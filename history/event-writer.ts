@@ -2,9 +2,7 @@ import type { HistoryValue, ProcessName } from './history.ts';
 import type { EventType } from './parse/event.ts';
 import { isArray } from './values.ts';
 
-/**
- * An event as a file shall hold it. `extra` is for people and other programs: no model looks at it.
- */
+/** An event to write to a history file. No model reads `extra`. */
 export interface WrittenEvent {
   readonly process: ProcessName;
   readonly type: EventType;
@@ -79,7 +77,7 @@ function json(value: HistoryValue): string {
   return typeof value === 'bigint' ? String(value) : JSON.stringify(value);
 }
 
-/** What is no name in EDN is written as a string, which readers take for the same. */
+/** A name that is not a valid EDN keyword becomes a string, which readers treat alike. */
 function keyword(name: string): string {
   return /^[A-Za-z][\w.*+!?-]*$/.test(name) ? `:${name}` : ednString(name);
 }

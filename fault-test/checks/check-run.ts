@@ -1,111 +1,106 @@
 import { messageOf } from '../../base/errors.ts';
 import type { Operation } from '../../history/history.ts';
-import type { LeaderSighting } from '../leader-watch.ts';
-import { shareRate } from '../load/rate.ts';
-import type { RecordedLoad, RecordedStream, WorkloadName } from '../load/load.ts';
-import { workloadNamed } from '../../test/faults/load/workloads/registry.ts';
-import type { FaultEvent } from '../../test/faults/site.ts';
+import type { LeaderSample } from '../leader-poller.ts';
+import type { FinalRead, RecordedLoad, RecordedStream } from '../load/load.ts';
+import type { FaultEvent } from '../nemesis/site.ts';
 import { type Check, simpleCheck } from './check.ts';
-import type { ControlRun } from '../../test/faults/judge/control-run.ts';
+import type { FaultSchedule } from './completeness.ts';
 import { type Failover, failoversOf } from './failovers.ts';
 import { faultsOf, type SeenFault } from './faults.ts';
-import { minimaFor } from '../../test/faults/judge/minima.ts';
 import { type EndedOperation, endedOperations } from './operation-times.ts';
 import { checkStream, readStream } from './stream-checks.ts';
-import {
-  completenessChecks,
-  type FaultSchedule,
-  type JudgedWindow,
-  judgedWindows,
-  vacuityChecks,
-} from '../../test/faults/judge/vacuity.ts';
 
 export interface RunRecord {
   readonly load: RecordedLoad;
   readonly events: readonly FaultEvent[];
-  /** Null where no fault was asked for. */
+  /** Null if the run was not meant to cause faults. */
   readonly schedule: FaultSchedule | null;
-  readonly leaders: readonly LeaderSighting[];
-  readonly control: ControlRun | null;
-  /** What the runner found out by itself, convergence among it. */
+  readonly leaders: readonly LeaderSample[];
+  /** The checks that needed the running cluster. */
   readonly others: readonly Check[];
-  readonly ratePerSecond: number;
-  /** False for a run in rounds, whose rates are not judged. */
-  readonly isTimed: boolean;
-  readonly workloads: readonly WorkloadName[];
 }
 
-/** Everything a run said, judged. Times in milliseconds since the origin of the histories. */
-export interface JudgedRun {
+/** A run with the results of its checks. Times are milliseconds since the load began. */
+export interface CheckedRun {
   readonly checks: readonly Check[];
   readonly faults: readonly SeenFault[];
   readonly failovers: readonly Failover[];
-  readonly leaders: readonly LeaderSighting[];
+  readonly leaders: readonly LeaderSample[];
   readonly operations: readonly EndedOperation[];
-  /** The stretches in which rates were judged. */
-  readonly windows: readonly JudgedWindow[];
-  /** By the stream of a check, all its operations: an anomaly is shown among them. */
+  readonly finalRead: FinalRead;
+  /** All operations of each stream that has an anomaly, for the report. */
   readonly anomalousStreams: ReadonlyMap<string, readonly Operation[]>;
   readonly stoppedMs: number;
 }
 
 const nanosPerMs = 1e6;
 
-export async function judgeRun(record: RunRecord): Promise<JudgedRun> {
-  const { load, events, control } = record;
+/** Checks every history. `tolerated` names, by stream, anomalies that are not violations. */
+export async function checkRun(
+  record: RunRecord,
+  tolerated: Readonly<Record<string, readonly string[]>> = {},
+): Promise<CheckedRun> {
+  const { load, events } = record;
   const ended: EndedOperation[] = [];
   const checks: Check[] = [];
   const anomalousStreams = new Map<string, readonly Operation[]>();
   for (const stream of load.streams) {
-    const { operations, check } = await judgeStream(stream, control);
-    // One by one, as a call with that many arguments would be too much.
+    const { operations, check } = await readAndCheck(stream, tolerated[stream.stream] ?? []);
+    // Spreading this many arguments into one call would overflow the stack.
     for (const one of endedOperations(operations, stream.workload)) ended.push(one);
     if (check === null) continue;
     checks.push(check);
     if (check.anomalies.length > 0) anomalousStreams.set(stream.stream, operations);
   }
   const stoppedMs = load.stoppedNanos / nanosPerMs;
-  // What was read in the end is no part of the load.
+  // The final reads are not part of the load.
   const operations = ended.filter(({ endMs }) => endMs <= stoppedMs);
   const faults = faultsOf(events, load.originMs);
-  const { workloads, schedule } = record;
-  const workloadRates = shareRate(record.ratePerSecond, workloads.map(workloadNamed));
-  const minima = minimaFor(record.ratePerSecond);
-  const windows = judgedWindows({ operations, faults, stoppedMs, minima });
-  const vacuity = { operations, faults, stoppedMs, schedule, workloadRates, minima };
-  checks.push(
-    ...record.others,
-    clientsCheck(load),
-    ...(record.isTimed ? vacuityChecks(vacuity, windows) : completenessChecks(vacuity)),
-  );
+  const { finalRead } = load;
+  checks.push(finalReadCheck(finalRead), ...record.others, clientsCheck(load));
   const leaders = record.leaders.map((sample) => ({
     ...sample,
     atMs: sample.atMs - load.originMs,
   }));
   const failovers = failoversOf({ samples: leaders, operations, faults });
-  const judged = { checks, faults, failovers, leaders, operations, windows };
-  return { ...judged, anomalousStreams, stoppedMs };
+  return { checks, faults, failovers, leaders, operations, finalRead, anomalousStreams, stoppedMs };
 }
 
-async function judgeStream(
+async function readAndCheck(
   stream: RecordedStream,
-  control: ControlRun | null,
+  tolerated: readonly string[],
 ): Promise<{ readonly operations: readonly Operation[]; readonly check: Check | null }> {
   try {
     const history = readStream(stream.file);
-    const check = await checkStream(stream, history, control?.anomalies ?? null);
+    const check = await checkStream(stream, history, tolerated);
     return { operations: history.operations, check };
   } catch (thrown) {
-    // A history that cannot be judged is no reason to leave the others alone.
+    // The other histories are still checked.
     const reason = messageOf(thrown);
     const check = simpleCheck({
       group: 'history',
       name: stream.stream,
-      summary: 'the history cannot be judged',
+      summary: 'the history could not be checked',
       violations: [reason],
     });
-    return { operations: [], check };
+    return { operations: [], check: { ...check, outcome: 'undecided' } };
   }
+}
+
+function finalReadCheck(read: FinalRead): Check {
+  const summaries = {
+    complete: 'the data was read back after the load',
+    incomplete: 'the data could not be read back, so lost writes cannot be ruled out',
+    'schema-lost': "the test's schema is gone, with all acknowledged writes",
+  };
+  const violations = read.kind === 'complete' ? [] : [read.reason];
+  const check = simpleCheck({
+    group: 'history',
+    name: 'final read',
+    summary: summaries[read.kind],
+    violations,
+  });
+  return read.kind === 'incomplete' ? { ...check, outcome: 'undecided' } : check;
 }
 
 function clientsCheck({ problems, counts }: RecordedLoad): Check {

@@ -1,16 +1,16 @@
 import type { Anomaly } from '../../history/verdict.ts';
 
-/** One thing a run must show, and whether it did. */
+/** One requirement of a run, and whether it was met. */
 export interface Check {
-  readonly group: 'history' | 'convergence' | 'non-vacuity' | 'clients';
+  readonly group: 'history' | 'convergence' | 'availability' | 'non-vacuity' | 'clients';
   readonly name: string;
   readonly outcome: 'held' | 'violated' | 'undecided';
-  /** In a line, for the table. */
+  /** One line for the table of checks. */
   readonly summary: string;
   readonly counts: Readonly<Record<string, number>>;
-  /** Everything that is wrong, in words. */
+  /** One sentence for each violation. */
   readonly violations: readonly string[];
-  /** As the checker found them, with their operations. */
+  /** The anomalies that a history checker found, with their operations. */
   readonly anomalies: readonly Anomaly[];
 }
 
@@ -21,7 +21,7 @@ export function simpleCheck(
   return { counts: {}, ...given, outcome, anomalies: [] };
 }
 
-/** A run is sound when every check held: undecided is not held. */
+/** Whether every check held. An undecided check did not hold. */
 export function isSound(checks: readonly Check[]): boolean {
   return checks.length > 0 && checks.every(({ outcome }) => outcome === 'held');
 }

@@ -1,34 +1,27 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import { messageOf } from '../../base/errors.ts';
 import type { NodeStatus } from '../../cluster/status/node-status.ts';
-import { isSettled } from '../../test/support/binraft-cluster.ts';
-import { statusDifferences } from '../../test/support/verify.ts';
 import { type Check, simpleCheck } from './check.ts';
-import { contentDifferences, contentsOf } from '../../test/faults/judge/node-contents.ts';
+import { secondsText } from './operation-times.ts';
 
-/** What a node says of itself; null when it gives no answer. */
-export type AskStatus = (node: string) => Promise<NodeStatus | null>;
+/** Returns a node's status, or null if the node does not answer. */
+type AskStatus = (node: string) => Promise<NodeStatus | null>;
 
 export interface ConvergenceInput {
-  readonly nodes: readonly { readonly id: string; readonly directory: string }[];
+  readonly nodes: readonly { readonly id: string }[];
   readonly ask: AskStatus;
-  /** Since all faults were healed and nobody writes any more. */
+  /** The time that the nodes have to agree, once faults and writes have stopped. */
   readonly withinMs: number;
 }
 
 const everyMs = 250;
-/**
- * No fault but one after which a server is rebuilt leaves so many entries to apply: the load
- * makes a hundred in a second.
- */
+/** Only a rebuilt server lags by this many entries. */
 const replayedMin = 10_000;
-/** A million entries, on a machine that does little else. */
+/** This is enough to apply a million entries on an idle machine. */
 const replayMsMax = 900_000;
 
 /**
- * All nodes are whole and equal within the time: roles, log and hash, `gtid_executed`, and what is
- * in their servers. A server that was rebuilt near the end has the whole log to apply first; how
- * long that took is told beside it.
+ * Checks that all nodes reach their roles, the same log and the same `gtid_executed` in time. A
+ * server that was rebuilt near the end first gets extra time to apply the log.
  */
 export async function checkConvergence(input: ConvergenceInput): Promise<Check> {
   const replay = await replaysEnded(input);
@@ -43,23 +36,26 @@ export async function checkConvergence(input: ConvergenceInput): Promise<Check> 
     await delay(everyMs);
   }
   const tookMs = performance.now() - begunMs;
-  const violations = reasons.length > 0 ? reasons : await differencesOf(input, statuses);
+  const complaints = statuses.flatMap(({ node, mysql }) =>
+    mysql.complaints.map((complaint) => `${node} reports: ${complaint}`),
+  );
+  const violations = [...reasons, ...complaints];
   return simpleCheck({
     group: 'convergence',
     name: 'all nodes equal',
-    summary: `${input.nodes.length} nodes settled after ${seconds(tookMs)}${replayText(replay)}`,
+    summary: `${input.nodes.length} nodes had the same log and GTIDs after ${secondsText(tookMs)}${replayText(replay)}`,
     violations,
     counts: { milliseconds: Math.round(tookMs) },
   });
 }
 
-/** Servers that had the whole log to apply again, and until when the last of them did. */
-export interface Replay {
+/** The rebuilt servers, and how long the slowest one took to catch up. */
+interface Replay {
   readonly ids: readonly string[];
   readonly tookMs: number;
 }
 
-/** Settles when no server is far behind any more, or for too long. */
+/** Waits until no server is far behind, for at most `replayMsMax`. */
 export async function replaysEnded(
   input: Pick<ConvergenceInput, 'nodes' | 'ask'>,
 ): Promise<Replay> {
@@ -79,11 +75,7 @@ export async function replaysEnded(
 
 function replayText({ ids, tookMs }: Replay): string {
   if (ids.length === 0) return '';
-  return `, behind ${seconds(tookMs)} in which ${ids.join(' and ')}, rebuilt, applied the log`;
-}
-
-function seconds(ms: number): string {
-  return `${(ms / 1000).toFixed(1)} s`;
+  return `; before that, the rebuilt ${ids.join(' and ')} applied the log for ${secondsText(tookMs)}`;
 }
 
 async function askAll({
@@ -109,20 +101,30 @@ function unsettledReasons(nodeCount: number, statuses: readonly NodeStatus[]): r
   return [...roles, ...differences];
 }
 
-async function differencesOf(
-  { nodes }: ConvergenceInput,
-  statuses: readonly NodeStatus[],
-): Promise<readonly string[]> {
-  const complaints = statuses.flatMap(({ node, mysql }) =>
-    mysql.complaints.map((complaint) => `${node} complains: ${complaint}`),
+/** Whether one node is the primary, and all others are replicas that have applied every commit. */
+export function isSettled(statuses: readonly NodeStatus[]): boolean {
+  const primary = statuses.find((status) => status.mysql.role === 'primary');
+  return (
+    primary !== undefined &&
+    statuses.every(
+      ({ node, raft, mysql }) =>
+        mysql.role === (node === primary.node ? 'primary' : 'replica') &&
+        raft.leaderId === primary.node &&
+        raft.term === primary.raft.term &&
+        raft.commitIndex === primary.raft.commitIndex &&
+        mysql.appliedIndex === raft.commitIndex &&
+        mysql.logHashIndex === primary.mysql.logHashIndex,
+    )
   );
-  try {
-    const [first, ...others] = await Promise.all(
-      nodes.map(async (node) => ({ id: node.id, contents: await contentsOf(node) })),
-    );
-    if (first === undefined) return ['there are no nodes'];
-    return [...complaints, ...others.flatMap((other) => contentDifferences(first, other))];
-  } catch (thrown) {
-    return [...complaints, `the contents of a node could not be read: ${messageOf(thrown)}`];
+}
+
+/** Compares the applied transactions and the log hashes of two idle nodes. */
+export function statusDifferences(first: NodeStatus, status: NodeStatus): readonly string[] {
+  const found: string[] = [];
+  if (status.mysql.gtidExecuted !== first.mysql.gtidExecuted) {
+    found.push(`gtid_executed of ${status.node} differs: ${status.mysql.gtidExecuted}`);
   }
+  if (status.mysql.logHash !== first.mysql.logHash)
+    found.push(`log hash of ${status.node} differs`);
+  return found;
 }

@@ -1,10 +1,10 @@
-import type { LeaderSighting } from '../leader-watch.ts';
+import type { LeaderSample } from '../leader-poller.ts';
 import type { SeenFault } from './faults.ts';
 import { type EndedOperation, firstAtLeast, okTimes } from './operation-times.ts';
 
 /**
- * From one serving leader to the next, with the longest time without an acknowledged write around
- * it. Milliseconds since the origin.
+ * A change of the primary, with the longest time without an acknowledged write around it. Times are
+ * milliseconds since the load began.
  */
 export interface Failover {
   readonly atMs: number;
@@ -12,15 +12,12 @@ export interface Failover {
   readonly to: string;
   readonly term: number;
   readonly writeGapMs: number;
-  /**
-   * A majority could have served at any time of it: no fault was on that left none, or that came
-   * beside another.
-   */
+  /** A majority was running and connected throughout, and no two faults overlapped. */
   readonly isMajorityWhole: boolean;
 }
 
 interface FailoverInput {
-  readonly samples: readonly LeaderSighting[];
+  readonly samples: readonly LeaderSample[];
   readonly operations: readonly EndedOperation[];
   readonly faults: readonly SeenFault[];
 }
@@ -31,8 +28,8 @@ const marginMs = 1_000;
 export function failoversOf({ samples, operations, faults }: FailoverInput): readonly Failover[] {
   const writes = okTimes(operations.filter(({ isWrite }) => isWrite));
   const failovers: Failover[] = [];
-  let serving: LeaderSighting | null = null;
-  // When the serving leader was first not seen any more.
+  let serving: LeaderSample | null = null;
+  // The time of the first sample without a leader.
   let lostMs: number | null = null;
   for (const sample of samples) {
     const { leader, term, atMs } = sample;
@@ -59,7 +56,7 @@ export function failoversOf({ samples, operations, faults }: FailoverInput): rea
   return failovers;
 }
 
-/** A leader that served nobody before the next one came is a part of the same failover. */
+/** If a new leader was replaced before it acknowledged a write, that counts as one failover. */
 function add(failovers: Failover[], next: Failover): void {
   const last = failovers.at(-1);
   const isSame = last !== undefined && last.atMs === next.atMs && next.writeGapMs > 0;
@@ -67,7 +64,7 @@ function add(failovers: Failover[], next: Failover): void {
   failovers.push(isSame ? { ...next, from: last.from } : next);
 }
 
-/** The longest time between two neighbours of which a part lies within the window. */
+/** The longest gap between consecutive times that overlaps the window. */
 function longestGap(
   ascending: readonly number[],
   fromMs: number,

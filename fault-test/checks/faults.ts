@@ -1,26 +1,24 @@
-import type { FaultEvent } from '../../test/faults/site.ts';
+import type { FaultEvent } from '../nemesis/site.ts';
 
 /**
  * A fault from its beginning to its end; times in milliseconds since the origin of the histories.
  */
 export interface SeenFault {
   readonly fault: number;
-  /** The nemesis, and the name with what of it. */
+  /** `kind` is the nemesis, and `name` adds the variant. */
   readonly kind: string;
   readonly name: string;
   readonly detail: string;
+  readonly headline?: string | undefined;
   readonly beginMs: number;
-  /** Null when nobody saw it end. */
+  /** Null if the fault was not seen to end. */
   readonly endMs: number | null;
   readonly isMajorityWhole: boolean;
-  /** What was scheduled and could not be seen to have happened. */
+  /** The steps of the fault that were not seen to take effect. */
   readonly unconfirmed: readonly string[];
 }
 
-/**
- * Begins with their ends, by beginning. An end without a beginning is a fault of its own that
- * nobody saw begin.
- */
+/** Pairs the events of each fault, and sorts the faults by their beginning. */
 export function faultsOf(events: readonly FaultEvent[], originMs: number): readonly SeenFault[] {
   const groups = Map.groupBy(events, ({ fault }) => fault);
   return [...groups.values()]
@@ -41,6 +39,7 @@ export function faultsOf(events: readonly FaultEvent[], originMs: number): reado
           kind: nemesis,
           name,
           detail,
+          headline: first.headline,
           beginMs: first.atMs - originMs,
           endMs: end === undefined ? null : end.atMs - originMs,
           isMajorityWhole: first.isMajorityWhole,

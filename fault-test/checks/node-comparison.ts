@@ -3,9 +3,7 @@ import type { CheckReport } from '../../mysql-bridge/compare/check-report.ts';
 import { requestCheck } from '../../tools/client/request-check.ts';
 import { type Check, simpleCheck } from './check.ts';
 
-/**
- * What `binraft check` says of a healed cluster: every table, definition and account of all nodes.
- */
+/** Runs `binraft check`, which compares the tables, definitions and accounts of all nodes. */
 export async function checkComparison(admin: {
   readonly host: string;
   readonly port: number;
@@ -18,7 +16,7 @@ export async function checkComparison(admin: {
   }
 }
 
-/** Pure. What was not compared is not known to be equal. */
+/** An object that was not compared counts as a violation, because it may differ. */
 export function comparisonCheck(report: CheckReport): Check {
   const rows = report.tables.reduce((sum, table) => sum + table.rows, 0);
   const summary = `${report.tables.length} tables with ${rows} rows on ${report.nodes.join(', ')}`;

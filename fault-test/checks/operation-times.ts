@@ -1,21 +1,20 @@
 import type { Operation, Outcome } from '../../history/history.ts';
 import { isWrite } from '../load/is-write.ts';
 
-/**
- * When operations ended, and how: what rates, latencies and gaps are taken from. Times in
- * milliseconds since the origin.
- */
+/** The input for rates, latencies and pauses. Times are milliseconds since the load began. */
 export interface EndedOperation {
   readonly endMs: number;
   readonly latencyMs: number;
   readonly outcome: Outcome;
   readonly isWrite: boolean;
+  /** The write adds a unique row, which the final read must find. */
+  readonly isInsert?: boolean;
   readonly workload: string;
 }
 
 const nanosPerMs = 1e6;
 
-/** What never ended counts as unknown at the time of its call. */
+/** An operation that never ended counts as unknown at the time of its call. */
 export function endedOperations(
   operations: readonly Operation[],
   workload: string,
@@ -28,12 +27,13 @@ export function endedOperations(
       latencyMs: (endNanos - callNanos) / nanosPerMs,
       outcome: operation.outcome,
       isWrite: isWrite(operation),
+      isInsert: operation.f === 'add',
       workload,
     };
   });
 }
 
-/** When operations ended well, ascending. */
+/** The end times of the successful operations, in ascending order. */
 export function okTimes(operations: readonly EndedOperation[]): readonly number[] {
   return operations
     .filter(({ outcome }) => outcome === 'ok')
@@ -41,13 +41,13 @@ export function okTimes(operations: readonly EndedOperation[]): readonly number[
     .sort((one, other) => one - other);
 }
 
-/** How many of them were between two moments, per second. */
+/** The number of times per second that lie in the interval. */
 export function ratePerSecond(ascending: readonly number[], fromMs: number, toMs: number): number {
   const count = firstAtLeast(ascending, toMs) - firstAtLeast(ascending, fromMs);
   return (count * 1000) / Math.max(1, toMs - fromMs);
 }
 
-/** The place of the first that is not smaller; how many there are when all are. */
+/** The index of the first element that is at least `value`, or the length if there is none. */
 export function firstAtLeast(ascending: readonly number[], value: number): number {
   let low = 0;
   let high = ascending.length;
@@ -57,4 +57,8 @@ export function firstAtLeast(ascending: readonly number[], value: number): numbe
     else high = middle;
   }
   return low;
+}
+
+export function secondsText(ms: number): string {
+  return `${(ms / 1000).toFixed(1)} s`;
 }

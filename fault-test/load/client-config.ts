@@ -1,13 +1,14 @@
-import type { LoadCounts, LoadSite, WorkloadName } from './load.ts';
+import type { LoadSite } from './load.ts';
+import type { LoadCounts } from './recorder.ts';
 
-/** What a client process is told when it starts. */
+/** The configuration that a client process receives when it starts. */
 export interface ClientConfig {
   readonly site: LoadSite;
-  /** What it runs, with the rate of each in this process and in all together. */
+  /** Each workload has a rate for this process, and a total for all processes. */
   readonly workloads: readonly WorkloadShare[];
   readonly seed: number;
   readonly client: number;
-  /** How many processes with this number there were before. */
+  /** How often this client has been restarted. */
   readonly life: number;
   readonly originNanos: string;
   readonly logFile: string;
@@ -15,7 +16,7 @@ export interface ClientConfig {
 }
 
 export interface WorkloadShare {
-  readonly name: WorkloadName;
+  readonly name: string;
   readonly ratePerSecond: number;
   readonly totalPerSecond: number;
 }
@@ -24,7 +25,7 @@ export type ToClient =
   | { readonly kind: 'start'; readonly config: ClientConfig }
   | { readonly kind: 'stop' };
 
-/** All that ended in this life so far. */
+/** The totals since the client process started. */
 export interface FromClient {
   readonly counts: LoadCounts;
 }

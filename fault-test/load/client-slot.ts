@@ -1,19 +1,18 @@
 import { type ChildProcess, fork } from 'node:child_process';
-import { fileURLToPath } from 'node:url';
 import type { ClientConfig, FromClient, ToClient } from './client-config.ts';
-import type { LoadCounts } from './load.ts';
+import type { LoadCounts } from './recorder.ts';
 
-const program = fileURLToPath(new URL('./client-process.ts', import.meta.url));
-const complaintCharactersMax = 2_000;
+const errorCharactersMax = 2_000;
 const none: LoadCounts = { ok: 0, writes: 0, failed: 0, unknown: 0 };
 
 export interface ClientSlotOptions {
+  readonly program: string;
   readonly config: Omit<ClientConfig, 'life'>;
-  /** Its processes kill themselves, and others take their place. */
-  readonly isDoomed: boolean;
+  /** The workload kills its own process, which is then restarted. */
+  readonly killsItself: boolean;
 }
 
-/** One client process, or one after another that goes on where the one before was killed. */
+/** Runs one client process, and restarts it if it kills itself on purpose. */
 export class ClientSlot {
   readonly #options: ClientSlotOptions;
   readonly #problems: string[] = [];
@@ -37,7 +36,7 @@ export class ClientSlot {
     return this.#problems;
   }
 
-  /** Settles when its process is gone. */
+  /** Asks the process to stop, and waits until it has exited. */
   async stop(): Promise<void> {
     this.#isStopping = true;
     if (this.#child.connected) this.#child.send({ kind: 'stop' } satisfies ToClient);
@@ -51,11 +50,16 @@ export class ClientSlot {
   }
 
   #start(): ChildProcess {
-    const { config } = this.#options;
-    const child = fork(program, { stdio: ['ignore', 'ignore', 'pipe', 'ipc'], execArgv: [] });
-    let complaints = '';
+    const { config, program } = this.#options;
+    // In a process group of its own, the client does not get the terminal's Ctrl-C.
+    const child = fork(program, {
+      stdio: ['ignore', 'ignore', 'pipe', 'ipc'],
+      execArgv: [],
+      detached: true,
+    });
+    let errorOutput = '';
     child.stderr?.on('data', (chunk: Buffer) => {
-      complaints = (complaints + chunk.toString()).slice(-complaintCharactersMax);
+      errorOutput = (errorOutput + chunk.toString()).slice(-errorCharactersMax);
     });
     child.on('message', (message: FromClient) => {
       this.#current = message.counts;
@@ -63,21 +67,23 @@ export class ClientSlot {
     child.once('error', (error) =>
       this.#problems.push(`client ${config.client}: ${error.message}`),
     );
-    child.once('close', (status, signal) => this.#ended(status ?? signal ?? 'nothing', complaints));
+    child.once('close', (status, signal) =>
+      this.#ended(status ?? signal ?? 'nothing', errorOutput),
+    );
     child.send({ kind: 'start', config: { ...config, life: this.#life } } satisfies ToClient);
     return child;
   }
 
-  #ended(how: number | string, complaints: string): void {
-    const isMeant = how === 'SIGKILL' && (this.#options.isDoomed || this.#isStopping);
-    // Whatever it was doing when it was killed, nobody knows what became of it.
-    this.#earlier = sumOfCounts([this.counts, { ...none, unknown: Number(isMeant) }]);
+  #ended(how: number | string, errorOutput: string): void {
+    const isExpected = how === 'SIGKILL' && (this.#options.killsItself || this.#isStopping);
+    // The operation during which the process was killed has an unknown outcome.
+    this.#earlier = sumOfCounts([this.counts, { ...none, unknown: Number(isExpected) }]);
     this.#current = none;
-    if (how !== 0 && !isMeant) {
+    if (how !== 0 && !isExpected) {
       const { client } = this.#options.config;
-      this.#problems.push(`client process ${client} ended with ${how}: ${complaints.trim()}`);
+      this.#problems.push(`client process ${client} ended with ${how}: ${errorOutput.trim()}`);
     }
-    if (isMeant && !this.#isStopping) {
+    if (isExpected && !this.#isStopping) {
       this.#life += 1;
       this.#child = this.#start();
     } else this.#gone.resolve();

@@ -1,36 +1,26 @@
 import type { Random } from '../../base/random.ts';
+import type { CheckOptions } from '../../history/check-history.ts';
+import type { SqlLogin } from '../../tools/scratch/sql-target.ts';
 import type { JsonValue } from './operation-log.ts';
 import type { Recorded } from './recorder.ts';
-import type { SqlSession } from './sql-session.ts';
-import type { WorkloadName } from './load.ts';
+import type { WorkloadSession } from './workload-session.ts';
 
-/** The schema of all workloads. */
-export const faultsDatabase = 'faults';
-
-/** An account that may change schemas and other accounts, which the account of apps may not. */
-export const changer = { user: 'faults_changer', password: 'changes-accounts' } as const;
-
-/** An account with fresh reads and every kind of limit. It has more sessions than places. */
-export const limited = {
-  user: 'faults_limited',
-  password: 'has-limits',
-  settings: { staleMs: 0, running: 2, waitMs: 2000, statementTimeoutMs: 3000, breakerMs: 1000 },
-} as const;
+export type PortKind = 'read-write' | 'read-only';
 
 /** What one session of a workload has to work with. */
 export interface SessionContext {
-  readonly session: SqlSession;
-  /** One more session of the same kind, not yet connected. It ends with the client's process. */
-  anotherSession(): SqlSession;
+  readonly session: WorkloadSession;
+  /** Creates another session, which is not yet connected. It ends with the client process. */
+  anotherSession(port?: PortKind): WorkloadSession;
   readonly random: Random;
-  /** Since the load began, on the clock that all client processes share. */
+  /** The time since the load began, on a clock that all client processes share. */
   elapsedSeconds(): number;
-  /** No two calls of a run give the same number, in whatever process. */
+  /** Returns a number that is unique among all processes of the run. */
   uniqueNumber(): number;
-  /** Of its workload, all client processes together. */
+  /** The workload's rate in all client processes together. */
   readonly ratePerSecond: number;
   readonly plannedSeconds: number;
-  /** One operation, written down before and after. */
+  /** Runs one operation, and logs its call and its outcome. */
   record(asked: {
     readonly stream: string;
     readonly f: string;
@@ -39,48 +29,53 @@ export interface SessionContext {
   }): Promise<Recorded>;
 }
 
-/** One operation after the other. */
+/** Performs a session's next operation. */
 export type Step = () => Promise<void>;
 
 export interface SessionKind {
-  /** In each client process. */
+  /** The number of such sessions in each client process. */
   readonly count: number;
-  readonly port: 'read-write' | 'read-only';
-  readonly account: 'app' | 'changer' | 'limited';
+  readonly port: PortKind;
+  /** Replaces the account of the run. */
+  readonly account?: Pick<SqlLogin, 'user' | 'password'>;
   readonly setup: readonly string[];
-  /** Longer than a failover takes, shorter than what a person would wait. */
+  /** This must be longer than a failover takes. */
   readonly statementTimeoutMs: number;
-  /** A new process number with each connection. */
+  /** Each connection gets a new process number in the history. */
   readonly isProcessPerConnection: boolean;
   begin(context: SessionContext): Step;
 }
 
+/** How the history of one stream is checked. */
+export interface StreamRule extends CheckOptions {
+  /** What a valid history shows, for the report. */
+  readonly claim?: string;
+}
+
 export interface ClientWorkload {
-  readonly name: WorkloadName;
-  /** What its checker can bear, or the machine; operations per second. */
+  readonly name: string;
+  /** The histories that it records, by name. A stream without a rule only adds load. */
+  readonly streams: Readonly<Record<string, StreamRule | null>>;
+  /** The most operations per second that its checker and the machine can handle. */
   readonly rateMax: number;
-  /** Run in order on a new schema, before any client starts. */
+  /** These statements run in the new schema before any client starts. */
   readonly schema: readonly string[];
   readonly sessions: readonly SessionKind[];
   /** Its clients are killed on purpose, so they have a process of their own. */
-  readonly isDoomed: boolean;
-  /**
-   * Reads what must be there in the end. Each answer must be an `ok`; it is asked again until it
-   * is.
-   */
+  readonly killsItself: boolean;
+  /** The reads after the load has stopped. Each is repeated until it succeeds. */
   final(context: SessionContext): readonly (() => Promise<Recorded>)[];
 }
 
 const defaultStatementTimeoutMs = 20_000;
 
-/** A session on the read-write port, as the account of apps. */
+/** A session on the read-write port, with the account of the run. */
 export function readWriteSession(
   kind: Pick<SessionKind, 'begin'> & Partial<SessionKind>,
 ): SessionKind {
   return {
     count: 2,
     port: 'read-write',
-    account: 'app',
     setup: [],
     statementTimeoutMs: defaultStatementTimeoutMs,
     isProcessPerConnection: false,
@@ -95,8 +90,8 @@ export function readOnlySession(
 }
 
 /**
- * Keys that are in use for some seconds and never again, so that no checker meets a register with a
- * long history.
+ * Picks one of the current keys. Each key is used for only a few seconds, because a long history of
+ * one key is expensive to check.
  */
 export function currentKey(
   context: Pick<SessionContext, 'random' | 'elapsedSeconds'>,

@@ -1,6 +1,6 @@
 const reading = ['read', 'read-latest'];
 
-/** Whether an operation would have changed something: what a gap in writes is made of. */
+/** Whether an operation changes data if it succeeds. */
 export function isWrite({ f, input }: { readonly f: string; readonly input: unknown }): boolean {
   if (f !== 'txn') return !reading.includes(f);
   return Array.isArray(input) && input.some(isAppend);

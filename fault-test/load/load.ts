@@ -1,78 +1,50 @@
-// What the runner of fault tests needs to know of the load: which workloads there are, how a load
-// is started, and what it leaves.
+import type { ScratchNode } from '../../tools/scratch/scratch-files.ts';
+import type { SqlLogin, SqlTarget } from '../../tools/scratch/sql-target.ts';
+import type { Terminal } from '../../tools/text/terminal.ts';
+import type { ClientWorkload, PortKind, StreamRule } from './client-workload.ts';
+import type { LoadCounts } from './recorder.ts';
+import type { SqlEndpoint } from './workload-session.ts';
 
-export const workloadNames = [
-  'register',
-  'list-append',
-  'list-append-rr',
-  'bank',
-  'set',
-  'prefix',
-  'fresh',
-  'ddl',
-  'accounts',
-  'large',
-  'unknown',
-  'once',
-] as const;
-export type WorkloadName = (typeof workloadNames)[number];
+// What a run needs to know about its load: where it goes, how it starts, and what it records.
 
-/**
- * One node as its clients see it. `directory` is where its server's root account can be used from,
- * for what no app may do.
- */
-export interface LoadNode {
-  readonly id: string;
-  readonly host: string;
-  readonly readWritePort: number;
-  readonly readOnlyPort: number;
-  readonly directory: string;
-}
-
+/** A cluster as the clients see it. This is sent to the client processes as JSON. */
 export interface LoadSite {
-  readonly nodes: readonly LoadNode[];
-  /** Machines on which a node may run later: clients try them, too. */
-  readonly spares?: readonly LoadNode[];
-  readonly appUser: string;
-  readonly appPassword: string;
+  readonly endpoints: Readonly<Record<PortKind, readonly SqlEndpoint[]>>;
+  readonly login: SqlLogin;
+  /** The schema that holds the tables of all workloads. */
+  readonly schema: string;
 }
 
 export interface LoadOptions {
-  readonly workloads: readonly WorkloadName[];
+  readonly workloads: readonly ClientWorkload[];
+  /** A program that calls `runClient` with at least these workloads. */
+  readonly clientProgram: string;
+  readonly terminal: Terminal;
   /** Operations per second of all workloads and client processes together. */
   readonly ratePerSecond: number;
   readonly seed: number;
-  /** A folder that exists; histories are left in it. */
+  /** An existing directory for the histories. */
   readonly out: string;
-  /**
-   * How long the load is meant to run, to spread what is expensive; it runs until it is stopped.
-   */
+  /** Workloads spread expensive operations over this time. The load runs until it is stopped. */
   readonly plannedMs: number;
-  /** Gives up making tables and waiting for the first operations. */
-  readonly signal?: AbortSignal;
+  /** Aborts the start. It does not stop a running load. */
+  readonly signal: AbortSignal;
 }
 
-/** Operations that ended so far. */
-export interface LoadCounts {
-  readonly ok: number;
-  /** Of these, acknowledged changes. */
-  readonly writes: number;
-  readonly failed: number;
-  /** Nobody was told whether they happened. */
-  readonly unknown: number;
-}
-
-/**
- * The operations of one checker, as a file of JSON lines that `binraft check-history` reads as
- * well.
- */
+/** The history for one checker, as JSON lines that `binraft check-history` can also read. */
 export interface RecordedStream {
-  readonly workload: WorkloadName;
+  readonly workload: string;
   readonly stream: string;
   readonly file: string;
+  readonly rule: StreamRule | null;
 }
 
-/** What a load leaves behind. */
+/** Whether the data could be read back after the load. */
+export type FinalRead =
+  | { readonly kind: 'complete' }
+  | { readonly kind: 'incomplete' | 'schema-lost'; readonly reason: string };
+
+/** The histories of a finished load. */
 export interface RecordedLoad {
   readonly streams: readonly RecordedStream[];
   /** Every operation of every workload, by time. */
@@ -83,14 +55,12 @@ export interface RecordedLoad {
   /** When the clients were told to stop; nanoseconds since the origin. Final reads come later. */
   readonly stoppedNanos: number;
   readonly counts: LoadCounts;
-  /** What went wrong with the clients themselves, in words; empty after a sound run. */
+  readonly finalRead: FinalRead;
+  /** Failures of the client processes themselves. */
   readonly problems: readonly string[];
 }
 
-/**
- * Something done to the cluster, to be shown among the operations: `atMs` is `performance.now()` of
- * the runner.
- */
+/** A fault event to insert into the history. `atMs` is `performance.now()` of the runner. */
 export interface NemesisNote {
   readonly atMs: number;
   readonly nemesis: string;
@@ -99,15 +69,24 @@ export interface NemesisNote {
 }
 
 export interface RunningLoad extends AsyncDisposable {
+  /** `performance.now()` at time 0 of the histories. */
+  readonly originMs: number;
   counts(): LoadCounts;
-  /** Ends the clients; the cluster must be whole again. */
+  /** Stops the clients. */
   quiesce(): Promise<void>;
-  /** Also reads what is there in the end, and merges the histories. */
+  /** Stops the clients, runs the final reads, and merges the histories. */
   stop(notes?: readonly NemesisNote[]): Promise<RecordedLoad>;
 }
 
-/**
- * Makes the tables, then starts the client processes. `startLoad` of `start-load.ts` is the one
- * there is.
- */
-export type StartLoad = (site: LoadSite, options: LoadOptions) => Promise<RunningLoad>;
+type NodePorts = Pick<ScratchNode, 'id' | 'host' | 'readWritePort' | 'readOnlyPort'>;
+
+export function endpointsOf(nodes: readonly NodePorts[]): LoadSite['endpoints'] {
+  return {
+    'read-write': nodes.map(({ id, host, readWritePort: port }) => ({ id, host, port })),
+    'read-only': nodes.map(({ id, host, readOnlyPort: port }) => ({ id, host, port })),
+  };
+}
+
+export function targetOf({ login, endpoints }: LoadSite): SqlTarget {
+  return { ...login, addresses: endpoints['read-write'] };
+}

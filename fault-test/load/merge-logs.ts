@@ -10,11 +10,11 @@ import {
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { finished } from 'node:stream/promises';
-import type { HistoryValue } from '../../history/history.ts';
 import { ednLine, jsonLine, type WrittenEvent } from '../../history/event-writer.ts';
+import type { HistoryValue } from '../../history/history.ts';
 import type { JsonValue, LoggedEvent } from './operation-log.ts';
 
-/** What a nemesis did, on the clock of the histories. */
+/** A fault event, on the clock of the histories. */
 export interface TimedNote {
   readonly timeNanos: number;
   readonly nemesis: string;
@@ -25,7 +25,7 @@ export interface TimedNote {
 export interface MergedLogs {
   readonly jsonLinesFile: string;
   readonly ednFile: string;
-  /** By stream: its own history as JSON lines. */
+  /** The history file of each stream. */
   readonly streamFiles: ReadonlyMap<string, string>;
   readonly eventCount: number;
 }
@@ -40,9 +40,9 @@ interface Source {
 const chunkBytes = 1 << 20;
 
 /**
- * The logs of all client processes and the notes of the nemesis as one history by time, in both
- * forms, and one history per stream beside it. Of equal times a call comes first: the operations
- * then overlap, which claims less than an order.
+ * Merges the clients' logs and the fault events by time, into one history as JSON and EDN, and one
+ * history per stream. At equal times a call comes first, so that the operations count as
+ * concurrent.
  */
 export async function mergeLogs(
   logFiles: readonly string[],
@@ -72,7 +72,7 @@ export async function mergeLogs(
 }
 
 function* inOrder(logFiles: readonly string[]): Generator<TimedEvent> {
-  // A client that could not even start has none, and is complained of by its slot.
+  // A client that failed to start has no log. `ClientSlot` reports that failure.
   const sources = logFiles
     .filter((file) => existsSync(file))
     .flatMap((file): Source[] => {
@@ -99,7 +99,7 @@ function isBefore(one: TimedEvent, other: TimedEvent): boolean {
   return one.type === 'invoke' && other.type !== 'invoke';
 }
 
-/** One by one; a line that its process was killed within is none. */
+/** Skips a line that is incomplete because its process was killed. */
 function* eventsOf(file: string): Generator<TimedEvent> {
   for (const line of linesOf(file)) {
     const event = eventIn(line);
@@ -129,7 +129,7 @@ function* linesOf(file: string): Generator<string> {
       }
       rest = Buffer.from(bytes.subarray(from));
     }
-    // Without its newline a line is not whole.
+    // A last line without a newline is incomplete, and is dropped.
   } finally {
     closeSync(descriptor);
   }
@@ -174,7 +174,7 @@ class HistoryWriters implements AsyncDisposable {
     this.#json = createWriteStream(files.jsonLinesFile);
   }
 
-  /** A note of the nemesis, which has no stream, is in all that there are. */
+  /** A fault event has no stream, and is written to all of them. */
   async write(event: WrittenEvent, stream: string | null): Promise<void> {
     const json = `${jsonLine(event)}\n`;
     await put(this.#edn, `${ednLine(event)}\n`);

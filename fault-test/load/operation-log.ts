@@ -1,7 +1,7 @@
 import { closeSync, fstatSync, openSync, readSync, writeSync } from 'node:fs';
 import type { EventType } from '../../history/parse/event.ts';
 
-/** What a history holds that was written as JSON: no maps but objects, no bigints. */
+/** A value in a client's log. */
 export type JsonValue =
   | null
   | boolean
@@ -22,12 +22,9 @@ export interface LoggedEvent {
 }
 
 /**
- * The events of one client process, a line each, written before anything else happens. A process
- * that is killed has lost nothing it had asked for: the bytes are the kernel's once `write`
- * returns. A later life of the process goes on in the same file.
- *
- * Times are nanoseconds since an origin that all processes of the machine share (CLOCK_MONOTONIC),
- * strictly ascending in a file.
+ * The events of one client process, one per line. Writes are synchronous, so a killed process loses
+ * no event, and its successor appends to the same file. Times are nanoseconds since an origin on
+ * CLOCK_MONOTONIC, which all processes share. They strictly ascend within a file.
  */
 export class OperationLog implements Disposable {
   readonly #file: number;
@@ -37,8 +34,7 @@ export class OperationLog implements Disposable {
   constructor(path: string, originNanos: bigint) {
     this.#file = openSync(path, 'a+');
     this.#originNanos = originNanos;
-    // What the life before was killed within is a line of its own, and is left out when logs are
-    // merged.
+    // End the line that a killed process left incomplete. The merge skips it.
     if (!endsWithNewline(this.#file)) writeSync(this.#file, '\n');
   }
 

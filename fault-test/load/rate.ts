@@ -1,19 +1,19 @@
 import { setTimeout as delay } from 'node:timers/promises';
 
-export interface RateWish {
+export interface RateDemand {
   readonly name: string;
-  /** What this one can use, per second; Infinity for as much as there is. */
+  /** The highest rate that the workload can use. It may be Infinity. */
   readonly rateMax: number;
 }
 
-/** Shares a rate evenly; what one cannot use goes to the others. */
+/** Divides a rate evenly. The part that one workload cannot use goes to the others. */
 export function shareRate(
   ratePerSecond: number,
-  wishes: readonly RateWish[],
+  demands: readonly RateDemand[],
 ): ReadonlyMap<string, number> {
   const shares = new Map<string, number>();
   let left = ratePerSecond;
-  const waiting = wishes.toSorted((one, other) => one.rateMax - other.rateMax);
+  const waiting = demands.toSorted((one, other) => one.rateMax - other.rateMax);
   for (const [index, { name, rateMax }] of waiting.entries()) {
     const share = Math.min(rateMax, left / (waiting.length - index));
     shares.set(name, share);
@@ -29,10 +29,10 @@ export function shareRate(
 const burstMs = 200;
 
 /**
- * Turns at a steady rate for all sessions of one workload in one process, first come first served:
- * sessions that hang do not take those of the others along.
+ * Hands out turns at a steady rate to the sessions of one workload in one process. If a session
+ * hangs, the others take its turns.
  */
-export class Pacer {
+export class RatePacer {
   readonly #intervalMs: number;
   readonly #signal: AbortSignal;
   readonly #now: () => number;
@@ -49,14 +49,14 @@ export class Pacer {
     this.#nextMs = now();
   }
 
-  /** When the next turn is, on the clock given. Each call takes one. */
+  /** Takes the next turn, and returns its time. */
   reserve(): number {
     const turnMs = Math.max(this.#nextMs, this.#now() - burstMs);
     this.#nextMs = turnMs + this.#intervalMs;
     return turnMs;
   }
 
-  /** False when there is no turn any more. */
+  /** Waits for a turn. Returns false once the signal has aborted. */
   async turn(): Promise<boolean> {
     const waitMs = this.reserve() - this.#now();
     if (waitMs > 0) await pause(waitMs, this.#signal);
@@ -64,7 +64,7 @@ export class Pacer {
   }
 }
 
-/** Ends early, without an error, when the signal comes. */
+/** A delay that ends early, without an error, when the signal aborts. */
 export async function pause(ms: number, signal: AbortSignal): Promise<void> {
   await delay(ms, undefined, { signal }).catch(() => undefined);
 }

@@ -1,11 +1,18 @@
 import { isWrite } from './is-write.ts';
 import type { JsonValue, OperationLog } from './operation-log.ts';
 import { endingOf } from './outcome.ts';
-import type { LoadCounts } from './load.ts';
 
-/**
- * How many operations of a client process ended how, and why those that did not end well did not.
- */
+/** Operations that ended so far. */
+export interface LoadCounts {
+  readonly ok: number;
+  /** The successful operations that changed data. */
+  readonly writes: number;
+  readonly failed: number;
+  /** The operations whose outcome the client never learned. */
+  readonly unknown: number;
+}
+
+/** Counts the operations of a client process by outcome. */
 export class Tally {
   ok = 0;
   writes = 0;
@@ -18,7 +25,7 @@ export class Tally {
   }
 }
 
-/** Numbers no two sessions of a run share. */
+/** A source of process numbers that are unique within a run. */
 export interface ProcessNumbers {
   next(): number;
 }
@@ -29,7 +36,7 @@ export interface RecorderOptions {
   readonly numbers: ProcessNumbers;
 }
 
-export interface Asked {
+export interface OperationCall {
   readonly stream: string;
   readonly f: string;
   readonly input: JsonValue;
@@ -41,9 +48,9 @@ export type Recorded =
   | { readonly type: 'fail' | 'info'; readonly output: null };
 
 /**
- * One session's operations, one at a time: written down before they are tried and after they ended.
- * Nothing is tried twice. What nobody knows the end of retires the process number, as Jepsen does:
- * an operation that may still happen has no successor.
+ * Logs the call and the outcome of each operation of one session. Nothing is retried. After an
+ * unknown outcome the session gets a new process number, as in Jepsen, because the operation may
+ * still take effect later.
  */
 export class Recorder {
   readonly #options: RecorderOptions;
@@ -54,14 +61,14 @@ export class Recorder {
     this.#process = options.numbers.next();
   }
 
-  /** A connection of its own begins, where a checker counts on one connection per process. */
+  /** Takes a new process number. */
   renew(): void {
     this.#process = this.#options.numbers.next();
   }
 
-  async record(asked: Asked, attempt: () => Promise<JsonValue>): Promise<Recorded> {
+  async record(call: OperationCall, attempt: () => Promise<JsonValue>): Promise<Recorded> {
     const { log, tally } = this.#options;
-    const { stream, f, input, node } = asked;
+    const { stream, f, input, node } = call;
     const event = { process: this.#process, f, stream, node };
     log.write({ ...event, type: 'invoke', value: input });
     try {

@@ -1,20 +1,15 @@
 import type { Random } from '../../base/random.ts';
-import {
-  type ClientWorkload,
-  changer,
-  limited,
-  type SessionContext,
-  type SessionKind,
-} from './client-workload.ts';
-import type { OperationLog } from './operation-log.ts';
-import { type Pacer, pause } from './rate.ts';
-import { Recorder, type Tally } from './recorder.ts';
-import { SqlSession } from './sql-session.ts';
-import type { UniqueNumbers } from './unique-numbers.ts';
+import type { ClientWorkload, SessionContext, SessionKind } from './client-workload.ts';
 import type { LoadSite } from './load.ts';
+import type { OperationLog } from './operation-log.ts';
+import { pause, type RatePacer } from './rate.ts';
+import { Recorder, type Tally } from './recorder.ts';
+import { sessionOn } from './tables.ts';
+import type { UniqueNumbers } from './unique-numbers.ts';
+import type { WorkloadSession } from './workload-session.ts';
 
 /** What all sessions of a client process share. */
-export interface SessionHost {
+export interface ClientResources {
   readonly site: LoadSite;
   readonly log: OperationLog;
   readonly tally: Tally;
@@ -25,23 +20,21 @@ export interface SessionHost {
 
 export interface OpenSession {
   readonly context: SessionContext;
-  readonly session: SqlSession;
+  readonly session: WorkloadSession;
   readonly recorder: Recorder;
 }
 
 const nanosPerSecond = 1e9;
 
 export function openSession(
-  host: SessionHost,
+  host: ClientResources,
   kind: Omit<SessionKind, 'begin' | 'count'>,
   given: { readonly random: Random; readonly ratePerSecond: number },
 ): OpenSession {
   const { site, log, tally, processNumbers, elements, plannedSeconds } = host;
   const { random, ratePerSecond } = given;
-  const app = { user: site.appUser, password: site.appPassword };
-  const account = { app, changer, limited }[kind.account];
-  const nodes = [...site.nodes, ...(site.spares ?? [])];
-  const anotherSession = (): SqlSession => new SqlSession({ ...kind, ...account, nodes, random });
+  const anotherSession = (port = kind.port): WorkloadSession =>
+    sessionOn(site, { ...kind, port }, random);
   const session = anotherSession();
   const recorder = new Recorder({ log, tally, numbers: processNumbers });
   const context: SessionContext = {
@@ -57,27 +50,23 @@ export function openSession(
   return { context, session, recorder };
 }
 
-/**
- * Runs one session of a workload until the signal comes. After whatever failed it goes on with a
- * new connection.
- */
+/** Runs one session of a workload until the signal aborts, and reconnects when necessary. */
 export async function runSession(
   { context, session, recorder }: OpenSession,
   kind: SessionKind,
-  given: { readonly pacer: Pacer; readonly signal: AbortSignal },
+  given: { readonly pacer: RatePacer; readonly signal: AbortSignal },
 ): Promise<void> {
   const { pacer, signal } = given;
   const step = kind.begin({
     ...context,
     record: async (asked) => {
       const recorded = await context.record(asked);
-      // A transaction that was rolled back leaves a good connection; after all else the next one
-      // may be on a deposed primary.
+      // After an unknown outcome, the connection may lead to a former primary.
       if (recorded.type === 'info') session.drop();
       return recorded;
     },
   });
-  // The turn comes first: a connection that waits for one may end meanwhile.
+  // Connect only after the wait, because a connection may close during it.
   while (await pacer.turn()) {
     const connection = await session.ready(signal);
     if (connection === 'new' && kind.isProcessPerConnection) recorder.renew();
@@ -86,10 +75,8 @@ export async function runSession(
   session.drop();
 }
 
-/**
- * The final reads of a workload, each again until it ended well; false when the signal came first.
- */
-export async function readFinally(
+/** Repeats each final read until it succeeds. Returns false if the signal aborts first. */
+export async function runFinalReads(
   { context, session }: OpenSession,
   workload: ClientWorkload,
   signal: AbortSignal,

@@ -1,56 +1,56 @@
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
+import { assert } from '../../base/assert.ts';
+import { messageOf, OperationalError } from '../../base/errors.ts';
 import { SeededRandom } from '../../base/random.ts';
-import { until } from '../../test/support/eventually.ts';
-import { unlessAborted } from '../../base/unless-aborted.ts';
+import { eventually } from '../../tools/scratch/eventually.ts';
 import type { ClientConfig } from './client-config.ts';
 import { ClientSlot, sumOfCounts } from './client-slot.ts';
-import { type ClientWorkload, readWriteSession } from './client-workload.ts';
-import { mergeLogs } from './merge-logs.ts';
-import { OperationLog } from './operation-log.ts';
-import { prepareSite } from './tables.ts';
-import { shareRate } from './rate.ts';
-import { Tally } from './recorder.ts';
-import { openSession, readFinally } from './sessions.ts';
-import { clientsMax, UniqueNumbers } from './unique-numbers.ts';
+import type { ClientWorkload } from './client-workload.ts';
 import type {
-  LoadCounts,
+  FinalRead,
   LoadOptions,
   LoadSite,
   NemesisNote,
   RecordedLoad,
-  RecordedStream,
   RunningLoad,
-  WorkloadName,
 } from './load.ts';
-import { workloadNamed } from '../../test/faults/load/workloads/registry.ts';
+import { mergeLogs } from './merge-logs.ts';
+import { OperationLog } from './operation-log.ts';
+import { shareRate } from './rate.ts';
+import type { LoadCounts } from './recorder.ts';
+import { Tally } from './recorder.ts';
+import { openSession, runFinalReads } from './sessions.ts';
+import { findTables, publishTables } from './tables.ts';
+import { clientsMax, UniqueNumbers } from './unique-numbers.ts';
 
 const clientCount = 3;
-const finalReadsMaxMs = 180_000;
+const firstOperationsMsMax = 240_000;
+const finalReadsMsMax = 300_000;
 const finalStatementMs = 60_000;
 const nanosPerMs = 1e6;
 
-/** Streams that a workload records besides the one of its own name. */
-const workloadOfStream: Readonly<Record<string, WorkloadName>> = {
-  'ddl-rows': 'ddl',
-  'ddl-alter': 'ddl',
-};
-
 /**
- * Makes the tables, starts the client processes, and settles when operations of each of them end
- * well.
+ * Starts the client processes on the tables of `createTables`, and waits until each process has
+ * had a successful operation.
  */
 export async function startLoad(site: LoadSite, options: LoadOptions): Promise<RunningLoad> {
-  const workloads = options.workloads.map(workloadNamed);
-  const { signal = new AbortController().signal } = options;
-  await unlessAborted(signal, prepareSite(site, workloads));
+  const { signal, terminal } = options;
+  await publishTables(site, { signal, terminal });
   await mkdir(join(options.out, 'clients'), { recursive: true });
-  const load = new Load(site, options, workloads);
+  const load = new Load(site, options);
   try {
-    await until(
-      () => load.isFlowing || signal.aborted,
-      'every client process had an operation that ended well',
-    );
+    const hasStarted = async (): Promise<true | null> => load.isFlowing || signal.aborted || null;
+    await eventually(
+      hasStarted,
+      'every client has had a successful operation',
+      firstOperationsMsMax,
+    ).catch((cause: unknown) => {
+      throw new OperationalError(
+        'TARGET_UNREACHABLE',
+        `${messageOf(cause)}; run \`binraft status\``,
+      );
+    });
     signal.throwIfAborted();
   } catch (thrown) {
     await load[Symbol.asyncDispose]();
@@ -64,24 +64,25 @@ class Load implements RunningLoad {
   readonly #options: LoadOptions;
   readonly #workloads: readonly ClientWorkload[];
   readonly #originNanos = process.hrtime.bigint();
-  readonly #originMs = performance.now();
+  readonly originMs: number = performance.now();
   readonly #slots: readonly ClientSlot[];
   /** When the clients were told to stop. */
   #stoppedNanos: number | null = null;
 
-  constructor(site: LoadSite, options: LoadOptions, workloads: readonly ClientWorkload[]) {
+  constructor(site: LoadSite, options: LoadOptions) {
+    const { workloads } = options;
     this.#site = site;
     this.#options = options;
     this.#workloads = workloads;
-    const doomed = workloads.filter(({ isDoomed }) => isDoomed);
-    const lasting = workloads.filter(({ isDoomed }) => !isDoomed);
+    const selfKilling = workloads.filter(({ killsItself }) => killsItself);
+    const lasting = workloads.filter(({ killsItself }) => !killsItself);
     this.#slots = [
       ...(lasting.length === 0
         ? []
         : Array.from({ length: clientCount }, (_, client) =>
             this.#slot(client, lasting, clientCount),
           )),
-      ...(doomed.length === 0 ? [] : [this.#slot(clientCount, doomed, 1)]),
+      ...(selfKilling.length === 0 ? [] : [this.#slot(clientCount, selfKilling, 1)]),
     ];
   }
 
@@ -103,25 +104,31 @@ class Load implements RunningLoad {
     await this.quiesce();
     const stoppedNanos = this.#stoppedNanos ?? 0;
     const problems = this.#slots.flatMap((slot) => slot.problems);
-    problems.push(...(await this.#readFinally()));
+    const finalRead = await this.#runFinalReads();
     const logs = [...this.#slots.map((_, client) => client), clientsMax - 1].map((client) =>
       this.#logFile(client),
     );
     const timed = notes.map(({ atMs, ...note }) => ({
       ...note,
-      timeNanos: Math.round((atMs - this.#originMs) * nanosPerMs),
+      timeNanos: Math.round((atMs - this.originMs) * nanosPerMs),
     }));
     const { streamFiles, ...files } = await mergeLogs(logs, timed, this.#options.out);
-    const streams = [...streamFiles].flatMap(([stream, file]) => {
-      const workload =
-        workloadOfStream[stream] ?? this.#options.workloads.find((name) => name === stream);
-      return workload === undefined ? [] : [{ workload, stream, file }];
-    });
-    const place = ({ workload }: RecordedStream): number =>
-      this.#options.workloads.indexOf(workload);
-    streams.sort((one, other) => place(one) - place(other));
-    const { originMs, counts } = { originMs: this.#originMs, counts: this.counts() };
-    return { ...files, streams, originMs, stoppedNanos, counts, problems };
+    const streams = this.#workloads.flatMap((workload) =>
+      Object.entries(workload.streams).flatMap(([stream, rule]) => {
+        const file = streamFiles.get(stream);
+        return file === undefined ? [] : [{ workload: workload.name, stream, file, rule }];
+      }),
+    );
+    const { originMs } = this;
+    return {
+      ...files,
+      streams,
+      originMs,
+      stoppedNanos,
+      counts: this.counts(),
+      finalRead,
+      problems,
+    };
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -143,7 +150,11 @@ class Load implements RunningLoad {
       logFile: this.#logFile(client),
       plannedMs,
     };
-    return new ClientSlot({ config, isDoomed: workloads.some(({ isDoomed }) => isDoomed) });
+    return new ClientSlot({
+      config,
+      program: this.#options.clientProgram,
+      killsItself: workloads.some(({ killsItself }) => killsItself),
+    });
   }
 
   #logFile(client: number): string {
@@ -151,8 +162,13 @@ class Load implements RunningLoad {
     return join(this.#options.out, 'clients', `${name}.jsonl`);
   }
 
-  /** In this process: there is no nemesis any more. Answers what could not be read. */
-  async #readFinally(): Promise<readonly string[]> {
+  /** Runs in this process, because the faults are over. */
+  async #runFinalReads(): Promise<FinalRead> {
+    const found = await findTables(this.#site, {
+      terminal: this.#options.terminal,
+      withinMs: finalReadsMsMax,
+    });
+    if (found.kind !== 'complete') return found;
     const client = clientsMax - 1;
     using log = new OperationLog(this.#logFile(client), this.#originNanos);
     const host = {
@@ -163,33 +179,24 @@ class Load implements RunningLoad {
       elements: new UniqueNumbers(client, 0),
       plannedSeconds: this.#options.plannedMs / 1000,
     };
-    const signal = AbortSignal.timeout(finalReadsMaxMs);
+    const signal = AbortSignal.timeout(finalReadsMsMax);
     const rates = shareRate(this.#options.ratePerSecond, this.#workloads);
     const unread: string[] = [];
     for (const workload of this.#workloads) {
       const kind = workload.sessions.find(({ port }) => port === 'read-write');
+      assert(kind !== undefined, `${workload.name} has a read-write session`);
       const open = openSession(
         host,
-        {
-          ...(kind ?? readWriteSession({ begin: neverBegun })),
-          statementTimeoutMs: finalStatementMs,
-        },
+        { ...kind, statementTimeoutMs: finalStatementMs },
         {
           random: new SeededRandom(this.#options.seed),
           ratePerSecond: rates.get(workload.name) ?? 0,
         },
       );
-      if (!(await readFinally(open, workload, signal))) {
-        unread.push(
-          `the final read of ${workload.name} did not end well within ${finalReadsMaxMs} ms`,
-        );
-      }
+      if (!(await runFinalReads(open, workload, signal))) unread.push(workload.name);
       open.session.drop();
     }
-    return unread;
+    const reason = `the tables of ${unread.join(', ')} could not be read within ${finalReadsMsMax / 1000} s`;
+    return unread.length === 0 ? found : { kind: 'incomplete', reason };
   }
-}
-
-function neverBegun(): never {
-  throw new Error('the final reads have no steps');
 }

@@ -1,83 +1,76 @@
+import { scaledDeadline } from '../../base/deadline.ts';
+import { messageOf, OperationalError } from '../../base/errors.ts';
+import { quoteName } from '../../base/quote-name.ts';
+import type { Random } from '../../base/random.ts';
 import { SeededRandom } from '../../base/random.ts';
-import { eventually } from '../../test/support/eventually.ts';
-import { connectRoot } from '../../test/support/root-connection.ts';
-import { type ClientWorkload, changer, faultsDatabase, limited } from './client-workload.ts';
-import { SqlSession } from './sql-session.ts';
-import type { LoadNode, LoadSite } from './load.ts';
+import type { StatementRetry } from '../../tools/scratch/scratch-schema.ts';
+import { createSchema, runStatements, schemaExists } from '../../tools/scratch/scratch-schema.ts';
+import type { ClientWorkload, SessionKind } from './client-workload.ts';
+import type { FinalRead, LoadSite } from './load.ts';
+import { targetOf } from './load.ts';
+import { WorkloadSession } from './workload-session.ts';
 
-const schemaTimeoutMs = 60_000;
+// A replica may lag, and a load balancer may hide it. The table `ready` is created last, so a
+// read-only session that can read it also sees the other tables with their first rows.
 
-/**
- * An empty schema with the tables of all workloads, seen by every node before the first client
- * begins.
- */
-export async function prepareSite(
+const readyQuery = 'SELECT 1 FROM ready';
+const replicaTimeoutMs = scaledDeadline(60_000);
+
+/** Creates the schema with the tables of all workloads. The caller drops it. */
+export async function createTables(
   site: LoadSite,
   workloads: readonly ClientWorkload[],
+  retry: StatementRetry,
 ): Promise<void> {
-  const mark = Date.now();
-  const statements = [
-    `DROP DATABASE IF EXISTS ${faultsDatabase}`,
-    `CREATE DATABASE ${faultsDatabase}`,
-    ...workloads.flatMap(({ schema }) => schema),
-    `CREATE TABLE ${faultsDatabase}.ready (mark BIGINT PRIMARY KEY)`,
-    `INSERT INTO ${faultsDatabase}.ready (mark) VALUES (${mark})`,
-  ];
-  if (workloads.some(({ sessions }) => sessions.some(({ account }) => account !== 'app'))) {
-    await eventually(() => makeAccounts(site), 'a primary has the accounts of the workloads');
-  }
-  await eventually(async () => {
-    using session = sessionOn(site, site.nodes, 'read-write');
-    await session.ready(AbortSignal.timeout(schemaTimeoutMs));
-    for (const sql of statements) await session.change(sql);
-    return true;
-  }, 'a primary has the tables of all workloads');
-  await Promise.all(site.nodes.map((node) => awaitMark(site, node, mark)));
+  const statements = workloads.flatMap(({ schema }) => schema);
+  await createSchema(targetOf(site), site.schema, statements, retry);
 }
 
-function sessionOn(
+/** Creates the table `ready`, and waits until a read-only port shows it. */
+export async function publishTables(
   site: LoadSite,
-  nodes: readonly LoadNode[],
-  port: 'read-write' | 'read-only',
-): SqlSession {
-  return new SqlSession({
-    nodes,
-    port,
-    user: site.appUser,
-    password: site.appPassword,
-    random: new SeededRandom(1),
-    setup: [],
-    statementTimeoutMs: schemaTimeoutMs,
-  });
+  retry: StatementRetry & { readonly signal: AbortSignal },
+): Promise<void> {
+  const create = 'CREATE TABLE IF NOT EXISTS ready (mark BIGINT PRIMARY KEY)';
+  await runStatements(
+    targetOf(site),
+    [`USE ${quoteName(site.schema)}`, create, 'REPLACE INTO ready VALUES (1)'],
+    retry,
+  );
+  const addresses = site.endpoints['read-only'];
+  if (addresses.length === 0) return;
+  await runStatements({ ...site.login, addresses }, [], retry);
+  const kind = { port: 'read-only', setup: [], statementTimeoutMs: replicaTimeoutMs } as const;
+  using session = sessionOn(site, kind, new SeededRandom(1));
+  const timeout = AbortSignal.timeout(replicaTimeoutMs);
+  await session.ready(AbortSignal.any([retry.signal, timeout]));
+  if (!timeout.aborted) return;
+  const message = `no read-only port showed the schema ${site.schema} within ${replicaTimeoutMs / 1000} s; check --read-only, and the lag in \`binraft status\``;
+  throw new OperationalError('TARGET_UNREACHABLE', message);
 }
 
-async function awaitMark(site: LoadSite, node: LoadNode, mark: number): Promise<void> {
-  await eventually(async () => {
-    using session = sessionOn(site, [node], 'read-only');
-    await session.ready(AbortSignal.timeout(schemaTimeoutMs));
-    const rows = await session.rows(`SELECT mark FROM ${faultsDatabase}.ready WHERE mark = ?`, [
-      mark,
-    ]);
-    return rows.length === 1 ? true : null;
-  }, `${node.id} has the tables of all workloads`);
-}
-
-/** On the one server that takes writes, by its root account, as an operator would. */
-async function makeAccounts({ nodes }: LoadSite): Promise<true | null> {
-  const { user, password } = changer;
-  for (const node of nodes) {
-    await using root = await connectRoot(node);
-    const [rows] = await root.query('SELECT @@global.super_read_only AS is_read_only');
-    if (!JSON.stringify(rows).includes('"is_read_only":0')) continue;
-    await root.query(`CREATE USER IF NOT EXISTS ${user} IDENTIFIED BY '${password}'`);
-    await root.query(`GRANT ALL ON ${faultsDatabase}.* TO ${user} WITH GRANT OPTION`);
-    await root.query(`GRANT CREATE USER ON *.* TO ${user}`);
-    await root.query(`GRANT SELECT ON mysql.* TO ${user}`);
-    const attribute = JSON.stringify({ binraft: limited.settings });
-    await root.query(`CREATE USER IF NOT EXISTS ${limited.user}
-      IDENTIFIED BY '${limited.password}' ATTRIBUTE '${attribute}'`);
-    await root.query(`GRANT ALL ON ${faultsDatabase}.* TO ${limited.user}`);
-    return true;
+/** Waits until the primary answers, and finds out whether it still has the tables. */
+export async function findTables(site: LoadSite, retry: StatementRetry): Promise<FinalRead> {
+  try {
+    if (await schemaExists(targetOf(site), site.schema, retry, ['ready']))
+      return { kind: 'complete' };
+    return { kind: 'schema-lost', reason: `the primary lacks ${site.schema} or its tables` };
+  } catch (thrown) {
+    return { kind: 'incomplete', reason: messageOf(thrown) };
   }
-  return null;
+}
+
+export function sessionOn(
+  site: LoadSite,
+  kind: Pick<SessionKind, 'port' | 'account' | 'setup' | 'statementTimeoutMs'>,
+  random: Random,
+): WorkloadSession {
+  return new WorkloadSession({
+    endpoints: site.endpoints[kind.port],
+    login: { ...site.login, ...kind.account },
+    schema: site.schema,
+    setup: kind.port === 'read-only' ? [readyQuery, ...kind.setup] : kind.setup,
+    statementTimeoutMs: kind.statementTimeoutMs,
+    random,
+  });
 }

@@ -2,10 +2,10 @@ import { assert } from '../../base/assert.ts';
 
 const clientBits = 4;
 const countBits = 24;
-/** Clients of a run, the one that reads in the end included. */
+/** The most clients in a run, including the one for the final reads. */
 export const clientsMax: number = 1 << clientBits;
 
-/** Numbers that no other client process of a run gives, nor an earlier life of this one. */
+/** Numbers that are unique among all client processes of a run, also across restarts. */
 export class UniqueNumbers {
   readonly #client: number;
   readonly #life: number;

@@ -1,23 +1,23 @@
 import { readdirSync, readFileSync, readlinkSync } from 'node:fs';
 import { createServer, connect as openSocket, type Server, type Socket } from 'node:net';
-import { eventually } from '../../test/support/eventually.ts';
-import type { FaultNetwork, LinkFault, LinkProof } from '../../test/faults/site.ts';
-import type { SiteNode } from '../../test/faults/site/cluster-files.ts';
+import { eventually } from '../../tools/scratch/eventually.ts';
+import type { ScratchNode } from '../../tools/scratch/scratch-files.ts';
+import type { FaultNetwork, FaultyLink, LinkProof } from './site.ts';
 
-// Where nobody may part namespaces: nodes on loopback reach each other through proxies of the
-// runner. Node k listens on 127.0.0.1; the others know it as 127.0.1.k, where the proxy is. Who
-// connects is told by the kernel's table of connections and the open files of the sidecars. What a
-// cut link carries is withheld and arrives once the link is whole, as what TCP repeats would.
+// Network faults without root. Node k listens on 127.0.0.1, but the other nodes know it as
+// 127.0.1.k, where a proxy of this process listens. The kernel's table of connections and the
+// nodes' open files show which node is connecting. A cut link holds its data back, and delivers it
+// when the link is healed, as TCP's retransmissions would.
 
-/** What a link may hold back of one connection. */
+/** The most data that a link holds back for one connection. */
 const heldBytesMax = 4 * 1024 * 1024;
-/** What TCP waits before it repeats a lost segment, on a fast network. */
-const repeatMs = 200;
-const seenMs = 5_000;
+/** TCP's retransmission timeout on a fast network. */
+const retransmitMs = 200;
+const proofTimeoutMs = 5_000;
 const loopback = '127.0.0.1';
 
-export function proxyHost(ids: readonly string[], id: string): string {
-  return `127.0.1.${ids.indexOf(id) + 1}`;
+export function proxyHost(id: string): string {
+  return `127.0.1.${id.slice(1)}`;
 }
 
 interface LinkCount {
@@ -25,25 +25,22 @@ interface LinkCount {
   passedWhileCut: number;
 }
 
-/** Whose sockets are looked at: the sidecar of a node, null between two lives. */
+/** Returns the id of a node's process, or null while it is not running. */
 type PidOf = (id: string) => number | null;
 
 export class LinkProxies implements FaultNetwork, AsyncDisposable {
   readonly kind = 'link-proxies';
-  readonly #nodes: readonly SiteNode[];
-  readonly #pidOf: PidOf;
+  #nodes: readonly ScratchNode[] = [];
+  #pidOf: PidOf = () => null;
   readonly #servers: Server[] = [];
   readonly #sockets = new Set<Socket>();
   readonly #lanes = new Set<Lane>();
-  #faults: readonly LinkFault[] = [];
+  #faults: readonly FaultyLink[] = [];
   #counts = new Map<string, LinkCount>();
 
-  constructor(nodes: readonly SiteNode[], pidOf: PidOf) {
+  async open(nodes: readonly ScratchNode[], pidOf: PidOf): Promise<void> {
     this.#nodes = nodes;
     this.#pidOf = pidOf;
-  }
-
-  async open(): Promise<void> {
     for (const node of this.#nodes) {
       const { raft, admin, forwardReadWrite, forwardReadOnly } = node.ports;
       for (const port of [raft, admin]) await this.#listen(node, port, 'everything');
@@ -53,29 +50,29 @@ export class LinkProxies implements FaultNetwork, AsyncDisposable {
     }
   }
 
-  apply(faults: readonly LinkFault[]): Promise<void> {
+  apply(faults: readonly FaultyLink[]): Promise<void> {
     this.#faults = faults;
     this.#counts = new Map();
-    for (const lane of this.#lanes) lane.look();
+    for (const lane of this.#lanes) lane.flush();
     return Promise.resolve();
   }
 
   /**
-   * Links that had nothing to carry prove nothing: it is enough that some held something back, and
-   * that none let anything through.
+   * An idle link proves nothing. It is enough that one link held data back, and that none let data
+   * through.
    */
   async prove(): Promise<readonly LinkProof[]> {
-    const held = (link: LinkFault): number => this.#countOf(link).held;
+    const held = (link: FaultyLink): number => this.#countOf(link).held;
     await eventually(
       async () => this.#faults.some((link) => held(link) > 0) || null,
       'a link held something back',
-      seenMs,
+      proofTimeoutMs,
     ).catch(() => null);
     const someHeld = this.#faults.some((link) => held(link) > 0);
     return this.#faults.map((link) => ({
       link,
       confirmed: someHeld && this.#countOf(link).passedWhileCut === 0,
-      evidence: `${held(link)} pieces held back, ${this.#countOf(link).passedWhileCut} passed`,
+      evidence: `${held(link)} chunks held back, ${this.#countOf(link).passedWhileCut} passed`,
     }));
   }
 
@@ -84,7 +81,7 @@ export class LinkProxies implements FaultNetwork, AsyncDisposable {
     const isClear = await eventually(
       async () => waiting().length === 0 || null,
       'no link holds anything back',
-      seenMs,
+      proofTimeoutMs,
     ).catch(() => false);
     return this.#nodes.flatMap(({ id: from }) =>
       this.#nodes.flatMap(({ id: to }) => {
@@ -102,7 +99,7 @@ export class LinkProxies implements FaultNetwork, AsyncDisposable {
     );
   }
 
-  async #listen(node: SiteNode, port: number, traffic: LinkFault['traffic']): Promise<void> {
+  async #listen(node: ScratchNode, port: number, traffic: FaultyLink['traffic']): Promise<void> {
     const server = createServer((client) => this.#accept(client, { node, port, traffic }));
     this.#servers.push(server);
     await new Promise<void>((resolve, reject) => {
@@ -113,14 +110,13 @@ export class LinkProxies implements FaultNetwork, AsyncDisposable {
 
   #accept(
     client: Socket,
-    { node, port, traffic }: { node: SiteNode; port: number; traffic: LinkFault['traffic'] },
+    { node, port, traffic }: { node: ScratchNode; port: number; traffic: FaultyLink['traffic'] },
   ): void {
     const upstream = openSocket({ host: loopback, port });
-    // Asked for once a link is faulty, and only once: it takes long to find out, and connections
-    // may come in hundreds.
+    // Finding the sender is slow, so it is done once, and only when a link is faulty.
     let known: { readonly from: string | null } | null = null;
     const from = (): string | null => {
-      known ??= { from: this.#whoConnects(client.remotePort ?? 0, port) };
+      known ??= { from: this.#connectingNode(client.remotePort ?? 0, port) };
       return known.from;
     };
     const lanes = [
@@ -143,7 +139,7 @@ export class LinkProxies implements FaultNetwork, AsyncDisposable {
   #faultOn(way: {
     readonly from: () => string | null;
     readonly to: () => string | null;
-    readonly traffic: LinkFault['traffic'];
+    readonly traffic: FaultyLink['traffic'];
   }): LaneFault | null {
     if (this.#faults.length === 0) return null;
     const [sender, receiver] = [way.from(), way.to()];
@@ -154,15 +150,15 @@ export class LinkProxies implements FaultNetwork, AsyncDisposable {
     return fault === undefined ? null : { fault, count: this.#countOf(fault) };
   }
 
-  #countOf({ from, to, traffic }: LinkFault): LinkCount {
+  #countOf({ from, to, traffic }: FaultyLink): LinkCount {
     const key = `${from} ${to} ${traffic}`;
     const count = this.#counts.get(key) ?? { held: 0, passedWhileCut: 0 };
     this.#counts.set(key, count);
     return count;
   }
 
-  /** Null: no node of this cluster. */
-  #whoConnects(localPort: number, remotePort: number): string | null {
+  /** Null if the connection does not come from a node of this cluster. */
+  #connectingNode(localPort: number, remotePort: number): string | null {
     // The kernel's table can skip a connection if it changes while it is read.
     const inode = connectionInode(localPort, remotePort) ?? connectionInode(localPort, remotePort);
     if (inode === null) return null;
@@ -175,7 +171,7 @@ export class LinkProxies implements FaultNetwork, AsyncDisposable {
 }
 
 interface LaneFault {
-  readonly fault: LinkFault;
+  readonly fault: FaultyLink;
   readonly count: LinkCount;
 }
 
@@ -196,9 +192,9 @@ class Lane {
     source.on('data', (chunk: Buffer) => this.#arrive(chunk));
     source.once('end', () => {
       this.#hasEnded = true;
-      this.look();
+      this.flush();
     });
-    sink.on('drain', () => this.look());
+    sink.on('drain', () => this.flush());
   }
 
   get isWaiting(): boolean {
@@ -221,11 +217,11 @@ class Lane {
     this.#queuedBytes += chunk.length;
     if (found !== null) found.count.held += 1;
     if (this.#queuedBytes > heldBytesMax) this.#source.pause();
-    this.look();
+    this.flush();
   }
 
-  /** Sends what is due. To be called whenever that may have changed. */
-  look(): void {
+  /** Sends the chunks that are due. Call it whenever the queue or the fault changes. */
+  flush(): void {
     if (this.#timer !== null) clearTimeout(this.#timer);
     this.#timer = null;
     const fault = this.#faultNow()?.fault ?? null;
@@ -233,12 +229,12 @@ class Lane {
     for (let first = this.#queue[0]; first !== undefined; first = this.#queue[0]) {
       const waitMs = first.dueMs - performance.now();
       if (waitMs > 0) {
-        this.#timer = setTimeout(() => this.look(), waitMs);
+        this.#timer = setTimeout(() => this.flush(), waitMs);
         return;
       }
       this.#queue.shift();
       this.#queuedBytes -= first.chunk.length;
-      // A sink that is full says when it drained.
+      // A full sink emits `drain` later, which flushes again.
       if (!this.#sink.write(first.chunk)) break;
     }
     if (this.#queuedBytes <= heldBytesMax) this.#source.resume();
@@ -246,21 +242,18 @@ class Lane {
   }
 }
 
-function isCut({ lostPermille }: LinkFault): boolean {
+function isCut({ lostPermille }: FaultyLink): boolean {
   return lostPermille === 1000;
 }
 
-/** A stream loses nothing: what is lost comes late. */
+/** In a TCP stream, packet loss appears as delay. */
 function latenessMs(found: LaneFault | null): number {
   if (found === null || isCut(found.fault)) return 0;
   const { lostPermille, delayMs } = found.fault;
-  return delayMs + (Math.random() * 1000 < lostPermille ? repeatMs : 0);
+  return delayMs + (Math.random() * 1000 < lostPermille ? retransmitMs : 0);
 }
 
-/**
- * Of the connection between two ports of loopback, seen from the end that has the first; see
- * proc(5), `/proc/net/tcp`.
- */
+/** The inode of the socket with these ports; see `/proc/net/tcp` in proc(5). */
 function connectionInode(localPort: number, remotePort: number): string | null {
   const hex = (port: number): string => port.toString(16).toUpperCase().padStart(4, '0');
   for (const line of readFileSync('/proc/net/tcp', 'utf8').split('\n')) {

@@ -1,36 +1,36 @@
 import type { Random } from '../../base/random.ts';
-import type { FaultSite } from '../../test/faults/site.ts';
+import type { NemesisSite } from './site.ts';
 
-/** What was seen of a fault, at its begin or its end. */
+/** An observation at the beginning or the end of a fault. */
 export interface Observation {
-  /** `performance.now()`: when it was ordered. */
+  /** `performance.now()` when the action was started. */
   readonly atMs: number;
-  /** Whom it hit, and how that was seen. */
+  /** The affected nodes, and the evidence. */
   readonly detail: string;
+  /** What happened, in a short sentence for users. */
+  readonly headline?: string;
   readonly confirmed: boolean;
 }
 
 /** A fault that has begun. */
 export interface StruckFault extends Observation {
   readonly isMajorityWhole: boolean;
-  /**
-   * Ends it and answers once its end was seen, or was not for too long. To be called exactly once.
-   */
+  /** Ends the fault, and waits until that has taken effect or timed out. Call it exactly once. */
   end(): Promise<Observation>;
 }
 
-/** Where and with what luck a fault strikes. */
-export interface Strike {
-  readonly site: FaultSite;
+/** The input of one fault. */
+export interface Strike<Site = NemesisSite> {
+  readonly site: Site;
   readonly variant: string;
-  /** Seeded by the plan: chooses among nodes. */
+  /** Chooses the nodes. The plan provides its seed. */
   readonly random: Random;
-  /** Aborts when the fault shall end: what repeats itself stops then. */
+  /** Aborts when the fault must end. A fault that repeats an action stops then. */
   readonly over: AbortSignal;
 }
 
-/** One kind of fault. */
-export interface Nemesis {
+/** One kind of fault. The term is Jepsen's. */
+export interface Nemesis<Site = NemesisSite> {
   /** Rejects only when nothing was changed. */
-  strike(strike: Strike): Promise<StruckFault>;
+  readonly strike: (strike: Strike<Site>) => Promise<StruckFault>;
 }

@@ -1,14 +1,12 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import type { FaultSite, LinkFault, LinkProof } from '../../test/faults/site.ts';
-import { partitionVariants } from '../../test/faults/nemesis/catalogue.ts';
-import type { Nemesis, Observation, StruckFault } from './nemesis.ts';
 import { type ServingLeader, servingLeader } from '../../tools/scratch/serving-leader.ts';
-import { cutLinks, isMajorityWhole, pairs } from './topology.ts';
+import { cutsText } from './headlines.ts';
+import type { Nemesis, Observation, StruckFault } from './nemesis.ts';
+import type { FaultyLink, LinkProof, NemesisSite } from './site.ts';
+import { cutLinks, isMajorityWhole } from './topology.ts';
+import { partitionVariants } from './variants.ts';
 
-/**
- * Nodes stop speaking, or hear only some. Begins again when another leads by the time the links are
- * cut.
- */
+/** Cuts links between nodes. It tries again if the leader changed just before the cut. */
 export const partition: Nemesis = {
   async strike({ site, variant: name, random, over }): Promise<StruckFault> {
     const variant = partitionVariants.find((known) => known === name);
@@ -17,67 +15,26 @@ export const partition: Nemesis = {
     const needsLeader = variant.startsWith('leader') || variant === 'flapping';
     return await strikeLinks(site, {
       links: (leader) => cutLinks(variant, { ids, leader, random }),
+      headline: (links, leader) => `Partition: ${cutsText(links, leader)}`,
       needsLeader,
       flapping: variant === 'flapping' ? over : null,
     });
   },
 };
 
-/** A part of all packets between nodes is lost. */
-export const loss: Nemesis = {
-  async strike({ site, variant }): Promise<StruckFault> {
-    const lostPermille = Number.parseInt(variant, 10) * 10;
-    const links = pairs(site.nodes.map(({ id }) => id)).map(([from, to]) => ({
-      from,
-      to,
-      lostPermille,
-      traffic: 'everything' as const,
-      delayMs: 0,
-    }));
-    return await strikeLinks(site, { links: () => links, needsLeader: false, flapping: null });
-  },
-};
-
-/** Whatever one node sends another comes later. */
-export const delays: Nemesis = {
-  async strike({ site, variant }): Promise<StruckFault> {
-    const delayMs = Number.parseInt(variant, 10);
-    const links = pairs(site.nodes.map(({ id }) => id)).map(([from, to]) => ({
-      from,
-      to,
-      delayMs,
-      lostPermille: 0,
-      traffic: 'everything' as const,
-    }));
-    return await strikeLinks(site, { links: () => links, needsLeader: false, flapping: null });
-  },
-};
-
-/** Raft works, and the proxies of the others cannot pass sessions on to the leader. */
-export const sessions: Nemesis = {
-  async strike({ site }): Promise<StruckFault> {
-    const links = (leader: string): readonly LinkFault[] =>
-      site.nodes.flatMap(({ id: from }) =>
-        from === leader
-          ? []
-          : [{ from, to: leader, traffic: 'sessions', lostPermille: 1000, delayMs: 0 }],
-      );
-    return await strikeLinks(site, { links, needsLeader: true, flapping: null });
-  },
-};
-
 interface LinkStrike {
-  links(leader: string): readonly LinkFault[];
-  /** It is no such fault unless that node leads when the links are cut. */
+  headline?(links: readonly FaultyLink[], leader: string): string;
+  links(leader: string): readonly FaultyLink[];
+  /** The fault counts only if the chosen node still leads when the links are cut. */
   readonly needsLeader: boolean;
-  /** Not null: the links come and go until this aborts. */
+  /** If given, the links are cut and healed in turn until this aborts. */
   readonly flapping: AbortSignal | null;
 }
 
 const attemptsMax = 3;
 const flapMs = 1_500;
 
-async function strikeLinks(site: FaultSite, strike: LinkStrike): Promise<StruckFault> {
+export async function strikeLinks(site: NemesisSite, strike: LinkStrike): Promise<StruckFault> {
   for (let attempt = 1; ; attempt += 1) {
     const leader = await servingLeader(site);
     const links = strike.links(leader.id);
@@ -93,6 +50,7 @@ async function strikeLinks(site: FaultSite, strike: LinkStrike): Promise<StruckF
     return {
       atMs,
       detail: `${describe(links)}; leader ${leader.id} of term ${leader.term}; ${evidence(proofs)}`,
+      ...(strike.headline && { headline: strike.headline(links, leader.id) }),
       confirmed: stillLed && isProven(proofs),
       isMajorityWhole: isMajorityWhole(
         site.nodes.map(({ id }) => id),
@@ -104,20 +62,18 @@ async function strikeLinks(site: FaultSite, strike: LinkStrike): Promise<StruckF
 }
 
 /**
- * The node was asked before the cut; after it, it says that it leads in that term still, or that it
- * has given up in it. Another leader of the same term there cannot be, and one of a later term that
- * it follows would have been in reach.
+ * If the node still has the same term after the cut, it had not heard of a newer leader before it.
  */
-async function ledWhenCut(site: FaultSite, leader: ServingLeader): Promise<boolean> {
+async function ledWhenCut(site: NemesisSite, leader: ServingLeader): Promise<boolean> {
   const after = await site.status(leader.id);
   if (after === null) return false;
   return after.raft.term === leader.term;
 }
 
-/** Answers how often the links came and went. */
+/** Returns how often the links changed. */
 async function flap(
-  site: FaultSite,
-  links: readonly LinkFault[],
+  site: NemesisSite,
+  links: readonly FaultyLink[],
   over: AbortSignal,
 ): Promise<number> {
   let turns = 1;
@@ -130,7 +86,7 @@ async function flap(
   return turns;
 }
 
-async function heal(site: FaultSite, flapping: Promise<number> | null): Promise<Observation> {
+async function heal(site: NemesisSite, flapping: Promise<number> | null): Promise<Observation> {
   const turns = await flapping;
   const atMs = performance.now();
   await site.network.apply([]);
@@ -139,13 +95,13 @@ async function heal(site: FaultSite, flapping: Promise<number> | null): Promise<
   return {
     atMs,
     detail: `healed; ${evidence(proofs)}${flaps}`,
+    headline: 'The network is healed',
     confirmed: isProven(proofs) && (turns === null || turns > 1),
   };
 }
 
 /**
- * Of links that lose some packets those count that have something to carry: two followers say
- * little to each other.
+ * For loss and delay one confirmed link is enough, because two followers exchange little traffic.
  */
 function isProven(proofs: readonly LinkProof[]): boolean {
   const isLossy = proofs.every(
@@ -155,7 +111,7 @@ function isProven(proofs: readonly LinkProof[]): boolean {
   return proofs.length > 0 && proofs.every(({ confirmed }) => confirmed);
 }
 
-function describe(links: readonly LinkFault[]): string {
+function describe(links: readonly FaultyLink[]): string {
   return links
     .map(({ from, to, lostPermille, delayMs }) => {
       if (lostPermille === 1000) return `${from}↛${to}`;

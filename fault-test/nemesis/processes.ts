@@ -1,6 +1,6 @@
 import { assertNever } from '../../base/assert.ts';
 import type { Random } from '../../base/random.ts';
-import { eventually } from '../../test/support/eventually.ts';
+import { eventually } from '../../tools/scratch/eventually.ts';
 import {
   isDead,
   isPaused,
@@ -8,29 +8,29 @@ import {
   type ProcessLife,
   kill as signal,
   standsStill,
-  pause as stop,
-} from '../../test/support/processes.ts';
-import type { FaultSite } from '../../test/faults/site.ts';
-import { type ProcessPart, processVariant, type Victims } from '../../test/faults/nemesis/catalogue.ts';
-import { allPlayRoles } from './recovery.ts';
-import type { Nemesis, Observation, StruckFault } from './nemesis.ts';
+} from '../../tools/scratch/processes.ts';
 import { servingLeader } from '../../tools/scratch/serving-leader.ts';
+import { nodesText } from './headlines.ts';
+import type { Nemesis, Observation, StruckFault } from './nemesis.ts';
+import { allNodesBack } from './recovery.ts';
+import type { NemesisSite } from './site.ts';
 import { shuffled } from './topology.ts';
+import { type ProcessPart, processVariant, type Victims } from './variants.ts';
 
-/** SIGKILL: no goodbye. The supervisor starts a sidecar again, a sidecar its server. */
+/** SIGKILL. The supervisor restarts a node process, and a node process restarts its mysqld. */
 export const kill: Nemesis = {
   strike: ({ site, variant, random }) => strikeProcesses(site, { variant, random, how: 'SIGKILL' }),
 };
 
 /**
- * SIGTERM: a sidecar hands over and stops in order; a server shuts down behind its sidecar's back
- * (HAZARDS H2).
+ * SIGTERM. A node process hands leadership over and stops. A mysqld shuts down without its node
+ * having asked for that (HAZARDS H2).
  */
 export const terminate: Nemesis = {
   strike: ({ site, variant, random }) => strikeProcesses(site, { variant, random, how: 'SIGTERM' }),
 };
 
-/** SIGSTOP, and SIGCONT in the end: to the others, a process that hangs. */
+/** SIGSTOP, and SIGCONT at the end. To the other nodes, the process hangs. */
 export const pause: Nemesis = {
   strike: ({ site, variant, random }) => strikeProcesses(site, { variant, random, how: 'SIGSTOP' }),
 };
@@ -45,12 +45,15 @@ interface Victim extends ProcessLife {
   readonly name: string;
 }
 
-/** A sidecar that stops in order waits for a transfer and for its server. */
-const dyingMs = 120_000;
-/** A server may have to recover from a crash, and be fed what it missed. */
-const returnMs = 180_000;
+/** A graceful stop waits for a switchover and for mysqld. */
+const exitTimeoutMs = 120_000;
+/** A server may have to recover from a crash and catch up. */
+const restartTimeoutMs = 180_000;
 
-async function strikeProcesses(site: FaultSite, strike: ProcessStrike): Promise<StruckFault> {
+const actions = { SIGKILL: 'Kill', SIGTERM: 'Shutdown', SIGSTOP: 'Pause' } as const;
+const partNames = { sidecar: 'binraft', mysqld: 'mysqld', both: 'binraft and mysqld' } as const;
+
+async function strikeProcesses(site: NemesisSite, strike: ProcessStrike): Promise<StruckFault> {
   const { whom, part } = processVariant(strike.variant);
   const leader = await servingLeader(site);
   const ids = choose(site, { whom, leader: leader.id, random: strike.random });
@@ -61,14 +64,15 @@ async function strikeProcesses(site: FaultSite, strike: ProcessStrike): Promise<
   return {
     atMs,
     detail: `${strike.how} to ${names}; ${leader.id} led in term ${leader.term}; ${struck ? 'took effect' : 'NOT seen'}`,
+    headline: `${actions[strike.how]}: ${partNames[part]} on ${nodesText(ids, leader.id)}`,
     confirmed: struck && found.length >= ids.length,
     isMajorityWhole: whom === 'leader' || whom === 'follower',
-    end: () => (strike.how === 'SIGSTOP' ? goOn(site, found) : allPlayRoles(site, found)),
+    end: () => (strike.how === 'SIGSTOP' ? resume(site, found) : allNodesBack(site, found)),
   };
 }
 
 function choose(
-  site: FaultSite,
+  site: NemesisSite,
   { whom, leader, random }: { whom: Victims; leader: string; random: Random },
 ): readonly string[] {
   const ids = shuffled(
@@ -89,12 +93,9 @@ function choose(
   }
 }
 
-/**
- * Those that run: one that another fault has killed a moment ago may have no server yet, which is
- * waited for.
- */
+/** Finds the processes, and waits for any that an overlapping fault has just killed. */
 async function victimsOf(
-  site: FaultSite,
+  site: NemesisSite,
   ids: readonly string[],
   part: ProcessPart,
 ): Promise<readonly Victim[]> {
@@ -102,43 +103,40 @@ async function victimsOf(
     eventually(
       async () => {
         const status = await site.status(id);
-        const pid = site.sidecarPid(id);
+        const pid = site.nodePid(id);
         if (status === null || pid === null || status.mysql.pid === null) return null;
-        const sidecar: Victim = { ...lifeOf(pid), name: `${id}/sidecar` };
+        const node: Victim = { ...lifeOf(pid), name: `${id}/binraft` };
         const server: Victim = { ...lifeOf(status.mysql.pid), name: `${id}/mysqld` };
-        // The server first: a sidecar that is alive would see its server die.
-        return part === 'both' ? [sidecar, server] : part === 'sidecar' ? [sidecar] : [server];
+        return part === 'both' ? [node, server] : part === 'sidecar' ? [node] : [server];
       },
       `${id} runs`,
-      returnMs,
+      restartTimeoutMs,
     ),
   );
   return (await Promise.all(found)).flat();
 }
 
-/** All at once, then waits until each has obeyed. */
+/** Signals all processes at once, and returns whether the signal took effect on each. */
 async function strikeAll(
   found: readonly Victim[],
   how: 'SIGKILL' | 'SIGTERM' | 'SIGSTOP',
 ): Promise<boolean> {
   for (const { pid } of found) signal(pid, how);
-  const obeyed = eventually(
+  const tookEffect = eventually(
     async () =>
       (how === 'SIGSTOP' ? found.every(({ pid }) => standsStill(pid)) : found.every(isDead)) ||
       null,
-    `every process obeyed ${how}`,
-    dyingMs,
+    `every process has reacted to ${how}`,
+    exitTimeoutMs,
   );
-  if (how === 'SIGSTOP')
-    await Promise.all(found.map(({ pid }) => stop(pid).catch(() => undefined)));
-  return await obeyed.catch(() => false);
+  return await tookEffect.catch(() => false);
 }
 
-async function goOn(site: FaultSite, found: readonly Victim[]): Promise<Observation> {
+async function resume(site: NemesisSite, found: readonly Victim[]): Promise<Observation> {
   const stillStopped = found.filter((victim) => isPaused(victim.pid));
   const atMs = performance.now();
   for (const { pid } of found) signal(pid, 'SIGCONT');
-  const back = await allPlayRoles(site);
-  const detail = `SIGCONT to ${stillStopped.length} of ${found.length} that stood still to the end; ${back.detail}`;
-  return { atMs, detail, confirmed: back.confirmed };
+  const back = await allNodesBack(site);
+  const detail = `SIGCONT to ${stillStopped.length} of ${found.length} that were still paused; ${back.detail}`;
+  return { atMs, detail, headline: 'The paused processes continue', confirmed: back.confirmed };
 }

@@ -1,36 +1,32 @@
-import { eventually } from '../../test/support/eventually.ts';
-import { isDead, type ProcessLife } from '../../test/support/processes.ts';
-import type { FaultSite } from '../../test/faults/site.ts';
+import { eventually } from '../../tools/scratch/eventually.ts';
+import { isDead, type ProcessLife } from '../../tools/scratch/processes.ts';
+import { hasRole, statuses } from '../../tools/scratch/serving-leader.ts';
 import type { Observation } from './nemesis.ts';
-import { statuses } from '../../tools/scratch/serving-leader.ts';
+import type { NemesisSite } from './site.ts';
 
-/**
- * A server may have to recover from a crash, be rebuilt, and be fed what it missed, on a machine
- * that starts a process in ten seconds.
- */
-const returnMs = 180_000;
+/** A server may need crash recovery or a rebuild, on a very busy machine. */
+const recoveryTimeoutMs = 180_000;
 
-/** Waits until every node has a role again, and none of those that died is what plays it. */
-export async function allPlayRoles(
-  site: FaultSite,
+/** Waits until the `dead` processes have exited, and every node is a primary or a replica. */
+export async function allNodesBack(
+  site: NemesisSite,
   dead: readonly ProcessLife[] = [],
 ): Promise<Observation> {
-  const lives = eventually(
+  const recovered = eventually(
     async () => {
       const answers = await statuses(site);
       const isWhole =
-        answers.length === site.nodes.length &&
-        answers.every(({ mysql }) => ['primary', 'replica'].includes(mysql.role)) &&
-        dead.every(isDead);
+        answers.length === site.nodes.length && answers.every(hasRole) && dead.every(isDead);
       return isWhole ? answers.map(({ node, pid }) => `${node} ${pid}`) : null;
     },
     'every node is back',
-    returnMs,
+    recoveryTimeoutMs,
   );
-  const back = await lives.catch(() => null);
+  const back = await recovered.catch(() => null);
   return {
     atMs: performance.now(),
     detail: back === null ? 'NOT every node is back' : `all nodes have a role: ${back.join(', ')}`,
+    headline: 'All nodes are running again',
     confirmed: back !== null,
   };
 }

@@ -1,7 +1,7 @@
 import { assertNever } from '../../base/assert.ts';
 import type { Random } from '../../base/random.ts';
-import type { LinkFault } from '../../test/faults/site.ts';
-import type { PartitionVariant } from '../../test/faults/nemesis/catalogue.ts';
+import type { FaultyLink } from './site.ts';
+import type { PartitionVariant } from './variants.ts';
 
 // Which links a partition cuts. Pure.
 
@@ -11,14 +11,11 @@ export interface TopologyOptions {
   readonly random: Random;
 }
 
-/**
- * The links that are cut, each direction on its own. `flapping` cuts them and lets them go again
- * and again.
- */
+/** Returns the links to cut, with one entry for each direction. */
 export function cutLinks(
   variant: PartitionVariant,
   { ids, leader, random }: TopologyOptions,
-): readonly LinkFault[] {
+): readonly FaultyLink[] {
   const others = shuffled(
     ids.filter((id) => id !== leader),
     random,
@@ -61,10 +58,10 @@ export function cutLinks(
 }
 
 /**
- * Each hears its two neighbours, so that no two majorities are the same; of three nodes that would
- * be all, and each hears only the one before it.
+ * Each node reaches only its two neighbours, so that every node sees a different majority. With
+ * three nodes that would cut nothing, so each receives only from its predecessor.
  */
-function ring(ids: readonly string[]): readonly LinkFault[] {
+function ring(ids: readonly string[]): readonly FaultyLink[] {
   const size = ids.length;
   return pairs(ids).flatMap(([from, to]) => {
     const steps = (ids.indexOf(to) - ids.indexOf(from) + size) % size;
@@ -74,10 +71,10 @@ function ring(ids: readonly string[]): readonly LinkFault[] {
 }
 
 /**
- * Some node hears a majority, itself included, and is heard by it: it can lead. Links on which only
- * some packets are lost count as whole, and so do those on which only sessions are cut.
+ * Whether some node has links in both directions to a majority, and so can lead. A link counts as
+ * working if it only loses some packets, or only blocks forwarded sessions.
  */
-export function isMajorityWhole(ids: readonly string[], faults: readonly LinkFault[]): boolean {
+export function isMajorityWhole(ids: readonly string[], faults: readonly FaultyLink[]): boolean {
   const isCut = (from: string, to: string): boolean =>
     faults.some(
       (fault) =>
@@ -92,11 +89,11 @@ export function isMajorityWhole(ids: readonly string[], faults: readonly LinkFau
   });
 }
 
-function between(left: readonly string[], right: readonly string[]): readonly LinkFault[] {
+function between(left: readonly string[], right: readonly string[]): readonly FaultyLink[] {
   return left.flatMap((one) => right.flatMap((other) => [cut(one, other), cut(other, one)]));
 }
 
-function cut(from: string, to: string): LinkFault {
+function cut(from: string, to: string): FaultyLink {
   return { from, to, traffic: 'everything', lostPermille: 1000, delayMs: 0 };
 }
 
@@ -109,7 +106,7 @@ function without(ids: readonly string[], gone: readonly string[]): readonly stri
   return ids.filter((id) => !gone.includes(id));
 }
 
-/** Fisher and Yates. */
+/** The Fisher-Yates shuffle. */
 export function shuffled<Item>(items: readonly Item[], random: Random): readonly Item[] {
   const left = [...items];
   const result: Item[] = [];

@@ -11,10 +11,7 @@ const right = 40;
 const dotRadius = 4.5;
 const rowsMax = 12;
 
-/**
- * The longest time without an acknowledged write around each failover: a dot each, piled up where
- * they are alike.
- */
+/** Draws a dot for the pause of each failover. Dots with similar values are stacked. */
 export function gapChart(failovers: readonly Failover[]): string {
   const gaps = failovers.map(({ writeGapMs }) => Math.max(1, writeGapMs));
   const scale = logScale(Math.min(1000, ...gaps), Math.max(1, ...gaps));
@@ -63,17 +60,13 @@ function marks(
   floor: number,
 ): readonly SvgNode[] {
   const quantiles = new Map<number, string[]>();
-  for (const [name, share] of [
-    ['median', 0.5],
-    ['p99', 0.99],
-    ['max', 1],
-  ] as const) {
+  for (const [name, share] of Object.entries({ median: 0.5, p99: 0.99, max: 1 })) {
     const value = nearestRank(distribution, share);
     if (value !== null) quantiles.set(value, [...(quantiles.get(value) ?? []), name]);
   }
   return [...quantiles].flatMap(([value, names], index) => [
     svg('line', { class: 'mark', x1: x(value), x2: x(value), y1: 30, y2: floor }),
-    // In turn higher and lower, as p99 and max are often close.
+    // Labels alternate in height, because p99 and max are often close.
     svg(
       'text',
       { x: x(value), y: index % 2 === 0 ? 12 : 26, 'text-anchor': 'middle' },
@@ -82,7 +75,7 @@ function marks(
   ]);
 }
 
-/** The lowest row in which a dot touches no other. */
+/** Puts each dot into the lowest row in which it touches no other. */
 function rowsFor(places: readonly number[]): readonly number[] {
   const order = places
     .map((_, index) => index)

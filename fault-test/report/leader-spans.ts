@@ -1,6 +1,6 @@
-import type { LeaderSighting } from '../leader-watch.ts';
+import type { LeaderSample } from '../leader-poller.ts';
 
-/** A time in which one node served in one term, or nobody did. */
+/** A period with one leader and term, or without a leader. */
 export interface LeaderSpan {
   readonly leader: string | null;
   /** A number for its colour, the same for all spans of a node. */
@@ -14,7 +14,7 @@ const coloursMax = 5;
 
 /** Samples are changes: each holds until the next. */
 export function leaderSpans(
-  samples: readonly LeaderSighting[],
+  samples: readonly LeaderSample[],
   stoppedMs: number,
 ): readonly LeaderSpan[] {
   const names = [...new Set(samples.flatMap(({ leader }) => leader ?? []))].sort();

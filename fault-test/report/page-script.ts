@@ -1,9 +1,6 @@
 import { geometry } from './timeline.ts';
 
-/**
- * A cursor on the timeline that follows the pointer and the arrow keys, and says what was so then.
- * Only numbers and names are put into it.
- */
+/** A cursor that follows the pointer and the arrow keys, and shows the values at that time. */
 export const pageScript: string = `
 {
 const { width, left, right } = ${JSON.stringify(geometry)};
@@ -35,7 +32,7 @@ function show(index) {
   add('p99', ms(bucket.p99Ms));
   add('max', ms(bucket.maxMs));
   const leader = leaders.findLast((one) => one.fromMs <= begun + widthMs);
-  add('leader', leader === undefined || leader.leader === null ? 'nobody' : leader.leader + ' in term ' + leader.term);
+  if (leader !== undefined) add('primary', leader.leader === null ? 'none' : leader.leader + ' in term ' + leader.term);
   const on = faults.filter((one) => one.beginMs < begun + widthMs && (one.endMs === null || one.endMs > begun));
   if (on.length > 0) add('fault', on.map((one) => one.name).join(', '));
 }

@@ -1,4 +1,4 @@
-/** Light and dark by the reader's setting; nothing is loaded from anywhere. */
+/** The colours follow the browser's light or dark mode. The page loads no other file. */
 export const pageStyle: string = `
 :root { color-scheme: light dark; --back: #fafaf8; --text: #1b1f23; --dim: #66707a; --line: #e2e4e7; --card: #fff; --grid: #eceef0;
   --good: #2c7a48; --bad: #b5281f; --unsure: #8a6508; --ok: #4f9d69; --fail: #d7685f; --info: #d7a33a; --fault: #6d63b8; --grave: #b4437f;
@@ -8,7 +8,8 @@ export const pageStyle: string = `
   --p50: #69a7e3; --p99: #e3a04d; --max: #5d666f; --n0: #5b97d2; --n1: #d18f3f; --n2: #5aa878; --n3: #a57fcb; --n4: #d1697f; } }
 * { box-sizing: border-box; }
 body { margin: 0 auto; max-width: 1320px; padding: 28px 24px 60px; background: var(--back); color: var(--text); font: 14px/1.5 system-ui, sans-serif; }
-h1 { font-size: 24px; margin: 0; } h1 .held { color: var(--good); } h1 .violated { color: var(--bad); }
+h1 { font-size: 24px; margin: 0; } .passed { color: var(--good); } .failed { color: var(--bad); } .inconclusive { color: var(--unsure); }
+.problems { margin: 0; padding-left: 22px; overflow-wrap: anywhere; } .problems li { margin-bottom: 6px; } .problems .note { margin: 0; } .bar.pause { fill: var(--bad); }
 h2 { font-size: 16px; margin: 34px 0 8px; } .about, .note { color: var(--dim); margin: 2px 0 10px; }
 .tiles { display: grid; grid-template-columns: repeat(auto-fit, minmax(150px, 1fr)); gap: 10px; margin: 18px 0 0; padding: 0; list-style: none; }
 .tiles li { background: var(--card); border: 1px solid var(--line); border-radius: 8px; padding: 10px 14px; color: var(--dim); font-size: 12.5px; }
@@ -16,7 +17,7 @@ h2 { font-size: 16px; margin: 34px 0 8px; } .about, .note { color: var(--dim); m
 .panel { background: var(--card); border: 1px solid var(--line); border-radius: 8px; padding: 14px 14px 10px; overflow-x: auto; }
 table { border-collapse: collapse; width: 100%; } th { text-align: left; color: var(--dim); font-weight: 500; font-size: 12.5px; }
 th, td { padding: 5px 12px 5px 0; border-bottom: 1px solid var(--line); vertical-align: top; } tr:last-child td { border-bottom: 0; }
-td.number, th.number { text-align: right; font-variant-numeric: tabular-nums; } td.group { color: var(--dim); } td.name { white-space: nowrap; }
+td.number, th.number { width: 70px; text-align: right; font-variant-numeric: tabular-nums; } td.name { white-space: nowrap; }
 .word { font-weight: 600; white-space: nowrap; } .word.held { color: var(--good); } .word.violated { color: var(--bad); } .word.undecided { color: var(--unsure); }
 td ul { margin: 4px 0 0; padding-left: 18px; color: var(--bad); overflow-wrap: anywhere; }
 .legend { display: flex; flex-wrap: wrap; gap: 4px 18px; color: var(--dim); font-size: 12.5px; margin: 0 0 8px; }

@@ -1,14 +1,14 @@
-/** Places values along an axis, and says where its marks are. */
+/** Maps values to an axis, and lists the ticks. */
 export interface Scale {
   readonly ticks: readonly number[];
-  /** 0 at the beginning of the axis, 1 at its end; outside values are at the nearest of them. */
+  /** Returns 0 at the start of the axis and 1 at its end. Other values are clamped. */
   place(value: number): number;
 }
 
 const linearTicksWanted = 5;
 const steps = [1, 2, 2.5, 5, 10];
 const logSteps = [1, 2, 5];
-/** More decades than this, and only their beginnings are marked. */
+/** An axis with more decades has ticks only at powers of ten. */
 const finelyMarkedDecadesMax = 2.5;
 
 /** From 0 to a round number not below `max`. */
@@ -17,7 +17,7 @@ export function linearScale(max: number): Scale {
   const rough = top / linearTicksWanted;
   const power = 10 ** Math.floor(Math.log10(rough));
   const step = power * (steps.find((factor) => factor * power >= rough) ?? 10);
-  // A hair less: 0.3 / 0.1 is a little above 3, and no reason for one more step.
+  // A rounding error in the division must not add a step.
   const count = Math.max(1, Math.ceil(top / step - 1e-9));
   const ticks = Array.from({ length: count + 1 }, (_, index) => tidy(index * step));
   const end = count * step;
@@ -60,7 +60,7 @@ function roundUp(value: number): number {
   return power * ([...logSteps, 10].find((step) => step * power >= value * 0.999) ?? 10);
 }
 
-/** Without the last bits of a division. */
+/** Removes floating-point noise. */
 function tidy(value: number): number {
   return Number(value.toPrecision(6));
 }

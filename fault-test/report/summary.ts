@@ -1,9 +1,8 @@
 import { distributionOf } from '../../base/distribution.ts';
 import { nearestRank } from '../../base/nearest-rank.ts';
 import { type Check, isSound } from '../checks/check.ts';
+import type { CheckedRun } from '../checks/check-run.ts';
 import type { Failover } from '../checks/failovers.ts';
-import type { SeenFault } from '../checks/faults.ts';
-import type { JudgedRun } from '../checks/check-run.ts';
 
 interface Gaps {
   readonly median: number | null;
@@ -19,13 +18,13 @@ export interface RunSummary {
   readonly faultsByKind: Readonly<Record<string, number>>;
   readonly failovers: number;
   readonly writeGapMs: Gaps;
-  /** Of those failovers only during which a majority could have served. */
+  /** The failovers during which a majority was running and connected. */
   readonly failoversOfMajority: number;
   readonly writeGapOfMajorityMs: Gaps;
   readonly anomalies: number;
 }
 
-export function summaryOf(run: JudgedRun): RunSummary {
+export function summaryOf(run: CheckedRun): RunSummary {
   const count = (outcome: 'ok' | 'fail' | 'info'): number =>
     run.operations.reduce((sum, operation) => sum + Number(operation.outcome === outcome), 0);
   const ofMajority = run.failovers.filter(({ isMajorityWhole }) => isMajorityWhole);
@@ -50,17 +49,6 @@ function gapsOf(failovers: readonly Failover[]): Gaps {
     p99: nearestRank(gaps, 0.99),
     max: nearestRank(gaps, 1),
   };
-}
-
-/** The faults of each nemesis together: how many, and of which variants. */
-export function faultsByNemesis(
-  faults: readonly SeenFault[],
-): readonly { name: string; count: number; variants: string }[] {
-  return [...Map.groupBy(faults, ({ kind }) => kind)].sort().map(([kind, all]) => {
-    const variants = Map.groupBy(all, ({ name }) => name.slice(kind.length).trim());
-    const texts = [...variants].sort().map(([name, { length }]) => `${name} ${length}`.trim());
-    return { name: kind, count: all.length, variants: texts.join(', ') };
-  });
 }
 
 /** `median 311 ms, p99 17 s, max 33 s`. */
@@ -89,4 +77,8 @@ export function clockText(ms: number): string {
     total % 60,
   ];
   return hours > 0 ? `${hours}:${two(minutes)}:${two(seconds)}` : `${minutes}:${two(seconds)}`;
+}
+
+export function countText(count: number): string {
+  return count.toLocaleString('en');
 }

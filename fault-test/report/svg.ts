@@ -31,7 +31,7 @@ export function pathThrough(points: readonly (readonly [x: number, y: number])[]
     .join('');
 }
 
-/** A tenth of a pixel is as much as anybody sees. */
+/** Rounds to a tenth of a pixel. */
 function short(value: number): string {
   return String(Math.round(value * 10) / 10);
 }

@@ -1,18 +1,22 @@
+import type { CheckedRun } from '../checks/check-run.ts';
 import type { SeenFault } from '../checks/faults.ts';
-import type { JudgedRun } from '../checks/check-run.ts';
+import type { WritePause } from '../checks/pauses.ts';
+import { notablePauseMs } from '../checks/pauses.ts';
 import type { Bucket, Buckets } from './buckets.ts';
 import { type LeaderSpan, leaderSpans } from './leader-spans.ts';
 import { linearScale, logScale, type Scale, tickText } from './scale.ts';
-import { clockText } from './summary.ts';
+import { clockText, durationText } from './summary.ts';
 import { pathThrough, type SvgNode, svg } from './svg.ts';
 
-/** Where things are in the picture; the script that reads it aloud needs the same. */
+/** The timeline's dimensions, which the cursor's script also uses. */
 export const geometry = { width: 1260, left: 132, right: 26 } as const;
 
 const faultHeight = 18;
 const faultRowsMax = 24;
+/** More bands than this would hide the charts. The faults still have their own rows. */
+const bandsMax = 20;
 const kindCharactersMax = 20;
-/** Above the highest value, so that what was reached can be told from what was cut off. */
+/** Space above the highest value shows that it was not cut off. */
 const headroom = 1.05;
 const leaderHeight = 24;
 const chartHeight = 170;
@@ -24,13 +28,18 @@ interface Part {
   draw(top: number): readonly SvgNode[];
 }
 
-/** Faults, who leads, throughput and latency below each other, on one axis of time. */
-export function timelineSvg(run: JudgedRun, buckets: Buckets): string {
+/** Draws faults, primaries, pauses, throughput and latency on one time axis. */
+export function timelineSvg(
+  run: CheckedRun,
+  buckets: Buckets,
+  pauses: readonly WritePause[],
+): string {
   const x = (ms: number): number =>
     geometry.left + plotWidth * Math.min(1, Math.max(0, ms / run.stoppedMs));
   const parts = [
-    faultsPart(run, x),
-    leadersPart(run, x),
+    ...(run.faults.length === 0 ? [] : [faultsPart(run, x)]),
+    ...(run.leaders.length === 0 ? [] : [leadersPart(run, x)]),
+    pausesPart(pauses, x),
     throughputPart(buckets, x),
     latencyPart(buckets, x),
   ];
@@ -66,10 +75,11 @@ function stripes(): SvgNode {
 }
 
 function bands(
-  run: JudgedRun,
+  run: CheckedRun,
   x: (ms: number) => number,
   { top, bottom }: { readonly top: number; readonly bottom: number },
 ): readonly SvgNode[] {
+  if (run.faults.length > bandsMax) return [];
   return run.faults.map((fault) =>
     svg('rect', {
       class: fault.isMajorityWhole ? 'band' : 'band grave',
@@ -81,11 +91,8 @@ function bands(
   );
 }
 
-/**
- * Rows by kind, in the order in which kinds first came; more than one where faults of a kind
- * overlap.
- */
-function faultsPart(run: JudgedRun, x: (ms: number) => number): Part {
+/** Each kind of fault has one row, or more if faults of that kind overlap. */
+function faultsPart(run: CheckedRun, x: (ms: number) => number): Part {
   const kinds = [...new Set(run.faults.map(({ kind }) => kind))];
   const rows = kinds.flatMap((kind) => {
     const own = run.faults.filter((fault) => fault.kind === kind);
@@ -98,7 +105,7 @@ function faultsPart(run: JudgedRun, x: (ms: number) => number): Part {
   return {
     height: Math.max(1, Math.min(rows.length, faultRowsMax)) * faultHeight,
     draw: (top) => [
-      heading(run.faults.length === 0 ? 'Faults: none' : 'Faults', top),
+      heading('Faults', top),
       ...rows.flatMap(({ label, faults }, index) => {
         const y = top + rowTop(index);
         const place = { x: geometry.left - 10, y: y + 12, 'text-anchor': 'end' };
@@ -111,7 +118,7 @@ function faultsPart(run: JudgedRun, x: (ms: number) => number): Part {
   };
 }
 
-/** Each fault in the first row that is free when it begins. */
+/** Puts each fault into the first row that is free when it begins. */
 function rowsWithoutOverlap(
   faults: readonly SeenFault[],
   stoppedMs: number,
@@ -151,12 +158,32 @@ function faultBar(
   return [bar, svg('text', { class: 'in-bar', ...textPlace }, variant)];
 }
 
-function leadersPart(run: JudgedRun, x: (ms: number) => number): Part {
+function pausesPart(pauses: readonly WritePause[], x: (ms: number) => number): Part {
+  const shown = pauses.filter(({ ms }) => ms >= notablePauseMs);
+  const bar = ({ atMs, ms }: WritePause, y: number): SvgNode => {
+    const place = {
+      x: x(atMs),
+      y,
+      width: Math.max(1, x(atMs + ms) - x(atMs)),
+      height: faultHeight,
+    };
+    return svg('rect', { class: 'bar pause', ...place }, [
+      svg('title', {}, `${durationText(ms)} at ${clockText(atMs)}`),
+    ]);
+  };
+  const title = `Pauses of writes, from ${notablePauseMs} ms${shown.length === 0 ? ': none' : ''}`;
+  return {
+    height: faultHeight,
+    draw: (top) => [heading(title, top), ...shown.map((pause) => bar(pause, top))],
+  };
+}
+
+function leadersPart(run: CheckedRun, x: (ms: number) => number): Part {
   const spans = leaderSpans(run.leaders, run.stoppedMs);
   return {
     height: leaderHeight,
     draw: (top) => [
-      heading('Leader and term', top),
+      heading('Primary and Raft term', top),
       ...spans.flatMap((span) => leaderBar(span, { x, top })),
     ],
   };
@@ -170,9 +197,7 @@ function leaderBar(
   const times = `${clockText(fromMs)} to ${clockText(toMs)}`;
   const place = { x: x(fromMs), y: top, width, height: leaderHeight };
   if (leader === null) {
-    return [
-      svg('rect', { class: 'nobody', ...place }, [svg('title', {}, `nobody leads, ${times}`)]),
-    ];
+    return [svg('rect', { class: 'nobody', ...place }, [svg('title', {}, `no primary, ${times}`)])];
   }
   const title = svg('title', {}, `${leader}, term ${term}, ${times}`);
   const bar = svg('rect', { class: `node${node}`, ...place }, [title]);
@@ -243,7 +268,7 @@ function latencyPart({ buckets, widthMs }: Buckets, x: (ms: number) => number): 
         return svg('path', { class: `curve ${kind}`, d });
       };
       return [
-        heading('Latency of what ended well (ms, logarithmic)', top),
+        heading('Latency of successful operations (ms, logarithmic)', top),
         ...grid(scale, top, tickText),
         ...buckets.flatMap((bucket) =>
           bucket.maxMs === null
@@ -265,8 +290,8 @@ function latencyPart({ buckets, widthMs }: Buckets, x: (ms: number) => number): 
 }
 
 /**
- * Neighbours that have a value; where nothing ended there is no line. A single one is drawn twice,
- * so that it can be seen.
+ * Splits a curve where buckets have no value. The first point of each part is doubled, so that a
+ * single point is visible.
  */
 function runsOf(
   buckets: readonly Bucket[],

@@ -1,9 +1,10 @@
 import { plain } from '../../history/report/json-report.ts';
-import type { JudgedRun } from '../checks/check-run.ts';
+import type { CheckedRun } from '../checks/check-run.ts';
+import { verdictOf } from '../checks/verdict.ts';
 import { summaryOf } from './summary.ts';
 
 /** The verdicts for a program. Times are milliseconds since the origin of the histories. */
-export function verdictsJson(run: JudgedRun, about: Readonly<Record<string, unknown>>): string {
+export function verdictsJson(run: CheckedRun, about: object, more: object = {}): string {
   const checks = run.checks.map(({ anomalies, ...check }) => ({
     ...check,
     anomalies: anomalies.map(({ name, explanation, operations, steps }) => ({
@@ -21,6 +22,6 @@ export function verdictsJson(run: JudgedRun, about: Readonly<Record<string, unkn
       })),
     })),
   }));
-  const { faults, failovers, windows } = run;
-  return `${JSON.stringify({ about, summary: summaryOf(run), checks, faults, failovers, windows }, null, 2)}\n`;
+  const { faults, failovers } = run;
+  return `${JSON.stringify({ about, ...verdictOf(run), summary: summaryOf(run), checks, faults, failovers, ...more }, null, 2)}\n`;
 }

@@ -1,6 +1,6 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { JudgedRun } from '../checks/check-run.ts';
+import type { CheckedRun } from '../checks/check-run.ts';
 import { reportPage } from './page.ts';
 import { verdictsJson } from './verdicts-json.ts';
 
@@ -9,20 +9,22 @@ export interface WrittenReport {
   readonly verdicts: string;
 }
 
-/** Leaves the verdicts for programs and the page for people in a folder. */
+/** Writes `report.html` and `verdicts.json` into a directory. */
 export async function writeReport(
-  run: JudgedRun,
+  run: CheckedRun,
   options: {
     readonly out: string;
     /** What was run, in a line. */
     readonly title: string;
-    /** Everything it takes to run the same again. */
-    readonly about?: Readonly<Record<string, unknown>>;
+    /** The options that repeat the run. */
+    readonly about: object;
+    /** Further fields of `verdicts.json`. */
+    readonly more?: object;
   },
 ): Promise<WrittenReport> {
   const page = join(options.out, 'report.html');
   const verdicts = join(options.out, 'verdicts.json');
   await writeFile(page, reportPage(run, options.title));
-  await writeFile(verdicts, verdictsJson(run, options.about ?? {}));
+  await writeFile(verdicts, verdictsJson(run, options.about, options.more));
   return { page, verdicts };
 }

@@ -1,6 +1,5 @@
 import {
   type ClientWorkload,
-  faultsDatabase,
   readOnlySession,
   readWriteSession,
   type SessionContext,
@@ -12,20 +11,27 @@ import type { Recorded } from '../load/recorder.ts';
 // Transfers between accounts; every read of all of them, on either port, has the same total
 // (HAZARDS C4).
 
-const table = `${faultsDatabase}.bank`;
+const table = 'bank';
 const accountCount = 8;
 const openingBalance = 100;
 const amountMax = 5;
-/** One operation in so many is a read, on a session that also transfers. */
+/** On the read-write port, one operation in this many is a read. */
 const readsEvery = 4;
 
-/** What all accounts hold together. */
-export const bankTotal: number = accountCount * openingBalance;
+/** The sum of all balances. */
+const bankTotal = accountCount * openingBalance;
 
 const openings = Array.from({ length: accountCount }, (_, id) => `(${id}, ${openingBalance})`);
 
 export const bank: ClientWorkload = {
   name: 'bank',
+  streams: {
+    bank: {
+      model: 'bank',
+      total: bankTotal,
+      claim: 'every read of the accounts had the same total',
+    },
+  },
   rateMax: Number.POSITIVE_INFINITY,
   schema: [
     `CREATE TABLE ${table} (id INT PRIMARY KEY, balance BIGINT NOT NULL)`,
@@ -35,7 +41,7 @@ export const bank: ClientWorkload = {
     readWriteSession({ begin }),
     readOnlySession({ begin: (context) => async () => void (await read(context)) }),
   ],
-  isDoomed: false,
+  killsItself: false,
   final: (context) => [() => read(context)],
 };
 
@@ -80,7 +86,7 @@ async function transfer(
         const [row] = await session.rows(`SELECT balance FROM ${table} WHERE id = ? FOR UPDATE`, [
           from,
         ]);
-        if (Number(row?.['balance']) < amount) throw new DefiniteFailure('not enough there');
+        if (Number(row?.['balance']) < amount) throw new DefiniteFailure('the balance is too low');
         await session.change(`UPDATE ${table} SET balance = balance - ? WHERE id = ?`, [
           amount,
           from,

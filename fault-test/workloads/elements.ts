@@ -1,11 +1,11 @@
 import type { SessionContext } from '../load/client-workload.ts';
 import type { JsonValue } from '../load/operation-log.ts';
 import type { Recorded } from '../load/recorder.ts';
-import type { SqlRow } from '../load/sql-session.ts';
+import type { WorkloadRow } from '../load/workload-session.ts';
 
-// A set of unique elements, each a row or several: added by one operation, and read whole.
+// A set of unique elements. Each operation adds one element, or reads all of them.
 
-/** Adds an element that nobody else adds. */
+/** Adds a new, unique element. */
 export function addElement(
   context: SessionContext,
   order: { readonly stream: string; readonly insert: (element: number) => Promise<void> },
@@ -22,16 +22,13 @@ export function addElement(
   });
 }
 
-/**
- * Reads all; `elementOf` names what a row is, the row's id if nothing else is said. What nobody
- * added is what a checker complains of.
- */
+/** Reads the whole set. `elementOf` maps a row to its element, which by default is its id. */
 export function readElements(
   context: SessionContext,
   order: {
     readonly stream: string;
     readonly sql: string;
-    readonly elementOf?: (row: SqlRow) => JsonValue;
+    readonly elementOf?: (row: WorkloadRow) => JsonValue;
   },
 ): Promise<Recorded> {
   const { stream, sql, elementOf = idOf } = order;
@@ -43,6 +40,6 @@ export function readElements(
   });
 }
 
-function idOf(row: SqlRow): number {
+function idOf(row: WorkloadRow): number {
   return Number(row['id']);
 }

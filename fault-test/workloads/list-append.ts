@@ -1,51 +1,45 @@
 import { setTimeout as delay } from 'node:timers/promises';
+import type { StreamRule } from '../load/client-workload.ts';
 import {
   type ClientWorkload,
   currentKey,
-  faultsDatabase,
   readWriteSession,
   type SessionContext,
   type Step,
 } from '../load/client-workload.ts';
 import type { Recorded } from '../load/recorder.ts';
-import type { WorkloadName } from '../load/load.ts';
 
 // Transactions of one to four appends and reads, each list a row (HAZARDS C2, C3; Kingsbury &
 // Alvaro, *Elle*, VLDB 2020).
 
 const keyCount = 4;
 const keySeconds = 6;
-/** Elements of one list before its key is left; long lists make long histories. */
+/** A list gets about this many elements, because long lists make large histories. */
 const appendsPerKey = 60;
 const stepsMax = 4;
 const keysPerFinalRead = 20;
-/**
- * Between the steps of a transaction, as an application computes: transactions that overlap are
- * what isolation is about.
- */
+/** A delay between statements makes transactions overlap, which tests their isolation. */
 const thinkMsMax = 5;
 
 type ListStep =
   | readonly ['append', number, number]
   | readonly ['r', number, readonly number[] | null];
 
-/** SERIALIZABLE: strict serializability is demanded. */
-export const listAppend: ClientWorkload = listAppendAt('list-append', 'SERIALIZABLE');
-/** REPEATABLE READ, the server's default: nothing that one plain server does not show. */
-export const listAppendRepeatableRead: ClientWorkload = listAppendAt(
-  'list-append-rr',
-  'REPEATABLE READ',
-);
+export const listAppend: ClientWorkload = listAppendAt('list-append', 'SERIALIZABLE', {
+  consistency: 'strict-serializable',
+  claim: 'SERIALIZABLE transactions were strictly serializable',
+});
 
-function listAppendAt(name: WorkloadName, level: string): ClientWorkload {
-  const table = `${faultsDatabase}.${name.replaceAll('-', '_')}`;
+export function listAppendAt(name: string, level: string, rule: StreamRule): ClientWorkload {
+  const table = name.replaceAll('-', '_');
   const setup = [`SET SESSION TRANSACTION ISOLATION LEVEL ${level}`];
   return {
     name,
+    streams: { [name]: { model: 'list-append', ...rule } },
     rateMax: Number.POSITIVE_INFINITY,
     schema: [`CREATE TABLE ${table} (id BIGINT PRIMARY KEY, value LONGTEXT NOT NULL)`],
     sessions: [readWriteSession({ setup, begin: (context) => begin(context, name, table) })],
-    isDoomed: false,
+    killsItself: false,
     final: (context) => finalReads(context, name, table),
   };
 }
@@ -102,7 +96,7 @@ async function run({ session }: SessionContext, table: string, step: ListStep): 
   return ['r', step[1], text === '' ? [] : text.split(',').map(Number)];
 }
 
-/** Every list once more: appends that no read shows have no order that could be judged. */
+/** Reads every list, because the order of appends is known only from reads. */
 function finalReads(
   context: SessionContext,
   stream: string,

@@ -1,6 +1,5 @@
 import {
   type ClientWorkload,
-  faultsDatabase,
   readOnlySession,
   readWriteSession,
   type SessionContext,
@@ -13,17 +12,24 @@ import type { Recorded } from '../load/recorder.ts';
 // (HAZARDS C7). A lane is a counter row and what was appended under it: the counter's lock is held
 // until the commit, so positions are commit order.
 
-const counters = `${faultsDatabase}.lanes`;
-const appends = `${faultsDatabase}.lane_appends`;
+const counters = 'lanes';
+const appends = 'lane_appends';
 const laneCount = 4;
 const tailLength = 5;
-/** Of those of a session on the read-write port. */
+/** On the read-write port, one operation in this many is a read. */
 const latestReadEvery = 8;
+const writerConnectMs = 1000;
 
 const lanes = Array.from({ length: laneCount }, (_, lane) => lane);
 
 export const prefix: ClientWorkload = {
   name: 'prefix',
+  streams: {
+    prefix: {
+      model: 'prefix',
+      claim: 'all reads saw one order of commits, and no connection went back in time',
+    },
+  },
   rateMax: Number.POSITIVE_INFINITY,
   schema: [
     `CREATE TABLE ${counters} (lane INT PRIMARY KEY, length BIGINT NOT NULL)`,
@@ -38,9 +44,33 @@ export const prefix: ClientWorkload = {
       begin: (context) => async () => void (await read(context, 'read')),
     }),
   ],
-  isDoomed: false,
+  killsItself: false,
   final: (context) => [() => read(context, 'read-latest')],
 };
+
+/**
+ * Also demands that the read-only port is linearizable. binraft does not promise that, so this
+ * workload shows that the checks can fail.
+ */
+export const linearizablePrefix: ClientWorkload = {
+  ...prefix,
+  name: 'linearizable-prefix',
+  sessions: [
+    ...prefix.sessions,
+    readOnlySession({ isProcessPerConnection: true, begin: beginReadsAfterWrites }),
+  ],
+};
+
+/** Reads right after a commit, when a replica is most likely to be stale. */
+function beginReadsAfterWrites(context: SessionContext): Step {
+  const writer = context.anotherSession('read-write');
+  return async () => {
+    if ((await writer.ready(AbortSignal.timeout(writerConnectMs))) === 'stopped') return;
+    const { type } = await append({ ...context, session: writer }, 0, context.uniqueNumber());
+    if (type === 'ok') await read(context, 'read-latest');
+    else writer.drop();
+  };
+}
 
 function beginAppends(context: SessionContext): Step {
   const { random } = context;
@@ -50,9 +80,9 @@ function beginAppends(context: SessionContext): Step {
   };
 }
 
-async function append(context: SessionContext, lane: number, element: number): Promise<void> {
+function append(context: SessionContext, lane: number, element: number): Promise<Recorded> {
   const { session } = context;
-  await context.record({
+  return context.record({
     stream: 'prefix',
     f: 'append',
     input: [lane, element],
@@ -77,8 +107,8 @@ function read(context: SessionContext, f: 'read' | 'read-latest'): Promise<Recor
     f,
     input: null,
     attempt: async () => {
-      // One statement is one snapshot. Nothing bounds positions from above: one behind the counter
-      // would be seen.
+      // One statement sees one snapshot. The join has no upper bound, so a row with a position
+      // above the counter would be noticed.
       const rows = await context.session.rows(
         `SELECT l.lane, l.length, a.position, a.element FROM ${counters} l
            LEFT JOIN ${appends} a ON a.lane = l.lane AND a.position > l.length - ${tailLength}

@@ -1,7 +1,6 @@
 import {
   type ClientWorkload,
   currentKey,
-  faultsDatabase,
   readWriteSession,
   type SessionContext,
   type Step,
@@ -11,18 +10,24 @@ import { DefiniteFailure } from '../load/outcome.ts';
 // Registers of one row each: read, write and compare-and-set as single statements, linearizable key
 // by key (HAZARDS C1, C8).
 
-const table = `${faultsDatabase}.register`;
+const table = 'register';
 const keySeconds = 20;
-/** More operations of one register than this, and a checker has much to search. */
+/** More operations on one register would make the checker's search slow. */
 const operationsPerKey = 120;
 const smallValues = 5;
 
 export const register: ClientWorkload = {
   name: 'register',
+  streams: {
+    register: {
+      model: 'cas-register',
+      claim: 'reads and updates of single rows were linearizable',
+    },
+  },
   rateMax: Number.POSITIVE_INFINITY,
   schema: [`CREATE TABLE ${table} (id BIGINT PRIMARY KEY, value BIGINT NOT NULL)`],
   sessions: [readWriteSession({ count: 3, begin })],
-  isDoomed: false,
+  killsItself: false,
   final: (context) =>
     Array.from({ length: keyCount(context) }, (_, offset) => () => {
       const generation = Math.floor(context.elapsedSeconds() / keySeconds);
@@ -39,7 +44,7 @@ function begin(context: SessionContext): Step {
   return async () => {
     const key = currentKey(context, { count: keyCount(context), seconds: keySeconds });
     const kind = random.below(0, 3);
-    if (kind === 0) await readSomehow(context, key);
+    if (kind === 0) await readEitherWay(context, key);
     else if (kind === 1) await write(context, key, random.below(0, smallValues));
     else
       await compareAndSet(context, key, [
@@ -50,7 +55,7 @@ function begin(context: SessionContext): Step {
 }
 
 /** Half of the reads are in a transaction that is rolled back. */
-async function readSomehow(context: SessionContext, key: number): Promise<void> {
+async function readEitherWay(context: SessionContext, key: number): Promise<void> {
   const { random, session } = context;
   if (random.below(0, 2) === 0) await read(context, key);
   else await session.rolledBack(() => read(context, key));
@@ -100,7 +105,7 @@ async function compareAndSet(
         `UPDATE ${table} SET value = ? WHERE id = ? AND value = ?`,
         [next, key, expected],
       );
-      if (found === 0) throw new DefiniteFailure('another value was there');
+      if (found === 0) throw new DefiniteFailure('the row has another value');
       return [key, [expected, next]];
     },
   });

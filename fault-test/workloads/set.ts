@@ -1,6 +1,5 @@
 import {
   type ClientWorkload,
-  faultsDatabase,
   readWriteSession,
   type SessionContext,
   type Step,
@@ -8,19 +7,25 @@ import {
 import type { Recorded } from '../load/recorder.ts';
 import { addElement, readElements } from './elements.ts';
 
-// Unique inserts: none lost, none that nobody sent, none of those that definitely failed (HAZARDS
-// G3, G4, C5).
+// Unique inserts. Every acknowledged row must be found, and no row that failed or was never sent
+// (HAZARDS G3, G4, C5).
 
-const table = `${faultsDatabase}.elements`;
-/** A session reads the whole set now and then; the set grows, so not often. */
+const table = 'elements';
+/** A session reads the whole set at most this often. */
 const readSeconds = 60;
 
 export const set: ClientWorkload = {
   name: 'set',
+  streams: {
+    set: {
+      model: 'set-full',
+      claim: 'no acknowledged insert is missing, and no failed insert appeared',
+    },
+  },
   rateMax: Number.POSITIVE_INFINITY,
   schema: [`CREATE TABLE ${table} (id BIGINT PRIMARY KEY)`],
   sessions: [readWriteSession({ begin })],
-  isDoomed: false,
+  killsItself: false,
   final: (context) => [() => read(context)],
 };
 
@@ -28,7 +33,8 @@ function begin(context: SessionContext): Step {
   let readDue = context.elapsedSeconds() + context.random.below(5, readSeconds);
   return async () => {
     if (context.elapsedSeconds() >= readDue) {
-      readDue = context.elapsedSeconds() + readSeconds;
+      // With a fixed interval, the history would grow with the square of the run's length.
+      readDue = context.elapsedSeconds() + Math.max(readSeconds, readDue / 5);
       await read(context);
       return;
     }

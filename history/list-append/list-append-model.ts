@@ -93,7 +93,7 @@ function verdictOf(found: {
   if (readCount === 0) {
     return {
       kind: 'undecided',
-      reason: 'no transaction that ended well read a list: nothing was seen',
+      reason: 'no transaction that succeeded read a list: nothing was seen',
     };
   }
   const counts = outcomeCounts(transactions.operations)

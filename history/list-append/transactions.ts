@@ -42,7 +42,7 @@ export interface Appends {
 }
 
 /**
- * Takes the answer of a transaction that ended well, else what was asked. Throws
+ * Takes the answer of a transaction that succeeded, else what was asked. Throws
  * `HistoryOperationError` on anything else.
  */
 export function readTransactions(operations: readonly Operation[]): Transactions {

@@ -25,7 +25,7 @@ export interface Versions {
    */
   readonly versionOf: Int32Array;
   /**
-   * By transaction: 1 if it took effect, because it ended well or because somebody read what it
+   * By transaction: 1 if it took effect, because it succeeded or because somebody read what it
    * appended.
    */
   readonly happened: Uint8Array;

@@ -96,7 +96,7 @@ function compare(
 
 function verdictOfNone(readCount: number, counts: ReadonlyMap<string, number>): Verdict {
   if (readCount > 0) return { kind: 'valid', counts };
-  return { kind: 'undecided', reason: 'no read of the accounts ended well, so nothing was seen' };
+  return { kind: 'undecided', reason: 'no read of the accounts succeeded, so nothing was seen' };
 }
 
 function balancesOf(read: Operation): Balances {

@@ -64,7 +64,7 @@ function checkCounter(operations: readonly Operation[]): Verdict {
     return { kind: 'invalid', anomalies: anomalies.told, counts };
   }
   if (readCount > 0) return { kind: 'valid', counts };
-  return { kind: 'undecided', reason: 'no read of the counter ended well, so nothing was seen' };
+  return { kind: 'undecided', reason: 'no read of the counter succeeded, so nothing was seen' };
 }
 
 /** The newest adds before the end of a read: those it should have seen, or may have. */

@@ -49,7 +49,7 @@ function check(operations: readonly Operation[], limits: CheckLimits): Verdict {
   if (reads.length === 0) {
     return {
       kind: 'undecided',
-      reason: 'no transaction that ended well read a key: nothing was seen',
+      reason: 'no transaction that succeeded read a key: nothing was seen',
     };
   }
   const anomalies = new AnomalyList();

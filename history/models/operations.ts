@@ -18,7 +18,7 @@ export function requireKnown(
   throw new HistoryOperationError(stranger, `the model ${model} knows ${names} and no other`);
 }
 
-/** What a read that ended well saw, which must be a collection. */
+/** What a read that succeeded saw, which must be a collection. */
 export function collectionRead(read: Operation): readonly HistoryValue[] {
   if (isArray(read.output)) return read.output;
   const seen = formatValue(read.output, 60);

@@ -49,7 +49,7 @@ class PrefixCheck {
 
   run(): Verdict {
     if (this.#reads.length === 0) {
-      return { kind: 'undecided', reason: 'no read of the lanes ended well, so nothing was seen' };
+      return { kind: 'undecided', reason: 'no read of the lanes succeeded, so nothing was seen' };
     }
     this.#findStrangers();
     this.#findHoles();
@@ -219,6 +219,8 @@ class PrefixCheck {
           explanation: `position ${append.position} of lane ${formatValue(append.lane, 60)} was acknowledged before this read began, which sees ${length}`,
           operations: [append.operation, read],
         }));
+        // A read counts once, however many lanes it is behind in.
+        break;
       }
     }
   }

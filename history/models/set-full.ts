@@ -59,7 +59,7 @@ class SetFullCheck {
 
   run(): Verdict {
     if (this.#reads.length === 0) {
-      return { kind: 'undecided', reason: 'no read of the set ended well, so nothing was seen' };
+      return { kind: 'undecided', reason: 'no read of the set succeeded, so nothing was seen' };
     }
     const adds = addsByElement(this.#operations);
     for (const [key, { element, operations }] of adds) {

@@ -10,7 +10,7 @@ export interface Adds {
 }
 
 /**
- * Elements are added, and the last read that ended well must hold all that were acknowledged before
+ * Elements are added, and the last read that succeeded must hold all that were acknowledged before
  * it began, none that nobody added or whose add failed, and none twice. Reads before it are not
  * judged: `set-full` does that.
  */
@@ -27,7 +27,7 @@ export function createSet(): Model {
 function checkSet(operations: readonly Operation[]): Verdict {
   const last = operations.findLast(({ f, outcome }) => f === 'read' && outcome === 'ok');
   if (last === undefined) {
-    return { kind: 'undecided', reason: 'no read of the set ended well, so nothing was seen' };
+    return { kind: 'undecided', reason: 'no read of the set succeeded, so nothing was seen' };
   }
   const adds = addsByElement(operations);
   const seen = collectionRead(last);

@@ -3,14 +3,14 @@ import { join } from 'node:path';
 import type { Connection, RowDataPacket } from 'mysql2/promise';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { NodeStatus } from '../../cluster/status/node-status.ts';
+import { isSettled, statusDifferences } from '../../fault-test/checks/convergence.ts';
+import { statuses } from '../../tools/scratch/serving-leader.ts';
 import { parseEvent } from '../changes/change-event.ts';
 import { RunningProgram } from '../changes/running-program.ts';
-import { statuses } from '../../tools/scratch/serving-leader.ts';
 import { emptyDataFolder } from '../faults/site/cluster-files.ts';
 import { isolate, primaryOf, startPlainSite } from '../faults/site/plain-site.ts';
 import type { RunningSite } from '../faults/site/start-site.ts';
 import { connectApp } from '../support/app-connection.ts';
-import { isSettled } from '../support/binraft-cluster.ts';
 import { basePortOf } from '../support/cluster-ports.ts';
 import { eventually, until } from '../support/eventually.ts';
 import { fillLog, fillLogUntil } from '../support/fill-log.ts';
@@ -18,7 +18,7 @@ import { testInstallation } from '../support/mysql-server.ts';
 import { killAndAwait } from '../support/processes.ts';
 import { connectRoot } from '../support/root-connection.ts';
 import { mustSucceed, whileRunning } from '../support/run-command.ts';
-import { statusDifferences, verifyRows } from '../support/verify.ts';
+import { verifyRows } from '../support/verify.ts';
 import { Workload, type WriteHistory } from '../support/workload.ts';
 
 // One cluster goes through everything that binraft is for, from its first start. Clients write

@@ -1,7 +1,7 @@
 import { rmSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { NodeStatus } from '../../cluster/status/node-status.ts';
-import { isSettled } from '../support/binraft-cluster.ts';
+import { isSettled } from '../../fault-test/checks/convergence.ts';
 import { basePortOf } from '../support/cluster-ports.ts';
 import { patientTickMs } from '../support/deadline-scale.ts';
 import { eventually } from '../support/eventually.ts';

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { catalogue } from '../faults/nemesis/catalogue.ts';
 import { type PlannedFault, planFaults, planRounds } from '../../fault-test/plan.ts';
+import { catalogue } from '../faults/nemesis/catalogue.ts';
 
 const hourMs = 3_600_000;
 

@@ -1,7 +1,7 @@
 import { setImmediate } from 'node:timers/promises';
 import { expect, test } from 'vitest';
-import { FakeClock } from '../support/fake-clock.ts';
 import { WriteMeter } from '../../fault-test/write-meter.ts';
+import { FakeClock } from '../support/fake-clock.ts';
 
 async function afterOneWait(writesBy: (second: number) => number): Promise<WriteMeter> {
   const clock = new FakeClock();

@@ -1,34 +1,43 @@
 import { mkdirSync, mkdtempSync, realpathSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
-import { setTimeout as delay } from 'node:timers/promises';
-import { withColours } from '../../base/paint.ts';
 import { unlessAborted } from '../../base/unless-aborted.ts';
-import { type ConductOptions, conduct } from '../../fault-test/run-plan.ts';
+import { standardOutput as terminal } from '../../cli/standard-streams.ts';
+import { isSound } from '../../fault-test/checks/check.ts';
+import { checkRun, type RunRecord } from '../../fault-test/checks/check-run.ts';
+import { completenessChecks } from '../../fault-test/checks/completeness.ts';
+import type { ClientWorkload } from '../../fault-test/load/client-workload.ts';
+import { endpointsOf } from '../../fault-test/load/load.ts';
+import { shareRate } from '../../fault-test/load/rate.ts';
+import { startLoad } from '../../fault-test/load/start-load.ts';
+import { createTables } from '../../fault-test/load/tables.ts';
+import type { FaultEvent } from '../../fault-test/nemesis/site.ts';
+import { type PlannedFault, planFaults, plannedMsOf, planRounds } from '../../fault-test/plan.ts';
+import { recordRun } from '../../fault-test/record-run.ts';
+import { writeReport } from '../../fault-test/report/write-report.ts';
+import { lastResortMs } from '../../fault-test/write-meter.ts';
 import { BackupTrial } from './judge/backup-trial.ts';
 import { ChangesTrial } from './judge/changes-trial.ts';
-import { type Check, isSound } from '../../fault-test/checks/check.ts';
 import type { ControlRun } from './judge/control-run.ts';
-import { judgeRun, type RunRecord } from '../../fault-test/checks/check-run.ts';
+import { runControl, toleratedBy } from './judge/control-run.ts';
 import { minimaFor } from './judge/minima.ts';
-import { LeaderWatch } from '../../fault-test/leader-watch.ts';
-import { startLoad } from '../../fault-test/load/start-load.ts';
-import { type WorkloadName, workloadNames } from '../../fault-test/load/load.ts';
-import type { Family } from './nemesis/catalogue.ts';
-import { commandLine, type FaultOptions } from './options.ts';
-import { type PlannedFault, planFaults, plannedMsOf, planRounds } from '../../fault-test/plan.ts';
-import { ProgressLine } from '../../fault-test/progress-log.ts';
+import { checkContents } from './judge/node-contents.ts';
+import { judgedWindows, vacuityChecks } from './judge/vacuity.ts';
 import { verdictTable } from './judge/verdict-table.ts';
-import { writeReport } from '../../fault-test/report/write-report.ts';
-import { concludeLoad, controlFor } from '../../fault-test/record-run.ts';
+import { createAccounts, faultsDatabase } from './load/accounts.ts';
+import {
+  allWorkloads,
+  allWorkloadsProgram,
+  listAppendRepeatableRead,
+} from './load/workloads/registry.ts';
+import { nemeses } from './nemesis/nemeses.ts';
+import { commandLine, type FaultOptions } from './options.ts';
 import { ServiceMeter } from './service-meter.ts';
 import { startGuard } from './site/guard.ts';
 import { forgetRun, noteRun, remainsOf, removeDeadRuns, removeRun } from './site/leftovers.ts';
 import { type Possible, possibleHere } from './site/possible-here.ts';
 import { ownIdentity, type RunIdentity } from './site/run-identity.ts';
 import { type RunningSite, startSite } from './site/start-site.ts';
-import type { FaultEvent } from './site.ts';
-import { WriteMeter } from '../../fault-test/write-meter.ts';
 
 // One run from its beginning to its verdict. What it makes outside its folder is gone when it ends,
 // however that is.
@@ -91,7 +100,9 @@ async function runIn(place: RunPlace, given: FaultOptions, controls: RunControls
   print(`out: ${out}`);
   const { signal } = controls;
   signal.throwIfAborted();
-  const control = await controlFor(workloadsOf(given), { out, seed: given.seed, signal });
+  const control = workloadsOf(given).includes(listAppendRepeatableRead)
+    ? await runControl({ out: join(out, 'control'), seed: given.seed, terminal, signal })
+    : null;
   if (control !== null) {
     print(`one plain server shows ${control.anomalies.join(', ') || 'no anomaly'}`);
   }
@@ -100,7 +111,7 @@ async function runIn(place: RunPlace, given: FaultOptions, controls: RunControls
     given.rounds === null
       ? planFaults({ ...drawn, durationMs: given.minutes * 60_000 })
       : planRounds(drawn, given.rounds);
-  const record = await observe(place, { given, possible, plan, control }, signal);
+  const record = await observe(place, { given, possible, plan }, signal);
   const remains = await remainsOf(run);
   if (remains.length > 0) print(`left behind: ${remains.join(', ')}`);
   controls.onNothingLeft();
@@ -112,13 +123,12 @@ interface Asked {
   readonly given: FaultOptions;
   readonly possible: Possible;
   readonly plan: readonly PlannedFault[];
-  readonly control: ControlRun | null;
 }
 
 /** Faults and load on a cluster that is gone when this settles. */
 async function observe(place: RunPlace, asked: Asked, signal: AbortSignal): Promise<RunRecord> {
   const { given, possible, plan } = asked;
-  const has = (family: Family): boolean =>
+  const has = (family: string): boolean =>
     possible.nemeses.some((entry) => entry.family === family);
   print(`starting ${given.nodes} nodes`);
   const site = await startSite(
@@ -147,7 +157,7 @@ async function observe(place: RunPlace, asked: Asked, signal: AbortSignal): Prom
 
 async function strikeAndRecord(
   site: RunningSite,
-  { given, plan, control }: Asked,
+  { given, plan }: Asked,
   { out, signal }: { readonly out: string; readonly signal: AbortSignal },
 ): Promise<RunRecord> {
   const isTimed = given.rounds === null;
@@ -156,7 +166,15 @@ async function strikeAndRecord(
   const workloads = workloadsOf(given);
   const { ratePerSecond, seed } = given;
   print('making tables and clients');
-  await using load = await startLoad(site, {
+  // Clients also try the machines on which a node may run later.
+  const endpoints = endpointsOf([...site.nodes, ...site.spares]);
+  const loadSite = { endpoints, login: site.target, schema: faultsDatabase };
+  if (workloads.some(({ sessions }) => sessions.some(({ account }) => account !== undefined)))
+    await unlessAborted(signal, createAccounts(site.nodes));
+  await createTables(loadSite, workloads, { terminal, signal, withinMs: lastResortMs });
+  await using load = await startLoad(loadSite, {
+    clientProgram: allWorkloadsProgram,
+    terminal,
     workloads,
     ratePerSecond,
     seed,
@@ -167,78 +185,28 @@ async function strikeAndRecord(
   const backupPlace = { folder: join(out, 'backup'), port: given.basePort + 50 };
   using backup = given.withBackup ? new BackupTrial(site, { ...backupPlace, isTimed }) : null;
   using changes = given.withChanges ? await ChangesTrial.start(site, out) : null;
-  await using watch = new LeaderWatch(site);
-  const events: FaultEvent[] = [];
-  const originMs = performance.now();
-  using progress = new ProgressLine({
-    endMs: originMs + durationMs,
-    counts: () => load.counts(),
-    events,
-    watch,
-  });
-  const onEvent = (event: FaultEvent): void => {
-    events.push(event);
-    progress.line(eventLine(event, originMs));
+  const timedBy = new ServiceMeter(() => load.counts(), minimaFor(ratePerSecond).service);
+  const run = {
+    site,
+    cluster: site,
+    plan,
+    nemeses,
+    load,
+    terminal,
+    durationMs,
+    quietMs,
+    eventText,
   };
-  const course = { site, plan, originMs, onEvent };
-  const conducted = isTimed
-    ? conductTimed(
-        { ...course, durationMs },
-        new ServiceMeter(() => load.counts(), minimaFor(ratePerSecond).service),
-        signal,
-      )
-    : conductToEnd(course, new WriteMeter(() => load.counts()), signal);
-  const { leftOut, checks } = await unlessAborted(signal, conducted);
-  // Nodes that took long to come back leave no time after the last fault, and what was not seen
-  // then proves nothing.
-  const endMs = Math.max(isTimed ? originMs + durationMs : 0, performance.now() + quietMs);
-  await delay(Math.max(0, endMs - performance.now()), undefined, { signal });
-  progress[Symbol.dispose]();
-  const concluded = await unlessAborted(signal, concludeLoad({ site, load, events, isTimed }));
-  const leaders = [...watch.sightings];
+  const record = await recordRun(isTimed ? { ...run, timedBy } : run, signal);
+  const contents = await unlessAborted(signal, checkContents(site.nodes));
   // Before the backup's trial, which destroys the cluster.
   const rebuilt = changes === null ? [] : [await unlessAborted(signal, changes.conclude())];
   const restored = backup === null ? [] : [await unlessAborted(signal, backup.conclude())];
   return {
-    ...concluded,
-    others: [...concluded.others, ...rebuilt, ...restored, ...checks],
-    isTimed,
-    events,
-    control,
-    ratePerSecond,
-    workloads,
-    leaders,
-    schedule: given.nemeses.length === 0 ? null : { planned: plan.length, leftOut },
+    ...record,
+    others: [...record.others, contents, ...rebuilt, ...restored],
+    schedule: given.nemeses.length === 0 ? null : record.schedule,
   };
-}
-
-interface Conducted {
-  readonly leftOut: number;
-  readonly checks: readonly Check[];
-}
-
-async function conductTimed(
-  course: Omit<ConductOptions, 'served'>,
-  meter: ServiceMeter,
-  signal: AbortSignal,
-): Promise<Conducted> {
-  const leftOut = await conduct({ ...course, served: (until) => meter.served(until) }, signal);
-  if (course.plan.length > 0) await meter.served(signal);
-  return { leftOut, checks: [] };
-}
-
-async function conductToEnd(
-  course: Omit<ConductOptions, 'served' | 'durationMs'>,
-  meter: WriteMeter,
-  signal: AbortSignal,
-): Promise<Conducted> {
-  await meter.served(signal);
-  const leftOut = await conduct(
-    { ...course, durationMs: Infinity, served: (until) => meter.served(until) },
-    AbortSignal.any([signal, meter.standstill]),
-  );
-  await meter.served(signal);
-  return { leftOut, checks: [meter.check()] };
 }
 
 async function judge(
@@ -250,10 +218,24 @@ async function judge(
   },
 ): Promise<boolean> {
   const { out, given, control } = run;
-  const judged = await judgeRun(record);
-  print(withColours(verdictTable(judged, { colours: process.stdout.isTTY === true })));
+  const checked = await checkRun(record, toleratedBy(control?.anomalies ?? []));
+  const input = {
+    ...checked,
+    schedule: record.schedule,
+    workloadRates: shareRate(given.ratePerSecond, workloadsOf(given)),
+    minima: minimaFor(given.ratePerSecond),
+  };
+  const windows = judgedWindows(input);
+  const vacuity = given.rounds === null ? vacuityChecks(input, windows) : completenessChecks(input);
+  const judged = { ...checked, checks: [...checked.checks, ...vacuity] };
+  print(verdictTable(judged, { colours: terminal.hasColours }));
   const title = `${given.nodes} nodes, ${lengthText(given)}, ${given.workloads.join(' ')}, ${given.ratePerSecond} ops/s, seed ${given.seed}`;
-  const { page } = await writeReport(judged, { out, title, about: { options: given, control } });
+  const { page } = await writeReport(judged, {
+    out,
+    title,
+    about: { options: given, control },
+    more: { windows },
+  });
   print(page);
   return isSound(judged.checks);
 }
@@ -263,14 +245,13 @@ function lengthText({ minutes, rounds }: FaultOptions): string {
   return rounds === 1 ? '1 round' : `${rounds} rounds`;
 }
 
-function workloadsOf(asked: FaultOptions): readonly WorkloadName[] {
-  return workloadNames.filter((name) => asked.workloads.includes(name));
+function workloadsOf(asked: FaultOptions): readonly ClientWorkload[] {
+  return allWorkloads.filter(({ name }) => asked.workloads.includes(name));
 }
 
-function eventLine(event: FaultEvent, originMs: number): string {
-  const at = ((event.atMs - originMs) / 1000).toFixed(1).padStart(7);
+function eventText(event: FaultEvent): string {
   const mark = event.confirmed ? '' : ' NOT CONFIRMED';
-  return `${at} s  #${event.fault} ${event.nemesis} ${event.variant} ${event.phase}${mark}: ${event.detail}`;
+  return `#${event.fault} ${event.nemesis} ${event.variant} ${event.phase}${mark}: ${event.detail}`;
 }
 
 function log(out: string, line: string): void {
@@ -279,5 +260,5 @@ function log(out: string, line: string): void {
 }
 
 function print(text: string): void {
-  process.stdout.write(`${text}\n`);
+  terminal.line(text);
 }

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { workloadNames } from '../../fault-test/load/load.ts';
+import { workloadNames } from './load/workloads/registry.ts';
 import { commandLine, type FaultOptions, parseOptions } from './options.ts';
 
 function parsed(...args: string[]): FaultOptions {

@@ -1,7 +1,8 @@
 import { parseArgs } from 'node:util';
+import type { NemesisEntry } from '../../fault-test/nemesis/variants.ts';
 import { tickMsMax, tickMsMin } from '../../node/config/config-schema.ts';
-import { workloadNames } from '../../fault-test/load/load.ts';
-import { catalogue, killNemeses, type NemesisEntry } from './nemesis/catalogue.ts';
+import { workloadNames } from './load/workloads/registry.ts';
+import { catalogue, killNemeses } from './nemesis/catalogue.ts';
 
 /** What `npm run test:faults` was asked for. */
 export interface FaultOptions {

@@ -1,6 +1,6 @@
 import { messageOf } from '../../base/errors.ts';
 import { runFaults } from './fault-run.ts';
-import { workloadNames } from '../../fault-test/load/load.ts';
+import { workloadNames } from './load/workloads/registry.ts';
 import { type FaultOptions, parseOptions, usage } from './options.ts';
 
 // Exit status: 0 every promise was kept and every fault really happened; 1 not so; 2 the command is

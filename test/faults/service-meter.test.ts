@@ -1,7 +1,7 @@
 import { setImmediate } from 'node:timers/promises';
 import { expect, test } from 'vitest';
+import type { LoadCounts } from '../../fault-test/load/recorder.ts';
 import { FakeClock } from '../support/fake-clock.ts';
-import type { LoadCounts } from '../../fault-test/load/load.ts';
 import { ServiceMeter } from './service-meter.ts';
 
 const needed = { okPerSecond: 10, writesPerSecond: 5 };

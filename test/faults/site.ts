@@ -1,4 +1,4 @@
-import type { NodeStatus } from '../../cluster/status/node-status.ts';
+import type { NemesisSite } from '../../fault-test/nemesis/site.ts';
 
 /** A node of the cluster under test, as its clients and an operator on its machine reach it. */
 export interface FaultNode {
@@ -24,22 +24,17 @@ export interface FaultNode {
  * A real cluster that faults are done to. Disposal heals, ends every process and leaves nothing
  * behind but files.
  */
-export interface FaultSite extends AsyncDisposable {
+export interface FaultSite extends NemesisSite, AsyncDisposable {
   /** The members of the moment. */
   readonly nodes: readonly FaultNode[];
   readonly appUser: string;
   readonly appPassword: string;
   /** Of whoever may change the members. */
   readonly adminPassword: string;
-  readonly network: FaultNetwork;
   /** Null where nodes have no disks of their own. */
   readonly disks: FaultDisks | null;
   /** Null where the clocks of nodes cannot be changed. */
   readonly clocks: FaultClocks | null;
-  /** What the node says about itself now; null when it gives no answer in time. */
-  status(id: string): Promise<NodeStatus | null>;
-  /** The process of the node's sidecar, a moment ago; null between two lives. */
-  sidecarPid(id: string): number | null;
   /**
    * Of nodes that died of what does not pass by itself, or were stopped: they stay down until
    * `revive`.
@@ -63,36 +58,6 @@ export interface FaultSite extends AsyncDisposable {
   asking(id: string): readonly string[];
   /** All that a node has logged. */
   logOf(id: string): string;
-}
-
-/** What is done to what one node sends another, in that direction alone. */
-export interface LinkFault {
-  readonly from: string;
-  readonly to: string;
-  /** `sessions`: only the connections on which one node's proxy passes sessions on to another. */
-  readonly traffic: 'everything' | 'sessions';
-  /** 1000: nothing arrives. */
-  readonly lostPermille: number;
-  readonly delayMs: number;
-}
-
-/** What was seen of a link from outside. */
-export interface LinkProof {
-  readonly link: LinkFault;
-  readonly confirmed: boolean;
-  /** In words: packets dropped, what a probe met. */
-  readonly evidence: string;
-}
-
-/** The links between nodes. Those of clients are never touched. */
-export interface FaultNetwork extends AsyncDisposable {
-  readonly kind: 'namespaces' | 'link-proxies';
-  /** Sets what is wrong with all links; a link that is not named works. */
-  apply(faults: readonly LinkFault[]): Promise<void>;
-  /** Sends something along every faulty link and says what became of it. */
-  prove(): Promise<readonly LinkProof[]>;
-  /** The same of every link between two nodes: that something arrives. */
-  proveHealed(): Promise<readonly LinkProof[]>;
 }
 
 /** What a node keeps on a disk of its own: its Raft log, or its MySQL server. */
@@ -129,29 +94,4 @@ export interface ClockFault {
 export interface FaultClocks {
   set(id: string, fault: ClockFault): Promise<boolean>;
   reset(id: string): Promise<boolean>;
-}
-
-/** A moment of a fault, seen from outside. */
-export interface FaultEvent {
-  /** `performance.now()` of the runner's process. */
-  readonly atMs: number;
-  /** The fault's place in the plan: its `begin` and its `end` have the same. */
-  readonly fault: number;
-  /** The kind, such as `partition` or `kill`. */
-  readonly nemesis: string;
-  /** What of it, such as `leader-in-minority`. */
-  readonly variant: string;
-  readonly phase: 'begin' | 'end';
-  /** Whom it hit, and how that was seen. */
-  readonly detail: string;
-  /**
-   * It really happened, or really was over: as the kernel, the processes or the nodes' own reports
-   * have it.
-   */
-  readonly confirmed: boolean;
-  /**
-   * While it lasts, a majority of nodes runs and hears each other: service must go on once that
-   * majority has a leader.
-   */
-  readonly isMajorityWhole: boolean;
 }

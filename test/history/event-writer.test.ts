@@ -1,9 +1,9 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { ednLine, jsonLine, type WrittenEvent } from '../../history/event-writer.ts';
 import type { HistoryValue } from '../../history/history.ts';
 import { readHistory } from '../../history/parse/read-history.ts';
 import { valuesEqual } from '../../history/values.ts';
-import { ednLine, jsonLine, type WrittenEvent } from '../../history/event-writer.ts';
 
 const event: WrittenEvent = {
   process: 3,

@@ -1,6 +1,6 @@
 import { parseArgs } from 'node:util';
+import { allNodesBack } from '../../fault-test/nemesis/recovery.ts';
 import { renderTable } from '../../tools/text/table.ts';
-import { allPlayRoles } from '../../fault-test/nemesis/recovery.ts';
 import { cutOff, primaryOf, startPlainSite } from '../faults/site/plain-site.ts';
 import { OutcomeLoad, type OutcomeReport, type Told } from '../support/outcome-load.ts';
 
@@ -36,7 +36,7 @@ for (let round = 0; round < Number(values.partitions); round += 1) {
   );
   await Promise.all([connected.progress(100), isolated.progress(50)]);
   await cutOff(site, node, durationsMs[round % durationsMs.length] ?? 0);
-  await allPlayRoles(site);
+  await allNodesBack(site);
   majority.push(await connected.finish());
   minority.push(await isolated.finish());
   process.stderr.write(`\r${round + 1} of ${values.partitions} partitions`);

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { parse, stringify } from 'yaml';
 import type { ClusterStatus, NodeStatus } from '../../cluster/status/node-status.ts';
+import { isSettled } from '../../fault-test/checks/convergence.ts';
 import { fetchCluster } from '../../tools/client/admin-client.ts';
 import { basicAuthorization } from '../../tools/client/administrator.ts';
 import { requestTransfer } from '../../tools/client/request-transfer.ts';
@@ -314,21 +315,4 @@ function servingNode(status: NodeStatus): ServingNode[] {
   const { mysql, proxy } = status;
   if (!proxy.isGateOpen || mysql.pid === null) return [];
   return [{ ...status, mysql: { ...mysql, pid: mysql.pid } }];
-}
-
-/** One is primary, all others are its replicas, and everything committed is applied everywhere. */
-export function isSettled(statuses: readonly NodeStatus[]): boolean {
-  const primary = statuses.find((status) => status.mysql.role === 'primary');
-  return (
-    primary !== undefined &&
-    statuses.every(
-      ({ node, raft, mysql }) =>
-        mysql.role === (node === primary.node ? 'primary' : 'replica') &&
-        raft.leaderId === primary.node &&
-        raft.term === primary.raft.term &&
-        raft.commitIndex === primary.raft.commitIndex &&
-        mysql.appliedIndex === raft.commitIndex &&
-        mysql.logHashIndex === primary.mysql.logHashIndex,
-    )
-  );
 }

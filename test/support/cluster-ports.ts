@@ -68,6 +68,7 @@ const users = [
   'clones',
   'row-repair',
   'declared-members',
+  'fault-test',
 ] as const;
 
 export type ClusterUser = (typeof users)[number];

@@ -15,6 +15,7 @@ export const productFolders: readonly string[] = [
   'changes',
   'node',
   'tools',
+  'fault-test',
   'cli',
   'history',
 ];

@@ -2,6 +2,7 @@ import { createConnection, type RowDataPacket } from 'mysql2/promise';
 import { assert } from '../../base/assert.ts';
 import { codeOf } from '../../base/errors.ts';
 import type { NodeStatus } from '../../cluster/status/node-status.ts';
+import { statusDifferences } from '../../fault-test/checks/convergence.ts';
 import { eventually } from './eventually.ts';
 import type { WriteHistory } from './workload.ts';
 
@@ -90,20 +91,6 @@ function differences(
     }
     return [...found, ...statusDifferences(first, status)];
   });
-}
-
-/**
- * What two settled nodes say of themselves and must not differ in: the transactions applied, and
- * the log they came from.
- */
-export function statusDifferences(first: NodeStatus, status: NodeStatus): readonly string[] {
-  const found: string[] = [];
-  if (status.mysql.gtidExecuted !== first.mysql.gtidExecuted) {
-    found.push(`gtid_executed of ${status.node} differs: ${status.mysql.gtidExecuted}`);
-  }
-  if (status.mysql.logHash !== first.mysql.logHash)
-    found.push(`log hash of ${status.node} differs`);
-  return found;
 }
 
 /**

@@ -1,6 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { type Connection, createConnection } from 'mysql2/promise';
 import { messageOf } from '../../base/errors.ts';
+import { definiteFailure } from '../../fault-test/load/outcome.ts';
 import { runAsApp } from './app-connection.ts';
 import type { BinraftCluster } from './binraft-cluster.ts';
 import { until } from './eventually.ts';
@@ -69,8 +70,6 @@ export async function createWritesTable(cluster: BinraftCluster, table: string):
   ]);
 }
 
-/** SQLSTATE 08007, "transaction resolution unknown": what the proxy answers when it cannot know. */
-const resolutionUnknown = '08007';
 /**
  * A paused node accepts connections and says nothing: an application would give up and try another
  * address.
@@ -188,15 +187,4 @@ export class Workload implements AsyncDisposable {
       return definiteFailure(thrown) ? 'failed' : 'unknown';
     }
   }
-}
-
-/**
- * An ERR packet of the server or the proxy is definite, unless it says itself that it is not; a
- * lost connection never is.
- */
-export function definiteFailure(thrown: unknown): boolean {
-  if (typeof thrown !== 'object' || thrown === null) return false;
-  const errno = 'errno' in thrown && typeof thrown.errno === 'number' ? thrown.errno : 0;
-  const sqlState = 'sqlState' in thrown ? String(thrown.sqlState) : '';
-  return errno > 0 && sqlState !== '' && sqlState !== resolutionUnknown;
 }

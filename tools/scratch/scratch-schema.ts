@@ -3,6 +3,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { scaledDeadline } from '../../base/deadline.ts';
 import { codeOf, messageOf, OperationalError } from '../../base/errors.ts';
 import { addressText } from '../../base/host.ts';
+import { quoteName } from '../../base/quote-name.ts';
 import type { Terminal } from '../text/terminal.ts';
 import { connectTo, type SqlAddress, type SqlTarget, sqlStateOf } from './sql-target.ts';
 
@@ -25,24 +26,49 @@ export function scratchSchemaName(purpose: string): string {
   return `binraft_${purpose}_${randomBytes(6).toString('hex')}`;
 }
 
-/** Creates the schema and runs `statements` in it. Each retry starts with an empty schema. */
+/**
+ * Creates the schema and runs `statements` in it. Each retry starts with an empty schema. A schema
+ * that already exists is refused with TARGET_REFUSED.
+ */
 export async function createSchema(
   target: SqlTarget,
   name: string,
   statements: readonly string[],
   retry: StatementRetry,
 ): Promise<void> {
-  const drop = `DROP DATABASE IF EXISTS ${name}`;
-  // A wrong address, password or grant fails here, when there is nothing to remove yet.
+  const drop = `DROP DATABASE IF EXISTS ${quoteName(name)}`;
+  if (await schemaExists(target, name, retry)) {
+    const message = `the schema ${name} already exists; choose a new name, because the schema is dropped at the end`;
+    throw new OperationalError('TARGET_REFUSED', message);
+  }
+  // A read-only port or a missing DROP privilege fails here, when there is nothing to remove yet.
   await runStatements(target, [drop], retry);
   try {
     await runStatements(
       target,
-      [drop, `CREATE DATABASE ${name}`, `USE ${name}`, ...statements],
+      [drop, `CREATE DATABASE ${quoteName(name)}`, `USE ${quoteName(name)}`, ...statements],
       retry,
     );
   } catch (thrown) {
     await dropSchema(target, name, retry.terminal);
+    throw thrown;
+  }
+}
+
+/** Asks the primary whether the schema exists, and whether it has `tables`. */
+export async function schemaExists(
+  target: SqlTarget,
+  name: string,
+  retry: StatementRetry,
+  tables: readonly string[] = [],
+): Promise<boolean> {
+  const reads = tables.map((table) => `SELECT 1 FROM ${table} LIMIT 1`);
+  try {
+    await runStatements(target, [`USE ${quoteName(name)}`, ...reads], retry);
+    return true;
+  } catch (thrown) {
+    const code = thrown instanceof Error ? codeOf(thrown.cause) : undefined;
+    if (code === 'ER_BAD_DB_ERROR' || code === 'ER_NO_SUCH_TABLE') return false;
     throw thrown;
   }
 }
@@ -53,7 +79,7 @@ export async function dropSchema(
   name: string,
   terminal: Terminal,
 ): Promise<void> {
-  const drop = `DROP DATABASE IF EXISTS ${name}`;
+  const drop = `DROP DATABASE IF EXISTS ${quoteName(name)}`;
   await runStatements(target, [drop], { terminal }).catch((thrown: unknown) => {
     terminal.line(`warning: the schema ${name} was not removed: ${messageOf(thrown)}`);
     terminal.line(`Remove it with: ${drop};`);

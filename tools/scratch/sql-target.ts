@@ -1,5 +1,7 @@
+import { connect } from 'node:net';
 import { type Connection, type ConnectionOptions, createConnection } from 'mysql2/promise';
 import { scaledDeadline } from '../../base/deadline.ts';
+import { lookupHost } from '../../base/host-resolver.ts';
 
 export interface SqlAddress {
   readonly host: string;
@@ -34,6 +36,8 @@ export async function connectTo(
     port,
     user,
     password,
+    // While DNS is down, the last known address is used.
+    stream: () => connect({ host, port, lookup: lookupHost, noDelay: true }),
     connectTimeout: connectTimeoutMs,
     ...((!isLoopback || authority !== null) && { ssl }),
     ...options,

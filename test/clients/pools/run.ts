@@ -8,9 +8,9 @@ import { createConnection, type RowDataPacket } from 'mysql2/promise';
 import { assert } from '../../../base/assert.ts';
 import { replaceSection } from '../../../bench/core/page-section.ts';
 import { markdownTable } from '../../../bench/core/report.ts';
+import { allNodesBack } from '../../../fault-test/nemesis/recovery.ts';
 import { defaultCacheDirectory } from '../../../tools/install/find-mysql.ts';
 import { renderTable } from '../../../tools/text/table.ts';
-import { allPlayRoles } from '../../../fault-test/nemesis/recovery.ts';
 import { cutOff, primaryOf, startPlainSite } from '../../faults/site/plain-site.ts';
 import type { RunningSite } from '../../faults/site/start-site.ts';
 import { balancerMs, startBalancer } from '../../support/balancer.ts';
@@ -98,7 +98,7 @@ async function main(): Promise<number> {
     const from = applications.map(({ requests }) => requests.length);
     await act(site);
     await progress();
-    await allPlayRoles(site);
+    await allNodesBack(site);
     await delay(balancerMs);
     await progress();
     seen.push(applications.map(({ requests }, at) => requests.slice(from[at])));
@@ -172,10 +172,10 @@ async function switchOver(site: RunningSite): Promise<void> {
 async function restartAll(site: RunningSite): Promise<void> {
   for (const { id } of site.nodes) {
     const exits = site.exits(id).length;
-    signal(site.sidecarPid(id), 'SIGTERM');
+    signal(site.nodePid(id), 'SIGTERM');
     await until(() => site.exits(id).length > exits, `${id} has stopped`);
     site.revive(id);
-    await allPlayRoles(site);
+    await allNodesBack(site);
     await delay(balancerMs);
   }
 }

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import type { NodeStatus } from '../../../cluster/status/node-status.ts';
-import { nodeStatus } from '../../support/node-status.ts';
 import { replaysEnded } from '../../../fault-test/checks/convergence.ts';
+import { nodeStatus } from '../../support/node-status.ts';
 
 const nodes = ['n1', 'n2', 'n3'].map((id) => ({ id, directory: '' }));
 

@@ -1,9 +1,12 @@
 import { expect, test } from 'vitest';
-import type { HistoryValue, Operation } from '../../../history/history.ts';
-import { operationsOf, type Sketch } from '../../history/support/build.ts';
-import { isWrite } from '../../../fault-test/load/is-write.ts';
 import { isSound } from '../../../fault-test/checks/check.ts';
 import { checkStream } from '../../../fault-test/checks/stream-checks.ts';
+import { isWrite } from '../../../fault-test/load/is-write.ts';
+import type { RecordedStream } from '../../../fault-test/load/load.ts';
+import type { HistoryValue, Operation } from '../../../history/history.ts';
+import { toleratedBy } from '../../faults/judge/control-run.ts';
+import { allWorkloads } from '../../faults/load/workloads/registry.ts';
+import { operationsOf, type Sketch } from '../../history/support/build.ts';
 
 // Violations planted in what the workloads record, each of which must be named.
 
@@ -13,12 +16,22 @@ function history(...plants: readonly Plant[]): Operation[] {
   return operationsOf(plants.map((plant, index) => ({ ...plant, at: [index * 2, index * 2 + 1] })));
 }
 
+function streamNamed(stream: string): Pick<RecordedStream, 'stream' | 'rule'> {
+  const rule = allWorkloads.find(({ streams }) => stream in streams)?.streams[stream];
+  if (rule === undefined) throw new Error(`no workload records ${stream}`);
+  return { stream, rule };
+}
+
 async function verdictOf(
   stream: string,
   operations: readonly Operation[],
-  control: readonly string[] | null = null,
+  control: readonly string[] = [],
 ): Promise<readonly [string | undefined, string | undefined]> {
-  const check = await checkStream({ stream }, { operations, nemesis: [] }, control);
+  const check = await checkStream(
+    streamNamed(stream),
+    { operations, nemesis: [] },
+    toleratedBy(control)[stream],
+  );
   return [check?.outcome, check?.summary];
 }
 
@@ -82,7 +95,7 @@ test('at REPEATABLE READ a control that shows G-single allows its rarer form, an
   expect(violated).toEqual(['violated', 'G-nonadjacent']);
 });
 
-test('at REPEATABLE READ only what the control does not show is a violation, and without a control nothing is decided', async () => {
+test('at REPEATABLE READ only what the control does not show is a violation, and without a control nothing is tolerated', async () => {
   const lostUpdate = operationsOf([
     { ...txn([['append', 1, 1]]), at: [0, 1] },
     {
@@ -115,7 +128,7 @@ test('at REPEATABLE READ only what the control does not show is a violation, and
     'violated',
     'lost-update',
   ]);
-  expect((await verdictOf('list-append-rr', lostUpdate))[0]).toBe('undecided');
+  expect((await verdictOf('list-append-rr', lostUpdate))[0]).toBe('violated');
 });
 
 test('money that came or went is a violation', async () => {
@@ -198,28 +211,22 @@ test('a read-only connection that goes back is a violation', async () => {
   ]);
 });
 
-test('an operation that never ended well shows nothing, so nothing is decided (C11)', async () => {
-  const check = await checkStream(
-    { stream: 'register' },
-    {
-      operations: history(
-        { f: 'read', input: [1, null], output: [1, null] },
-        { f: 'write', input: [1, 2], outcome: 'info' },
-      ),
-      nemesis: [],
-    },
-    null,
-  );
+test('an operation that never succeeded shows nothing, so nothing is decided (C11)', async () => {
+  const check = await checkStream(streamNamed('register'), {
+    operations: history(
+      { f: 'read', input: [1, null], output: [1, null] },
+      { f: 'write', input: [1, 2], outcome: 'info' },
+    ),
+    nemesis: [],
+  });
   expect(check?.outcome).toBe('undecided');
-  expect(check?.violations).toEqual(['write was tried 1 times and never ended well']);
+  expect(check?.violations).toEqual(['write was tried 1 times and never succeeded']);
   expect(isSound(check === null ? [] : [check])).toBe(false);
   expect(isSound([])).toBe(false);
 });
 
 test('a stream without a model of its own is not judged here', async () => {
-  expect(
-    await checkStream({ stream: 'ddl-alter' }, { operations: [], nemesis: [] }, null),
-  ).toBeNull();
+  expect(await checkStream(streamNamed('ddl-alter'), { operations: [], nemesis: [] })).toBeNull();
 });
 
 test('what would have changed something is a write', () => {

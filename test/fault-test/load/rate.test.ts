@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { Pacer, shareRate } from '../../../fault-test/load/rate.ts';
+import { RatePacer, shareRate } from '../../../fault-test/load/rate.ts';
 
 const all = Number.POSITIVE_INFINITY;
 
@@ -23,7 +23,7 @@ test('no more is shared than there is', () => {
 
 test('turns are evenly apart, and those missed for long are not made up for', () => {
   let nowMs = 0;
-  const pacer = new Pacer(10, new AbortController().signal, () => nowMs);
+  const pacer = new RatePacer(10, new AbortController().signal, () => nowMs);
   expect([pacer.reserve(), pacer.reserve(), pacer.reserve()]).toEqual([0, 100, 200]);
   nowMs = 60_000;
   const turns = Array.from({ length: 4 }, () => pacer.reserve());
@@ -32,7 +32,7 @@ test('turns are evenly apart, and those missed for long are not made up for', ()
 
 test('there is no turn after the stop', async () => {
   const stop = new AbortController();
-  const pacer = new Pacer(0.001, stop.signal);
+  const pacer = new RatePacer(0.001, stop.signal);
   expect(await pacer.turn()).toBe(true);
   const waiting = pacer.turn();
   stop.abort();

@@ -2,11 +2,11 @@ import { spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { temporaryFolder } from '../../support/temporary-folder.ts';
 import { OperationLog } from '../../../fault-test/load/operation-log.ts';
 import { Abandoned, DefiniteFailure, endingOf } from '../../../fault-test/load/outcome.ts';
 import { Recorder, Tally } from '../../../fault-test/load/recorder.ts';
 import { UniqueNumbers } from '../../../fault-test/load/unique-numbers.ts';
+import { temporaryFolder } from '../../support/temporary-folder.ts';
 
 const asked = { stream: 'set', f: 'add', input: 7, node: 'n1' };
 

@@ -1,14 +1,14 @@
 import { expect, test } from 'vitest';
 import { SeededRandom } from '../../../base/random.ts';
-import { type PartitionVariant, partitionVariants } from '../../faults/nemesis/catalogue.ts';
+import type { FaultyLink } from '../../../fault-test/nemesis/site.ts';
 import { cutLinks, isMajorityWhole } from '../../../fault-test/nemesis/topology.ts';
-import type { LinkFault } from '../../faults/site.ts';
+import { type PartitionVariant, partitionVariants } from '../../../fault-test/nemesis/variants.ts';
 
 const sizes = [3, 5] as const;
 const leader = 'n2';
 
 /** Every way in which the luck of many seeds cuts these nodes. */
-function cuts(variant: PartitionVariant, size: number): readonly (readonly LinkFault[])[] {
+function cuts(variant: PartitionVariant, size: number): readonly (readonly FaultyLink[])[] {
   const ids = idsOf(size);
   return Array.from({ length: 40 }, (_, seed) =>
     cutLinks(variant, { ids, leader, random: new SeededRandom(seed) }),
@@ -19,12 +19,16 @@ function idsOf(size: number): readonly string[] {
   return Array.from({ length: size }, (_, index) => `n${index + 1}`);
 }
 
-function isCut(links: readonly LinkFault[], from: string, to: string): boolean {
+function isCut(links: readonly FaultyLink[], from: string, to: string): boolean {
   return links.some((link) => link.from === from && link.to === to);
 }
 
 /** Nodes that hear each other both ways, the node itself included. */
-function reach(links: readonly LinkFault[], ids: readonly string[], id: string): readonly string[] {
+function reach(
+  links: readonly FaultyLink[],
+  ids: readonly string[],
+  id: string,
+): readonly string[] {
   return ids.filter(
     (other) => other === id || !(isCut(links, id, other) || isCut(links, other, id)),
   );

@@ -1,16 +1,16 @@
 import { Script } from 'node:vm';
 import { expect, test } from 'vitest';
-import { operationsOf } from '../../history/support/build.ts';
 import { type Check, simpleCheck } from '../../../fault-test/checks/check.ts';
-import type { JudgedRun } from '../../../fault-test/checks/check-run.ts';
+import type { CheckedRun } from '../../../fault-test/checks/check-run.ts';
 import { checkStream } from '../../../fault-test/checks/stream-checks.ts';
 import { bucketsOf } from '../../../fault-test/report/buckets.ts';
 import { leaderSpans } from '../../../fault-test/report/leader-spans.ts';
 import { reportPage } from '../../../fault-test/report/page.ts';
 import { pageScript } from '../../../fault-test/report/page-script.ts';
 import { clockText, durationText, summaryOf } from '../../../fault-test/report/summary.ts';
-import { verdictTable } from '../../faults/judge/verdict-table.ts';
 import { verdictsJson } from '../../../fault-test/report/verdicts-json.ts';
+import { verdictTable } from '../../faults/judge/verdict-table.ts';
+import { operationsOf } from '../../history/support/build.ts';
 
 const hostile = '</script><img src="x" onerror="alert(1)">';
 const lostOperations = operationsOf([
@@ -18,11 +18,10 @@ const lostOperations = operationsOf([
   { f: 'read', output: [], at: [2, 3] },
 ]);
 
-async function run(): Promise<JudgedRun> {
+async function run(): Promise<CheckedRun> {
   const lost = await checkStream(
-    { stream: 'set' },
+    { stream: 'set', rule: { model: 'set-full' } },
     { operations: lostOperations, nemesis: [] },
-    null,
   );
   const held = simpleCheck({
     group: 'clients',
@@ -71,7 +70,7 @@ async function run(): Promise<JudgedRun> {
       isWrite: true,
       workload: 'set',
     })),
-    windows: [],
+    finalRead: { kind: 'complete' },
     anomalousStreams: new Map([['set', lostOperations]]),
     stoppedMs: 10_000,
   };
@@ -116,6 +115,20 @@ test('the page shows the anomaly among its operations', async () => {
   expect(page).toMatch(
     /<iframe title="anomalies of set" loading="lazy" srcdoc="&lt;!doctype html&gt;/,
   );
+});
+
+test('the page lists problems above the timeline, and failed checks above the others', async () => {
+  const page = reportPage(await run(), 'a run');
+  expect(page).toMatch(
+    /acknowledged writes are missing \(1\).*<h2>Timeline.*VIOLATED.*client processes/s,
+  );
+});
+
+test('many faults are not drawn across the charts', async () => {
+  const few = await run();
+  const many = { ...few, faults: Array.from({ length: 20 }, () => few.faults).flat() };
+  expect(reportPage(few, '')).toContain('class="band');
+  expect(reportPage(many, '')).not.toContain('class="band');
 });
 
 test('the script of the page is a script', () => {

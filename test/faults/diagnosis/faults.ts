@@ -5,13 +5,13 @@ import { type Connection, createConnection } from 'mysql2/promise';
 import { assert } from '../../../base/assert.ts';
 import { messageOf } from '../../../base/errors.ts';
 import type { ProblemCode } from '../../../cluster/status/problems.ts';
+import type { FaultyLink } from '../../../fault-test/nemesis/site.ts';
 import { loadTable } from '../../monitoring/steady-load.ts';
 import { eventually } from '../../support/eventually.ts';
 import { completeUntilMs, followWithBackup } from '../../support/following-backup.ts';
 import { kill } from '../../support/processes.ts';
 import { emptyDataFolder } from '../site/cluster-files.ts';
 import type { RunningSite } from '../site/start-site.ts';
-import type { LinkFault } from '../site.ts';
 
 /** A healthy cluster, just before a fault. */
 export interface Scene {
@@ -97,7 +97,7 @@ export const namedFaults: Readonly<Record<string, NamedFault>> = {
     async make({ site, leader }) {
       // The node writes its log with O_DSYNC, so each of these writes is a sync too.
       const tracers = [
-        [...delaying(`${syncs},pwrite64,pwritev,pwritev2`), '-p', String(site.sidecarPid(leader))],
+        [...delaying(`${syncs},pwrite64,pwritev,pwritev2`), '-p', String(site.nodePid(leader))],
         [...delaying(syncs), '-p', String(await serverPid(site, leader))],
       ].map((args) => spawn('strace', args, { stdio: 'ignore' }));
       await Promise.all(tracers.map((tracer) => once(tracer, 'spawn')));
@@ -199,7 +199,7 @@ function delaying(calls: string): string[] {
 }
 
 async function killNode(site: RunningSite, id: string): Promise<void> {
-  const pid = site.sidecarPid(id);
+  const pid = site.nodePid(id);
   if (pid !== null) kill(pid, 'SIGKILL');
   // This keeps its supervisor from starting it again.
   await site.stop(id);
@@ -235,11 +235,11 @@ async function move(site: RunningSite, former: string): Promise<string> {
   return `${primary} is the primary after ${secondsSince(begunMs)}`;
 }
 
-function lost(from: string, to: string): LinkFault {
+function lost(from: string, to: string): FaultyLink {
   return { from, to, traffic: 'everything', lostPermille: 1000, delayMs: 0 };
 }
 
-async function cut({ site, follower }: Scene, links: readonly LinkFault[]): Promise<MadeFault> {
+async function cut({ site, follower }: Scene, links: readonly FaultyLink[]): Promise<MadeFault> {
   const session = await connect(site, follower, 'readWritePort');
   await site.network.apply(links);
   const directions = links.map(({ from, to }) => `from ${from} to ${to}`).join(' and ');

@@ -14,12 +14,12 @@ export async function tryRollingRestart({ site, load, print }: TrialSetting): Pr
   load.takeLongestPauseMs();
   print(`$ binraft restart\n${await mustSucceed(['restart', ...site.asking('n1')])}`);
   for (const { id } of site.nodes) {
-    const pid = site.sidecarPid(id);
+    const pid = site.nodePid(id);
     assert(pid !== null, `${id} runs`);
     print(`$ kill ${pid}    # ${id}; its supervisor starts it again`);
     kill(pid, 'SIGTERM');
     const primary = await within(healedMsMax, async () =>
-      site.sidecarPid(id) === pid ? null : await healthyPrimary(site.nodes),
+      site.nodePid(id) === pid ? null : await healthyPrimary(site.nodes),
     );
     assert(primary !== null, `${id} is healthy again`);
   }

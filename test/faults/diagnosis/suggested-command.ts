@@ -35,7 +35,7 @@ export async function typeCommand(
 
   const binraft = `${quoteForShell(process.execPath)} ${quoteForShell(main)} `;
   const line = `exec ${command.replace(/^binraft /, binraft)}`;
-  const onHost = ['--net', '--target', String(site.sidecarPid(id))];
+  const onHost = ['--net', '--target', String(site.nodePid(id))];
   const child = spawn('nsenter', [...onHost, ...launcher, 'sh', '-c', line], {
     cwd: directory,
     stdio: ['ignore', 'pipe', 'pipe'],

@@ -3,6 +3,8 @@ import { closeSync, mkdirSync, openSync } from 'node:fs';
 import { join } from 'node:path';
 import type { RowDataPacket } from 'mysql2/promise';
 import { messageOf } from '../../../base/errors.ts';
+import { type Check, simpleCheck } from '../../../fault-test/checks/check.ts';
+import { servingLeader } from '../../../tools/scratch/serving-leader.ts';
 import { eventually } from '../../support/eventually.ts';
 import {
   behindMsMax,
@@ -14,11 +16,9 @@ import { kill } from '../../support/processes.ts';
 import { connectRoot } from '../../support/root-connection.ts';
 import { mustSucceed, whileRunning } from '../../support/run-command.ts';
 import { Workload, type WriteHistory } from '../../support/workload.ts';
-import { faultsDatabase } from '../../../fault-test/load/client-workload.ts';
-import { servingLeader } from '../../../tools/scratch/serving-leader.ts';
+import { faultsDatabase } from '../load/accounts.ts';
 import { appSession, nodeOf } from '../nemesis/sql-faults.ts';
 import type { RunningSite } from '../site/start-site.ts';
-import { type Check, simpleCheck } from '../../../fault-test/checks/check.ts';
 import { contentDifferences, contentsOf } from './node-contents.ts';
 
 // A backup follows the cluster through all faults. In the end a table is dropped, the leader dies,
@@ -123,7 +123,7 @@ export class BackupTrial implements Disposable {
       writers: 4,
       table: lastWrites,
     });
-    kill(site.sidecarPid(leader) ?? Number.NaN, 'SIGKILL');
+    kill(site.nodePid(leader) ?? Number.NaN, 'SIGKILL');
     await writers.progress(100);
     const failedOverMs = Date.now();
     await eventually(

@@ -6,14 +6,14 @@ import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import type { RowDataPacket } from 'mysql2/promise';
 import { messageOf } from '../../../base/errors.ts';
+import { type Check, simpleCheck } from '../../../fault-test/checks/check.ts';
+import { servingLeader } from '../../../tools/scratch/serving-leader.ts';
 import { type EventRow, parseEvent } from '../../changes/change-event.ts';
 import { rowText, TableReplica } from '../../changes/table-replica.ts';
 import { eventually } from '../../support/eventually.ts';
-import { faultsDatabase } from '../../../fault-test/load/client-workload.ts';
-import { servingLeader } from '../../../tools/scratch/serving-leader.ts';
+import { faultsDatabase } from '../load/accounts.ts';
 import { appSession } from '../nemesis/sql-faults.ts';
 import type { RunningSite } from '../site/start-site.ts';
-import { type Check, simpleCheck } from '../../../fault-test/checks/check.ts';
 
 // One `binraft changes` copies the workloads' tables under load, and follows them through all
 // faults. The tables that its events build must equal the cluster's. Every update and delete must

@@ -1,10 +1,15 @@
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import type { Operation } from '../../../history/history.ts';
-import { startTestMySql, type TestMySql, testAccount } from '../../support/mysql-server.ts';
+import { readStream } from '../../../fault-test/checks/stream-checks.ts';
 import { startLoad } from '../../../fault-test/load/start-load.ts';
-import { anomalyNamesIn, controlledStream, readStream } from '../../../fault-test/checks/stream-checks.ts';
+import { createTables } from '../../../fault-test/load/tables.ts';
+import { checkHistory } from '../../../history/check-history.ts';
+import type { Operation } from '../../../history/history.ts';
+import type { Terminal } from '../../../tools/text/terminal.ts';
+import { startTestMySql, type TestMySql, testAccount } from '../../support/mysql-server.ts';
+import { faultsDatabase } from '../load/accounts.ts';
+import { allWorkloadsProgram, listAppendRepeatableRead } from '../load/workloads/registry.ts';
 
 /** What one plain server shows at REPEATABLE READ, under the same transactions (HAZARDS C3). */
 export interface ControlRun {
@@ -12,6 +17,27 @@ export interface ControlRun {
   readonly operations: number;
 }
 
+/**
+ * What a server that shows the first shows too, only much more seldom: a cycle of several `rw`, no
+ * two side by side, is made of the same steps as one with a single `rw`, by two transactions at a
+ * time (Elle counts the second among the first). A short control misses it.
+ */
+const rarerForms: ReadonlyMap<string, string> = new Map([['G-single', 'G-nonadjacent']]);
+
+/** The anomalies that the cluster may show, by stream, if one plain server shows these. */
+export function toleratedBy(
+  anomalies: readonly string[],
+): Readonly<Record<string, readonly string[]>> {
+  return {
+    [listAppendRepeatableRead.name]: anomalies.flatMap((name) => [
+      name,
+      rarerForms.get(name) ?? name,
+    ]),
+  };
+}
+
+const roundMs = 15_000;
+const ratePerSecond = 200;
 /** A round that shows nothing new ends the control; so many at most. */
 const roundsMax = 4;
 
@@ -23,9 +49,7 @@ const roundsMax = 4;
 export async function runControl(options: {
   readonly out: string;
   readonly seed: number;
-  readonly ratePerSecond: number;
-  /** Of one round; there are two at least. */
-  readonly roundMs: number;
+  readonly terminal: Terminal;
   readonly signal: AbortSignal;
 }): Promise<ControlRun> {
   await mkdir(options.out, { recursive: true });
@@ -55,31 +79,38 @@ async function runRound(
   await mkdir(out, { recursive: true });
   const port = mysql.server.port;
   const site = {
-    nodes: [
-      {
-        id: 'plain',
-        host: '127.0.0.1',
-        readWritePort: port,
-        readOnlyPort: port,
-        directory: mysql.directory,
-      },
-    ],
-    appUser: testAccount.user,
-    appPassword: testAccount.password,
+    endpoints: { 'read-write': [{ id: 'plain', host: '127.0.0.1', port }], 'read-only': [] },
+    login: { ...testAccount, authority: null },
+    schema: faultsDatabase,
   };
+  const workloads = [listAppendRepeatableRead];
+  await createTables(site, workloads, options);
   await using load = await startLoad(site, {
-    workloads: [controlledStream],
-    ratePerSecond: options.ratePerSecond,
+    workloads,
+    clientProgram: allWorkloadsProgram,
+    terminal: options.terminal,
+    ratePerSecond,
     seed: options.seed + options.round,
     out,
-    plannedMs: options.roundMs,
+    plannedMs: roundMs,
     signal: options.signal,
   });
-  await delay(options.roundMs, undefined, { signal: options.signal });
+  await delay(roundMs, undefined, { signal: options.signal });
   const recorded = await load.stop();
   const [stream] = recorded.streams;
-  if (stream === undefined || recorded.problems.length > 0) {
+  if (
+    stream === undefined ||
+    recorded.problems.length > 0 ||
+    recorded.finalRead.kind !== 'complete'
+  ) {
     throw new Error(`the control run failed: ${recorded.problems.join('; ')}`);
   }
   return readStream(stream.file).operations;
+}
+
+async function anomalyNamesIn(operations: readonly Operation[]): Promise<readonly string[]> {
+  const [rule] = Object.values(listAppendRepeatableRead.streams);
+  const { verdict } = await checkHistory({ operations, nemesis: [] }, rule ?? {});
+  if (verdict.kind === 'undecided') throw new Error(`the control is undecided: ${verdict.reason}`);
+  return verdict.kind === 'valid' ? [] : verdict.anomalies.map(({ name }) => name);
 }

@@ -31,11 +31,6 @@ export const serviceMs = 4_000;
 /** How long service may take to come: so long a fault is held, and the next one waits. */
 export const serviceWithinMs = 60_000;
 
-/** A run in rounds waits for this many writes wherever a timed run waits for a rate. */
-export const writesMin = 10;
-/** A wait that takes this long means a standstill, not a slow machine. */
-export const lastResortMs = 300_000;
-
 /**
  * Shares of the rate that was asked for: a loaded machine is slow, and a cluster that stands still
  * is far below.

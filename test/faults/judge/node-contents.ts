@@ -1,5 +1,9 @@
 import type { RowDataPacket } from 'mysql2/promise';
+import { messageOf } from '../../../base/errors.ts';
+import type { Check } from '../../../fault-test/checks/check.ts';
+import { simpleCheck } from '../../../fault-test/checks/check.ts';
 import { connectRoot } from '../../support/root-connection.ts';
+import type { FaultNode } from '../site.ts';
 
 const systemSchemas = "'mysql', 'sys', 'performance_schema', 'information_schema'";
 
@@ -63,4 +67,19 @@ export function contentDifferences(
 
 function example([line]: readonly string[]): string {
   return line === undefined ? 'nothing' : `"${line.slice(0, 120)}"`;
+}
+
+/** Compares the servers directly, so that the verdict does not rest on `binraft check` alone. */
+export async function checkContents(nodes: readonly FaultNode[]): Promise<Check> {
+  const violations = await Promise.all(
+    nodes.map(async (node) => ({ id: node.id, contents: await contentsOf(node) })),
+  ).then(
+    ([first, ...others]) =>
+      first === undefined
+        ? ['there are no nodes']
+        : others.flatMap((other) => contentDifferences(first, other)),
+    (thrown: unknown) => [`the contents of a node could not be read: ${messageOf(thrown)}`],
+  );
+  const summary = `schemas, accounts and checksums of ${nodes.length} servers`;
+  return simpleCheck({ group: 'convergence', name: 'server contents', summary, violations });
 }

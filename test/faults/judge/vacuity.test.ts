@@ -1,9 +1,10 @@
 import { expect, test } from 'vitest';
-import type { FaultEvent } from '../site.ts';
+import { completenessChecks } from '../../../fault-test/checks/completeness.ts';
 import { faultsOf } from '../../../fault-test/checks/faults.ts';
-import type { Minima } from './minima.ts';
 import type { EndedOperation } from '../../../fault-test/checks/operation-times.ts';
-import { completenessChecks, type VacuityInput, vacuityChecks } from './vacuity.ts';
+import type { FaultEvent } from '../../../fault-test/nemesis/site.ts';
+import type { Minima } from './minima.ts';
+import { type VacuityInput, vacuityChecks } from './vacuity.ts';
 
 // Each run here is vacuous in one way, and is refused for that one alone (HAZARDS C11).
 

@@ -1,24 +1,18 @@
 import { type Check, simpleCheck } from '../../../fault-test/checks/check.ts';
+import type { CompletenessInput } from '../../../fault-test/checks/completeness.ts';
+import {
+  confirmationCheck,
+  countOk,
+  percent,
+  shortened,
+} from '../../../fault-test/checks/completeness.ts';
+import { okTimes, ratePerSecond, secondsText } from '../../../fault-test/checks/operation-times.ts';
 import { type FaultWindow, faultWindows } from './fault-windows.ts';
-import type { SeenFault } from '../../../fault-test/checks/faults.ts';
 import { isEnough, type Minima, type Rates, serviceMs, serviceWithinMs } from './minima.ts';
-import { type EndedOperation, okTimes, ratePerSecond } from '../../../fault-test/checks/operation-times.ts';
 
-/** How many faults the plan had, and how many of them were left out because the time was over. */
-export interface FaultSchedule {
-  readonly planned: number;
-  readonly leftOut: number;
-}
-
-export interface VacuityInput {
-  readonly operations: readonly EndedOperation[];
-  readonly faults: readonly SeenFault[];
+export interface VacuityInput extends CompletenessInput {
   /** The load ran from 0 to this. */
   readonly stoppedMs: number;
-  /** Null in a run that was asked to have no fault. */
-  readonly schedule: FaultSchedule | null;
-  /** What each workload was asked for. */
-  readonly workloadRates: ReadonlyMap<string, number>;
   readonly minima: Minima;
 }
 
@@ -31,7 +25,6 @@ export interface JudgedWindow extends FaultWindow, Rates {
 }
 
 const serviceKinds = ['before', 'during', 'after'] as const;
-const shownMax = 10;
 const stepMs = 250;
 
 /**
@@ -49,22 +42,6 @@ export function vacuityChecks(
     calmCheck(input, windows),
     ...(hasFaults ? serviceKinds.map((kind) => serviceCheck(input, windows, kind)) : []),
     confirmationCheck(input, input.minima.faultShare),
-  ];
-}
-
-/** For a run in rounds: every workload got something done, and every planned fault happened. */
-export function completenessChecks(input: VacuityInput): readonly Check[] {
-  const byWorkload = Map.groupBy(input.operations, ({ workload }) => workload);
-  const names = [...input.workloadRates.keys()];
-  const idle = names.filter((name) => countOk(byWorkload.get(name) ?? []) === 0);
-  return [
-    simpleCheck({
-      group: 'non-vacuity',
-      name: 'each workload',
-      summary: `${names.length - idle.length} of ${names.length} had successful operations; needed: all`,
-      violations: idle.map((name) => `no operation of ${name} succeeded`),
-    }),
-    confirmationCheck(input, 1),
   ];
 }
 
@@ -152,7 +129,7 @@ function calmCheck({ minima }: VacuityInput, all: readonly JudgedWindow[]): Chec
 function tooLittle(window: JudgedWindow, needed: Rates): readonly string[] {
   const { what, fromMs, toMs } = window;
   if (toMs - fromMs < serviceMs) {
-    return [`only ${seconds(toMs - fromMs)} ${what}: too short for a rate`];
+    return [`only ${secondsText(toMs - fromMs)} ${what}: too short for a rate`];
   }
   if (isEnough(window, needed)) return [];
   return [`${ratesText(window)} ${what}; needed: ${ratesText(needed)}`];
@@ -168,7 +145,7 @@ function serviceCheck(
   kind: 'before' | 'during' | 'after',
 ): Check {
   const windows = all.filter((window) => window.kind === kind);
-  const needed = `${ratesText(minima.service)} for ${seconds(serviceMs)} on end, within ${seconds(serviceWithinMs)}`;
+  const needed = `${ratesText(minima.service)} for ${secondsText(serviceMs)} on end, within ${secondsText(serviceWithinMs)}`;
   const violations = windows.flatMap(({ what, servedAfterMs, ...rates }) =>
     servedAfterMs !== null && servedAfterMs - serviceMs <= serviceWithinMs
       ? []
@@ -182,72 +159,11 @@ function serviceCheck(
   return simpleCheck({
     group: 'non-vacuity',
     name: `service ${kind} faults`,
-    summary: `${windows.length} times, seen after ${seconds(longestMs)} at most; needed: ${needed}`,
+    summary: `${windows.length} times, seen after ${secondsText(longestMs)} at most; needed: ${needed}`,
     violations: shortened(violations),
   });
-}
-
-function confirmationCheck({ faults, schedule }: VacuityInput, faultShare: number): Check {
-  const violations = faults.flatMap((fault) => {
-    const place = `${fault.name} at ${seconds(fault.beginMs)}`;
-    return [
-      ...fault.unconfirmed.map((reason) => `${place}: ${reason}`),
-      ...(fault.endMs === null ? [`${place} was not seen to end`] : []),
-    ];
-  });
-  violations.unshift(...missingFaults(faults.length, schedule, faultShare));
-  const leftOut = schedule?.leftOut ?? 0;
-  const late = leftOut === 0 ? '' : `; ${leftOut} more were left out, as the time was over`;
-  return simpleCheck({
-    group: 'non-vacuity',
-    name: 'faults confirmed',
-    summary:
-      faults.length === 0
-        ? 'no fault'
-        : `${faults.filter(isConfirmed).length} of ${faults.length} faults seen from outside, from beginning to end; needed: all${late}`,
-    violations: shortened(violations),
-    counts: { faults: faults.length },
-  });
-}
-
-function missingFaults(
-  happened: number,
-  schedule: FaultSchedule | null,
-  faultShare: number,
-): readonly string[] {
-  if (schedule === null) return [];
-  const { planned, leftOut } = schedule;
-  if (planned === 0) return ['faults were asked for, and the plan had none'];
-  if (happened !== planned - leftOut) {
-    return [`${happened} faults happened of ${planned - leftOut} for which there was time`];
-  }
-  if (happened >= planned * faultShare) return [];
-  return [
-    `there was time for ${happened} of ${planned} faults in the plan; needed: ${percent(faultShare)}`,
-  ];
-}
-
-function isConfirmed({ unconfirmed, endMs }: SeenFault): boolean {
-  return unconfirmed.length === 0 && endMs !== null;
-}
-
-function countOk(operations: readonly EndedOperation[]): number {
-  return operations.reduce((sum, { outcome }) => sum + Number(outcome === 'ok'), 0);
-}
-
-function shortened(violations: readonly string[]): readonly string[] {
-  if (violations.length <= shownMax) return violations;
-  return [...violations.slice(0, shownMax), `and ${violations.length - shownMax} more`];
 }
 
 function ratesText({ okPerSecond, writesPerSecond }: Rates): string {
   return `${okPerSecond.toFixed(1)} ops/s (${writesPerSecond.toFixed(1)} writes)`;
-}
-
-function percent(share: number): string {
-  return `${(share * 100).toFixed(1)} %`;
-}
-
-function seconds(ms: number): string {
-  return `${(ms / 1000).toFixed(1)} s`;
 }

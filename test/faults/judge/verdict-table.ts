@@ -1,8 +1,14 @@
 import type { Style } from '../../../base/paint.ts';
-import { renderTable } from '../../../tools/text/table.ts';
 import type { Check } from '../../../fault-test/checks/check.ts';
-import type { JudgedRun } from '../../../fault-test/checks/check-run.ts';
-import { faultsByNemesis, gapsText, outcomeWord, type RunSummary, summaryOf } from '../../../fault-test/report/summary.ts';
+import type { CheckedRun } from '../../../fault-test/checks/check-run.ts';
+import type { SeenFault } from '../../../fault-test/checks/faults.ts';
+import {
+  gapsText,
+  outcomeWord,
+  type RunSummary,
+  summaryOf,
+} from '../../../fault-test/report/summary.ts';
+import { renderTable } from '../../../tools/text/table.ts';
 
 const violationsShownMax = 5;
 const styles: Readonly<Record<Check['outcome'], Style>> = {
@@ -12,7 +18,7 @@ const styles: Readonly<Record<Check['outcome'], Style>> = {
 };
 
 /** What a person reads at the end of a run. */
-export function verdictTable(run: JudgedRun, options: { readonly colours: boolean }): string {
+export function verdictTable(run: CheckedRun, options: { readonly colours: boolean }): string {
   const rows = run.checks.map((check) => [
     check.group,
     check.name,
@@ -36,7 +42,7 @@ export function verdictTable(run: JudgedRun, options: { readonly colours: boolea
   return [table, '', ...complaints, summaryLines(run)].join('\n');
 }
 
-function summaryLines(run: JudgedRun): string {
+function summaryLines(run: CheckedRun): string {
   const summary = summaryOf(run);
   const { ok, failed, unknown } = summary.operations;
   const { failovers, failoversOfMajority } = summary;
@@ -60,4 +66,15 @@ function gapLine(name: string, count: number, gaps: RunSummary['writeGapMs']): s
 function countText({ counts }: Check, name: string): string {
   const count = counts[name];
   return count === undefined ? '-' : String(count);
+}
+
+/** The faults of each nemesis together: how many, and of which variants. */
+function faultsByNemesis(
+  faults: readonly SeenFault[],
+): readonly { name: string; count: number; variants: string }[] {
+  return [...Map.groupBy(faults, ({ kind }) => kind)].sort().map(([kind, all]) => {
+    const variants = Map.groupBy(all, ({ name }) => name.slice(kind.length).trim());
+    const texts = [...variants].sort().map(([name, { length }]) => `${name} ${length}`.trim());
+    return { name: kind, count: all.length, variants: texts.join(', ') };
+  });
 }

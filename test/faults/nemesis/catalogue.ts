@@ -1,46 +1,8 @@
+import type { NemesisEntry } from '../../../fault-test/nemesis/variants.ts';
+import { partitionVariants, processParts, victims } from '../../../fault-test/nemesis/variants.ts';
+
 // What can be done to a cluster, by name. Pure: the plan is made of it, and so are the command's
 // options.
-
-/** Faults of one family never overlap: they would undo each other. */
-export type Family =
-  | 'network'
-  | 'process'
-  | 'leadership'
-  | 'membership'
-  | 'sql'
-  | 'people'
-  | 'disk'
-  | 'clock';
-
-export interface NemesisEntry {
-  readonly name: string;
-  readonly family: Family;
-  readonly variants: readonly string[];
-  /** How long one lasts, in milliseconds. */
-  readonly lastsMs: readonly [low: number, high: number];
-  /** No other fault comes beside it: it changes which nodes there are. */
-  readonly isAlone?: boolean;
-}
-
-export const partitionVariants = [
-  'leader-in-minority',
-  'leader-in-majority',
-  'halves',
-  'isolate-one',
-  'bridge',
-  'ring',
-  'leader-mute',
-  'leader-deaf',
-  'flapping',
-  'everyone-alone',
-] as const;
-export type PartitionVariant = (typeof partitionVariants)[number];
-
-export const victims = ['leader', 'follower', 'majority', 'all'] as const;
-export type Victims = (typeof victims)[number];
-
-export const processParts = ['sidecar', 'mysqld', 'both'] as const;
-export type ProcessPart = (typeof processParts)[number];
 
 export const diskFaults = ['full', 'hangs', 'slow', 'fails'] as const;
 export type DiskFault = (typeof diskFaults)[number];
@@ -135,14 +97,3 @@ export const killNemeses: string = [
   'transfer',
   'lag',
 ].join();
-
-/** Whom and what a variant of `kill`, `terminate` and `pause` means. */
-export function processVariant(variant: string): {
-  readonly whom: Victims;
-  readonly part: ProcessPart;
-} {
-  const whom = victims.find((name) => variant.startsWith(`${name}-`));
-  const part = processParts.find((name) => variant.endsWith(`-${name}`));
-  if (whom === undefined || part === undefined) throw new Error(`no such variant: ${variant}`);
-  return { whom, part };
-}

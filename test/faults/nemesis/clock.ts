@@ -1,7 +1,7 @@
-import type { ClockFault, FaultSite } from '../site.ts';
-import { clockFaults } from './catalogue.ts';
 import type { Nemesis, Observation, StruckFault } from '../../../fault-test/nemesis/nemesis.ts';
 import { servingLeader } from '../../../tools/scratch/serving-leader.ts';
+import type { ClockFault, FaultSite } from '../site.ts';
+import { clockFaults } from './catalogue.ts';
 
 const faultsByName: Readonly<Record<(typeof clockFaults)[number], ClockFault>> = {
   forward: { offsetSeconds: 3_600, rate: 1 },
@@ -11,7 +11,7 @@ const faultsByName: Readonly<Record<(typeof clockFaults)[number], ClockFault>> =
 };
 
 /** The wall clocks of sidecars jump or run at another rate. Nothing may rest on them. */
-export const clock: Nemesis = {
+export const clock: Nemesis<FaultSite> = {
   async strike({ site, variant, random }): Promise<StruckFault> {
     const { clocks } = site;
     if (clocks === null) throw new Error('clocks cannot be changed here');

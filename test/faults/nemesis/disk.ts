@@ -1,11 +1,11 @@
 import { setTimeout as delay } from 'node:timers/promises';
+import type { Nemesis, StruckFault } from '../../../fault-test/nemesis/nemesis.ts';
+import { allNodesBack } from '../../../fault-test/nemesis/recovery.ts';
+import { servingLeader } from '../../../tools/scratch/serving-leader.ts';
 import { eventually } from '../../support/eventually.ts';
 import { isDead, lifeOf } from '../../support/processes.ts';
 import type { DiskPart, FaultDisks, FaultSite } from '../site.ts';
 import { type DiskFault, diskFaults } from './catalogue.ts';
-import { allPlayRoles } from '../../../fault-test/nemesis/recovery.ts';
-import type { Nemesis, StruckFault } from '../../../fault-test/nemesis/nemesis.ts';
-import { servingLeader } from '../../../tools/scratch/serving-leader.ts';
 
 /** What hangs most of the time is slow: each hang lasts as long as it takes to see it. */
 const slowWorkMs = 200;
@@ -21,7 +21,7 @@ const logFailures: readonly string[] = ['LOG_STORE_FAILED', 'DATA_NOT_WRITABLE',
  * The disk of one node's log or server is full, hangs, is slow, or fails. A node that gave up is
  * started again in the end, as an operator would.
  */
-export const disk: Nemesis = {
+export const disk: Nemesis<FaultSite> = {
   async strike({ site, variant, random, over }): Promise<StruckFault> {
     const { disks } = site;
     if (disks === null) throw new Error('nodes have no disks of their own here');
@@ -43,7 +43,7 @@ export const disk: Nemesis = {
         const ended = await struck.end();
         const isDown = site.givenUp.includes(id);
         if (isDown) site.revive(id);
-        const back = await allPlayRoles(site);
+        const back = await allNodesBack(site);
         return {
           ...back,
           detail: `${ended.detail}${isDown ? `${id} was down and was started again; ` : ''}${back.detail}`,
@@ -114,7 +114,7 @@ async function crawl({ disks, id, part, over }: Place): Promise<number> {
  */
 async function fails(site: FaultSite, { disks, id, part }: Place): Promise<Struck> {
   const status = await site.status(id);
-  const pid = part === 'log' ? site.sidecarPid(id) : (status?.mysql.pid ?? null);
+  const pid = part === 'log' ? site.nodePid(id) : (status?.mysql.pid ?? null);
   if (pid === null) throw new Error(`${id} does not run`);
   const life = lifeOf(pid);
   const exitsBefore = site.exits(id).length;

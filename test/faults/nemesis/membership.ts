@@ -1,12 +1,12 @@
 import { assert } from '../../../base/assert.ts';
 import { readAddress } from '../../../base/host.ts';
 import type { MemberRequest } from '../../../cluster/member-change.ts';
+import type { Nemesis, Observation, StruckFault } from '../../../fault-test/nemesis/nemesis.ts';
+import { allNodesBack } from '../../../fault-test/nemesis/recovery.ts';
+import { servingLeader, statuses } from '../../../tools/scratch/serving-leader.ts';
 import { eventually } from '../../support/eventually.ts';
 import { requestMemberChange } from '../../support/request-member-change.ts';
 import type { FaultSite } from '../site.ts';
-import { allPlayRoles } from '../../../fault-test/nemesis/recovery.ts';
-import type { Nemesis, Observation, StruckFault } from '../../../fault-test/nemesis/nemesis.ts';
-import { servingLeader, statuses } from '../../../tools/scratch/serving-leader.ts';
 import { nodeOf, randomFollower } from './sql-faults.ts';
 
 // A node leaves the cluster while it works and comes back later, with its data and what it missed
@@ -19,7 +19,7 @@ const leavesMs = 60_000;
 const returnsMs = 180_000;
 
 /** By the names of the catalogue. */
-export const membership: Nemesis = {
+export const membership: Nemesis<FaultSite> = {
   async strike(strike): Promise<StruckFault> {
     const { site, variant } = strike;
     const leader = await servingLeader(site);
@@ -38,7 +38,7 @@ export const membership: Nemesis = {
 
 async function comesBack(site: FaultSite, id: string): Promise<Observation> {
   const back = await changed(site, returnOf(site, id), returnsMs);
-  const all = await allPlayRoles(site);
+  const all = await allNodesBack(site);
   return {
     atMs: performance.now(),
     confirmed: back !== null && all.confirmed,

@@ -1,17 +1,19 @@
+import type { Nemesis } from '../../../fault-test/nemesis/nemesis.ts';
+import { partition } from '../../../fault-test/nemesis/network.ts';
+import { kill, pause, terminate } from '../../../fault-test/nemesis/processes.ts';
+import type { FaultSite } from '../site.ts';
 import { clock } from './clock.ts';
 import { disk } from './disk.ts';
+import { delays, loss, sessions } from './links.ts';
 import { membership } from './membership.ts';
-import type { Nemesis } from '../../../fault-test/nemesis/nemesis.ts';
-import { delays, loss, partition, sessions } from '../../../fault-test/nemesis/network.ts';
 import { operators } from './operators.ts';
 import { keyless, people } from './people.ts';
-import { kill, pause, terminate } from '../../../fault-test/nemesis/processes.ts';
 import { replace } from './replace.ts';
 import { sql } from './sql.ts';
 import { transfer } from './transfer.ts';
 
 /** Who does what is in the catalogue, by the same names. */
-export const nemeses: Readonly<Record<string, Nemesis>> = {
+export const nemeses: Readonly<Record<string, Nemesis<FaultSite>>> = {
   partition,
   loss,
   delay: delays,

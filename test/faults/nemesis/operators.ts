@@ -1,13 +1,13 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parse, stringify } from 'yaml';
+import type { Nemesis, Strike, StruckFault } from '../../../fault-test/nemesis/nemesis.ts';
+import { allNodesBack } from '../../../fault-test/nemesis/recovery.ts';
+import { servingLeader } from '../../../tools/scratch/serving-leader.ts';
 import { eventually } from '../../support/eventually.ts';
 import { emptyDataFolder } from '../site/cluster-files.ts';
-import type { FaultNode } from '../site.ts';
+import type { FaultNode, FaultSite } from '../site.ts';
 import { operatorVariants } from './catalogue.ts';
-import { allPlayRoles } from '../../../fault-test/nemesis/recovery.ts';
-import type { Nemesis, Strike, StruckFault } from '../../../fault-test/nemesis/nemesis.ts';
-import { servingLeader } from '../../../tools/scratch/serving-leader.ts';
 import { randomFollower } from './sql-faults.ts';
 
 // What the people do who run the nodes: one follower is stopped, something of it is changed, and it
@@ -16,7 +16,7 @@ import { randomFollower } from './sql-faults.ts';
 const seenMs = 60_000;
 
 /** By the names of the catalogue. */
-export const operators: Nemesis = {
+export const operators: Nemesis<FaultSite> = {
   async strike(strike): Promise<StruckFault> {
     const variant = operatorVariants.find((name) => name === strike.variant);
     if (variant === undefined) throw new Error(`no such variant: ${strike.variant}`);
@@ -31,7 +31,7 @@ export const operators: Nemesis = {
  * It has forgotten all it had promised. It must come back as a healthy node by itself, and help to
  * elect nobody until then.
  */
-async function emptyFolder({ site }: Strike, follower: FaultNode): Promise<StruckFault> {
+async function emptyFolder({ site }: Strike<FaultSite>, follower: FaultNode): Promise<StruckFault> {
   const atMs = performance.now();
   await site.stop(follower.id);
   emptyDataFolder(follower);
@@ -41,7 +41,7 @@ async function emptyFolder({ site }: Strike, follower: FaultNode): Promise<Struc
     confirmed: true,
     isMajorityWhole: true,
     detail: `${follower.id} was stopped, its folder emptied but for node.yaml, and it was started`,
-    end: () => allPlayRoles(site),
+    end: () => allNodesBack(site),
   };
 }
 
@@ -53,7 +53,7 @@ interface Config {
  * Its file names one member more than there are. It must refuse that and harm nobody; with its old
  * file it is a node as before.
  */
-async function editMembers({ site }: Strike, follower: FaultNode): Promise<StruckFault> {
+async function editMembers({ site }: Strike<FaultSite>, follower: FaultNode): Promise<StruckFault> {
   const path = join(follower.directory, 'node.yaml');
   const before = readFileSync(path, 'utf8');
   // As it was written for this run.
@@ -81,7 +81,7 @@ async function editMembers({ site }: Strike, follower: FaultNode): Promise<Struc
       if (refusal === null) await site.stop(follower.id);
       writeFileSync(path, before);
       site.revive(follower.id);
-      return await allPlayRoles(site);
+      return await allNodesBack(site);
     },
   };
 }

@@ -1,13 +1,13 @@
 import type { Connection } from 'mysql2/promise';
 import { createConnection } from 'mysql2/promise';
+import type { Nemesis, Strike, StruckFault } from '../../../fault-test/nemesis/nemesis.ts';
+import { allNodesBack } from '../../../fault-test/nemesis/recovery.ts';
+import { type ServingLeader, servingLeader } from '../../../tools/scratch/serving-leader.ts';
 import { eventually } from '../../support/eventually.ts';
 import { isDead, kill, lifeOf } from '../../support/processes.ts';
 import type { FaultNode, FaultSite } from '../site.ts';
 import { peopleVariants } from './catalogue.ts';
-import { allPlayRoles } from '../../../fault-test/nemesis/recovery.ts';
-import type { Nemesis, Strike, StruckFault } from '../../../fault-test/nemesis/nemesis.ts';
 import { schemaChanges } from './schema-changes.ts';
-import { type ServingLeader, servingLeader } from '../../../tools/scratch/serving-leader.ts';
 import { appSession, repeat, stormFault } from './sql-faults.ts';
 
 // What the people at a database do on an ordinary day, with the application's own account.
@@ -16,7 +16,7 @@ const database = 'fault_people';
 const seenMs = 60_000;
 
 /** By the names of the catalogue. */
-export const people: Nemesis = {
+export const people: Nemesis<FaultSite> = {
   async strike(strike): Promise<StruckFault> {
     const variant = peopleVariants.find((name) => name === strike.variant);
     if (variant === undefined) throw new Error(`no such variant: ${strike.variant}`);
@@ -29,7 +29,7 @@ export const people: Nemesis = {
 const strikes: Readonly<
   Record<
     (typeof peopleVariants)[number],
-    (strike: Strike, leader: ServingLeader) => Promise<StruckFault>
+    (strike: Strike<FaultSite>, leader: ServingLeader) => Promise<StruckFault>
   >
 > = {
   'idle-readers': ({ site }) => readersInTheWay(site, ['BEGIN', `SELECT * FROM ${readTable}`]),
@@ -38,7 +38,7 @@ const strikes: Readonly<
 };
 
 /** On tables without a key. */
-export const keyless: Nemesis = {
+export const keyless: Nemesis<FaultSite> = {
   async strike(strike): Promise<StruckFault> {
     const leader = await servingLeader(strike.site);
     await makeDatabase(strike.site, leader);
@@ -81,7 +81,7 @@ async function readersInTheWay(
     detail: `${readers.length} sessions after ${statements.join('; ')} stand before an ALTER TABLE; the server of ${leader.id}, process ${server.pid}, ${isGone ? 'is killed' : 'lives on'}`,
     end: async () => {
       for (const each of readers) each.destroy();
-      return await allPlayRoles(site, [server]);
+      return await allNodesBack(site, [server]);
     },
   };
 }
@@ -140,7 +140,10 @@ async function reader(
  * Each turn makes a table with rows and changes it in one of the ways there are. All that is made
  * stays, and is compared in the end.
  */
-async function changeSchemas(strike: Strike, leader: ServingLeader): Promise<StruckFault> {
+async function changeSchemas(
+  strike: Strike<FaultSite>,
+  leader: ServingLeader,
+): Promise<StruckFault> {
   const { site, random } = strike;
   const first = random.below(0, schemaChanges.length);
   return await turns(strike, leader, {
@@ -165,7 +168,10 @@ async function changeSchemas(strike: Strike, leader: ServingLeader): Promise<Str
  * Several sessions fill a table without a key; all its rows are changed at once; somebody gives it
  * a key after all, and uses that.
  */
-async function useKeylessTables(strike: Strike, leader: ServingLeader): Promise<StruckFault> {
+async function useKeylessTables(
+  strike: Strike<FaultSite>,
+  leader: ServingLeader,
+): Promise<StruckFault> {
   const { site } = strike;
   return await turns(strike, leader, {
     detail: `tables without a key are filled and changed on ${leader.id}`,
@@ -198,7 +204,7 @@ async function useKeylessTables(strike: Strike, leader: ServingLeader): Promise<
 }
 
 async function turns(
-  { over }: Strike,
+  { over }: Strike<FaultSite>,
   leader: ServingLeader,
   options: {
     readonly site: FaultSite;

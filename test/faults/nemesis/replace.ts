@@ -1,12 +1,12 @@
 import { messageOf } from '../../../base/errors.ts';
+import type { Nemesis, Observation, StruckFault } from '../../../fault-test/nemesis/nemesis.ts';
+import { allNodesBack } from '../../../fault-test/nemesis/recovery.ts';
+import { servingLeader } from '../../../tools/scratch/serving-leader.ts';
 import { eventually } from '../../support/eventually.ts';
 import { fillLog, LogFlood } from '../../support/fill-log.ts';
 import { kill } from '../../support/processes.ts';
 import { mustSucceed } from '../../support/run-command.ts';
 import type { FaultNode, FaultSite } from '../site.ts';
-import { allPlayRoles } from '../../../fault-test/nemesis/recovery.ts';
-import type { Nemesis, Observation, StruckFault } from '../../../fault-test/nemesis/nemesis.ts';
-import { servingLeader } from '../../../tools/scratch/serving-leader.ts';
 import { appSession, nodeOf, randomFollower } from './sql-faults.ts';
 
 // A machine dies for good, and an empty one takes its place under a new name, by `binraft replace`.
@@ -21,7 +21,7 @@ const partBytes = 1e7;
 const countedMiB = 8;
 
 /** By the names of the catalogue. */
-export const replace: Nemesis = {
+export const replace: Nemesis<FaultSite> = {
   async strike(strike): Promise<StruckFault> {
     const { site, variant } = strike;
     const isHard = variant === 'donor-killed';
@@ -85,7 +85,7 @@ async function hinder(site: FaultSite, { id }: FaultNode): Promise<string> {
     await donorPast(0);
     const rate = flood.meter();
     const donor = await donorPast(partBytes);
-    const pid = site.sidecarPid(donor);
+    const pid = site.nodePid(donor);
     if (pid === null) throw new Error(`the donor ${donor} does not run`);
     kill(pid, 'SIGKILL');
     await eventually(async () => seedings(site, id) > 0 || null, `${id} is seeded`);
@@ -100,7 +100,7 @@ async function seenReplaced(
   seen: Readonly<Record<'old' | 'id' | 'hindrance', string>> & { readonly fault: string | null },
 ): Promise<Observation> {
   const { old, id, hindrance, fault } = seen;
-  const all = await allPlayRoles(site);
+  const all = await allNodesBack(site);
   const leader = await site.status((await servingLeader(site)).id);
   const members = leader?.raft.membership.incoming ?? [];
   const voters = members.filter(({ kind }) => kind === 'voter').map((member) => String(member.id));

@@ -2,14 +2,14 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { SystemClock } from '../../../base/clock.ts';
+import type { Strike, StruckFault } from '../../../fault-test/nemesis/nemesis.ts';
 import { GtidSet } from '../../../mysql-bridge/binlog/gtid-set.ts';
 import { DumpClient } from '../../../mysql-bridge/client/dump-client.ts';
 import { socketPathFor } from '../../../mysql-bridge/server/socket-path.ts';
+import type { ServingLeader } from '../../../tools/scratch/serving-leader.ts';
 import { eventually } from '../../support/eventually.ts';
 import { isDead, lifeOf } from '../../support/processes.ts';
-import type { FaultNode } from '../site.ts';
-import type { Strike, StruckFault } from '../../../fault-test/nemesis/nemesis.ts';
-import type { ServingLeader } from '../../../tools/scratch/serving-leader.ts';
+import type { FaultNode, FaultSite } from '../site.ts';
 import { nodeOf, randomFollower, replacedFault } from './sql-faults.ts';
 
 // A second semisynchronous replica on a node's own server (HAZARDS H11): an administrator's, since
@@ -30,13 +30,16 @@ const rogueServerId = 4_294_967_000;
 const rogueUuid = '0badc0de-0000-4000-8000-00000000beef';
 
 /** Stays until it is thrown out, and acknowledges whatever comes. */
-export async function rogueLeader({ site }: Strike, leader: ServingLeader): Promise<StruckFault> {
+export async function rogueLeader(
+  { site }: Strike<FaultSite>,
+  leader: ServingLeader,
+): Promise<StruckFault> {
   return await strikeRogue({ site, node: nodeOf(site, leader.id), pid: leader.mysqldPid });
 }
 
 /** The ack stands when the replica is gone. */
 export async function rogueThatLeaves(
-  { site }: Strike,
+  { site }: Strike<FaultSite>,
   leader: ServingLeader,
 ): Promise<StruckFault> {
   const node = nodeOf(site, leader.id);
@@ -44,7 +47,10 @@ export async function rogueThatLeaves(
 }
 
 /** Nobody writes there, yet a write that came would not be held back. */
-export async function rogueFollower(strike: Strike, leader: ServingLeader): Promise<StruckFault> {
+export async function rogueFollower(
+  strike: Strike<FaultSite>,
+  leader: ServingLeader,
+): Promise<StruckFault> {
   const { site } = strike;
   const node = randomFollower(strike, leader);
   const pid = await eventually(
@@ -59,7 +65,7 @@ export async function rogueFollower(strike: Strike, leader: ServingLeader): Prom
 }
 
 interface RogueStrike {
-  readonly site: Strike['site'];
+  readonly site: Strike<FaultSite>['site'];
   readonly node: FaultNode;
   readonly pid: number;
   readonly leaves?: boolean;

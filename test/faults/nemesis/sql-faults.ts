@@ -1,10 +1,10 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { type Connection, createConnection } from 'mysql2/promise';
+import type { Observation, Strike, StruckFault } from '../../../fault-test/nemesis/nemesis.ts';
+import { allNodesBack } from '../../../fault-test/nemesis/recovery.ts';
+import type { ServingLeader } from '../../../tools/scratch/serving-leader.ts';
 import { eventually } from '../../support/eventually.ts';
 import type { FaultNode, FaultSite } from '../site.ts';
-import { allPlayRoles } from '../../../fault-test/nemesis/recovery.ts';
-import type { Observation, Strike, StruckFault } from '../../../fault-test/nemesis/nemesis.ts';
-import type { ServingLeader } from '../../../tools/scratch/serving-leader.ts';
 
 // What nemeses that speak SQL have in common: a storm of statements, and a server that must not
 // live on.
@@ -17,7 +17,10 @@ const stormPauseMs = 100;
 const seenMs = 60_000;
 
 /** Any of those that do not serve. */
-export function randomFollower({ site, random }: Strike, leader: ServingLeader): FaultNode {
+export function randomFollower(
+  { site, random }: Strike<FaultSite>,
+  leader: ServingLeader,
+): FaultNode {
   const others = site.nodes.filter(({ id }) => id !== leader.id);
   const follower = others[random.below(0, others.length)];
   if (follower === undefined) throw new Error('nobody follows');
@@ -70,7 +73,7 @@ export async function stormFault(
     end: async (): Promise<Observation> => {
       await ended;
       close();
-      const back = await allPlayRoles(site);
+      const back = await allNodesBack(site);
       return { ...back, detail: `${counts.done} times, ${counts.failed} failed; ${back.detail}` };
     },
   };
@@ -91,7 +94,7 @@ export async function replacedFault(
     confirmed: gone,
     isMajorityWhole: true,
     detail: `${detail}: ${gone ? 'that server is gone' : 'that server lives on'}`,
-    end: () => allPlayRoles(site),
+    end: () => allNodesBack(site),
   };
 }
 

@@ -1,11 +1,11 @@
 import type { Connection, RowDataPacket } from 'mysql2/promise';
+import type { Nemesis, Strike, StruckFault } from '../../../fault-test/nemesis/nemesis.ts';
+import { type ServingLeader, servingLeader } from '../../../tools/scratch/serving-leader.ts';
 import { isDead, lifeOf } from '../../support/processes.ts';
 import { connectRoot } from '../../support/root-connection.ts';
 import type { FaultSite } from '../site.ts';
 import { sqlVariants } from './catalogue.ts';
-import type { Nemesis, Strike, StruckFault } from '../../../fault-test/nemesis/nemesis.ts';
 import { rogueFollower, rogueLeader, rogueThatLeaves } from './rogue-replica.ts';
-import { type ServingLeader, servingLeader } from '../../../tools/scratch/serving-leader.ts';
 import {
   appSession,
   nodeOf,
@@ -19,7 +19,7 @@ import { unloggedOnFollower, unloggedOnPrimary } from './unlogged.ts';
 // What a user or an administrator can do with SQL alone (HAZARDS N8, H2, H7, H9, H10).
 
 /** By the names of the catalogue. */
-export const sql: Nemesis = {
+export const sql: Nemesis<FaultSite> = {
   async strike(strike): Promise<StruckFault> {
     const variant = sqlVariants.find((name) => name === strike.variant);
     if (variant === undefined) throw new Error(`no such variant: ${strike.variant}`);
@@ -30,7 +30,7 @@ export const sql: Nemesis = {
 const strikes: Readonly<
   Record<
     (typeof sqlVariants)[number],
-    (strike: Strike, leader: ServingLeader) => Promise<StruckFault>
+    (strike: Strike<FaultSite>, leader: ServingLeader) => Promise<StruckFault>
   >
 > = {
   'kill-storm': killStorm,
@@ -49,7 +49,10 @@ const strikes: Readonly<
 };
 
 /** The application's own user kills its sessions, every other one by KILL QUERY. */
-async function killStorm({ site, over }: Strike, leader: ServingLeader): Promise<StruckFault> {
+async function killStorm(
+  { site, over }: Strike<FaultSite>,
+  leader: ServingLeader,
+): Promise<StruckFault> {
   const atMs = performance.now();
   let session: Connection | null = null;
   const storm = repeat(over, async (turn) => {
@@ -77,7 +80,10 @@ async function killStorm({ site, over }: Strike, leader: ServingLeader): Promise
 }
 
 /** An administrator rotates the primary's binlog again and again. */
-async function flushLogs({ site, over }: Strike, leader: ServingLeader): Promise<StruckFault> {
+async function flushLogs(
+  { site, over }: Strike<FaultSite>,
+  leader: ServingLeader,
+): Promise<StruckFault> {
   const root = await connectRoot(nodeOf(site, leader.id));
   const atMs = performance.now();
   const storm = repeat(over, async () => {
@@ -93,7 +99,7 @@ async function flushLogs({ site, over }: Strike, leader: ServingLeader): Promise
 }
 
 /** An administrator stops the primary's server behind its sidecar's back. */
-async function shutDown({ site }: Strike, leader: ServingLeader): Promise<StruckFault> {
+async function shutDown({ site }: Strike<FaultSite>, leader: ServingLeader): Promise<StruckFault> {
   return await harm(site, leader, 'SHUTDOWN');
 }
 
@@ -101,7 +107,10 @@ async function shutDown({ site }: Strike, leader: ServingLeader): Promise<Struck
  * Commits would be answered that no majority has: the node must fence itself, and its server is
  * rebuilt.
  */
-async function semisyncOff({ site }: Strike, leader: ServingLeader): Promise<StruckFault> {
+async function semisyncOff(
+  { site }: Strike<FaultSite>,
+  leader: ServingLeader,
+): Promise<StruckFault> {
   return await harm(site, leader, 'SET GLOBAL rpl_semi_sync_source_enabled = 0');
 }
 
@@ -126,7 +135,10 @@ async function harm(
 /**
  * A follower is made writable and written to: the write must never commit, and the server must go.
  */
-async function writableFollower(strike: Strike, leader: ServingLeader): Promise<StruckFault> {
+async function writableFollower(
+  strike: Strike<FaultSite>,
+  leader: ServingLeader,
+): Promise<StruckFault> {
   const { site } = strike;
   const follower = randomFollower(strike, leader);
   const pid = (await site.status(follower.id))?.mysql.pid ?? null;
@@ -148,7 +160,7 @@ async function writableFollower(strike: Strike, leader: ServingLeader): Promise<
 }
 
 /** What would not be rolled back with the binlog's tail is refused by the server. */
-async function otherEngine(strike: Strike, leader: ServingLeader): Promise<StruckFault> {
+async function otherEngine(strike: Strike<FaultSite>, leader: ServingLeader): Promise<StruckFault> {
   const session = await appSession(strike.site, leader.id);
   await session.query(engineDatabase);
   return await refused(strike, {
@@ -161,7 +173,10 @@ async function otherEngine(strike: Strike, leader: ServingLeader): Promise<Struc
 }
 
 /** No privilege gets past that. */
-async function otherEngineByAdmin(strike: Strike, leader: ServingLeader): Promise<StruckFault> {
+async function otherEngineByAdmin(
+  strike: Strike<FaultSite>,
+  leader: ServingLeader,
+): Promise<StruckFault> {
   const session = await connectRoot(nodeOf(strike.site, leader.id));
   await session.query(engineDatabase);
   return await refused(strike, {
@@ -173,7 +188,7 @@ async function otherEngineByAdmin(strike: Strike, leader: ServingLeader): Promis
 }
 
 /** A prepared transaction would keep its locks through every failover. */
-async function xaRefused(strike: Strike, leader: ServingLeader): Promise<StruckFault> {
+async function xaRefused(strike: Strike<FaultSite>, leader: ServingLeader): Promise<StruckFault> {
   return await refused(strike, {
     session: await appSession(strike.site, leader.id),
     statements: ["XA START 'x'", "/* a comment */ xa begin 'x'", 'XA RECOVER'],
@@ -187,7 +202,7 @@ async function xaRefused(strike: Strike, leader: ServingLeader): Promise<StruckF
  * end of the storm tells.
  */
 async function refused(
-  { site, over }: Strike,
+  { site, over }: Strike<FaultSite>,
   what: {
     readonly session: Connection;
     readonly statements: readonly string[];

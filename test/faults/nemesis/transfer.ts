@@ -1,8 +1,8 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import { requestTransfer } from '../../../tools/client/request-transfer.ts';
-import type { FaultSite } from '../site.ts';
 import type { Nemesis, StruckFault } from '../../../fault-test/nemesis/nemesis.ts';
+import { requestTransfer } from '../../../tools/client/request-transfer.ts';
 import { servingLeader } from '../../../tools/scratch/serving-leader.ts';
+import type { FaultSite } from '../site.ts';
 
 const pauseMs = 700;
 /**
@@ -12,7 +12,7 @@ const pauseMs = 700;
 const firstAttemptsMax = 10;
 
 /** Leadership is handed over again and again, each time by another node's admin port. */
-export const transfer: Nemesis = {
+export const transfer: Nemesis<FaultSite> = {
   async strike({ site, random, over }): Promise<StruckFault> {
     const atMs = performance.now();
     const first = await handOverAtLast(site, random.below(0, site.nodes.length));

@@ -1,11 +1,11 @@
 import type { Connection } from 'mysql2/promise';
+import type { Strike, StruckFault } from '../../../fault-test/nemesis/nemesis.ts';
+import { allNodesBack } from '../../../fault-test/nemesis/recovery.ts';
+import type { ServingLeader } from '../../../tools/scratch/serving-leader.ts';
 import { eventually } from '../../support/eventually.ts';
 import { lifeOf } from '../../support/processes.ts';
 import { connectRoot } from '../../support/root-connection.ts';
 import type { FaultSite } from '../site.ts';
-import { allPlayRoles } from '../../../fault-test/nemesis/recovery.ts';
-import type { Strike, StruckFault } from '../../../fault-test/nemesis/nemesis.ts';
-import type { ServingLeader } from '../../../tools/scratch/serving-leader.ts';
 import { nodeOf, randomFollower } from './sql-faults.ts';
 
 // An administrator writes where nothing sees it: without the binlog (HAZARDS N8, H10).
@@ -16,7 +16,7 @@ const downRoles: readonly string[] = ['condemning', 'rebuilding'];
 
 /** On the server that serves: it has to give leadership away, and to be rebuilt. */
 export async function unloggedOnPrimary(
-  { site }: Strike,
+  { site }: Strike<FaultSite>,
   leader: ServingLeader,
 ): Promise<StruckFault> {
   return await unlogged(site, leader.id, async (root) => {
@@ -26,7 +26,7 @@ export async function unloggedOnPrimary(
 
 /** On a server that follows, by the lines that mysqldump puts in front of an import. */
 export async function unloggedOnFollower(
-  strike: Strike,
+  strike: Strike<FaultSite>,
   leader: ServingLeader,
 ): Promise<StruckFault> {
   return await unlogged(strike.site, randomFollower(strike, leader).id, async (root) => {
@@ -61,7 +61,7 @@ async function unlogged(
     confirmed: reason !== null,
     isMajorityWhole: true,
     detail: `a database without binlog on ${id}, process ${pid}, ${written}; ${reason ?? 'NOT condemned'}`,
-    end: () => allPlayRoles(site, [server]),
+    end: () => allNodesBack(site, [server]),
   };
 }
 

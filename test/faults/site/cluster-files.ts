@@ -1,19 +1,10 @@
 import { mkdirSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { parse, stringify } from 'yaml';
-import { readSecret } from '../../../node/config/secret-files.ts';
 import { writePrivateFile } from '../../../node/directory/data-folder.ts';
-import { derivePassword } from '../../../node/identity/secrets.ts';
 import { usualMember } from '../../../node/member-book.ts';
-import {
-  type LocalClusterOptions,
-  type LocalNode,
-  localPorts,
-  makeClusterFolder,
-  planLocalCluster,
-  writeClusterAuthority,
-  writeLocalCluster,
-} from '../../../tools/local/local-cluster.ts';
+import type { NodeHosts, ScratchNode } from '../../../tools/scratch/scratch-files.ts';
+import { scratchNode, writeScratchFiles } from '../../../tools/scratch/scratch-files.ts';
 import { chosenMysqld } from '../../support/mysql-server.ts';
 import type { FaultNode } from '../site.ts';
 
@@ -21,11 +12,9 @@ import type { FaultNode } from '../site.ts';
 const usualSnapshots = { everyLogMiB: 1, everyHours: 1 / 60, kept: 1, heldLogMiB: 32 };
 
 /** A machine with its place on the network, and the node on it. */
-export interface SiteNode extends LocalNode, FaultNode {
+export interface SiteNode extends ScratchNode, FaultNode {
   /** Of the last node that it was given to. */
   id: string;
-  /** Where the other nodes reach it. */
-  readonly peerHost: string;
 }
 
 /** Sections of `node.yaml` that differ from those of a usual fault run. */
@@ -43,7 +32,7 @@ export interface ClusterFilesOptions {
   readonly tickMs: number | null;
   readonly confirmsOnce: boolean;
   readonly settings?: NodeSettings;
-  hosts(id: string): { readonly host: string; readonly peerHost: string };
+  hosts(id: string): NodeHosts;
 }
 
 /**
@@ -55,67 +44,29 @@ export async function writeClusterFiles(options: ClusterFilesOptions): Promise<{
   readonly appPassword: string;
   readonly adminPassword: string;
 }> {
-  const local: LocalClusterOptions = {
-    directory: options.directory,
-    nodeCount: options.nodeCount,
-    appPassword: null,
-    basePort: options.basePort,
+  const { appPassword, adminPassword } = await writeScratchFiles({
+    ...options,
     mysqld: chosenMysqld,
-    reads: 'read-index',
-    tickMs: options.tickMs,
-  };
-  makeClusterFolder(options.directory);
-  const cluster = planLocalCluster(local);
-  writeLocalCluster(cluster, local);
-  for (const node of cluster.nodes) writeHosts(node, options);
-  await writeClusterAuthority(cluster);
+    settings: {
+      // Whoever watches is on another host than the nodes.
+      admin: { openReads: 'everywhere' },
+      snapshots: usualSnapshots,
+      ...(options.confirmsOnce && { proxy: { confirmOnce: 'all' } }),
+      ...options.settings,
+    },
+  });
   const length = options.nodeCount + options.spareCount;
   return {
     machines: Array.from({ length }, (_, index) => machine(index + 1, options)),
-    appPassword: readFileSync(cluster.appPasswordPath, 'utf8').trim(),
-    adminPassword: derivePassword(readSecret(join(options.directory, 'cluster.secret')), 'admin'),
+    appPassword,
+    adminPassword,
   };
 }
 
 function machine(number: number, options: ClusterFilesOptions): SiteNode {
-  const id = `n${number}`;
-  const directory = join(options.directory, id);
-  const ports = localPorts(options.basePort, number);
-  const { host, peerHost } = options.hosts(id);
-  mkdirSync(directory, { recursive: true });
-  return {
-    ...{ id, directory, ports, host, peerHost, raftAddress: `${peerHost}:${ports.raft}` },
-    ...{ configPath: join(directory, 'node.yaml'), logPath: join(directory, 'node.log') },
-    ...{ readWritePort: ports.readWrite, readOnlyPort: ports.readOnly, adminPort: ports.admin },
-  };
-}
-
-interface WrittenConfig {
-  readonly members: readonly { readonly id: string; readonly host: string }[];
-  readonly listen: { readonly host: string };
-  readonly mysql: { readonly timeZones: boolean };
-  readonly admin: { readonly openReads: string };
-  readonly snapshots?: Readonly<Record<string, number>>;
-}
-
-function writeHosts(
-  { id, configPath }: LocalNode,
-  { confirmsOnce, hosts, settings }: ClusterFilesOptions,
-): void {
-  // What was written a moment ago.
-  const config = parse(readFileSync(configPath, 'utf8')) as WrittenConfig;
-  const placed: WrittenConfig = {
-    ...config,
-    members: config.members.map((member) => ({ ...member, host: hosts(member.id).peerHost })),
-    listen: { ...config.listen, host: hosts(id).host },
-    // Each rebuild would apply them again.
-    mysql: { ...config.mysql, ...settings?.mysql, timeZones: false },
-    // Whoever watches is on another host than the nodes.
-    admin: { openReads: 'everywhere' },
-    snapshots: settings?.snapshots ?? usualSnapshots,
-    ...(confirmsOnce && { proxy: { confirmOnce: 'all' } }),
-  };
-  writePrivateFile(configPath, stringify(placed));
+  const node = scratchNode(number, options);
+  mkdirSync(node.directory, { recursive: true });
+  return { ...node, raftAddress: `${node.peerHost}:${node.ports.raft}` };
 }
 
 /** The `node.yaml` of a node that is to be added: but for its place, that of the first member. */
@@ -124,7 +75,7 @@ export function writeNewcomer(
   members: readonly SiteNode[],
   snapshots: Readonly<Record<string, number>>,
 ): void {
-  const model = parse(readFileSync(members[0]?.configPath ?? '', 'utf8')) as WrittenConfig;
+  const model = parse(readFileSync(members[0]?.configPath ?? '', 'utf8'));
   const { readWrite: readWritePort, readOnly: readOnlyPort, binlog: binlogPort } = ports;
   const config = {
     ...{ ...model, node: id, newcomer: true },

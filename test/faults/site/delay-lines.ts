@@ -1,7 +1,7 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { existsSync } from 'node:fs';
+import type { FaultyLink } from '../../../fault-test/nemesis/site.ts';
 import { until } from '../../support/eventually.ts';
-import type { LinkFault } from '../site.ts';
 import type { Namespaces } from './namespaces.ts';
 import { needTool, runTool } from './run-tool.ts';
 
@@ -60,7 +60,7 @@ export class DelayLines {
    * What is not named goes as fast as it can. What a line that ends still held is lost, and sent
    * again by TCP.
    */
-  async apply(faults: readonly LinkFault[]): Promise<void> {
+  async apply(faults: readonly FaultyLink[]): Promise<void> {
     await this.stop();
     const late = faults.filter(({ delayMs }) => delayMs > 0);
     const senders = new Set(late.map(({ from }) => from));
@@ -94,7 +94,7 @@ export class DelayLines {
     return link?.stats64?.rx?.packets ?? 0;
   }
 
-  async #start(from: string, faults: readonly LinkFault[]): Promise<void> {
+  async #start(from: string, faults: readonly FaultyLink[]): Promise<void> {
     const delayMs = Math.max(...faults.map((fault) => fault.delayMs));
     const [nsenter = '', ...inside] = this.#namespaces.launcher(from);
     const args = [...inside, 'perl', '-e', program, device, String(delayMs), String(packetsMax)];
@@ -109,7 +109,7 @@ export class DelayLines {
     await this.#route(from, faults);
   }
 
-  async #route(from: string, faults: readonly LinkFault[]): Promise<void> {
+  async #route(from: string, faults: readonly FaultyLink[]): Promise<void> {
     const name = this.#namespaces.name(from);
     const [nsenter = '', ...inside] = this.#namespaces.launcher(from);
     // Its own address comes in from outside, and what the others answer comes in elsewhere.

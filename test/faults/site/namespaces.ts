@@ -1,5 +1,5 @@
+import type { FaultNetwork, FaultyLink, LinkProof } from '../../../fault-test/nemesis/site.ts';
 import { eventually } from '../../support/eventually.ts';
-import type { FaultNetwork, LinkFault, LinkProof } from '../site.ts';
 import type { SiteNode } from './cluster-files.ts';
 import { DelayLines } from './delay-lines.ts';
 import type { RunIdentity } from './run-identity.ts';
@@ -169,7 +169,7 @@ export class NamespaceNetwork implements FaultNetwork {
   readonly #namespaces: Namespaces;
   readonly #nodes: readonly SiteNode[];
   readonly #lines: DelayLines;
-  #faults: readonly LinkFault[] = [];
+  #faults: readonly FaultyLink[] = [];
 
   constructor(namespaces: Namespaces, nodes: readonly SiteNode[]) {
     this.#namespaces = namespaces;
@@ -177,7 +177,7 @@ export class NamespaceNetwork implements FaultNetwork {
     this.#nodes = nodes;
   }
 
-  async apply(faults: readonly LinkFault[]): Promise<void> {
+  async apply(faults: readonly FaultyLink[]): Promise<void> {
     this.#faults = faults;
     await this.#lines.apply(faults);
     await Promise.all(this.#nodes.map((node) => this.#applyAt(node)));
@@ -192,7 +192,7 @@ export class NamespaceNetwork implements FaultNetwork {
     await this.#nft(id, ['-f', '-'], dropScript(rules));
   }
 
-  #match({ from, to, traffic, lostPermille }: LinkFault): string {
+  #match({ from, to, traffic, lostPermille }: FaultyLink): string {
     const source = `ip saddr ${this.#namespaces.host(from)}`;
     const { ports } = this.#node(to);
     const sessions =
@@ -224,7 +224,7 @@ export class NamespaceNetwork implements FaultNetwork {
     );
   }
 
-  async #prove(link: LinkFault, index: number): Promise<LinkProof> {
+  async #prove(link: FaultyLink, index: number): Promise<LinkProof> {
     if (link.delayMs > 0) return await this.#proveDelay(link);
     if (link.lostPermille < 1000) return await this.#proveLoss(link, index);
     const arrives = await this.#arrives(link, cutProbeSeconds);
@@ -236,7 +236,7 @@ export class NamespaceNetwork implements FaultNetwork {
     };
   }
 
-  async #proveLoss(link: LinkFault, index: number): Promise<LinkProof> {
+  async #proveLoss(link: FaultyLink, index: number): Promise<LinkProof> {
     const seen = eventually(
       async () => (await this.#dropped(link, index)) || null,
       `packets from ${link.from} to ${link.to} are dropped`,
@@ -250,7 +250,7 @@ export class NamespaceNetwork implements FaultNetwork {
    * A connection is open when a packet has gone there and one has come back: that took as long as
    * the way there takes now.
    */
-  async #proveDelay(link: LinkFault): Promise<LinkProof> {
+  async #proveDelay(link: FaultyLink): Promise<LinkProof> {
     const tookMs = await this.#connectMs(link);
     const passed = await this.#lines.passed(link.from);
     return {
@@ -261,7 +261,7 @@ export class NamespaceNetwork implements FaultNetwork {
   }
 
   /** 0: it never was. */
-  async #connectMs({ from, to }: LinkFault): Promise<number> {
+  async #connectMs({ from, to }: FaultyLink): Promise<number> {
     const [program = '', ...args] = [
       ...this.#namespaces.launcher(from),
       ...['timeout', wholeProbeSeconds, 'bash', '--norc', '-c'],
@@ -277,7 +277,7 @@ export class NamespaceNetwork implements FaultNetwork {
    * Bash reads no file at its start: with a socket for its input it takes itself for a remote
    * login.
    */
-  async #arrives({ from, to, traffic }: LinkFault, seconds: string): Promise<boolean> {
+  async #arrives({ from, to, traffic }: FaultyLink, seconds: string): Promise<boolean> {
     const { ports } = this.#node(to);
     const port = traffic === 'sessions' ? ports.forwardReadWrite : ports.raft;
     const [program = '', ...args] = [
@@ -288,7 +288,7 @@ export class NamespaceNetwork implements FaultNetwork {
     return (await runTool(program, args)).status !== timedOut;
   }
 
-  async #dropped({ to }: LinkFault, index: number): Promise<number> {
+  async #dropped({ to }: FaultyLink, index: number): Promise<number> {
     const listed = await this.#nft(to, ['list', 'table', 'inet', table]);
     const pattern = new RegExp(`counter packets (\\d+) bytes \\d+ drop comment "${index}"`);
     return Number(pattern.exec(listed)?.[1] ?? 0);
@@ -306,6 +306,6 @@ export class NamespaceNetwork implements FaultNetwork {
   }
 }
 
-function wholeLink(from: string, to: string): LinkFault {
+function wholeLink(from: string, to: string): FaultyLink {
   return { from, to, traffic: 'everything', lostPermille: 0, delayMs: 0 };
 }

@@ -1,4 +1,4 @@
-import type { Family, NemesisEntry } from '../nemesis/catalogue.ts';
+import type { NemesisEntry } from '../../../fault-test/nemesis/variants.ts';
 import type { FaultOptions } from '../options.ts';
 import { canUseClocks } from './clocks.ts';
 import { canDelay } from './delay-lines.ts';
@@ -28,7 +28,7 @@ export interface Place {
 export async function possibleHere(asked: FaultOptions, place: Place): Promise<Possible> {
   const reasons: string[] = [];
   const network = await networkFor(asked, place, reasons);
-  const lacking = new Map<Family, string | null>([
+  const lacking = new Map<string, string | null>([
     ['clock', canUseClocks() ? null : 'there is no libfaketime'],
   ]);
   if (asked.nemeses.some(({ family }) => family === 'disk')) {

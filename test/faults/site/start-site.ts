@@ -1,17 +1,17 @@
-import { type ChildProcess, spawn } from 'node:child_process';
+import { type ChildProcess, type SpawnOptions, spawn } from 'node:child_process';
 import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { fileURLToPath } from 'node:url';
-import { SystemClock } from '../../../base/clock.ts';
 import { FatalReason } from '../../../base/fatal.ts';
-import type { NodeStatus } from '../../../cluster/status/node-status.ts';
-import { NodeChild } from '../../../tools/local/node-child.ts';
-import { eventually, until } from '../../support/eventually.ts';
+import { unlessAborted } from '../../../base/unless-aborted.ts';
+import { LinkProxies, proxyHost } from '../../../fault-test/nemesis/link-proxies.ts';
+import type { FaultNetwork } from '../../../fault-test/nemesis/site.ts';
+import { ScratchCluster } from '../../../tools/scratch/scratch-cluster.ts';
+import type { NodeHosts } from '../../../tools/scratch/scratch-files.ts';
+import { until } from '../../support/eventually.ts';
 import { testInstallation } from '../../support/mysql-server.ts';
 import { kill, processesNaming } from '../../support/processes.ts';
-import { unlessAborted } from '../../../base/unless-aborted.ts';
-import type { FaultDisks, FaultNetwork, FaultSite } from '../site.ts';
+import type { FaultDisks, FaultSite } from '../site.ts';
 import { Clocks } from './clocks.ts';
 import {
   emptyDataFolder,
@@ -21,7 +21,6 @@ import {
   writeNewcomer,
 } from './cluster-files.ts';
 import { removeRun, thawAll } from './leftovers.ts';
-import { LinkProxies, proxyHost } from '../../../fault-test/nemesis/link-proxies.ts';
 import { NamespaceNetwork, Namespaces } from './namespaces.ts';
 import type { RunIdentity } from './run-identity.ts';
 import { Volumes } from './volumes.ts';
@@ -47,11 +46,7 @@ export interface SiteOptions {
   onLine(line: string): void;
 }
 
-const main = fileURLToPath(new URL('../../../cli/main.ts', import.meta.url));
-const statusTimeoutMs = 2000;
 const stopDeadlineMs = 8000;
-/** Three servers initialise their data folders on a machine that may be busy. */
-const readyTimeoutMs = 300_000;
 
 /**
  * Starts a cluster and waits until it serves. Whatever fails on the way, nothing of it stays but
@@ -75,12 +70,12 @@ export async function startSite(options: SiteOptions, signal: AbortSignal): Prom
       tickMs,
       confirmsOnce,
       settings: options.settings ?? {},
-      hosts: (id) => placeOf(id, ids, namespaces),
+      hosts: (id) => placeOf(id, namespaces),
     });
     const disks = options.withDisks ? await Volumes.create(machines, signal) : null;
     const clocks = options.withClocks ? new Clocks(machines) : null;
-    const proxies = new LinkProxies(machines, (id) => site.sidecarPid(id));
-    const site: RunningSite = new RunningSite(options, {
+    const proxies = new LinkProxies();
+    const site = new RunningSite(options, {
       machines,
       disks,
       clocks,
@@ -90,7 +85,7 @@ export async function startSite(options: SiteOptions, signal: AbortSignal): Prom
       network: namespaces === null ? proxies : new NamespaceNetwork(namespaces, machines),
     });
     try {
-      if (namespaces === null) await proxies.open();
+      if (namespaces === null) await proxies.open(machines, (id) => site.nodePid(id));
       await site.open(signal);
     } catch (thrown) {
       // Its supervisors would start again what `removeRun` has ended.
@@ -105,12 +100,8 @@ export async function startSite(options: SiteOptions, signal: AbortSignal): Prom
   }
 }
 
-function placeOf(
-  id: string,
-  ids: readonly string[],
-  namespaces: Namespaces | null,
-): { readonly host: string; readonly peerHost: string } {
-  if (namespaces === null) return { host: '127.0.0.1', peerHost: proxyHost(ids, id) };
+function placeOf(id: string, namespaces: Namespaces | null): NodeHosts {
+  if (namespaces === null) return { host: '127.0.0.1', peerHost: proxyHost(id) };
   return { host: namespaces.host(id), peerHost: namespaces.host(id) };
 }
 
@@ -125,99 +116,54 @@ interface SiteParts {
   readonly namespaces: Namespaces | null;
 }
 
-/** The processes of a cluster, supervised as under `binraft up`, and what is between them. */
-export class RunningSite implements FaultSite {
-  nodes: readonly SiteNode[];
+/** A scratch cluster whose nodes can have their own network namespaces, disks and clocks. */
+export class RunningSite extends ScratchCluster<SiteNode> implements FaultSite {
   spares: readonly SiteNode[];
-  readonly appUser = 'app';
-  readonly appPassword: string;
-  readonly adminPassword: string;
   readonly network: FaultNetwork;
   readonly disks: FaultDisks | null;
   readonly clocks: Clocks | null;
   readonly #options: SiteOptions;
-  readonly #children: Map<string, NodeChild>;
-  readonly #processes = new Map<string, ChildProcess>();
   readonly #exits = new Map<string, string[]>();
   readonly #namespaces: Namespaces | null;
-  readonly #givenUp = new Set<string>();
+  #namesUsed: number;
   #isOpen = false;
 
   constructor(
     options: SiteOptions,
-    { machines, appPassword, adminPassword, network, disks, clocks, namespaces }: SiteParts,
+    { machines, network, disks, clocks, namespaces, ...passwords }: SiteParts,
   ) {
+    super({ ...passwords, nodes: machines.slice(0, options.nodeCount) }, options);
     this.#options = options;
-    this.appPassword = appPassword;
-    this.adminPassword = adminPassword;
     this.network = network;
     this.disks = disks;
     this.clocks = clocks;
-    this.nodes = machines.slice(0, options.nodeCount);
     this.spares = machines.slice(options.nodeCount);
     this.#namespaces = namespaces;
-    this.#children = new Map(this.nodes.map((node) => [node.id, this.#supervise(node)]));
+    this.#namesUsed = options.nodeCount;
   }
 
-  /** Settles when one node serves and all others follow it. */
-  async open(signal: AbortSignal): Promise<void> {
+  override async open(signal: AbortSignal): Promise<void> {
     this.#isOpen = true;
     await this.network.apply([]);
-    for (const child of this.#children.values()) child.start();
-    await eventually(
-      async () => {
-        if (this.#givenUp.size > 0) return await this.#explain();
-        return signal.aborted || (await this.#isServing()) || null;
-      },
-      'the cluster serves',
-      readyTimeoutMs,
-    );
-    signal.throwIfAborted();
-    if (this.#givenUp.size > 0) throw new Error(await this.#explain());
-  }
-
-  async status(id: string): Promise<NodeStatus | null> {
-    const { host, adminPort } = this.node(id);
-    try {
-      const response = await fetch(`http://${host}:${adminPort}/status`, {
-        signal: AbortSignal.timeout(statusTimeoutMs),
-      });
-      return (await response.json()) as NodeStatus;
-    } catch {
-      return null;
-    }
-  }
-
-  sidecarPid(id: string): number | null {
-    const child = this.#processes.get(id);
-    if (child === undefined || child.exitCode !== null || child.signalCode !== null) return null;
-    return child.pid ?? null;
-  }
-
-  get givenUp(): readonly string[] {
-    return [...this.#givenUp];
+    await super.open(signal);
   }
 
   exits(id: string): readonly string[] {
     return this.#exits.get(id) ?? [];
   }
 
-  async stop(id: string): Promise<void> {
-    await this.#children.get(id)?.stop(stopDeadlineMs);
-    // Whoever has stopped a node supervises it no more.
-    this.#children.set(id, this.#supervise(this.node(id)));
-    this.#givenUp.add(id);
+  override stop(id: string, stallMs: number = stopDeadlineMs): Promise<void> {
+    return super.stop(id, stallMs);
   }
 
   revive(id: string): void {
-    if (this.#givenUp.delete(id)) this.#children.get(id)?.start();
+    if (this.givenUp.includes(id)) this.start(id);
   }
 
   /** As a machine that burns: no goodbye, no data, and nobody starts it again. */
   async destroy(id: string): Promise<void> {
     const node = this.node(id);
-    this.#processes.get(id)?.kill('SIGKILL');
-    await this.#children.get(id)?.stop(0);
+    await this.kill(id);
     await until(() => processesNaming(`${node.directory}/`).length === 0, `all of ${id} is gone`);
     emptyDataFolder(node);
   }
@@ -227,17 +173,15 @@ export class RunningSite implements FaultSite {
     const [machine] = this.spares;
     if (machine === undefined) throw new Error('there is no spare machine');
     await this.destroy(id);
-    // Every node that there ever was has its child.
-    const name = `n${this.#children.size + 1}`;
+    this.#namesUsed += 1;
+    const name = `n${this.#namesUsed}`;
     this.#namespaces?.succeed(machine.id, name);
     machine.id = name;
     rmSync(machine.logPath, { force: true });
     writeNewcomer(machine, [...this.nodes, machine], snapshots);
     this.nodes = [...this.nodes.filter((node) => node !== dead), machine];
     this.spares = [dead];
-    const child = this.#supervise(machine);
-    this.#children.set(name, child);
-    child.start();
+    this.start(name);
     return machine;
   }
 
@@ -254,7 +198,7 @@ export class RunningSite implements FaultSite {
     return readFileSync(this.node(id).logPath, 'utf8');
   }
 
-  async [Symbol.asyncDispose](): Promise<void> {
+  override async [Symbol.asyncDispose](): Promise<void> {
     await this.close(stopDeadlineMs);
   }
 
@@ -267,7 +211,7 @@ export class RunningSite implements FaultSite {
     await this.network.apply([]).catch(() => undefined);
     await thawAll(this.#options.run);
     for (const pid of processesNaming(`${this.#options.directory}/`)) kill(pid, 'SIGCONT');
-    const stopped = [...this.#children.values()].map((child) => child.stop(deadlineMs));
+    const stopped = this.nodes.map(({ id }) => this.stop(id, deadlineMs));
     // One that waits for a disk that hangs again does not even obey SIGKILL; `removeRun` sees to
     // both.
     await Promise.race([Promise.all(stopped), delay(deadlineMs + stopDeadlineMs)]);
@@ -275,66 +219,19 @@ export class RunningSite implements FaultSite {
     await removeRun(this.#options.run);
   }
 
-  node(id: string): SiteNode {
-    const found = this.nodes.find((node) => node.id === id);
-    if (found === undefined) throw new Error(`no node ${id}`);
-    return found;
-  }
-
-  #supervise(node: SiteNode): NodeChild {
-    const { onLine } = this.#options;
-    return new NodeChild(
-      node,
-      new SystemClock(),
-      {
-        onProgress: () => undefined,
-        onWait: () => undefined,
-        onReturn: ({ id }) => onLine(`${id} is back`),
-        onRestart: ({ id }, why) => onLine(`${id} died (${why}); it is started again`),
-        onFatal: ({ id }, code, message) => {
-          this.#givenUp.add(id);
-          onLine(`${id} stopped for good: ${code}: ${message}`);
-        },
-      },
-      ({ id, configPath }, log) => this.#spawn({ id, configPath, log }),
-    );
-  }
-
-  #spawn(node: {
-    readonly id: string;
-    readonly configPath: string;
-    readonly log: number;
-  }): ChildProcess {
+  protected override spawn(
+    id: string,
+    nodeArgs: readonly string[],
+    options: SpawnOptions,
+  ): ChildProcess {
     const [program = '', ...args] = [
-      ...(this.#namespaces?.launcher(node.id) ?? []),
-      ...[process.execPath, ...(this.clocks?.nodeOptions ?? [])],
-      ...[main, 'node', '--config', node.configPath],
+      ...(this.#namespaces?.launcher(id) ?? []),
+      ...[process.execPath, ...(this.clocks?.nodeOptions ?? []), ...nodeArgs],
     ];
-    // A group of its own: the terminal's Ctrl-C reaches the runner alone.
-    const child = spawn(program, args, {
-      stdio: ['ignore', node.log, node.log, 'ipc'],
-      detached: true,
-      env: { ...process.env, ...this.clocks?.environment(node.id) },
+    const env = { ...process.env, ...this.clocks?.environment(id) };
+    return spawn(program, args, { ...options, env }).once('exit', (status, signal) => {
+      this.#exits.set(id, [...this.exits(id), signal ?? reasonOf(status)]);
     });
-    this.#processes.set(node.id, child);
-    child.once('exit', (status, signal) => {
-      this.#exits.set(node.id, [...this.exits(node.id), signal ?? reasonOf(status)]);
-    });
-    return child;
-  }
-
-  async #isServing(): Promise<boolean> {
-    const statuses = await Promise.all(this.nodes.map(({ id }) => this.status(id)));
-    return (
-      statuses.some((status) => status?.proxy.isGateOpen && status.mysql.health === 'ok') &&
-      statuses.every((status) => ['primary', 'replica'].includes(status?.mysql.role ?? ''))
-    );
-  }
-
-  #explain(): Promise<string> {
-    const [id = ''] = this.#givenUp;
-    const lines = this.logOf(id).trim().split('\n').slice(-5);
-    return Promise.resolve(`${id} stopped for good:\n${lines.join('\n')}`);
   }
 }
 

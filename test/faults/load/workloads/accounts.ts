@@ -1,10 +1,10 @@
 import {
   type ClientWorkload,
-  faultsDatabase,
   readWriteSession,
   type SessionContext,
   type Step,
 } from '../../../../fault-test/load/client-workload.ts';
+import { changer, faultsDatabase } from '../accounts.ts';
 import { change, lookUp, type ObjectChange } from './objects.ts';
 
 // CREATE USER, DROP USER, GRANT and REVOKE (HAZARDS G8): an account or a grant that was
@@ -14,10 +14,11 @@ const accountsPerSession = 10;
 
 export const accounts: ClientWorkload = {
   name: 'accounts',
+  streams: { accounts: { model: 'register', initial: 'gone' } },
   rateMax: 8,
   schema: [],
-  sessions: [readWriteSession({ count: 1, account: 'changer', begin })],
-  isDoomed: false,
+  sessions: [readWriteSession({ count: 1, account: changer, begin })],
+  killsItself: false,
   // Each session's own reads are among its changes; what nodes hold in the end is compared account
   // by account.
   final: () => [],

@@ -1,12 +1,12 @@
 import {
   type ClientWorkload,
-  faultsDatabase,
   readWriteSession,
   type SessionContext,
   type Step,
 } from '../../../../fault-test/load/client-workload.ts';
 import type { Recorded } from '../../../../fault-test/load/recorder.ts';
 import { addElement, readElements } from '../../../../fault-test/workloads/elements.ts';
+import { faultsDatabase } from '../accounts.ts';
 import { change, lookUp } from './objects.ts';
 
 // Schema changes beside writes (HAZARDS H5, G8): tables made, altered and dropped, and rows
@@ -19,6 +19,11 @@ const slow = 60_000;
 
 export const ddl: ClientWorkload = {
   name: 'ddl',
+  streams: {
+    ddl: { model: 'register', initial: 'gone' },
+    'ddl-rows': { model: 'set' },
+    'ddl-alter': null,
+  },
   // A statement of DDL takes some ten milliseconds on each node, and all commits behind it wait.
   rateMax: 12,
   schema: [`CREATE TABLE ${busy} (id BIGINT PRIMARY KEY)`],
@@ -26,7 +31,7 @@ export const ddl: ClientWorkload = {
     readWriteSession({ count: 1, statementTimeoutMs: slow, begin: beginTables }),
     readWriteSession({ count: 1, statementTimeoutMs: slow, begin: beginRows }),
   ],
-  isDoomed: false,
+  killsItself: false,
   final: (context) => [() => readRows(context)],
 };
 

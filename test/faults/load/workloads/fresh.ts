@@ -1,12 +1,12 @@
 import {
   type ClientWorkload,
   currentKey,
-  faultsDatabase,
   readOnlySession,
   readWriteSession,
   type SessionContext,
 } from '../../../../fault-test/load/client-workload.ts';
 import type { Recorded } from '../../../../fault-test/load/recorder.ts';
+import { faultsDatabase, limited } from '../accounts.ts';
 
 // Registers that are written on the read-write port and read on the read-only port, by an account
 // with `staleMs: 0` and limits (HAZARDS C12). Each read sees what was acknowledged before it, and
@@ -18,17 +18,18 @@ const keys = { count: 1, seconds: 3 };
 
 export const fresh: ClientWorkload = {
   name: 'fresh',
+  streams: { fresh: { model: 'register' } },
   rateMax: 40,
   schema: [`CREATE TABLE ${table} (id BIGINT PRIMARY KEY, value BIGINT NOT NULL)`],
   sessions: [
-    readWriteSession({ account: 'limited', begin: (context) => () => write(context) }),
+    readWriteSession({ account: limited, begin: (context) => () => write(context) }),
     readOnlySession({
-      account: 'limited',
+      account: limited,
       count: 2,
       begin: (context) => async () => void (await read(context)),
     }),
   ],
-  isDoomed: false,
+  killsItself: false,
   final: (context) => [() => read(context)],
 };
 

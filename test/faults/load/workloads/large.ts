@@ -1,12 +1,12 @@
 import {
   type ClientWorkload,
-  faultsDatabase,
   readWriteSession,
   type SessionContext,
   type Step,
 } from '../../../../fault-test/load/client-workload.ts';
 import type { Recorded } from '../../../../fault-test/load/recorder.ts';
 import { addElement, readElements } from '../../../../fault-test/workloads/elements.ts';
+import { faultsDatabase } from '../accounts.ts';
 
 // Transactions of 1 to 64 MiB among small ones (HAZARDS G9, H19). The server builds the bytes; what
 // they are follows from the row's id, so a read can tell whether a row is whole.
@@ -32,12 +32,13 @@ const slow = 120_000;
 
 export const large: ClientWorkload = {
   name: 'large',
+  streams: { large: { model: 'set' } },
   rateMax: 6,
   schema: [
     `CREATE TABLE ${table} (id BIGINT PRIMARY KEY, size BIGINT NOT NULL, value LONGBLOB NOT NULL)`,
   ],
   sessions: [readWriteSession({ count: 1, statementTimeoutMs: slow, begin })],
-  isDoomed: false,
+  killsItself: false,
   final: (context) => [() => read(context)],
 };
 

@@ -1,17 +1,17 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { messageOf } from '../../../../base/errors.ts';
-import { onceObjects } from '../../../../tools/once/once-objects.ts';
 import {
   type ClientWorkload,
-  faultsDatabase,
   readWriteSession,
   type SessionContext,
   type Step,
 } from '../../../../fault-test/load/client-workload.ts';
 import { Abandoned } from '../../../../fault-test/load/outcome.ts';
 import type { Recorded } from '../../../../fault-test/load/recorder.ts';
-import type { SqlSession } from '../../../../fault-test/load/sql-session.ts';
+import type { WorkloadSession } from '../../../../fault-test/load/workload-session.ts';
 import { addElement, readElements } from '../../../../fault-test/workloads/elements.ts';
+import { onceObjects } from '../../../../tools/once/once-objects.ts';
+import { faultsDatabase } from '../accounts.ts';
 
 // Exactly once by an idempotency key: three sessions place the same order at the same time, and
 // each repeats it blindly after any error. The table has no key that would stop a second row.
@@ -23,14 +23,14 @@ const retryPauseMs = 100;
 
 export const once: ClientWorkload = {
   name: 'once',
+  streams: { once: { model: 'set' } },
   rateMax: 5,
   schema: [
     `CREATE TABLE ${table} (serial BIGINT AUTO_INCREMENT PRIMARY KEY, id BIGINT NOT NULL)`,
-    `USE ${faultsDatabase}`,
     ...onceObjects().flatMap(({ kind, sql }) => (kind === 'event' ? [] : sql)),
   ],
   sessions: [readWriteSession({ begin, count: 1 })],
-  isDoomed: false,
+  killsItself: false,
   final: (context) => [() => read(context)],
 };
 
@@ -50,7 +50,7 @@ function begin(context: SessionContext): Step {
 }
 
 /** Resolves when this session has placed the order, or was told that it is placed. */
-async function insist(session: SqlSession, order: number): Promise<void> {
+async function insist(session: WorkloadSession, order: number): Promise<void> {
   const signal = AbortSignal.timeout(patienceMs);
   for (;;) {
     try {

@@ -1,21 +1,28 @@
+import { programPath } from '../../../../base/program-path.ts';
 import type { ClientWorkload } from '../../../../fault-test/load/client-workload.ts';
-import type { WorkloadName } from '../../../../fault-test/load/load.ts';
-import { accounts } from './accounts.ts';
 import { bank } from '../../../../fault-test/workloads/bank.ts';
-import { ddl } from './ddl.ts';
-import { fresh } from './fresh.ts';
-import { large } from './large.ts';
-import { listAppend, listAppendRepeatableRead } from '../../../../fault-test/workloads/list-append.ts';
-import { once } from './once.ts';
+import { listAppend, listAppendAt } from '../../../../fault-test/workloads/list-append.ts';
 import { prefix } from '../../../../fault-test/workloads/prefix.ts';
 import { register } from '../../../../fault-test/workloads/register.ts';
 import { set } from '../../../../fault-test/workloads/set.ts';
+import { accounts } from './accounts.ts';
+import { ddl } from './ddl.ts';
+import { fresh } from './fresh.ts';
+import { large } from './large.ts';
+import { once } from './once.ts';
 import { unknown } from './unknown.ts';
 
-const workloads: Readonly<Record<WorkloadName, ClientWorkload>> = {
+/** REPEATABLE READ, the server's default, may show only the anomalies of one plain server. */
+export const listAppendRepeatableRead: ClientWorkload = listAppendAt(
+  'list-append-rr',
+  'REPEATABLE READ',
+  { consistency: 'repeatable-read' },
+);
+
+export const allWorkloads: readonly ClientWorkload[] = [
   register,
-  'list-append': listAppend,
-  'list-append-rr': listAppendRepeatableRead,
+  listAppend,
+  listAppendRepeatableRead,
   bank,
   set,
   prefix,
@@ -25,8 +32,7 @@ const workloads: Readonly<Record<WorkloadName, ClientWorkload>> = {
   large,
   unknown,
   once,
-};
+];
+export const workloadNames: readonly string[] = allWorkloads.map(({ name }) => name);
 
-export function workloadNamed(name: WorkloadName): ClientWorkload {
-  return workloads[name];
-}
+export const allWorkloadsProgram: string = programPath(import.meta.url, '../client-process');

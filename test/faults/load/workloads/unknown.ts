@@ -1,13 +1,13 @@
 import {
   type ClientWorkload,
-  faultsDatabase,
   readWriteSession,
   type SessionContext,
   type Step,
 } from '../../../../fault-test/load/client-workload.ts';
 import type { Recorded } from '../../../../fault-test/load/recorder.ts';
-import type { Leaving } from '../../../../fault-test/load/sql-session.ts';
+import type { Disconnect } from '../../../../fault-test/load/workload-session.ts';
 import { addElement, readElements } from '../../../../fault-test/workloads/elements.ts';
+import { faultsDatabase } from '../accounts.ts';
 
 // Clients that go away in COMMIT (HAZARDS N12, C9): by closing the connection, and by SIGKILL of
 // the whole process. Each transaction puts a row into two tables; it is in both or in neither.
@@ -20,10 +20,11 @@ const leaveAfterMsMax = 6;
 
 export const unknown: ClientWorkload = {
   name: 'unknown',
+  streams: { unknown: { model: 'set' } },
   rateMax: 10,
   schema: tables.map((table) => `CREATE TABLE ${table} (id BIGINT PRIMARY KEY)`),
   sessions: [readWriteSession({ begin })],
-  isDoomed: true,
+  killsItself: true,
   final: (context) => [() => read(context)],
 };
 
@@ -39,7 +40,7 @@ function begin(context: SessionContext): Step {
   };
 }
 
-async function insert(context: SessionContext, leaving: Leaving | null): Promise<void> {
+async function insert(context: SessionContext, leaving: Disconnect | null): Promise<void> {
   const { session } = context;
   await addElement(context, {
     stream: 'unknown',

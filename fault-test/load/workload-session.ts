@@ -1,44 +1,42 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import {
-  type Connection,
-  createConnection,
-  type ResultSetHeader,
-  type RowDataPacket,
-} from 'mysql2/promise';
+import type { Connection, ResultSetHeader, RowDataPacket } from 'mysql2/promise';
 import type { Random } from '../../base/random.ts';
+import type { SqlAddress, SqlLogin } from '../../tools/scratch/sql-target.ts';
+import { connectTo } from '../../tools/scratch/sql-target.ts';
 import { Abandoned, DefiniteFailure } from './outcome.ts';
 import { pause } from './rate.ts';
-import type { LoadNode } from './load.ts';
+
+export interface SqlEndpoint extends SqlAddress {
+  /** Its name in the history: a node's id, or the address. */
+  readonly id: string;
+}
 
 export interface SqlSessionOptions {
-  readonly nodes: readonly LoadNode[];
-  readonly port: 'read-write' | 'read-only';
-  readonly user: string;
-  readonly password: string;
+  readonly endpoints: readonly SqlEndpoint[];
+  readonly login: SqlLogin;
+  readonly schema: string;
   readonly random: Random;
-  /** Run on each new connection. */
+  /** These statements run on each new connection. */
   readonly setup: readonly string[];
   readonly statementTimeoutMs: number;
 }
 
-/** How a client goes away: after how long, and by what. */
-export interface Leaving {
+/** When and how a client disconnects during COMMIT. */
+export interface Disconnect {
   readonly afterMs: number;
   leave(): void;
 }
 
 export type SqlValue = string | number | null;
-export type SqlRow = RowDataPacket;
+export type WorkloadRow = RowDataPacket;
 
-const connectTimeoutMs = 3_000;
 const retryPauseMs = 100;
 
 /**
- * A session of an application: any node, another one after each failure, no statement repeated. A
- * node that stands still accepts connections and says nothing, so log-in and statements have time
- * limits.
+ * A session like an application's. It connects to a random endpoint, and never repeats a statement.
+ * A paused node accepts connections but does not answer, so logins and statements have timeouts.
  */
-export class SqlSession implements Disposable {
+export class WorkloadSession implements Disposable {
   readonly #options: SqlSessionOptions;
   #connection: Connection | null = null;
   #node = '';
@@ -52,10 +50,7 @@ export class SqlSession implements Disposable {
     return this.#node;
   }
 
-  /**
-   * Connects if need be, until it succeeds or the signal comes. Says which of them, and whether the
-   * connection is new.
-   */
+  /** Connects if necessary, and retries until it succeeds or the signal aborts. */
   async ready(signal: AbortSignal): Promise<'kept' | 'new' | 'stopped'> {
     if (this.#connection !== null) return 'kept';
     while (!signal.aborted) {
@@ -65,25 +60,24 @@ export class SqlSession implements Disposable {
     return 'stopped';
   }
 
-  async rows(sql: string, values: readonly SqlValue[] = []): Promise<readonly SqlRow[]> {
+  async rows(sql: string, values: readonly SqlValue[] = []): Promise<readonly WorkloadRow[]> {
     const [rows] = await this.#open().query<RowDataPacket[]>(this.#statement(sql, values));
     return rows;
   }
 
-  /** How many rows it changed. */
+  /** Returns the number of affected rows. */
   async change(sql: string, values: readonly SqlValue[] = []): Promise<number> {
     const [result] = await this.#open().query<ResultSetHeader>(this.#statement(sql, values));
     return result.affectedRows;
   }
 
   /**
-   * A transaction in full. Whatever fails before COMMIT was sent is definite: a server commits
-   * nothing by itself. What is thrown in COMMIT is for the caller to judge. With `leaving` the
-   * client goes away in COMMIT, unless that was quicker.
+   * Runs a transaction. A failure before COMMIT is sent is definite, and the caller classifies an
+   * error of COMMIT. With `disconnect`, the client leaves during a COMMIT that takes long enough.
    */
   async transaction<Answer>(
     body: () => Promise<Answer>,
-    leaving: Leaving | null = null,
+    disconnect: Disconnect | null = null,
   ): Promise<Answer> {
     let answer: Answer;
     try {
@@ -95,7 +89,7 @@ export class SqlSession implements Disposable {
       throw new DefiniteFailure(`before commit: ${reason}`, { cause });
     }
     const commit = this.change('COMMIT');
-    if (leaving !== null) await leaveUnlessOver(commit, leaving);
+    if (disconnect !== null) await disconnectUnlessDone(commit, disconnect);
     await commit;
     return answer;
   }
@@ -116,7 +110,7 @@ export class SqlSession implements Disposable {
     await this.#rollBack();
   }
 
-  /** Gives the connection up, whatever it is doing. */
+  /** Closes the connection, even during a statement. */
   drop(): void {
     this.#connection?.destroy();
     this.#connection = null;
@@ -127,24 +121,16 @@ export class SqlSession implements Disposable {
   }
 
   async #connect(): Promise<boolean> {
-    const { nodes, port, user, password, random, setup } = this.#options;
-    const node = nodes[random.below(0, nodes.length)];
-    if (node === undefined) return false;
+    const { endpoints, login, schema: database, random, setup } = this.#options;
+    const endpoint = endpoints[random.below(0, endpoints.length)];
+    if (endpoint === undefined) return false;
     try {
-      const connection = await createConnection({
-        host: node.host,
-        port: port === 'read-write' ? node.readWritePort : node.readOnlyPort,
-        user,
-        password,
-        connectTimeout: connectTimeoutMs,
-        supportBigNumbers: true,
-      });
-      // A connection that ended is not asked again: what it would say is no answer of a server.
-      // Without a listener for errors an idle one would end the process.
+      const connection = await connectTo(endpoint, login, { database, supportBigNumbers: true });
+      // A statement on a closed connection would count as unknown, although it was never sent.
       connection.on('error', () => this.#forget(connection));
       connection.on('end', () => this.#forget(connection));
       this.#connection = connection;
-      this.#node = node.id;
+      this.#node = endpoint.id;
       for (const sql of setup) await this.change(sql);
       return true;
     } catch {
@@ -153,12 +139,12 @@ export class SqlSession implements Disposable {
     }
   }
 
-  /** It closes by itself. Destroyed, it would leave a statement under way to its time limit. */
+  /** The connection closes by itself. `destroy` would leave a statement waiting for its timeout. */
   #forget(connection: Connection): void {
     if (this.#connection === connection) this.#connection = null;
   }
 
-  /** A connection on which that fails is given up, and the server rolls back when it is gone. */
+  /** If ROLLBACK fails, closing the connection makes the server roll back. */
   async #rollBack(): Promise<void> {
     try {
       await this.change('ROLLBACK');
@@ -168,7 +154,7 @@ export class SqlSession implements Disposable {
   }
 
   #open(): Connection {
-    if (this.#connection === null) throw new DefiniteFailure('the connection was given up before');
+    if (this.#connection === null) throw new DefiniteFailure('the connection was already closed');
     return this.#connection;
   }
 
@@ -180,9 +166,9 @@ export class SqlSession implements Disposable {
   }
 }
 
-async function leaveUnlessOver(
+async function disconnectUnlessDone(
   commit: Promise<unknown>,
-  { afterMs, leave }: Leaving,
+  { afterMs, leave }: Disconnect,
 ): Promise<void> {
   let isOver = false;
   const note = (): void => {

@@ -1,0 +1,74 @@
+import { copyFileSync, existsSync, mkdirSync } from 'node:fs';
+import { join } from 'node:path';
+import { dataPath } from '../node/directory/layout.ts';
+import type { ScratchNode } from '../tools/scratch/scratch-files.ts';
+import type { ScratchOptions } from '../tools/scratch/start-scratch.ts';
+import { startScratchCluster } from '../tools/scratch/start-scratch.ts';
+import type { RunRecord } from './checks/check-run.ts';
+import type { LoadOptions } from './load/load.ts';
+import { endpointsOf } from './load/load.ts';
+import { startLoad } from './load/start-load.ts';
+import { createTables } from './load/tables.ts';
+import { LinkProxies, proxyHost } from './nemesis/link-proxies.ts';
+import { partition } from './nemesis/network.ts';
+import { kill, pause } from './nemesis/processes.ts';
+import type { FaultEvent, NemesisSite } from './nemesis/site.ts';
+import { recordRun } from './record-run.ts';
+import { standardPlan } from './standard-plan.ts';
+
+const quietMs = 3_000;
+
+/** Starts a scratch cluster, causes faults under load, and removes the cluster. */
+export async function runOnScratchCluster(
+  scratch: ScratchOptions,
+  options: LoadOptions,
+): Promise<RunRecord> {
+  const { terminal, signal, seed, plannedMs: durationMs } = options;
+  await using network = new LinkProxies();
+  await using cluster = await startScratchCluster(
+    {
+      ...scratch,
+      peerHost: proxyHost,
+      beforeStart: (created) => network.open(created.nodes, (id) => created.nodePid(id)),
+    },
+    terminal,
+    signal,
+  );
+  const { nodes } = cluster;
+  try {
+    const loadSite = { endpoints: endpointsOf(nodes), login: cluster.target, schema: 'fault_test' };
+    await createTables(loadSite, options.workloads, options);
+    await using load = await startLoad(loadSite, options);
+    const plan = standardPlan(seed, durationMs);
+    terminal.line(
+      `The load is running, and ${plan.length} faults follow. Watch them at http://127.0.0.1:${nodes[0]?.adminPort}/`,
+    );
+    const site: NemesisSite = {
+      nodes,
+      network,
+      status: (id) => cluster.status(id),
+      nodePid: (id) => cluster.nodePid(id),
+    };
+    const nemeses = { partition, kill, pause };
+    return await recordRun(
+      { cluster, site, plan, nemeses, load, terminal, durationMs, quietMs, eventText },
+      signal,
+    );
+  } finally {
+    if (!signal.aborted) keepLogs(nodes, join(options.out, 'logs'));
+  }
+}
+
+function eventText({ nemesis, phase, confirmed, headline, detail }: FaultEvent): string {
+  if (confirmed) return headline ?? detail;
+  return `The ${nemesis} was not seen to ${phase}: ${detail}`;
+}
+
+function keepLogs(nodes: readonly ScratchNode[], into: string): void {
+  mkdirSync(into, { recursive: true });
+  for (const { id, directory, logPath } of nodes) {
+    const logs = { binraft: logPath, mysqld: dataPath(directory, 'mysqlErrorLog') };
+    for (const [name, path] of Object.entries(logs))
+      if (existsSync(path)) copyFileSync(path, join(into, `${id}-${name}.log`));
+  }
+}

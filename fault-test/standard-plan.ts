@@ -1,0 +1,33 @@
+import type { NemesisEntry } from './nemesis/variants.ts';
+import type { PlannedFault } from './plan.ts';
+import { planFaults } from './plan.ts';
+
+// The faults of `binraft fault-test`. They come one at a time, so that each pause has one cause.
+
+function entry(name: string, ...variants: readonly string[]): NemesisEntry {
+  return { name, family: name, variants, lastsMs: [4_000, 6_000], isAlone: true };
+}
+
+/** Every run cuts off, kills and pauses the primary. */
+const opening = [
+  entry('partition', 'leader-in-minority'),
+  entry('kill', 'leader-both'),
+  entry('pause', 'leader-both'),
+];
+
+const nemeses = [
+  entry(
+    'partition',
+    'leader-in-minority',
+    'leader-in-majority',
+    'bridge',
+    'leader-mute',
+    'leader-deaf',
+  ),
+  entry('kill', 'leader-both', 'leader-mysqld', 'follower-both', 'majority-both', 'all-both'),
+  entry('pause', 'leader-sidecar', 'leader-mysqld', 'follower-both', 'majority-both'),
+];
+
+export function standardPlan(seed: number, durationMs: number): readonly PlannedFault[] {
+  return planFaults({ seed, durationMs, opening, nemeses });
+}

@@ -1,0 +1,47 @@
+import type { Nemesis, StruckFault } from '../../../fault-test/nemesis/nemesis.ts';
+import { strikeLinks } from '../../../fault-test/nemesis/network.ts';
+import type { FaultyLink } from '../../../fault-test/nemesis/site.ts';
+import { pairs } from '../../../fault-test/nemesis/topology.ts';
+
+/** A part of all packets between nodes is lost. */
+export const loss: Nemesis = {
+  async strike({ site, variant }): Promise<StruckFault> {
+    const lostPermille = Number.parseInt(variant, 10) * 10;
+    const links = pairs(site.nodes.map(({ id }) => id)).map(([from, to]) => ({
+      from,
+      to,
+      lostPermille,
+      traffic: 'everything' as const,
+      delayMs: 0,
+    }));
+    return await strikeLinks(site, { links: () => links, needsLeader: false, flapping: null });
+  },
+};
+
+/** Whatever one node sends another comes later. */
+export const delays: Nemesis = {
+  async strike({ site, variant }): Promise<StruckFault> {
+    const delayMs = Number.parseInt(variant, 10);
+    const links = pairs(site.nodes.map(({ id }) => id)).map(([from, to]) => ({
+      from,
+      to,
+      delayMs,
+      lostPermille: 0,
+      traffic: 'everything' as const,
+    }));
+    return await strikeLinks(site, { links: () => links, needsLeader: false, flapping: null });
+  },
+};
+
+/** Raft works, and the proxies of the others cannot pass sessions on to the leader. */
+export const sessions: Nemesis = {
+  async strike({ site }): Promise<StruckFault> {
+    const links = (leader: string): readonly FaultyLink[] =>
+      site.nodes.flatMap(({ id: from }) =>
+        from === leader
+          ? []
+          : [{ from, to: leader, traffic: 'sessions', lostPermille: 1000, delayMs: 0 }],
+      );
+    return await strikeLinks(site, { links, needsLeader: true, flapping: null });
+  },
+};
