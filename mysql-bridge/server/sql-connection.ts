@@ -3,7 +3,7 @@ import { codeOf, messageOf } from '../../base/errors.ts';
 import { type ProgressOptions, whileProgressing } from '../../base/progress-deadline.ts';
 import { MySqlServerError } from './errors.ts';
 import { openMysql2Session } from './mysql2-session.ts';
-import type { OpenSqlSession, SqlRow, SqlSession, SqlTarget } from './sql-session.ts';
+import type { OpenSqlSession, SqlRow, SqlSession, SqlSessionTarget } from './sql-session.ts';
 
 export interface StatementDeadline {
   readonly timeoutMs: number;
@@ -17,7 +17,7 @@ export interface StatementDeadline {
  * connection, since its answer might still come.
  */
 export class SqlConnection {
-  readonly #target: SqlTarget;
+  readonly #target: SqlSessionTarget;
   readonly #clock: Clock;
   readonly #openSession: OpenSqlSession;
   #session: SqlSession | null = null;
@@ -30,7 +30,11 @@ export class SqlConnection {
   readonly #waiting = new Set<PromiseWithResolvers<never>>();
   #isClosed = false;
 
-  constructor(target: SqlTarget, clock: Clock, openSession: OpenSqlSession = openMysql2Session) {
+  constructor(
+    target: SqlSessionTarget,
+    clock: Clock,
+    openSession: OpenSqlSession = openMysql2Session,
+  ) {
     this.#target = target;
     this.#clock = clock;
     this.#openSession = openSession;

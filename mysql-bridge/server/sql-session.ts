@@ -1,5 +1,5 @@
 /** How to reach a server: over its unix socket, or a loopback port. */
-export interface SqlTarget {
+export interface SqlSessionTarget {
   readonly user: string;
   readonly password: string;
   readonly endpoint:
@@ -26,6 +26,6 @@ export interface SqlSession {
 
 /** Rejects when no connection is open after `timeoutMs`. `onEnd`: an open one was lost. */
 export type OpenSqlSession = (
-  target: SqlTarget,
+  target: SqlSessionTarget,
   options: { readonly timeoutMs: number; readonly onEnd: () => void },
 ) => Promise<SqlSession>;
