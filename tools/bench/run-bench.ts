@@ -10,10 +10,10 @@ import { servingLeader } from '../scratch/serving-leader.ts';
 import type { SqlTarget } from '../scratch/sql-target.ts';
 import { type ScratchOptions, startScratchCluster } from '../scratch/start-scratch.ts';
 import type { Terminal } from '../text/terminal.ts';
+import { BenchObserver } from './bench-observer.ts';
 import type { LoopResult } from './closed-loop.ts';
 import { createInsertTable, type InsertLoad, runInserts } from './insert-load.ts';
 import { isInMemory } from './memory-disk.ts';
-import { NodeObserver } from './node-observer.ts';
 
 // `binraft bench`: the commit latency and throughput of one cluster.
 
@@ -99,7 +99,7 @@ async function measure(
   { threads, seconds, warmUpSeconds }: BenchPlan,
   shell: BenchShell,
 ): Promise<Omit<BenchResult, 'cluster'>> {
-  const observer = new NodeObserver(admin, shell);
+  const observer = new BenchObserver(admin, shell);
   const progress = new LoadProgress(warmUpSeconds + threads.length * seconds, shell);
   const common = { ...shell, target, schema };
   if (warmUpSeconds > 0) {

@@ -17,7 +17,7 @@ const pollMs = 250;
  * Asks an admin port between the loads of a benchmark. An SQL account is enough to measure, so a
  * failure here only becomes a note.
  */
-export class NodeObserver {
+export class BenchObserver {
   readonly #shell: ObserverShell;
   readonly #notes = new Set<string>();
   #admin: AdminAddress | null;
