@@ -1,5 +1,5 @@
 import { existsSync, globSync, readFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { dirname, join, relative } from 'node:path';
 import { expect, test } from 'vitest';
 import { parse as parseYaml } from 'yaml';
 import { FatalReason } from '../base/fatal.ts';
@@ -7,6 +7,7 @@ import { logEvents } from '../base/log-events.ts';
 import { modelNames } from '../history/models/registry.ts';
 import { parseNodeConfig } from '../node/config/config.ts';
 import { logEventsPage } from './support/log-events-page.ts';
+import { isBroken, linksOf } from './support/page-links.ts';
 import { productFolders, sourceFiles } from './support/source-files.ts';
 
 // The pages say what the code does: each name that a reader may look up has its place, and each
@@ -19,7 +20,7 @@ const pages = globSync('**/*.md', {
 });
 /** All our codes begin with the name of what they are about. */
 const codePattern =
-  /'((?:PROXY|RAFT|LOG_STORE|MYSQL|ADMIN|BACKUP|RESTORE|DATA|CONFIG|DISK|BINLOG|CHANGES|PORT|SNAPSHOT|START|STOP|HISTORY|HOST|INVITATION)_[A-Z_]+)'/g;
+  /'((?:PROXY|RAFT|LOG_STORE|MYSQL|ADMIN|BACKUP|BENCH|RESTORE|DATA|CONFIG|DISK|BINLOG|CHANGES|PORT|SNAPSHOT|START|STOP|HISTORY|HOST|INVITATION)_[A-Z_]+)'/g;
 
 test('docs/reference/errors.md has a row for every code that an operator or an application can meet', () => {
   const source = textOf(productFolders.flatMap(sourceFiles));
@@ -127,13 +128,20 @@ test('every event in the table of log events is logged somewhere', () => {
 });
 
 test('every link leads to a file that exists, and to a heading in it', () => {
-  const links = pages.flatMap((page) =>
-    [...withoutCode(read(page)).matchAll(/\]\(([^)\s]+)\)/g)]
-      .map(([, target = '']) => ({ page, target }))
-      .filter(({ target }) => !/^[a-z]+:/.test(target)),
-  );
+  const links = pages.flatMap((page) => linksOf(root + page));
   expect(links.length).toBeGreaterThan(100);
-  expect(links.filter(isDead)).toEqual([]);
+  expect(links.filter(isBroken)).toEqual([]);
+});
+
+test('the pages of the package link only to files of the package', () => {
+  const { files }: { readonly files: readonly string[] } = JSON.parse(read('package.json'));
+  const patterns = files.filter((file) => file !== 'dist').flatMap((file) => [file, `${file}/**`]);
+  const shipped = globSync(patterns, { cwd: root, exclude: ['node_modules'] });
+  const links = pages
+    .filter((page) => shipped.includes(page))
+    .flatMap((page) => linksOf(root + page));
+  expect(links.length).toBeGreaterThan(100);
+  expect(links.filter(({ file }) => !shipped.includes(relative(root, file)))).toEqual([]);
 });
 
 test('every page that code names, and every file that a page names, exists', () => {
@@ -150,7 +158,7 @@ test('every page that code names, and every file that a page names, exists', () 
 });
 
 test('every folder says in a DESIGN.md what it is for', () => {
-  const folders = [...productFolders, 'bench', 'test'];
+  const folders = [...productFolders, 'bench', 'release', 'test'];
   expect(folders.filter((folder) => !existsSync(`${root}${folder}/DESIGN.md`))).toEqual([]);
 });
 
@@ -190,29 +198,4 @@ function fieldsOf(config: object, prefix = ''): Map<string, unknown> {
       : [[path, value]];
   });
   return new Map(fields);
-}
-
-function withoutCode(text: string): string {
-  return text.replaceAll(/^ *```[\s\S]*?^ *```/gm, '').replaceAll(/`[^`\n]*`/g, 'code');
-}
-
-function isDead({ page, target }: { readonly page: string; readonly target: string }): boolean {
-  const [path = '', anchor] = target.split('#');
-  const file = path === '' ? page : join(dirname(page), path);
-  if (!existsSync(root + file)) return true;
-  return anchor !== undefined && !anchorsOf(file).includes(anchor);
-}
-
-/** As GitHub makes them of headings. */
-function anchorsOf(page: string): string[] {
-  const headings = read(page)
-    .replaceAll(/^ *```[\s\S]*?^ *```/gm, '')
-    .matchAll(/^#+ (.*)$/gm);
-  return [...headings].map(([, heading = '']) =>
-    heading
-      .trim()
-      .toLowerCase()
-      .replaceAll(/[^\p{L}\p{N}\s_-]/gu, '')
-      .replaceAll(' ', '-'),
-  );
 }
