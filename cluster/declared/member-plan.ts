@@ -76,13 +76,18 @@ function votersToSuspend(view: ClusterView, stays: (id: string) => boolean): rea
   // A leader whose members are not declared would not give the vote back.
   if (view.reached.some(({ declared }) => declared === undefined)) return [];
   const voters = votersOf(view);
+  const isStopping = (id: string): boolean => view.statusOf(id)?.drain === 'stopping';
   // The newest members come first, because a scale-down removes those.
   const stopping = voters
-    .filter((id) => view.statusOf(id)?.drain === 'stopping' && id !== view.leader?.node)
+    .filter((id) => isStopping(id) && id !== view.leader?.node)
     .toReversed()
     .slice(0, Math.max(0, voters.length - votersMin));
   const remaining = voters.filter((id) => !stopping.includes(id));
-  return isMajority(remaining, stays) ? stopping : [];
+  // Raft could promote such a learner just before it exits.
+  const joining = view.membership.incoming.filter(
+    ({ id, promotion }) => promotion !== null && isStopping(id) && voters.length >= votersMin,
+  );
+  return isMajority(remaining, stays) ? [...stopping, ...idsOf(joining)] : [];
 }
 
 /** The list that a majority of the voters declares. The leader's own file counts like any other. */

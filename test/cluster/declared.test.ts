@@ -117,6 +117,14 @@ test.each([
   expect(isSuspensionPending(view)).toBe(plan.kind === 'suspend');
 });
 
+test('a node that stops while it catches up is not promoted', () => {
+  const learner = { ...voterMember(nodeId('n4')), kind: 'learner', promotion: 'voter' } as const;
+  const membership = { incoming: [...votersOn('a', three).incoming, learner], outgoing: [] };
+  const view = viewOf(three, five, [{ raft: { membership } }, {}, {}, stopping, down]);
+
+  expect(planMembers(view)).toEqual({ kind: 'suspend', nodes: ['n4'] });
+});
+
 test.each([
   ['all are empty', empty, undefined],
   ['one has data', {}, 'exists'],

@@ -77,7 +77,7 @@ async function settled(ids: readonly string[]): Promise<void> {
 
 test('empty nodes wait for binraft bootstrap, which can be repeated (C16)', async () => {
   await logged('n1', 'bootstrap-awaited');
-  expect((await runCommand(atFirst('status'))).output).toContain('binraft bootstrap');
+  expect((await runCommand(atFirst('status'))).output).toContain('bootstrap --config');
 
   expect(await bootstrap()).toEqual({ status: 0, output: expect.stringContaining('was created') });
 
