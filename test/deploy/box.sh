@@ -23,6 +23,8 @@ create_cgroups() {
     group=/sys/fs/cgroup/$folder${path%/}/box-$$
     mkdir "$group"
     groups+=("$group")
+    # By default the whole box would get as much processor time as one busy thread beside it.
+    [ ! -e "$group/cpu.shares" ] || echo 10240 > "$group/cpu.shares"
     [ "$folder" = cpuset ] || continue
     for file in cpuset.cpus cpuset.mems; do cat "$group/../$file" > "$group/$file"; done
   done < <(hierarchies)

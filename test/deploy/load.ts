@@ -3,23 +3,15 @@ import { once } from 'node:events';
 import { appendFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
+import type { FaultTestResult } from '../../fault-test/report/result-text.ts';
 import { until } from '../support/eventually.ts';
 import { boxPaths } from './box.ts';
-
-/** The fields of `binraft fault-test --json` that are used. */
-export interface Verdict {
-  readonly verdict: string;
-  readonly acknowledgedWrites: number;
-  readonly lostWrites: number;
-  readonly staleReads: number;
-  readonly pauses: readonly { readonly atMs: number; readonly ms: number }[];
-}
 
 /** Starts the installed `binraft fault-test` with these options. The result stops it. */
 export async function startLoad(
   appPassword: string,
   options: readonly string[],
-): Promise<() => Promise<Verdict>> {
+): Promise<() => Promise<FaultTestResult>> {
   writeFileSync('/run/app.password', appPassword, { mode: 0o600 });
   const child = spawn(join(boxPaths.installed, 'bin/binraft'), [
     ...['fault-test', '--until-stopped', '--rate=30', '--json', '--out=/var/log/fault-test'],

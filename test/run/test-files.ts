@@ -30,6 +30,8 @@ const longest: readonly string[] = [
   'mysql-upgrade',
   'faults-mixed',
   'power-cuts',
+  'declared-members',
+  'fault-test',
   'replay',
   'backup',
   'check',

@@ -86,17 +86,20 @@ async function runUnderLoad(steps: readonly [string, Step][]): Promise<void> {
     `--cluster=${await site.db.address()}:3306`,
     `--read-only=${await site.db.address('-read-only')}:3306`,
   ]);
-  const startedMs = performance.now();
   const spans: { readonly name: string; readonly fromMs: number; readonly toMs: number }[] = [];
   for (const [name, step] of steps) {
-    const fromMs = performance.now() - startedMs;
+    const fromMs = Date.now();
     await runStep(name, step);
-    spans.push({ name, fromMs, toMs: performance.now() - startedMs });
+    spans.push({ name, fromMs, toMs: Date.now() });
   }
-  const { verdict, acknowledgedWrites, lostWrites, staleReads, pauses } = await stopLoad();
+  const { verdict, acknowledgedWrites, lostWrites, staleReads, pauses, startedAt } =
+    await stopLoad();
   const rows = spans.map(({ name, fromMs, toMs }) => {
-    const own = pauses.filter(({ atMs, ms }) => atMs + ms > fromMs && atMs + ms <= toMs);
-    return [name, seconds(toMs - fromMs), seconds(Math.max(0, ...own.map(({ ms }) => ms)))];
+    const longest = pauses.find(({ atMs, ms }) => {
+      const middleMs = Date.parse(startedAt) + atMs + ms / 2;
+      return fromMs < middleMs && middleMs <= toMs;
+    });
+    return [name, seconds(toMs - fromMs), longest === undefined ? '-' : seconds(longest.ms)];
   });
   print(renderTable(['step', 'seconds', 'longest pause of writes'], rows, { colours: false }));
   print(`${acknowledgedWrites} acknowledged writes, ${lostWrites} lost, ${staleReads} stale reads`);
