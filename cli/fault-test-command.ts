@@ -41,7 +41,7 @@ export function addFaultTest(program: Command, shell: CommandShell): void {
       sqlAddresses,
     )
     .option('--schema <name>', 'the schema to create and drop there (default: a random name)')
-    .option('--seconds <number>', 'how long the load runs', numberFrom(10, 86_400), 100)
+    .option('--seconds <number>', 'how long the load runs', numberFrom(10, 86_400), 90)
     .addOption(
       new Option('--until-stopped', 'load your cluster until Ctrl-C or SIGTERM').conflicts(
         'seconds',

@@ -18,7 +18,7 @@ import { lastResortMs, WriteMeter } from './write-meter.ts';
 // The part of a run that `binraft fault-test` and `npm run test:faults` share.
 
 export interface FaultRun<Site extends NemesisSite>
-  extends Pick<PlanRun<Site>, 'site' | 'plan' | 'nemeses'> {
+  extends Pick<PlanRun<Site>, 'site' | 'plan' | 'nemeses' | 'requiredFaults'> {
   readonly cluster: ScratchCluster;
   readonly load: RunningLoad;
   readonly terminal: Terminal;
@@ -26,10 +26,7 @@ export interface FaultRun<Site extends NemesisSite>
   readonly durationMs: number;
   /** It also runs for at least this long after the last fault. */
   readonly quietMs: number;
-  /**
-   * Makes the run a timed one: it waits for this meter, and leaves out faults for which no time is
-   * left. Otherwise every planned fault happens, however slow the machine is.
-   */
+  /** A timed run waits for a rate with this meter. Other runs wait for a few writes. */
   readonly timedBy?: Pick<PlanRun<Site>, 'served'>;
   eventText(event: FaultEvent): string;
 }
@@ -42,7 +39,7 @@ export async function recordRun<Site extends NemesisSite>(
   run: FaultRun<Site>,
   signal: AbortSignal,
 ): Promise<RunRecord> {
-  const { site, plan, nemeses, load, terminal, durationMs, timedBy } = run;
+  const { site, plan, nemeses, load, terminal, durationMs, requiredFaults, timedBy } = run;
   await using watch = new LeaderPoller(site);
   const originMs = performance.now();
   const plannedMs = Math.max(durationMs, ...plan.map(({ endMs }) => endMs + run.quietMs));
@@ -57,7 +54,7 @@ export async function recordRun<Site extends NemesisSite>(
   const served = (until: AbortSignal): Promise<void> => (timedBy ?? writes).served(until);
   if (timedBy === undefined) await served(signal);
   const faults = runPlan(
-    { site, plan, nemeses, originMs, onEvent, served, durationMs: timedBy ? durationMs : Infinity },
+    { site, plan, nemeses, originMs, onEvent, served, durationMs, requiredFaults },
     AbortSignal.any([signal, writes.standstill]),
   );
   const leftOut = await unlessAborted(signal, faults);

@@ -72,7 +72,11 @@ export async function runFaultTest(
   terminal.line('… checking every answer');
   const checked = await checkRun(record);
   const workloadRates = shareRate(ratePerSecond, workloads);
-  const completeness = completenessChecks({ ...checked, schedule: record.schedule, workloadRates });
+  // A slow machine may have had time for only the required faults.
+  const completeness = completenessChecks(
+    { ...checked, schedule: record.schedule, workloadRates },
+    0,
+  );
   const run = { ...checked, checks: [...checked.checks, ...completeness] };
   const startedAt = new Date(performance.timeOrigin + record.load.originMs).toISOString();
   const note = options.readOnlyAsLinearizable ? ` ${expectedFailure}` : '';

@@ -13,8 +13,10 @@ export interface PlanRun<Site extends NemesisSite> {
   readonly plan: readonly PlannedFault[];
   /** `performance.now()` at time 0 of the plan. */
   readonly originMs: number;
-  /** No fault begins later than this after time 0. */
+  /** Faults that would begin later than this after time 0 are left out. */
   readonly durationMs: number;
+  /** This many faults at the start of the plan happen however late they are. */
+  readonly requiredFaults: number;
   onEvent(event: FaultEvent): void;
   /** Waits until clients are being served, or until a timeout. */
   served(signal: AbortSignal): Promise<void>;
@@ -80,14 +82,15 @@ async function dueMs(
 
 async function dueAloneMs(
   planned: PlannedFault,
-  { site, plan, originMs, durationMs, served }: Timing,
+  { site, plan, originMs, durationMs, requiredFaults, served }: Timing,
   { progress, signal }: EarlierFaults,
 ): Promise<number | null> {
   const before = plan.filter(({ endMs }) => endMs <= planned.beginMs);
   await Promise.all(before.map(({ fault }) => progress.get(fault)?.ended));
   const plannedMs = originMs + planned.beginMs;
   if (before.length === 0) return plannedMs;
-  if (signal.aborted || performance.now() > originMs + durationMs) return null;
+  const isLate = performance.now() > originMs + durationMs;
+  if (signal.aborted || (isLate && planned.fault >= requiredFaults)) return null;
   await allNodesBack(site);
   await reached(Math.max(plannedMs, performance.now() + restMsMin), signal);
   await served(signal);

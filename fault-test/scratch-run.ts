@@ -14,7 +14,7 @@ import { partition } from './nemesis/network.ts';
 import { kill, pause } from './nemesis/processes.ts';
 import type { FaultEvent, NemesisSite } from './nemesis/site.ts';
 import { recordRun } from './record-run.ts';
-import { standardPlan } from './standard-plan.ts';
+import { requiredFaults, standardPlan } from './standard-plan.ts';
 
 const quietMs = 3_000;
 
@@ -41,7 +41,7 @@ export async function runOnScratchCluster(
     await using load = await startLoad(loadSite, options);
     const plan = standardPlan(seed, durationMs);
     terminal.line(
-      `The load is running, and ${plan.length} faults follow. Watch them at http://127.0.0.1:${nodes[0]?.adminPort}/`,
+      `The load is running. The cluster's web page is at http://127.0.0.1:${nodes[0]?.adminPort}/`,
     );
     const site: NemesisSite = {
       nodes,
@@ -51,7 +51,18 @@ export async function runOnScratchCluster(
     };
     const nemeses = { partition, kill, pause };
     return await recordRun(
-      { cluster, site, plan, nemeses, load, terminal, durationMs, quietMs, eventText },
+      {
+        cluster,
+        site,
+        plan,
+        requiredFaults,
+        nemeses,
+        load,
+        terminal,
+        durationMs,
+        quietMs,
+        eventText,
+      },
       signal,
     );
   } finally {

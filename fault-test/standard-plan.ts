@@ -15,6 +15,8 @@ const opening = [
   entry('pause', 'leader-both'),
 ];
 
+export const requiredFaults: number = opening.length;
+
 const nemeses = [
   entry(
     'partition',

@@ -23,8 +23,8 @@ export interface CompletenessInput {
 
 const shownMax = 10;
 
-/** Every workload had a successful operation, and every planned fault happened. */
-export function completenessChecks(input: CompletenessInput): readonly Check[] {
+/** Every workload had a successful operation, and `faultShare` of the planned faults happened. */
+export function completenessChecks(input: CompletenessInput, faultShare = 1): readonly Check[] {
   const byWorkload = Map.groupBy(input.operations, ({ workload }) => workload);
   const names = [...input.workloadRates.keys()];
   const idle = names.filter((name) => countOk(byWorkload.get(name) ?? []) === 0);
@@ -35,7 +35,7 @@ export function completenessChecks(input: CompletenessInput): readonly Check[] {
       summary: `${names.length - idle.length} of ${names.length} had successful operations`,
       violations: idle.map((name) => `no operation of ${name} succeeded`),
     }),
-    ...(input.schedule === null ? [] : [confirmationCheck(input, 1)]),
+    ...(input.schedule === null ? [] : [confirmationCheck(input, faultShare)]),
   ];
 }
 

@@ -61,12 +61,14 @@ async function strikeProcesses(site: NemesisSite, strike: ProcessStrike): Promis
   const atMs = performance.now();
   const struck = await strikeAll(found, strike.how);
   const names = found.map(({ name, pid }) => `${name} (${pid})`).join(', ');
+  const isMajorityWhole = whom === 'leader' || whom === 'follower';
+  const effect = isMajorityWhole ? '' : '; no majority is left';
   return {
     atMs,
     detail: `${strike.how} to ${names}; ${leader.id} led in term ${leader.term}; ${struck ? 'took effect' : 'NOT seen'}`,
-    headline: `${actions[strike.how]}: ${partNames[part]} on ${nodesText(ids, leader.id)}`,
+    headline: `${actions[strike.how]}: ${partNames[part]} on ${nodesText(ids, leader.id)}${effect}`,
     confirmed: struck && found.length >= ids.length,
-    isMajorityWhole: whom === 'leader' || whom === 'follower',
+    isMajorityWhole,
     end: () => (strike.how === 'SIGSTOP' ? resume(site, found) : allNodesBack(site, found)),
   };
 }

@@ -195,6 +195,7 @@ async function strikeAndRecord(
     terminal,
     durationMs,
     quietMs,
+    requiredFaults: isTimed ? 0 : plan.length,
     eventText,
   };
   const record = await recordRun(isTimed ? { ...run, timedBy } : run, signal);
