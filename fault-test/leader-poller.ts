@@ -1,6 +1,6 @@
-import { setTimeout as delay } from 'node:timers/promises';
+import type { NodeStatus } from '../cluster/status/node-status.ts';
 import type { PolledCluster } from '../tools/scratch/serving-leader.ts';
-import { statuses } from '../tools/scratch/serving-leader.ts';
+import { leaderAmong } from '../tools/scratch/serving-leader.ts';
 
 /** From this time on, `leader` was seen to accept writes. It is null if no node did. */
 export interface LeaderSample {
@@ -16,36 +16,37 @@ const pollMs = 250;
 const samplesMax = 100_000;
 
 /** Polls all nodes, and records every change of the leader or the term. */
-export class LeaderPoller implements AsyncDisposable {
+export class LeaderPoller implements Disposable {
   readonly samples: LeaderSample[] = [];
-  readonly #stop = new AbortController();
-  readonly #watching: Promise<void>;
+  readonly #answers = new Map<string, NodeStatus | null>();
+  /** Each node is polled separately, so that a paused node does not delay the other answers. */
+  readonly #pending = new Set<string>();
+  readonly #timer: NodeJS.Timeout;
 
-  constructor(site: PolledCluster) {
-    this.#watching = this.#watch(site);
+  constructor(cluster: PolledCluster) {
+    this.#timer = setInterval(() => {
+      for (const { id } of cluster.nodes) if (!this.#pending.has(id)) void this.#poll(cluster, id);
+    }, pollMs);
   }
 
   get latest(): LeaderSample | null {
     return this.samples.at(-1) ?? null;
   }
 
-  async [Symbol.asyncDispose](): Promise<void> {
-    this.#stop.abort();
-    await this.#watching;
+  [Symbol.dispose](): void {
+    clearInterval(this.#timer);
   }
 
-  async #watch(site: PolledCluster): Promise<void> {
-    const { signal } = this.#stop;
-    while (!signal.aborted && this.samples.length < samplesMax) {
-      const answers = await statuses(site);
-      const term = Math.max(0, ...answers.map(({ raft }) => raft.term));
-      const serving = answers.find(({ raft, proxy }) => raft.term === term && proxy.isGateOpen);
-      const leader = serving?.node ?? null;
-      const { latest } = this;
-      if (latest === null || latest.leader !== leader || latest.term !== term) {
-        this.samples.push({ atMs: performance.now(), term, leader });
-      }
-      await delay(pollMs, undefined, { signal }).catch(() => undefined);
-    }
+  async #poll(cluster: PolledCluster, asked: string): Promise<void> {
+    this.#pending.add(asked);
+    this.#answers.set(asked, await cluster.status(asked));
+    this.#pending.delete(asked);
+    // Until every node has been asked once, the leader may simply not have answered yet.
+    if (this.#answers.size < cluster.nodes.length || this.samples.length >= samplesMax) return;
+    const answers = cluster.nodes.flatMap(({ id }) => this.#answers.get(id) ?? []);
+    const term = Math.max(0, ...answers.map(({ raft }) => raft.term));
+    const leader = leaderAmong(answers)?.id ?? null;
+    if (this.latest?.leader !== leader || this.latest.term !== term)
+      this.samples.push({ atMs: performance.now(), term, leader });
   }
 }

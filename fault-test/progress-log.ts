@@ -10,7 +10,7 @@ export interface ProgressSources {
   readonly load: Pick<RunningLoad, 'originMs' | 'counts'>;
   /** `performance.now()` at the planned end. */
   readonly endMs: number;
-  readonly watch?: Pick<LeaderPoller, 'latest'>;
+  readonly poller?: Pick<LeaderPoller, 'latest'>;
 }
 
 const pollMs = 500;
@@ -43,10 +43,10 @@ export class ProgressLog implements Disposable {
   }
 
   #poll(): void {
-    const { load, watch, endMs } = this.#sources;
+    const { load, poller, endMs } = this.#sources;
     const nowMs = performance.now();
     const { ok, writes } = load.counts();
-    const primary = watch?.latest?.leader ?? this.#primary;
+    const primary = poller?.latest?.leader ?? this.#primary;
     if (primary !== this.#primary) this.line(`${primary} is the primary`);
     this.#primary = primary;
     this.#reportPause(writes, nowMs);

@@ -40,10 +40,10 @@ export async function recordRun<Site extends NemesisSite>(
   signal: AbortSignal,
 ): Promise<RunRecord> {
   const { site, plan, nemeses, load, terminal, durationMs, requiredFaults, timedBy } = run;
-  await using watch = new LeaderPoller(site);
+  using poller = new LeaderPoller(site);
   const originMs = performance.now();
   const plannedMs = Math.max(durationMs, ...plan.map(({ endMs }) => endMs + run.quietMs));
-  using progress = new ProgressLog({ terminal, load, watch, endMs: originMs + plannedMs });
+  using progress = new ProgressLog({ terminal, load, poller, endMs: originMs + plannedMs });
   const events: FaultEvent[] = [];
   const onEvent = (event: FaultEvent): void => {
     events.push(event);
@@ -74,7 +74,7 @@ export async function recordRun<Site extends NemesisSite>(
   return {
     load: await unlessAborted(signal, load.stop(notes)),
     events,
-    leaders: [...watch.samples],
+    leaders: [...poller.samples],
     schedule: { planned: plan.length, leftOut },
     others: timedBy ? others : [...others, writes.check()],
   };

@@ -1,6 +1,6 @@
 import type { LeaderSample } from '../leader-poller.ts';
 import type { SeenFault } from './faults.ts';
-import { type EndedOperation, firstAtLeast, okTimes } from './operation-times.ts';
+import { type EndedOperation, firstAtLeast, writeTimes } from './operation-times.ts';
 
 /**
  * A change of the primary, with the longest time without an acknowledged write around it. Times are
@@ -26,7 +26,7 @@ interface FailoverInput {
 const marginMs = 1_000;
 
 export function failoversOf({ samples, operations, faults }: FailoverInput): readonly Failover[] {
-  const writes = okTimes(operations.filter(({ isWrite }) => isWrite));
+  const writes = writeTimes(operations);
   const failovers: Failover[] = [];
   let serving: LeaderSample | null = null;
   // The time of the first sample without a leader.

@@ -33,20 +33,6 @@ export function endedOperations(
   });
 }
 
-/** The end times of the successful operations, in ascending order. */
-export function okTimes(operations: readonly EndedOperation[]): readonly number[] {
-  return operations
-    .filter(({ outcome }) => outcome === 'ok')
-    .map(({ endMs }) => endMs)
-    .sort((one, other) => one - other);
-}
-
-/** The number of times per second that lie in the interval. */
-export function ratePerSecond(ascending: readonly number[], fromMs: number, toMs: number): number {
-  const count = firstAtLeast(ascending, toMs) - firstAtLeast(ascending, fromMs);
-  return (count * 1000) / Math.max(1, toMs - fromMs);
-}
-
 /** The index of the first element that is at least `value`, or the length if there is none. */
 export function firstAtLeast(ascending: readonly number[], value: number): number {
   let low = 0;
@@ -61,4 +47,22 @@ export function firstAtLeast(ascending: readonly number[], value: number): numbe
 
 export function secondsText(ms: number): string {
   return `${(ms / 1000).toFixed(1)} s`;
+}
+
+/** Shorter gaps also occur between the writes of a slow load. */
+export const notablePauseMs = 500;
+
+/**
+ * The times at which writes got through, in ascending order. A write from before a pause does not
+ * end the pause: its client may get OK as soon as the log has decided it, before a new primary
+ * accepts writes.
+ */
+export function writeTimes(operations: readonly EndedOperation[]): readonly number[] {
+  const writes = operations.filter((one) => one.isWrite && one.outcome === 'ok');
+  const times: number[] = [];
+  for (const { endMs, latencyMs } of writes.sort((one, other) => one.endMs - other.endMs)) {
+    const pausedMs = (times.at(-1) ?? endMs) + notablePauseMs;
+    if (endMs < pausedMs || endMs - latencyMs >= pausedMs) times.push(endMs);
+  }
+  return times;
 }

@@ -1,7 +1,7 @@
 import type { CheckedRun } from './check-run.ts';
-import { okTimes } from './operation-times.ts';
+import { notablePauseMs, writeTimes } from './operation-times.ts';
 
-/** A time without any acknowledged write. Times are milliseconds since the load began. */
+/** A time in which no new write was acknowledged. `atMs` counts from the start of the load. */
 export interface WritePause {
   readonly atMs: number;
   readonly ms: number;
@@ -9,8 +9,6 @@ export interface WritePause {
   readonly faults: readonly string[];
 }
 
-/** Shorter gaps also occur between the writes of a slow load. */
-export const notablePauseMs = 500;
 const pausesMax = 1000;
 
 /**
@@ -22,7 +20,7 @@ export function pausesOf({
   faults,
   stoppedMs,
 }: Pick<CheckedRun, 'operations' | 'faults' | 'stoppedMs'>): readonly WritePause[] {
-  const writes = okTimes(operations.filter(({ isWrite }) => isWrite));
+  const writes = writeTimes(operations);
   return (writes.length === 0 ? [0] : writes)
     .map((fromMs, index) => ({ fromMs, ms: (writes[index + 1] ?? stoppedMs) - fromMs }))
     .sort((one, other) => other.ms - one.ms)

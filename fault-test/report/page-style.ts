@@ -31,7 +31,7 @@ svg text.title { fill: var(--text); font-weight: 600; } svg text.in-bar { fill: 
 .node0 { fill: var(--n0); } .node1 { fill: var(--n1); } .node2 { fill: var(--n2); } .node3 { fill: var(--n3); } .node4 { fill: var(--n4); } .nobody { fill: url(#stripes); } #stripes path { stroke: var(--bad); stroke-width: 1.5; }
 .dot.gap { fill: var(--fault); fill-opacity: .55; stroke: var(--fault); } .dot.gap.grave { fill: var(--grave); stroke: var(--grave); } .mark { stroke: var(--dim); stroke-dasharray: 3 3; } .axis { stroke: var(--dim); }
 #cursor { stroke: var(--text); stroke-width: 1; opacity: .7; visibility: hidden; } #timeline:hover #cursor, #timeline:focus #cursor { visibility: visible; }
-#timeline { cursor: crosshair; } #reading { min-height: 21px; margin: 8px 0 0; font-variant-numeric: tabular-nums; color: var(--dim); } #reading b { color: var(--text); font-weight: 600; }
+#timeline { cursor: crosshair; } #reading { white-space: pre-wrap; min-height: 21px; margin: 8px 0 0; font-variant-numeric: tabular-nums; color: var(--dim); } #reading b { color: var(--text); font-weight: 600; }
 :focus-visible { outline: 2px solid var(--p50); outline-offset: 3px; border-radius: 4px; }
 details { background: var(--card); border: 1px solid var(--line); border-left: 4px solid var(--bad); border-radius: 8px; padding: 10px 14px; margin: 0 0 10px; }
 details.plain { border-left-color: var(--line); } summary { cursor: pointer; font-weight: 600; } details .why { margin: 6px 0; }

@@ -20,7 +20,7 @@ import {
 } from './summary.ts';
 import { timelineSvg } from './timeline.ts';
 
-const violationsShownMax = 8;
+const violationsShownMax = 5;
 const pausesShownMax = 10;
 
 /** Renders the run as one self-contained page. `title` says what was run. */
@@ -35,7 +35,8 @@ export function reportPage(run: CheckedRun, title: string): string {
     `<header><h1><span class="${verdict.verdict}">${verdictSentences[verdict.verdict]}</span></h1><p class="about">${escaped(title)}</p>`,
     `${tiles(verdict)}</header><main>`,
     problemSection(verdict),
-    `<h2>Timeline</h2><div class="panel">${legend(run)}${timelineSvg(run, buckets, verdict.pauses)}<p id="reading" aria-live="polite">Point at the timeline, or focus it and use the arrow keys.</p></div>`,
+    `<h2>Timeline</h2><div class="panel">${legend(run)}${timelineSvg(run, buckets, verdict.pauses)}<p id="reading" aria-live="polite">Point at the timeline, or focus it and use the arrow keys.</p>`,
+    '<p class="note">The clients compete for the same rows, so some operations are rolled back or match no row even without a fault.</p></div>',
     pauseSection(verdict),
     gapSection(run, summary),
     `<h2>Checks</h2><div class="panel">${checkTable(rankChecks(run.checks))}</div>`,
@@ -126,8 +127,7 @@ function checkTable(checks: readonly Check[]): string {
     const shown = check.violations
       .slice(0, violationsShownMax)
       .map((text) => `<li>${escaped(text)}</li>`);
-    const left = check.violations.length - shown.length;
-    if (left > 0) shown.push(`<li>and ${left} more</li>`);
+    if (check.violations.length > shown.length) shown.push('<li>and more</li>');
     const list = shown.length === 0 ? '' : `<ul>${shown.join('')}</ul>`;
     const count = (name: string): string => check.counts[name]?.toLocaleString('en') ?? '';
     return [

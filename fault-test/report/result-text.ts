@@ -43,7 +43,11 @@ export function figuresOf(verdict: RunVerdict): readonly Figure[] {
       lostWrites === null ? 'unknown' : countText(lostWrites),
       `of ${countText(verdict.acknowledgedInserts)} inserts that nothing overwrites`,
     ],
-    ['Stale reads', countText(verdict.staleReads), `of ${countText(verdict.reads)} reads`],
+    [
+      'Stale reads',
+      countText(verdict.staleReads),
+      `${countText(verdict.reads)} reads were checked`,
+    ],
     [
       'Other anomalies',
       countText(verdict.otherAnomalies),

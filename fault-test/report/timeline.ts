@@ -1,7 +1,7 @@
 import type { CheckedRun } from '../checks/check-run.ts';
 import type { SeenFault } from '../checks/faults.ts';
+import { notablePauseMs } from '../checks/operation-times.ts';
 import type { WritePause } from '../checks/pauses.ts';
-import { notablePauseMs } from '../checks/pauses.ts';
 import type { Bucket, Buckets } from './buckets.ts';
 import { type LeaderSpan, leaderSpans } from './leader-spans.ts';
 import { linearScale, logScale, type Scale, tickText } from './scale.ts';
@@ -143,7 +143,7 @@ function faultBar(
   const doubt = fault.unconfirmed.length === 0 ? '' : ' unconfirmed';
   const end = fault.endMs === null ? 'never seen to end' : clockText(fault.endMs);
   const text = [
-    `${fault.name}, ${clockText(fault.beginMs)} to ${end}`,
+    `${fault.headline ?? fault.name}, ${clockText(fault.beginMs)} to ${end}`,
     fault.detail,
     ...fault.unconfirmed,
   ].join('\n');
@@ -153,7 +153,8 @@ function faultBar(
     [svg('title', {}, text)],
   );
   const variant = fault.name.slice(fault.kind.length).trim();
-  if (variant === '' || variant.length * 5.8 > width - 8) return [bar];
+  // A headline is too long for a bar, and is in its tooltip.
+  if (fault.headline !== undefined || variant.length * 5.8 > width - 8) return [bar];
   const textPlace = { x: from + 5, y: y + 11.5, 'pointer-events': 'none' };
   return [bar, svg('text', { class: 'in-bar', ...textPlace }, variant)];
 }

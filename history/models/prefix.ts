@@ -216,7 +216,7 @@ class PrefixCheck {
         const length = lanes.get(lane)?.length ?? 0;
         if (length >= append.position) continue;
         this.#anomalies.add('stale-read', () => ({
-          explanation: `position ${append.position} of lane ${formatValue(append.lane, 60)} was acknowledged before this read began, which sees ${length}`,
+          explanation: `position ${append.position} of lane ${formatValue(append.lane, 60)} was acknowledged before this read began, which sees only ${length} elements there`,
           operations: [append.operation, read],
         }));
         // A read counts once, however many lanes it is behind in.

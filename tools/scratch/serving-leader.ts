@@ -20,7 +20,7 @@ const leaderWaitMs = 180_000;
 /** Waits for a leader, and rejects after `leaderWaitMs` without one. */
 export async function servingLeader(cluster: PolledCluster): Promise<ServingLeader> {
   return await eventually(
-    async () => newest(await statuses(cluster)),
+    async () => leaderAmong(await statuses(cluster)),
     'a node leads',
     leaderWaitMs,
   );
@@ -36,7 +36,7 @@ export function hasRole({ mysql }: NodeStatus): boolean {
   return mysql.role === 'primary' || mysql.role === 'replica';
 }
 
-function newest(answers: readonly NodeStatus[]): ServingLeader | null {
+export function leaderAmong(answers: readonly NodeStatus[]): ServingLeader | null {
   const term = Math.max(...answers.map(({ raft }) => raft.term));
   const leader = answers.find(({ raft, proxy }) => raft.term === term && proxy.isGateOpen);
   if (leader === undefined || leader.mysql.pid === null) return null;

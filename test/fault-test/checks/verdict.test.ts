@@ -4,6 +4,8 @@ import { expect, test } from 'vitest';
 import type { Check } from '../../../fault-test/checks/check.ts';
 import { simpleCheck } from '../../../fault-test/checks/check.ts';
 import { checkRun } from '../../../fault-test/checks/check-run.ts';
+import type { EndedOperation } from '../../../fault-test/checks/operation-times.ts';
+import { writeTimes } from '../../../fault-test/checks/operation-times.ts';
 import { type RunVerdict, verdictOf } from '../../../fault-test/checks/verdict.ts';
 import type { FinalRead, RecordedLoad } from '../../../fault-test/load/load.ts';
 import type { JsonValue } from '../../../fault-test/load/operation-log.ts';
@@ -115,4 +117,15 @@ test('only an acknowledged write ends a pause, and a pause at the end of the loa
     { atMs: 1000, ms: 2000 },
   ]);
   expect(longestPauseMs).toBe(7000);
+});
+
+test('the late answer to a write from before a failover does not split its pause', () => {
+  const write = (callMs: number, endMs: number): EndedOperation => ({
+    endMs,
+    latencyMs: endMs - callMs,
+    outcome: 'ok',
+    isWrite: true,
+    workload: 'set',
+  });
+  expect(writeTimes([write(90, 100), write(120, 2000), write(1500, 4000)])).toEqual([100, 4000]);
 });

@@ -8,7 +8,6 @@ import { checkHistory } from '../../../history/check-history.ts';
 import type { Operation } from '../../../history/history.ts';
 import type { Terminal } from '../../../tools/text/terminal.ts';
 import { startTestMySql, type TestMySql, testAccount } from '../../support/mysql-server.ts';
-import { faultsDatabase } from '../load/accounts.ts';
 import { allWorkloadsProgram, listAppendRepeatableRead } from '../load/workloads/registry.ts';
 
 /** What one plain server shows at REPEATABLE READ, under the same transactions (HAZARDS C3). */
@@ -81,7 +80,7 @@ async function runRound(
   const site = {
     endpoints: { 'read-write': [{ id: 'plain', host: '127.0.0.1', port }], 'read-only': [] },
     login: { ...testAccount, authority: null },
-    schema: faultsDatabase,
+    schema: `control_${options.round}`,
   };
   const workloads = [listAppendRepeatableRead];
   await createTables(site, workloads, options);

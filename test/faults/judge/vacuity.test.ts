@@ -217,7 +217,7 @@ test('a run that was over before a rate could be told is refused', () => {
 test('a run in rounds may be slow, but needs every workload and every fault', () => {
   const slow = { operations: steady().slice(0, 2) };
   const judged = (change: Partial<VacuityInput>): readonly string[] =>
-    violations({ ...slow, ...change }, completenessChecks);
+    violations({ ...slow, ...change }, (input) => completenessChecks(input));
 
   expect(judged({})).toEqual([]);
   expect(judged({ operations: [] })).toEqual(['no operation of set succeeded']);

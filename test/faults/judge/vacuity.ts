@@ -6,7 +6,8 @@ import {
   percent,
   shortened,
 } from '../../../fault-test/checks/completeness.ts';
-import { okTimes, ratePerSecond, secondsText } from '../../../fault-test/checks/operation-times.ts';
+import type { EndedOperation } from '../../../fault-test/checks/operation-times.ts';
+import { firstAtLeast, secondsText } from '../../../fault-test/checks/operation-times.ts';
 import { type FaultWindow, faultWindows } from './fault-windows.ts';
 import { isEnough, type Minima, type Rates, serviceMs, serviceWithinMs } from './minima.ts';
 
@@ -166,4 +167,18 @@ function serviceCheck(
 
 function ratesText({ okPerSecond, writesPerSecond }: Rates): string {
   return `${okPerSecond.toFixed(1)} ops/s (${writesPerSecond.toFixed(1)} writes)`;
+}
+
+/** The end times of the successful operations, in ascending order. */
+function okTimes(operations: readonly EndedOperation[]): readonly number[] {
+  return operations
+    .filter(({ outcome }) => outcome === 'ok')
+    .map(({ endMs }) => endMs)
+    .sort((one, other) => one - other);
+}
+
+/** The number of times per second that lie in the interval. */
+function ratePerSecond(ascending: readonly number[], fromMs: number, toMs: number): number {
+  const count = firstAtLeast(ascending, toMs) - firstAtLeast(ascending, fromMs);
+  return (count * 1000) / Math.max(1, toMs - fromMs);
 }
