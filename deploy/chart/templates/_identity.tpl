@@ -37,9 +37,9 @@ generated, and in an upgrade that corrects an installation whose bootstrap has n
 {{- if .Release.IsInstall -}}
 {{- if not (or .Values.clusterId (include "binraft.existingId" .)) }}yes{{ end -}}
 {{- else -}}
-{{- range (lookup "batch/v1" "Job" .Release.Namespace "").items -}}
-{{- $id := dig "metadata" "annotations" "binraft/cluster-id" "" . -}}
-{{- if and (eq $id (include "binraft.clusterId" $)) (not .status.succeeded) }}yes{{ end -}}
+{{- $previous := printf "%s-bootstrap-%d" (include "binraft.name" .) (sub .Release.Revision 1) -}}
+{{- with lookup "batch/v1" "Job" .Release.Namespace $previous -}}
+{{- if not (or .status.succeeded $.Values.clusterId) }}yes{{ end -}}
 {{- end -}}
 {{- end -}}
 {{- end }}

@@ -19,8 +19,6 @@ metadata:
   name: {{ $name }}-bootstrap-{{ .Release.Revision }}
   namespace: {{ quote $.Release.Namespace }}
   labels: {{- include "binraft.labels" . | nindent 4 }}
-  annotations:
-    binraft/cluster-id: {{ quote $id }}
 spec:
   backoffLimit: 3
   template:
