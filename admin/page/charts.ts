@@ -1,8 +1,8 @@
 import { type ComponentChildren, h } from 'preact';
 import { useState } from 'preact/hooks';
 import type { ClusterSample } from '../../cluster/timeline/samples.ts';
-import type { TimelineEvent } from '../../cluster/timeline/timeline-event.ts';
-import { clockText, figureText, gibibyte } from './format.ts';
+import { clockText, countText, figureText, gibibyte } from './format.ts';
+import { type ChartMark, marksMax, marksOf } from './marks.ts';
 import { choice, section } from './parts.ts';
 import { lineColours, Plot } from './plot.ts';
 import type { PageStore } from './store.ts';
@@ -25,16 +25,6 @@ const spans = [
   ['15 min', 900_000],
   ['1 hour', 3_600_000],
 ] as const;
-/** Other events would crowd the charts, and accompany one of these anyway. */
-const markedKinds: readonly string[] = [
-  'election',
-  'members',
-  'problem',
-  'rebuild',
-  'settings',
-  'snapshot',
-  'writes',
-];
 
 function specsOf(ids: readonly string[]): readonly ChartSpec[] {
   const perNode = (read: (node: ClusterSample['nodes'][number]) => number | null) =>
@@ -51,7 +41,7 @@ function specsOf(ids: readonly string[]): readonly ChartSpec[] {
     },
     {
       title: 'Commit latency',
-      unit: 'ms until a majority has it',
+      unit: 'ms to a majority',
       topMin: 2,
       lines: [
         ['median', ({ commits }) => commits?.p50Ms],
@@ -82,9 +72,7 @@ export function Charts({ store, ids, staleNote }: ChartsOptions): ComponentChild
   const firstMs = Math.min(store.samples[0]?.atMs ?? toMs, toMs - 60_000);
   const fromMs = Math.max(toMs - spanMs, firstMs);
   const samples = withGaps(store.samples.filter(({ atMs }) => atMs >= fromMs - gapMsMin));
-  const marks = store.events
-    .map((event) => ({ ...event, atMs: Date.parse(event.at) }))
-    .filter(({ atMs, kind }) => atMs >= fromMs && atMs <= toMs && markedKinds.includes(kind));
+  const marks = marksOf(store.events, { fromMs, toMs });
   const shown = nearest(samples, pointedMs ?? toMs, gapMsMin);
   const timesMs = samples.map(({ atMs }) => atMs);
   const charts = specsOf(ids).map((spec) => {
@@ -105,7 +93,7 @@ export function Charts({ store, ids, staleNote }: ChartsOptions): ComponentChild
     h('div', { class: 'charts' }, charts),
     pointerNote(
       pointedMs,
-      pointedMs === null ? null : nearest(marks, pointedMs, (toMs - fromMs) / 60),
+      pointedMs === null ? null : nearest(marks, pointedMs, (toMs - fromMs) / marksMax / 2),
     ),
   );
 }
@@ -132,10 +120,11 @@ function caption(
   );
 }
 
-function pointerNote(pointedMs: number | null, event: TimelineEvent | null): ComponentChildren {
-  const hint = 'Vertical lines mark events of the history. Point at one to read it.';
+function pointerNote(pointedMs: number | null, mark: ChartMark | null): ComponentChildren {
+  const hint = 'Dots mark events of the history. Point below one to read it.';
   const time = pointedMs === null ? hint : `Values at ${clockText(pointedMs)}`;
-  const text = event === null ? time : `${clockText(Date.parse(event.at))} · ${event.text}`;
+  const others = mark?.others ? ` (and ${countText(mark.others, 'more event')})` : '';
+  const text = mark === null ? time : `${clockText(mark.atMs)} · ${mark.text}${others}`;
   return h('p', { class: 'note pointed' }, text);
 }
 

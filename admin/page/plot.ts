@@ -2,6 +2,7 @@ import { type ComponentChildren, h } from 'preact';
 import { useEffect, useRef } from 'preact/hooks';
 import UPlot from 'uplot';
 import { clockText, figureText } from './format.ts';
+import type { ChartMark } from './marks.ts';
 
 // Draws lines over time with uPlot. Colours come from the style sheet, so they follow its theme.
 
@@ -17,7 +18,7 @@ export interface PlotOptions {
   readonly toMs: number;
   /** The top of the scale is at least this, so that noise near zero does not fill the chart. */
   readonly topMin: number;
-  readonly marks: readonly { readonly atMs: number; readonly level: string }[];
+  readonly marks: readonly ChartMark[];
   /** Called with the time under the pointer, and with null when the pointer leaves. */
   readonly onPoint: (atMs: number | null) => void;
 }
@@ -121,11 +122,11 @@ function drawMarks(plot: UPlot, marks: PlotOptions['marks']): void {
   const { ctx, bbox } = plot;
   const pixel = devicePixelRatio;
   ctx.save();
-  for (const { atMs, level } of marks) {
+  for (const { atMs, level, hasLine } of marks) {
     const x = Math.round(plot.valToPos(atMs, 'x', true));
     ctx.fillStyle = colour(level === 'info' ? 'faint' : `${level}-mark`);
     ctx.globalAlpha = 0.3;
-    ctx.fillRect(x - pixel / 2, bbox.top, pixel, bbox.height);
+    if (hasLine) ctx.fillRect(x - pixel / 2, bbox.top, pixel, bbox.height);
     ctx.globalAlpha = 1;
     ctx.beginPath();
     ctx.arc(x, bbox.top - 3 * pixel, 3 * pixel, 0, 2 * Math.PI);
