@@ -18,6 +18,7 @@ import {
   oldestSupportedVersion,
   parseServerProduct,
 } from '../../mysql-bridge/server/mysql-version.ts';
+import { pluginOptions } from '../../mysql-bridge/server/plugin-options.ts';
 import { failureOf, runProgram } from '../../mysql-bridge/server/run-program.ts';
 import { type FetchProgress, fetchMySql } from './fetch-mysql.ts';
 import { newestFetchedTree } from './fetched-trees.ts';
@@ -179,7 +180,7 @@ async function installationOf(
     version,
     origin,
     mysqldCommand: [path],
-    mysqldOptions: [],
+    mysqldOptions: await pluginOptions(path),
     mysqlCommand,
     mysqlbinlogCommand,
   };
