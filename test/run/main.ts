@@ -30,12 +30,14 @@ if (options.list) {
 }
 
 function selectParts(all: readonly Part[]): readonly Part[] {
-  const named = command.args.flatMap((subject) => {
+  const about = (subject: string): readonly Part[] => {
     const found = partsAbout(all, subject);
     if (found.length === 0) command.error(`error: no part is about '${subject}'; see --list`);
     return found;
-  });
-  const wanted = named.length === 0 ? all : all.filter((part) => named.includes(part));
+  };
+  const named = command.args.length === 0 ? all : command.args.flatMap(about);
+  const leftOut = (options.without ?? []).flatMap(about);
+  const wanted = all.filter((part) => named.includes(part) && !leftOut.includes(part));
   const selected = options.shard === undefined ? wanted : partsOfShard(wanted, options.shard);
   if (selected.length === 0) command.error('error: this shard is empty; use fewer shards');
   return selected;

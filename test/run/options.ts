@@ -8,6 +8,7 @@ export interface Shard {
 }
 
 export interface RunOptions {
+  readonly without?: readonly string[];
   readonly shard?: Shard;
   readonly mysql?: string;
   readonly deadlineScale?: string;
@@ -18,6 +19,7 @@ export interface RunOptions {
 export function tierCommand(name: string): Command {
   return new Command(name)
     .argument('[subject...]', 'run only the parts that have one of these words in their names')
+    .option('--without <subject...>', 'leave out the parts with one of these words')
     .option('--shard <n/m>', 'run the n-th of m shares of the parts', parseShard)
     .option('--mysql <which>', 'the path of a mysqld, or a series to fetch from conda-forge (8.4)')
     .option(
