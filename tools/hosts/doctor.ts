@@ -5,9 +5,10 @@ import { allOwnAddresses } from '../../base/own-addresses.ts';
 import { configOf, readNodeConfig } from '../../node/config/config.ts';
 import type { NodeConfig } from '../../node/config/config-schema.ts';
 import { withCurrentMembers } from '../../node/config/members-file.ts';
-import { accessOfHost } from '../../node/config/own-node.ts';
+import { accessOfHost, adminAddressOf } from '../../node/config/own-node.ts';
 import { packageVersion } from '../../node/version.ts';
 import { ownMember } from '../../node/wiring/raft-wiring.ts';
+import { localNodeAt } from '../client/admin-client.ts';
 import type { Terminal } from '../text/terminal.ts';
 import { type Finding, isFailed, renderFindings } from './finding.ts';
 import { needsOf, readCapacity, readHostFacts } from './host-facts.ts';
@@ -27,7 +28,7 @@ export async function runDoctor(
 ): Promise<number> {
   const findings =
     configFile === null
-      ? await examineMachine(defaultNodeConfig(), { clock, isRunning: false })
+      ? await examineWithoutConfig(clock)
       : await examineAll(readNodeConfig(configFile), clock);
   terminal.line(renderFindings(findings, { colours: terminal.hasColours }));
   return isFailed(findings) ? 1 : 0;
@@ -38,6 +39,20 @@ function defaultNodeConfig(): NodeConfig {
   const plan = { clusterId: 'not-there-yet', hosts: ['127.0.0.1'], self: 0, listenHost: '0.0.0.0' };
   const sizes = sizesFor(readCapacity(resolve(dataFolder)));
   return configOf(withSizes(hostSettings(plan), sizes), resolve('node.yaml'));
+}
+
+/**
+ * A node may run with a file in another place, as is usual in containers. That file is only named:
+ * any local process could answer at the port, and the file says which mysqld to run.
+ */
+async function examineWithoutConfig(clock: Clock): Promise<readonly Finding[]> {
+  const config = defaultNodeConfig();
+  const running = await localNodeAt(adminAddressOf(config)).catch(() => null);
+  const findings = await examineMachine(config, { clock, isRunning: running !== null });
+  if (running === null) return findings;
+  const found = `not found, but ${running.node} is running here`;
+  const advice = `its settings and connections were not checked. Give --config ${running.files.config ?? 'FILE'}, or set BINRAFT_CONFIG`;
+  return [...findings, { check: 'node.yaml', verdict: 'warning', found, advice }];
 }
 
 async function examineAll(config: NodeConfig, clock: Clock): Promise<readonly Finding[]> {
