@@ -1,20 +1,25 @@
-# Three nodes on one machine, to try them as containers. In a checkout:
+# Three nodes and a load balancer on one machine. In a checkout:
 #
-#   npm pack && docker compose --file deploy/compose.yaml up
+#   npm pack && docker compose --file deploy/compose.yaml up --build
 #
-# Applications connect to port 7101 of this machine as `app`. Its password:
+# Applications connect as `app` to 127.0.0.1:7101, or from another container to db:7101. Port 7102
+# is read-only. Both keep working while any one node is down. To see the password and the cluster:
 #
-#   docker compose --file deploy/compose.yaml exec n1 cat /var/lib/binraft/n1/app.password
+#   docker compose --file deploy/compose.yaml exec n1 cat n1/app.password
+#   docker compose --file deploy/compose.yaml exec n1 binraft status
 #
-# On machines of their own use the image with `network_mode: host`, and `binraft init` and `join`.
+# On separate hosts, use the image with `network_mode: host`, and `binraft init` and `join`.
 name: binraft
 
-x-node: &node
-  image: binraft
+x-confined: &confined
   read_only: true
   tmpfs: [/tmp]
   cap_drop: [ALL]
   security_opt: ['no-new-privileges:true']
+
+x-node: &node
+  <<: *confined
+  image: binraft
   volumes: ['hosts:/var/lib/binraft']
 
 x-member: &member
@@ -27,21 +32,34 @@ x-member: &member
   init: true
 
 services:
+  # Writes the settings and secrets of the nodes into a new volume.
   files:
     <<: *node
     build: { context: .., dockerfile: deploy/Dockerfile }
-    entrypoint: [sh, -c]
-    command: ['[ -e n1/node.yaml ] || binraft init --into . n1 n2 n3']
+    entrypoint: [sh, -ec]
+    command:
+      - |
+        if [ -e n1/node.yaml ]; then exit; fi
+        binraft init --into . n1 n2 n3
+        echo 'certificateNames: [db]' | tee -a n?/node.yaml
   n1:
     <<: *member
-    command: [node, --config, n1/node.yaml]
-    ports: ['127.0.0.1:7101:7101', '127.0.0.1:7102:7102']
+    environment: { BINRAFT_CONFIG: /var/lib/binraft/n1/node.yaml }
   n2:
     <<: *member
-    command: [node, --config, n2/node.yaml]
+    environment: { BINRAFT_CONFIG: /var/lib/binraft/n2/node.yaml }
   n3:
     <<: *member
-    command: [node, --config, n3/node.yaml]
+    environment: { BINRAFT_CONFIG: /var/lib/binraft/n3/node.yaml }
+  db:
+    <<: *confined
+    image: haproxy:lts
+    depends_on: [n1, n2, n3]
+    restart: unless-stopped
+    # The image's own signal would wait until all clients have disconnected.
+    stop_signal: SIGTERM
+    volumes: ['./haproxy.cfg:/usr/local/etc/haproxy/haproxy.cfg:ro,z']
+    ports: ['127.0.0.1:7101:7101', '127.0.0.1:7102:7102']
 
 volumes:
   hosts:

@@ -36,7 +36,7 @@ test('a container is healthy while its node answers, and so during a recovery', 
 
 test('the containers of compose.yaml have a root that nobody can write, and no rights to spare', () => {
   const compose = parse(readFileSync(join(deploy, 'compose.yaml'), 'utf8'), { merge: true });
-  expect(Object.keys(compose.services)).toEqual(['files', 'n1', 'n2', 'n3']);
+  expect(Object.keys(compose.services)).toEqual(['files', 'n1', 'n2', 'n3', 'db']);
   for (const service of Object.values(compose.services))
     expect(service).toMatchObject({ read_only: true, cap_drop: ['ALL'], tmpfs: ['/tmp'] });
 });

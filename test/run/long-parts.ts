@@ -33,6 +33,8 @@ export const longParts: Readonly<Record<string, readonly string[]>> = {
   clients: script('test:clients --optional gh-ost --optional Connector/Python'),
   applications: script('test:applications'),
   pools: script('test:pools'),
+  compose: ['node', 'test/deploy/compose.ts'],
+  systemd: ['node', 'test/deploy/systemd.ts'],
   alerts: script('test:alerts'),
   'kubernetes-load': ['node', 'test/deploy/kubernetes/run.ts', 'load'],
   'kubernetes-lifecycle': ['node', 'test/deploy/kubernetes/run.ts', 'lifecycle'],

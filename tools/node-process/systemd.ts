@@ -82,8 +82,11 @@ export class SystemdStart implements Disposable {
 
   /** Node cannot write to a Unix datagram socket. Returns whether the message was sent. */
   async #notify(...assignments: readonly string[]): Promise<boolean> {
-    const command = ['env', `NOTIFY_SOCKET=${this.#socket}`, 'systemd-notify', ...assignments];
-    const result = await runProgram(command, { timeoutMs: notifyTimeoutMs });
+    const environment = { NOTIFY_SOCKET: this.#socket };
+    const result = await runProgram(['systemd-notify', ...assignments], {
+      environment,
+      timeoutMs: notifyTimeoutMs,
+    });
     if (result.status !== 0)
       this.#options.logger.warn('notify-failed', { reason: failureOf(result) });
     return result.status === 0;
