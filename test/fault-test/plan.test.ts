@@ -59,7 +59,7 @@ test('faults that overlap are two, say so, and are of different families', () =>
   expect(overlaps).toBeGreaterThan(10);
 });
 
-test('nothing comes beside the replacement of a machine', () => {
+test('no fault overlaps with the replacement of a machine', () => {
   const replacements = mixed(5, 4 * hourMs).filter(({ nemesis }) => nemesis === 'replace');
 
   expect(replacements.length).toBeGreaterThan(10);

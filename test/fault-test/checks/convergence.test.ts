@@ -21,7 +21,7 @@ test('a server that applies the whole log again is waited for, and named', async
   expect(ids).toEqual(['n2', 'n3']);
 });
 
-test('what the load leaves behind, and a node that gives no answer, are not waited for', async () => {
+test('ordinary lag and an unreachable node are not waited for', async () => {
   const ask = statusesOf({ n1: [9_999] });
   const silent = (node: string): Promise<NodeStatus | null> =>
     node === 'n2' ? Promise.resolve(null) : ask(node);

@@ -15,7 +15,7 @@ const equal: CheckReport = {
   rebuilds: [],
 };
 
-test('nodes that are equal hold; a difference, and what was not compared, do not', () => {
+test('a difference between nodes is a violation, and so is an object that was not compared', () => {
   expect(comparisonCheck(equal)).toMatchObject({
     outcome: 'held',
     summary: '1 tables with 5 rows on n1, n2, n3',

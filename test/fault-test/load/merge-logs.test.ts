@@ -57,7 +57,7 @@ test('logs of several processes become one history by time, in both forms, and o
   expect(readFileSync(merged.streamFiles.get('bank') ?? '', 'utf8')).not.toContain('"add"');
 });
 
-test('of equal times the call comes first, so that nothing is said to be over that may not be', async () => {
+test('at equal times a call comes first, so that the operations count as concurrent', async () => {
   using folder = temporaryFolder();
   const logs = [
     logOf(folder.path, 'a', [event(10, 0, 'invoke'), event(20, 0, 'ok')]),
@@ -70,7 +70,7 @@ test('of equal times the call comes first, so that nothing is said to be over th
   expect(second?.callAt).toBeLessThan(first?.endAt ?? 0);
 });
 
-test('a line within which its process was killed is left out, and so is a log that never was', async () => {
+test('an incomplete line and a missing log are skipped', async () => {
   using folder = temporaryFolder();
   const whole = `${JSON.stringify(event(50, 1, 'invoke'))}\n`;
   const log = logOf(

@@ -49,7 +49,7 @@ test('an operation is in the file before it is tried, and its end after', async 
   expect(Number(end?.['time'])).toBeGreaterThan(Number(call?.['time']));
 });
 
-test('what nobody knows the end of is info, retires its process number, and is tried once (C9)', async () => {
+test('an unknown outcome is logged as info, retires its process number, and is not retried (C9)', async () => {
   using folder = temporaryFolder();
   const { recorder, tally, file } = recorderIn(folder.path);
   let attempts = 0;
@@ -70,7 +70,7 @@ test('what nobody knows the end of is info, retires its process number, and is t
   expect(tally.counts).toEqual({ ok: 1, writes: 1, failed: 1, unknown: 1 });
 });
 
-test('an answer of a server is definite, but for the one that says it is not', () => {
+test('an error from a server is definite, unless its SQLSTATE is 08007', () => {
   const answer = (errno: number, sqlState: string): Error =>
     Object.assign(new Error('no'), { errno, sqlState });
   expect(endingOf(answer(1213, '40001')).type).toBe('fail');
@@ -82,11 +82,11 @@ test('an answer of a server is definite, but for the one that says it is not', (
   expect(endingOf(new DefiniteFailure('before commit')).type).toBe('fail');
 });
 
-test('a process killed within an operation leaves its call, and its next life goes on behind it', () => {
+test('a process killed within an operation leaves its call in the log, and its successor appends to it', () => {
   using folder = temporaryFolder();
   const file = join(folder.path, 'client.jsonl');
   const program = `
-    const { OperationLog } = await import(${JSON.stringify(new URL('./operation-log.ts', import.meta.url).href)});
+    const { OperationLog } = await import(${JSON.stringify(new URL('../../../fault-test/load/operation-log.ts', import.meta.url).href)});
     const log = new OperationLog(${JSON.stringify(file)}, 0n);
     log.write({ process: 1, type: 'invoke', f: 'add', value: 1, stream: 'unknown', node: 'n1' });
     process.kill(process.pid, 'SIGKILL');`;
@@ -99,7 +99,7 @@ test('a process killed within an operation leaves its call, and its next life go
   expect(Number(second?.['time'])).toBeGreaterThan(Number(first?.['time']));
 });
 
-test('numbers of different processes and lives never meet', () => {
+test('numbers are unique across processes and restarts', () => {
   const all = [new UniqueNumbers(0, 0), new UniqueNumbers(1, 0), new UniqueNumbers(0, 1)].flatMap(
     (numbers) => Array.from({ length: 100 }, () => numbers.next()),
   );

@@ -97,7 +97,7 @@ test('a program reads the same from the verdicts', async () => {
   expect(verdicts.failovers).toHaveLength(2);
 });
 
-test('the page asks for nothing, and no text of a run becomes a part of it', async () => {
+test('the page loads no other file, and escapes all text of the run', async () => {
   const page = reportPage(await run(), hostile);
   expect(page).not.toMatch(/<(?:link|img|script src|iframe src)|url\(["']?https?:|@import/);
   expect(page).not.toContain(hostile);
@@ -135,7 +135,7 @@ test('the script of the page is a script', () => {
   expect(() => new Script(pageScript)).not.toThrow();
 });
 
-test('stretches of time hold rates and latencies, and nothing where nothing ended', () => {
+test('buckets have rates and latencies, and an empty bucket has no latency', () => {
   const ended = (endMs: number, latencyMs: number) =>
     ({ endMs, latencyMs, outcome: 'ok', isWrite: true, workload: 'set' }) as const;
   const { buckets, widthMs } = bucketsOf([ended(100, 5), ended(900, 7), ended(2_500, 9)], 4_000);
@@ -145,7 +145,7 @@ test('stretches of time hold rates and latencies, and nothing where nothing ende
   expect(bucketsOf([], 3_600_000)).toMatchObject({ widthMs: 10_000 });
 });
 
-test('who led is told from one change to the next', () => {
+test('a span of a leader lasts from one change to the next', () => {
   const samples = [
     { atMs: -5, leader: 'n2', term: 1 },
     { atMs: 2_100, leader: null, term: 1 },
@@ -158,7 +158,7 @@ test('who led is told from one change to the next', () => {
   ]);
 });
 
-test('times are told as people tell them', () => {
+test('durations and times are formatted for people', () => {
   expect([250, 1_400, 42_000, null].map(durationText)).toEqual(['250 ms', '1.4 s', '42 s', '–']);
   expect([5_000, 65_000, 3_723_000].map(clockText)).toEqual(['0:05', '1:05', '1:02:03']);
 });
