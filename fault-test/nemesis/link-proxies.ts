@@ -1,12 +1,11 @@
-import { readdirSync, readFileSync, readlinkSync } from 'node:fs';
 import { createServer, connect as openSocket, type Server, type Socket } from 'node:net';
 import { eventually } from '../../tools/scratch/eventually.ts';
 import type { ScratchNode } from '../../tools/scratch/scratch-files.ts';
+import { ConnectionOwners } from './connection-owners.ts';
 import type { FaultNetwork, FaultyLink, LinkProof } from './site.ts';
 
 // Network faults without root. Node k listens on 127.0.0.1, but the other nodes know it as
-// 127.0.1.k, where a proxy of this process listens. The kernel's table of connections and the
-// nodes' open files show which node is connecting. A cut link holds its data back, and delivers it
+// 127.0.1.k, where a proxy of this process listens. A cut link holds its data back, and delivers it
 // when the link is healed, as TCP's retransmissions would.
 
 /** The most data that a link holds back for one connection. */
@@ -28,10 +27,20 @@ interface LinkCount {
 /** Returns the id of a node's process, or null while it is not running. */
 type PidOf = (id: string) => number | null;
 
+/** The node that opened a connection. Null if none did, undefined until that is known. */
+type Sender = string | null | undefined;
+
+/** A connection may belong to a cut link, so it carries nothing until its sender is known. */
+const untilIdentified: LaneFault = {
+  fault: { lostPermille: 1000, delayMs: 0 },
+  count: { held: 0, passedWhileCut: 0 },
+};
+
 export class LinkProxies implements FaultNetwork, AsyncDisposable {
   readonly kind = 'link-proxies';
   #nodes: readonly ScratchNode[] = [];
   #pidOf: PidOf = () => null;
+  readonly #owners = new ConnectionOwners(() => this.#nodes.map(({ id }) => [id, this.#pidOf(id)]));
   readonly #servers: Server[] = [];
   readonly #sockets = new Set<Socket>();
   readonly #lanes = new Set<Lane>();
@@ -114,10 +123,14 @@ export class LinkProxies implements FaultNetwork, AsyncDisposable {
   ): void {
     const upstream = openSocket({ host: loopback, port });
     // Finding the sender is slow, so it is done once, and only when a link is faulty.
-    let known: { readonly from: string | null } | null = null;
-    const from = (): string | null => {
-      known ??= { from: this.#connectingNode(client.remotePort ?? 0, port) };
-      return known.from;
+    let sender: Sender;
+    let lookup: Promise<void> | null = null;
+    const from = (): Sender => {
+      lookup ??= this.#owners.ownerOf(client.remotePort ?? 0, port).then((owner) => {
+        sender = owner;
+        for (const lane of lanes) lane.flush();
+      });
+      return sender;
     };
     const lanes = [
       new Lane(client, upstream, () => this.#faultOn({ from, to: () => node.id, traffic })),
@@ -137,12 +150,13 @@ export class LinkProxies implements FaultNetwork, AsyncDisposable {
   }
 
   #faultOn(way: {
-    readonly from: () => string | null;
-    readonly to: () => string | null;
+    readonly from: () => Sender;
+    readonly to: () => Sender;
     readonly traffic: FaultyLink['traffic'];
   }): LaneFault | null {
     if (this.#faults.length === 0) return null;
     const [sender, receiver] = [way.from(), way.to()];
+    if (sender === undefined || receiver === undefined) return untilIdentified;
     const fault = this.#faults.find(
       ({ from, to, traffic }) =>
         from === sender && to === receiver && (traffic === 'everything' || traffic === way.traffic),
@@ -156,22 +170,10 @@ export class LinkProxies implements FaultNetwork, AsyncDisposable {
     this.#counts.set(key, count);
     return count;
   }
-
-  /** Null if the connection does not come from a node of this cluster. */
-  #connectingNode(localPort: number, remotePort: number): string | null {
-    // The kernel's table can skip a connection if it changes while it is read.
-    const inode = connectionInode(localPort, remotePort) ?? connectionInode(localPort, remotePort);
-    if (inode === null) return null;
-    const owner = this.#nodes.find(({ id }) => {
-      const pid = this.#pidOf(id);
-      return pid !== null && holds(pid, inode);
-    });
-    return owner?.id ?? null;
-  }
 }
 
 interface LaneFault {
-  readonly fault: FaultyLink;
+  readonly fault: Pick<FaultyLink, 'lostPermille' | 'delayMs'>;
   readonly count: LinkCount;
 }
 
@@ -242,7 +244,7 @@ class Lane {
   }
 }
 
-function isCut({ lostPermille }: FaultyLink): boolean {
+function isCut({ lostPermille }: LaneFault['fault']): boolean {
   return lostPermille === 1000;
 }
 
@@ -251,33 +253,4 @@ function latenessMs(found: LaneFault | null): number {
   if (found === null || isCut(found.fault)) return 0;
   const { lostPermille, delayMs } = found.fault;
   return delayMs + (Math.random() * 1000 < lostPermille ? retransmitMs : 0);
-}
-
-/** The inode of the socket with these ports; see `/proc/net/tcp` in proc(5). */
-function connectionInode(localPort: number, remotePort: number): string | null {
-  const hex = (port: number): string => port.toString(16).toUpperCase().padStart(4, '0');
-  for (const line of readFileSync('/proc/net/tcp', 'utf8').split('\n')) {
-    const [, local = '', remote = '', , , , , , , inode = ''] = line.trim().split(/\s+/);
-    // A closed connection with the same ports has no inode.
-    if (inode === '0') continue;
-    if (local.endsWith(`:${hex(localPort)}`) && remote.endsWith(`:${hex(remotePort)}`))
-      return inode;
-  }
-  return null;
-}
-
-function holds(pid: number, inode: string): boolean {
-  try {
-    return readdirSync(`/proc/${pid}/fd`).some((fd) => linkOf(pid, fd) === `socket:[${inode}]`);
-  } catch {
-    return false;
-  }
-}
-
-function linkOf(pid: number, fd: string): string {
-  try {
-    return readlinkSync(`/proc/${pid}/fd/${fd}`);
-  } catch {
-    return '';
-  }
 }
