@@ -77,9 +77,12 @@ export function copyErrorLog(
   };
 }
 
+/** MySQL calls it an error when the node closes a connection, as it does in a switchover. */
+const warning = /\[Warning\]|\[MY-013129\].*MY-001158/;
+
 function logLine(line: string, logger: Logger): void {
-  if (explaining.test(line)) logger.error('mysqld-error', { line });
-  else if (line.includes('[Warning]')) logger.warn('mysqld-warning', { line });
+  if (warning.test(line)) logger.warn('mysqld-warning', { line });
+  else if (explaining.test(line)) logger.error('mysqld-error', { line });
   else if (line !== '') logger.info('mysqld-log', { line });
 }
 

@@ -51,7 +51,7 @@ async function examineWithoutConfig(clock: Clock): Promise<readonly Finding[]> {
   const findings = await examineMachine(config, { clock, isRunning: running !== null });
   if (running === null) return findings;
   const found = `not found, but ${running.node} is running here`;
-  const advice = `its settings and connections were not checked. Give --config ${running.files.config ?? 'FILE'}, or set BINRAFT_CONFIG`;
+  const advice = `its settings and connections were not checked. Give --config ${running.files?.config ?? 'FILE'}, or set BINRAFT_CONFIG`;
   return [...findings, { check: 'node.yaml', verdict: 'warning', found, advice }];
 }
 
