@@ -77,7 +77,7 @@ export function copyErrorLog(
   };
 }
 
-/** MySQL calls it an error when the node closes a connection, as it does in a switchover. */
+/** MySQL 8.4 logs a closed connection as an error at each graceful shutdown. */
 const warning = /\[Warning\]|\[MY-013129\].*MY-001158/;
 
 function logLine(line: string, logger: Logger): void {
