@@ -64,7 +64,12 @@ jobs:
           init-shell: none
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - run: npm ci
-      - run: . .ci/install-tools && npm run "$TIER" -- --shard "$SHARD"
+      - run: |
+          . .ci/install-tools
+          options=(--shard "$SHARD")
+          # These parts need cgroup v1, and GitHub's runners have only v2.
+          if [ "$TIER" = test:long ]; then options+=(--without kubernetes compose systemd); fi
+          npm run "$TIER" -- "${options[@]}"
       - if: failure()
         uses: actions/upload-artifact@v5
         with:
