@@ -1,7 +1,8 @@
-import { type ChildProcess, execFileSync, spawn, spawnSync } from 'node:child_process';
+import { type ChildProcess, execFile, execFileSync, spawn, spawnSync } from 'node:child_process';
 import {
   chmodSync,
   copyFileSync,
+  globSync,
   mkdirSync,
   mkdtempSync,
   readdirSync,
@@ -11,20 +12,30 @@ import {
 import { homedir, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { promisify } from 'node:util';
+import { createConnection } from 'mysql2/promise';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { packageVersion } from '../../node/version.ts';
+import { buildRelease } from '../../release/build.ts';
+import { unlockedPackages } from '../../release/versions.ts';
 import { defaultCacheDirectory } from '../../tools/install/find-mysql.ts';
 import { basePortOf } from '../support/cluster-ports.ts';
+import { patientDeadlines } from '../support/deadline-scale.ts';
 import { until } from '../support/eventually.ts';
 import { testInstallation } from '../support/mysql-server.ts';
+import { isBroken, linksOf } from '../support/page-links.ts';
 import { isDead, kill, lifeOf, processesNaming } from '../support/processes.ts';
+import { waitFor } from '../support/wait-for.ts';
 
 // The program as people get it and end it: packed and installed with npm, run by an ordinary user
 // with whatever Node the machine has, and ended by a signal to npm, which need not pass it on.
-// Goal: it runs its main job, and no process stays.
+// Goal: all four uses in the README work, and no process stays.
 
 const checkout = fileURLToPath(new URL('../..', import.meta.url));
 const basePort = basePortOf('installed');
 const statusArgs = ['status', '--admin', String(basePort + 105)];
+const run = promisify(execFile);
+const password = 'installed-password';
 const stopped = 'stopped; the data stays where it is';
 /** Nobody in particular. */
 const plainUser = 54_321;
@@ -45,27 +56,87 @@ afterAll(() => {
   rmSync(folder, { recursive: true, force: true });
 });
 
-test('the packed program, installed in an empty folder, runs a cluster for an ordinary user', async () => {
-  const binraft = join(installPackage(), 'node_modules/.bin/binraft');
-  const home = await homeOfPlainUser();
-  const environment = { PATH: machinePath, HOME: home };
-  await using cluster = new Started(
-    [...asPlainUser(), binraft, 'up', '--nodes', '1', '--data-dir', join(home, 'data')],
-    { cwd: home, environment },
-  );
-  await cluster.serves();
-  expect(cluster.output).toContain('`npx binraft status');
-  const status = execFileSync(binraft, statusArgs, { env: environment, encoding: 'utf8' });
-  expect(status).toMatch(/n1 +leader/);
-  const [url = ''] = /http:\S+/.exec(cluster.output.split('The web page')[1] ?? '') ?? [];
-  expect(await (await fetch(url)).text()).toContain('src="page/main.js"');
-  expect(await (await fetch(`${url}page/main.js`)).text()).toContain("from './store.js'");
-  for (const file of ['store.js', 'base.css', 'icon.svg', 'preact-hooks.js', 'uplot.js'])
-    expect((await fetch(`${url}page/${file}`, { method: 'HEAD' })).status, file).toBe(200);
+describe.each([
+  { source: 'the packed file, with --global', install: installFile, typed: 'binraft', nodes: '3' },
+  { source: 'a git URL', install: installGitUrl, typed: 'npx binraft', nodes: '5' },
+])('installed from $source', ({ install, typed, nodes }) => {
+  let installed: Installation;
+  let how: { readonly cwd: string; readonly environment: NodeJS.ProcessEnv };
+  const command = (...args: readonly string[]): string[] => [
+    ...asPlainUser(),
+    installed.program,
+    ...args,
+  ];
+  const binraft = async (...args: readonly string[]): Promise<string> => {
+    const [program = '', ...rest] = command(...args);
+    return (await run(program, rest, { cwd: how.cwd, env: how.environment })).stdout;
+  };
 
-  kill(cluster.pid, 'SIGTERM');
-  await cluster.leavesNothing();
-  expect(cluster.output).toContain(stopped);
+  beforeAll(async () => {
+    installed = await install();
+    const home = await homeOfPlainUser();
+    how = { cwd: home, environment: { PATH: machinePath, HOME: home } };
+  });
+
+  test('every dependency has its tested version', () => {
+    expect(unlockedPackages(checkout, installed.directory)).toEqual([]);
+  });
+
+  test('every link in the manual works', () => {
+    const cwd = join(installed.directory, 'node_modules/binraft');
+    const pages = globSync('**/*.md', { cwd, exclude: ['node_modules'] });
+    const links = pages.flatMap((page) => linksOf(join(cwd, page)));
+    expect(links.length).toBeGreaterThan(100);
+    expect(links.filter(isBroken)).toEqual([]);
+  });
+
+  test(`an ordinary user runs ${nodes} nodes, connects to both ports, and measures commits`, async () => {
+    const data = join(how.cwd, `data-${nodes}`);
+    await using cluster = new Started(
+      command('up', '--nodes', nodes, '--app-password', password, '--data-dir', data),
+      { ...how, environment: { ...how.environment, ...patientDeadlines } },
+    );
+    await cluster.serves();
+    expect(cluster.output).toContain(`\`${typed} status`);
+    expect(await binraft(...statusArgs)).toMatch(/n\d +leader/);
+
+    const [readWrite, readOnly] = [basePort + 101, basePort + 102];
+    await query(readWrite, 'CREATE DATABASE shop');
+    await waitFor(async () =>
+      expect(await query(readOnly, "SHOW DATABASES LIKE 'shop'")).toHaveLength(1),
+    );
+
+    const passwordFile = join(folder, 'app.password');
+    writeFileSync(passwordFile, password);
+    const target = ['--cluster', `127.0.0.1:${readWrite}`, '--password-file', passwordFile];
+    const measured = await binraft('bench', ...target, '--threads=1', '--seconds=1', '--warm-up=0');
+    expect(measured).toMatch(/1 session +median +[\d.]+ ms +█.*propose → quorum +[1-9]/s);
+
+    const [url = ''] = /http:\S+/.exec(cluster.output.split('The web page')[1] ?? '') ?? [];
+    expect(await (await fetch(url)).text()).toContain('src="page/main.js"');
+    expect(await (await fetch(`${url}page/main.js`)).text()).toContain("from './store.js'");
+    for (const file of ['store.js', 'base.css', 'icon.svg', 'preact-hooks.js', 'uplot.js'])
+      expect((await fetch(`${url}page/${file}`, { method: 'HEAD' })).status, file).toBe(200);
+
+    kill(cluster.pid, 'SIGTERM');
+    await cluster.leavesNothing();
+    expect(cluster.output).toContain(stopped);
+  });
+
+  test('an ordinary user runs a fault test', async () => {
+    const report = await binraft('fault-test', '--seconds=10', '--json', `--base-port=${basePort}`);
+    expect(JSON.parse(report)).toMatchObject({ verdict: 'passed' });
+  });
+});
+
+test('npm cannot install a git URL with --global, and the command that the error names works', async () => {
+  const url = gitUrl();
+  const global = ['install', '--global', '--prefix', join(folder, 'from-git')];
+  await expect(runNpm(folder, ...global, url)).rejects.toThrow('Run `npm pack URL`');
+  await runNpm(folder, 'pack', url);
+  await runNpm(folder, ...global, `./binraft-${packageVersion}.tgz`);
+  const { stdout } = await run(join(folder, 'from-git/bin/binraft'), ['--help']);
+  expect(stdout).toContain('fault-test');
 });
 
 test('npm pack fails in a checkout that cannot build the program, and says what to do', () => {
@@ -107,17 +178,52 @@ test('a cluster that npm started stops in order with it, whatever ended npm; und
   expect(cluster.output).toContain(stopped);
 });
 
-/** As `npm install FILE` does it, with the dependencies that are here: no registry is needed. */
-function installPackage(): string {
-  const app = join(folder, 'app');
-  execFileSync('npm', ['pack', '--silent', '--pack-destination', folder], { cwd: checkout });
-  const [file = ''] = readdirSync(folder).filter((name) => name.endsWith('.tgz'));
-  mkdirSync(app);
-  writeFileSync(join(app, 'package.json'), '{}');
-  execFileSync('cp', ['-a', join(checkout, 'node_modules'), app]);
-  const args = ['install', '--offline', '--ignore-scripts', '--silent', join(folder, file)];
-  execFileSync('npm', args, { cwd: app });
-  return app;
+interface Installation {
+  readonly program: string;
+  /** Its `node_modules` holds the package. */
+  readonly directory: string;
+}
+
+async function installFile(): Promise<Installation> {
+  const { packageFile } = await buildRelease(join(folder, 'release'));
+  const prefix = join(folder, 'global');
+  await runNpm(folder, 'install', '--global', '--prefix', prefix, packageFile);
+  return { program: join(prefix, 'bin/binraft'), directory: join(prefix, 'lib') };
+}
+
+async function installGitUrl(): Promise<Installation> {
+  const directory = join(folder, 'app');
+  mkdirSync(directory);
+  writeFileSync(join(directory, 'package.json'), '{}');
+  await runNpm(directory, 'install', gitUrl());
+  return { program: join(directory, 'node_modules/.bin/binraft'), directory };
+}
+
+/** A new repository with the files of this checkout, including changes that are not committed. */
+function gitUrl(): string {
+  const repository = mkdtempSync(join(folder, 'git-'));
+  execFileSync('git', ['init', '--quiet', '--bare', repository]);
+  const author = ['-c', 'user.name=test', '-c', 'user.email=test@example.com'];
+  const git = [`--git-dir=${repository}`, `--work-tree=${checkout}`, ...author];
+  execFileSync('git', [...git, 'add', '--all']);
+  execFileSync('git', [...git, 'commit', '--quiet', '--no-gpg-sign', '--message=test']);
+  return `git+file://${repository}`;
+}
+
+/** Runs npm with the Node of the machine. It asks the registry only for what its cache lacks. */
+async function runNpm(cwd: string, ...args: readonly string[]): Promise<void> {
+  const options = ['--prefer-offline', '--no-audit', '--allow-git=all', '--loglevel=error'];
+  await run('npm', [...args, ...options], { cwd, env: { ...process.env, PATH: machinePath } });
+}
+
+async function query(port: number, sql: string): Promise<unknown> {
+  await using connection = await createConnection({
+    host: '127.0.0.1',
+    port,
+    user: 'app',
+    password,
+  });
+  return (await connection.query(sql))[0];
 }
 
 /**
