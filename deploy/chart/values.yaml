@@ -64,6 +64,9 @@ spread:
 # time before them to wait for a replica that lags.
 terminationGracePeriodSeconds: 720
 
+# Allows `helm upgrade` while a pod is down, although stopping another one may interrupt writes.
+upgradeWhileDegraded: false
+
 backup:
   # s3://BUCKET/PREFIX, or a directory from extraVolumeMounts that all pods share.
   target: ""

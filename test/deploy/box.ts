@@ -28,9 +28,9 @@ export const boxPaths = {
 /**
  * Call this first. Outside a box, it installs the tools, packs binraft, runs the calling program
  * again in a new box, and exits with its status. In the box it returns at once. The box's /var/log
- * stays in `test-results/NAME`.
+ * stays in `test-results/RESULTS`. Boxes with the same name share their images.
  */
-export function enterBox(name: string): void {
+export function enterBox(name: string, results: string = name): void {
   if (hostname() === boxHostname) return;
   if (process.getuid?.() !== 0) throw new Error('this test needs root, to create namespaces');
   const tools = join(homedir(), '.cache', 'binraft-test-deploy');
@@ -42,7 +42,7 @@ export function enterBox(name: string): void {
   const path = [dirname(process.execPath), ...programs, process.env['PATH']].join(':');
   const { status } = spawnSync(
     join(import.meta.dirname, 'box.sh'),
-    [tools, directory, join(checkout, 'test-results', name), ...process.argv],
+    [tools, directory, join(checkout, 'test-results', results), ...process.argv],
     { stdio: 'inherit', env: { PATH: path } },
   );
   process.exit(status ?? 1);

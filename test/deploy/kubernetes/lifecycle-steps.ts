@@ -3,15 +3,17 @@ import { randomUUID } from 'node:crypto';
 import { mkdirSync } from 'node:fs';
 import { eventually } from '../../support/eventually.ts';
 import { boxAddress, startDaemon } from '../box.ts';
+import { loseVolumes } from './fault-steps.ts';
 import { apply, fieldOf, kubectl } from './kubectl.ts';
-import { loseVolumes } from './load-steps.ts';
 import { Release } from './release.ts';
+import { createCertificate } from './start-kubernetes.ts';
 import type { Site, Step } from './step.ts';
 
 /** The steps that run without load, because they remove the Services or need no cluster. */
 export const lifecycleSteps: Readonly<Record<string, Step>> = {
   clients,
   spread,
+  'own-secrets': ownSecrets,
   'lose-all-and-restore': loseAllAndRestore,
   reinstall,
 };
@@ -19,12 +21,9 @@ export const lifecycleSteps: Readonly<Record<string, Step>> = {
 /** `helm test` passes, the certificates hold the Services' names, and MySQL's log is the pod's. */
 async function clients({ db }: Site): Promise<void> {
   assert.match(await db.helm('test', '--logs'), /leads to the primary[\s\S]*leads to a replica/);
-  const pod = `${db.name}-0`;
-  const login = ['--user=app', `--password=${await db.password('app')}`, '--execute=DO 1'];
-  const verify = ['--ssl-mode=VERIFY_IDENTITY', '--ssl-ca=data/ca.pem'];
   for (const host of [db.name, `${db.name}-read-only.default.svc`])
-    await kubectl('exec', pod, '--', 'mysql', `--host=${host}`, ...login, ...verify);
-  assert.match(await kubectl('logs', pod), /ready for connections/);
+    await verifyCertificate(db, host, 'data/ca.pem');
+  assert.match(await kubectl('logs', `${db.name}-0`), /ready for connections/);
 }
 
 /** The real scheduler places the pods on six hosts in three zones. These hosts have no kubelet. */
@@ -59,6 +58,27 @@ async function spread(): Promise<void> {
   await kubectl('delete', 'nodes', ...hosts);
 }
 
+/** With the user's identity, passwords and certificate, the pods wait for `binraft bootstrap`. */
+async function ownSecrets(): Promise<void> {
+  const keys = ['cluster.secret', 'app.password', 'administrator.password', 'binlog.password'];
+  await createSecret('own', Object.fromEntries(keys.map((key) => [key, randomUUID()])));
+  await createCertificate('/run/own.key', '/run/own.crt', 'DNS:own');
+  await kubectl('create', 'secret', 'tls', 'own-tls', '--key=/run/own.key', '--cert=/run/own.crt');
+  const own = new Release('own');
+  await own.install('--set=clusterId=shop-2026,existingSecret=own,tls.existingSecret=own-tls');
+  await own.problem('not-bootstrapped');
+  await own.exec('binraft', 'bootstrap');
+  await own.healthy();
+  await verifyCertificate(own, 'own', '/etc/binraft/tls/tls.crt');
+  await own.uninstall();
+}
+
+async function verifyCertificate(release: Release, host: string, caFile: string): Promise<void> {
+  const login = [`--host=${host}`, '--user=app', `--password=${await release.password('app')}`];
+  const verify = ['--ssl-mode=VERIFY_IDENTITY', `--ssl-ca=${caFile}`];
+  await release.exec('mysql', ...login, ...verify, '--execute=DO 1');
+}
+
 /** The data, the identity and the passwords outlive the release. */
 async function reinstall({ db }: Site): Promise<void> {
   const password = await db.password('app');
@@ -73,16 +93,19 @@ async function reinstall({ db }: Site): Promise<void> {
 async function loseAllAndRestore({ db }: Site): Promise<void> {
   const s3 = await startS3();
   const target = 's3://backups/db';
-  await db.upgrade(s3, `--set=backup.target=${target},backup.keySecret=backup-key`, '--wait');
+  await db.upgrade(
+    s3,
+    `--set=backup.target=${target},backup.keySecret=backup-key,backup.prove=true`,
+    '--wait',
+  );
   await kubectl('rollout', 'status', `statefulset/${db.name}`);
   const key = '--key-file=/etc/binraft/backup/backup.key';
   await eventually(
-    async () =>
-      /backup .* runs on/.exec(await kubectl('exec', `${db.name}-0`, '--', 'binraft', 'status')),
-    'a node runs the backup',
+    async () => /proven\s+restorable/.exec(await db.exec('binraft', 'status')),
+    'the backup has passed its test restore',
   );
   // This returns when the backup has everything that is committed.
-  await kubectl('exec', `${db.name}-0`, '--', 'binraft', 'backup', target, key);
+  await db.exec('binraft', 'backup', target, key);
 
   await loseVolumes(await db.podFields('.metadata.name'));
   await db.problem('not-bootstrapped');
@@ -116,17 +139,11 @@ async function startS3(): Promise<string> {
     ['env', ...settings, 'minio', 'server', `--address=${address}`, '/var/lib/minio'],
     'minio',
   );
-  const secrets = {
-    s3: { AWS_ACCESS_KEY_ID: 'binraft', AWS_SECRET_ACCESS_KEY: password },
-    'backup-key': { 'backup.key': randomUUID() },
-  };
-  await apply(
-    Object.entries(secrets).map(([name, stringData]) => ({
-      apiVersion: 'v1',
-      kind: 'Secret',
-      metadata: { name },
-      stringData,
-    })),
-  );
+  await createSecret('s3', { AWS_ACCESS_KEY_ID: 'binraft', AWS_SECRET_ACCESS_KEY: password });
+  await createSecret('backup-key', { 'backup.key': randomUUID() });
   return `--set=s3.existingSecret=s3,s3.endpoint=http://${address}`;
+}
+
+function createSecret(name: string, stringData: Readonly<Record<string, string>>): Promise<void> {
+  return apply([{ apiVersion: 'v1', kind: 'Secret', metadata: { name }, stringData }]);
 }

@@ -37,7 +37,7 @@ export class Release {
       `--set-json=extraEnv=${JSON.stringify(extraEnv)}`,
       '--set=resources.requests.memory=1Gi',
     ];
-    await this.helm('install', chart, ...small, ...args);
+    await this.helm('install', chart, '--timeout=10m', ...small, ...args);
   }
 
   async upgrade(...args: readonly string[]): Promise<void> {
@@ -46,6 +46,11 @@ export class Release {
 
   async uninstall(): Promise<void> {
     await this.helm('uninstall', '--wait', '--cascade=foreground');
+  }
+
+  /** Runs a command in the first pod. */
+  exec(...command: readonly string[]): Promise<string> {
+    return kubectl('exec', `${this.name}-0`, '--', ...command);
   }
 
   /** Returns one field of each pod. */
@@ -87,11 +92,12 @@ export class Release {
   /** Waits until the cluster consists of this many healthy voters, and returns the primary. */
   healthy(size = 3): Promise<string> {
     return eventually(async () => {
-      await kubectl('wait', 'pods', this.selector, '--for=condition=Ready', '--timeout=10s');
+      const wait = kubectl('wait', 'pods', this.selector, '--for=condition=Ready', '--timeout=10s');
+      if ((await wait.catch(() => null)) === null) return null;
       const { nodes, summary } = await this.status();
       if (nodes.length === size && summary.failuresSurvived === (size - 1) / 2)
         return summary.primary;
-      throw new Error(`${nodes.length} members: ${JSON.stringify(summary)}`);
+      throw new Error(`${nodes.length} members: ${summary.problems.map(({ code }) => code)}`);
     }, `${this.name} has ${size} healthy nodes`);
   }
 

@@ -8,30 +8,32 @@ import { renderTable } from '../../../tools/text/table.ts';
 import { eventually } from '../../support/eventually.ts';
 import { enterBox } from '../box.ts';
 import { startLoad } from '../load.ts';
+import { changeSteps } from './change-steps.ts';
+import { faultSteps } from './fault-steps.ts';
 import { kubectl } from './kubectl.ts';
 import { lifecycleSteps } from './lifecycle-steps.ts';
-import { loadSteps } from './load-steps.ts';
 import { keepPodLogs } from './pod-logs.ts';
 import { chart, Release } from './release.ts';
 import { startDns, startKubernetes } from './start-kubernetes.ts';
 import type { Site, Step } from './step.ts';
 
 // Installs the chart on a real kubelet, and takes the cluster through faults and changes.
-// `node test/deploy/kubernetes/run.ts [STEP... | load | lifecycle] [--hold]`
+// `node test/deploy/kubernetes/run.ts [STEP... | faults | changes | lifecycle] [--hold]`
 
 const { values, positionals } = parseArgs({
   allowPositionals: true,
   options: { hold: { type: 'boolean' } },
 });
-const groups = { load: loadSteps, lifecycle: lifecycleSteps };
-const names = Object.keys({ ...groups, ...loadSteps, ...lifecycleSteps });
+const groups = { faults: faultSteps, changes: changeSteps, lifecycle: lifecycleSteps };
+const names = Object.keys({ ...groups, ...faultSteps, ...changeSteps, ...lifecycleSteps });
 const unknown = positionals.find((name) => !names.includes(name));
 if (unknown !== undefined) {
   process.stderr.write(`There is no step ${unknown}. Choose from: ${names.join(', ')}\n`);
   process.exit(2);
 }
 
-enterBox('kubernetes');
+const results = ['kubernetes', ...positionals].join('-');
+enterBox('kubernetes', results);
 const { appVersion } = parse(readFileSync(join(chart, 'Chart.yaml'), 'utf8'));
 await startKubernetes(`localhost/binraft:${appVersion}`);
 keepPodLogs();
@@ -39,17 +41,16 @@ const site: Site = { db: new Release('db'), dns: startDns() };
 const finished: string[] = [];
 try {
   await runStep('install', install);
-  await runUnderLoad(selected('load'));
+  await runUnderLoad([...selected('faults'), ...selected('changes')]);
   for (const [name, step] of selected('lifecycle')) await runStep(name, step);
-  print('All steps have passed. The logs are in test-results/kubernetes.');
+  print('All steps have passed.');
 } catch (thrown) {
   process.exitCode = 1;
   print(inspect(thrown));
   print(await kubectl('get', 'pods,pvc,jobs'));
-  print(
-    await kubectl('exec', 'db-0', '--', 'sh', '-c', 'binraft status 2>&1; true').catch(messageOf),
-  );
+  print(await site.db.exec('sh', '-c', 'binraft status 2>&1; true').catch(messageOf));
 }
+print(`The logs are in test-results/${results}.`);
 if (!values.hold) process.exit();
 print(`Kubernetes keeps running until Ctrl-C. For a shell with kubectl and helm, run:
   cd ~/.cache/binraft-test-deploy
@@ -103,7 +104,7 @@ async function runUnderLoad(steps: readonly [string, Step][]): Promise<void> {
   });
   print(renderTable(['step', 'seconds', 'longest pause of writes'], rows, { colours: false }));
   print(`${acknowledgedWrites} acknowledged writes, ${lostWrites} lost, ${staleReads} stale reads`);
-  assert.equal(verdict, 'passed', 'see test-results/kubernetes/fault-test');
+  assert.equal(verdict, 'passed');
 }
 
 function seconds(ms: number): string {

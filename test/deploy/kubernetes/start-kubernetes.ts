@@ -49,6 +49,18 @@ export function startDns(): ChildProcess {
   return startDaemon(['coredns', '-conf', write('Corefile', corefile)]);
 }
 
+/** Writes a new key, and a self-signed certificate for one name, such as `DNS:db`. */
+export async function createCertificate(
+  keyFile: string,
+  file: string,
+  name: string,
+): Promise<void> {
+  await run([
+    ...['openssl', 'req', '-x509', '-newkey', 'rsa:2048', '-nodes', '-subj', '/CN=box'],
+    ...['-keyout', keyFile, '-out', file, '-addext', `subjectAltName=${name}`],
+  ]);
+}
+
 async function startContainerd(image: string): Promise<void> {
   const ipam = { type: 'host-local', subnet: podNetwork, routes: [{ dst: serviceNetwork }] };
   const plugins = [{ type: 'bridge', bridge: 'pods', isGateway: true, hairpinMode: true, ipam }];
@@ -78,10 +90,7 @@ async function startControlPlane(): Promise<void> {
     users: [{ name: 'box', user: { token } }],
     contexts: [{ name: 'box', context: { cluster: 'box', user: 'box' } }],
   });
-  await run([
-    ...['openssl', 'req', '-x509', '-newkey', 'rsa:2048', '-nodes', '-subj', '/CN=box'],
-    ...['-keyout', key, '-out', certificate, '-addext', `subjectAltName=IP:${boxAddress}`],
-  ]);
+  await createCertificate(key, certificate, `IP:${boxAddress}`);
   startDaemon(['etcd', '--unsafe-no-fsync']);
   startDaemon([
     'kube-apiserver',
