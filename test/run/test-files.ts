@@ -26,6 +26,7 @@ export const toolFiles: readonly string[] = [
 
 /** The e2e files that take about a minute or more, the longest first. */
 const longest: readonly string[] = [
+  'installed',
   'released-upgrade',
   'mysql-upgrade',
   'faults-mixed',
@@ -44,7 +45,6 @@ const longest: readonly string[] = [
   'errant',
   'kill-leader',
   'replay-decisions',
-  'installed',
   'applier-stops',
   'large-transactions',
   'released-data',

@@ -41,7 +41,8 @@ export class Release {
   }
 
   async upgrade(...args: readonly string[]): Promise<void> {
-    await this.helm('upgrade', chart, '--reset-then-reuse-values', '--timeout=10m', ...args);
+    const options = ['--reset-then-reuse-values', '--history-max=0', '--timeout=10m'];
+    await this.helm('upgrade', chart, ...options, ...args);
   }
 
   async uninstall(): Promise<void> {
