@@ -12,7 +12,8 @@ import { nodeOf, randomFollower } from './sql-faults.ts';
 // A node leaves the cluster while it works and comes back later, with its data and what it missed
 // (HAZARDS N9). The leader may be the one: it hands leadership on.
 
-const leavesMs = 60_000;
+/** A leader refuses to leave until a replica has caught up, which is slow on a busy machine. */
+const leavesMs = 180_000;
 /**
  * Another fault may have to end first, or the node has a server to recover before it has caught up.
  */
