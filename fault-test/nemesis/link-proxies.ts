@@ -124,12 +124,14 @@ export class LinkProxies implements FaultNetwork, AsyncDisposable {
     const upstream = openSocket({ host: loopback, port });
     // Finding the sender is slow, so it is done once, and only when a link is faulty.
     let sender: Sender;
-    let lookup: Promise<void> | null = null;
+    let isAsked = false;
+    const identify = async (): Promise<void> => {
+      isAsked = true;
+      sender = await this.#owners.ownerOf(client.remotePort ?? 0, port);
+      for (const lane of lanes) lane.flush();
+    };
     const from = (): Sender => {
-      lookup ??= this.#owners.ownerOf(client.remotePort ?? 0, port).then((owner) => {
-        sender = owner;
-        for (const lane of lanes) lane.flush();
-      });
+      if (!isAsked) void identify();
       return sender;
     };
     const lanes = [

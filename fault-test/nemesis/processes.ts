@@ -140,5 +140,5 @@ async function resume(site: NemesisSite, found: readonly Victim[]): Promise<Obse
   for (const { pid } of found) signal(pid, 'SIGCONT');
   const back = await allNodesBack(site);
   const detail = `SIGCONT to ${stillStopped.length} of ${found.length} that were still paused; ${back.detail}`;
-  return { atMs, detail, headline: 'The paused processes continue', confirmed: back.confirmed };
+  return { ...back, atMs, detail };
 }

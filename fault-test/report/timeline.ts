@@ -14,7 +14,7 @@ export const geometry = { width: 1260, left: 132, right: 26 } as const;
 const faultHeight = 18;
 const faultRowsMax = 24;
 /** More bands than this would hide the charts. The faults still have their own rows. */
-const bandsMax = 20;
+const bandsMax = 12;
 const kindCharactersMax = 20;
 /** Space above the highest value shows that it was not cut off. */
 const headroom = 1.05;
