@@ -121,8 +121,7 @@ export const logEvents = {
       '`ledger.json` is damaged or does not match the log. The node rebuilds its content from the log.',
     'link-refused':
       'A connection to the Raft port failed the TLS handshake, or had no certificate of this cluster.',
-    'bootstrap-awaited':
-      'No declared member that answers has any data. The node waits for one that has, or for `binraft bootstrap`.',
+    'bootstrap-awaited': 'No declared member has any data. The node waits for `binraft bootstrap`.',
     'data-discarded':
       'The node deletes its Raft log and its MySQL data because of `reason`, and starts empty.',
     'declaration-refused':
@@ -264,6 +263,8 @@ export const logEvents = {
     'bootstrap-restoring': 'A `message` of the restore for `binraft bootstrap --from`.',
     'member-step':
       'The leader takes a `step` towards the declared members: `add`, `remove`, `suspend`, `resume` or `hand-over`.',
+    'members-awaited':
+      'This node is empty, and waits for these `members`. They are down, or do not declare it yet.',
     'members-declared': 'The node has read this list of `members` from node.yaml.',
     'membership-changed': 'The list of members changed at log index `index`.',
     'mysqld-busy':

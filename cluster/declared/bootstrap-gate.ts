@@ -4,6 +4,7 @@ import type { ClusterOptions, Peers } from '../peers.ts';
 import { ClusterView } from '../status/cluster-view.ts';
 import type { ClusterStatus } from '../status/node-status.ts';
 import {
+  areReachedEmpty,
   awaitsBootstrap,
   type BootstrapBackup,
   type BootstrapReport,
@@ -28,7 +29,7 @@ export interface BootstrapGateOptions extends Pick<ClusterOptions, 'self' | 'onR
 export class BootstrapGate {
   readonly #options: BootstrapGateOptions;
   #isAccepted = false;
-  #hasExplained = false;
+  #explainedFor: string | null = null;
   #restartedFor = '';
 
   constructor(options: BootstrapGateOptions) {
@@ -55,19 +56,26 @@ export class BootstrapGate {
 
   /** Takes the result of a poll of all members. */
   follow(cluster: ClusterStatus): void {
-    const { self, onRestart, logger } = this.#options;
+    const { self, onRestart } = this.#options;
     const view = new ClusterView(cluster);
     const own = view.statusOf(self);
-    if (own === undefined || !awaitsBootstrap(view)) return;
-    if (!this.#hasExplained) {
-      const advice =
-        'For a new cluster, run `binraft bootstrap`. If the cluster had data, bring back its volumes or restore a backup.';
-      logger.warn('bootstrap-awaited', { message: `${notBootstrappedText}. ${advice}` });
-      this.#hasExplained = true;
-    }
+    if (own === undefined || !areReachedEmpty(view)) return;
+    this.#explain(view);
     const list = String(own.declared?.members);
     if (!hasOutdatedList(own) || list === this.#restartedFor) return;
     this.#restartedFor = list;
     void onRestart?.();
+  }
+
+  #explain(view: ClusterView): void {
+    const { logger } = this.#options;
+    const members = view.unreachable.map(({ id }) => id);
+    if (members.join() === this.#explainedFor) return;
+    this.#explainedFor = members.join();
+    const advice =
+      'For a new cluster, run `binraft bootstrap`. If the cluster had data, bring back its volumes or restore a backup.';
+    if (awaitsBootstrap(view))
+      logger.warn('bootstrap-awaited', { message: `${notBootstrappedText}. ${advice}` });
+    else logger.info('members-awaited', { members });
   }
 }

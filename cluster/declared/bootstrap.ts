@@ -41,8 +41,12 @@ export function bootstrapObstacle(
   return reasons.length === 0 ? null : { outcome: 'wait', reason: reasons.join('; ') };
 }
 
-/** Whether every node that answers waits for `binraft bootstrap`, or for a member with data. */
-export function awaitsBootstrap({ reached }: ClusterView): boolean {
+/** A member that does not answer may have the data, as it does when a cluster grows. */
+export function awaitsBootstrap(view: ClusterView): boolean {
+  return view.unreachable.length === 0 && areReachedEmpty(view);
+}
+
+export function areReachedEmpty({ reached }: ClusterView): boolean {
   return reached.every((status) => status.declared !== undefined && isEmpty(status));
 }
 

@@ -5,7 +5,7 @@ import { awaitsBootstrap } from './bootstrap.ts';
 import { planMembers } from './member-plan.ts';
 
 export const notBootstrappedText =
-  'no node that answers has any data, and declared members never create a cluster by themselves';
+  'no member has any data, and declared members never create a cluster by themselves';
 
 /** Adds what declared members wait for, and drops advice that suits only manual changes. Pure. */
 export function withDeclaredProblems(view: ClusterView, problems: readonly Problem[]): Problem[] {

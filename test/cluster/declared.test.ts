@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { bootstrapObstacle } from '../../cluster/declared/bootstrap.ts';
+import { awaitsBootstrap, bootstrapObstacle } from '../../cluster/declared/bootstrap.ts';
 import { mayDiscard } from '../../cluster/declared/discard.ts';
 import { isSuspensionPending, planMembers } from '../../cluster/declared/member-plan.ts';
 import { ClusterView } from '../../cluster/status/cluster-view.ts';
@@ -151,3 +151,8 @@ test.each([
     expect(mayDiscard(viewOf(three, three, [primary, replica, offline]))).toBe(expected);
   },
 );
+
+test('new nodes suggest no bootstrap while the old members do not answer them', () => {
+  expect(awaitsBootstrap(viewOf(five, five, [down, down, down, empty, empty]))).toBe(false);
+  expect(awaitsBootstrap(viewOf(three, three, [empty, empty, empty]))).toBe(true);
+});
