@@ -124,8 +124,12 @@ describe.each([
   });
 
   test('an ordinary user runs a fault test', async () => {
-    const report = await binraft('fault-test', '--seconds=10', '--json', `--base-port=${basePort}`);
-    expect(JSON.parse(report)).toMatchObject({ verdict: 'passed' });
+    // Outside `folder`, so that the report and the nodes' logs outlive a failure.
+    const out = `${folder}-report`;
+    const places = [`--base-port=${basePort}`, `--out=${out}`];
+    const result = await binraft('fault-test', '--seconds=10', '--json', ...places);
+    expect(JSON.parse(result)).toMatchObject({ verdict: 'passed' });
+    rmSync(out, { recursive: true });
   });
 });
 
