@@ -1,9 +1,9 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { distributionOf } from '../base/distribution.ts';
+import { unlessAborted } from '../base/unless-aborted.ts';
 import type { BinraftCluster } from '../test/support/binraft-cluster.ts';
 import { kill } from '../test/support/processes.ts';
 import { allNodesBack, type LeaderFault, strikeLeader } from '../test/support/strike-leader.ts';
-import { unlessAborted } from '../base/unless-aborted.ts';
 import { verify } from '../test/support/verify.ts';
 import { createWritesTable, Workload } from '../test/support/workload.ts';
 import { aroundMs, dipPercentAround, steadyMs } from './core/dip.ts';

@@ -1,10 +1,10 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { distributionOf } from '../base/distribution.ts';
+import { unlessAborted } from '../base/unless-aborted.ts';
 import type { BinraftCluster } from '../test/support/binraft-cluster.ts';
 import { kill } from '../test/support/processes.ts';
 import { SlowedProcesses } from '../test/support/slowed-processes.ts';
 import { allNodesBack } from '../test/support/strike-leader.ts';
-import { unlessAborted } from '../base/unless-aborted.ts';
 import { verify } from '../test/support/verify.ts';
 import { createWritesTable, Workload } from '../test/support/workload.ts';
 import { flowMeasure, flowSeconds } from './core/flow-plan.ts';

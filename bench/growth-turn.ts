@@ -1,5 +1,5 @@
-import { MemoryWatch } from '../test/support/process-memory.ts';
 import { unlessAborted } from '../base/unless-aborted.ts';
+import { MemoryWatch } from '../test/support/process-memory.ts';
 import type { Metric } from './core/sample.ts';
 import { MemberWork } from './member-work.ts';
 import { PutClient } from './put-client.ts';

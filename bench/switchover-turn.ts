@@ -1,9 +1,9 @@
 import { distributionOf } from '../base/distribution.ts';
+import { unlessAborted } from '../base/unless-aborted.ts';
 import { reachedOf } from '../cluster/status/node-status.ts';
 import type { BinraftCluster } from '../test/support/binraft-cluster.ts';
 import { eventually } from '../test/support/eventually.ts';
 import { allNodesBack, strikeLeader } from '../test/support/strike-leader.ts';
-import { unlessAborted } from '../base/unless-aborted.ts';
 import { createWritesTable, Workload } from '../test/support/workload.ts';
 import type { Turn } from './environment.ts';
 import { BenchError } from './errors.ts';

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { pooled } from '../../base/distribution.ts';
-import { descendantsOf } from '../../test/support/processes.ts';
 import { unlessAborted } from '../../base/unless-aborted.ts';
+import { descendantsOf } from '../../test/support/processes.ts';
 import { localPorts } from '../../tools/local/local-cluster.ts';
 import { changesMeasures } from '../core/changes-measures.ts';
 import type { SysbenchReport } from '../core/sysbench-report.ts';

@@ -1,9 +1,9 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { unlessAborted } from '../../base/unless-aborted.ts';
 import { newAuthority } from '../../base/x509.ts';
 import { BinraftCluster } from '../../test/support/binraft-cluster.ts';
 import { ReleasedProgram } from '../../test/support/released-program.ts';
-import { unlessAborted } from '../../base/unless-aborted.ts';
 import { lastRelease } from '../core/last-release.ts';
 import type { Turn } from '../environment.ts';
 import { BenchError } from '../errors.ts';

@@ -4,7 +4,7 @@ import { definiteFailure } from '../../fault-test/load/outcome.ts';
 import type { BinraftCluster, TestNode } from './binraft-cluster.ts';
 import { eventually } from './eventually.ts';
 import { connectRoot } from './root-connection.ts';
-import { type Outcome } from './workload.ts';
+import type { Outcome } from './workload.ts';
 
 /** Someone who may change schemas and accounts through the read-write ports. */
 export const schemaChanger = { user: 'dba', password: 'changes-schemas' } as const;
