@@ -6,7 +6,8 @@ import { expect, test } from 'vitest';
 // cited is on the page.
 
 const root = new URL('../', import.meta.url).pathname;
-const folders = '{admin,base,bench,cli,cluster,log-store,mysql-bridge,node,proxy,raft,test,tools}';
+const folders =
+  '{admin,base,bench,cli,cluster,fault-test,log-store,mysql-bridge,node,proxy,raft,test,tools}';
 const sources = globSync(`${folders}/**/*.ts`, { cwd: root });
 const hazards = readFileSync(`${root}docs/internals/hazards.md`, 'utf8');
 

@@ -1,3 +1,4 @@
+import { scaledDeadline } from '../../base/deadline.ts';
 import type { Random } from '../../base/random.ts';
 import type { CheckOptions } from '../../history/check-history.ts';
 import type { SqlLogin } from '../../tools/scratch/sql-target.ts';
@@ -67,7 +68,7 @@ export interface ClientWorkload {
   final(context: SessionContext): readonly (() => Promise<Recorded>)[];
 }
 
-const defaultStatementTimeoutMs = 20_000;
+const defaultStatementTimeoutMs = scaledDeadline(20_000);
 
 /** A session on the read-write port, with the account of the run. */
 export function readWriteSession(

@@ -1,4 +1,5 @@
 import { createServer, connect as openSocket, type Server, type Socket } from 'node:net';
+import { scaledDeadline } from '../../base/deadline.ts';
 import { eventually } from '../../tools/scratch/eventually.ts';
 import type { ScratchNode } from '../../tools/scratch/scratch-files.ts';
 import { ConnectionOwners } from './connection-owners.ts';
@@ -12,7 +13,7 @@ import type { FaultNetwork, FaultyLink, LinkProof } from './site.ts';
 const heldBytesMax = 4 * 1024 * 1024;
 /** TCP's retransmission timeout on a fast network. */
 const retransmitMs = 200;
-const proofTimeoutMs = 5_000;
+const proofTimeoutMs = scaledDeadline(5_000);
 const loopback = '127.0.0.1';
 
 export function proxyHost(id: string): string {

@@ -1,4 +1,5 @@
 import { assertNever } from '../../base/assert.ts';
+import { scaledDeadline } from '../../base/deadline.ts';
 import type { Random } from '../../base/random.ts';
 import { eventually } from '../../tools/scratch/eventually.ts';
 import {
@@ -46,9 +47,9 @@ interface Victim extends ProcessLife {
 }
 
 /** A graceful stop waits for a switchover and for mysqld. */
-const exitTimeoutMs = 120_000;
+const exitTimeoutMs = scaledDeadline(120_000);
 /** A server may have to recover from a crash and catch up. */
-const restartTimeoutMs = 180_000;
+const restartTimeoutMs = scaledDeadline(180_000);
 
 const actions = { SIGKILL: 'Kill', SIGTERM: 'Shutdown', SIGSTOP: 'Pause' } as const;
 const partNames = { sidecar: 'binraft', mysqld: 'mysqld', both: 'binraft and mysqld' } as const;

@@ -1,3 +1,4 @@
+import { scaledDeadline } from '../../base/deadline.ts';
 import { eventually } from '../../tools/scratch/eventually.ts';
 import { isDead, type ProcessLife } from '../../tools/scratch/processes.ts';
 import { hasRole, statuses } from '../../tools/scratch/serving-leader.ts';
@@ -5,7 +6,7 @@ import type { Observation } from './nemesis.ts';
 import type { NemesisSite } from './site.ts';
 
 /** A server may need crash recovery or a rebuild, on a very busy machine. */
-const recoveryTimeoutMs = 180_000;
+const recoveryTimeoutMs = scaledDeadline(180_000);
 
 /** Waits until the `dead` processes have exited, and every node is a primary or a replica. */
 export async function allNodesBack(

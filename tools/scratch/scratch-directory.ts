@@ -2,6 +2,7 @@ import { spawn } from 'node:child_process';
 import { existsSync, mkdtempSync, readdirSync, realpathSync, rmSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { assert } from '../../base/assert.ts';
+import { scaledDeadline } from '../../base/deadline.ts';
 import { messageOf } from '../../base/errors.ts';
 import { FatalError } from '../../base/fatal.ts';
 import { makeFolder } from '../../base/make-folder.ts';
@@ -11,7 +12,7 @@ import { eventually } from './eventually.ts';
 import { isDead, kill, lifeOf, type ProcessLife, processesNaming } from './processes.ts';
 
 const prefix = 'binraft-scratch-';
-const exitTimeoutMs = 120_000;
+const exitTimeoutMs = scaledDeadline(120_000);
 /** These options identify nodes and servers. A user's `tail -f` of a log has none of them. */
 const pathOptions = ['\0node\0--config\0', '--defaults-file=', '--datadir='];
 
