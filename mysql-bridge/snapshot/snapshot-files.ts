@@ -62,13 +62,13 @@ export async function settleFiles(directory: string, onPiece: OnPiece): Promise<
     return entry.isDirectory() ? `${path}/` : path;
   });
   const files: SnapshotFile[] = [];
-  const buffers = readBuffers();
+  const buffer = new Uint8Array(readBytes);
   await using syncs = new TaskWindow(filesAtOnce);
   for (const path of paths.toSorted()) {
     await using opened = new AsyncDisposableStack();
     const file = opened.use(await open(join(directory, path), 'r'));
     const sum = new FileSum(path);
-    if (!isFolder({ path })) await readInto(sum, file, buffers, onPiece);
+    if (!isFolder({ path })) await readInto(sum, file, buffer, onPiece);
     if (sum.damagedPage !== undefined) throw new PageDamagedError(sum.damagedPage);
     files.push({ path, bytes: sum.bytes, crc32: sum.crc32 });
     await syncs.add(syncAndClose(file, opened.move()));
@@ -90,14 +90,14 @@ export async function receiveFiles(
   const { files, index } = copy.note;
   const folders = ['', ...files.filter(isFolder).map(({ path }) => path)];
   for (const path of folders) await mkdir(join(directory, path), { recursive: true, mode: 0o750 });
-  const buffers = readBuffers();
+  const buffer = new Uint8Array(readBytes);
   await using syncs = new TaskWindow(filesAtOnce);
   const receive = async (at: number, wanted: SnapshotFile): Promise<boolean> => {
     const path = join(directory, wanted.path);
     await using opened = new AsyncDisposableStack();
     const file = opened.use(await open(path, 'a+', 0o640));
     const sum = new FileSum(wanted.path);
-    await readInto(sum, file, buffers, onPiece);
+    await readInto(sum, file, buffer, onPiece);
     if (sum.bytes < wanted.bytes)
       await append(file, copy.read(at, sum.bytes), { sum, bytesMax: wanted.bytes, onPiece });
     const isRight = sum.matches(wanted);
@@ -169,28 +169,16 @@ async function syncAndClose(file: FileHandle, opened: AsyncDisposable): Promise<
   await file.sync();
 }
 
-type ReadBuffers = readonly [Uint8Array, Uint8Array];
-
-function readBuffers(): ReadBuffers {
-  return [new Uint8Array(readBytes), new Uint8Array(readBytes)];
-}
-
-/** Adds the rest of a file to `sum`. One buffer is read from disk while the other is checked. */
 async function readInto(
   sum: FileSum,
   file: FileHandle,
-  buffers: ReadBuffers,
+  buffer: Uint8Array,
   onPiece: OnPiece,
 ): Promise<void> {
-  const check = async (piece: Uint8Array): Promise<void> => {
-    sum.take(piece);
-    await onPiece(piece.length, false);
-  };
-  let [full, free] = buffers;
-  let { bytesRead } = await file.read(full, 0, readBytes, sum.bytes);
-  while (bytesRead > 0) {
-    const next = file.read(free, 0, readBytes, sum.bytes + bytesRead);
-    [{ bytesRead }] = await Promise.all([next, check(full.subarray(0, bytesRead))]);
-    [full, free] = [free, full];
+  for (;;) {
+    const { bytesRead } = await file.read(buffer, 0, buffer.length, sum.bytes);
+    if (bytesRead === 0) return;
+    sum.take(buffer.subarray(0, bytesRead));
+    await onPiece(bytesRead, false);
   }
 }
