@@ -32,8 +32,8 @@ export class MemberBook {
   readonly #options: MemberBookOptions;
   readonly #places: MemberConfig[];
   readonly #witnesses: string[];
-  /** The addresses from `node.yaml`, which take precedence over those in the log. */
-  readonly #listed: MemberConfig[];
+  /** The members that `node.yaml` has gained since the node started. */
+  readonly #declaredLater: MemberConfig[] = [];
   #declared: NodeStatus['declared'];
   /** The settings, with lists of members that grow in place: all parts of a node share them. */
   readonly config: NodeConfig;
@@ -41,7 +41,6 @@ export class MemberBook {
   constructor(options: MemberBookOptions) {
     this.#options = options;
     this.#places = [...options.config.members];
-    this.#listed = [...options.config.members];
     this.#witnesses = [...options.config.witnesses];
     this.config = { ...options.config, members: this.#places, witnesses: this.#witnesses };
   }
@@ -61,7 +60,7 @@ export class MemberBook {
       const members = places.map(({ id }) => id);
       // Raft keeps the addresses with which the node has started, so only the others can change.
       for (const place of places.filter(({ id }) => config.members.every((one) => one.id !== id))) {
-        put(this.#listed, place);
+        put(this.#declaredLater, place);
         put(this.#places, place);
       }
       this.#declared = { members };
@@ -94,7 +93,10 @@ export class MemberBook {
   }
 
   #note(id: string, address: MemberAddress | null): void {
-    const listed = this.#listed.find((member) => member.id === id);
+    // An address in `node.yaml` takes precedence over the one in the log.
+    const listed = [...this.#options.config.members, ...this.#declaredLater].find(
+      (member) => member.id === id,
+    );
     const place = listed ?? (address && usualMember(id, address));
     if (place !== null) put(this.#places, place);
   }
