@@ -77,9 +77,14 @@ async function settled(ids: readonly string[]): Promise<void> {
 
 test('empty nodes wait for binraft bootstrap, which can be repeated (C16)', async () => {
   await logged('n1', 'bootstrap-awaited');
-  expect((await runCommand(atFirst('status'))).output).toContain('bootstrap --config');
+  const { output } = await runCommand(atFirst('status'));
+  expect(output).toContain('bootstrap --config');
+  const [suggested = ''] = /bootstrap --config \S+/.exec(output) ?? [];
 
-  expect(await bootstrap()).toEqual({ status: 0, output: expect.stringContaining('was created') });
+  expect(await runCommand(suggested.split(' '))).toEqual({
+    status: 0,
+    output: expect.stringContaining('was created'),
+  });
 
   await using app = await nodes.connect('n1');
   await app.query('CREATE DATABASE shop');

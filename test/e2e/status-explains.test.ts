@@ -177,7 +177,13 @@ test('a node whose port is taken has told the others by whom, and comes back whe
 
 test('the commands that are shown for anything else work as they are', async () => {
   const { node } = await cluster.leader();
-  const ownTests: readonly ProblemCode[] = ['drained', 'even-voters', 'no-majority'];
+  // Only declared members have the last problem: `declared-members.test.ts` runs its command.
+  const ownTests: readonly ProblemCode[] = [
+    'drained',
+    'even-voters',
+    'no-majority',
+    'not-bootstrapped',
+  ];
   const codes = problemCodes.filter((code) => !ownTests.includes(code));
   const commands = new Set(await Promise.all(codes.map((code) => commandFor(code, node))));
   // Ending and starting a node is done above, and `sudo timedatectl` would change this machine.
