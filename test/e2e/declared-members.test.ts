@@ -77,9 +77,9 @@ async function settled(ids: readonly string[]): Promise<void> {
 
 test('empty nodes wait for binraft bootstrap, which can be repeated (C16)', async () => {
   await logged('n1', 'bootstrap-awaited');
-  const { output } = await runCommand(atFirst('status'));
-  expect(output).toContain('bootstrap --config');
-  const [suggested = ''] = /bootstrap --config \S+/.exec(output) ?? [];
+  expect((await runCommand(atFirst('status'))).output).toContain('bootstrap --config');
+  const { output } = await runCommand(atFirst('status', '--json'));
+  const [suggested = ''] = /bootstrap --config [^"]+/.exec(output) ?? [];
 
   expect(await runCommand(suggested.split(' '))).toEqual({
     status: 0,
