@@ -1,4 +1,4 @@
-import { readFileSync } from 'node:fs';
+import { readFileSync, readlinkSync } from 'node:fs';
 
 /** PF_EXITING of `include/linux/sched.h`, in the flags of /proc/PID/stat (proc(5)). */
 const exitingFlag = 0x4;
@@ -18,6 +18,15 @@ export function isEnding(pid: number): boolean {
 /** Whether a child has begun to exit, and is known to do so by a signal or with an error status. */
 export function isCrashing(pid: number): boolean {
   return isEnding(pid) && Number(statFields(pid)[exitCodeField]) > 0;
+}
+
+/** Whether the working directory of a child was deleted. For mysqld, that is its data directory. */
+export function hasLostDirectory(pid: number): boolean {
+  try {
+    return readlinkSync(`/proc/${pid}/cwd`).endsWith(' (deleted)');
+  } catch {
+    return false;
+  }
 }
 
 /** Reads the file of the main thread, because that of the process adds up all threads. */

@@ -29,7 +29,7 @@ import { MySqlServerError } from './errors.ts';
 import { endedWhileStarting, startFailureOf } from './explain-failure.ts';
 import { writeIdentity } from './identity-file.ts';
 import { noteInitialOptions } from './initial-options.ts';
-import { isCrashing, isEnding } from './is-ending.ts';
+import { hasLostDirectory, isCrashing, isEnding } from './is-ending.ts';
 import { deathLauncher } from './launcher.ts';
 import { dataDirectoryArgument, killLeftBehind, removeApplierFiles } from './left-behind.ts';
 import { pathExists, runAs } from './machine.ts';
@@ -213,7 +213,11 @@ export class MysqldProcess implements MySqlServer {
     const run = this.#end('SIGTERM');
     if (run === null) return;
     this.#enter(run, 'stopping');
-    const progress = (): number | null => this.progress;
+    const progress = (): number | null => {
+      // InnoDB tries to open a deleted redo log for ever, and its error messages look like progress.
+      if (hasLostDirectory(run.child.pid ?? 0)) run.child.kill('SIGKILL');
+      return this.progress;
+    };
     if (await whileProgressing(run.exited.promise, { stallMs, progress, clock })) return;
     logger.warn('mysqld-stop-stalled', { stalledMs: stallMs });
     run.phase = null;

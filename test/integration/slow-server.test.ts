@@ -1,3 +1,4 @@
+import { rmSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { SystemClock } from '../../base/clock.ts';
 import { runProgram } from '../../mysql-bridge/server/run-program.ts';
@@ -35,6 +36,20 @@ test('a shutdown that takes longer than its deadline finishes while it makes pro
   await stopped;
 
   expect(await exit).toMatchObject({ status: 0, signal: null });
+});
+
+test('a shutdown is not awaited once the data directory has been deleted', async () => {
+  await using mysql = await startTestMySql();
+  const { server } = mysql;
+  const exit = new Promise((resolve) => server.onExit(resolve));
+  // Otherwise the server might crash by itself when it misses its files.
+  await pause(server.pid ?? 0);
+
+  const stopped = server.stop({ deadlineMs: 3_600_000 });
+  rmSync(server.dataDirectory, { recursive: true });
+  await stopped;
+
+  expect(await exit).toMatchObject({ signal: 'SIGKILL' });
 });
 
 test('a start after a kill is a recovery, and a start after a shutdown is not', async () => {
