@@ -214,7 +214,7 @@ export class MysqldProcess implements MySqlServer {
     if (run === null) return;
     this.#enter(run, 'stopping');
     const progress = (): number | null => {
-      // InnoDB tries to open a deleted redo log for ever, and its error messages look like progress.
+      // InnoDB tries to open a deleted redo log for ever, and its errors look like progress.
       if (hasLostDirectory(run.child.pid ?? 0)) run.child.kill('SIGKILL');
       return this.progress;
     };
