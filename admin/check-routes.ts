@@ -1,9 +1,18 @@
 import { PassThrough } from 'node:stream';
 import { messageOf } from '../base/errors.ts';
 import type { Logger } from '../base/logger.ts';
-import type { CheckProgress, CheckReport } from '../mysql-bridge/compare/check-report.ts';
-import type { CompareReply, CompareRequest } from '../mysql-bridge/compare/compare-protocol.ts';
-import { parseWantedName, type WantedName } from '../mysql-bridge/compare/core/wanted-names.ts';
+import type {
+  CheckProgress,
+  CheckReport,
+} from '../mysql-bridge/consistency/compare/check-report.ts';
+import type {
+  CompareReply,
+  CompareRequest,
+} from '../mysql-bridge/consistency/compare/compare-protocol.ts';
+import {
+  parseWantedName,
+  type WantedName,
+} from '../mysql-bridge/consistency/compare/core/wanted-names.ts';
 import { badRequest, type Handler } from './route.ts';
 
 interface Watched {

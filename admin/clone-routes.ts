@@ -1,8 +1,8 @@
 import { connect } from 'node:net';
 import { z } from 'zod';
-import type { CloneDonor } from '../mysql-bridge/snapshot/clone-donor.ts';
-import { cloneRequestSchema } from '../mysql-bridge/snapshot/clone-protocol.ts';
-import type { SnapshotKeeper } from '../mysql-bridge/snapshot/snapshot-keeper.ts';
+import type { CloneDonor } from '../mysql-bridge/replication/snapshot/clone-donor.ts';
+import { cloneRequestSchema } from '../mysql-bridge/replication/snapshot/clone-protocol.ts';
+import type { SnapshotKeeper } from '../mysql-bridge/replication/snapshot/snapshot-keeper.ts';
 import { badRequest, type Handler, refused } from './route.ts';
 
 // The routes by which a node gives its data to another node. Only nodes may use them.

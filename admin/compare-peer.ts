@@ -1,14 +1,14 @@
 import { scaledDeadline } from '../base/deadline.ts';
 import { messageOf } from '../base/errors.ts';
 import type { AdminPeer } from '../cluster/cluster-link.ts';
-import {
-  type CompareAnswers,
-  type ComparedNode,
-  CompareError,
-  type CompareName,
-  type CompareReply,
-  type CompareRequest,
-} from '../mysql-bridge/compare/compare-protocol.ts';
+import type {
+  CompareAnswers,
+  ComparedNode,
+  CompareName,
+  CompareReply,
+  CompareRequest,
+} from '../mysql-bridge/consistency/compare/compare-protocol.ts';
+import { CompareError } from '../mysql-bridge/replication/repair/compare-error.ts';
 import { type PeerAccess, type PeerAnswer, requestPeer } from './client/peer-request.ts';
 
 /** For questions whose work does not grow with the data. */

@@ -5,7 +5,7 @@ import type { AdminPeer } from '../cluster/cluster-link.ts';
 import type {
   ConsumerAccess,
   ConsumerIdentity,
-} from '../mysql-bridge/consumers/consumer-access.ts';
+} from '../mysql-bridge/replication/consumers/consumer-access.ts';
 import { type PeerAccess, requestPeer } from './client/peer-request.ts';
 import { badRequest, forwardedByHeader, type Handler, refused } from './route.ts';
 

@@ -1,6 +1,9 @@
 import { z } from 'zod';
 import { codeOf, messageOf } from '../base/errors.ts';
-import { parseDecision, replacementBytesMax } from '../mysql-bridge/replay/decisions/decision.ts';
+import {
+  parseDecision,
+  replacementBytesMax,
+} from '../mysql-bridge/replication/replay/decisions/decision.ts';
 import type { OperationParts } from './operation-routes.ts';
 import { badRequest, forwardedByHeader, type Handler } from './route.ts';
 

@@ -6,16 +6,16 @@ import type { Clock } from '../base/clock.ts';
 import { after } from '../base/clock.ts';
 import { scaledDeadline } from '../base/deadline.ts';
 import { messageOf, OperationalError } from '../base/errors.ts';
-import type { SnapshotLabel } from '../mysql-bridge/snapshot/core/snapshot-status.ts';
-import type { SnapshotCopy } from '../mysql-bridge/snapshot/snapshot-files.ts';
-import { isFolder } from '../mysql-bridge/snapshot/snapshot-files.ts';
-import type { SnapshotKeeper } from '../mysql-bridge/snapshot/snapshot-keeper.ts';
+import type { SnapshotLabel } from '../mysql-bridge/replication/snapshot/core/snapshot-status.ts';
+import type { SnapshotCopy } from '../mysql-bridge/replication/snapshot/snapshot-files.ts';
+import { isFolder } from '../mysql-bridge/replication/snapshot/snapshot-files.ts';
+import type { SnapshotKeeper } from '../mysql-bridge/replication/snapshot/snapshot-keeper.ts';
 import {
   decodeNote,
   encodeNote,
   type SnapshotNote,
-} from '../mysql-bridge/snapshot/snapshot-note.ts';
-import { Throttle } from '../mysql-bridge/snapshot/throttle.ts';
+} from '../mysql-bridge/replication/snapshot/snapshot-note.ts';
+import { Throttle } from '../mysql-bridge/replication/snapshot/throttle.ts';
 import { SnapshotFetchError, SnapshotGoneError } from '../raft/errors.ts';
 import { badRequest, type Handler, refused } from './route.ts';
 

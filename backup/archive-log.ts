@@ -1,6 +1,6 @@
 import { assert } from '../base/assert.ts';
-import { LedgerState } from '../mysql-bridge/ledger/ledger-state.ts';
-import { type ReadableLog, readLog } from '../mysql-bridge/ledger/log-reader.ts';
+import { LedgerState } from '../mysql-bridge/replication/ledger/ledger-state.ts';
+import { type ReadableLog, readLog } from '../mysql-bridge/replication/ledger/log-reader.ts';
 import type { Entry } from '../raft/core/entry.ts';
 import { type LogIndex, logIndex } from '../raft/core/types.ts';
 import type { Archive } from './archive-state.ts';

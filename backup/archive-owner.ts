@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import { GtidSet } from '../mysql-bridge/binlog/gtid-set.ts';
+import { GtidSet } from '../mysql-bridge/formats/binlog/gtid-set.ts';
 import {
   type FoundIdentity,
   findIdentity,

@@ -1,4 +1,7 @@
-import { isSuspect, oldestStartFor } from '../mysql-bridge/snapshot/core/snapshot-trust.ts';
+import {
+  isSuspect,
+  oldestStartFor,
+} from '../mysql-bridge/replication/snapshot/core/snapshot-trust.ts';
 import type { ArchivedSnapshot, ArchiveIdentity } from './piece-record.ts';
 import { type PieceRecord, pieceName } from './piece-record.ts';
 

@@ -1,8 +1,8 @@
 import { randomUUID } from 'node:crypto';
 import { assert } from '../base/assert.ts';
-import { emptyRecord, LedgerState } from '../mysql-bridge/ledger/ledger-state.ts';
-import type { SnapshotNote } from '../mysql-bridge/snapshot/snapshot-note.ts';
-import { recordOf } from '../mysql-bridge/snapshot/snapshot-note.ts';
+import { emptyRecord, LedgerState } from '../mysql-bridge/replication/ledger/ledger-state.ts';
+import type { SnapshotNote } from '../mysql-bridge/replication/snapshot/snapshot-note.ts';
+import { recordOf } from '../mysql-bridge/replication/snapshot/snapshot-note.ts';
 import type { Entry } from '../raft/core/entry.ts';
 import { logIndex } from '../raft/core/types.ts';
 import { openArchive } from './archive.ts';

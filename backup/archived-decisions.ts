@@ -1,11 +1,11 @@
 import { codeOf } from '../base/errors.ts';
-import { decodeEntryPayload } from '../mysql-bridge/binlog/entry-payload.ts';
+import { decodeEntryPayload } from '../mysql-bridge/formats/binlog/entry-payload.ts';
 import {
   decisionCountOf,
   decisionUuid,
   type ReplayDecision,
-} from '../mysql-bridge/replay/decisions/decision.ts';
-import { decisionOfEvents } from '../mysql-bridge/replay/decisions/decision-events.ts';
+} from '../mysql-bridge/replication/replay/decisions/decision.ts';
+import { decisionOfEvents } from '../mysql-bridge/replication/replay/decisions/decision-events.ts';
 import { type Entry, EntryKind } from '../raft/core/entry.ts';
 import type { Archive } from './archive-state.ts';
 import { readPieceContent } from './piece-content.ts';

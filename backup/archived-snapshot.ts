@@ -3,12 +3,16 @@ import { zstdDecompress } from 'node:zlib';
 import { BytesError, fromUtf8, utf8 } from '../base/bytes.ts';
 import { crc32 } from '../base/crc32.ts';
 import { TaskWindow } from '../base/task-window.ts';
-import { PageScanner } from '../mysql-bridge/server/page-check.ts';
-import type { SnapshotLabel } from '../mysql-bridge/snapshot/core/snapshot-status.ts';
-import { labelOf } from '../mysql-bridge/snapshot/core/snapshot-status.ts';
-import type { SnapshotCopy } from '../mysql-bridge/snapshot/snapshot-files.ts';
-import type { SnapshotNote } from '../mysql-bridge/snapshot/snapshot-note.ts';
-import { bytesOf, decodeNote, encodeNote } from '../mysql-bridge/snapshot/snapshot-note.ts';
+import { PageScanner } from '../mysql-bridge/replication/server/page-check.ts';
+import type { SnapshotLabel } from '../mysql-bridge/replication/snapshot/core/snapshot-status.ts';
+import { labelOf } from '../mysql-bridge/replication/snapshot/core/snapshot-status.ts';
+import type { SnapshotCopy } from '../mysql-bridge/replication/snapshot/snapshot-files.ts';
+import type { SnapshotNote } from '../mysql-bridge/replication/snapshot/snapshot-note.ts';
+import {
+  bytesOf,
+  decodeNote,
+  encodeNote,
+} from '../mysql-bridge/replication/snapshot/snapshot-note.ts';
 import { SnapshotDamagedError } from '../raft/errors.ts';
 import { compress } from './piece-content.ts';
 import type { ArchivedSnapshot } from './piece-record.ts';

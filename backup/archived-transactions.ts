@@ -1,16 +1,16 @@
 import { ByteReader } from '../base/bytes.ts';
-import { decodeEntryPayload } from '../mysql-bridge/binlog/entry-payload.ts';
+import { decodeEntryPayload } from '../mysql-bridge/formats/binlog/entry-payload.ts';
 import {
   type EventHeader,
   eventChecksumBytes,
   eventHeaderBytes,
-} from '../mysql-bridge/binlog/event-header.ts';
-import { EventScanner, type EventSink } from '../mysql-bridge/binlog/event-scanner.ts';
-import { EventType } from '../mysql-bridge/binlog/event-types.ts';
-import { formatGtid } from '../mysql-bridge/binlog/gtid.ts';
-import { readQueryEvent } from '../mysql-bridge/binlog/statement-events.ts';
-import { readLog } from '../mysql-bridge/ledger/log-reader.ts';
-import { TransactionScan } from '../mysql-bridge/ledger/transaction-scan.ts';
+} from '../mysql-bridge/formats/binlog/event-header.ts';
+import { EventScanner, type EventSink } from '../mysql-bridge/formats/binlog/event-scanner.ts';
+import { EventType } from '../mysql-bridge/formats/binlog/event-types.ts';
+import { formatGtid } from '../mysql-bridge/formats/binlog/gtid.ts';
+import { readQueryEvent } from '../mysql-bridge/formats/binlog/statement-events.ts';
+import { readLog } from '../mysql-bridge/replication/ledger/log-reader.ts';
+import { TransactionScan } from '../mysql-bridge/replication/ledger/transaction-scan.ts';
 import { EntryKind } from '../raft/core/entry.ts';
 import { type LogIndex, logIndex } from '../raft/core/types.ts';
 import { ArchiveLog } from './archive-log.ts';

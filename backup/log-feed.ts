@@ -1,5 +1,5 @@
 import type { Clock } from '../base/clock.ts';
-import { type ReadableLog, readLog } from '../mysql-bridge/ledger/log-reader.ts';
+import { type ReadableLog, readLog } from '../mysql-bridge/replication/ledger/log-reader.ts';
 import { type LogIndex, logIndex } from '../raft/core/types.ts';
 import type { Raft } from '../raft/raft-api.ts';
 import { type CompleteMark, encodeFrames, encodeMark } from './log-frames.ts';

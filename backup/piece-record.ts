@@ -1,9 +1,12 @@
 import { z } from 'zod';
 import { fromUtf8, utf8 } from '../base/bytes.ts';
 import { decodeChecked, encodeChecked } from '../base/checked-json.ts';
-import { CommittedMarks } from '../mysql-bridge/ledger/committed-marks.ts';
-import { decodeCheckpoint, encodeCheckpoint } from '../mysql-bridge/ledger/ledger-checkpoint.ts';
-import type { LedgerRecord, MarkLimits } from '../mysql-bridge/ledger/ledger-state.ts';
+import { CommittedMarks } from '../mysql-bridge/replication/ledger/committed-marks.ts';
+import {
+  decodeCheckpoint,
+  encodeCheckpoint,
+} from '../mysql-bridge/replication/ledger/ledger-checkpoint.ts';
+import type { LedgerRecord, MarkLimits } from '../mysql-bridge/replication/ledger/ledger-state.ts';
 
 const count = z.number().int().nonnegative();
 const time = z.iso.datetime().nullable();

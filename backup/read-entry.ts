@@ -1,6 +1,9 @@
-import { decodeEntryPayload, type EntryPayload } from '../mysql-bridge/binlog/entry-payload.ts';
-import { type BinlogEventBody, decodeEvent } from '../mysql-bridge/binlog/event-codec.ts';
-import { decodeEventHeader } from '../mysql-bridge/binlog/event-header.ts';
+import {
+  decodeEntryPayload,
+  type EntryPayload,
+} from '../mysql-bridge/formats/binlog/entry-payload.ts';
+import { type BinlogEventBody, decodeEvent } from '../mysql-bridge/formats/binlog/event-codec.ts';
+import { decodeEventHeader } from '../mysql-bridge/formats/binlog/event-header.ts';
 import { type Entry, EntryKind } from '../raft/core/entry.ts';
 
 type BegunPayload = Pick<Entry, 'kind' | 'payload'>;

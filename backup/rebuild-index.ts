@@ -1,6 +1,6 @@
 import { crc32 } from '../base/crc32.ts';
-import { emptyRecord } from '../mysql-bridge/ledger/ledger-state.ts';
-import { recordOf } from '../mysql-bridge/snapshot/snapshot-note.ts';
+import { emptyRecord } from '../mysql-bridge/replication/ledger/ledger-state.ts';
+import { recordOf } from '../mysql-bridge/replication/snapshot/snapshot-note.ts';
 import { logIndex } from '../raft/core/types.ts';
 import { SnapshotDamagedError } from '../raft/errors.ts';
 import { ledgerAt } from './archive-log.ts';

@@ -1,9 +1,9 @@
-import type { SnapshotLabel } from '../mysql-bridge/snapshot/core/snapshot-status.ts';
+import type { SnapshotLabel } from '../mysql-bridge/replication/snapshot/core/snapshot-status.ts';
 import {
   canRunOn,
   isSuspect,
   oldestStartFor,
-} from '../mysql-bridge/snapshot/core/snapshot-trust.ts';
+} from '../mysql-bridge/replication/snapshot/core/snapshot-trust.ts';
 import { startsFor, stretchesOf } from './archive-plan.ts';
 import type { Archive } from './archive-state.ts';
 import type { ArchiveIdentity } from './piece-record.ts';

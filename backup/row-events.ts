@@ -1,5 +1,5 @@
 import { ByteReader, BytesError, fromUtf8 } from '../base/bytes.ts';
-import { EventType } from '../mysql-bridge/binlog/event-types.ts';
+import { EventType } from '../mysql-bridge/formats/binlog/event-types.ts';
 
 // Reads from row events which table they change and how many rows. Values are skipped, not decoded.
 // The layouts are those of Table_map_event and Rows_event in MySQL's source documentation. Pure.

@@ -1,6 +1,6 @@
 import { codeOf, messageOf } from '../base/errors.ts';
-import { GtidSet } from '../mysql-bridge/binlog/gtid-set.ts';
-import { LedgerState } from '../mysql-bridge/ledger/ledger-state.ts';
+import { GtidSet } from '../mysql-bridge/formats/binlog/gtid-set.ts';
+import { LedgerState } from '../mysql-bridge/replication/ledger/ledger-state.ts';
 import type { Entry } from '../raft/core/entry.ts';
 import { SnapshotDamagedError } from '../raft/errors.ts';
 import type { RestorableSpan } from './archive-plan.ts';

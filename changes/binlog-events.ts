@@ -1,11 +1,14 @@
 import { after, type Clock } from '../base/clock.ts';
 import { scaledDeadline } from '../base/deadline.ts';
-import { BinlogError } from '../mysql-bridge/binlog/binlog-error.ts';
-import { isChecksumRight } from '../mysql-bridge/binlog/checksum.ts';
-import { decodeEventHeader, eventHeaderBytes } from '../mysql-bridge/binlog/event-header.ts';
-import type { GtidSet } from '../mysql-bridge/binlog/gtid-set.ts';
-import type { DumpClient } from '../mysql-bridge/client/dump-client.ts';
-import type { PacketPiece } from '../mysql-bridge/protocol/packet-piece.ts';
+import { BinlogError } from '../mysql-bridge/formats/binlog/binlog-error.ts';
+import { isChecksumRight } from '../mysql-bridge/formats/binlog/checksum.ts';
+import {
+  decodeEventHeader,
+  eventHeaderBytes,
+} from '../mysql-bridge/formats/binlog/event-header.ts';
+import type { GtidSet } from '../mysql-bridge/formats/binlog/gtid-set.ts';
+import type { PacketPiece } from '../mysql-bridge/formats/protocol/packet-piece.ts';
+import type { DumpClient } from '../mysql-bridge/replication/client/dump-client.ts';
 import { ChangesError } from './errors.ts';
 
 /**

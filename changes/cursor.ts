@@ -1,5 +1,5 @@
 import { messageOf } from '../base/errors.ts';
-import { GtidSet } from '../mysql-bridge/binlog/gtid-set.ts';
+import { GtidSet } from '../mysql-bridge/formats/binlog/gtid-set.ts';
 import { ChangesError } from './errors.ts';
 
 // A cursor is the set of transactions that a consumer has, in MySQL's notation and on one line.

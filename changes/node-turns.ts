@@ -2,10 +2,10 @@ import type { Clock } from '../base/clock.ts';
 import { scaledDeadline } from '../base/deadline.ts';
 import { codeOf, messageOf, OperationalError } from '../base/errors.ts';
 import { addressText } from '../base/host.ts';
-import { MySqlConnectionError } from '../mysql-bridge/client/errors.ts';
-import type { MySqlEndpoint } from '../mysql-bridge/client/mysql-connection.ts';
-import { ErrorNumber } from '../mysql-bridge/protocol/constants.ts';
-import type { InternalAccount } from '../mysql-bridge/server/mysql-server.ts';
+import { ErrorNumber } from '../mysql-bridge/formats/protocol/constants.ts';
+import { MySqlConnectionError } from '../mysql-bridge/replication/client/errors.ts';
+import type { MySqlEndpoint } from '../mysql-bridge/replication/client/mysql-connection.ts';
+import type { InternalAccount } from '../mysql-bridge/replication/server/mysql-server.ts';
 import { ChangesError } from './errors.ts';
 
 export type NodeEndpoint = Extract<MySqlEndpoint, { readonly kind: 'tcp' }> & {

@@ -2,7 +2,7 @@ import {
   type ReadScope,
   type TableTest,
   testOfScope,
-} from '../mysql-bridge/consumers/read-scope.ts';
+} from '../mysql-bridge/replication/consumers/read-scope.ts';
 import { ChangesError } from './errors.ts';
 
 /** The server's own schemas. `mysql` holds the hashes of passwords. */

@@ -1,11 +1,14 @@
 import { dirname } from 'node:path';
 import { SystemClock } from '../base/clock.ts';
 import { messageOf } from '../base/errors.ts';
-import { dataDirectoryOf } from '../mysql-bridge/server/data-folder.ts';
-import { initialOptionFaults } from '../mysql-bridge/server/initial-options.ts';
-import { type MySqlVersion, oldestSupportedVersion } from '../mysql-bridge/server/mysql-version.ts';
-import { tryOptions } from '../mysql-bridge/server/option-trial.ts';
-import { checkOption } from '../mysql-bridge/server/server-config.ts';
+import { dataDirectoryOf } from '../mysql-bridge/replication/server/data-folder.ts';
+import { initialOptionFaults } from '../mysql-bridge/replication/server/initial-options.ts';
+import {
+  type MySqlVersion,
+  oldestSupportedVersion,
+} from '../mysql-bridge/replication/server/mysql-version.ts';
+import { tryOptions } from '../mysql-bridge/replication/server/option-trial.ts';
+import { checkOption } from '../mysql-bridge/replication/server/server-config.ts';
 import { configRefusal, judgeNodeConfig } from '../node/config/config.ts';
 import type { NodeConfig } from '../node/config/config-schema.ts';
 import { fileFaults } from '../node/config/named-files.ts';

@@ -2,22 +2,22 @@ import { writeFileSync } from 'node:fs';
 import { type Command, Option } from 'commander';
 import { assertNever } from '../base/assert.ts';
 import { messageOf } from '../base/errors.ts';
-import { checkHistory, checkLimits } from '../history/check-history.ts';
-import { HistoryFileError, HistoryModelError } from '../history/errors.ts';
-import type { HistoryValue } from '../history/history.ts';
-import { modelNames } from '../history/models/registry.ts';
+import { checkHistory, checkLimits } from '../checker/check-history.ts';
+import { HistoryFileError, HistoryModelError } from '../checker/errors.ts';
+import type { HistoryValue } from '../checker/history.ts';
+import { modelNames } from '../checker/models/registry.ts';
 import {
   type HistoryFormat,
   historyFormats,
   readHistory,
   readValue,
-} from '../history/parse/read-history.ts';
-import { withTextFile } from '../history/parse/text-file.ts';
-import { htmlReport } from '../history/report/html-report.ts';
-import { jsonReport } from '../history/report/json-report.ts';
-import type { Report } from '../history/report/report.ts';
-import { textReport } from '../history/report/text-report.ts';
-import type { Verdict } from '../history/verdict.ts';
+} from '../checker/parse/read-history.ts';
+import { withTextFile } from '../checker/parse/text-file.ts';
+import { htmlReport } from '../checker/report/html-report.ts';
+import { jsonReport } from '../checker/report/json-report.ts';
+import type { Report } from '../checker/report/report.ts';
+import { textReport } from '../checker/report/text-report.ts';
+import type { Verdict } from '../checker/verdict.ts';
 import type { Terminal } from '../tools/text/terminal.ts';
 import type { CommandShell } from './command-shell.ts';
 import { exitUsage, reportError } from './report-error.ts';

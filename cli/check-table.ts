@@ -1,4 +1,7 @@
-import type { CheckDifference, CheckReport } from '../mysql-bridge/compare/check-report.ts';
+import type {
+  CheckDifference,
+  CheckReport,
+} from '../mysql-bridge/consistency/compare/check-report.ts';
 import { wrap } from '../tools/text/status-text.ts';
 import { type Cell, renderTable } from '../tools/text/table.ts';
 

@@ -1,6 +1,9 @@
 import type { Command } from 'commander';
 import type { DecisionRequest } from '../cluster/stuck-transactions.ts';
-import { parseDecision, type ReplayDecision } from '../mysql-bridge/replay/decisions/decision.ts';
+import {
+  parseDecision,
+  type ReplayDecision,
+} from '../mysql-bridge/replication/replay/decisions/decision.ts';
 
 export interface DecisionArguments {
   readonly skip?: readonly string[];

@@ -3,7 +3,7 @@ import { keepPlan } from '../cluster/keep-plan.ts';
 import { summarize } from '../cluster/status/cluster-summary.ts';
 import { reachedOf } from '../cluster/status/node-status.ts';
 import type { ProblemCode } from '../cluster/status/problems.ts';
-import { type CheckReport, detailOf } from '../mysql-bridge/compare/check-report.ts';
+import { type CheckReport, detailOf } from '../mysql-bridge/consistency/compare/check-report.ts';
 import { type AdminAddress, fetchCluster } from '../tools/client/admin-client.ts';
 import { requestRepair } from '../tools/client/request-check.ts';
 import { ownCommand } from '../tools/text/own-command.ts';

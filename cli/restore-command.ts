@@ -1,6 +1,6 @@
 import { resolve } from 'node:path';
 import { type Command, InvalidArgumentError, Option } from 'commander';
-import type { TableName } from '../mysql-bridge/compare/core/table-sql.ts';
+import type { TableName } from '../mysql-bridge/formats/sql/table-sql.ts';
 import { environment } from '../node/config/environment.ts';
 import { tuneHeapForCopying } from '../node/heap-growth.ts';
 import { openStore, type StoreArguments } from '../tools/backup/open-store.ts';

@@ -3,7 +3,7 @@ import type { EndConsumerReport } from '../admin/consumer-routes.ts';
 import { scaledDeadline } from '../base/deadline.ts';
 import { OperationalError } from '../base/errors.ts';
 import type { ClusterSessions, MemberSessions } from '../cluster/status/session-report.ts';
-import type { ListedConsumer } from '../mysql-bridge/consumers/consumer-list.ts';
+import type { ListedConsumer } from '../mysql-bridge/replication/consumers/consumer-list.ts';
 import type { AdminAddress } from '../tools/client/admin-client.ts';
 import { answerOf, askNode } from '../tools/client/admin-client.ts';
 import { duration } from '../tools/text/status-table.ts';

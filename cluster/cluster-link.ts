@@ -1,9 +1,12 @@
 import type { Readable } from 'node:stream';
-import type { CloneReply, CloneRequest } from '../mysql-bridge/snapshot/clone-protocol.ts';
-import type { SnapshotLabel } from '../mysql-bridge/snapshot/core/snapshot-status.ts';
-import type { LogStart } from '../mysql-bridge/snapshot/log-start.ts';
-import type { SnapshotCopy } from '../mysql-bridge/snapshot/snapshot-files.ts';
-import type { TunnelOrder } from '../mysql-bridge/snapshot/snapshot-parts.ts';
+import type {
+  CloneReply,
+  CloneRequest,
+} from '../mysql-bridge/replication/snapshot/clone-protocol.ts';
+import type { SnapshotLabel } from '../mysql-bridge/replication/snapshot/core/snapshot-status.ts';
+import type { LogStart } from '../mysql-bridge/replication/snapshot/log-start.ts';
+import type { SnapshotCopy } from '../mysql-bridge/replication/snapshot/snapshot-files.ts';
+import type { TunnelOrder } from '../mysql-bridge/replication/snapshot/snapshot-parts.ts';
 import type { SessionList } from '../proxy/index.ts';
 import type { RequireTlsReport } from '../raft/index.ts';
 import type { BootstrapReport, BootstrapRequest } from './declared/bootstrap.ts';

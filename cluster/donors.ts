@@ -1,10 +1,13 @@
 import type { Readable } from 'node:stream';
 import { scaledDeadline } from '../base/deadline.ts';
-import type { CloneReply, CloneRequest } from '../mysql-bridge/snapshot/clone-protocol.ts';
-import type { Donation } from '../mysql-bridge/snapshot/core/donor-choice.ts';
-import type { LogStart } from '../mysql-bridge/snapshot/log-start.ts';
-import type { SnapshotCopy } from '../mysql-bridge/snapshot/snapshot-files.ts';
-import type { Donors, TunnelOrder } from '../mysql-bridge/snapshot/snapshot-parts.ts';
+import type {
+  CloneReply,
+  CloneRequest,
+} from '../mysql-bridge/replication/snapshot/clone-protocol.ts';
+import type { Donation } from '../mysql-bridge/replication/snapshot/core/donor-choice.ts';
+import type { LogStart } from '../mysql-bridge/replication/snapshot/log-start.ts';
+import type { SnapshotCopy } from '../mysql-bridge/replication/snapshot/snapshot-files.ts';
+import type { Donors, TunnelOrder } from '../mysql-bridge/replication/snapshot/snapshot-parts.ts';
 import { SnapshotFetchError } from '../raft/errors.ts';
 import type { AdminPeer, ClusterLink, NodeAnswers, NodeRequest } from './cluster-link.ts';
 

@@ -1,6 +1,6 @@
 import { OperationalError } from '../base/errors.ts';
-import { isCuredByCopy } from '../mysql-bridge/role/core/applier-errors.ts';
-import { canRunOn } from '../mysql-bridge/snapshot/core/snapshot-trust.ts';
+import { isCuredByCopy } from '../mysql-bridge/replication/role/core/applier-errors.ts';
+import { canRunOn } from '../mysql-bridge/replication/snapshot/core/snapshot-trust.ts';
 import { type ClusterStatus, type NodeStatus, reachedOf } from './status/node-status.ts';
 
 /** The state of the cluster, as `binraft repair --keep` needs it. */

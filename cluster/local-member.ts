@@ -1,4 +1,4 @@
-import type { SnapshotOrderReport } from '../mysql-bridge/snapshot/snapshot-schedule.ts';
+import type { SnapshotOrderReport } from '../mysql-bridge/replication/snapshot/snapshot-schedule.ts';
 import type { SessionList } from '../proxy/index.ts';
 import type { RequireTlsReport } from '../raft/index.ts';
 import type { NodeDrain } from './drain.ts';

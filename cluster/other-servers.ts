@@ -1,7 +1,10 @@
-import type { PeerServer, RepairPeer } from '../mysql-bridge/repair/core/repair-types.ts';
-import { mayReseed } from '../mysql-bridge/repair/core/verdict.ts';
-import { isServerUp } from '../mysql-bridge/role/core/role-servers.ts';
-import { canRunOn } from '../mysql-bridge/snapshot/core/snapshot-trust.ts';
+import type {
+  PeerServer,
+  RepairPeer,
+} from '../mysql-bridge/replication/repair/core/repair-types.ts';
+import { mayReseed } from '../mysql-bridge/replication/repair/core/verdict.ts';
+import { isServerUp } from '../mysql-bridge/replication/role/core/role-servers.ts';
+import { canRunOn } from '../mysql-bridge/replication/snapshot/core/snapshot-trust.ts';
 import type { RaftStatus } from '../raft/raft-api.ts';
 import type { ClusterStatus, MySqlStatus, NodeStatus } from './status/node-status.ts';
 

@@ -1,7 +1,7 @@
 import type { Clock } from '../base/clock.ts';
 import { scaledDeadline } from '../base/deadline.ts';
 import type { Logger } from '../base/logger.ts';
-import type { Bridge } from '../mysql-bridge/role/bridge.ts';
+import type { Bridge } from '../mysql-bridge/replication/role/bridge.ts';
 import type { TransferReport } from './local-member.ts';
 import { slowDisks } from './status/disk-speed.ts';
 import {

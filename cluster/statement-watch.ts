@@ -1,6 +1,6 @@
 import type { Clock } from '../base/clock.ts';
 import type { Logger } from '../base/logger.ts';
-import type { MySqlServer } from '../mysql-bridge/server/mysql-server.ts';
+import type { MySqlServer } from '../mysql-bridge/replication/server/mysql-server.ts';
 import type { NodeProxy } from '../proxy/index.ts';
 import type { StatementNews } from '../proxy/options.ts';
 import type { RaftStatus } from '../raft/raft-api.ts';

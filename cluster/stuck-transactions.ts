@@ -1,6 +1,9 @@
-import { GtidSet } from '../mysql-bridge/binlog/gtid-set.ts';
-import type { Decider, DecisionOutcome } from '../mysql-bridge/replay/decisions/decider.ts';
-import { parseDecision } from '../mysql-bridge/replay/decisions/decision.ts';
+import { GtidSet } from '../mysql-bridge/formats/binlog/gtid-set.ts';
+import type {
+  Decider,
+  DecisionOutcome,
+} from '../mysql-bridge/replication/replay/decisions/decider.ts';
+import { parseDecision } from '../mysql-bridge/replication/replay/decisions/decision.ts';
 import type { NodeStatus } from './status/node-status.ts';
 
 // What the leader does for `binraft replay`.

@@ -10,8 +10,8 @@ import { type ClusterStatus, reachedOf } from '../cluster/status/node-status.ts'
 import type {
   ConsumerAccess,
   ConsumerIdentity,
-} from '../mysql-bridge/consumers/consumer-access.ts';
-import { ConsumerList } from '../mysql-bridge/consumers/consumer-list.ts';
+} from '../mysql-bridge/replication/consumers/consumer-access.ts';
+import { ConsumerList } from '../mysql-bridge/replication/consumers/consumer-list.ts';
 import type { AccountFiles, NamedAccounts } from './config/account-files.ts';
 import type { MemberConfig } from './config/config-schema.ts';
 import type { MarkFile } from './directory/mark-file.ts';

@@ -10,7 +10,7 @@ import {
   awaitedSuccessor,
   chooseSuccessor,
 } from '../cluster/status/successor.ts';
-import { writableTerm } from '../mysql-bridge/role/core/role-machine.ts';
+import { writableTerm } from '../mysql-bridge/replication/role/core/role-machine.ts';
 import type { NodeParts } from './parts.ts';
 
 /** How long a primary that is stopping waits for its last statements to be verified. */

@@ -2,9 +2,9 @@ import type { RetireOptions } from '../admin/retire-route.ts';
 import type { Logger } from '../base/logger.ts';
 import type { BootstrapGateOptions } from '../cluster/declared/bootstrap-gate.ts';
 import type { EventTimeline } from '../cluster/timeline/timeline.ts';
-import type { TransactionLedger } from '../mysql-bridge/ledger/transaction-ledger.ts';
-import type { Bridge } from '../mysql-bridge/role/bridge.ts';
-import type { MySqlInstallation } from '../mysql-bridge/server/mysql-server.ts';
+import type { TransactionLedger } from '../mysql-bridge/replication/ledger/transaction-ledger.ts';
+import type { Bridge } from '../mysql-bridge/replication/role/bridge.ts';
+import type { MySqlInstallation } from '../mysql-bridge/replication/server/mysql-server.ts';
 import type { NodeConfig } from './config/config-schema.ts';
 import type { World } from './world.ts';
 

@@ -5,20 +5,20 @@ import type { LocalMember, TransferReport } from '../cluster/local-member.ts';
 import { otherServers } from '../cluster/other-servers.ts';
 import { StatementWatch } from '../cluster/statement-watch.ts';
 import type { NodeStatus } from '../cluster/status/node-status.ts';
-import { FeedValve } from '../mysql-bridge/compare/feed-valve.ts';
-import type { ConsumerLogins } from '../mysql-bridge/consumers/consumer-logins.ts';
-import { CommitFinder } from '../mysql-bridge/ledger/commit-finder.ts';
-import { Bridge } from '../mysql-bridge/role/bridge.ts';
-import { isServerUp } from '../mysql-bridge/role/core/role-servers.ts';
-import { Freshness } from '../mysql-bridge/role/freshness.ts';
+import { FeedValve } from '../mysql-bridge/consistency/compare/feed-valve.ts';
+import type { Verification } from '../mysql-bridge/consistency/verify/verification.ts';
+import type { ConsumerLogins } from '../mysql-bridge/replication/consumers/consumer-logins.ts';
+import { CommitFinder } from '../mysql-bridge/replication/ledger/commit-finder.ts';
+import { Bridge } from '../mysql-bridge/replication/role/bridge.ts';
+import { isServerUp } from '../mysql-bridge/replication/role/core/role-servers.ts';
+import { Freshness } from '../mysql-bridge/replication/role/freshness.ts';
 import type {
   InternalAccount,
   MySqlInstallation,
   MySqlServer,
-} from '../mysql-bridge/server/mysql-server.ts';
-import { SqlConnection } from '../mysql-bridge/server/sql-connection.ts';
-import { LimitsKeeper } from '../mysql-bridge/settings/limits-keeper.ts';
-import type { Verification } from '../mysql-bridge/verify/verification.ts';
+} from '../mysql-bridge/replication/server/mysql-server.ts';
+import { SqlConnection } from '../mysql-bridge/replication/server/sql-connection.ts';
+import { LimitsKeeper } from '../mysql-bridge/replication/settings/limits-keeper.ts';
 import type { NodeProxy } from '../proxy/index.ts';
 import { changeMembers } from './change-members.ts';
 import { derivePassword, deriveServerId, deriveUuid } from './identity/secrets.ts';

@@ -16,7 +16,7 @@ import type { NodeStatus } from '../cluster/status/node-status.ts';
 import { SuccessorWait } from '../cluster/successor-wait.ts';
 import { ClusterMonitor } from '../cluster/timeline/monitor.ts';
 import type { EventTimeline } from '../cluster/timeline/timeline.ts';
-import type { CommitTimings } from '../mysql-bridge/intake/commit-timings.ts';
+import type { CommitTimings } from '../mysql-bridge/replication/intake/commit-timings.ts';
 import { createProxy, type NodeProxy, type ProxyOptions } from '../proxy/index.ts';
 import type { RaftStatus } from '../raft/raft-api.ts';
 import { AccessWatch } from './access-watch.ts';

@@ -1,6 +1,6 @@
 import type { LocalMember } from '../cluster/local-member.ts';
 import type { NodeStatus } from '../cluster/status/node-status.ts';
-import { CommitTimings } from '../mysql-bridge/intake/commit-timings.ts';
+import { CommitTimings } from '../mysql-bridge/replication/intake/commit-timings.ts';
 import type { NodeProxy } from '../proxy/index.ts';
 import { logIndex } from '../raft/core/types.ts';
 import type { NodeShell, ProxyBackend } from './shell.ts';

@@ -1,7 +1,7 @@
 import { witnessRole } from '../cluster/status/cluster-summary.ts';
 import type { ClusterStatus, NodeStatus } from '../cluster/status/node-status.ts';
-import { MemberHolds, witnessHold } from '../mysql-bridge/snapshot/core/log-holds.ts';
-import type { LogHold } from '../mysql-bridge/snapshot/core/snapshot-status.ts';
+import { MemberHolds, witnessHold } from '../mysql-bridge/replication/snapshot/core/log-holds.ts';
+import type { LogHold } from '../mysql-bridge/replication/snapshot/core/snapshot-status.ts';
 import type { NodeProxy } from '../proxy/index.ts';
 import { logIndex } from '../raft/core/types.ts';
 import type { Lifetime } from './lifetime.ts';

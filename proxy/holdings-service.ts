@@ -2,8 +2,8 @@ import type {
   HeldLocks,
   SessionEnvironment,
   SessionHoldings,
-} from '../mysql-bridge/protocol/holdings.ts';
-import type { ServerHoldings } from '../mysql-bridge/server/session-holdings.ts';
+} from '../mysql-bridge/formats/protocol/holdings.ts';
+import type { ServerHoldings } from '../mysql-bridge/replication/server/session-holdings.ts';
 import { holdingsObstacle, lockObstacle, unreported } from './core/move/obstacles.ts';
 import type { ListedSession, SessionList } from './proxy-api.ts';
 

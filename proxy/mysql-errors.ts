@@ -1,5 +1,5 @@
-import { writeEarlyErr, writeErr } from '../mysql-bridge/protocol/err-packet.ts';
-import { encodePacket } from '../mysql-bridge/protocol/packet-writer.ts';
+import { writeEarlyErr, writeErr } from '../mysql-bridge/formats/protocol/err-packet.ts';
+import { encodePacket } from '../mysql-bridge/formats/protocol/packet-writer.ts';
 import type { ClientErrorCode } from './core/client-error.ts';
 
 interface MySqlError {

@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import { parse as parseYaml } from 'yaml';
 import { FatalReason } from '../base/fatal.ts';
 import { logEvents } from '../base/log-events.ts';
-import { modelNames } from '../history/models/registry.ts';
+import { modelNames } from '../checker/models/registry.ts';
 import { parseNodeConfig } from '../node/config/config.ts';
 import { logEventsPage } from './support/log-events-page.ts';
 import { isBroken, linksOf } from './support/page-links.ts';

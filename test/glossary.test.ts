@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 
 const root = new URL('../', import.meta.url).pathname;
 const product =
-  '{admin,base,cli,cluster,history,log-store,mysql-bridge,node,proxy,raft,tools}/**/*.ts';
+  '{admin,base,cli,cluster,checker,log-store,mysql-bridge,node,proxy,raft,tools}/**/*.ts';
 
 test('each name in docs/internals/code-terms.md is a name in the code', () => {
   const known = new Set(globSync(product, { cwd: root }).flatMap(namesIn));

@@ -11,9 +11,9 @@ import type {
   SendOptions,
 } from '../../cluster/cluster-link.ts';
 import { bodyOfRequest } from '../../cluster/member-change.ts';
-import type { SnapshotLabel } from '../../mysql-bridge/snapshot/core/snapshot-status.ts';
-import type { SnapshotCopy } from '../../mysql-bridge/snapshot/snapshot-files.ts';
-import type { TunnelOrder } from '../../mysql-bridge/snapshot/snapshot-parts.ts';
+import type { SnapshotLabel } from '../../mysql-bridge/replication/snapshot/core/snapshot-status.ts';
+import type { SnapshotCopy } from '../../mysql-bridge/replication/snapshot/snapshot-files.ts';
+import type { TunnelOrder } from '../../mysql-bridge/replication/snapshot/snapshot-parts.ts';
 import { forwardedByHeader } from '../route.ts';
 import { openRemoteCopy } from '../snapshot-transfer.ts';
 import { type PeerAccess, type PeerRequest, requestPeer, streamOfPeer } from './peer-request.ts';

@@ -4,16 +4,16 @@ import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { z } from 'zod';
 import { SystemClock } from '../../base/clock.ts';
-import { decodeEvent } from '../../mysql-bridge/binlog/event-codec.ts';
-import { decodeEventHeader } from '../../mysql-bridge/binlog/event-header.ts';
-import { EventType } from '../../mysql-bridge/binlog/event-types.ts';
-import { GtidSet } from '../../mysql-bridge/binlog/gtid-set.ts';
-import { DumpClient } from '../../mysql-bridge/client/dump-client.ts';
-import { PacketCollector } from '../../mysql-bridge/protocol/packet-framer.ts';
+import { decodeEvent } from '../../mysql-bridge/formats/binlog/event-codec.ts';
+import { decodeEventHeader } from '../../mysql-bridge/formats/binlog/event-header.ts';
+import { EventType } from '../../mysql-bridge/formats/binlog/event-types.ts';
+import { GtidSet } from '../../mysql-bridge/formats/binlog/gtid-set.ts';
+import { PacketCollector } from '../../mysql-bridge/formats/protocol/packet-framer.ts';
+import { DumpClient } from '../../mysql-bridge/replication/client/dump-client.ts';
 import {
   decodeSemisyncHeader,
   semisyncHeaderBytes,
-} from '../../mysql-bridge/semisync/semisync-header.ts';
+} from '../../mysql-bridge/replication/semisync/semisync-header.ts';
 import { ByteQuorum } from './byte-quorum.ts';
 
 // A process that takes a server's binlog, puts it onto the disks of a majority and acknowledges it:

@@ -4,12 +4,18 @@ import { join } from 'node:path';
 import type { Clock } from '../../base/clock.ts';
 import { messageOf } from '../../base/errors.ts';
 import { newAuthority, type Signer } from '../../base/x509.ts';
-import { createDataFolder } from '../../mysql-bridge/server/data-folder.ts';
-import { writeIdentity } from '../../mysql-bridge/server/identity-file.ts';
-import { dataDirectoryArgument } from '../../mysql-bridge/server/left-behind.ts';
-import { parseVersion } from '../../mysql-bridge/server/mysql-version.ts';
-import { defaultTuning, serverConfig } from '../../mysql-bridge/server/server-config.ts';
-import { makeSocketFolder, socketPathFor } from '../../mysql-bridge/server/socket-path.ts';
+import { createDataFolder } from '../../mysql-bridge/replication/server/data-folder.ts';
+import { writeIdentity } from '../../mysql-bridge/replication/server/identity-file.ts';
+import { dataDirectoryArgument } from '../../mysql-bridge/replication/server/left-behind.ts';
+import { parseVersion } from '../../mysql-bridge/replication/server/mysql-version.ts';
+import {
+  defaultTuning,
+  serverConfig,
+} from '../../mysql-bridge/replication/server/server-config.ts';
+import {
+  makeSocketFolder,
+  socketPathFor,
+} from '../../mysql-bridge/replication/server/socket-path.ts';
 import { makeServerIdentity } from '../../node/identity/server-identity.ts';
 import type { Environment, Turn } from '../environment.ts';
 import { BenchError } from '../errors.ts';

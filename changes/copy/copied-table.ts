@@ -1,7 +1,7 @@
 import { quoteName } from '../../base/quote-name.ts';
 import { sizeText } from '../../base/size-text.ts';
-import { tableSql } from '../../mysql-bridge/compare/core/table-sql.ts';
-import { doubleText, floatText } from '../../mysql-bridge/rows/numbers.ts';
+import { doubleText, floatText } from '../../mysql-bridge/formats/rows/numbers.ts';
+import { tableSql } from '../../mysql-bridge/formats/sql/table-sql.ts';
 import { binlogEventBytesMax } from '../binlog-events.ts';
 import { ChangesError } from '../errors.ts';
 import {

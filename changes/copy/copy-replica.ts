@@ -1,7 +1,7 @@
 import { scaledDeadline } from '../../base/deadline.ts';
 import { findReadReplicas } from '../../cluster/read-replicas.ts';
 import type { ClusterStatus, NodeStatus } from '../../cluster/status/node-status.ts';
-import type { GtidSet } from '../../mysql-bridge/binlog/gtid-set.ts';
+import type { GtidSet } from '../../mysql-bridge/formats/binlog/gtid-set.ts';
 import { ChangesError } from '../errors.ts';
 import type { NodeEndpoint, TurnOptions } from '../node-turns.ts';
 import type { CopySession } from './copy-session.ts';

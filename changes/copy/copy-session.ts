@@ -4,8 +4,8 @@ import { after, type Clock } from '../../base/clock.ts';
 import { scaledDeadline } from '../../base/deadline.ts';
 import { codeOf, messageOf } from '../../base/errors.ts';
 import { lookupHost } from '../../base/host-resolver.ts';
-import type { InternalAccount } from '../../mysql-bridge/server/mysql-server.ts';
-import { ownSessionSettings } from '../../mysql-bridge/server/session-settings.ts';
+import type { InternalAccount } from '../../mysql-bridge/replication/server/mysql-server.ts';
+import { ownSessionSettings } from '../../mysql-bridge/replication/server/session-settings.ts';
 import { ChangesError } from '../errors.ts';
 import type { NodeEndpoint } from '../node-turns.ts';
 

@@ -1,7 +1,7 @@
 import { addAbortListener } from 'node:events';
 import { messageOf } from '../../base/errors.ts';
 import { findReadReplicas } from '../../cluster/read-replicas.ts';
-import { GtidSet } from '../../mysql-bridge/binlog/gtid-set.ts';
+import { GtidSet } from '../../mysql-bridge/formats/binlog/gtid-set.ts';
 import { type ChangeBatch, ChangeBatcher } from '../batcher.ts';
 import { cursorText } from '../cursor.ts';
 import { defaultFormat, hasStatementEvent } from '../envelope.ts';

@@ -1,6 +1,6 @@
 import type { Clock } from '../../base/clock.ts';
 import { scaledDeadline } from '../../base/deadline.ts';
-import { GtidSet } from '../../mysql-bridge/binlog/gtid-set.ts';
+import { GtidSet } from '../../mysql-bridge/formats/binlog/gtid-set.ts';
 import { ChangesError } from '../errors.ts';
 import type { CopySession } from './copy-session.ts';
 

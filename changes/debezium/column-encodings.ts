@@ -1,4 +1,4 @@
-import { doubleText, floatText } from '../../mysql-bridge/rows/numbers.ts';
+import { doubleText, floatText } from '../../mysql-bridge/formats/rows/numbers.ts';
 import type { StreamedColumn, StreamedType } from '../event-format.ts';
 import { type ConnectSchema, optional, required } from './connect-schema.ts';
 import { durationMicros, epochDays, epochTime, zonedTimestamp } from './temporal-values.ts';

@@ -1,4 +1,4 @@
-import { doubleText } from '../../mysql-bridge/rows/numbers.ts';
+import { doubleText } from '../../mysql-bridge/formats/rows/numbers.ts';
 import { notDecodable } from '../errors.ts';
 import type { StreamedColumn, StreamedTable, StreamedType } from '../event-format.ts';
 import { type ColumnEncoding, encodingOf } from './column-encodings.ts';

@@ -4,17 +4,17 @@ import {
   decodeEventHeader,
   eventChecksumBytes,
   eventHeaderBytes,
-} from '../../mysql-bridge/binlog/event-header.ts';
-import { EventType, eventTypeName } from '../../mysql-bridge/binlog/event-types.ts';
-import { formatGtid, type Gtid } from '../../mysql-bridge/binlog/gtid.ts';
-import { GtidSet } from '../../mysql-bridge/binlog/gtid-set.ts';
-import { readQueryEvent } from '../../mysql-bridge/binlog/statement-events.ts';
+} from '../../mysql-bridge/formats/binlog/event-header.ts';
+import { EventType, eventTypeName } from '../../mysql-bridge/formats/binlog/event-types.ts';
+import { formatGtid, type Gtid } from '../../mysql-bridge/formats/binlog/gtid.ts';
+import { GtidSet } from '../../mysql-bridge/formats/binlog/gtid-set.ts';
+import { readQueryEvent } from '../../mysql-bridge/formats/binlog/statement-events.ts';
 import {
   headBytesOf,
   TransactionBoundaries,
-} from '../../mysql-bridge/binlog/transaction-boundary.ts';
-import { readLoggedSql } from '../../mysql-bridge/replay/statements/logged-sql.ts';
-import { parseTableMap, type TableMap } from '../../mysql-bridge/rows/table-map.ts';
+} from '../../mysql-bridge/formats/binlog/transaction-boundary.ts';
+import { parseTableMap, type TableMap } from '../../mysql-bridge/formats/rows/table-map.ts';
+import { readLoggedSql } from '../../mysql-bridge/replication/replay/statements/logged-sql.ts';
 import { type ChangeBatch, ChangeBatcher } from '../batcher.ts';
 import { cursorText } from '../cursor.ts';
 import { ChangesError, notDecodable } from '../errors.ts';

@@ -1,19 +1,19 @@
 import type { JsonBytes } from '../../base/json-bytes.ts';
-import { extendsAscii, textReaderOf } from '../../mysql-bridge/charsets/character-sets.ts';
-import { jsonDocumentText } from '../../mysql-bridge/rows/binary-json.ts';
-import { BinlogType, type MappedColumn } from '../../mysql-bridge/rows/column-types.ts';
+import { extendsAscii, textReaderOf } from '../../mysql-bridge/formats/charsets/character-sets.ts';
+import { jsonDocumentText } from '../../mysql-bridge/formats/rows/binary-json.ts';
+import { BinlogType, type MappedColumn } from '../../mysql-bridge/formats/rows/column-types.ts';
 import {
   doubleText,
   floatText,
   writeBigint,
   writeDecimal,
-} from '../../mysql-bridge/rows/numbers.ts';
+} from '../../mysql-bridge/formats/rows/numbers.ts';
 import {
   writeDate,
   writeDatetime,
   writeTime,
   writeTimestamp,
-} from '../../mysql-bridge/rows/times.ts';
+} from '../../mysql-bridge/formats/rows/times.ts';
 import { notDecodable } from '../errors.ts';
 
 /** Writes the value between two offsets as JSON. */

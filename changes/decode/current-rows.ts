@@ -1,13 +1,13 @@
-import { EventType } from '../../mysql-bridge/binlog/event-types.ts';
+import { EventType } from '../../mysql-bridge/formats/binlog/event-types.ts';
 import {
   EventRows,
   encodeImage,
   RowsFlag,
   rowsFlagsAt,
   tableIdOf,
-} from '../../mysql-bridge/rows/rows-event.ts';
-import { imagesOf, StaleRows } from '../../mysql-bridge/rows/stale-rows.ts';
-import type { TableMap } from '../../mysql-bridge/rows/table-map.ts';
+} from '../../mysql-bridge/formats/rows/rows-event.ts';
+import { imagesOf, StaleRows } from '../../mysql-bridge/formats/rows/stale-rows.ts';
+import type { TableMap } from '../../mysql-bridge/formats/rows/table-map.ts';
 
 /** Corrects the rows that MySQL logs as they were before a cascade deleted or changed them. */
 export class CurrentRows {

@@ -1,4 +1,4 @@
-import type { LoggedToken } from '../../mysql-bridge/replay/statements/statement-text.ts';
+import type { LoggedToken } from '../../mysql-bridge/replication/replay/statements/statement-text.ts';
 
 // Finds the objects that a DDL statement changes. MySQL has run the statement, so it is valid, and
 // the place of a name says what it stands for.

@@ -1,6 +1,6 @@
-import { textReaderOf } from '../../mysql-bridge/charsets/character-sets.ts';
-import { BinlogType, type MappedColumn } from '../../mysql-bridge/rows/column-types.ts';
-import type { TableMap } from '../../mysql-bridge/rows/table-map.ts';
+import { textReaderOf } from '../../mysql-bridge/formats/charsets/character-sets.ts';
+import { BinlogType, type MappedColumn } from '../../mysql-bridge/formats/rows/column-types.ts';
+import type { TableMap } from '../../mysql-bridge/formats/rows/table-map.ts';
 import type { StreamedTable, StreamedType } from '../event-format.ts';
 
 /** The other types are strings, whose character set says whether they hold text. */

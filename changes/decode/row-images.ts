@@ -1,6 +1,6 @@
 import type { JsonBytes } from '../../base/json-bytes.ts';
-import { firstRowAt, isBitSet } from '../../mysql-bridge/rows/rows-event.ts';
-import type { TableMap } from '../../mysql-bridge/rows/table-map.ts';
+import { firstRowAt, isBitSet } from '../../mysql-bridge/formats/rows/rows-event.ts';
+import type { TableMap } from '../../mysql-bridge/formats/rows/table-map.ts';
 import { notDecodable } from '../errors.ts';
 import { type ValueWriter, valueWriterOf } from './column-values.ts';
 

@@ -1,13 +1,13 @@
-import { readUtf8, textReaderOf } from '../../mysql-bridge/charsets/character-sets.ts';
-import type { LoggedSql } from '../../mysql-bridge/replay/statements/logged-sql.ts';
+import { readUtf8, textReaderOf } from '../../mysql-bridge/formats/charsets/character-sets.ts';
+import type { LoggedSql } from '../../mysql-bridge/replication/replay/statements/logged-sql.ts';
 import {
   edited,
   isToken,
   loggedTokens,
   type TextEdit,
-} from '../../mysql-bridge/replay/statements/statement-text.ts';
-import { correctStoredObject } from '../../mysql-bridge/replay/statements/stored-objects.ts';
-import { correctCreateTable } from '../../mysql-bridge/replay/statements/tables.ts';
+} from '../../mysql-bridge/replication/replay/statements/statement-text.ts';
+import { correctStoredObject } from '../../mysql-bridge/replication/replay/statements/stored-objects.ts';
+import { correctCreateTable } from '../../mysql-bridge/replication/replay/statements/tables.ts';
 import type { TableChoice } from '../table-choice.ts';
 import {
   type DdlItem,

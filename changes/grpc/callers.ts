@@ -6,10 +6,13 @@ import { addressText } from '../../base/host.ts';
 import type {
   ConsumerCaller,
   ConsumerRefusal,
-} from '../../mysql-bridge/consumers/consumer-access.ts';
-import type { ConsumerLogin, ConsumerSession } from '../../mysql-bridge/consumers/consumer-list.ts';
-import { wrongPassword } from '../../mysql-bridge/consumers/consumer-logins.ts';
-import type { InternalAccount } from '../../mysql-bridge/server/mysql-server.ts';
+} from '../../mysql-bridge/replication/consumers/consumer-access.ts';
+import type {
+  ConsumerLogin,
+  ConsumerSession,
+} from '../../mysql-bridge/replication/consumers/consumer-list.ts';
+import { wrongPassword } from '../../mysql-bridge/replication/consumers/consumer-logins.ts';
+import type { InternalAccount } from '../../mysql-bridge/replication/server/mysql-server.ts';
 import { ChangesError } from '../errors.ts';
 import type { GrpcConnections } from './grpc-connections.ts';
 import type { NodeLink } from './node-link.ts';

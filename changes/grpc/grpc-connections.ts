@@ -6,7 +6,7 @@ import { clientPortOptions, type PortCertificate, TlsAcceptor } from '../../base
 import {
   type ConnectionFacts,
   connectionFacts,
-} from '../../mysql-bridge/consumers/connection-facts.ts';
+} from '../../mysql-bridge/replication/consumers/connection-facts.ts';
 import { ChangesError } from '../errors.ts';
 
 const loggedInMax = 256;

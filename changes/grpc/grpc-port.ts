@@ -10,9 +10,9 @@ import type { Logger } from '../../base/logger.ts';
 import { PendingLogins } from '../../base/pending-logins.ts';
 import type { Peers } from '../../cluster/peers.ts';
 import type { TopologyFeed } from '../../cluster/topology-feed.ts';
-import type { ConsumerCaller } from '../../mysql-bridge/consumers/consumer-access.ts';
-import type { ConsumerList } from '../../mysql-bridge/consumers/consumer-list.ts';
-import type { ConsumerLogins } from '../../mysql-bridge/consumers/consumer-logins.ts';
+import type { ConsumerCaller } from '../../mysql-bridge/replication/consumers/consumer-access.ts';
+import type { ConsumerList } from '../../mysql-bridge/replication/consumers/consumer-list.ts';
+import type { ConsumerLogins } from '../../mysql-bridge/replication/consumers/consumer-logins.ts';
 import type { FromService, ServedStream, ServiceSettings, ToService } from './service-messages.ts';
 
 export interface GrpcPortOptions {

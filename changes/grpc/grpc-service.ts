@@ -21,7 +21,10 @@ import { messageOf } from '../../base/errors.ts';
 import { hostResolver } from '../../base/host-resolver.ts';
 import { summarize } from '../../cluster/status/cluster-summary.ts';
 import { type Topology, topologyOf } from '../../cluster/topology.ts';
-import { type ConsumerLogin, userOfLogin } from '../../mysql-bridge/consumers/consumer-list.ts';
+import {
+  type ConsumerLogin,
+  userOfLogin,
+} from '../../mysql-bridge/replication/consumers/consumer-list.ts';
 import { type ClusterAccess, streamChanges } from '../change-stream.ts';
 import { ChangesError } from '../errors.ts';
 import type { NodeEndpoint } from '../node-turns.ts';

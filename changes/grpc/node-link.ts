@@ -3,8 +3,8 @@ import type { Topology } from '../../cluster/topology.ts';
 import type {
   ConsumerCaller,
   ConsumerVerdict,
-} from '../../mysql-bridge/consumers/consumer-access.ts';
-import type { ConsumerSession } from '../../mysql-bridge/consumers/consumer-list.ts';
+} from '../../mysql-bridge/replication/consumers/consumer-access.ts';
+import type { ConsumerSession } from '../../mysql-bridge/replication/consumers/consumer-list.ts';
 import type { FromService, ServedStream, ToLink } from './service-messages.ts';
 
 type StreamListener = Required<Pick<ConsumerSession, 'confirm' | 'end'>>;

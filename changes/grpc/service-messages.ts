@@ -7,9 +7,9 @@ import type {
   ConsumerRefusal,
   ConsumerVerdict,
   OpenAccess,
-} from '../../mysql-bridge/consumers/consumer-access.ts';
-import type { ConsumerSession } from '../../mysql-bridge/consumers/consumer-list.ts';
-import type { InternalAccount } from '../../mysql-bridge/server/mysql-server.ts';
+} from '../../mysql-bridge/replication/consumers/consumer-access.ts';
+import type { ConsumerSession } from '../../mysql-bridge/replication/consumers/consumer-list.ts';
+import type { InternalAccount } from '../../mysql-bridge/replication/server/mysql-server.ts';
 import type { ReplicaPort } from '../copy/copy-replica.ts';
 import type { NodeEndpoint } from '../node-turns.ts';
 

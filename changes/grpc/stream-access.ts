@@ -5,8 +5,8 @@ import {
   type OpenAccess,
   unconfirmed,
   unconfirmedMsMax,
-} from '../../mysql-bridge/consumers/consumer-access.ts';
-import type { ConsumerLogin } from '../../mysql-bridge/consumers/consumer-list.ts';
+} from '../../mysql-bridge/replication/consumers/consumer-access.ts';
+import type { ConsumerLogin } from '../../mysql-bridge/replication/consumers/consumer-list.ts';
 import { ChangesError } from '../errors.ts';
 import { TableChoice } from '../table-choice.ts';
 import { errorOfRefusal } from './callers.ts';

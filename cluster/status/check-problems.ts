@@ -1,4 +1,4 @@
-import type { CheckDifference } from '../../mysql-bridge/compare/check-report.ts';
+import type { CheckDifference } from '../../mysql-bridge/consistency/compare/check-report.ts';
 import type { NodeStatus } from './node-status.ts';
 import { type Problem, problemOf } from './problems.ts';
 

@@ -1,4 +1,4 @@
-import { isServerReady } from '../../mysql-bridge/role/core/role-servers.ts';
+import { isServerReady } from '../../mysql-bridge/replication/role/core/role-servers.ts';
 import { type Member, type Membership, membershipOfVoters } from '../../raft/core/membership.ts';
 import { nodeId } from '../../raft/core/types.ts';
 import { isLinkUp } from './link-problems.ts';

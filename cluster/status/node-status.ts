@@ -1,10 +1,13 @@
-import type { BackgroundStatus } from '../../mysql-bridge/compare/background-check.ts';
-import type { CheckProgress, CheckSummary } from '../../mysql-bridge/compare/check-report.ts';
-import type { FlowControlStatus } from '../../mysql-bridge/flow/flow-status.ts';
-import type { RepairStatus } from '../../mysql-bridge/repair/core/repair-types.ts';
-import type { ServerActivity } from '../../mysql-bridge/server/mysql-server.ts';
-import type { SnapshotStatus } from '../../mysql-bridge/snapshot/core/snapshot-status.ts';
-import type { VerificationStatus } from '../../mysql-bridge/verify/verification-status.ts';
+import type { BackgroundStatus } from '../../mysql-bridge/consistency/compare/background-check.ts';
+import type {
+  CheckProgress,
+  CheckSummary,
+} from '../../mysql-bridge/consistency/compare/check-report.ts';
+import type { VerificationStatus } from '../../mysql-bridge/consistency/verify/verification-status.ts';
+import type { FlowControlStatus } from '../../mysql-bridge/replication/flow/flow-status.ts';
+import type { RepairStatus } from '../../mysql-bridge/replication/repair/core/repair-types.ts';
+import type { ServerActivity } from '../../mysql-bridge/replication/server/mysql-server.ts';
+import type { SnapshotStatus } from '../../mysql-bridge/replication/snapshot/core/snapshot-status.ts';
 import type { AccountStatus, MoveCounts } from '../../proxy/index.ts';
 import type { RaftStatus } from '../../raft/raft-api.ts';
 import type { WatchedBackup } from './backup-report.ts';
@@ -188,7 +191,7 @@ export interface CheckStatus {
 
 /** The MySQL server of a node, as its bridge sees it. */
 export interface MySqlStatus {
-  /** `primary`, `replica`, or what it is doing meanwhile; see `mysql-bridge/role`. */
+  /** `primary`, `replica`, or what it is doing meanwhile; see `mysql-bridge/replication/role`. */
   readonly role: string;
   /** Why it is in this role, in words. */
   readonly reason: string;

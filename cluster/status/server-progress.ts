@@ -1,5 +1,5 @@
 import { sizeText } from '../../base/size-text.ts';
-import type { ServerActivity } from '../../mysql-bridge/server/mysql-server.ts';
+import type { ServerActivity } from '../../mysql-bridge/replication/server/mysql-server.ts';
 import type { NodeStatus } from './node-status.ts';
 import type { NodeNotice } from './notices.ts';
 import { spanText } from './span-text.ts';

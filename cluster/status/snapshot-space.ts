@@ -1,4 +1,4 @@
-import { bytesForSnapshot } from '../../mysql-bridge/snapshot/core/disk-space.ts';
+import { bytesForSnapshot } from '../../mysql-bridge/replication/snapshot/core/disk-space.ts';
 import type { NodeStatus } from './node-status.ts';
 
 /** The size of a node's MySQL without the data that a repair has set aside; 0 if unknown. */

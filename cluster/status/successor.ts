@@ -1,4 +1,4 @@
-import { mayReseed } from '../../mysql-bridge/repair/core/verdict.ts';
+import { mayReseed } from '../../mysql-bridge/replication/repair/core/verdict.ts';
 import { type MemberStatus, type MySqlStatus, reachedOf } from './node-status.ts';
 import { compareRanks, isOutOfService, rankOf } from './rank.ts';
 import { olderThan } from './version-order.ts';

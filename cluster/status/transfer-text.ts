@@ -2,7 +2,7 @@ import { sizeText } from '../../base/size-text.ts';
 import type {
   CopyProgress,
   TransferProgress,
-} from '../../mysql-bridge/snapshot/core/snapshot-status.ts';
+} from '../../mysql-bridge/replication/snapshot/core/snapshot-status.ts';
 
 /** What the node that receives this does, as in "n4 fetches a snapshot". */
 export function transferKind(progress: TransferProgress | CopyProgress): string {

@@ -1,5 +1,5 @@
 import { messageOf } from '../../base/errors.ts';
-import type { Operation } from '../../history/history.ts';
+import type { Operation } from '../../checker/history.ts';
 import type { LeaderSample } from '../leader-poller.ts';
 import type { FinalRead, RecordedLoad, RecordedStream } from '../load/load.ts';
 import type { FaultEvent } from '../nemesis/site.ts';

@@ -1,4 +1,4 @@
-import type { Anomaly } from '../../history/verdict.ts';
+import type { Anomaly } from '../../checker/verdict.ts';
 
 /** One requirement of a run, and whether it was met. */
 export interface Check {

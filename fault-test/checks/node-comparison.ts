@@ -1,5 +1,5 @@
 import { messageOf } from '../../base/errors.ts';
-import type { CheckReport } from '../../mysql-bridge/compare/check-report.ts';
+import type { CheckReport } from '../../mysql-bridge/consistency/compare/check-report.ts';
 import { requestCheck } from '../../tools/client/request-check.ts';
 import { type Check, simpleCheck } from './check.ts';
 

@@ -1,4 +1,4 @@
-import type { Operation, Outcome } from '../../history/history.ts';
+import type { Operation, Outcome } from '../../checker/history.ts';
 import { isWrite } from '../load/is-write.ts';
 
 /** The input for rates, latencies and pauses. Times are milliseconds since the load began. */

@@ -1,8 +1,8 @@
-import { checkHistory } from '../../history/check-history.ts';
-import type { History, Operation } from '../../history/history.ts';
-import { readHistory } from '../../history/parse/read-history.ts';
-import { withTextFile } from '../../history/parse/text-file.ts';
-import type { Anomaly, Verdict } from '../../history/verdict.ts';
+import { checkHistory } from '../../checker/check-history.ts';
+import type { History, Operation } from '../../checker/history.ts';
+import { readHistory } from '../../checker/parse/read-history.ts';
+import { withTextFile } from '../../checker/parse/text-file.ts';
+import type { Anomaly, Verdict } from '../../checker/verdict.ts';
 import type { RecordedStream } from '../load/load.ts';
 import type { Check } from './check.ts';
 

@@ -1,6 +1,6 @@
 import { scaledDeadline } from '../../base/deadline.ts';
 import type { Random } from '../../base/random.ts';
-import type { CheckOptions } from '../../history/check-history.ts';
+import type { CheckOptions } from '../../checker/check-history.ts';
 import type { SqlLogin } from '../../tools/scratch/sql-target.ts';
 import type { JsonValue } from './operation-log.ts';
 import type { Recorded } from './recorder.ts';

@@ -10,8 +10,8 @@ import {
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { finished } from 'node:stream/promises';
-import { ednLine, jsonLine, type WrittenEvent } from '../../history/event-writer.ts';
-import type { HistoryValue } from '../../history/history.ts';
+import { ednLine, jsonLine, type WrittenEvent } from '../../checker/event-writer.ts';
+import type { HistoryValue } from '../../checker/history.ts';
 import type { JsonValue, LoggedEvent } from './operation-log.ts';
 
 /** A fault event, on the clock of the histories. */

@@ -1,5 +1,5 @@
 import { closeSync, fstatSync, openSync, readSync, writeSync } from 'node:fs';
-import type { EventType } from '../../history/parse/event.ts';
+import type { EventType } from '../../checker/parse/event.ts';
 
 /** A value in a client's log. */
 export type JsonValue =

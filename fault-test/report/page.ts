@@ -1,5 +1,5 @@
-import { htmlReport } from '../../history/report/html-report.ts';
-import { escaped } from '../../history/report/timeline-svg.ts';
+import { htmlReport } from '../../checker/report/html-report.ts';
+import { escaped } from '../../checker/report/timeline-svg.ts';
 import type { Check } from '../checks/check.ts';
 import type { CheckedRun } from '../checks/check-run.ts';
 import type { RunVerdict } from '../checks/verdict.ts';

@@ -1,4 +1,4 @@
-import { plain } from '../../history/report/json-report.ts';
+import { plain } from '../../checker/report/json-report.ts';
 import type { CheckedRun } from '../checks/check-run.ts';
 import { verdictOf } from '../checks/verdict.ts';
 import { summaryOf } from './summary.ts';

@@ -1,6 +1,6 @@
 import { messageOf } from '../../base/errors.ts';
 import type { Logger } from '../../base/logger.ts';
-import type { AppAccount } from '../../mysql-bridge/server/app-account.ts';
+import type { AppAccount } from '../../mysql-bridge/replication/server/app-account.ts';
 import type { World } from '../world.ts';
 import type { NodeConfig } from './config-schema.ts';
 import { exactPassword } from './secret-files.ts';

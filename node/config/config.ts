@@ -4,7 +4,7 @@ import { dirname, isAbsolute, resolve } from 'node:path';
 import { parse as parseYaml, YAMLParseError } from 'yaml';
 import { messageOf } from '../../base/errors.ts';
 import { FatalError } from '../../base/fatal.ts';
-import type { AppAccount } from '../../mysql-bridge/server/app-account.ts';
+import type { AppAccount } from '../../mysql-bridge/replication/server/app-account.ts';
 import { type NodeConfig, nodeSchema } from './config-schema.ts';
 import { environment } from './environment.ts';
 import { memberIssues } from './member-issues.ts';

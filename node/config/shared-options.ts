@@ -1,4 +1,4 @@
-import { initialOptionNames } from '../../mysql-bridge/server/initial-options.ts';
+import { initialOptionNames } from '../../mysql-bridge/replication/server/initial-options.ts';
 
 /**
  * Options of `mysql.options` by which each server executes DDL, or reads what others wrote: nodes

@@ -1,6 +1,6 @@
 import type { HistogramSnapshot } from '../../base/histogram-snapshot.ts';
 import type { LatencyReport } from '../../cluster/status/latency-report.ts';
-import type { CommitTimingsSnapshot } from '../../mysql-bridge/intake/commit-timings.ts';
+import type { CommitTimingsSnapshot } from '../../mysql-bridge/replication/intake/commit-timings.ts';
 import type { RaftStatus } from '../../raft/raft-api.ts';
 
 export interface LatencyFacts {

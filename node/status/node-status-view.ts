@@ -8,13 +8,13 @@ import type {
   WritesSeen,
 } from '../../cluster/status/node-status.ts';
 import type { SuspectStatement } from '../../cluster/status/statement-news.ts';
-import type { FlowControlStatus } from '../../mysql-bridge/flow/flow-status.ts';
-import type { TransactionLedger } from '../../mysql-bridge/ledger/transaction-ledger.ts';
-import type { Bridge, BridgeStatus } from '../../mysql-bridge/role/bridge.ts';
-import type { Freshness } from '../../mysql-bridge/role/freshness.ts';
-import type { MySqlServer } from '../../mysql-bridge/server/mysql-server.ts';
-import type { SnapshotStatus } from '../../mysql-bridge/snapshot/core/snapshot-status.ts';
-import type { VerificationStatus } from '../../mysql-bridge/verify/verification-status.ts';
+import type { VerificationStatus } from '../../mysql-bridge/consistency/verify/verification-status.ts';
+import type { FlowControlStatus } from '../../mysql-bridge/replication/flow/flow-status.ts';
+import type { TransactionLedger } from '../../mysql-bridge/replication/ledger/transaction-ledger.ts';
+import type { Bridge, BridgeStatus } from '../../mysql-bridge/replication/role/bridge.ts';
+import type { Freshness } from '../../mysql-bridge/replication/role/freshness.ts';
+import type { MySqlServer } from '../../mysql-bridge/replication/server/mysql-server.ts';
+import type { SnapshotStatus } from '../../mysql-bridge/replication/snapshot/core/snapshot-status.ts';
 import type { NodeProxy } from '../../proxy/index.ts';
 import type { Member } from '../../raft/core/membership.ts';
 import type { Raft, RaftStatus } from '../../raft/raft-api.ts';

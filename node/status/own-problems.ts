@@ -2,11 +2,11 @@ import { sizeText } from '../../base/size-text.ts';
 import type { DiskStatus } from '../../cluster/status/node-status.ts';
 import type { OwnProblem, ProblemCode } from '../../cluster/status/problems.ts';
 import { transferKind, transferText } from '../../cluster/status/transfer-text.ts';
-import type { BridgeStatus } from '../../mysql-bridge/role/bridge.ts';
-import { overdueMsMax } from '../../mysql-bridge/role/freshness.ts';
-import { isFull } from '../../mysql-bridge/server/data-disk.ts';
-import type { SnapshotStatus } from '../../mysql-bridge/snapshot/core/snapshot-status.ts';
-import type { VerificationStatus } from '../../mysql-bridge/verify/verification-status.ts';
+import type { VerificationStatus } from '../../mysql-bridge/consistency/verify/verification-status.ts';
+import type { BridgeStatus } from '../../mysql-bridge/replication/role/bridge.ts';
+import { overdueMsMax } from '../../mysql-bridge/replication/role/freshness.ts';
+import { isFull } from '../../mysql-bridge/replication/server/data-disk.ts';
+import type { SnapshotStatus } from '../../mysql-bridge/replication/snapshot/core/snapshot-status.ts';
 
 /** A server that is back sooner is no matter for a person. */
 const passingMsMax = 5000;

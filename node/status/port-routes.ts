@@ -1,6 +1,6 @@
 import type { ClusterStatus } from '../../cluster/status/node-status.ts';
-import type { RoleState } from '../../mysql-bridge/role/core/role-types.ts';
-import type { Freshness } from '../../mysql-bridge/role/freshness.ts';
+import type { RoleState } from '../../mysql-bridge/replication/role/core/role-types.ts';
+import type { Freshness } from '../../mysql-bridge/replication/role/freshness.ts';
 import type { ProxyView } from '../../proxy/proxy-api.ts';
 import type { Raft } from '../../raft/raft-api.ts';
 import type { ControlPlane, NodeShell } from '../shell.ts';

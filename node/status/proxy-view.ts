@@ -1,6 +1,6 @@
 import type { NodeStatus } from '../../cluster/status/node-status.ts';
 import { isOutOfService } from '../../cluster/status/rank.ts';
-import type { RoleState } from '../../mysql-bridge/role/core/role-types.ts';
+import type { RoleState } from '../../mysql-bridge/replication/role/core/role-types.ts';
 import type { LeaderLoss, ProxyTarget, ProxyView, ReplicaTarget } from '../../proxy/proxy-api.ts';
 import type { RaftStatus } from '../../raft/raft-api.ts';
 import type { MemberConfig } from '../config/config-schema.ts';

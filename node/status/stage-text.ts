@@ -1,5 +1,5 @@
 import { assertNever } from '../../base/assert.ts';
-import type { RoleState } from '../../mysql-bridge/role/core/role-types.ts';
+import type { RoleState } from '../../mysql-bridge/replication/role/core/role-types.ts';
 
 /**
  * What a node is doing, for an operator who waits for it to start; null if there is nothing to wait

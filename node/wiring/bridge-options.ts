@@ -1,6 +1,6 @@
 import { ownAddress } from '../../base/host.ts';
 import type { Logger } from '../../base/logger.ts';
-import type { BridgeOptions } from '../../mysql-bridge/role/bridge-parts.ts';
+import type { BridgeOptions } from '../../mysql-bridge/replication/role/bridge-parts.ts';
 import type { NamedAccounts } from '../config/account-files.ts';
 import type { NodeConfig } from '../config/config-schema.ts';
 import { ensureTimeZones, type TimeZonesOptions } from '../time-zones.ts';

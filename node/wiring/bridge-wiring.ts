@@ -1,20 +1,23 @@
 import type { Logger } from '../../base/logger.ts';
 import type { NewFormats } from '../../base/new-formats.ts';
-import { cutBinlog } from '../../mysql-bridge/cut/binlog-cut.ts';
-import { BinlogIntake, type BinlogIntakeOptions } from '../../mysql-bridge/intake/binlog-intake.ts';
-import { BinlogWriteBack } from '../../mysql-bridge/intake/binlog-write-back.ts';
-import type { ReadableLog } from '../../mysql-bridge/ledger/log-reader.ts';
-import { LogWalk } from '../../mysql-bridge/ledger/log-walk.ts';
-import type { TransactionLedger } from '../../mysql-bridge/ledger/transaction-ledger.ts';
-import type { RepairRecords } from '../../mysql-bridge/repair/repair-records.ts';
-import type { BridgeParts, ClientGate } from '../../mysql-bridge/role/bridge-parts.ts';
-import { MySqlAdmin } from '../../mysql-bridge/server/mysql-admin.ts';
+import { cutBinlog } from '../../mysql-bridge/replication/cut/binlog-cut.ts';
+import {
+  BinlogIntake,
+  type BinlogIntakeOptions,
+} from '../../mysql-bridge/replication/intake/binlog-intake.ts';
+import { BinlogWriteBack } from '../../mysql-bridge/replication/intake/binlog-write-back.ts';
+import type { ReadableLog } from '../../mysql-bridge/replication/ledger/log-reader.ts';
+import { LogWalk } from '../../mysql-bridge/replication/ledger/log-walk.ts';
+import type { TransactionLedger } from '../../mysql-bridge/replication/ledger/transaction-ledger.ts';
+import type { RepairRecords } from '../../mysql-bridge/replication/repair/repair-records.ts';
+import type { BridgeParts, ClientGate } from '../../mysql-bridge/replication/role/bridge-parts.ts';
+import { MySqlAdmin } from '../../mysql-bridge/replication/server/mysql-admin.ts';
 import type {
   InternalAccount,
   MySqlInstallation,
   MySqlServer,
-} from '../../mysql-bridge/server/mysql-server.ts';
-import { SqlConnection } from '../../mysql-bridge/server/sql-connection.ts';
+} from '../../mysql-bridge/replication/server/mysql-server.ts';
+import { SqlConnection } from '../../mysql-bridge/replication/server/sql-connection.ts';
 import type { Raft } from '../../raft/raft-api.ts';
 import { dataPath } from '../directory/layout.ts';
 import type { World } from '../world.ts';

@@ -6,36 +6,36 @@ import { OperationalError } from '../../base/errors.ts';
 import type { Logger } from '../../base/logger.ts';
 import { keepPlan } from '../../cluster/keep-plan.ts';
 import type { CheckStatus, ClusterStatus } from '../../cluster/status/node-status.ts';
-import { BackgroundCheck } from '../../mysql-bridge/compare/background-check.ts';
+import { BackgroundCheck } from '../../mysql-bridge/consistency/compare/background-check.ts';
 import {
   type CheckProgress,
   type CheckReport,
   type CheckSummary,
   summaryOf,
-} from '../../mysql-bridge/compare/check-report.ts';
-import { runCheck } from '../../mysql-bridge/compare/check-run.ts';
-import {
-  type CompareAnswers,
-  type ComparedNode,
-  CompareError,
-  type CompareName,
-  type CompareReply,
-  type CompareRequest,
-} from '../../mysql-bridge/compare/compare-protocol.ts';
-import { Comparer } from '../../mysql-bridge/compare/comparer.ts';
-import type { FeedValve } from '../../mysql-bridge/compare/feed-valve.ts';
-import { TablespaceAges } from '../../mysql-bridge/compare/tablespace-ages.ts';
-import type { BinlogIntake } from '../../mysql-bridge/intake/binlog-intake.ts';
-import type { TransactionLedger } from '../../mysql-bridge/ledger/transaction-ledger.ts';
-import type { CopySource } from '../../mysql-bridge/repair/copy-source.ts';
-import { keepPrimary } from '../../mysql-bridge/repair/keep-primary.ts';
-import type { RebuildNote } from '../../mysql-bridge/repair/rebuild-note.ts';
-import type { Bridge } from '../../mysql-bridge/role/bridge.ts';
-import { isServerUp } from '../../mysql-bridge/role/core/role-servers.ts';
-import { RepairTarget } from '../../mysql-bridge/row-repair/repair-target.ts';
-import { SqlRowTransaction } from '../../mysql-bridge/row-repair/row-transaction.ts';
-import type { SqlConnection } from '../../mysql-bridge/server/sql-connection.ts';
-import type { Verification } from '../../mysql-bridge/verify/verification.ts';
+} from '../../mysql-bridge/consistency/compare/check-report.ts';
+import { runCheck } from '../../mysql-bridge/consistency/compare/check-run.ts';
+import type {
+  CompareAnswers,
+  ComparedNode,
+  CompareName,
+  CompareReply,
+  CompareRequest,
+} from '../../mysql-bridge/consistency/compare/compare-protocol.ts';
+import { Comparer } from '../../mysql-bridge/consistency/compare/comparer.ts';
+import type { FeedValve } from '../../mysql-bridge/consistency/compare/feed-valve.ts';
+import { keepPrimary } from '../../mysql-bridge/consistency/compare/keep-primary.ts';
+import { TablespaceAges } from '../../mysql-bridge/consistency/compare/tablespace-ages.ts';
+import { RepairTarget } from '../../mysql-bridge/consistency/row-repair/repair-target.ts';
+import { SqlRowTransaction } from '../../mysql-bridge/consistency/row-repair/row-transaction.ts';
+import type { Verification } from '../../mysql-bridge/consistency/verify/verification.ts';
+import type { BinlogIntake } from '../../mysql-bridge/replication/intake/binlog-intake.ts';
+import type { TransactionLedger } from '../../mysql-bridge/replication/ledger/transaction-ledger.ts';
+import { CompareError } from '../../mysql-bridge/replication/repair/compare-error.ts';
+import type { CopySource } from '../../mysql-bridge/replication/repair/copy-source.ts';
+import type { RebuildNote } from '../../mysql-bridge/replication/repair/rebuild-note.ts';
+import type { Bridge } from '../../mysql-bridge/replication/role/bridge.ts';
+import { isServerUp } from '../../mysql-bridge/replication/role/core/role-servers.ts';
+import type { SqlConnection } from '../../mysql-bridge/replication/server/sql-connection.ts';
 import { isWithoutState } from '../../raft/core/membership.ts';
 import type { Raft } from '../../raft/raft-api.ts';
 import type { NodeConfig } from '../config/config-schema.ts';

@@ -5,9 +5,9 @@ import {
   reachedOf,
 } from '../../cluster/status/node-status.ts';
 import { isOutOfService } from '../../cluster/status/rank.ts';
-import { Backlog } from '../../mysql-bridge/flow/backlog.ts';
-import { CommitFlowControl } from '../../mysql-bridge/flow/flow-control.ts';
-import type { RoleState } from '../../mysql-bridge/role/core/role-types.ts';
+import { Backlog } from '../../mysql-bridge/replication/flow/backlog.ts';
+import { CommitFlowControl } from '../../mysql-bridge/replication/flow/flow-control.ts';
+import type { RoleState } from '../../mysql-bridge/replication/role/core/role-types.ts';
 import type { NodeShell } from '../shell.ts';
 import type { NodeStorage } from './storage-wiring.ts';
 

@@ -1,4 +1,4 @@
-import type { ClientGate } from '../../mysql-bridge/role/bridge-parts.ts';
+import type { ClientGate } from '../../mysql-bridge/replication/role/bridge-parts.ts';
 import type { NodeProxy } from '../../proxy/index.ts';
 import type { HoldOptions, HoldOutcome } from '../../proxy/proxy-api.ts';
 

@@ -8,7 +8,7 @@ import type { NodeEndpoint } from '../../changes/node-turns.ts';
 import { witnessRole } from '../../cluster/status/cluster-summary.ts';
 import { type NodeStatus, reachedOf } from '../../cluster/status/node-status.ts';
 import { TopologyFeed } from '../../cluster/topology-feed.ts';
-import type { ConsumerLogins } from '../../mysql-bridge/consumers/consumer-logins.ts';
+import type { ConsumerLogins } from '../../mysql-bridge/replication/consumers/consumer-logins.ts';
 import type { NodeConfig } from '../config/config-schema.ts';
 import { dataPath } from '../directory/layout.ts';
 import { deriveServerId } from '../identity/secrets.ts';

@@ -1,9 +1,12 @@
 import type { Logger } from '../../base/logger.ts';
-import type { TransactionLedger } from '../../mysql-bridge/ledger/transaction-ledger.ts';
-import { Decider, type DeciderOptions } from '../../mysql-bridge/replay/decisions/decider.ts';
-import { LoggedDecisions } from '../../mysql-bridge/replay/decisions/logged-decisions.ts';
-import type { Replay } from '../../mysql-bridge/replay/replay.ts';
-import type { Verification } from '../../mysql-bridge/verify/verification.ts';
+import type { Verification } from '../../mysql-bridge/consistency/verify/verification.ts';
+import type { TransactionLedger } from '../../mysql-bridge/replication/ledger/transaction-ledger.ts';
+import {
+  Decider,
+  type DeciderOptions,
+} from '../../mysql-bridge/replication/replay/decisions/decider.ts';
+import { LoggedDecisions } from '../../mysql-bridge/replication/replay/decisions/logged-decisions.ts';
+import type { Replay } from '../../mysql-bridge/replication/replay/replay.ts';
 import { deriveServerId } from '../identity/secrets.ts';
 import type { NodeRaft, World } from '../world.ts';
 

@@ -1,8 +1,8 @@
 import type { Clock } from '../../base/clock.ts';
 import type { Logger } from '../../base/logger.ts';
-import type { MySqlInstallation } from '../../mysql-bridge/server/mysql-server.ts';
-import type { MysqldOptions } from '../../mysql-bridge/server/mysqld-process.ts';
-import { defaultTuning } from '../../mysql-bridge/server/server-config.ts';
+import type { MySqlInstallation } from '../../mysql-bridge/replication/server/mysql-server.ts';
+import type { MysqldOptions } from '../../mysql-bridge/replication/server/mysqld-process.ts';
+import { defaultTuning } from '../../mysql-bridge/replication/server/server-config.ts';
 import type { NodeConfig } from '../config/config-schema.ts';
 import type { ClusterSecrets } from '../config/secret-files.ts';
 import { dataPath } from '../directory/layout.ts';

@@ -9,20 +9,23 @@ import type { FormatSwitch } from '../../cluster/format-switch.ts';
 import type { Peers } from '../../cluster/peers.ts';
 import type { ClusterStatus } from '../../cluster/status/node-status.ts';
 import { hasSnapshotSpace } from '../../cluster/status/snapshot-space.ts';
-import type { TransactionLedgerOptions } from '../../mysql-bridge/ledger/ledger-options.ts';
-import type { CopySource } from '../../mysql-bridge/repair/copy-source.ts';
+import type { TransactionLedgerOptions } from '../../mysql-bridge/replication/ledger/ledger-options.ts';
+import type { CopySource } from '../../mysql-bridge/replication/repair/copy-source.ts';
 import type {
   InternalAccount,
   MySqlInstallation,
   MySqlServer,
-} from '../../mysql-bridge/server/mysql-server.ts';
-import { SqlConnection } from '../../mysql-bridge/server/sql-connection.ts';
-import type { SnapshotPeer } from '../../mysql-bridge/snapshot/core/snapshot-status.ts';
-import type { LogStart } from '../../mysql-bridge/snapshot/log-start.ts';
-import type { SnapshotFolderOptions } from '../../mysql-bridge/snapshot/snapshot-folder.ts';
-import { SnapshotKeeper } from '../../mysql-bridge/snapshot/snapshot-keeper.ts';
-import type { SnapshotLimits, SnapshotParts } from '../../mysql-bridge/snapshot/snapshot-parts.ts';
-import type { SnapshotShelf } from '../../mysql-bridge/snapshot/snapshot-shelf.ts';
+} from '../../mysql-bridge/replication/server/mysql-server.ts';
+import { SqlConnection } from '../../mysql-bridge/replication/server/sql-connection.ts';
+import type { SnapshotPeer } from '../../mysql-bridge/replication/snapshot/core/snapshot-status.ts';
+import type { LogStart } from '../../mysql-bridge/replication/snapshot/log-start.ts';
+import type { SnapshotFolderOptions } from '../../mysql-bridge/replication/snapshot/snapshot-folder.ts';
+import { SnapshotKeeper } from '../../mysql-bridge/replication/snapshot/snapshot-keeper.ts';
+import type {
+  SnapshotLimits,
+  SnapshotParts,
+} from '../../mysql-bridge/replication/snapshot/snapshot-parts.ts';
+import type { SnapshotShelf } from '../../mysql-bridge/replication/snapshot/snapshot-shelf.ts';
 import type { RaftStatus } from '../../raft/raft-api.ts';
 import type { SnapshotStore } from '../../raft/snapshot-store.ts';
 import type { NodeConfig } from '../config/config-schema.ts';

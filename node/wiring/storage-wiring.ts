@@ -1,5 +1,8 @@
-import { CommitTimings } from '../../mysql-bridge/intake/commit-timings.ts';
-import { ledgerPauseMs, TransactionLedger } from '../../mysql-bridge/ledger/transaction-ledger.ts';
+import { CommitTimings } from '../../mysql-bridge/replication/intake/commit-timings.ts';
+import {
+  ledgerPauseMs,
+  TransactionLedger,
+} from '../../mysql-bridge/replication/ledger/transaction-ledger.ts';
 import { dataPath } from '../directory/layout.ts';
 import type { NodeLogStore } from '../world.ts';
 import { buildRaft, type Consensus, openLog, type RaftWiring } from './raft-wiring.ts';

@@ -1,9 +1,9 @@
 import type { ClusterStatus, NodeStatus } from '../../cluster/status/node-status.ts';
-import { RebuildNote } from '../../mysql-bridge/repair/rebuild-note.ts';
-import { Verification } from '../../mysql-bridge/verify/verification.ts';
-import { VerificationNote } from '../../mysql-bridge/verify/verification-note.ts';
-import type { VerificationParts } from '../../mysql-bridge/verify/verification-parts.ts';
-import type { VerifiedPeer } from '../../mysql-bridge/verify/verification-status.ts';
+import { Verification } from '../../mysql-bridge/consistency/verify/verification.ts';
+import { VerificationNote } from '../../mysql-bridge/consistency/verify/verification-note.ts';
+import type { VerificationParts } from '../../mysql-bridge/consistency/verify/verification-parts.ts';
+import type { VerifiedPeer } from '../../mysql-bridge/consistency/verify/verification-status.ts';
+import { RebuildNote } from '../../mysql-bridge/replication/repair/rebuild-note.ts';
 import type { RaftStatus } from '../../raft/raft-api.ts';
 import { dataPath } from '../directory/layout.ts';
 import type { World } from '../world.ts';

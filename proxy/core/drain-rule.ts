@@ -1,4 +1,4 @@
-import { CommandCode, wireHeaderBytes } from '../../mysql-bridge/protocol/constants.ts';
+import { CommandCode, wireHeaderBytes } from '../../mysql-bridge/formats/protocol/constants.ts';
 import { isPoolCheck } from './parted-client.ts';
 
 /**

@@ -1,4 +1,4 @@
-import { ResponseHeader, wireHeaderBytes } from '../../mysql-bridge/protocol/constants.ts';
+import { ResponseHeader, wireHeaderBytes } from '../../mysql-bridge/formats/protocol/constants.ts';
 
 // An ERR that is the last of a session. One that nobody asked for, as a server sends it before it
 // closes a connection, is numbered from 0.

@@ -1,8 +1,12 @@
 import { ByteReader, concatBytes, fromLatin1, latin1 } from '../../base/bytes.ts';
-import { Capability, CommandCode, wireHeaderBytes } from '../../mysql-bridge/protocol/constants.ts';
-import { isErr, readErr } from '../../mysql-bridge/protocol/err-packet.ts';
-import { isOk } from '../../mysql-bridge/protocol/ok-packet.ts';
-import { encodePacket } from '../../mysql-bridge/protocol/packet-writer.ts';
+import {
+  Capability,
+  CommandCode,
+  wireHeaderBytes,
+} from '../../mysql-bridge/formats/protocol/constants.ts';
+import { isErr, readErr } from '../../mysql-bridge/formats/protocol/err-packet.ts';
+import { isOk } from '../../mysql-bridge/formats/protocol/ok-packet.ts';
+import { encodePacket } from '../../mysql-bridge/formats/protocol/packet-writer.ts';
 
 /** The server's response to a statement that the proxy ran in a client's session. */
 export interface OwnAnswer {

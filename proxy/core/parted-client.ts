@@ -1,4 +1,4 @@
-import { CommandCode } from '../../mysql-bridge/protocol/constants.ts';
+import { CommandCode } from '../../mysql-bridge/formats/protocol/constants.ts';
 import { isCheck } from './wire/command-table.ts';
 import { WireCutter } from './wire/wire-cutter.ts';
 

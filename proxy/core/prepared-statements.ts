@@ -3,7 +3,7 @@ import {
   Capability,
   CommandCode,
   wirePayloadBytesMax,
-} from '../../mysql-bridge/protocol/constants.ts';
+} from '../../mysql-bridge/formats/protocol/constants.ts';
 import type { ToldError } from './client-error.ts';
 import { kindOf, type StatementKind } from './statement-kind.ts';
 import { namesStatement } from './wire/command-table.ts';

@@ -1,4 +1,4 @@
-import { CommandCode, wireHeaderBytes } from '../../mysql-bridge/protocol/constants.ts';
+import { CommandCode, wireHeaderBytes } from '../../mysql-bridge/formats/protocol/constants.ts';
 import type { ToldError } from './client-error.ts';
 import type { SessionEffect } from './session-types.ts';
 import { statementDigest } from './statement-digest.ts';

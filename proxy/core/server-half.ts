@@ -1,6 +1,6 @@
-import { ServerStatus } from '../../mysql-bridge/protocol/constants.ts';
-import { plainOk, writeOk } from '../../mysql-bridge/protocol/ok-packet.ts';
-import { encodePacket } from '../../mysql-bridge/protocol/packet-writer.ts';
+import { ServerStatus } from '../../mysql-bridge/formats/protocol/constants.ts';
+import { plainOk, writeOk } from '../../mysql-bridge/formats/protocol/ok-packet.ts';
+import { encodePacket } from '../../mysql-bridge/formats/protocol/packet-writer.ts';
 import type { LoginFacts } from './login/login-machine.ts';
 import { type OwnAnswer, readOwnAnswer } from './own-statements.ts';
 import type { SessionEffect } from './session-types.ts';

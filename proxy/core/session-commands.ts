@@ -1,4 +1,4 @@
-import { CommandCode } from '../../mysql-bridge/protocol/constants.ts';
+import { CommandCode } from '../../mysql-bridge/formats/protocol/constants.ts';
 import { looksBack } from './move/previous-statement.ts';
 import { SeenVariables } from './move/seen-variables.ts';
 import { UnreportedState } from './move/unreported-state.ts';

@@ -1,5 +1,9 @@
 import { assert, assertNever } from '../../base/assert.ts';
-import { Capability, CommandCode, wireHeaderBytes } from '../../mysql-bridge/protocol/constants.ts';
+import {
+  Capability,
+  CommandCode,
+  wireHeaderBytes,
+} from '../../mysql-bridge/formats/protocol/constants.ts';
 import type { ToldError } from './client-error.ts';
 import { ClientHalf } from './client-half.ts';
 import { headOf, noHead } from './commit-forecast.ts';

@@ -1,4 +1,4 @@
-import type { HandshakeResponse } from '../../mysql-bridge/protocol/handshake.ts';
+import type { HandshakeResponse } from '../../mysql-bridge/formats/protocol/handshake.ts';
 import type { ClientErrorCode, ToldError } from './client-error.ts';
 import type { ClientTls } from './login/client-tls.ts';
 import type { LoginName } from './login/login-packet.ts';

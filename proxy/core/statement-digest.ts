@@ -1,6 +1,6 @@
 import { utf8 } from '../../base/bytes.ts';
 import { crc32 } from '../../base/crc32.ts';
-import { SqlLexer, type SqlToken } from '../../mysql-bridge/sql/sql-lexer.ts';
+import { SqlLexer, type SqlToken } from '../../mysql-bridge/formats/sql/sql-lexer.ts';
 
 /** What is read of a statement: two that differ further on are taken for one. */
 const textBytesMax = 16 * 1024;

@@ -1,5 +1,5 @@
 import { fromUtf8 } from '../../base/bytes.ts';
-import { CommandCode } from '../../mysql-bridge/protocol/constants.ts';
+import { CommandCode } from '../../mysql-bridge/formats/protocol/constants.ts';
 import type { StatementKind } from './statement-kind.ts';
 import type { StateChange } from './wire/state-report.ts';
 

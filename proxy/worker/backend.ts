@@ -1,4 +1,4 @@
-import type { CommitQuestion } from '../../mysql-bridge/ledger/commit-search.ts';
+import type { CommitQuestion } from '../../mysql-bridge/replication/ledger/commit-search.ts';
 import { type LinkNotice, LinkReader, type LogMark } from '../core/wire/link-frames.ts';
 import type { Binding } from './binding.ts';
 import type { SessionClient } from './session-client.ts';

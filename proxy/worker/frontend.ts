@@ -1,5 +1,5 @@
-import { plainOk, writeOk } from '../../mysql-bridge/protocol/ok-packet.ts';
-import { encodePacket } from '../../mysql-bridge/protocol/packet-writer.ts';
+import { plainOk, writeOk } from '../../mysql-bridge/formats/protocol/ok-packet.ts';
+import { encodePacket } from '../../mysql-bridge/formats/protocol/packet-writer.ts';
 import type { ClientErrorCode } from '../core/client-error.ts';
 import type { ClientOrigin } from '../core/login/proxy-header.ts';
 import { PartedClient } from '../core/parted-client.ts';

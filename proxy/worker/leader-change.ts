@@ -1,6 +1,6 @@
 import { scaledDeadline } from '../../base/deadline.ts';
-import { CommandCode } from '../../mysql-bridge/protocol/constants.ts';
-import { encodePacket } from '../../mysql-bridge/protocol/packet-writer.ts';
+import { CommandCode } from '../../mysql-bridge/formats/protocol/constants.ts';
+import { encodePacket } from '../../mysql-bridge/formats/protocol/packet-writer.ts';
 import type { SessionState } from '../core/move/session-state.ts';
 import type { SessionMachine } from '../core/session-machine.ts';
 import type { Hold, SessionInput } from '../core/session-types.ts';

@@ -1,9 +1,9 @@
 import { assertNever } from '../../base/assert.ts';
 import { ByteReader } from '../../base/bytes.ts';
 import { sha256 } from '../../base/sha256.ts';
-import { ResponseHeader, wireHeaderBytes } from '../../mysql-bridge/protocol/constants.ts';
-import { encodePacket } from '../../mysql-bridge/protocol/packet-writer.ts';
-import { tlsRequestFor, withTls } from '../../mysql-bridge/protocol/tls-request.ts';
+import { ResponseHeader, wireHeaderBytes } from '../../mysql-bridge/formats/protocol/constants.ts';
+import { encodePacket } from '../../mysql-bridge/formats/protocol/packet-writer.ts';
+import { tlsRequestFor, withTls } from '../../mysql-bridge/formats/protocol/tls-request.ts';
 import { localhost } from '../core/login/account-hosts.ts';
 import type { ClientTls } from '../core/login/client-tls.ts';
 import { KnownPassword } from '../core/login/known-password.ts';

@@ -1,5 +1,5 @@
 import { BytesError } from '../../base/bytes.ts';
-import { readUtf8, textReaderOf } from '../../mysql-bridge/charsets/character-sets.ts';
+import { readUtf8, textReaderOf } from '../../mysql-bridge/formats/charsets/character-sets.ts';
 import type { LoginName } from '../core/login/login-packet.ts';
 
 /**

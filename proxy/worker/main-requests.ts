@@ -1,6 +1,9 @@
 import type { Resolution } from '../../base/host-resolver.ts';
-import type { CommitQuestion, CommitVerdict } from '../../mysql-bridge/ledger/commit-search.ts';
-import type { SessionHoldings } from '../../mysql-bridge/protocol/holdings.ts';
+import type { SessionHoldings } from '../../mysql-bridge/formats/protocol/holdings.ts';
+import type {
+  CommitQuestion,
+  CommitVerdict,
+} from '../../mysql-bridge/replication/ledger/commit-search.ts';
 import type { UserLookup } from '../account-lookups.ts';
 import type { Survey } from '../holdings-service.ts';
 

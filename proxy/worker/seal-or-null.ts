@@ -1,5 +1,5 @@
-import { sealPassword } from '../../mysql-bridge/client/seal-password.ts';
-import { MalformedPacketError } from '../../mysql-bridge/protocol/errors.ts';
+import { MalformedPacketError } from '../../mysql-bridge/formats/protocol/errors.ts';
+import { sealPassword } from '../../mysql-bridge/replication/client/seal-password.ts';
 
 /** A masked password under a server's key; null when that key cannot take it. */
 export function sealOrNull(publicKeyPem: string, masked: Uint8Array): Uint8Array | null {

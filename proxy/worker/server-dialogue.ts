@@ -1,16 +1,20 @@
 import { concatBytes } from '../../base/bytes.ts';
 import { codeOf } from '../../base/errors.ts';
-import { MySqlConnectionError, serverError } from '../../mysql-bridge/client/errors.ts';
-import { type LoginAccount, logIn, type SessionChoices } from '../../mysql-bridge/client/log-in.ts';
-import { wireHeaderBytes } from '../../mysql-bridge/protocol/constants.ts';
-import { readErr } from '../../mysql-bridge/protocol/err-packet.ts';
-import { readGreeting } from '../../mysql-bridge/protocol/handshake.ts';
+import { wireHeaderBytes } from '../../mysql-bridge/formats/protocol/constants.ts';
+import { readErr } from '../../mysql-bridge/formats/protocol/err-packet.ts';
+import { readGreeting } from '../../mysql-bridge/formats/protocol/handshake.ts';
 import {
   type Packet,
   PacketCollector,
   PacketFramer,
-} from '../../mysql-bridge/protocol/packet-framer.ts';
-import { encodePacket } from '../../mysql-bridge/protocol/packet-writer.ts';
+} from '../../mysql-bridge/formats/protocol/packet-framer.ts';
+import { encodePacket } from '../../mysql-bridge/formats/protocol/packet-writer.ts';
+import { MySqlConnectionError, serverError } from '../../mysql-bridge/replication/client/errors.ts';
+import {
+  type LoginAccount,
+  logIn,
+  type SessionChoices,
+} from '../../mysql-bridge/replication/client/log-in.ts';
 import type { Dialogue } from '../core/move/system-variables.ts';
 import { payloadsOf, queryPacket, readOwnAnswer } from '../core/own-statements.ts';
 import { judgeCommand, type ResponseShape } from '../core/wire/command-table.ts';

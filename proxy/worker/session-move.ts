@@ -1,7 +1,7 @@
 import { codeOf, messageOf } from '../../base/errors.ts';
-import { MySqlConnectionError } from '../../mysql-bridge/client/errors.ts';
-import { Capability } from '../../mysql-bridge/protocol/constants.ts';
-import type { SessionEnvironment } from '../../mysql-bridge/protocol/holdings.ts';
+import { Capability } from '../../mysql-bridge/formats/protocol/constants.ts';
+import type { SessionEnvironment } from '../../mysql-bridge/formats/protocol/holdings.ts';
+import { MySqlConnectionError } from '../../mysql-bridge/replication/client/errors.ts';
 import { movedAnswer } from '../core/login/moved-login.ts';
 import type { MoveQueue, QueuedMove } from '../core/move/move-queue.ts';
 import { lockObstacle, unreported } from '../core/move/obstacles.ts';

@@ -1,6 +1,6 @@
 import { assertNever } from '../../base/assert.ts';
 import { scaledDeadline } from '../../base/deadline.ts';
-import { ResponseHeader, wireHeaderBytes } from '../../mysql-bridge/protocol/constants.ts';
+import { ResponseHeader, wireHeaderBytes } from '../../mysql-bridge/formats/protocol/constants.ts';
 import type { ClientErrorCode } from '../core/client-error.ts';
 import { type DrainVerdict, drainVerdict } from '../core/drain-rule.ts';
 import type { ClientTls } from '../core/login/client-tls.ts';

@@ -6,9 +6,12 @@ import { type CertificateNames, namesOf } from '../../base/certificate-names.ts'
 import { codeOf, messageOf } from '../../base/errors.ts';
 import type { LogEvent } from '../../base/log-events.ts';
 import { clientPortOptions, TlsAcceptor } from '../../base/tls-acceptor.ts';
-import { ResponseHeader, wireHeaderBytes } from '../../mysql-bridge/protocol/constants.ts';
-import { offerTls, readGreeting } from '../../mysql-bridge/protocol/handshake.ts';
-import { asksForTls, tlsRequestWireBytes } from '../../mysql-bridge/protocol/tls-request.ts';
+import { ResponseHeader, wireHeaderBytes } from '../../mysql-bridge/formats/protocol/constants.ts';
+import { offerTls, readGreeting } from '../../mysql-bridge/formats/protocol/handshake.ts';
+import {
+  asksForTls,
+  tlsRequestWireBytes,
+} from '../../mysql-bridge/formats/protocol/tls-request.ts';
 import type { ClientTls } from '../core/login/client-tls.ts';
 import { SecureLogin, type SecureLoginEffect } from '../core/login/secure-login.ts';
 import { encodeClientError } from '../mysql-errors.ts';

@@ -3,7 +3,7 @@ import type { AdminServer } from '../../admin/admin-server.ts';
 import { FrameCutter } from '../../backup/log-frames.ts';
 import { silentLogger } from '../../base/logger.ts';
 import type { LocalMember } from '../../cluster/local-member.ts';
-import { buildLog } from '../mysql-bridge/ledger/log-arbitrary.ts';
+import { buildLog } from '../mysql-bridge/replication/ledger/log-arbitrary.ts';
 import { adminServer } from '../support/admin-server.ts';
 import { ArrayRaft } from '../support/array-raft.ts';
 import { eventually } from '../support/eventually.ts';

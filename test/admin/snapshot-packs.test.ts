@@ -6,8 +6,8 @@ import { openRemoteCopy, snapshotFilesRoute } from '../../admin/snapshot-transfe
 import { readWhole } from '../../backup/archived-snapshot.ts';
 import { utf8 } from '../../base/bytes.ts';
 import { SystemClock } from '../../base/clock.ts';
-import type { SnapshotCopy } from '../../mysql-bridge/snapshot/snapshot-files.ts';
-import { madeSnapshot } from '../mysql-bridge/snapshot/made-snapshot.ts';
+import type { SnapshotCopy } from '../../mysql-bridge/replication/snapshot/snapshot-files.ts';
+import { madeSnapshot } from '../mysql-bridge/replication/snapshot/made-snapshot.ts';
 
 const clock = new SystemClock();
 const tables = Array.from({ length: 200 }, (_, at) => [

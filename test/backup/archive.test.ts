@@ -16,12 +16,12 @@ import { ArchiveLog } from '../../backup/archive-log.ts';
 import { ArchiveWriter } from '../../backup/archive-writer.ts';
 import { folderStore } from '../../backup/store/folder-store.ts';
 import { verifyArchive } from '../../backup/verify.ts';
-import { emptyRecord, LedgerState } from '../../mysql-bridge/ledger/ledger-state.ts';
-import { readLog } from '../../mysql-bridge/ledger/log-reader.ts';
+import { emptyRecord, LedgerState } from '../../mysql-bridge/replication/ledger/ledger-state.ts';
+import { readLog } from '../../mysql-bridge/replication/ledger/log-reader.ts';
 import type { Entry } from '../../raft/core/entry.ts';
 import { logIndex } from '../../raft/core/types.ts';
-import { buildLog, steps } from '../mysql-bridge/ledger/log-arbitrary.ts';
-import { eventPayload } from '../mysql-bridge/source/dump-fixtures.ts';
+import { buildLog, steps } from '../mysql-bridge/replication/ledger/log-arbitrary.ts';
+import { eventPayload } from '../mysql-bridge/replication/source/dump-fixtures.ts';
 
 // In memory where possible: these tests sync thousands of small files, and cut no power.
 const parent = process.env['TMPDIR'] ?? (existsSync('/dev/shm') ? '/dev/shm' : tmpdir());

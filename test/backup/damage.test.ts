@@ -9,11 +9,11 @@ import { emptyIdentity, encodeArchiveIdentity, partName } from '../../backup/pie
 import { withEncryption } from '../../backup/store/encrypted-store.ts';
 import type { ObjectStore } from '../../backup/store/object-store.ts';
 import { verifyArchive } from '../../backup/verify.ts';
-import { formatGtid } from '../../mysql-bridge/binlog/gtid.ts';
-import { readLog } from '../../mysql-bridge/ledger/log-reader.ts';
+import { formatGtid } from '../../mysql-bridge/formats/binlog/gtid.ts';
+import { readLog } from '../../mysql-bridge/replication/ledger/log-reader.ts';
 import { logIndex } from '../../raft/core/types.ts';
 import { planRestore } from '../../tools/restore/plan-restore.ts';
-import { gtidOf } from '../mysql-bridge/ledger/log-arbitrary.ts';
+import { gtidOf } from '../mysql-bridge/replication/ledger/log-arbitrary.ts';
 import { mustReach } from '../support/must-reach.ts';
 import { memoryStore, type Objects } from './memory-store.ts';
 import { entries, snapshotAt } from './numbered-log.ts';

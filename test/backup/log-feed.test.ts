@@ -6,7 +6,7 @@ import { BytesError, concatBytes } from '../../base/bytes.ts';
 import { SystemClock } from '../../base/clock.ts';
 import { logIndex } from '../../raft/core/types.ts';
 import { NotLeaderError } from '../../raft/errors.ts';
-import { buildLog, steps } from '../mysql-bridge/ledger/log-arbitrary.ts';
+import { buildLog, steps } from '../mysql-bridge/replication/ledger/log-arbitrary.ts';
 import { ArrayRaft } from '../support/array-raft.ts';
 
 const mark = { index: logIndex(9), atMs: 1_800_000_000_000 };

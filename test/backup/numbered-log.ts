@@ -1,10 +1,10 @@
 import { noMarks } from '../../backup/piece-record.ts';
-import { encodeCheckpoint } from '../../mysql-bridge/ledger/ledger-checkpoint.ts';
-import { emptyRecord, LedgerState } from '../../mysql-bridge/ledger/ledger-state.ts';
+import { encodeCheckpoint } from '../../mysql-bridge/replication/ledger/ledger-checkpoint.ts';
+import { emptyRecord, LedgerState } from '../../mysql-bridge/replication/ledger/ledger-state.ts';
 import { EntryKind } from '../../raft/core/entry.ts';
 import { logIndex, term } from '../../raft/core/types.ts';
-import { gtidOf } from '../mysql-bridge/ledger/log-arbitrary.ts';
-import { madeSnapshot } from '../mysql-bridge/snapshot/made-snapshot.ts';
+import { gtidOf } from '../mysql-bridge/replication/ledger/log-arbitrary.ts';
+import { madeSnapshot } from '../mysql-bridge/replication/snapshot/made-snapshot.ts';
 import { statementPayload } from './statement-payload.ts';
 
 /** Transaction n stands at log index n, and committed in second 10 n. */

@@ -16,7 +16,7 @@ import { folderStore } from '../../backup/store/folder-store.ts';
 import { verifyArchive } from '../../backup/verify.ts';
 import { utf8 } from '../../base/bytes.ts';
 import { crc32 } from '../../base/crc32.ts';
-import { barrierName } from '../../mysql-bridge/snapshot/core/snapshot-trust.ts';
+import { barrierName } from '../../mysql-bridge/replication/snapshot/core/snapshot-trust.ts';
 import { runList } from '../../tools/backup/run-list.ts';
 import { runVerify } from '../../tools/backup/run-verify.ts';
 import { findMoment } from '../../tools/restore/find-moment.ts';

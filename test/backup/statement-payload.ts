@@ -1,9 +1,9 @@
 import { concatBytes, utf8 } from '../../base/bytes.ts';
-import { encodeEntryPayload } from '../../mysql-bridge/binlog/entry-payload.ts';
-import { decodeEvent, encodeEvent } from '../../mysql-bridge/binlog/event-codec.ts';
-import { EventType } from '../../mysql-bridge/binlog/event-types.ts';
-import type { Gtid } from '../../mysql-bridge/binlog/gtid.ts';
-import { transactionEvents } from '../mysql-bridge/source/dump-fixtures.ts';
+import { encodeEntryPayload } from '../../mysql-bridge/formats/binlog/entry-payload.ts';
+import { decodeEvent, encodeEvent } from '../../mysql-bridge/formats/binlog/event-codec.ts';
+import { EventType } from '../../mysql-bridge/formats/binlog/event-types.ts';
+import type { Gtid } from '../../mysql-bridge/formats/binlog/gtid.ts';
+import { transactionEvents } from '../mysql-bridge/replication/source/dump-fixtures.ts';
 
 /** A statement that committed at that second. */
 export function statementPayload(gtid: Gtid, second: number, text: string): Uint8Array {

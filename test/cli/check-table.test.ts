@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { renderCheck } from '../../cli/check-table.ts';
-import type { CheckReport } from '../../mysql-bridge/compare/check-report.ts';
+import type { CheckReport } from '../../mysql-bridge/consistency/compare/check-report.ts';
 
 const report: CheckReport = {
   outcome: 'differ',

@@ -2,7 +2,7 @@ import { spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import { type Connection, createConnection, type RowDataPacket } from 'mysql2/promise';
 import { assert } from '../../base/assert.ts';
-import { GtidSet } from '../../mysql-bridge/binlog/gtid-set.ts';
+import { GtidSet } from '../../mysql-bridge/formats/binlog/gtid-set.ts';
 import { clientProgram } from '../../tools/import/dump-source.ts';
 import { eventually } from '../support/eventually.ts';
 import { testInstallation } from '../support/mysql-server.ts';

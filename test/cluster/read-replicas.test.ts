@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { findReadReplicas } from '../../cluster/read-replicas.ts';
 import type { ClusterStatus } from '../../cluster/status/node-status.ts';
-import type { VerificationStatus } from '../../mysql-bridge/verify/verification-status.ts';
+import type { VerificationStatus } from '../../mysql-bridge/consistency/verify/verification-status.ts';
 import { clusterWith, type NodeChange } from '../support/cluster-status.ts';
 import { FakeClock } from '../support/fake-clock.ts';
 

@@ -5,7 +5,7 @@ import { StatementWatch } from '../../cluster/statement-watch.ts';
 import type { StatementRequest } from '../../cluster/status/statement-news.ts';
 import type { Suspect } from '../../proxy/core/suspects.ts';
 import { nodeId } from '../../raft/core/types.ts';
-import { settle } from '../mysql-bridge/role/bridge-fakes.ts';
+import { settle } from '../mysql-bridge/replication/role/bridge-fakes.ts';
 import { FakeClock } from '../support/fake-clock.ts';
 
 const digest = 'select deadly ( ? )';

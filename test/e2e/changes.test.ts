@@ -8,7 +8,7 @@ import { status } from '@grpc/grpc-js';
 import { createConnection, type RowDataPacket } from 'mysql2/promise';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { Topology } from '../../cluster/topology.ts';
-import { GtidSet } from '../../mysql-bridge/binlog/gtid-set.ts';
+import { GtidSet } from '../../mysql-bridge/formats/binlog/gtid-set.ts';
 import { basicAuthorization } from '../../tools/client/administrator.ts';
 import { localPorts } from '../../tools/local/local-cluster.ts';
 import { type ChangeEvent, parseEvent } from '../changes/change-event.ts';

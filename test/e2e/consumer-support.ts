@@ -5,9 +5,9 @@ import { connect as connectTls } from 'node:tls';
 import { createConnection, type RowDataPacket } from 'mysql2/promise';
 import { SystemClock } from '../../base/clock.ts';
 import { messageOf } from '../../base/errors.ts';
-import { GtidSet } from '../../mysql-bridge/binlog/gtid-set.ts';
-import { DumpClient } from '../../mysql-bridge/client/dump-client.ts';
-import type { InternalAccount } from '../../mysql-bridge/server/mysql-server.ts';
+import { GtidSet } from '../../mysql-bridge/formats/binlog/gtid-set.ts';
+import { DumpClient } from '../../mysql-bridge/replication/client/dump-client.ts';
+import type { InternalAccount } from '../../mysql-bridge/replication/server/mysql-server.ts';
 import { basicAuthorization } from '../../tools/client/administrator.ts';
 import { lastResortMs } from '../support/eventually.ts';
 

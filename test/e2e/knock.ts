@@ -6,8 +6,8 @@ import {
   Capability,
   ResponseHeader,
   wireHeaderBytes,
-} from '../../mysql-bridge/protocol/constants.ts';
-import { readGreeting } from '../../mysql-bridge/protocol/handshake.ts';
+} from '../../mysql-bridge/formats/protocol/constants.ts';
+import { readGreeting } from '../../mysql-bridge/formats/protocol/handshake.ts';
 
 // Says what each port of a node answers to a client without a password or a certificate.
 // Arguments: the host, and a port for each line of the answer.

@@ -2,10 +2,10 @@ import { readFileSync } from 'node:fs';
 import { stripTypeScriptTypes } from 'node:module';
 import { compileFunction } from 'node:vm';
 import { assert, assertNever } from '../../base/assert.ts';
-import { judgeApplierError } from '../../mysql-bridge/role/core/applier-errors.ts';
-import { hasServer } from '../../mysql-bridge/role/core/role-servers.ts';
-import { condemnationOf } from '../../mysql-bridge/role/core/role-types.ts';
-import { unloggedWrite } from '../../mysql-bridge/role/core/unlogged-writes.ts';
+import { judgeApplierError } from '../../mysql-bridge/replication/role/core/applier-errors.ts';
+import { hasServer } from '../../mysql-bridge/replication/role/core/role-servers.ts';
+import { condemnationOf } from '../../mysql-bridge/replication/role/core/role-types.ts';
+import { unloggedWrite } from '../../mysql-bridge/replication/role/core/unlogged-writes.ts';
 import { type TextEdit, withEdits } from '../support/planted-source.ts';
 
 /**

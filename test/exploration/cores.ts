@@ -3,16 +3,19 @@ import type {
   RoleEffect,
   RoleInput,
   RoleState,
-} from '../../mysql-bridge/role/core/role-types.ts';
-import type * as serverTrust from '../../mysql-bridge/role/core/server-trust.ts';
-import type { AckEffect, AckQueueInput } from '../../mysql-bridge/semisync/ack-queue.ts';
+} from '../../mysql-bridge/replication/role/core/role-types.ts';
+import type * as serverTrust from '../../mysql-bridge/replication/role/core/server-trust.ts';
+import type {
+  AckEffect,
+  AckQueueInput,
+} from '../../mysql-bridge/replication/semisync/ack-queue.ts';
 import type { TextEdit } from '../support/planted-source.ts';
 import { Automaton } from './automaton.ts';
 import { type Fields, loadCore, loadFunctions } from './core-loader.ts';
 
-export const roleMachineFile = 'mysql-bridge/role/core/role-machine.ts';
-export const ackQueueFile = 'mysql-bridge/semisync/ack-queue.ts';
-export const serverTrustFile = 'mysql-bridge/role/core/server-trust.ts';
+export const roleMachineFile = 'mysql-bridge/replication/role/core/role-machine.ts';
+export const ackQueueFile = 'mysql-bridge/replication/semisync/ack-queue.ts';
+export const serverTrustFile = 'mysql-bridge/replication/role/core/server-trust.ts';
 
 export type RoleAutomaton = Automaton<RoleInput, RoleEffect>;
 export type AckQueueAutomaton = Automaton<AckQueueInput, AckEffect>;

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { RoleState } from '../../mysql-bridge/role/core/role-types.ts';
+import type { RoleState } from '../../mysql-bridge/replication/role/core/role-types.ts';
 import { testedBounds } from './bounds.ts';
 import { reportOf } from './report.ts';
 import { runBound, summaryOf } from './run-bound.ts';

@@ -1,8 +1,8 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { Gathering } from '../../mysql-bridge/intake/gathering.ts';
+import { Gathering } from '../../mysql-bridge/replication/intake/gathering.ts';
 import { term as termOf } from '../../raft/core/types.ts';
-import { attached, type IntakeNode } from '../mysql-bridge/intake/intake-node.ts';
+import { attached, type IntakeNode } from '../mysql-bridge/replication/intake/intake-node.ts';
 import { mustReach } from '../support/must-reach.ts';
 import { createAckQueueAutomaton, createRoleAutomaton, loadTrustRules } from './cores.ts';
 import { blankNode, transactionOf } from './node-state.ts';

@@ -1,7 +1,14 @@
 import { assertNever } from '../../base/assert.ts';
-import type { RoleEffect, RoleInput, RoleTask } from '../../mysql-bridge/role/core/role-types.ts';
-import type { Trust, WriteFate } from '../../mysql-bridge/role/core/server-trust.ts';
-import type { AckEffect, AckQueueInput } from '../../mysql-bridge/semisync/ack-queue.ts';
+import type {
+  RoleEffect,
+  RoleInput,
+  RoleTask,
+} from '../../mysql-bridge/replication/role/core/role-types.ts';
+import type { Trust, WriteFate } from '../../mysql-bridge/replication/role/core/server-trust.ts';
+import type {
+  AckEffect,
+  AckQueueInput,
+} from '../../mysql-bridge/replication/semisync/ack-queue.ts';
 import { logIndex, term as termOf } from '../../raft/core/types.ts';
 import {
   type AckQueueAutomaton,

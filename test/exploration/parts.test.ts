@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { RoleMachine } from '../../mysql-bridge/role/core/role-machine.ts';
-import type { RoleEffect, RoleInput } from '../../mysql-bridge/role/core/role-types.ts';
+import { RoleMachine } from '../../mysql-bridge/replication/role/core/role-machine.ts';
+import type { RoleEffect, RoleInput } from '../../mysql-bridge/replication/role/core/role-types.ts';
 import { boundOf } from './bounds.ts';
 import { loadCore } from './core-loader.ts';
 import {

@@ -1,4 +1,4 @@
-import { CutPlanner } from '../../mysql-bridge/binlog/cut-planner.ts';
+import { CutPlanner } from '../../mysql-bridge/formats/binlog/cut-planner.ts';
 import {
   committedOf,
   contentOf,

@@ -5,15 +5,18 @@ import { SystemClock } from '../../base/clock.ts';
 import type {
   AssemblerEffect,
   TransactionReceivedEffect,
-} from '../../mysql-bridge/binlog/assembler-effects.ts';
-import type { EntryPayload } from '../../mysql-bridge/binlog/entry-payload.ts';
-import { formatGtid, type Gtid } from '../../mysql-bridge/binlog/gtid.ts';
-import { GtidSet } from '../../mysql-bridge/binlog/gtid-set.ts';
-import { PayloadReader } from '../../mysql-bridge/binlog/payload-reader.ts';
-import { TransactionAssembler } from '../../mysql-bridge/binlog/transaction-assembler.ts';
-import { DumpClient } from '../../mysql-bridge/client/dump-client.ts';
-import type { LoggedContent, LoggedContents } from '../../mysql-bridge/cut/binlog-comparison.ts';
-import { type CutOutcome, cutBinlog } from '../../mysql-bridge/cut/binlog-cut.ts';
+} from '../../mysql-bridge/formats/binlog/assembler-effects.ts';
+import type { EntryPayload } from '../../mysql-bridge/formats/binlog/entry-payload.ts';
+import { formatGtid, type Gtid } from '../../mysql-bridge/formats/binlog/gtid.ts';
+import { GtidSet } from '../../mysql-bridge/formats/binlog/gtid-set.ts';
+import { PayloadReader } from '../../mysql-bridge/formats/binlog/payload-reader.ts';
+import { TransactionAssembler } from '../../mysql-bridge/formats/binlog/transaction-assembler.ts';
+import { DumpClient } from '../../mysql-bridge/replication/client/dump-client.ts';
+import type {
+  LoggedContent,
+  LoggedContents,
+} from '../../mysql-bridge/replication/cut/binlog-comparison.ts';
+import { type CutOutcome, cutBinlog } from '../../mysql-bridge/replication/cut/binlog-cut.ts';
 import { startTestMySql, type TestMySql } from '../support/mysql-server.ts';
 
 // A real mysqld whose only semisync replica is this test: it acks what counts as committed, and

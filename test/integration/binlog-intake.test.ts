@@ -5,10 +5,10 @@ import { silentLogger } from '../../base/logger.ts';
 import {
   decodeEntryPayload,
   type EntryPayloadHeader,
-} from '../../mysql-bridge/binlog/entry-payload.ts';
-import { formatGtid } from '../../mysql-bridge/binlog/gtid.ts';
-import { GtidSet } from '../../mysql-bridge/binlog/gtid-set.ts';
-import { BinlogIntake } from '../../mysql-bridge/intake/binlog-intake.ts';
+} from '../../mysql-bridge/formats/binlog/entry-payload.ts';
+import { formatGtid } from '../../mysql-bridge/formats/binlog/gtid.ts';
+import { GtidSet } from '../../mysql-bridge/formats/binlog/gtid-set.ts';
+import { BinlogIntake } from '../../mysql-bridge/replication/intake/binlog-intake.ts';
 import { type LogIndex, logIndex, term } from '../../raft/core/types.ts';
 import { TooManyInFlightError } from '../../raft/errors.ts';
 import type { Raft, RaftStatus } from '../../raft/raft-api.ts';

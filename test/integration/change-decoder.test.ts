@@ -5,7 +5,7 @@ import type { RowDataPacket } from 'mysql2/promise';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { ChangeBatch } from '../../changes/batcher.ts';
 import type { ConsumerRequest } from '../../changes/change-stream.ts';
-import { textReaderOf } from '../../mysql-bridge/charsets/character-sets.ts';
+import { textReaderOf } from '../../mysql-bridge/formats/charsets/character-sets.ts';
 import { type ChangeEvent, type EventRow, parseEvent } from '../changes/change-event.ts';
 import { type ColumnKind, columnKinds } from '../changes/column-arbitraries.ts';
 import { startPlainPrimary } from '../changes/plain-primary.ts';

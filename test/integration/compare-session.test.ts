@@ -1,13 +1,13 @@
 import type { Connection, RowDataPacket } from 'mysql2/promise';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { SystemClock } from '../../base/clock.ts';
-import { CompareSession } from '../../mysql-bridge/compare/compare-session.ts';
-import { matchDefinitions } from '../../mysql-bridge/compare/core/match-definitions.ts';
-import { scopeOf } from '../../mysql-bridge/compare/core/statement-scope.ts';
-import type { Key } from '../../mysql-bridge/compare/core/table-sql.ts';
-import { checksumTable } from '../../mysql-bridge/compare/table-checksum.ts';
-import { TablespaceAges } from '../../mysql-bridge/compare/tablespace-ages.ts';
-import { SqlConnection } from '../../mysql-bridge/server/sql-connection.ts';
+import { CompareSession } from '../../mysql-bridge/consistency/compare/compare-session.ts';
+import { matchDefinitions } from '../../mysql-bridge/consistency/compare/core/match-definitions.ts';
+import { scopeOf } from '../../mysql-bridge/consistency/compare/core/statement-scope.ts';
+import { checksumTable } from '../../mysql-bridge/consistency/compare/table-checksum.ts';
+import { TablespaceAges } from '../../mysql-bridge/consistency/compare/tablespace-ages.ts';
+import type { Key } from '../../mysql-bridge/formats/sql/table-sql.ts';
+import { SqlConnection } from '../../mysql-bridge/replication/server/sql-connection.ts';
 import { eventually } from '../support/eventually.ts';
 import { startTestMySql, type TestMySql } from '../support/mysql-server.ts';
 

@@ -1,8 +1,14 @@
 import type { Connection, RowDataPacket } from 'mysql2/promise';
 import { expect, test } from 'vitest';
-import { type ObjectDigest, objectKey } from '../../mysql-bridge/compare/compare-protocol.ts';
-import { matchDefinitions } from '../../mysql-bridge/compare/core/match-definitions.ts';
-import { definitionSettingsSql, readDefinitions } from '../../mysql-bridge/compare/definitions.ts';
+import {
+  type ObjectDigest,
+  objectKey,
+} from '../../mysql-bridge/consistency/compare/compare-protocol.ts';
+import { matchDefinitions } from '../../mysql-bridge/consistency/compare/core/match-definitions.ts';
+import {
+  definitionSettingsSql,
+  readDefinitions,
+} from '../../mysql-bridge/consistency/compare/definitions.ts';
 import { lastResortMs } from '../support/eventually.ts';
 import { richSchema, typedColumns } from '../support/rich-schema.ts';
 import { StockMySql } from '../support/stock-mysql.ts';

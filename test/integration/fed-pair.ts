@@ -1,10 +1,10 @@
 import { silentLogger } from '../../base/logger.ts';
-import { Replay } from '../../mysql-bridge/replay/replay.ts';
-import { statementRefused } from '../../mysql-bridge/role/core/applier-errors.ts';
-import { MySqlAdmin } from '../../mysql-bridge/server/mysql-admin.ts';
-import { openMysql2Session } from '../../mysql-bridge/server/mysql2-session.ts';
-import { SqlConnection } from '../../mysql-bridge/server/sql-connection.ts';
-import type { OpenSqlSession } from '../../mysql-bridge/server/sql-session.ts';
+import { Replay } from '../../mysql-bridge/replication/replay/replay.ts';
+import { statementRefused } from '../../mysql-bridge/replication/role/core/applier-errors.ts';
+import { MySqlAdmin } from '../../mysql-bridge/replication/server/mysql-admin.ts';
+import { openMysql2Session } from '../../mysql-bridge/replication/server/mysql2-session.ts';
+import { SqlConnection } from '../../mysql-bridge/replication/server/sql-connection.ts';
+import type { OpenSqlSession } from '../../mysql-bridge/replication/server/sql-session.ts';
 import { firstMismatch, readContents } from '../oracle/contents.ts';
 import { database } from '../oracle/statement.ts';
 import { startTestMySql } from '../support/mysql-server.ts';

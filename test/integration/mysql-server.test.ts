@@ -6,12 +6,15 @@ import { createConnection } from 'mysql2/promise';
 import { expect, test } from 'vitest';
 import { SystemClock } from '../../base/clock.ts';
 import { silentLogger } from '../../base/logger.ts';
-import { keepPassword } from '../../mysql-bridge/server/account-mark.ts';
-import type { MySqlExit } from '../../mysql-bridge/server/mysql-server.ts';
-import { type MysqldOptions, MysqldProcess } from '../../mysql-bridge/server/mysqld-process.ts';
-import { defaultTuning } from '../../mysql-bridge/server/server-config.ts';
-import { SqlConnection } from '../../mysql-bridge/server/sql-connection.ts';
-import { temporaryFolder } from '../mysql-bridge/server/fixtures.ts';
+import { keepPassword } from '../../mysql-bridge/replication/server/account-mark.ts';
+import type { MySqlExit } from '../../mysql-bridge/replication/server/mysql-server.ts';
+import {
+  type MysqldOptions,
+  MysqldProcess,
+} from '../../mysql-bridge/replication/server/mysqld-process.ts';
+import { defaultTuning } from '../../mysql-bridge/replication/server/server-config.ts';
+import { SqlConnection } from '../../mysql-bridge/replication/server/sql-connection.ts';
+import { temporaryFolder } from '../mysql-bridge/replication/server/fixtures.ts';
 import { lowPort } from '../support/low-port.ts';
 import { startTestMySql, testAccount, testInstallation } from '../support/mysql-server.ts';
 import { kill, pause } from '../support/processes.ts';

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { Readable } from 'node:stream';
 import { expect, test } from 'vitest';
 import { ByteWriter, concatBytes, utf8 } from '../../base/bytes.ts';
-import { encodePacket } from '../../mysql-bridge/protocol/packet-writer.ts';
+import { encodePacket } from '../../mysql-bridge/formats/protocol/packet-writer.ts';
 import { command, query } from '../proxy/core/wire.ts';
 import { testInstallation } from '../support/mysql-server.ts';
 import { rawDialogue, scalarOf, serve, startAppServer, startProxy } from './proxy-support.ts';

@@ -4,9 +4,9 @@ import { concatBytes } from '../../base/bytes.ts';
 import { SystemClock } from '../../base/clock.ts';
 import { messageOf } from '../../base/errors.ts';
 import { silentLogger } from '../../base/logger.ts';
-import { Capability } from '../../mysql-bridge/protocol/constants.ts';
-import { writeHandshakeResponse } from '../../mysql-bridge/protocol/handshake.ts';
-import { encodePacket } from '../../mysql-bridge/protocol/packet-writer.ts';
+import { Capability } from '../../mysql-bridge/formats/protocol/constants.ts';
+import { writeHandshakeResponse } from '../../mysql-bridge/formats/protocol/handshake.ts';
+import { encodePacket } from '../../mysql-bridge/formats/protocol/packet-writer.ts';
 import {
   createProxy,
   defaultProxyLimits,

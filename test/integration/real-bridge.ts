@@ -1,9 +1,9 @@
 import { SystemClock } from '../../base/clock.ts';
 import { silentLogger } from '../../base/logger.ts';
-import { Backlog } from '../../mysql-bridge/flow/backlog.ts';
-import { TransactionLedger } from '../../mysql-bridge/ledger/transaction-ledger.ts';
-import { Bridge } from '../../mysql-bridge/role/bridge.ts';
-import type { BridgeParts, ClientGate } from '../../mysql-bridge/role/bridge-parts.ts';
+import { Backlog } from '../../mysql-bridge/replication/flow/backlog.ts';
+import { TransactionLedger } from '../../mysql-bridge/replication/ledger/transaction-ledger.ts';
+import { Bridge } from '../../mysql-bridge/replication/role/bridge.ts';
+import type { BridgeParts, ClientGate } from '../../mysql-bridge/replication/role/bridge-parts.ts';
 import { systemWorld } from '../../node/system-world.ts';
 import { bridgeParts } from '../../node/wiring/bridge-wiring.ts';
 import { term } from '../../raft/core/types.ts';

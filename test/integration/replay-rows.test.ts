@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { parseDecision } from '../../mysql-bridge/replay/decisions/decision.ts';
+import { parseDecision } from '../../mysql-bridge/replication/replay/decisions/decision.ts';
 import { columnKinds } from '../changes/column-arbitraries.ts';
 import { database } from '../oracle/statement.ts';
 import { casesBySubject } from '../replay/cases.ts';

@@ -2,9 +2,9 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Connection, RowDataPacket } from 'mysql2/promise';
 import { SystemClock } from '../../base/clock.ts';
-import { GtidSet } from '../../mysql-bridge/binlog/gtid-set.ts';
-import type { BinlogPosition } from '../../mysql-bridge/binlog/position.ts';
-import { DumpClient } from '../../mysql-bridge/client/dump-client.ts';
+import { GtidSet } from '../../mysql-bridge/formats/binlog/gtid-set.ts';
+import type { BinlogPosition } from '../../mysql-bridge/formats/binlog/position.ts';
+import { DumpClient } from '../../mysql-bridge/replication/client/dump-client.ts';
 import type { TestMySql } from '../support/mysql-server.ts';
 import { until } from './source-support.ts';
 

@@ -2,11 +2,11 @@ import { rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { SystemClock } from '../../base/clock.ts';
-import { initialOptionFaults } from '../../mysql-bridge/server/initial-options.ts';
-import { MySqlAdmin } from '../../mysql-bridge/server/mysql-admin.ts';
-import { tryOptions } from '../../mysql-bridge/server/option-trial.ts';
-import { SqlConnection } from '../../mysql-bridge/server/sql-connection.ts';
-import { cloneServer } from '../../mysql-bridge/snapshot/clone-server.ts';
+import { initialOptionFaults } from '../../mysql-bridge/replication/server/initial-options.ts';
+import { MySqlAdmin } from '../../mysql-bridge/replication/server/mysql-admin.ts';
+import { tryOptions } from '../../mysql-bridge/replication/server/option-trial.ts';
+import { SqlConnection } from '../../mysql-bridge/replication/server/sql-connection.ts';
+import { cloneServer } from '../../mysql-bridge/replication/snapshot/clone-server.ts';
 import { startTestMySql, testAccount, testInstallation } from '../support/mysql-server.ts';
 import { unusualOptions } from '../support/unusual-options.ts';
 

@@ -1,7 +1,7 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { GtidSet } from '../../mysql-bridge/binlog/gtid-set.ts';
+import { GtidSet } from '../../mysql-bridge/formats/binlog/gtid-set.ts';
 import { watchLiveMemory } from '../support/live-memory.ts';
 import { startTestMySql, type TestMySql } from '../support/mysql-server.ts';
 import {

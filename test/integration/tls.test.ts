@@ -9,7 +9,7 @@ import type { Connection } from 'mysql2';
 import { beforeAll, expect, test } from 'vitest';
 import { ByteWriter, concatBytes, utf8 } from '../../base/bytes.ts';
 import { codeOf } from '../../base/errors.ts';
-import { Capability } from '../../mysql-bridge/protocol/constants.ts';
+import { Capability } from '../../mysql-bridge/formats/protocol/constants.ts';
 import { clusterAuthority, tlsIdentity, writeAuthority } from '../../node/identity/tls-identity.ts';
 import type { TlsIdentity } from '../../proxy/options.ts';
 import { defaultProxyLimits } from '../../proxy/options.ts';

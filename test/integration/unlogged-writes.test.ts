@@ -1,8 +1,8 @@
 import { type Connection, createConnection } from 'mysql2/promise';
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
 import { SystemClock } from '../../base/clock.ts';
-import { unloggedWrite } from '../../mysql-bridge/role/core/unlogged-writes.ts';
-import { MySqlAdmin } from '../../mysql-bridge/server/mysql-admin.ts';
+import { unloggedWrite } from '../../mysql-bridge/replication/role/core/unlogged-writes.ts';
+import { MySqlAdmin } from '../../mysql-bridge/replication/server/mysql-admin.ts';
 import { eventually } from '../support/eventually.ts';
 import { startTestMySql, type TestMySql, testAccount } from '../support/mysql-server.ts';
 

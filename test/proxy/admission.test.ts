@@ -1,7 +1,7 @@
 import { setImmediate as settle } from 'node:timers/promises';
 import { expect, test } from 'vitest';
 import { concatBytes, fromUtf8 } from '../../base/bytes.ts';
-import { CommandCode, ServerStatus } from '../../mysql-bridge/protocol/constants.ts';
+import { CommandCode, ServerStatus } from '../../mysql-bridge/formats/protocol/constants.ts';
 import { AccountShare } from '../../proxy/account-share.ts';
 import type { AdmissionNews, AdmissionRequest } from '../../proxy/admission-messages.ts';
 import type { AccountSettings } from '../../proxy/core/admission/account-settings.ts';

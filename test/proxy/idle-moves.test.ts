@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { Capability, CommandCode } from '../../mysql-bridge/protocol/constants.ts';
+import { Capability, CommandCode } from '../../mysql-bridge/formats/protocol/constants.ts';
 import { LinkReader, LinkWriter, noticeFrame } from '../../proxy/core/wire/link-frames.ts';
 import { defaultProxyLimits } from '../../proxy/options.ts';
 import type { ProxyView } from '../../proxy/proxy-api.ts';

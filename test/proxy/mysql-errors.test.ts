@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { readErr } from '../../mysql-bridge/protocol/err-packet.ts';
+import { readErr } from '../../mysql-bridge/formats/protocol/err-packet.ts';
 import type { ClientErrorCode } from '../../proxy/core/client-error.ts';
 import { accessDeniedText, encodeClientError } from '../../proxy/mysql-errors.ts';
 

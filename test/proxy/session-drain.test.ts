@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { CommandCode } from '../../mysql-bridge/protocol/constants.ts';
+import { CommandCode } from '../../mysql-bridge/formats/protocol/constants.ts';
 import type { DrainStage } from '../../proxy/core/drain-rule.ts';
 import type { ProxyView } from '../../proxy/proxy-api.ts';
 import { nodeId } from '../../raft/core/types.ts';

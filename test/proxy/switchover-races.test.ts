@@ -1,6 +1,6 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { expect, test, vi } from 'vitest';
-import { Capability } from '../../mysql-bridge/protocol/constants.ts';
+import { Capability } from '../../mysql-bridge/formats/protocol/constants.ts';
 import { LinkReader, noticeFrame } from '../../proxy/core/wire/link-frames.ts';
 import type { PortName } from '../../proxy/options.ts';
 import type { ProxyView } from '../../proxy/proxy-api.ts';

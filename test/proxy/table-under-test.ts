@@ -1,6 +1,6 @@
 import { EventEmitter } from 'node:events';
 import { concatBytes } from '../../base/bytes.ts';
-import { Capability } from '../../mysql-bridge/protocol/constants.ts';
+import { Capability } from '../../mysql-bridge/formats/protocol/constants.ts';
 import { defaultProxyLimits, type PortName } from '../../proxy/options.ts';
 import type { ProxyView } from '../../proxy/proxy-api.ts';
 import { SharedGate } from '../../proxy/shared-gate.ts';

@@ -1,10 +1,10 @@
-import { decodeEventHeader } from '../../mysql-bridge/binlog/event-header.ts';
-import { EventType } from '../../mysql-bridge/binlog/event-types.ts';
-import { GtidSet } from '../../mysql-bridge/binlog/gtid-set.ts';
-import { DumpClient, type DumpOptions } from '../../mysql-bridge/client/dump-client.ts';
-import { MySqlConnectionError } from '../../mysql-bridge/client/errors.ts';
-import { PacketCollector } from '../../mysql-bridge/protocol/packet-framer.ts';
-import type { PacketPiece } from '../../mysql-bridge/protocol/packet-piece.ts';
+import { decodeEventHeader } from '../../mysql-bridge/formats/binlog/event-header.ts';
+import { EventType } from '../../mysql-bridge/formats/binlog/event-types.ts';
+import { GtidSet } from '../../mysql-bridge/formats/binlog/gtid-set.ts';
+import { PacketCollector } from '../../mysql-bridge/formats/protocol/packet-framer.ts';
+import type { PacketPiece } from '../../mysql-bridge/formats/protocol/packet-piece.ts';
+import { DumpClient, type DumpOptions } from '../../mysql-bridge/replication/client/dump-client.ts';
+import { MySqlConnectionError } from '../../mysql-bridge/replication/client/errors.ts';
 
 /** A dump begins with a ROTATE and a FORMAT_DESCRIPTION; both are some hundred bytes. */
 const packetBytesMax = 64 * 1024;

@@ -10,7 +10,7 @@ const held = `    while (await (await import('node:fs/promises')).stat(join(this
 
 plantOnLoad([
   {
-    file: 'mysql-bridge/server/mysqld-process.ts',
+    file: 'mysql-bridge/replication/server/mysqld-process.ts',
     find: rebuilding,
     replace: held + rebuilding,
   },

@@ -7,13 +7,22 @@ import { type Connection, createConnection } from 'mysql2/promise';
 import { SystemClock } from '../../base/clock.ts';
 import { codeOf } from '../../base/errors.ts';
 import { type Logger, silentLogger } from '../../base/logger.ts';
-import { type AccountRow, readAccounts } from '../../mysql-bridge/server/account-rows.ts';
-import { pathExists } from '../../mysql-bridge/server/machine.ts';
-import type { InternalAccount, MySqlInstallation } from '../../mysql-bridge/server/mysql-server.ts';
-import { MysqldProcess } from '../../mysql-bridge/server/mysqld-process.ts';
-import { readPasswordKey } from '../../mysql-bridge/server/password-key.ts';
-import { defaultTuning, type ServerTuning } from '../../mysql-bridge/server/server-config.ts';
-import { SqlConnection } from '../../mysql-bridge/server/sql-connection.ts';
+import {
+  type AccountRow,
+  readAccounts,
+} from '../../mysql-bridge/replication/server/account-rows.ts';
+import { pathExists } from '../../mysql-bridge/replication/server/machine.ts';
+import type {
+  InternalAccount,
+  MySqlInstallation,
+} from '../../mysql-bridge/replication/server/mysql-server.ts';
+import { MysqldProcess } from '../../mysql-bridge/replication/server/mysqld-process.ts';
+import { readPasswordKey } from '../../mysql-bridge/replication/server/password-key.ts';
+import {
+  defaultTuning,
+  type ServerTuning,
+} from '../../mysql-bridge/replication/server/server-config.ts';
+import { SqlConnection } from '../../mysql-bridge/replication/server/sql-connection.ts';
 import { derivePassword } from '../../node/identity/secrets.ts';
 import { makeServerIdentity, type ServerIdentity } from '../../node/identity/server-identity.ts';
 import { internalUser } from '../../node/wiring/proxy-options.ts';
@@ -189,7 +198,7 @@ async function newServer(
  */
 async function initialisedTemplate(installation: MySqlInstallation): Promise<string> {
   const recipe = await readFile(
-    new URL('../../mysql-bridge/server/data-folder.ts', import.meta.url),
+    new URL('../../mysql-bridge/replication/server/data-folder.ts', import.meta.url),
   );
   const digest = hash('sha256', `${testAccount.password} ${recipe}`).slice(0, 12);
   const cache = join(homedir(), '.cache', 'binraft-tests');

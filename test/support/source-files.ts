@@ -17,7 +17,7 @@ export const productFolders: readonly string[] = [
   'tools',
   'fault-test',
   'cli',
-  'history',
+  'checker',
 ];
 
 /** The source below a folder of this project, by paths from its root. */

@@ -18,11 +18,14 @@ import type {
   ReaderPlace,
   SnapshotStatus,
   Suspicions,
-} from '../../mysql-bridge/snapshot/core/snapshot-status.ts';
-import { isSameSnapshot } from '../../mysql-bridge/snapshot/core/snapshot-status.ts';
-import { isSuspect, joinSuspicions } from '../../mysql-bridge/snapshot/core/snapshot-trust.ts';
-import type { SnapshotCopy } from '../../mysql-bridge/snapshot/snapshot-files.ts';
-import { bytesOf, recordOf } from '../../mysql-bridge/snapshot/snapshot-note.ts';
+} from '../../mysql-bridge/replication/snapshot/core/snapshot-status.ts';
+import { isSameSnapshot } from '../../mysql-bridge/replication/snapshot/core/snapshot-status.ts';
+import {
+  isSuspect,
+  joinSuspicions,
+} from '../../mysql-bridge/replication/snapshot/core/snapshot-trust.ts';
+import type { SnapshotCopy } from '../../mysql-bridge/replication/snapshot/snapshot-files.ts';
+import { bytesOf, recordOf } from '../../mysql-bridge/replication/snapshot/snapshot-note.ts';
 import { SnapshotDamagedError } from '../../raft/errors.ts';
 import type { Terminal } from '../text/terminal.ts';
 import { targetName } from './backup-lease.ts';

@@ -1,6 +1,6 @@
 import type { Clock } from '../../base/clock.ts';
 import { findReadReplicas } from '../../cluster/read-replicas.ts';
-import { CompareError } from '../../mysql-bridge/compare/compare-protocol.ts';
+import { CompareError } from '../../mysql-bridge/replication/repair/compare-error.ts';
 import { fetchCluster } from '../client/admin-client.ts';
 import { findLogNodes, type LogNode } from './cluster-log.ts';
 

@@ -12,14 +12,14 @@ import type {
   CompareRequest,
   LogPoint,
   ObjectDigest,
-} from '../../mysql-bridge/compare/compare-protocol.ts';
+} from '../../mysql-bridge/consistency/compare/compare-protocol.ts';
 import {
-  CompareError,
   compareMethod,
   objectKey,
-} from '../../mysql-bridge/compare/compare-protocol.ts';
-import { RangeSize } from '../../mysql-bridge/compare/core/range-size.ts';
-import type { Key, RowRange, TableName } from '../../mysql-bridge/compare/core/table-sql.ts';
+} from '../../mysql-bridge/consistency/compare/compare-protocol.ts';
+import { RangeSize } from '../../mysql-bridge/consistency/compare/core/range-size.ts';
+import type { Key, RowRange, TableName } from '../../mysql-bridge/formats/sql/table-sql.ts';
+import { CompareError } from '../../mysql-bridge/replication/repair/compare-error.ts';
 import { answerOf, askNode } from '../client/admin-client.ts';
 import { stallMs, stallText } from '../restore/restore-progress.ts';
 import { type ChecksumShell, ChecksumSource } from './checksum-source.ts';

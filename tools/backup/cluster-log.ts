@@ -12,8 +12,8 @@ import type {
   ReaderPlace,
   SnapshotLabel,
   SnapshotStatus,
-} from '../../mysql-bridge/snapshot/core/snapshot-status.ts';
-import type { SnapshotCopy } from '../../mysql-bridge/snapshot/snapshot-files.ts';
+} from '../../mysql-bridge/replication/snapshot/core/snapshot-status.ts';
+import type { SnapshotCopy } from '../../mysql-bridge/replication/snapshot/snapshot-files.ts';
 import type { AdminAddress } from '../client/admin-client.ts';
 import { answerOf, askNode, fetchCluster, localNodeAt, refusalOf } from '../client/admin-client.ts';
 

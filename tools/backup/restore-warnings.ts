@@ -1,6 +1,6 @@
 import type { Archive } from '../../backup/archive-state.ts';
 import { quoteForShell } from '../../base/shell-quote.ts';
-import { barriersOf } from '../../mysql-bridge/snapshot/core/snapshot-trust.ts';
+import { barriersOf } from '../../mysql-bridge/replication/snapshot/core/snapshot-trust.ts';
 import { asTyped } from '../text/own-command.ts';
 import { timeText } from '../text/time-text.ts';
 

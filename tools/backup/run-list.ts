@@ -3,7 +3,7 @@ import { endOf, spanOf, stretchesOf } from '../../backup/archive-plan.ts';
 import type { Archive } from '../../backup/archive-state.ts';
 import { optionsText } from '../../backup/server-settings.ts';
 import type { ObjectStore } from '../../backup/store/object-store.ts';
-import { isSuspect } from '../../mysql-bridge/snapshot/core/snapshot-trust.ts';
+import { isSuspect } from '../../mysql-bridge/replication/snapshot/core/snapshot-trust.ts';
 import { counted } from '../restore/transaction-text.ts';
 import { renderTable } from '../text/table.ts';
 import type { Terminal } from '../text/terminal.ts';

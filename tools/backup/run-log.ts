@@ -5,7 +5,7 @@ import type { RowOperation } from '../../backup/row-events.ts';
 import type { ObjectStore } from '../../backup/store/object-store.ts';
 import { intactLog } from '../../backup/verify.ts';
 import { codeOf } from '../../base/errors.ts';
-import type { TableName } from '../../mysql-bridge/compare/core/table-sql.ts';
+import type { TableName } from '../../mysql-bridge/formats/sql/table-sql.ts';
 import { isAbout } from '../restore/statement-search.ts';
 import { counted, transactionTable } from '../restore/transaction-text.ts';
 import type { Terminal } from '../text/terminal.ts';

@@ -3,7 +3,7 @@ import type { ArchiveFault } from '../../backup/archive-plan.ts';
 import { endOf } from '../../backup/archive-plan.ts';
 import type { ObjectStore } from '../../backup/store/object-store.ts';
 import { verifyArchive } from '../../backup/verify.ts';
-import { GtidSet } from '../../mysql-bridge/binlog/gtid-set.ts';
+import { GtidSet } from '../../mysql-bridge/formats/binlog/gtid-set.ts';
 import { counted } from '../restore/transaction-text.ts';
 import type { Terminal } from '../text/terminal.ts';
 import { timeText } from '../text/time-text.ts';

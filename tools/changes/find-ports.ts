@@ -9,7 +9,7 @@ import {
   type NodeStatus,
   reachedOf,
 } from '../../cluster/status/node-status.ts';
-import type { InternalAccount } from '../../mysql-bridge/server/mysql-server.ts';
+import type { InternalAccount } from '../../mysql-bridge/replication/server/mysql-server.ts';
 import { readAppAccount, readNodeConfig } from '../../node/config/config.ts';
 import { deriveServerId } from '../../node/identity/secrets.ts';
 import { type AdminAddress, fetchCluster } from '../client/admin-client.ts';

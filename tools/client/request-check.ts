@@ -1,7 +1,7 @@
 import type { CheckLine } from '../../admin/check-routes.ts';
 import { OperationalError } from '../../base/errors.ts';
 import { addressText } from '../../base/host.ts';
-import type { CheckReport } from '../../mysql-bridge/compare/check-report.ts';
+import type { CheckReport } from '../../mysql-bridge/consistency/compare/check-report.ts';
 import type { AdminAddress } from './admin-client.ts';
 import { AdminUnreachableError, askNode, refusalOf } from './admin-client.ts';
 

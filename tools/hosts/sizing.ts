@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import { sizeText } from '../../base/size-text.ts';
-import { chosenOptions, isSwitchedOn } from '../../mysql-bridge/server/option-names.ts';
+import { chosenOptions, isSwitchedOn } from '../../mysql-bridge/replication/server/option-names.ts';
 import type { NodeConfig } from '../../node/config/config-schema.ts';
 import { extraOptions } from '../../node/wiring/server-options.ts';
 

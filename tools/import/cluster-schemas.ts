@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import { quoteName } from '../../base/quote-name.ts';
-import { tableSql } from '../../mysql-bridge/compare/core/table-sql.ts';
-import { checksumTable } from '../../mysql-bridge/compare/table-checksum.ts';
+import { checksumTable } from '../../mysql-bridge/consistency/compare/table-checksum.ts';
+import { tableSql } from '../../mysql-bridge/formats/sql/table-sql.ts';
 import type { ClusterSession } from './cluster-session.ts';
 import { objectLabel } from './core/statement-target.ts';
 

@@ -1,6 +1,6 @@
 import type { Clock } from '../../base/clock.ts';
 import { messageOf } from '../../base/errors.ts';
-import type { MySqlInstallation } from '../../mysql-bridge/server/mysql-server.ts';
+import type { MySqlInstallation } from '../../mysql-bridge/replication/server/mysql-server.ts';
 import type { Terminal } from '../text/terminal.ts';
 import type { ClusterSession } from './cluster-session.ts';
 import type { ChangePlanner } from './core/change-planner.ts';

@@ -7,7 +7,10 @@ import {
 import { scaledDeadline } from '../../base/deadline.ts';
 import { messageOf } from '../../base/errors.ts';
 import { addressText } from '../../base/host.ts';
-import { compareVersions, parseVersion } from '../../mysql-bridge/server/mysql-version.ts';
+import {
+  compareVersions,
+  parseVersion,
+} from '../../mysql-bridge/replication/server/mysql-version.ts';
 import type { OldAccount } from './core/accounts.ts';
 import type { OldPlace } from './core/change-reader.ts';
 import type { InputTable } from './core/input-survey.ts';

@@ -1,7 +1,7 @@
 import { assert } from '../../base/assert.ts';
 import type { Clock } from '../../base/clock.ts';
 import { addressText } from '../../base/host.ts';
-import type { MySqlInstallation } from '../../mysql-bridge/server/mysql-server.ts';
+import type { MySqlInstallation } from '../../mysql-bridge/replication/server/mysql-server.ts';
 import type { Terminal } from '../text/terminal.ts';
 import type { ImportTarget } from './cluster-connection.ts';
 import { ClusterSchemas } from './cluster-schemas.ts';

@@ -1,4 +1,4 @@
-import type { MySqlInstallation } from '../../mysql-bridge/server/mysql-server.ts';
+import type { MySqlInstallation } from '../../mysql-bridge/replication/server/mysql-server.ts';
 import type { OldAccount } from './core/accounts.ts';
 import type { OldPlace } from './core/change-reader.ts';
 import { dumpAtPlace, dumpServer } from './dump-source.ts';

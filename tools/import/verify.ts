@@ -1,7 +1,7 @@
 import { messageOf } from '../../base/errors.ts';
-import type { Column } from '../../mysql-bridge/compare/core/table-sql.ts';
-import { checksumTable } from '../../mysql-bridge/compare/table-checksum.ts';
-import { readColumns, type SqlAsk } from '../../mysql-bridge/compare/table-shape.ts';
+import { checksumTable } from '../../mysql-bridge/consistency/compare/table-checksum.ts';
+import { readColumns, type SqlAsk } from '../../mysql-bridge/consistency/compare/table-shape.ts';
+import type { Column } from '../../mysql-bridge/formats/sql/table-sql.ts';
 import type { FindingList } from './core/findings.ts';
 import { objectLabel } from './core/statement-target.ts';
 import type { SourceTable } from './old-server.ts';

@@ -1,13 +1,13 @@
 import { rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { MySqlServerError } from '../../mysql-bridge/server/errors.ts';
-import type { MySqlInstallation } from '../../mysql-bridge/server/mysql-server.ts';
+import { MySqlServerError } from '../../mysql-bridge/replication/server/errors.ts';
+import type { MySqlInstallation } from '../../mysql-bridge/replication/server/mysql-server.ts';
 import {
   compareVersions,
   formatVersion,
   oldestSupportedVersion,
   parseServerProduct,
-} from '../../mysql-bridge/server/mysql-version.ts';
+} from '../../mysql-bridge/replication/server/mysql-version.ts';
 import type { PlannedPackage } from './apt-plan.ts';
 import { newestFetchedTree, treesFolder, writeManifest } from './fetched-trees.ts';
 import { installationOfTree } from './mysql-tree.ts';

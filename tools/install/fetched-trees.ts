@@ -1,9 +1,12 @@
 import { readdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { scaledDeadline } from '../../base/deadline.ts';
-import type { MySqlInstallation } from '../../mysql-bridge/server/mysql-server.ts';
-import { compareVersions, parseVersion } from '../../mysql-bridge/server/mysql-version.ts';
-import { runProgram } from '../../mysql-bridge/server/run-program.ts';
+import type { MySqlInstallation } from '../../mysql-bridge/replication/server/mysql-server.ts';
+import {
+  compareVersions,
+  parseVersion,
+} from '../../mysql-bridge/replication/server/mysql-version.ts';
+import { runProgram } from '../../mysql-bridge/replication/server/run-program.ts';
 import { installationOfTree } from './mysql-tree.ts';
 
 /** Written into a tree as the last thing before it is moved into place. */

@@ -10,16 +10,16 @@ import {
   pathExists,
   programsOnPath,
   readHostSystem,
-} from '../../mysql-bridge/server/machine.ts';
-import type { MySqlInstallation } from '../../mysql-bridge/server/mysql-server.ts';
+} from '../../mysql-bridge/replication/server/machine.ts';
+import type { MySqlInstallation } from '../../mysql-bridge/replication/server/mysql-server.ts';
 import {
   compareVersions,
   formatVersion,
   oldestSupportedVersion,
   parseServerProduct,
-} from '../../mysql-bridge/server/mysql-version.ts';
-import { pluginOptions } from '../../mysql-bridge/server/plugin-options.ts';
-import { failureOf, runProgram } from '../../mysql-bridge/server/run-program.ts';
+} from '../../mysql-bridge/replication/server/mysql-version.ts';
+import { pluginOptions } from '../../mysql-bridge/replication/server/plugin-options.ts';
+import { failureOf, runProgram } from '../../mysql-bridge/replication/server/run-program.ts';
 import { type FetchProgress, fetchMySql } from './fetch-mysql.ts';
 import { newestFetchedTree } from './fetched-trees.ts';
 import { fetchableArchitectures } from './mysql-tree.ts';

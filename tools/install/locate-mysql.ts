@@ -1,7 +1,7 @@
 import { homedir } from 'node:os';
 import { SystemClock } from '../../base/clock.ts';
 import { type LogFields, type Logger, silentLogger } from '../../base/logger.ts';
-import type { MySqlInstallation } from '../../mysql-bridge/server/mysql-server.ts';
+import type { MySqlInstallation } from '../../mysql-bridge/replication/server/mysql-server.ts';
 import { environment } from '../../node/config/environment.ts';
 import type { Terminal } from '../text/terminal.ts';
 import {

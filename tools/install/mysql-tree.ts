@@ -1,6 +1,6 @@
 import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import type { MySqlInstallation } from '../../mysql-bridge/server/mysql-server.ts';
+import type { MySqlInstallation } from '../../mysql-bridge/replication/server/mysql-server.ts';
 
 /** Where distributions put the dynamic loader inside a tree, per architecture as dpkg names it. */
 const loaders: Readonly<Record<string, readonly string[]>> = {

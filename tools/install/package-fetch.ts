@@ -5,13 +5,13 @@ import { scaledDeadline } from '../../base/deadline.ts';
 import { FatalError } from '../../base/fatal.ts';
 import type { Logger } from '../../base/logger.ts';
 import { makeFolder } from '../../base/make-folder.ts';
-import { MySqlServerError } from '../../mysql-bridge/server/errors.ts';
-import { type HostSystem, pathExists } from '../../mysql-bridge/server/machine.ts';
+import { MySqlServerError } from '../../mysql-bridge/replication/server/errors.ts';
+import { type HostSystem, pathExists } from '../../mysql-bridge/replication/server/machine.ts';
 import {
   failureOf,
   type ProgramResult,
   runProgram,
-} from '../../mysql-bridge/server/run-program.ts';
+} from '../../mysql-bridge/replication/server/run-program.ts';
 import {
   aptConfiguration,
   aptFolders,

@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { quoteForShell } from '../../base/shell-quote.ts';
-import type { MySqlInstallation } from '../../mysql-bridge/server/mysql-server.ts';
+import type { MySqlInstallation } from '../../mysql-bridge/replication/server/mysql-server.ts';
 import { clientProgram } from '../import/dump-source.ts';
 import { shortPath } from '../text/shell-words.ts';
 

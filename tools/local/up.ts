@@ -7,7 +7,7 @@ import { quoteForShell } from '../../base/shell-quote.ts';
 import { witnessRole } from '../../cluster/status/cluster-summary.ts';
 import { type ClusterStatus, reachedOf } from '../../cluster/status/node-status.ts';
 import { NodeProgress } from '../../cluster/status/server-progress.ts';
-import type { MySqlInstallation } from '../../mysql-bridge/server/mysql-server.ts';
+import type { MySqlInstallation } from '../../mysql-bridge/replication/server/mysql-server.ts';
 import { readNodeConfig } from '../../node/config/config.ts';
 import { readPassword } from '../../node/config/secret-files.ts';
 import { lockFolder } from '../../node/directory/folder-lock.ts';

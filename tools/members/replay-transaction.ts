@@ -10,7 +10,7 @@ import {
   type ReplayReport,
   type StuckTransaction,
 } from '../../cluster/stuck-transactions.ts';
-import { parseDecision } from '../../mysql-bridge/replay/decisions/decision.ts';
+import { parseDecision } from '../../mysql-bridge/replication/replay/decisions/decision.ts';
 import { type AdminAddress, answerOf, askNode, fetchCluster } from '../client/admin-client.ts';
 import { choicesText, stuckTransactionText } from '../text/replay-text.ts';
 import type { Terminal } from '../text/terminal.ts';

@@ -1,12 +1,19 @@
 import { createConnection } from 'mysql2';
 import { quoteName } from '../../base/quote-name.ts';
-import type { Column, TableName } from '../../mysql-bridge/compare/core/table-sql.ts';
-import { tableSql } from '../../mysql-bridge/compare/core/table-sql.ts';
-import { checksumTable } from '../../mysql-bridge/compare/table-checksum.ts';
-import { readWrittenColumns, type SqlAsk } from '../../mysql-bridge/compare/table-shape.ts';
-import { jsonTypesSql } from '../../mysql-bridge/rows/exact-json.ts';
-import { copySettingsSql, selectSql, takeValue } from '../../mysql-bridge/rows/exact-values.ts';
-import { textOf } from '../../mysql-bridge/server/server-facts.ts';
+import { checksumTable } from '../../mysql-bridge/consistency/compare/table-checksum.ts';
+import {
+  readWrittenColumns,
+  type SqlAsk,
+} from '../../mysql-bridge/consistency/compare/table-shape.ts';
+import { jsonTypesSql } from '../../mysql-bridge/formats/rows/exact-json.ts';
+import {
+  copySettingsSql,
+  selectSql,
+  takeValue,
+} from '../../mysql-bridge/formats/rows/exact-values.ts';
+import type { Column, TableName } from '../../mysql-bridge/formats/sql/table-sql.ts';
+import { tableSql } from '../../mysql-bridge/formats/sql/table-sql.ts';
+import { textOf } from '../../mysql-bridge/replication/server/server-facts.ts';
 
 // Copies rows between two servers without a conversion that could change a value.
 

@@ -8,15 +8,18 @@ import { silentLogger } from '../../base/logger.ts';
 import { directoryFormats } from '../../base/new-formats.ts';
 import { quoteForShell } from '../../base/shell-quote.ts';
 import { openLevelLogStore } from '../../log-store/level-log-store.ts';
-import { encodeCheckpoint } from '../../mysql-bridge/ledger/ledger-checkpoint.ts';
-import { emptyRecord } from '../../mysql-bridge/ledger/ledger-state.ts';
-import { dataDirectoryOf, rootPasswordName } from '../../mysql-bridge/server/data-folder.ts';
-import type { MySqlInstallation } from '../../mysql-bridge/server/mysql-server.ts';
-import { encodeLogStarts, logStartOf } from '../../mysql-bridge/snapshot/log-start.ts';
-import { incomingDirectoryOf } from '../../mysql-bridge/snapshot/server-directory.ts';
-import { settleFiles } from '../../mysql-bridge/snapshot/snapshot-files.ts';
-import type { NoteHead } from '../../mysql-bridge/snapshot/snapshot-note.ts';
-import { encodeNote, noteName } from '../../mysql-bridge/snapshot/snapshot-note.ts';
+import { encodeCheckpoint } from '../../mysql-bridge/replication/ledger/ledger-checkpoint.ts';
+import { emptyRecord } from '../../mysql-bridge/replication/ledger/ledger-state.ts';
+import {
+  dataDirectoryOf,
+  rootPasswordName,
+} from '../../mysql-bridge/replication/server/data-folder.ts';
+import type { MySqlInstallation } from '../../mysql-bridge/replication/server/mysql-server.ts';
+import { encodeLogStarts, logStartOf } from '../../mysql-bridge/replication/snapshot/log-start.ts';
+import { incomingDirectoryOf } from '../../mysql-bridge/replication/snapshot/server-directory.ts';
+import { settleFiles } from '../../mysql-bridge/replication/snapshot/snapshot-files.ts';
+import type { NoteHead } from '../../mysql-bridge/replication/snapshot/snapshot-note.ts';
+import { encodeNote, noteName } from '../../mysql-bridge/replication/snapshot/snapshot-note.ts';
 import { readNodeConfig } from '../../node/config/config.ts';
 import type { NodeConfig } from '../../node/config/config-schema.ts';
 import { claimDataFolder, isClaimed } from '../../node/directory/data-folder.ts';

@@ -3,14 +3,17 @@ import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { BackupError } from '../../backup/errors.ts';
 import { codeOf, messageOf, OperationalError } from '../../base/errors.ts';
-import { dataDirectoryOf } from '../../mysql-bridge/server/data-folder.ts';
-import type { SnapshotLabel } from '../../mysql-bridge/snapshot/core/snapshot-status.ts';
-import { canRunOn } from '../../mysql-bridge/snapshot/core/snapshot-trust.ts';
-import { installSnapshot, originOf } from '../../mysql-bridge/snapshot/install-snapshot.ts';
-import { incomingDirectoryOf } from '../../mysql-bridge/snapshot/server-directory.ts';
-import type { SnapshotCopy } from '../../mysql-bridge/snapshot/snapshot-files.ts';
-import type { SnapshotNote } from '../../mysql-bridge/snapshot/snapshot-note.ts';
-import { bytesOf } from '../../mysql-bridge/snapshot/snapshot-note.ts';
+import { dataDirectoryOf } from '../../mysql-bridge/replication/server/data-folder.ts';
+import type { SnapshotLabel } from '../../mysql-bridge/replication/snapshot/core/snapshot-status.ts';
+import { canRunOn } from '../../mysql-bridge/replication/snapshot/core/snapshot-trust.ts';
+import {
+  installSnapshot,
+  originOf,
+} from '../../mysql-bridge/replication/snapshot/install-snapshot.ts';
+import { incomingDirectoryOf } from '../../mysql-bridge/replication/snapshot/server-directory.ts';
+import type { SnapshotCopy } from '../../mysql-bridge/replication/snapshot/snapshot-files.ts';
+import type { SnapshotNote } from '../../mysql-bridge/replication/snapshot/snapshot-note.ts';
+import { bytesOf } from '../../mysql-bridge/replication/snapshot/snapshot-note.ts';
 import { SnapshotDamagedError } from '../../raft/errors.ts';
 import type { Terminal } from '../text/terminal.ts';
 

@@ -5,7 +5,7 @@ import { BackupError } from '../../backup/errors.ts';
 import { optionsText } from '../../backup/server-settings.ts';
 import { intactLog } from '../../backup/verify.ts';
 import { codeOf, messageOf } from '../../base/errors.ts';
-import { isSuspect } from '../../mysql-bridge/snapshot/core/snapshot-trust.ts';
+import { isSuspect } from '../../mysql-bridge/replication/snapshot/core/snapshot-trust.ts';
 import { timeText } from '../text/time-text.ts';
 import type { MomentNeighbours, WantedMoment } from './find-moment.ts';
 import { findMoment, neighboursOf } from './find-moment.ts';

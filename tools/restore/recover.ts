@@ -9,21 +9,24 @@ import { dialPort } from '../../base/dial-port.ts';
 import { addressText } from '../../base/host.ts';
 import { quoteForShell } from '../../base/shell-quote.ts';
 import { sizeText } from '../../base/size-text.ts';
-import { emptyRecord, LedgerState } from '../../mysql-bridge/ledger/ledger-state.ts';
-import type { ReadableLog } from '../../mysql-bridge/ledger/log-reader.ts';
-import { readLog } from '../../mysql-bridge/ledger/log-reader.ts';
-import type { ReplayDecision } from '../../mysql-bridge/replay/decisions/decision.ts';
-import { bytesBelow, freeBytesOf } from '../../mysql-bridge/server/data-folder.ts';
-import { bytesForClone, spaceFault } from '../../mysql-bridge/snapshot/core/disk-space.ts';
-import type { SnapshotLabel } from '../../mysql-bridge/snapshot/core/snapshot-status.ts';
+import { emptyRecord, LedgerState } from '../../mysql-bridge/replication/ledger/ledger-state.ts';
+import type { ReadableLog } from '../../mysql-bridge/replication/ledger/log-reader.ts';
+import { readLog } from '../../mysql-bridge/replication/ledger/log-reader.ts';
+import type { ReplayDecision } from '../../mysql-bridge/replication/replay/decisions/decision.ts';
+import { bytesBelow, freeBytesOf } from '../../mysql-bridge/replication/server/data-folder.ts';
+import {
+  bytesForClone,
+  spaceFault,
+} from '../../mysql-bridge/replication/snapshot/core/disk-space.ts';
+import type { SnapshotLabel } from '../../mysql-bridge/replication/snapshot/core/snapshot-status.ts';
 import {
   isSuspect,
   joinSuspicions,
   oldestStartFor,
-} from '../../mysql-bridge/snapshot/core/snapshot-trust.ts';
-import type { SnapshotCopy } from '../../mysql-bridge/snapshot/snapshot-files.ts';
-import { decodeMemory } from '../../mysql-bridge/snapshot/snapshot-memory.ts';
-import { recordOf } from '../../mysql-bridge/snapshot/snapshot-note.ts';
+} from '../../mysql-bridge/replication/snapshot/core/snapshot-trust.ts';
+import type { SnapshotCopy } from '../../mysql-bridge/replication/snapshot/snapshot-files.ts';
+import { decodeMemory } from '../../mysql-bridge/replication/snapshot/snapshot-memory.ts';
+import { recordOf } from '../../mysql-bridge/replication/snapshot/snapshot-note.ts';
 import { readMembersFile } from '../../node/config/members-file.ts';
 import { retireFolder } from '../../node/directory/data-folder.ts';
 import { seriesOfData } from '../../node/directory/data-series.ts';

@@ -6,10 +6,13 @@ import type { Clock } from '../../base/clock.ts';
 import { FatalError } from '../../base/fatal.ts';
 import { directoryFormats } from '../../base/new-formats.ts';
 import { quoteForShell } from '../../base/shell-quote.ts';
-import { GtidSet } from '../../mysql-bridge/binlog/gtid-set.ts';
-import { cutBinlogWithoutLog } from '../../mysql-bridge/cut/binlog-cut.ts';
-import { type MysqldOptions, MysqldProcess } from '../../mysql-bridge/server/mysqld-process.ts';
-import { SqlConnection } from '../../mysql-bridge/server/sql-connection.ts';
+import { GtidSet } from '../../mysql-bridge/formats/binlog/gtid-set.ts';
+import { cutBinlogWithoutLog } from '../../mysql-bridge/replication/cut/binlog-cut.ts';
+import {
+  type MysqldOptions,
+  MysqldProcess,
+} from '../../mysql-bridge/replication/server/mysqld-process.ts';
+import { SqlConnection } from '../../mysql-bridge/replication/server/sql-connection.ts';
 import { readNodeConfig } from '../../node/config/config.ts';
 import { readSecrets } from '../../node/config/secret-files.ts';
 import { sharedOptions } from '../../node/config/shared-options.ts';

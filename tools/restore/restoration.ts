@@ -7,16 +7,19 @@ import { BackupError } from '../../backup/errors.ts';
 import { seriesOf, settingsAt } from '../../backup/server-settings.ts';
 import type { Clock } from '../../base/clock.ts';
 import { silentLogger } from '../../base/logger.ts';
-import { GtidSet } from '../../mysql-bridge/binlog/gtid-set.ts';
-import type { ReadableLog } from '../../mysql-bridge/ledger/log-reader.ts';
-import type { ReplayDecision } from '../../mysql-bridge/replay/decisions/decision.ts';
-import type { MySqlExit, MySqlInstallation } from '../../mysql-bridge/server/mysql-server.ts';
-import type { MysqldProcess } from '../../mysql-bridge/server/mysqld-process.ts';
-import { SqlConnection } from '../../mysql-bridge/server/sql-connection.ts';
-import type { SqlRow } from '../../mysql-bridge/server/sql-session.ts';
-import { oldestStartFor } from '../../mysql-bridge/snapshot/core/snapshot-trust.ts';
-import type { SnapshotNote } from '../../mysql-bridge/snapshot/snapshot-note.ts';
-import { recordOf } from '../../mysql-bridge/snapshot/snapshot-note.ts';
+import { GtidSet } from '../../mysql-bridge/formats/binlog/gtid-set.ts';
+import type { ReadableLog } from '../../mysql-bridge/replication/ledger/log-reader.ts';
+import type { ReplayDecision } from '../../mysql-bridge/replication/replay/decisions/decision.ts';
+import type {
+  MySqlExit,
+  MySqlInstallation,
+} from '../../mysql-bridge/replication/server/mysql-server.ts';
+import type { MysqldProcess } from '../../mysql-bridge/replication/server/mysqld-process.ts';
+import { SqlConnection } from '../../mysql-bridge/replication/server/sql-connection.ts';
+import type { SqlRow } from '../../mysql-bridge/replication/server/sql-session.ts';
+import { oldestStartFor } from '../../mysql-bridge/replication/snapshot/core/snapshot-trust.ts';
+import type { SnapshotNote } from '../../mysql-bridge/replication/snapshot/snapshot-note.ts';
+import { recordOf } from '../../mysql-bridge/replication/snapshot/snapshot-note.ts';
 import { lockFolder } from '../../node/directory/folder-lock.ts';
 import { internalUser } from '../../node/wiring/proxy-options.ts';
 import type { LogIndex } from '../../raft/core/types.ts';

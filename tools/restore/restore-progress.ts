@@ -3,8 +3,8 @@ import type { Clock } from '../../base/clock.ts';
 import { scaledDeadline } from '../../base/deadline.ts';
 import { codeOf } from '../../base/errors.ts';
 import { ProgressDeadline } from '../../base/progress-deadline.ts';
-import type { ReadableLog } from '../../mysql-bridge/ledger/log-reader.ts';
-import type { MySqlServer } from '../../mysql-bridge/server/mysql-server.ts';
+import type { ReadableLog } from '../../mysql-bridge/replication/ledger/log-reader.ts';
+import type { MySqlServer } from '../../mysql-bridge/replication/server/mysql-server.ts';
 
 /** A restore, a rescue or a proof fails when it has made no progress for this long. */
 export const stallMs: number = scaledDeadline(5 * 60_000);

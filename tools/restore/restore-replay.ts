@@ -1,14 +1,17 @@
 import { BackupError } from '../../backup/errors.ts';
 import { silentLogger } from '../../base/logger.ts';
 import { visibleLine } from '../../base/visible-text.ts';
-import { parseOneGtid, type ReplayDecision } from '../../mysql-bridge/replay/decisions/decision.ts';
+import {
+  parseOneGtid,
+  type ReplayDecision,
+} from '../../mysql-bridge/replication/replay/decisions/decision.ts';
 import {
   type DecisionLog,
   LoggedDecisions,
-} from '../../mysql-bridge/replay/decisions/logged-decisions.ts';
-import { listTransaction } from '../../mysql-bridge/replay/decisions/transaction-listing.ts';
-import { Replay, type ReplayOptions } from '../../mysql-bridge/replay/replay.ts';
-import type { ApplierFailure } from '../../mysql-bridge/role/core/applier-errors.ts';
+} from '../../mysql-bridge/replication/replay/decisions/logged-decisions.ts';
+import { listTransaction } from '../../mysql-bridge/replication/replay/decisions/transaction-listing.ts';
+import { Replay, type ReplayOptions } from '../../mysql-bridge/replication/replay/replay.ts';
+import type { ApplierFailure } from '../../mysql-bridge/replication/role/core/applier-errors.ts';
 import { indentedLines } from '../text/replay-text.ts';
 
 export interface RestoreReplayOptions

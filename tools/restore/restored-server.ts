@@ -3,26 +3,32 @@ import { open, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Clock } from '../../base/clock.ts';
 import type { Logger } from '../../base/logger.ts';
-import { decodeEventHeader, eventHeaderBytes } from '../../mysql-bridge/binlog/event-header.ts';
-import { formatGtid } from '../../mysql-bridge/binlog/gtid.ts';
-import { GtidSet } from '../../mysql-bridge/binlog/gtid-set.ts';
-import type { SqlAsk } from '../../mysql-bridge/compare/table-shape.ts';
-import type { ReadableLog } from '../../mysql-bridge/ledger/log-reader.ts';
-import { TransactionLedger } from '../../mysql-bridge/ledger/transaction-ledger.ts';
-import type { Replay } from '../../mysql-bridge/replay/replay.ts';
+import type { SqlAsk } from '../../mysql-bridge/consistency/compare/table-shape.ts';
+import {
+  decodeEventHeader,
+  eventHeaderBytes,
+} from '../../mysql-bridge/formats/binlog/event-header.ts';
+import { formatGtid } from '../../mysql-bridge/formats/binlog/gtid.ts';
+import { GtidSet } from '../../mysql-bridge/formats/binlog/gtid-set.ts';
+import type { ReadableLog } from '../../mysql-bridge/replication/ledger/log-reader.ts';
+import { TransactionLedger } from '../../mysql-bridge/replication/ledger/transaction-ledger.ts';
+import type { Replay } from '../../mysql-bridge/replication/replay/replay.ts';
 import {
   type ApplierFailure,
   judgeApplierError,
   statementRefused,
-} from '../../mysql-bridge/role/core/applier-errors.ts';
-import { rootPasswordName, writeSecret } from '../../mysql-bridge/server/data-folder.ts';
-import { MySqlAdmin } from '../../mysql-bridge/server/mysql-admin.ts';
-import type { MySqlInstallation } from '../../mysql-bridge/server/mysql-server.ts';
-import { MysqldProcess } from '../../mysql-bridge/server/mysqld-process.ts';
-import { defaultTuning } from '../../mysql-bridge/server/server-config.ts';
-import { SqlConnection } from '../../mysql-bridge/server/sql-connection.ts';
-import type { SnapshotNote } from '../../mysql-bridge/snapshot/snapshot-note.ts';
-import { SourceServer } from '../../mysql-bridge/source/source-server.ts';
+} from '../../mysql-bridge/replication/role/core/applier-errors.ts';
+import {
+  rootPasswordName,
+  writeSecret,
+} from '../../mysql-bridge/replication/server/data-folder.ts';
+import { MySqlAdmin } from '../../mysql-bridge/replication/server/mysql-admin.ts';
+import type { MySqlInstallation } from '../../mysql-bridge/replication/server/mysql-server.ts';
+import { MysqldProcess } from '../../mysql-bridge/replication/server/mysqld-process.ts';
+import { defaultTuning } from '../../mysql-bridge/replication/server/server-config.ts';
+import { SqlConnection } from '../../mysql-bridge/replication/server/sql-connection.ts';
+import type { SnapshotNote } from '../../mysql-bridge/replication/snapshot/snapshot-note.ts';
+import { SourceServer } from '../../mysql-bridge/replication/source/source-server.ts';
 import { deriveServerId, deriveUuid } from '../../node/identity/secrets.ts';
 import { checkPortsFree } from '../../node/ports.ts';
 import { internalUser, replicaUser } from '../../node/wiring/proxy-options.ts';
@@ -163,7 +169,7 @@ async function executedOf(admin: MySqlAdmin, progress: RestoreProgress): Promise
 
 /**
  * A copy has no binlog, and so lacks the GTIDs of statements that changed nothing. They must not be
- * applied again after later ones: see "Gaps" in mysql-bridge/cut/DESIGN.md.
+ * applied again after later ones: see "Gaps" in mysql-bridge/replication/cut/DESIGN.md.
  */
 async function fillGaps(
   admin: MySqlAdmin,

@@ -1,8 +1,8 @@
 import type { LoggedStatement } from '../../backup/archived-transactions.ts';
 import { utf8 } from '../../base/bytes.ts';
 import { quoteName } from '../../base/quote-name.ts';
-import type { TableName } from '../../mysql-bridge/compare/core/table-sql.ts';
-import { SqlLexer, type SqlToken } from '../../mysql-bridge/sql/sql-lexer.ts';
+import { SqlLexer, type SqlToken } from '../../mysql-bridge/formats/sql/sql-lexer.ts';
+import type { TableName } from '../../mysql-bridge/formats/sql/table-sql.ts';
 
 // Finds the statement that somebody remembers, however it was spelled. Pure.
 

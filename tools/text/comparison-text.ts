@@ -3,7 +3,7 @@ import {
   type NodeStatus,
   reachedOf,
 } from '../../cluster/status/node-status.ts';
-import type { CheckProgress } from '../../mysql-bridge/compare/check-report.ts';
+import type { CheckProgress } from '../../mysql-bridge/consistency/compare/check-report.ts';
 import { duration } from './status-table.ts';
 import { wrap } from './status-text.ts';
 

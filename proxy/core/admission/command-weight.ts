@@ -1,6 +1,6 @@
 import { fromLatin1 } from '../../../base/bytes.ts';
-import { CommandCode } from '../../../mysql-bridge/protocol/constants.ts';
-import { type SqlToken, tokensOf } from '../../../mysql-bridge/sql/sql-lexer.ts';
+import { CommandCode } from '../../../mysql-bridge/formats/protocol/constants.ts';
+import { type SqlToken, tokensOf } from '../../../mysql-bridge/formats/sql/sql-lexer.ts';
 import type { Run } from '../wire/wire-cutter.ts';
 
 /**

@@ -1,6 +1,6 @@
 import { fromLatin1 } from '../../../base/bytes.ts';
-import { CommandCode } from '../../../mysql-bridge/protocol/constants.ts';
-import { tokensOf, unquoted } from '../../../mysql-bridge/sql/sql-lexer.ts';
+import { CommandCode } from '../../../mysql-bridge/formats/protocol/constants.ts';
+import { tokensOf, unquoted } from '../../../mysql-bridge/formats/sql/sql-lexer.ts';
 import type { ToldError } from '../client-error.ts';
 import type { Run } from '../wire/wire-cutter.ts';
 import { staleMsMax } from './account-settings.ts';

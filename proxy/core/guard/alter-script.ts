@@ -1,6 +1,10 @@
 import { fromLatin1, latin1 } from '../../../base/bytes.ts';
 import { sizeText } from '../../../base/size-text.ts';
-import { lowerAscii, SqlLexer, type SqlToken } from '../../../mysql-bridge/sql/sql-lexer.ts';
+import {
+  lowerAscii,
+  SqlLexer,
+  type SqlToken,
+} from '../../../mysql-bridge/formats/sql/sql-lexer.ts';
 import type { OwnAnswer, Script } from '../own-statements.ts';
 import { refusedAnswer, type ScriptSteps } from './script-steps.ts';
 import { Statement } from './statement.ts';

@@ -1,7 +1,7 @@
 import { ByteReader, BytesError, concatBytes, fromLatin1, latin1 } from '../../../base/bytes.ts';
-import { Capability, CommandCode } from '../../../mysql-bridge/protocol/constants.ts';
-import { encodePacket } from '../../../mysql-bridge/protocol/packet-writer.ts';
-import { skipQueryAttributes } from '../../../mysql-bridge/protocol/query-attributes.ts';
+import { Capability, CommandCode } from '../../../mysql-bridge/formats/protocol/constants.ts';
+import { encodePacket } from '../../../mysql-bridge/formats/protocol/packet-writer.ts';
+import { skipQueryAttributes } from '../../../mysql-bridge/formats/protocol/query-attributes.ts';
 import type { ToldError } from '../client-error.ts';
 import type { LoginFacts } from '../login/login-machine.ts';
 import { queryPacket, type Script } from '../own-statements.ts';

@@ -1,5 +1,5 @@
 import { ByteReader, fromLatin1 } from '../../../base/bytes.ts';
-import { CommandCode } from '../../../mysql-bridge/protocol/constants.ts';
+import { CommandCode } from '../../../mysql-bridge/formats/protocol/constants.ts';
 import type { Script } from '../own-statements.ts';
 import type { Run } from '../wire/wire-cutter.ts';
 import { alterScript, needsAlterScript } from './alter-script.ts';

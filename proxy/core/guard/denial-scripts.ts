@@ -1,5 +1,5 @@
-import { importRole } from '../../../mysql-bridge/protocol/kill-role.ts';
-import { tokensOf } from '../../../mysql-bridge/sql/sql-lexer.ts';
+import { importRole } from '../../../mysql-bridge/formats/protocol/kill-role.ts';
+import { tokensOf } from '../../../mysql-bridge/formats/sql/sql-lexer.ts';
 import type { Script } from '../own-statements.ts';
 import { type Assignment, assignmentsOf } from './assignments.ts';
 import { emptyPasswordClauses } from './empty-password.ts';

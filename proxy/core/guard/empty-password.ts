@@ -3,8 +3,8 @@ import type { Statement } from './statement.ts';
 // MySQL 8 logs `ALTER USER u IDENTIFIED BY ''` exactly like `ALTER USER u IDENTIFIED WITH plugin`,
 // which also expires the password. So the proxy writes the account and its empty password twice.
 // That changes nothing on the primary, and tells the two apart in the log for
-// `mysql-bridge/replay/statements/accounts.ts`. SET PASSWORD is logged correctly, but it needs a
-// privilege on the schema `mysql`.
+// `mysql-bridge/replication/replay/statements/accounts.ts`. SET PASSWORD is logged correctly, but
+// it needs a privilege on the schema `mysql`.
 
 /** The places of the first and the last token of a clause. */
 interface Clause {

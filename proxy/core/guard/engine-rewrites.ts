@@ -1,5 +1,5 @@
 import { latin1 } from '../../../base/bytes.ts';
-import { SqlLexer, type SqlToken } from '../../../mysql-bridge/sql/sql-lexer.ts';
+import { SqlLexer, type SqlToken } from '../../../mysql-bridge/formats/sql/sql-lexer.ts';
 import { Statement } from './statement.ts';
 import { placed, type Rewrite, replacing, rewritten, type TokenSpan } from './text-edits.ts';
 

@@ -1,5 +1,9 @@
 import { quoteName } from '../../../base/quote-name.ts';
-import { lowerAscii, type SqlDialect, tokensOf } from '../../../mysql-bridge/sql/sql-lexer.ts';
+import {
+  lowerAscii,
+  type SqlDialect,
+  tokensOf,
+} from '../../../mysql-bridge/formats/sql/sql-lexer.ts';
 import type { Script } from '../own-statements.ts';
 import { invisibleKey, type KeyChange } from './key-change.ts';
 import { isInterrupted, type ScriptSteps, withoutAnsiMode } from './script-steps.ts';

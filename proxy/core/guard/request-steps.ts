@@ -1,18 +1,18 @@
 import {
   type SettingsAttribute,
   settingsRole,
-} from '../../../mysql-bridge/protocol/cluster-settings.ts';
+} from '../../../mysql-bridge/formats/protocol/cluster-settings.ts';
 import {
   bellLock,
   type NodeRequestKind,
   type ReceiptOutcome,
   receiptLock,
   requestLock,
-} from '../../../mysql-bridge/protocol/node-requests.ts';
+} from '../../../mysql-bridge/formats/protocol/node-requests.ts';
 import type { OwnAnswer } from '../own-statements.ts';
 import { errorAnswer, type ScriptSteps } from './script-steps.ts';
 
-// The session's side of mysql-bridge/protocol/node-requests.ts.
+// The session's side of mysql-bridge/formats/protocol/node-requests.ts.
 
 /** The session waits about ten seconds for its own node. */
 const looksMax = 200;

@@ -1,4 +1,4 @@
-import type { RevokeOrder } from '../../../mysql-bridge/protocol/node-requests.ts';
+import type { RevokeOrder } from '../../../mysql-bridge/formats/protocol/node-requests.ts';
 import type { Script } from '../own-statements.ts';
 import {
   globalPrivileges,

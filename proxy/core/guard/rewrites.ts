@@ -1,6 +1,6 @@
 import { fromLatin1, latin1 } from '../../../base/bytes.ts';
-import { SecondByteMask } from '../../../mysql-bridge/sql/double-byte-sets.ts';
-import type { SqlDialect } from '../../../mysql-bridge/sql/sql-lexer.ts';
+import { SecondByteMask } from '../../../mysql-bridge/formats/sql/double-byte-sets.ts';
+import type { SqlDialect } from '../../../mysql-bridge/formats/sql/sql-lexer.ts';
 import { emptyPasswordClauses, writtenTwice } from './empty-password.ts';
 import { engineConversion, preparedEngineRewrites } from './engine-rewrites.ts';
 import { type Refusal, refuse } from './refusal.ts';

@@ -1,7 +1,7 @@
 import { ByteReader } from '../../../base/bytes.ts';
-import { wireHeaderBytes } from '../../../mysql-bridge/protocol/constants.ts';
-import { type ErrPacket, writeErr } from '../../../mysql-bridge/protocol/err-packet.ts';
-import { encodePacket } from '../../../mysql-bridge/protocol/packet-writer.ts';
+import { wireHeaderBytes } from '../../../mysql-bridge/formats/protocol/constants.ts';
+import { type ErrPacket, writeErr } from '../../../mysql-bridge/formats/protocol/err-packet.ts';
+import { encodePacket } from '../../../mysql-bridge/formats/protocol/packet-writer.ts';
 import type { OwnAnswer, Script } from '../own-statements.ts';
 import type { Refusal } from './refusal.ts';
 

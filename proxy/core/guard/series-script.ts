@@ -1,5 +1,5 @@
 import { concatBytes } from '../../../base/bytes.ts';
-import { ServerStatus } from '../../../mysql-bridge/protocol/constants.ts';
+import { ServerStatus } from '../../../mysql-bridge/formats/protocol/constants.ts';
 import type { Script } from '../own-statements.ts';
 import { answerOf, statusOffset } from './script-steps.ts';
 import type { Statement } from './statement.ts';

@@ -1,7 +1,7 @@
-import { clusterSettings } from '../../../mysql-bridge/protocol/cluster-settings.ts';
-import { trackedVariables } from '../../../mysql-bridge/protocol/tracked-variables.ts';
-import { doubleByteSetOf } from '../../../mysql-bridge/sql/double-byte-sets.ts';
-import type { SqlDialect } from '../../../mysql-bridge/sql/sql-lexer.ts';
+import { clusterSettings } from '../../../mysql-bridge/formats/protocol/cluster-settings.ts';
+import { trackedVariables } from '../../../mysql-bridge/formats/protocol/tracked-variables.ts';
+import { doubleByteSetOf } from '../../../mysql-bridge/formats/sql/double-byte-sets.ts';
+import type { SqlDialect } from '../../../mysql-bridge/formats/sql/sql-lexer.ts';
 import { type Assignment, assignmentsOf, variableRead } from './assignments.ts';
 import { type Refusal, refuse } from './refusal.ts';
 import { isHarmless, isSameValue, restrictedSetting } from './session-settings.ts';

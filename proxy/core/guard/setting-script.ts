@@ -1,4 +1,4 @@
-import { clusterSettings } from '../../../mysql-bridge/protocol/cluster-settings.ts';
+import { clusterSettings } from '../../../mysql-bridge/formats/protocol/cluster-settings.ts';
 import type { Script } from '../own-statements.ts';
 import { awaitReceipt, newTicket, storeAttribute } from './request-steps.ts';
 import { accessDenied, type ScriptSteps, warningStatement } from './script-steps.ts';
@@ -14,7 +14,7 @@ const wrongValue = 1231;
 
 /**
  * What a session runs in place of `SET GLOBAL`: it stores the values by a replicated statement, and
- * waits until the primary has them. See mysql-bridge/settings/DESIGN.md.
+ * waits until the primary has them. See mysql-bridge/replication/settings/DESIGN.md.
  */
 export function* settingScript(changes: readonly SettingChange[], inTransaction: boolean): Script {
   if (inTransaction)

@@ -1,11 +1,11 @@
-import { doubleByteSetOf } from '../../../mysql-bridge/sql/double-byte-sets.ts';
+import { doubleByteSetOf } from '../../../mysql-bridge/formats/sql/double-byte-sets.ts';
 import {
   type SqlDialect,
   SqlLexer,
   type SqlToken,
   tokensOf,
   usualDialect,
-} from '../../../mysql-bridge/sql/sql-lexer.ts';
+} from '../../../mysql-bridge/formats/sql/sql-lexer.ts';
 import { concernsAlters } from './alter-script.ts';
 import { type KeyChange, keyChangeOf } from './key-change.ts';
 import { ProgramReader, programBodyOf } from './program-reader.ts';

@@ -1,4 +1,4 @@
-import { type SqlToken, tokensOf, unquoted } from '../../../mysql-bridge/sql/sql-lexer.ts';
+import { type SqlToken, tokensOf, unquoted } from '../../../mysql-bridge/formats/sql/sql-lexer.ts';
 import { accountRefusal, definerRefusal } from './account-rules.ts';
 import { variableRead } from './assignments.ts';
 import { computedRefusal } from './computed-rules.ts';

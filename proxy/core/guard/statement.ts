@@ -1,4 +1,4 @@
-import type { SqlDialect, SqlToken } from '../../../mysql-bridge/sql/sql-lexer.ts';
+import type { SqlDialect, SqlToken } from '../../../mysql-bridge/formats/sql/sql-lexer.ts';
 import type { Refusal } from './refusal.ts';
 
 /** What of a session decides how its statements are judged. */

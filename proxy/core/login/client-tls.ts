@@ -1,6 +1,6 @@
 import { ByteReader, BytesError, ByteWriter, concatBytes } from '../../../base/bytes.ts';
 import type { CertificateNames } from '../../../base/certificate-names.ts';
-import { encodePacket } from '../../../mysql-bridge/protocol/packet-writer.ts';
+import { encodePacket } from '../../../mysql-bridge/formats/protocol/packet-writer.ts';
 
 /** What a client's TLS connection says about it. */
 export interface ClientTls {

@@ -5,11 +5,11 @@ import {
   maskClearPassword,
   passwordDigest,
   type Sha256,
-} from '../../../mysql-bridge/protocol/auth/caching-sha2-password.ts';
+} from '../../../mysql-bridge/formats/protocol/auth/caching-sha2-password.ts';
 import {
   nativeHashOf,
   nativePassword,
-} from '../../../mysql-bridge/protocol/auth/older-passwords.ts';
+} from '../../../mysql-bridge/formats/protocol/auth/older-passwords.ts';
 import type { Account } from './account-hosts.ts';
 import type { PasswordKey } from './server-login.ts';
 

@@ -7,16 +7,22 @@ import {
   passwordDigest,
   publicKeyRequest,
   type Sha256,
-} from '../../../mysql-bridge/protocol/auth/caching-sha2-password.ts';
+} from '../../../mysql-bridge/formats/protocol/auth/caching-sha2-password.ts';
 import {
   readAuthMoreData,
   readAuthSwitchRequest,
   writeAuthMoreData,
-} from '../../../mysql-bridge/protocol/auth-packets.ts';
-import { ResponseHeader, wireHeaderBytes } from '../../../mysql-bridge/protocol/constants.ts';
-import { MalformedPacketError } from '../../../mysql-bridge/protocol/errors.ts';
-import { nonceBytes, readGreetingAnswer } from '../../../mysql-bridge/protocol/handshake.ts';
-import { encodePacket } from '../../../mysql-bridge/protocol/packet-writer.ts';
+} from '../../../mysql-bridge/formats/protocol/auth-packets.ts';
+import {
+  ResponseHeader,
+  wireHeaderBytes,
+} from '../../../mysql-bridge/formats/protocol/constants.ts';
+import { MalformedPacketError } from '../../../mysql-bridge/formats/protocol/errors.ts';
+import {
+  nonceBytes,
+  readGreetingAnswer,
+} from '../../../mysql-bridge/formats/protocol/handshake.ts';
+import { encodePacket } from '../../../mysql-bridge/formats/protocol/packet-writer.ts';
 import { WireCutter } from '../wire/wire-cutter.ts';
 import { PacketGatherer } from './login.ts';
 import type { ServerLoginEffect } from './server-login.ts';

@@ -1,6 +1,6 @@
 import { fromUtf8 } from '../../../base/bytes.ts';
-import { Capability, wireHeaderBytes } from '../../../mysql-bridge/protocol/constants.ts';
-import type { HandshakeResponse } from '../../../mysql-bridge/protocol/handshake.ts';
+import { Capability, wireHeaderBytes } from '../../../mysql-bridge/formats/protocol/constants.ts';
+import type { HandshakeResponse } from '../../../mysql-bridge/formats/protocol/handshake.ts';
 import type { ClientErrorCode } from '../client-error.ts';
 import { type CloseDetection, closeDetectionOf } from '../close-detection.ts';
 import type { Script } from '../own-statements.ts';

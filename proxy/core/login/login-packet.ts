@@ -1,13 +1,13 @@
 import { ByteReader, concatBytes, fromUtf8, utf8 } from '../../../base/bytes.ts';
-import { cachingSha2Password } from '../../../mysql-bridge/protocol/auth/caching-sha2-password.ts';
-import { nativePassword } from '../../../mysql-bridge/protocol/auth/older-passwords.ts';
-import { Capability } from '../../../mysql-bridge/protocol/constants.ts';
-import { decoding } from '../../../mysql-bridge/protocol/errors.ts';
+import { cachingSha2Password } from '../../../mysql-bridge/formats/protocol/auth/caching-sha2-password.ts';
+import { nativePassword } from '../../../mysql-bridge/formats/protocol/auth/older-passwords.ts';
+import { Capability } from '../../../mysql-bridge/formats/protocol/constants.ts';
+import { decoding } from '../../../mysql-bridge/formats/protocol/errors.ts';
 import {
   hasCapability,
   readAuthResponse,
   tlsRequestBytes,
-} from '../../../mysql-bridge/protocol/handshake.ts';
+} from '../../../mysql-bridge/formats/protocol/handshake.ts';
 
 // The two packets in which a client names its account. Their texts are in the client's character
 // set, so they are kept as bytes. All functions take payloads, and throw MalformedPacketError.

@@ -1,5 +1,5 @@
 import { fromUtf8, latin1 } from '../../../base/bytes.ts';
-import { killRole } from '../../../mysql-bridge/protocol/kill-role.ts';
+import { killRole } from '../../../mysql-bridge/formats/protocol/kill-role.ts';
 import { activateRole } from '../guard/script-steps.ts';
 import type { OwnAnswer, Script } from '../own-statements.ts';
 import type { ChosenAccount } from './login-route.ts';

@@ -3,16 +3,16 @@ import {
   Capability,
   ResponseHeader,
   wireHeaderBytes,
-} from '../../../mysql-bridge/protocol/constants.ts';
-import { MalformedPacketError } from '../../../mysql-bridge/protocol/errors.ts';
+} from '../../../mysql-bridge/formats/protocol/constants.ts';
+import { MalformedPacketError } from '../../../mysql-bridge/formats/protocol/errors.ts';
 import {
   filterGreetingCapabilities,
   filterResponseCapabilities,
   type HandshakeResponse,
   readGreeting,
   readGreetingAnswer,
-} from '../../../mysql-bridge/protocol/handshake.ts';
-import { encodePacket } from '../../../mysql-bridge/protocol/packet-writer.ts';
+} from '../../../mysql-bridge/formats/protocol/handshake.ts';
+import { encodePacket } from '../../../mysql-bridge/formats/protocol/packet-writer.ts';
 import type { ClientErrorCode } from '../client-error.ts';
 import { type Run, WireCutter } from '../wire/wire-cutter.ts';
 

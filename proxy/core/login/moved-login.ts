@@ -1,6 +1,6 @@
 import { ByteReader, ByteWriter, concatBytes } from '../../../base/bytes.ts';
-import { Capability } from '../../../mysql-bridge/protocol/constants.ts';
-import { encodePacket } from '../../../mysql-bridge/protocol/packet-writer.ts';
+import { Capability } from '../../../mysql-bridge/formats/protocol/constants.ts';
+import { encodePacket } from '../../../mysql-bridge/formats/protocol/packet-writer.ts';
 import { type ClientTls, withNote } from './client-tls.ts';
 
 /** Capabilities that no client has, like the mark of the note in `client-tls.ts`. */

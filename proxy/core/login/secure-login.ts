@@ -5,23 +5,23 @@ import {
   FastAuthResult,
   maskClearPassword,
   publicKeyRequest,
-} from '../../../mysql-bridge/protocol/auth/caching-sha2-password.ts';
+} from '../../../mysql-bridge/formats/protocol/auth/caching-sha2-password.ts';
 import {
   sha256KeyRequest,
   sha256Password,
-} from '../../../mysql-bridge/protocol/auth/older-passwords.ts';
+} from '../../../mysql-bridge/formats/protocol/auth/older-passwords.ts';
 import {
   readAuthMoreData,
   readAuthSwitchRequest,
-} from '../../../mysql-bridge/protocol/auth-packets.ts';
+} from '../../../mysql-bridge/formats/protocol/auth-packets.ts';
 import {
   CommandCode,
   ResponseHeader,
   wireHeaderBytes,
-} from '../../../mysql-bridge/protocol/constants.ts';
-import { MalformedPacketError } from '../../../mysql-bridge/protocol/errors.ts';
-import { nonceBytes } from '../../../mysql-bridge/protocol/handshake.ts';
-import { encodePacket } from '../../../mysql-bridge/protocol/packet-writer.ts';
+} from '../../../mysql-bridge/formats/protocol/constants.ts';
+import { MalformedPacketError } from '../../../mysql-bridge/formats/protocol/errors.ts';
+import { nonceBytes } from '../../../mysql-bridge/formats/protocol/handshake.ts';
+import { encodePacket } from '../../../mysql-bridge/formats/protocol/packet-writer.ts';
 import type { ClientErrorCode } from '../client-error.ts';
 import { type Run, WireCutter } from '../wire/wire-cutter.ts';
 import { PacketGatherer } from './login.ts';

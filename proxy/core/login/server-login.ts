@@ -2,15 +2,18 @@ import { concatBytes, utf8 } from '../../../base/bytes.ts';
 import {
   FastAuthResult,
   maskClearPassword,
-} from '../../../mysql-bridge/protocol/auth/caching-sha2-password.ts';
+} from '../../../mysql-bridge/formats/protocol/auth/caching-sha2-password.ts';
 import {
   readAuthSwitchRequest,
   writeAuthMoreData,
-} from '../../../mysql-bridge/protocol/auth-packets.ts';
-import { ResponseHeader, wireHeaderBytes } from '../../../mysql-bridge/protocol/constants.ts';
-import { MalformedPacketError } from '../../../mysql-bridge/protocol/errors.ts';
-import { nonceBytes, readGreeting } from '../../../mysql-bridge/protocol/handshake.ts';
-import { encodePacket } from '../../../mysql-bridge/protocol/packet-writer.ts';
+} from '../../../mysql-bridge/formats/protocol/auth-packets.ts';
+import {
+  ResponseHeader,
+  wireHeaderBytes,
+} from '../../../mysql-bridge/formats/protocol/constants.ts';
+import { MalformedPacketError } from '../../../mysql-bridge/formats/protocol/errors.ts';
+import { nonceBytes, readGreeting } from '../../../mysql-bridge/formats/protocol/handshake.ts';
+import { encodePacket } from '../../../mysql-bridge/formats/protocol/packet-writer.ts';
 import { WireCutter } from '../wire/wire-cutter.ts';
 import { PacketGatherer } from './login.ts';
 

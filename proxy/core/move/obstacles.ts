@@ -1,4 +1,7 @@
-import type { HeldLocks, SessionHoldings } from '../../../mysql-bridge/protocol/holdings.ts';
+import type {
+  HeldLocks,
+  SessionHoldings,
+} from '../../../mysql-bridge/formats/protocol/holdings.ts';
 
 // The reasons against a move that the node's own account learns from the server.
 

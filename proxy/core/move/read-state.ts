@@ -2,7 +2,7 @@ import { quoteName } from '../../../base/quote-name.ts';
 import type {
   SessionEnvironment,
   SessionHoldings,
-} from '../../../mysql-bridge/protocol/holdings.ts';
+} from '../../../mysql-bridge/formats/protocol/holdings.ts';
 import type { SessionRecord } from '../session-types.ts';
 import { holdingsObstacle, unreported } from './obstacles.ts';
 import { foundRowsMax } from './previous-statement.ts';

@@ -1,5 +1,5 @@
 import { fromLatin1, fromUtf8, utf8 } from '../../../base/bytes.ts';
-import { variableNamesIn } from '../../../mysql-bridge/protocol/variable-names.ts';
+import { variableNamesIn } from '../../../mysql-bridge/formats/protocol/variable-names.ts';
 import type { StatementKind } from '../statement-kind.ts';
 
 const atSign = 0x40;

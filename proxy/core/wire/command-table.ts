@@ -1,4 +1,4 @@
-import { CommandCode } from '../../../mysql-bridge/protocol/constants.ts';
+import { CommandCode } from '../../../mysql-bridge/formats/protocol/constants.ts';
 import type { ClientErrorCode } from '../client-error.ts';
 
 /** What the server sends back to a command, as far as its end must be found. */

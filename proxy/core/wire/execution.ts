@@ -1,5 +1,5 @@
 import { ByteReader, BytesError, concatBytes } from '../../../base/bytes.ts';
-import { wireHeaderBytes } from '../../../mysql-bridge/protocol/constants.ts';
+import { wireHeaderBytes } from '../../../mysql-bridge/formats/protocol/constants.ts';
 import type { Run } from './wire-cutter.ts';
 
 // The beginning of the commands that name a prepared statement, and of COM_STMT_EXECUTE in

@@ -3,7 +3,7 @@ import {
   ResponseHeader,
   wireHeaderBytes,
   wirePayloadBytesMax,
-} from '../../../mysql-bridge/protocol/constants.ts';
+} from '../../../mysql-bridge/formats/protocol/constants.ts';
 
 /** Enough to read the status flags of an OK after its two numbers: 1 + 9 + 9 + 2 bytes. */
 const headBytesMax = 24;

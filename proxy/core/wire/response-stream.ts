@@ -3,8 +3,8 @@ import {
   Capability,
   ResponseHeader,
   wireHeaderBytes,
-} from '../../../mysql-bridge/protocol/constants.ts';
-import { encodePacket } from '../../../mysql-bridge/protocol/packet-writer.ts';
+} from '../../../mysql-bridge/formats/protocol/constants.ts';
+import { encodePacket } from '../../../mysql-bridge/formats/protocol/packet-writer.ts';
 import { asAnswer, isLastWord } from '../farewell.ts';
 import type { ResponseShape } from './command-table.ts';
 import { PacketWalker } from './packet-walker.ts';

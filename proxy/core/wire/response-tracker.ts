@@ -4,7 +4,7 @@ import {
   ResponseHeader,
   ServerStatus,
   wirePayloadBytesMax,
-} from '../../../mysql-bridge/protocol/constants.ts';
+} from '../../../mysql-bridge/formats/protocol/constants.ts';
 import type { ResponseShape } from './command-table.ts';
 import type { PacketWalker } from './packet-walker.ts';
 

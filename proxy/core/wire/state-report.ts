@@ -1,5 +1,5 @@
 import { ByteReader, fromLatin1 } from '../../../base/bytes.ts';
-import { ServerStatus } from '../../../mysql-bridge/protocol/constants.ts';
+import { ServerStatus } from '../../../mysql-bridge/formats/protocol/constants.ts';
 
 // With CLIENT_SESSION_TRACK, an OK packet ends with what the statement changed in the session.
 // `MySQL: Client/Server Protocol, OK_Packet`.

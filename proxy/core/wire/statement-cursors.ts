@@ -1,4 +1,4 @@
-import { CommandCode, wireHeaderBytes } from '../../../mysql-bridge/protocol/constants.ts';
+import { CommandCode, wireHeaderBytes } from '../../../mysql-bridge/formats/protocol/constants.ts';
 import type { Run } from './wire-cutter.ts';
 
 /** Wire header, code, statement id, flags of COM_STMT_EXECUTE. */

@@ -1,5 +1,8 @@
 import { concatBytes } from '../../../base/bytes.ts';
-import { wireHeaderBytes, wirePayloadBytesMax } from '../../../mysql-bridge/protocol/constants.ts';
+import {
+  wireHeaderBytes,
+  wirePayloadBytesMax,
+} from '../../../mysql-bridge/formats/protocol/constants.ts';
 
 /** A stretch of wire bytes, headers included, that lies within one packet. */
 export interface Run {

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { checkProblems } from '../../../cluster/status/check-problems.ts';
 import type { NodeStatus } from '../../../cluster/status/node-status.ts';
-import type { CheckSummary } from '../../../mysql-bridge/compare/check-report.ts';
+import type { CheckSummary } from '../../../mysql-bridge/consistency/compare/check-report.ts';
 import { nodeStatus } from '../../support/node-status.ts';
 
 const orders = {

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { summarize } from '../../../cluster/status/cluster-summary.ts';
 import type { MySqlStatus, NodeStatus } from '../../../cluster/status/node-status.ts';
 import { NodeProgress } from '../../../cluster/status/server-progress.ts';
-import type { ServerActivity } from '../../../mysql-bridge/server/mysql-server.ts';
+import type { ServerActivity } from '../../../mysql-bridge/replication/server/mysql-server.ts';
 import { nodeStatus } from '../../support/node-status.ts';
 
 const gibibyte = 1024 ** 3;

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import type { MemberStatus, MySqlStatus } from '../../../cluster/status/node-status.ts';
 import { awaitedSuccessor, chooseSuccessor } from '../../../cluster/status/successor.ts';
-import type { VerificationStatus } from '../../../mysql-bridge/verify/verification-status.ts';
+import type { VerificationStatus } from '../../../mysql-bridge/consistency/verify/verification-status.ts';
 import { clusterWith, syncing } from '../../support/cluster-status.ts';
 import { nodeStatus } from '../../support/node-status.ts';
 

@@ -1,4 +1,4 @@
-import type { RoleState } from '../../../mysql-bridge/role/core/role-types.ts';
+import type { RoleState } from '../../../mysql-bridge/replication/role/core/role-types.ts';
 import type { NodeState } from '../node-state.ts';
 import type { NodeEvent } from '../node-step.ts';
 import type { Shared } from '../shared-state.ts';

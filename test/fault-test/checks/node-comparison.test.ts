@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { comparisonCheck } from '../../../fault-test/checks/node-comparison.ts';
-import type { CheckReport } from '../../../mysql-bridge/compare/check-report.ts';
+import type { CheckReport } from '../../../mysql-bridge/consistency/compare/check-report.ts';
 
 const equal: CheckReport = {
   outcome: 'equal',

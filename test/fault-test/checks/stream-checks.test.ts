@@ -1,12 +1,12 @@
 import { expect, test } from 'vitest';
+import type { HistoryValue, Operation } from '../../../checker/history.ts';
 import { isSound } from '../../../fault-test/checks/check.ts';
 import { checkStream } from '../../../fault-test/checks/stream-checks.ts';
 import { isWrite } from '../../../fault-test/load/is-write.ts';
 import type { RecordedStream } from '../../../fault-test/load/load.ts';
-import type { HistoryValue, Operation } from '../../../history/history.ts';
+import { operationsOf, type Sketch } from '../../checker/support/build.ts';
 import { toleratedBy } from '../../faults/judge/control-run.ts';
 import { allWorkloads } from '../../faults/load/workloads/registry.ts';
-import { operationsOf, type Sketch } from '../../history/support/build.ts';
 
 // Violations planted in what the workloads record, each of which must be named.
 

@@ -1,8 +1,8 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import { readHistory } from '../../../checker/parse/read-history.ts';
 import { mergeLogs } from '../../../fault-test/load/merge-logs.ts';
-import { readHistory } from '../../../history/parse/read-history.ts';
 import { temporaryFolder } from '../../support/temporary-folder.ts';
 
 function logOf(folder: string, name: string, events: readonly object[], tail = ''): string {

@@ -9,8 +9,8 @@ import { reportPage } from '../../../fault-test/report/page.ts';
 import { pageScript } from '../../../fault-test/report/page-script.ts';
 import { clockText, durationText, summaryOf } from '../../../fault-test/report/summary.ts';
 import { verdictsJson } from '../../../fault-test/report/verdicts-json.ts';
+import { operationsOf } from '../../checker/support/build.ts';
 import { verdictTable } from '../../faults/judge/verdict-table.ts';
-import { operationsOf } from '../../history/support/build.ts';
 
 const hostile = '</script><img src="x" onerror="alert(1)">';
 const lostOperations = operationsOf([

@@ -1,13 +1,13 @@
 import type { SourceEdit } from '../../support/planted-source.ts';
 import type { Emphasis, Mutation } from '../mutation.ts';
 
-const roleMachine = 'mysql-bridge/role/core/role-machine.ts';
-const roleTasks = 'mysql-bridge/role/role-tasks.ts';
-const serverTrust = 'mysql-bridge/role/core/server-trust.ts';
-const ackQueue = 'mysql-bridge/semisync/ack-queue.ts';
+const roleMachine = 'mysql-bridge/replication/role/core/role-machine.ts';
+const roleTasks = 'mysql-bridge/replication/role/role-tasks.ts';
+const serverTrust = 'mysql-bridge/replication/role/core/server-trust.ts';
+const ackQueue = 'mysql-bridge/replication/semisync/ack-queue.ts';
 
 const notCompared: SourceEdit = {
-  file: 'mysql-bridge/cut/binlog-cut.ts',
+  file: 'mysql-bridge/replication/cut/binlog-cut.ts',
   find: '    if (isCommitted(transaction.gtid)) comparison?.take(transaction);\n',
   replace: '',
 };
@@ -57,7 +57,7 @@ export const bridgeMutations: readonly Mutation[] = [
     edits: [
       { file: 'raft/core/proposals.ts', find: '  leader.awaitsMore = hasMore;\n', replace: '' },
       {
-        file: 'mysql-bridge/intake/proposal-outbox.ts',
+        file: 'mysql-bridge/replication/intake/proposal-outbox.ts',
         find: '      this.#checkPlace(receipt, hasMore);\n',
         replace: '',
       },
@@ -131,12 +131,12 @@ export const bridgeMutations: readonly Mutation[] = [
       'A leader cuts what an earlier life of its server proposed in the same term and the log may still commit, and no binlog is compared with the log by content.',
     edits: [
       {
-        file: 'mysql-bridge/role/core/leadership-view.ts',
+        file: 'mysql-bridge/replication/role/core/leadership-view.ts',
         find: '(!isLeader || commitIndex === lastIndex)',
         replace: '(!isLeader || commitIndex <= lastIndex)',
       },
       {
-        file: 'mysql-bridge/cut/binlog-cut.ts',
+        file: 'mysql-bridge/replication/cut/binlog-cut.ts',
         find: 'scanFile(handle, { ...options, file });',
         replace: 'scanFile(handle, { ...options, file, logged: null });',
       },
@@ -225,7 +225,7 @@ export const bridgeMutations: readonly Mutation[] = [
         replace: '',
       },
       {
-        file: 'mysql-bridge/intake/binlog-intake.ts',
+        file: 'mysql-bridge/replication/intake/binlog-intake.ts',
         find: "if (status.role !== 'leader' || status.term !== mode.term) {",
         replace: "if (status.role !== 'leader' && status.term < mode.term) {",
       },
@@ -240,12 +240,12 @@ export const bridgeMutations: readonly Mutation[] = [
       'What a server executed is never held against the log, nor that it shut down with what the log does not hold as committed.',
     edits: [
       {
-        file: 'mysql-bridge/ledger/transaction-ledger.ts',
+        file: 'mysql-bridge/replication/ledger/transaction-ledger.ts',
         find: 'return executed.subtract(this.#state.committed);',
         replace: 'return executed.subtract(executed);',
       },
       {
-        file: 'mysql-bridge/cut/binlog-cut.ts',
+        file: 'mysql-bridge/replication/cut/binlog-cut.ts',
         find: 'if (from !== null && wasClosed) {',
         replace: 'if (false) {',
       },
@@ -265,7 +265,7 @@ export const bridgeMutations: readonly Mutation[] = [
     breaks: 'Nobody looks whether a session of a server turned its binlog off.',
     edits: [
       {
-        file: 'mysql-bridge/role/core/unlogged-writes.ts',
+        file: 'mysql-bridge/replication/role/core/unlogged-writes.ts',
         find: 'if (trace === undefined) return null;',
         replace: 'if (trace !== null) return null;',
       },
@@ -327,7 +327,7 @@ export const bridgeMutations: readonly Mutation[] = [
     breaks: 'A server is condemned without a mark on disk, and no binlog is held against the log.',
     edits: [
       {
-        file: 'mysql-bridge/role/mark-keeper.ts',
+        file: 'mysql-bridge/replication/role/mark-keeper.ts',
         find: 'await this.#server.condemn(mark);',
         replace: 'void this.#server;',
       },
@@ -343,7 +343,7 @@ export const bridgeMutations: readonly Mutation[] = [
       'A node starts a server that it condemned in an earlier life, and no binlog is held against the log.',
     edits: [
       {
-        file: 'mysql-bridge/role/bridge.ts',
+        file: 'mysql-bridge/replication/role/bridge.ts',
         find: 'if (condemned !== null) this.#tasks.feedCondemned(condemned);',
         replace: '',
       },
@@ -381,13 +381,13 @@ export const bridgeMutations: readonly Mutation[] = [
     breaks: 'A write on a read-only server is acked instead of being refused.',
     edits: [
       {
-        file: 'mysql-bridge/intake/binlog-intake.ts',
+        file: 'mysql-bridge/replication/intake/binlog-intake.ts',
         find: "        if (mode.kind !== 'propose') return;\n        this.#endTransaction(",
         replace:
           "        if (mode.kind !== 'propose') {\n          this.#client?.sendAck(effect.end);\n          return;\n        }\n        this.#endTransaction(",
       },
       {
-        file: 'mysql-bridge/intake/binlog-intake.ts',
+        file: 'mysql-bridge/replication/intake/binlog-intake.ts',
         find: "else if (mode.kind === 'guard') this.#refuseErrant(effect.payload.gtid);",
         replace: '',
       },
@@ -401,7 +401,7 @@ export const bridgeMutations: readonly Mutation[] = [
     breaks: 'Nobody hears of a write on a read-only server while it waits for its ack.',
     edits: [
       {
-        file: 'mysql-bridge/intake/binlog-intake.ts',
+        file: 'mysql-bridge/replication/intake/binlog-intake.ts',
         find: "else if (mode.kind === 'guard') this.#refuseErrant(effect.payload.gtid);",
         replace: '',
       },
@@ -416,12 +416,12 @@ export const bridgeMutations: readonly Mutation[] = [
       'The ledger counts what is in the log and not committed, and the applier is fed from it.',
     edits: [
       {
-        file: 'mysql-bridge/ledger/transaction-ledger.ts',
+        file: 'mysql-bridge/replication/ledger/transaction-ledger.ts',
         find: '      last: this.#raft.status.commitIndex,',
         replace: '      last: this.#raft.status.lastIndex,',
       },
       {
-        file: 'mysql-bridge/ledger/transaction-ledger.ts',
+        file: 'mysql-bridge/replication/ledger/transaction-ledger.ts',
         find: 'if (this.#raft.status.commitIndex <= this.#state.index) return;',
         replace: 'if (this.#raft.status.lastIndex <= this.#state.index) return;',
       },
@@ -434,7 +434,7 @@ export const bridgeMutations: readonly Mutation[] = [
     breaks: 'A replica is sent what is in the log and not committed.',
     edits: [
       {
-        file: 'mysql-bridge/source/dump-stream.ts',
+        file: 'mysql-bridge/replication/source/dump-stream.ts',
         find: '    while (this.#nextIndex <= ledger.ledgerIndex) {\n      const range = { first: this.#nextIndex, last: ledger.ledgerIndex };',
         replace:
           '    while (this.#nextIndex <= Math.max(ledger.ledgerIndex, log.status.lastIndex)) {\n      const range = { first: this.#nextIndex, last: Math.max(ledger.ledgerIndex, log.status.lastIndex) };',
@@ -448,12 +448,12 @@ export const bridgeMutations: readonly Mutation[] = [
     breaks: 'Fragments of a transaction that never ended are sent to a replica.',
     edits: [
       {
-        file: 'mysql-bridge/source/dump-stream.ts',
+        file: 'mysql-bridge/replication/source/dump-stream.ts',
         find: "      if (finalIndex === 'abandoned') return true;",
         replace: '',
       },
       {
-        file: 'mysql-bridge/source/dump-stream.ts',
+        file: 'mysql-bridge/replication/source/dump-stream.ts',
         find: '      this.#sendingUntil = finalIndex;',
         replace:
           "      this.#sendingUntil = finalIndex === 'abandoned' ? entry.index : finalIndex;",
@@ -471,7 +471,7 @@ export const bridgeMutations: readonly Mutation[] = [
     breaks: 'The stream for a replica keeps one logical clock across leaders and restarts.',
     edits: [
       {
-        file: 'mysql-bridge/source/dump-timeline.ts',
+        file: 'mysql-bridge/replication/source/dump-timeline.ts',
         find: '    const isSameFile = this.isBegun && (this.#onlyFile !== null || (isContinued && !isFull));',
         replace: '    const isSameFile = this.isBegun && (isContinued || !isFull);',
       },
@@ -489,7 +489,7 @@ export const bridgeMutations: readonly Mutation[] = [
         replace: ') return;',
       },
       {
-        file: 'mysql-bridge/role/core/leadership-view.ts',
+        file: 'mysql-bridge/replication/role/core/leadership-view.ts',
         find: '(!isLeader || commitIndex === lastIndex)',
         replace: '(!isLeader || commitIndex <= lastIndex)',
       },
@@ -540,7 +540,7 @@ export const bridgeMutations: readonly Mutation[] = [
     breaks: 'What Raft has no room for now is dropped and never proposed.',
     edits: [
       {
-        file: 'mysql-bridge/intake/proposal-outbox.ts',
+        file: 'mysql-bridge/replication/intake/proposal-outbox.ts',
         find: "if (code === 'RAFT_TOO_MANY_IN_FLIGHT') return { kind: 'waiting' };",
         replace:
           "if (code === 'RAFT_TOO_MANY_IN_FLIGHT') {\n          this.#waiting.splice(0, batch.length);\n          return { kind: 'waiting' };\n        }",

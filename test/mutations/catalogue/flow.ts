@@ -8,7 +8,7 @@ export const flowMutations: readonly Mutation[] = [
     breaks: 'The intake proposes a transaction although flow control holds it back.',
     edits: [
       {
-        file: 'mysql-bridge/intake/proposal-outbox.ts',
+        file: 'mysql-bridge/replication/intake/proposal-outbox.ts',
         find: 'if (each.mayGo?.() === false) break;',
         replace: '',
       },
@@ -25,7 +25,7 @@ export const flowMutations: readonly Mutation[] = [
     breaks: 'Flow control follows the replica that is furthest behind.',
     edits: [
       {
-        file: 'mysql-bridge/flow/core/flow-policy.ts',
+        file: 'mysql-bridge/replication/flow/core/flow-policy.ts',
         find: 'right.appliedIndex - left.appliedIndex',
         replace: 'left.appliedIndex - right.appliedIndex',
       },
@@ -38,7 +38,7 @@ export const flowMutations: readonly Mutation[] = [
     breaks: 'Flow control takes a replica inside a long statement for a slow one.',
     edits: [
       {
-        file: 'mysql-bridge/flow/core/applier-pace.ts',
+        file: 'mysql-bridge/replication/flow/core/applier-pace.ts',
         find: 'if (isLong(next, slowness)) {',
         replace: 'if (false) {',
       },

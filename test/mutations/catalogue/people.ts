@@ -72,7 +72,7 @@ export const peopleMutations: readonly Mutation[] = [
     breaks: 'A server whose data does not fit the log is never rebuilt.',
     edits: [
       {
-        file: 'mysql-bridge/repair/core/repair-plan.ts',
+        file: 'mysql-bridge/replication/repair/core/repair-plan.ts',
         find: "kind !== 'data' || isReplayed",
         replace: "kind !== 'data' || !isReplayed",
       },
@@ -86,7 +86,7 @@ export const peopleMutations: readonly Mutation[] = [
     breaks: 'An applier that stopped with an error is never started again.',
     edits: [
       {
-        file: 'mysql-bridge/role/applier-care.ts',
+        file: 'mysql-bridge/replication/role/applier-care.ts',
         find: 'await admin.applyAgain();\n  }',
         replace: '}',
       },

@@ -2,7 +2,7 @@ import type { Mutation } from '../mutation.ts';
 
 const sessionFile = 'proxy/worker/session.ts';
 const confirmationFile = 'proxy/worker/confirmation.ts';
-const freshnessFile = 'mysql-bridge/role/freshness.ts';
+const freshnessFile = 'mysql-bridge/replication/role/freshness.ts';
 
 /** Busy clients, so that each lost primary leaves several commands without an answer. */
 const lostCommands: NonNullable<Mutation['emphasis']> = {
@@ -209,7 +209,7 @@ export const proxyMutations: readonly Mutation[] = [
     breaks: 'The log is searched for a lost command before a later term has committed anything.',
     edits: [
       {
-        file: 'mysql-bridge/ledger/commit-finder.ts',
+        file: 'mysql-bridge/replication/ledger/commit-finder.ts',
         find: '(question) => isTailDecided && term > question.term',
         replace: '(question) => isTailDecided || term >= question.term',
       },

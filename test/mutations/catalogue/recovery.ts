@@ -1,7 +1,7 @@
 import type { Mutation } from '../mutation.ts';
 
-const roleTasks = 'mysql-bridge/role/role-tasks.ts';
-const mysqlAdmin = 'mysql-bridge/server/mysql-admin.ts';
+const roleTasks = 'mysql-bridge/replication/role/role-tasks.ts';
+const mysqlAdmin = 'mysql-bridge/replication/server/mysql-admin.ts';
 
 /** Clients are busy, so that a power cut finds writes that are not on disk. */
 const losingWrites: Pick<Mutation, 'scenario' | 'emphasis'> = {
@@ -23,7 +23,10 @@ const compacting: Pick<Mutation, 'scenario' | 'emphasis'> = {
   },
 };
 
-/** The recovery of a server whose binlog and redo log lost writes: mysql-bridge/cut/DESIGN.md. */
+/**
+ * The recovery of a server whose binlog and redo log lost writes:
+ * mysql-bridge/replication/cut/DESIGN.md.
+ */
 export const recoveryMutations: readonly Mutation[] = [
   {
     id: 'committed-left-in-the-binlog',
@@ -32,7 +35,7 @@ export const recoveryMutations: readonly Mutation[] = [
       'A binlog without uncommitted transactions stays, so a server claims what its engine has lost.',
     edits: [
       {
-        file: 'mysql-bridge/cut/binlog-cut.ts',
+        file: 'mysql-bridge/replication/cut/binlog-cut.ts',
         find: 'await files.removeAll();\n  return outcome;',
         replace:
           "if (outcome.kind === 'cut' && outcome.transactions > 0) await files.removeAll();\n  return outcome;",
@@ -74,7 +77,7 @@ export const recoveryMutations: readonly Mutation[] = [
     breaks: 'Statements behind the newest transaction of the engine count as executed too.',
     edits: [
       {
-        file: 'mysql-bridge/ledger/log-gaps.ts',
+        file: 'mysql-bridge/replication/ledger/log-gaps.ts',
         find: 'let ahead = executed.count;',
         replace: 'let ahead = executed.count + 1n;',
       },
@@ -88,7 +91,7 @@ export const recoveryMutations: readonly Mutation[] = [
     breaks: 'The log is compacted up to what a server has applied, whether it is on disk or not.',
     edits: [
       {
-        file: 'mysql-bridge/role/connected-server.ts',
+        file: 'mysql-bridge/replication/role/connected-server.ts',
         find: 'await admin.syncToDisk();',
         replace: '',
       },

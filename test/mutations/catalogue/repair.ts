@@ -1,7 +1,7 @@
 import type { Mutation } from '../mutation.ts';
 
-const machine = 'mysql-bridge/repair/core/repair-machine.ts';
-const plan = 'mysql-bridge/repair/core/repair-plan.ts';
+const machine = 'mysql-bridge/replication/repair/core/repair-machine.ts';
+const plan = 'mysql-bridge/replication/repair/core/repair-plan.ts';
 
 function withFaults(...kinds: readonly string[]): Pick<Mutation, 'scenario' | 'emphasis'> {
   return { scenario: 'repair', emphasis: { nodeCount: 3, faults: { kinds, everyMs: 8000 } } };
@@ -15,7 +15,7 @@ export const repairMutations: readonly Mutation[] = [
     breaks: 'Replicas are reseeded for a difference that no statement can have caused.',
     edits: [
       {
-        file: 'mysql-bridge/repair/core/verdict.ts',
+        file: 'mysql-bridge/replication/repair/core/verdict.ts',
         find: 'evidence.isFromStatement || isFromRetry',
         replace: 'true',
       },
@@ -28,7 +28,7 @@ export const repairMutations: readonly Mutation[] = [
     breaks: 'A reseed for one table spreads what the primary has lost in another.',
     edits: [
       {
-        file: 'mysql-bridge/verify/verifier.ts',
+        file: 'mysql-bridge/consistency/verify/verifier.ts',
         find: 'if (!mayReseed(disputes)) return;',
         replace: '',
       },
@@ -52,7 +52,7 @@ export const repairMutations: readonly Mutation[] = [
       { file: 'node/parts.ts', find: 'await this.comparison.rowRepairs.stop();', replace: '' },
       { file: 'node/wiring/compare-wiring.ts', find: "kind !== 'replica'", replace: 'false' },
       {
-        file: 'mysql-bridge/row-repair/repair-target.ts',
+        file: 'mysql-bridge/consistency/row-repair/repair-target.ts',
         find: '!isSame || !isReplica()',
         replace: 'false',
       },

@@ -1,6 +1,6 @@
 import type { Emphasis, Mutation } from '../mutation.ts';
 
-const folder = 'mysql-bridge/snapshot';
+const folder = 'mysql-bridge/replication/snapshot';
 
 /** The log is compacted every second or two, and kept for nobody who is away. */
 function compacting(
@@ -100,7 +100,7 @@ export const snapshotMutations: readonly Mutation[] = [
     breaks: 'A server that lacks what the log has lost is not rebuilt.',
     edits: [
       {
-        file: 'mysql-bridge/role/core/server-trust.ts',
+        file: 'mysql-bridge/replication/role/core/server-trust.ts',
         find: "if (purged === '') return fine;",
         replace: 'return fine;',
       },
@@ -113,7 +113,7 @@ export const snapshotMutations: readonly Mutation[] = [
     breaks: 'After a start, a ledger takes the beginning of its log for that of the cluster.',
     edits: [
       {
-        file: 'mysql-bridge/ledger/ledger-start.ts',
+        file: 'mysql-bridge/replication/ledger/ledger-start.ts',
         find: 'if (index === 0) return',
         replace: 'return',
       },
@@ -126,7 +126,7 @@ export const snapshotMutations: readonly Mutation[] = [
     breaks: 'A server whose data differs is rebuilt from a copy of that data.',
     edits: [
       {
-        file: 'mysql-bridge/repair/core/repair-machine.ts',
+        file: 'mysql-bridge/replication/repair/core/repair-machine.ts',
         find: "{ kind: 'distrust-copies' }, ",
         replace: '',
       },

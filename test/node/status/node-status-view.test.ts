@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { RoleState } from '../../../mysql-bridge/role/core/role-types.ts';
+import type { RoleState } from '../../../mysql-bridge/replication/role/core/role-types.ts';
 import { healthOf, missingAccount } from '../../../node/status/node-status-view.ts';
 import { nodeId, term } from '../../../raft/core/types.ts';
 

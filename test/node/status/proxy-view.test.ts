@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { RoleState } from '../../../mysql-bridge/role/core/role-types.ts';
+import type { RoleState } from '../../../mysql-bridge/replication/role/core/role-types.ts';
 import { isOnlyProgress, proxyView } from '../../../node/status/proxy-view.ts';
 import type { ProxyView } from '../../../proxy/proxy-api.ts';
 import type { MemberKind } from '../../../raft/core/membership.ts';

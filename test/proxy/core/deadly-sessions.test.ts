@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { CommandCode } from '../../../mysql-bridge/protocol/constants.ts';
+import { CommandCode } from '../../../mysql-bridge/formats/protocol/constants.ts';
 import { Suspects } from '../../../proxy/core/suspects.ts';
 import { SessionUnderTest } from './session-under-test.ts';
 import { command, modern, Response } from './wire.ts';

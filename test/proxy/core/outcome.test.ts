@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { ServerStatus } from '../../../mysql-bridge/protocol/constants.ts';
-import { plainOk, writeOk } from '../../../mysql-bridge/protocol/ok-packet.ts';
-import { encodePacket } from '../../../mysql-bridge/protocol/packet-writer.ts';
+import { ServerStatus } from '../../../mysql-bridge/formats/protocol/constants.ts';
+import { plainOk, writeOk } from '../../../mysql-bridge/formats/protocol/ok-packet.ts';
+import { encodePacket } from '../../../mysql-bridge/formats/protocol/packet-writer.ts';
 import { PartedClient } from '../../../proxy/core/parted-client.ts';
 import { SessionUnderTest } from './session-under-test.ts';
 import { modern, query, Response } from './wire.ts';

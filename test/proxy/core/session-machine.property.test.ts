@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { bytesEqual, concatBytes } from '../../../base/bytes.ts';
-import { CommandCode, ServerStatus } from '../../../mysql-bridge/protocol/constants.ts';
+import { CommandCode, ServerStatus } from '../../../mysql-bridge/formats/protocol/constants.ts';
 import { isCheck } from '../../../proxy/core/wire/command-table.ts';
 import { anyBytes } from '../../support/any-bytes.ts';
 import { mustReach } from '../../support/must-reach.ts';

@@ -1,8 +1,15 @@
 import { expect, test } from 'vitest';
 import { concatBytes, fromUtf8, utf8 } from '../../../base/bytes.ts';
-import { Capability, CommandCode, ServerStatus } from '../../../mysql-bridge/protocol/constants.ts';
-import { readGreeting, readGreetingAnswer } from '../../../mysql-bridge/protocol/handshake.ts';
-import { encodePacket } from '../../../mysql-bridge/protocol/packet-writer.ts';
+import {
+  Capability,
+  CommandCode,
+  ServerStatus,
+} from '../../../mysql-bridge/formats/protocol/constants.ts';
+import {
+  readGreeting,
+  readGreetingAnswer,
+} from '../../../mysql-bridge/formats/protocol/handshake.ts';
+import { encodePacket } from '../../../mysql-bridge/formats/protocol/packet-writer.ts';
 import { encodeClientError } from '../../../proxy/mysql-errors.ts';
 import { SessionUnderTest } from './session-under-test.ts';
 import { answer, classic, command, greeting, modern, query, Response } from './wire.ts';

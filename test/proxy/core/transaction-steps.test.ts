@@ -1,7 +1,11 @@
 import { expect, test } from 'vitest';
 import { ByteWriter, concatBytes } from '../../../base/bytes.ts';
-import { Capability, CommandCode, ServerStatus } from '../../../mysql-bridge/protocol/constants.ts';
-import { plainOk, writeOk } from '../../../mysql-bridge/protocol/ok-packet.ts';
+import {
+  Capability,
+  CommandCode,
+  ServerStatus,
+} from '../../../mysql-bridge/formats/protocol/constants.ts';
+import { plainOk, writeOk } from '../../../mysql-bridge/formats/protocol/ok-packet.ts';
 import { SessionUnderTest } from './session-under-test.ts';
 import { command, modern, query, Response } from './wire.ts';
 

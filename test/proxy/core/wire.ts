@@ -1,8 +1,11 @@
 import { ByteWriter, concatBytes, utf8 } from '../../../base/bytes.ts';
-import { Capability, ServerStatus } from '../../../mysql-bridge/protocol/constants.ts';
-import { writeErr } from '../../../mysql-bridge/protocol/err-packet.ts';
-import { writeGreeting, writeHandshakeResponse } from '../../../mysql-bridge/protocol/handshake.ts';
-import { encodePacket } from '../../../mysql-bridge/protocol/packet-writer.ts';
+import { Capability, ServerStatus } from '../../../mysql-bridge/formats/protocol/constants.ts';
+import { writeErr } from '../../../mysql-bridge/formats/protocol/err-packet.ts';
+import {
+  writeGreeting,
+  writeHandshakeResponse,
+} from '../../../mysql-bridge/formats/protocol/handshake.ts';
+import { encodePacket } from '../../../mysql-bridge/formats/protocol/packet-writer.ts';
 
 // What client and server say, as wire bytes.
 

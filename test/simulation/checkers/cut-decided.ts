@@ -1,4 +1,4 @@
-import { formatGtid } from '../../../mysql-bridge/binlog/gtid.ts';
+import { formatGtid } from '../../../mysql-bridge/formats/binlog/gtid.ts';
 import type { Simulation } from '../kernel/simulation.ts';
 import { gtidsIn } from '../mysql/recovery.ts';
 import type { SimMysqlDisk } from '../mysql/sim-mysql-disk.ts';

@@ -1,4 +1,4 @@
-import { GtidSet } from '../../../mysql-bridge/binlog/gtid-set.ts';
+import { GtidSet } from '../../../mysql-bridge/formats/binlog/gtid-set.ts';
 import type { Simulation } from '../kernel/simulation.ts';
 import { Engine } from '../mysql/engine.ts';
 import type { LogTransaction } from '../node/committed-log.ts';

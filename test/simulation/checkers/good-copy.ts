@@ -1,5 +1,5 @@
-import { isSuspect } from '../../../mysql-bridge/snapshot/core/snapshot-trust.ts';
-import { decodeMemory } from '../../../mysql-bridge/snapshot/snapshot-memory.ts';
+import { isSuspect } from '../../../mysql-bridge/replication/snapshot/core/snapshot-trust.ts';
+import { decodeMemory } from '../../../mysql-bridge/replication/snapshot/snapshot-memory.ts';
 import type { Machine } from '../node/machine.ts';
 import type { SimCluster } from '../node/sim-cluster.ts';
 import { contentOf } from '../node/sim-copy.ts';

@@ -1,4 +1,4 @@
-import type { RoleState } from '../../../mysql-bridge/role/core/role-types.ts';
+import type { RoleState } from '../../../mysql-bridge/replication/role/core/role-types.ts';
 import type { Simulation } from '../kernel/simulation.ts';
 
 /**

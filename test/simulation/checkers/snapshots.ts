@@ -1,6 +1,6 @@
-import type { Gtid } from '../../../mysql-bridge/binlog/gtid.ts';
-import { GtidSet } from '../../../mysql-bridge/binlog/gtid-set.ts';
-import type { SnapshotNote } from '../../../mysql-bridge/snapshot/snapshot-note.ts';
+import type { Gtid } from '../../../mysql-bridge/formats/binlog/gtid.ts';
+import { GtidSet } from '../../../mysql-bridge/formats/binlog/gtid-set.ts';
+import type { SnapshotNote } from '../../../mysql-bridge/replication/snapshot/snapshot-note.ts';
 import type { RaftNode } from '../../../raft/node.ts';
 import type { Simulation } from '../kernel/simulation.ts';
 import type { CommittedLog } from '../node/committed-log.ts';

@@ -1,8 +1,8 @@
 import { fromUtf8 } from '../../../base/bytes.ts';
-import { EventType } from '../../../mysql-bridge/binlog/event-types.ts';
-import { formatGtid } from '../../../mysql-bridge/binlog/gtid.ts';
-import type { BinlogPosition } from '../../../mysql-bridge/binlog/position.ts';
-import type { PacketPiece } from '../../../mysql-bridge/protocol/packet-piece.ts';
+import { EventType } from '../../../mysql-bridge/formats/binlog/event-types.ts';
+import { formatGtid } from '../../../mysql-bridge/formats/binlog/gtid.ts';
+import type { BinlogPosition } from '../../../mysql-bridge/formats/binlog/position.ts';
+import type { PacketPiece } from '../../../mysql-bridge/formats/protocol/packet-piece.ts';
 import type { Simulation } from '../kernel/simulation.ts';
 import type { SimMysqlEffect } from '../mysql/effects.ts';
 import { eventTypeAt, readGtidAt, u32At } from '../mysql/event-reader.ts';

@@ -1,4 +1,4 @@
-import type { History, HistoryValue, Operation, Outcome } from '../../../history/history.ts';
+import type { History, HistoryValue, Operation, Outcome } from '../../../checker/history.ts';
 
 /** An operation that was called and has not ended. */
 export interface OpenOperation {

@@ -1,6 +1,9 @@
-import { isErr, readErr } from '../../../mysql-bridge/protocol/err-packet.ts';
-import { PacketCollector, PacketFramer } from '../../../mysql-bridge/protocol/packet-framer.ts';
-import { QueryAnswerReader } from '../../../mysql-bridge/protocol/result-set.ts';
+import { isErr, readErr } from '../../../mysql-bridge/formats/protocol/err-packet.ts';
+import {
+  PacketCollector,
+  PacketFramer,
+} from '../../../mysql-bridge/formats/protocol/packet-framer.ts';
+import { QueryAnswerReader } from '../../../mysql-bridge/formats/protocol/result-set.ts';
 import type { SimProcess } from '../kernel/sim-process.ts';
 import type { SimStatement } from '../mysql/statements.ts';
 import { type ByteConnections, ByteSocket } from '../node/byte-socket.ts';

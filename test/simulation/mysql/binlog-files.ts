@@ -1,10 +1,10 @@
 import { assert } from '../../../base/assert.ts';
 import { ByteWriter, concatBytes, utf8 } from '../../../base/bytes.ts';
-import { binlogMagic } from '../../../mysql-bridge/binlog/binlog-file-scan.ts';
-import { buildEvent } from '../../../mysql-bridge/binlog/checksum.ts';
-import { EventFlag, eventHeaderBytes } from '../../../mysql-bridge/binlog/event-header.ts';
-import { EventType } from '../../../mysql-bridge/binlog/event-types.ts';
-import type { GtidSet } from '../../../mysql-bridge/binlog/gtid-set.ts';
+import { binlogMagic } from '../../../mysql-bridge/formats/binlog/binlog-file-scan.ts';
+import { buildEvent } from '../../../mysql-bridge/formats/binlog/checksum.ts';
+import { EventFlag, eventHeaderBytes } from '../../../mysql-bridge/formats/binlog/event-header.ts';
+import { EventType } from '../../../mysql-bridge/formats/binlog/event-types.ts';
+import type { GtidSet } from '../../../mysql-bridge/formats/binlog/gtid-set.ts';
 
 const baseName = 'binlog';
 const flagsOffset = binlogMagic.length + 17;

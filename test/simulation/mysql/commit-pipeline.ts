@@ -1,6 +1,6 @@
 import { assert } from '../../../base/assert.ts';
-import type { Gtid } from '../../../mysql-bridge/binlog/gtid.ts';
-import { encodeServerUuid } from '../../../mysql-bridge/binlog/server-uuid.ts';
+import type { Gtid } from '../../../mysql-bridge/formats/binlog/gtid.ts';
+import { encodeServerUuid } from '../../../mysql-bridge/formats/binlog/server-uuid.ts';
 import type { BinlogFile } from './binlog-files.ts';
 import type { EngineTransaction } from './engine.ts';
 import { buildTransaction, type TransactionContent } from './event-bytes.ts';

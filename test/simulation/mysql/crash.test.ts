@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { BinlogFileScan } from '../../../mysql-bridge/binlog/binlog-file-scan.ts';
-import { formatGtid } from '../../../mysql-bridge/binlog/gtid.ts';
+import { BinlogFileScan } from '../../../mysql-bridge/formats/binlog/binlog-file-scan.ts';
+import { formatGtid } from '../../../mysql-bridge/formats/binlog/gtid.ts';
 import { ShakenServer } from './shaken-server.ts';
 
 // The model by itself, under luck: what a server may lose and what it may not (HAZARDS G2, G3, N3,

@@ -1,18 +1,18 @@
-import { binlogMagic } from '../../../mysql-bridge/binlog/binlog-file-scan.ts';
-import { buildEvent } from '../../../mysql-bridge/binlog/checksum.ts';
+import { binlogMagic } from '../../../mysql-bridge/formats/binlog/binlog-file-scan.ts';
+import { buildEvent } from '../../../mysql-bridge/formats/binlog/checksum.ts';
 import {
   buildArtificialRotate,
   buildHeartbeat,
-} from '../../../mysql-bridge/binlog/control-events.ts';
+} from '../../../mysql-bridge/formats/binlog/control-events.ts';
 import {
   decodeEventHeader,
   EventFlag,
   eventChecksumBytes,
   eventHeaderBytes,
-} from '../../../mysql-bridge/binlog/event-header.ts';
-import { EventType } from '../../../mysql-bridge/binlog/event-types.ts';
-import { GtidSet } from '../../../mysql-bridge/binlog/gtid-set.ts';
-import type { PacketPiece } from '../../../mysql-bridge/protocol/packet-piece.ts';
+} from '../../../mysql-bridge/formats/binlog/event-header.ts';
+import { EventType } from '../../../mysql-bridge/formats/binlog/event-types.ts';
+import { GtidSet } from '../../../mysql-bridge/formats/binlog/gtid-set.ts';
+import type { PacketPiece } from '../../../mysql-bridge/formats/protocol/packet-piece.ts';
 import type { BinlogFile } from './binlog-files.ts';
 import { eventSizeAt, eventTypeAt, readGtidAt } from './event-reader.ts';
 import { SimSqlError } from './fibers.ts';

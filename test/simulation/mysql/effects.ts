@@ -1,6 +1,6 @@
-import type { Gtid } from '../../../mysql-bridge/binlog/gtid.ts';
-import type { GtidSet } from '../../../mysql-bridge/binlog/gtid-set.ts';
-import type { PacketPiece } from '../../../mysql-bridge/protocol/packet-piece.ts';
+import type { Gtid } from '../../../mysql-bridge/formats/binlog/gtid.ts';
+import type { GtidSet } from '../../../mysql-bridge/formats/binlog/gtid-set.ts';
+import type { PacketPiece } from '../../../mysql-bridge/formats/protocol/packet-piece.ts';
 import type { TransactionContent } from './event-bytes.ts';
 import type { SimAnswer } from './statements.ts';
 

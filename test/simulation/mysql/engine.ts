@@ -1,6 +1,6 @@
 import { assert } from '../../../base/assert.ts';
-import type { Gtid } from '../../../mysql-bridge/binlog/gtid.ts';
-import { GtidSet } from '../../../mysql-bridge/binlog/gtid-set.ts';
+import type { Gtid } from '../../../mysql-bridge/formats/binlog/gtid.ts';
+import { GtidSet } from '../../../mysql-bridge/formats/binlog/gtid-set.ts';
 import type { TransactionContent } from './event-bytes.ts';
 import type { SchemaChange } from './sql-text.ts';
 

@@ -1,10 +1,10 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { concatBytes } from '../../../base/bytes.ts';
-import { decodeEvent, encodeEvent } from '../../../mysql-bridge/binlog/event-codec.ts';
-import { GtidSet } from '../../../mysql-bridge/binlog/gtid-set.ts';
-import { encodeServerUuid } from '../../../mysql-bridge/binlog/server-uuid.ts';
-import { dumpedEvents } from '../../mysql-bridge/binlog/fixtures.ts';
+import { decodeEvent, encodeEvent } from '../../../mysql-bridge/formats/binlog/event-codec.ts';
+import { GtidSet } from '../../../mysql-bridge/formats/binlog/gtid-set.ts';
+import { encodeServerUuid } from '../../../mysql-bridge/formats/binlog/server-uuid.ts';
+import { dumpedEvents } from '../../mysql-bridge/formats/binlog/fixtures.ts';
 import { BinlogFiles } from './binlog-files.ts';
 import { buildTransaction, type RowEdit, type TransactionContent } from './event-bytes.ts';
 import { eventSizeAt, readTransaction } from './event-reader.ts';

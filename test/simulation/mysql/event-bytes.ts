@@ -1,7 +1,10 @@
 import { utf8 } from '../../../base/bytes.ts';
 import { crc32 } from '../../../base/crc32.ts';
-import { eventChecksumBytes, eventHeaderBytes } from '../../../mysql-bridge/binlog/event-header.ts';
-import { EventType } from '../../../mysql-bridge/binlog/event-types.ts';
+import {
+  eventChecksumBytes,
+  eventHeaderBytes,
+} from '../../../mysql-bridge/formats/binlog/event-header.ts';
+import { EventType } from '../../../mysql-bridge/formats/binlog/event-types.ts';
 import { type SchemaChange, schemaChangeText, secondsOf, simSchema } from './sql-text.ts';
 
 // Binlog events as MySQL 9.7 writes them. Written by hand and not with the product's codec: that

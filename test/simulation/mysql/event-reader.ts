@@ -1,8 +1,11 @@
 import { BytesError, fromUtf8 } from '../../../base/bytes.ts';
-import { eventChecksumBytes, eventHeaderBytes } from '../../../mysql-bridge/binlog/event-header.ts';
-import { EventType } from '../../../mysql-bridge/binlog/event-types.ts';
-import type { Gtid } from '../../../mysql-bridge/binlog/gtid.ts';
-import { decodeServerUuid } from '../../../mysql-bridge/binlog/server-uuid.ts';
+import {
+  eventChecksumBytes,
+  eventHeaderBytes,
+} from '../../../mysql-bridge/formats/binlog/event-header.ts';
+import { EventType } from '../../../mysql-bridge/formats/binlog/event-types.ts';
+import type { Gtid } from '../../../mysql-bridge/formats/binlog/gtid.ts';
+import { decodeServerUuid } from '../../../mysql-bridge/formats/binlog/server-uuid.ts';
 import type { RowEdit } from './event-bytes.ts';
 import { parseSchemaChange, type SchemaChange } from './sql-text.ts';
 

@@ -1,6 +1,6 @@
 import { assert } from '../../../base/assert.ts';
-import type { Gtid } from '../../../mysql-bridge/binlog/gtid.ts';
-import { GtidSet } from '../../../mysql-bridge/binlog/gtid-set.ts';
+import type { Gtid } from '../../../mysql-bridge/formats/binlog/gtid.ts';
+import { GtidSet } from '../../../mysql-bridge/formats/binlog/gtid-set.ts';
 import { type Fibers, WaitList } from './fibers.ts';
 
 /** What a running server knows of GTIDs; a start computes it from the engine and the binlog. */

@@ -1,5 +1,5 @@
-import type { GtidSet } from '../../../mysql-bridge/binlog/gtid-set.ts';
-import type { BinlogPosition } from '../../../mysql-bridge/binlog/position.ts';
+import type { GtidSet } from '../../../mysql-bridge/formats/binlog/gtid-set.ts';
+import type { BinlogPosition } from '../../../mysql-bridge/formats/binlog/position.ts';
 import type { SimStatement } from './statements.ts';
 
 /** COM_BINLOG_DUMP_GTID and the session variables that come before it. */

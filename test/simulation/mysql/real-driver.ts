@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { type Connection, createConnection, type RowDataPacket } from 'mysql2/promise';
 import { assert } from '../../../base/assert.ts';
 import { SystemClock } from '../../../base/clock.ts';
-import { GtidSet } from '../../../mysql-bridge/binlog/gtid-set.ts';
+import { GtidSet } from '../../../mysql-bridge/formats/binlog/gtid-set.ts';
 import { startTestMySql, type TestMySql } from '../../support/mysql-server.ts';
 import {
   type AttachOptions,

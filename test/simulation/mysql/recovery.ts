@@ -1,8 +1,8 @@
-import { binlogMagic } from '../../../mysql-bridge/binlog/binlog-file-scan.ts';
-import { isChecksumRight } from '../../../mysql-bridge/binlog/checksum.ts';
-import { EventType } from '../../../mysql-bridge/binlog/event-types.ts';
-import type { Gtid } from '../../../mysql-bridge/binlog/gtid.ts';
-import { GtidSet } from '../../../mysql-bridge/binlog/gtid-set.ts';
+import { binlogMagic } from '../../../mysql-bridge/formats/binlog/binlog-file-scan.ts';
+import { isChecksumRight } from '../../../mysql-bridge/formats/binlog/checksum.ts';
+import { EventType } from '../../../mysql-bridge/formats/binlog/event-types.ts';
+import type { Gtid } from '../../../mysql-bridge/formats/binlog/gtid.ts';
+import { GtidSet } from '../../../mysql-bridge/formats/binlog/gtid-set.ts';
 import type { BinlogFile } from './binlog-files.ts';
 import { previousGtids } from './dump-senders.ts';
 import type { EngineTransaction } from './engine.ts';

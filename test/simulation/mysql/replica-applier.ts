@@ -1,4 +1,4 @@
-import type { Gtid } from '../../../mysql-bridge/binlog/gtid.ts';
+import type { Gtid } from '../../../mysql-bridge/formats/binlog/gtid.ts';
 import type { CommitPipeline } from './commit-pipeline.ts';
 import type { RowEdit } from './event-bytes.ts';
 import { type ReadTransaction, readTransaction } from './event-reader.ts';

@@ -1,7 +1,7 @@
 import { BytesError, concatBytes } from '../../../base/bytes.ts';
-import { EventType } from '../../../mysql-bridge/binlog/event-types.ts';
-import type { Gtid } from '../../../mysql-bridge/binlog/gtid.ts';
-import { GtidSet } from '../../../mysql-bridge/binlog/gtid-set.ts';
+import { EventType } from '../../../mysql-bridge/formats/binlog/event-types.ts';
+import type { Gtid } from '../../../mysql-bridge/formats/binlog/gtid.ts';
+import { GtidSet } from '../../../mysql-bridge/formats/binlog/gtid-set.ts';
 import { eventTypeAt, readGtidAt, readQueryAt, u32At } from './event-reader.ts';
 import type { GtidState } from './gtid-state.ts';
 import type { ReplicaApplier } from './replica-applier.ts';

@@ -1,4 +1,4 @@
-import type { GtidSet } from '../../../mysql-bridge/binlog/gtid-set.ts';
+import type { GtidSet } from '../../../mysql-bridge/formats/binlog/gtid-set.ts';
 import { type CommitPipeline, flushRedo } from './commit-pipeline.ts';
 import { SimSqlError, type Steps } from './fibers.ts';
 import type { GtidState } from './gtid-state.ts';

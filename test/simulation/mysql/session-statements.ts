@@ -1,4 +1,4 @@
-import { formatGtid } from '../../../mysql-bridge/binlog/gtid.ts';
+import { formatGtid } from '../../../mysql-bridge/formats/binlog/gtid.ts';
 import { type CommitPipeline, flushRedo } from './commit-pipeline.ts';
 import type { TransactionContent } from './event-bytes.ts';
 import { SimSqlError, type Steps } from './fibers.ts';

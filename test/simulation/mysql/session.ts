@@ -1,4 +1,4 @@
-import type { Gtid } from '../../../mysql-bridge/binlog/gtid.ts';
+import type { Gtid } from '../../../mysql-bridge/formats/binlog/gtid.ts';
 import type { Fiber } from './fibers.ts';
 import type { Isolation } from './statements.ts';
 import type { Transaction } from './transaction.ts';

@@ -1,9 +1,9 @@
 import { crc32 } from '../../../base/crc32.ts';
 import { SeededRandom } from '../../../base/random.ts';
-import { formatGtid } from '../../../mysql-bridge/binlog/gtid.ts';
-import { GtidSet } from '../../../mysql-bridge/binlog/gtid-set.ts';
-import type { BinlogPosition } from '../../../mysql-bridge/binlog/position.ts';
-import { TransactionAssembler } from '../../../mysql-bridge/binlog/transaction-assembler.ts';
+import { formatGtid } from '../../../mysql-bridge/formats/binlog/gtid.ts';
+import { GtidSet } from '../../../mysql-bridge/formats/binlog/gtid-set.ts';
+import type { BinlogPosition } from '../../../mysql-bridge/formats/binlog/position.ts';
+import { TransactionAssembler } from '../../../mysql-bridge/formats/binlog/transaction-assembler.ts';
 import type { SimMysqlEffect } from './effects.ts';
 import type { SimMysqlInput } from './inputs.ts';
 import { SimMysqld } from './sim-mysqld.ts';

@@ -1,7 +1,7 @@
 import { assert } from '../../../base/assert.ts';
-import { buildArtificialRotate } from '../../../mysql-bridge/binlog/control-events.ts';
-import type { GtidSet } from '../../../mysql-bridge/binlog/gtid-set.ts';
-import { GtidSet as Gtids } from '../../../mysql-bridge/binlog/gtid-set.ts';
+import { buildArtificialRotate } from '../../../mysql-bridge/formats/binlog/control-events.ts';
+import type { GtidSet } from '../../../mysql-bridge/formats/binlog/gtid-set.ts';
+import { GtidSet as Gtids } from '../../../mysql-bridge/formats/binlog/gtid-set.ts';
 import {
   type AttachOptions,
   type Call,

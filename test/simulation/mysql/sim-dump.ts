@@ -1,8 +1,8 @@
 import { assert } from '../../../base/assert.ts';
-import type { Gtid } from '../../../mysql-bridge/binlog/gtid.ts';
-import type { BinlogPosition } from '../../../mysql-bridge/binlog/position.ts';
-import { TransactionAssembler } from '../../../mysql-bridge/binlog/transaction-assembler.ts';
-import type { PacketPiece } from '../../../mysql-bridge/protocol/packet-piece.ts';
+import type { Gtid } from '../../../mysql-bridge/formats/binlog/gtid.ts';
+import type { BinlogPosition } from '../../../mysql-bridge/formats/binlog/position.ts';
+import { TransactionAssembler } from '../../../mysql-bridge/formats/binlog/transaction-assembler.ts';
+import type { PacketPiece } from '../../../mysql-bridge/formats/protocol/packet-piece.ts';
 import type { DumpUnderTest, Received } from './cases/mysql-under-test.ts';
 
 /** How a dump reaches its server. */

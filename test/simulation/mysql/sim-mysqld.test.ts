@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { GtidSet } from '../../../mysql-bridge/binlog/gtid-set.ts';
+import { GtidSet } from '../../../mysql-bridge/formats/binlog/gtid-set.ts';
 import type { SimMysqlEffect } from './effects.ts';
 import type { SimMysqlInput } from './inputs.ts';
 import { SimMysqld, type SimMysqldOptions } from './sim-mysqld.ts';

@@ -1,5 +1,5 @@
-import type { Gtid } from '../../../mysql-bridge/binlog/gtid.ts';
-import type { GtidSet } from '../../../mysql-bridge/binlog/gtid-set.ts';
+import type { Gtid } from '../../../mysql-bridge/formats/binlog/gtid.ts';
+import type { GtidSet } from '../../../mysql-bridge/formats/binlog/gtid-set.ts';
 
 // What a session may ask of the simulated server. Statements are data, not text: the proxy and the
 // bridge never depend on what a statement says, and the driver for a real server has the SQL of

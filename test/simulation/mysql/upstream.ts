@@ -1,8 +1,8 @@
 import { assert } from '../../../base/assert.ts';
-import { EventType } from '../../../mysql-bridge/binlog/event-types.ts';
-import type { Gtid } from '../../../mysql-bridge/binlog/gtid.ts';
-import { GtidSet } from '../../../mysql-bridge/binlog/gtid-set.ts';
-import type { PacketPiece } from '../../../mysql-bridge/protocol/packet-piece.ts';
+import { EventType } from '../../../mysql-bridge/formats/binlog/event-types.ts';
+import type { Gtid } from '../../../mysql-bridge/formats/binlog/gtid.ts';
+import { GtidSet } from '../../../mysql-bridge/formats/binlog/gtid-set.ts';
+import type { PacketPiece } from '../../../mysql-bridge/formats/protocol/packet-piece.ts';
 import { eventTypeAt, readGtidAt } from './event-reader.ts';
 import type { SimMysqlInput } from './inputs.ts';
 import { SimMysqld } from './sim-mysqld.ts';

@@ -1,7 +1,7 @@
-import { GtidSet } from '../../../mysql-bridge/binlog/gtid-set.ts';
-import { parseVersion } from '../../../mysql-bridge/server/mysql-version.ts';
-import { requiredSettings } from '../../../mysql-bridge/server/required-settings.ts';
-import type { SqlRow } from '../../../mysql-bridge/server/sql-session.ts';
+import { GtidSet } from '../../../mysql-bridge/formats/binlog/gtid-set.ts';
+import { parseVersion } from '../../../mysql-bridge/replication/server/mysql-version.ts';
+import { requiredSettings } from '../../../mysql-bridge/replication/server/required-settings.ts';
+import type { SqlRow } from '../../../mysql-bridge/replication/server/sql-session.ts';
 import { limitedAccount } from '../clients/fresh-reads.ts';
 import {
   type GlobalSettings,

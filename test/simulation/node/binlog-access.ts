@@ -1,4 +1,4 @@
-import type { BinlogFile, BinlogFiles } from '../../../mysql-bridge/cut/binlog-cut.ts';
+import type { BinlogFile, BinlogFiles } from '../../../mysql-bridge/replication/cut/binlog-cut.ts';
 import type { SimProcess } from '../kernel/sim-process.ts';
 import type { SimMysqlDisk } from '../mysql/sim-mysql-disk.ts';
 import type { MysqldHost } from './mysqld-host.ts';

@@ -1,5 +1,5 @@
 import type { Random } from '../../../base/random.ts';
-import type { CheckpointFiles } from '../../../mysql-bridge/ledger/ledger-checkpoint.ts';
+import type { CheckpointFiles } from '../../../mysql-bridge/replication/ledger/ledger-checkpoint.ts';
 import { happens } from '../kernel/random-streams.ts';
 import type { SimProcess } from '../kernel/sim-process.ts';
 

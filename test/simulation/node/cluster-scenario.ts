@@ -1,4 +1,4 @@
-import type { RoleState } from '../../../mysql-bridge/role/core/role-types.ts';
+import type { RoleState } from '../../../mysql-bridge/replication/role/core/role-types.ts';
 import { checkCutDecided } from '../checkers/cut-decided.ts';
 import { checkEngines } from '../checkers/engines.ts';
 import { FlowChecker } from '../checkers/flow.ts';

@@ -1,7 +1,7 @@
 import { concatBytes } from '../../../base/bytes.ts';
-import { decodeEntryPayload } from '../../../mysql-bridge/binlog/entry-payload.ts';
-import { formatGtid } from '../../../mysql-bridge/binlog/gtid.ts';
-import { TransactionScan } from '../../../mysql-bridge/ledger/transaction-scan.ts';
+import { decodeEntryPayload } from '../../../mysql-bridge/formats/binlog/entry-payload.ts';
+import { formatGtid } from '../../../mysql-bridge/formats/binlog/gtid.ts';
+import { TransactionScan } from '../../../mysql-bridge/replication/ledger/transaction-scan.ts';
 import { type Entry, EntryKind } from '../../../raft/core/entry.ts';
 import { logIndex } from '../../../raft/core/types.ts';
 import type { Raft } from '../../../raft/raft-api.ts';

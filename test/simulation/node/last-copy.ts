@@ -1,6 +1,6 @@
-import { isSuspect } from '../../../mysql-bridge/snapshot/core/snapshot-trust.ts';
-import { decodeMemory } from '../../../mysql-bridge/snapshot/snapshot-memory.ts';
-import type { SnapshotNote } from '../../../mysql-bridge/snapshot/snapshot-note.ts';
+import { isSuspect } from '../../../mysql-bridge/replication/snapshot/core/snapshot-trust.ts';
+import { decodeMemory } from '../../../mysql-bridge/replication/snapshot/snapshot-memory.ts';
+import type { SnapshotNote } from '../../../mysql-bridge/replication/snapshot/snapshot-note.ts';
 import type { Machine } from './machine.ts';
 import type { SimCluster } from './sim-cluster.ts';
 

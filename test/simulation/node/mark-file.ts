@@ -1,5 +1,5 @@
 import type { Random } from '../../../base/random.ts';
-import type { CondemnedMark } from '../../../mysql-bridge/server/mysql-server.ts';
+import type { CondemnedMark } from '../../../mysql-bridge/replication/server/mysql-server.ts';
 import { happens } from '../kernel/random-streams.ts';
 
 /**

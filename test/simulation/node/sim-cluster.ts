@@ -1,5 +1,5 @@
 import { codeOf } from '../../../base/errors.ts';
-import type { RoleState } from '../../../mysql-bridge/role/core/role-types.ts';
+import type { RoleState } from '../../../mysql-bridge/replication/role/core/role-types.ts';
 import type { MemberConfig } from '../../../node/config/config-schema.ts';
 import { deriveServerId } from '../../../node/identity/secrets.ts';
 import { portNames } from '../../../proxy/options.ts';

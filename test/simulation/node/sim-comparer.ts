@@ -1,13 +1,16 @@
 import type { AdminServerOptions } from '../../../admin/admin-server.ts';
-import { GtidSet } from '../../../mysql-bridge/binlog/gtid-set.ts';
 import {
   type CompareReply,
   type CompareRequest,
   compareMethod,
   compareRevision,
-} from '../../../mysql-bridge/compare/compare-protocol.ts';
-import { allMentions, mentionTest } from '../../../mysql-bridge/compare/core/mentions.ts';
-import { isWanted } from '../../../mysql-bridge/compare/core/wanted-names.ts';
+} from '../../../mysql-bridge/consistency/compare/compare-protocol.ts';
+import {
+  allMentions,
+  mentionTest,
+} from '../../../mysql-bridge/consistency/compare/core/mentions.ts';
+import { isWanted } from '../../../mysql-bridge/consistency/compare/core/wanted-names.ts';
+import { GtidSet } from '../../../mysql-bridge/formats/binlog/gtid-set.ts';
 import { tables } from '../clients/workloads.ts';
 import type { SimProcess } from '../kernel/sim-process.ts';
 import { simSchema } from '../mysql/sql-text.ts';

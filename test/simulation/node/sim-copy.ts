@@ -1,8 +1,11 @@
 import type { Duplex } from 'node:stream';
-import { PageDamagedError } from '../../../mysql-bridge/snapshot/file-sum.ts';
-import type { SnapshotCopy } from '../../../mysql-bridge/snapshot/snapshot-files.ts';
-import type { SnapshotNote } from '../../../mysql-bridge/snapshot/snapshot-note.ts';
-import type { CopyOrder, PeerSource } from '../../../mysql-bridge/snapshot/snapshot-shelf.ts';
+import { PageDamagedError } from '../../../mysql-bridge/replication/snapshot/file-sum.ts';
+import type { SnapshotCopy } from '../../../mysql-bridge/replication/snapshot/snapshot-files.ts';
+import type { SnapshotNote } from '../../../mysql-bridge/replication/snapshot/snapshot-note.ts';
+import type {
+  CopyOrder,
+  PeerSource,
+} from '../../../mysql-bridge/replication/snapshot/snapshot-shelf.ts';
 import { SnapshotDamagedError } from '../../../raft/errors.ts';
 import type { SimProcess } from '../kernel/sim-process.ts';
 import type { MysqldHost, ServerClone } from './mysqld-host.ts';

@@ -1,6 +1,9 @@
-import type { SnapshotOrigin } from '../../../mysql-bridge/snapshot/install-snapshot.ts';
-import type { SnapshotCopy } from '../../../mysql-bridge/snapshot/snapshot-files.ts';
-import type { CopyOrder, ServerFiles } from '../../../mysql-bridge/snapshot/snapshot-shelf.ts';
+import type { SnapshotOrigin } from '../../../mysql-bridge/replication/snapshot/install-snapshot.ts';
+import type { SnapshotCopy } from '../../../mysql-bridge/replication/snapshot/snapshot-files.ts';
+import type {
+  CopyOrder,
+  ServerFiles,
+} from '../../../mysql-bridge/replication/snapshot/snapshot-shelf.ts';
 import { copyServer, pieces, writeDurably } from './sim-copy.ts';
 import type { SimShelfOptions } from './sim-shelf.ts';
 

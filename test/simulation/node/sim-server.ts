@@ -1,16 +1,16 @@
 import { assert } from '../../../base/assert.ts';
 import { messageOf } from '../../../base/errors.ts';
-import { MySqlServerError } from '../../../mysql-bridge/server/errors.ts';
+import { MySqlServerError } from '../../../mysql-bridge/replication/server/errors.ts';
 import type {
   CondemnedMark,
   MySqlExit,
   MySqlServer,
   MySqlServerState,
-} from '../../../mysql-bridge/server/mysql-server.ts';
-import { readVariables } from '../../../mysql-bridge/server/server-facts.ts';
-import { SqlConnection } from '../../../mysql-bridge/server/sql-connection.ts';
-import { originFrom } from '../../../mysql-bridge/snapshot/install-snapshot.ts';
-import type { SnapshotCopy } from '../../../mysql-bridge/snapshot/snapshot-files.ts';
+} from '../../../mysql-bridge/replication/server/mysql-server.ts';
+import { readVariables } from '../../../mysql-bridge/replication/server/server-facts.ts';
+import { SqlConnection } from '../../../mysql-bridge/replication/server/sql-connection.ts';
+import { originFrom } from '../../../mysql-bridge/replication/snapshot/install-snapshot.ts';
+import type { SnapshotCopy } from '../../../mysql-bridge/replication/snapshot/snapshot-files.ts';
 import type { SimProcess } from '../kernel/sim-process.ts';
 import { type AdminConnections, adminSessions } from './admin-port.ts';
 import type { MysqldHost } from './mysqld-host.ts';

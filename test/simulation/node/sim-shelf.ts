@@ -1,7 +1,13 @@
-import { type LogStart, withLogStart } from '../../../mysql-bridge/snapshot/log-start.ts';
-import type { SnapshotCopy } from '../../../mysql-bridge/snapshot/snapshot-files.ts';
-import type { SnapshotNote } from '../../../mysql-bridge/snapshot/snapshot-note.ts';
-import type { CopyOrder, SnapshotShelf } from '../../../mysql-bridge/snapshot/snapshot-shelf.ts';
+import {
+  type LogStart,
+  withLogStart,
+} from '../../../mysql-bridge/replication/snapshot/log-start.ts';
+import type { SnapshotCopy } from '../../../mysql-bridge/replication/snapshot/snapshot-files.ts';
+import type { SnapshotNote } from '../../../mysql-bridge/replication/snapshot/snapshot-note.ts';
+import type {
+  CopyOrder,
+  SnapshotShelf,
+} from '../../../mysql-bridge/replication/snapshot/snapshot-shelf.ts';
 import { SnapshotDamagedError, SnapshotGoneError } from '../../../raft/errors.ts';
 import type { SimProcess } from '../kernel/sim-process.ts';
 import type { MysqldHost, ServerClone } from './mysqld-host.ts';

@@ -1,11 +1,14 @@
 import { AssertionFailure } from '../../../base/assert.ts';
 import type { Clock } from '../../../base/clock.ts';
 import { messageOf } from '../../../base/errors.ts';
-import type { GtidSet } from '../../../mysql-bridge/binlog/gtid-set.ts';
-import { PacketCollector, PacketFramer } from '../../../mysql-bridge/protocol/packet-framer.ts';
-import { DumpStream } from '../../../mysql-bridge/source/dump-stream.ts';
-import { DumpTimeline } from '../../../mysql-bridge/source/dump-timeline.ts';
-import type { SourceServerOptions } from '../../../mysql-bridge/source/source-server.ts';
+import type { GtidSet } from '../../../mysql-bridge/formats/binlog/gtid-set.ts';
+import {
+  PacketCollector,
+  PacketFramer,
+} from '../../../mysql-bridge/formats/protocol/packet-framer.ts';
+import { DumpStream } from '../../../mysql-bridge/replication/source/dump-stream.ts';
+import { DumpTimeline } from '../../../mysql-bridge/replication/source/dump-timeline.ts';
+import type { SourceServerOptions } from '../../../mysql-bridge/replication/source/source-server.ts';
 import type { NodeSource } from '../../../node/world.ts';
 import type { Connections, SimSocket } from '../kernel/connections.ts';
 import type { SimProcess } from '../kernel/sim-process.ts';

@@ -1,6 +1,6 @@
 import type { StateFile } from '../../../base/state-file.ts';
-import type { CheckpointFiles } from '../../../mysql-bridge/ledger/ledger-checkpoint.ts';
-import type { SnapshotLimits } from '../../../mysql-bridge/snapshot/snapshot-parts.ts';
+import type { CheckpointFiles } from '../../../mysql-bridge/replication/ledger/ledger-checkpoint.ts';
+import type { SnapshotLimits } from '../../../mysql-bridge/replication/snapshot/snapshot-parts.ts';
 import type { NodeConfig } from '../../../node/config/config-schema.ts';
 import { checkMembers } from '../../../node/config/known-members.ts';
 import type { NodeLogStore, World } from '../../../node/world.ts';

@@ -1,7 +1,10 @@
-import { CommandCode } from '../../../mysql-bridge/protocol/constants.ts';
-import { plainOk, writeOk } from '../../../mysql-bridge/protocol/ok-packet.ts';
-import { PacketCollector, PacketFramer } from '../../../mysql-bridge/protocol/packet-framer.ts';
-import { encodePacket } from '../../../mysql-bridge/protocol/packet-writer.ts';
+import { CommandCode } from '../../../mysql-bridge/formats/protocol/constants.ts';
+import { plainOk, writeOk } from '../../../mysql-bridge/formats/protocol/ok-packet.ts';
+import {
+  PacketCollector,
+  PacketFramer,
+} from '../../../mysql-bridge/formats/protocol/packet-framer.ts';
+import { encodePacket } from '../../../mysql-bridge/formats/protocol/packet-writer.ts';
 import type { SimProcess } from '../kernel/sim-process.ts';
 import type { SimAnswer, SimStatement } from '../mysql/statements.ts';
 import { type ByteConnections, ByteSocket } from './byte-socket.ts';

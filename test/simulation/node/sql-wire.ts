@@ -2,13 +2,20 @@ import { ByteWriter, concatBytes, fromUtf8, utf8 } from '../../../base/bytes.ts'
 import {
   textColumn,
   writeColumnDefinition,
-} from '../../../mysql-bridge/protocol/column-definition.ts';
-import { Capability, CommandCode, ServerStatus } from '../../../mysql-bridge/protocol/constants.ts';
-import { writeErr } from '../../../mysql-bridge/protocol/err-packet.ts';
-import { writeGreeting, writeHandshakeResponse } from '../../../mysql-bridge/protocol/handshake.ts';
-import { plainOk, writeOk } from '../../../mysql-bridge/protocol/ok-packet.ts';
-import { encodePacket } from '../../../mysql-bridge/protocol/packet-writer.ts';
-import { writeTextRow } from '../../../mysql-bridge/protocol/result-set.ts';
+} from '../../../mysql-bridge/formats/protocol/column-definition.ts';
+import {
+  Capability,
+  CommandCode,
+  ServerStatus,
+} from '../../../mysql-bridge/formats/protocol/constants.ts';
+import { writeErr } from '../../../mysql-bridge/formats/protocol/err-packet.ts';
+import {
+  writeGreeting,
+  writeHandshakeResponse,
+} from '../../../mysql-bridge/formats/protocol/handshake.ts';
+import { plainOk, writeOk } from '../../../mysql-bridge/formats/protocol/ok-packet.ts';
+import { encodePacket } from '../../../mysql-bridge/formats/protocol/packet-writer.ts';
+import { writeTextRow } from '../../../mysql-bridge/formats/protocol/result-set.ts';
 import type { SimAnswer, SimStatement } from '../mysql/statements.ts';
 
 // What simulated clients and servers say on the wire: the real protocol, with statements as JSON

@@ -12,16 +12,16 @@ import type {
   SendOptions,
 } from '../../../cluster/cluster-link.ts';
 import type { TransferReport } from '../../../cluster/local-member.ts';
-import {
-  type CompareAnswers,
-  type ComparedNode,
-  CompareError,
-  type CompareReply,
-  type CompareRequest,
-} from '../../../mysql-bridge/compare/compare-protocol.ts';
-import type { SnapshotLabel } from '../../../mysql-bridge/snapshot/core/snapshot-status.ts';
-import type { SnapshotCopy } from '../../../mysql-bridge/snapshot/snapshot-files.ts';
-import type { TunnelOrder } from '../../../mysql-bridge/snapshot/snapshot-parts.ts';
+import type {
+  CompareAnswers,
+  ComparedNode,
+  CompareReply,
+  CompareRequest,
+} from '../../../mysql-bridge/consistency/compare/compare-protocol.ts';
+import { CompareError } from '../../../mysql-bridge/replication/repair/compare-error.ts';
+import type { SnapshotLabel } from '../../../mysql-bridge/replication/snapshot/core/snapshot-status.ts';
+import type { SnapshotCopy } from '../../../mysql-bridge/replication/snapshot/snapshot-files.ts';
+import type { TunnelOrder } from '../../../mysql-bridge/replication/snapshot/snapshot-parts.ts';
 import type { NodeAdmin } from '../../../node/world.ts';
 import { SnapshotFetchError, SnapshotGoneError } from '../../../raft/errors.ts';
 import type { Connections } from '../kernel/connections.ts';

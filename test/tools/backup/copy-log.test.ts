@@ -8,7 +8,7 @@ import { SystemClock } from '../../../base/clock.ts';
 import { silentLogger } from '../../../base/logger.ts';
 import type { LocalMember } from '../../../cluster/local-member.ts';
 import { LogCopy } from '../../../tools/backup/copy-log.ts';
-import { buildLog } from '../../mysql-bridge/ledger/log-arbitrary.ts';
+import { buildLog } from '../../mysql-bridge/replication/ledger/log-arbitrary.ts';
 import { adminServer } from '../../support/admin-server.ts';
 import { ArrayRaft } from '../../support/array-raft.ts';
 import { eventually } from '../../support/eventually.ts';

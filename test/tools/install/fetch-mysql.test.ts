@@ -3,13 +3,13 @@ import { delimiter, join } from 'node:path';
 import { afterEach, expect, test, vi } from 'vitest';
 import { SystemClock } from '../../../base/clock.ts';
 import { silentLogger } from '../../../base/logger.ts';
-import type { HostSystem } from '../../../mysql-bridge/server/machine.ts';
+import type { HostSystem } from '../../../mysql-bridge/replication/server/machine.ts';
 import {
   type FetchOptions,
   type FetchProgress,
   fetchMySql,
 } from '../../../tools/install/fetch-mysql.ts';
-import { fakeProgram, temporaryFolder } from '../../mysql-bridge/server/fixtures.ts';
+import { fakeProgram, temporaryFolder } from '../../mysql-bridge/replication/server/fixtures.ts';
 
 // apt-get and dpkg-deb are stood in for by shell scripts: what is tested is what is done with them.
 // That the real ones bring a MySQL is seen whenever the integration tests run on a machine without

@@ -3,14 +3,14 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { SystemClock } from '../../../base/clock.ts';
 import { type Logger, silentLogger } from '../../../base/logger.ts';
-import { readHostSystem } from '../../../mysql-bridge/server/machine.ts';
+import { readHostSystem } from '../../../mysql-bridge/replication/server/machine.ts';
 import { writeManifest } from '../../../tools/install/fetched-trees.ts';
 import {
   defaultCacheDirectory,
   type FindMySqlOptions,
   findMySql,
 } from '../../../tools/install/find-mysql.ts';
-import { fakeProgram, temporaryFolder } from '../../mysql-bridge/server/fixtures.ts';
+import { fakeProgram, temporaryFolder } from '../../mysql-bridge/replication/server/fixtures.ts';
 
 const mysqlAnswer = 'echo "mysqld  Ver 8.4.3 for Linux on x86_64 (MySQL Community Server - GPL)"';
 const mariaDbAnswer = 'echo "mysqld  Ver 10.11.6-MariaDB for debian-linux-gnu on x86_64 (Debian)"';

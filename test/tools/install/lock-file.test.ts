@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { SystemClock } from '../../../base/clock.ts';
 import { withLockFile } from '../../../tools/install/lock-file.ts';
-import { temporaryFolder } from '../../mysql-bridge/server/fixtures.ts';
+import { temporaryFolder } from '../../mysql-bridge/replication/server/fixtures.ts';
 
 const clock = new SystemClock();
 

@@ -1,6 +1,6 @@
 import { expect, test, vi } from 'vitest';
 import { installStart } from '../../../tools/restore/install-start.ts';
-import { madeSnapshot } from '../../mysql-bridge/snapshot/made-snapshot.ts';
+import { madeSnapshot } from '../../mysql-bridge/replication/snapshot/made-snapshot.ts';
 import { temporaryFolder } from '../../support/temporary-folder.ts';
 
 const damaged = madeSnapshot({ 'old.ibd': 'x'.repeat(16_384) });

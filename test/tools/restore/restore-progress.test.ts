@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { MySqlServerError } from '../../../mysql-bridge/server/errors.ts';
+import { MySqlServerError } from '../../../mysql-bridge/replication/server/errors.ts';
 import { RestoreProgress, stallMs } from '../../../tools/restore/restore-progress.ts';
 import { FakeClock } from '../../support/fake-clock.ts';
 

@@ -5,14 +5,14 @@ import { ArchiveWriter } from '../../../backup/archive-writer.ts';
 import { folderStore } from '../../../backup/store/folder-store.ts';
 import type { ObjectStore } from '../../../backup/store/object-store.ts';
 import { SystemClock } from '../../../base/clock.ts';
-import { formatGtid } from '../../../mysql-bridge/binlog/gtid.ts';
-import type { MySqlInstallation } from '../../../mysql-bridge/server/mysql-server.ts';
+import { formatGtid } from '../../../mysql-bridge/formats/binlog/gtid.ts';
+import type { MySqlInstallation } from '../../../mysql-bridge/replication/server/mysql-server.ts';
 import { planRestore } from '../../../tools/restore/plan-restore.ts';
 import { seriesText } from '../../../tools/restore/restoration.ts';
 import { runRestore } from '../../../tools/restore/run-restore.ts';
 import { timeText } from '../../../tools/text/time-text.ts';
 import { entries } from '../../backup/numbered-log.ts';
-import { gtidOf } from '../../mysql-bridge/ledger/log-arbitrary.ts';
+import { gtidOf } from '../../mysql-bridge/replication/ledger/log-arbitrary.ts';
 import { temporaryFolder } from '../../support/temporary-folder.ts';
 
 /** The backup of a cluster that ran MySQL 8.4. Transaction n committed in second 10 n. */

@@ -1,5 +1,5 @@
 import { concatBytes } from '../../../base/bytes.ts';
-import { SqlLexer } from '../../../mysql-bridge/sql/sql-lexer.ts';
+import { SqlLexer } from '../../../mysql-bridge/formats/sql/sql-lexer.ts';
 import { type DumpSettings, SettingsTracker } from './dump-settings.ts';
 import { decodeText, ParsedSql, textOfBytes } from './parsed-sql.ts';
 import { definesProgram } from './statement-target.ts';

@@ -1,5 +1,5 @@
-import { doubleByteSetOf } from '../../../mysql-bridge/sql/double-byte-sets.ts';
-import { usualDialect } from '../../../mysql-bridge/sql/sql-lexer.ts';
+import { doubleByteSetOf } from '../../../mysql-bridge/formats/sql/double-byte-sets.ts';
+import { usualDialect } from '../../../mysql-bridge/formats/sql/sql-lexer.ts';
 import { removeMissingModes, replaceCollationAt, replaceCollations } from './other-dialects.ts';
 import type { InputDialect, ParsedSql, TokenRange } from './parsed-sql.ts';
 

@@ -1,4 +1,8 @@
-import { type SqlDialect, SqlLexer, type SqlToken } from '../../../mysql-bridge/sql/sql-lexer.ts';
+import {
+  type SqlDialect,
+  SqlLexer,
+  type SqlToken,
+} from '../../../mysql-bridge/formats/sql/sql-lexer.ts';
 
 /** The session settings that decide how the bytes of a statement are read. */
 export interface InputDialect extends SqlDialect {

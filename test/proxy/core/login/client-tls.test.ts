@@ -1,9 +1,9 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { ByteWriter, concatBytes } from '../../../../base/bytes.ts';
-import { wireHeaderBytes } from '../../../../mysql-bridge/protocol/constants.ts';
-import { writeHandshakeResponse } from '../../../../mysql-bridge/protocol/handshake.ts';
-import { encodePacket } from '../../../../mysql-bridge/protocol/packet-writer.ts';
+import { wireHeaderBytes } from '../../../../mysql-bridge/formats/protocol/constants.ts';
+import { writeHandshakeResponse } from '../../../../mysql-bridge/formats/protocol/handshake.ts';
+import { encodePacket } from '../../../../mysql-bridge/formats/protocol/packet-writer.ts';
 import { readCertificateNote, withNote } from '../../../../proxy/core/login/client-tls.ts';
 import { readAnswer } from '../../../../proxy/core/login/login.ts';
 import { anyBytes } from '../../../support/any-bytes.ts';

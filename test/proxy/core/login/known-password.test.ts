@@ -4,11 +4,11 @@ import { sha256 } from '../../../../base/sha256.ts';
 import {
   fastAuthProof,
   maskClearPassword,
-} from '../../../../mysql-bridge/protocol/auth/caching-sha2-password.ts';
-import { writeAuthSwitchRequest } from '../../../../mysql-bridge/protocol/auth-packets.ts';
-import { writeErr } from '../../../../mysql-bridge/protocol/err-packet.ts';
-import { writeHandshakeResponse } from '../../../../mysql-bridge/protocol/handshake.ts';
-import { encodePacket } from '../../../../mysql-bridge/protocol/packet-writer.ts';
+} from '../../../../mysql-bridge/formats/protocol/auth/caching-sha2-password.ts';
+import { writeAuthSwitchRequest } from '../../../../mysql-bridge/formats/protocol/auth-packets.ts';
+import { writeErr } from '../../../../mysql-bridge/formats/protocol/err-packet.ts';
+import { writeHandshakeResponse } from '../../../../mysql-bridge/formats/protocol/handshake.ts';
+import { encodePacket } from '../../../../mysql-bridge/formats/protocol/packet-writer.ts';
 import { KnownPassword } from '../../../../proxy/core/login/known-password.ts';
 import { modern } from '../wire.ts';
 

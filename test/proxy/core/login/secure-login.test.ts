@@ -1,13 +1,13 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { ByteWriter, concatBytes, fromUtf8, utf8 } from '../../../../base/bytes.ts';
-import { Capability } from '../../../../mysql-bridge/protocol/constants.ts';
+import { Capability } from '../../../../mysql-bridge/formats/protocol/constants.ts';
 import {
   readGreetingAnswer,
   writeHandshakeResponse,
-} from '../../../../mysql-bridge/protocol/handshake.ts';
-import { encodePacket } from '../../../../mysql-bridge/protocol/packet-writer.ts';
-import { asksForTls } from '../../../../mysql-bridge/protocol/tls-request.ts';
+} from '../../../../mysql-bridge/formats/protocol/handshake.ts';
+import { encodePacket } from '../../../../mysql-bridge/formats/protocol/packet-writer.ts';
+import { asksForTls } from '../../../../mysql-bridge/formats/protocol/tls-request.ts';
 import { SecureLogin } from '../../../../proxy/core/login/secure-login.ts';
 import { answer, command, modern, query } from '../wire.ts';
 

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import { concatBytes, fromUtf8, utf8 } from '../../../../base/bytes.ts';
-import { maskClearPassword } from '../../../../mysql-bridge/protocol/auth/caching-sha2-password.ts';
-import { readErr, writeErr } from '../../../../mysql-bridge/protocol/err-packet.ts';
-import { encodePacket } from '../../../../mysql-bridge/protocol/packet-writer.ts';
+import { maskClearPassword } from '../../../../mysql-bridge/formats/protocol/auth/caching-sha2-password.ts';
+import { readErr, writeErr } from '../../../../mysql-bridge/formats/protocol/err-packet.ts';
+import { encodePacket } from '../../../../mysql-bridge/formats/protocol/packet-writer.ts';
 import { ServerLogin, type ServerLoginEffect } from '../../../../proxy/core/login/server-login.ts';
 import { greeting, modern, Response } from '../wire.ts';
 

@@ -4,7 +4,7 @@ import {
   Capability,
   CommandCode,
   ServerStatus,
-} from '../../../../mysql-bridge/protocol/constants.ts';
+} from '../../../../mysql-bridge/formats/protocol/constants.ts';
 import { SessionUnderTest } from '../session-under-test.ts';
 import { command, modern, query, Response } from '../wire.ts';
 

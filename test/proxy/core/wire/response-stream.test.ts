@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { ByteWriter, concatBytes, utf8 } from '../../../../base/bytes.ts';
-import { Capability, ServerStatus } from '../../../../mysql-bridge/protocol/constants.ts';
+import { Capability, ServerStatus } from '../../../../mysql-bridge/formats/protocol/constants.ts';
 import type { ResponseShape } from '../../../../proxy/core/wire/command-table.ts';
 import { ResponseStream } from '../../../../proxy/core/wire/response-stream.ts';
 import { classic, modern, Response } from '../wire.ts';

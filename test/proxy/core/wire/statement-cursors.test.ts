@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { ByteWriter, utf8 } from '../../../../base/bytes.ts';
-import { ServerStatus } from '../../../../mysql-bridge/protocol/constants.ts';
+import { ServerStatus } from '../../../../mysql-bridge/formats/protocol/constants.ts';
 import { SessionUnderTest } from '../session-under-test.ts';
 import { classic, command, modern, Response } from '../wire.ts';
 

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { concatBytes } from '../../../../base/bytes.ts';
-import { encodePacket } from '../../../../mysql-bridge/protocol/packet-writer.ts';
+import { encodePacket } from '../../../../mysql-bridge/formats/protocol/packet-writer.ts';
 import { type Run, WireCutter } from '../../../../proxy/core/wire/wire-cutter.ts';
 
 function takeAll(cutter: WireCutter): Run[] {

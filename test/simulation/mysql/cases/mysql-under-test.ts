@@ -1,4 +1,4 @@
-import type { GtidSet } from '../../../../mysql-bridge/binlog/gtid-set.ts';
+import type { GtidSet } from '../../../../mysql-bridge/formats/binlog/gtid-set.ts';
 import type { SimAnswer, SimStatement } from '../statements.ts';
 
 /** Of the server that the one under test follows; cases call its GTIDs `source:1`. */

@@ -1,0 +1,222 @@
+import type { Clock } from '../../../base/clock.ts';
+import { messageOf } from '../../../base/errors.ts';
+import { endOnAssertion } from '../../../base/fatal.ts';
+import type { Logger } from '../../../base/logger.ts';
+import type { StateFile } from '../../../base/state-file.ts';
+import { comparePass } from './background-pass.ts';
+import {
+  type CheckRecord,
+  emptyCheckRecord,
+  isLaterRecord,
+  parseCheckRecord,
+  readCheckRecord,
+} from './check-record.ts';
+import { type CheckProgress, type CheckSummary, isComplete } from './check-report.ts';
+import type { ComparedNode } from './compare-protocol.ts';
+import { Pacer } from './pacer.ts';
+
+export interface BackgroundCheckOptions {
+  readonly clock: Clock;
+  readonly logger: Logger;
+  /** Null in the simulation. */
+  readonly file: StateFile | null;
+  /** From the end of each pass to the next one. A new cluster waits as long for its first. */
+  readonly pauseMs: number;
+  /** The part of the time that a pass may take, up to 1. With 0, this node runs none. */
+  readonly share: number;
+  /** The work that is allowed on one day in UTC. */
+  readonly dailyMs: number;
+  /** Only one node of a cluster compares by itself. */
+  isPrimary(): boolean;
+  nodes(signal: AbortSignal): readonly ComparedNode[];
+  /** A pass has ended, or has found something that an operator should see at once. */
+  onFindings(summary: CheckSummary): void;
+}
+
+/** Part of `GET /status`. */
+export interface BackgroundStatus {
+  /** When the last pass over all data on all nodes ended (ISO 8601); null if none has. */
+  readonly completedAt: string | null;
+  /** How far the pass on this node is; null if it runs none. */
+  readonly progress: CheckProgress | null;
+  readonly minutesToday: number;
+  readonly minutesPerDay: number;
+}
+
+const pollMs = 10_000;
+/** A node that has just started has more urgent work. */
+const startMsMax = 60_000;
+/** Work in one piece, before a rest that is as long as `share` demands. */
+const pieceMs = 300;
+/** A crash repeats the work of this long. */
+const saveMs = 30_000;
+const dayMs = 86_400_000;
+
+/** Compares all nodes in pass after pass, while this one is the primary. */
+export class BackgroundCheck {
+  readonly #options: BackgroundCheckOptions;
+  readonly #stop = new AbortController();
+  #record = emptyCheckRecord;
+  #saved = { record: emptyCheckRecord, atMs: Number.NEGATIVE_INFINITY };
+  #writing: Promise<void> = Promise.resolve();
+  #pass: { readonly stop: AbortController; progress: CheckProgress } | null = null;
+
+  constructor(options: BackgroundCheckOptions) {
+    this.#options = options;
+  }
+
+  get status(): BackgroundStatus {
+    const { completedMs } = this.#record;
+    const minutes = (ms: number): number => Math.round(ms / 6000) / 10;
+    return {
+      completedAt: completedMs === null ? null : new Date(completedMs).toISOString(),
+      progress: this.#pass?.progress ?? null,
+      minutesToday: minutes(this.#spentMs),
+      minutesPerDay: minutes(this.#options.dailyMs),
+    };
+  }
+
+  /** Runs until stopped. */
+  async run(): Promise<void> {
+    const { clock, file, pauseMs, share, isPrimary } = this.#options;
+    const { signal } = this.#stop;
+    const openedMs = clock.wallMs();
+    const stored = await readCheckRecord(file);
+    if (isLaterRecord(stored, this.#record)) this.#record = stored;
+    while (!signal.aborted && share > 0) {
+      await clock.delay(Math.min(pollMs, pauseMs), { signal }).catch(() => undefined);
+      const { pass, endedMs } = this.#record;
+      const dueMs = pass === null ? (endedMs ?? openedMs) + pauseMs : 0;
+      const isDue = clock.wallMs() >= Math.max(dueMs, openedMs + Math.min(startMsMax, pauseMs));
+      if (isDue && isPrimary() && !signal.aborted) await this.#runPass();
+    }
+  }
+
+  stop(): void {
+    this.#stop.abort(new Error('this node is stopping'));
+  }
+
+  /** Another node has sent its record. */
+  async receive(sent: unknown): Promise<void> {
+    const record = parseCheckRecord(sent);
+    if (record === null || !isLaterRecord(record, this.#record)) return;
+    this.#pass?.stop.abort(new Error('another node is further'));
+    this.#record = record;
+    await this.#write(record);
+  }
+
+  /** A person has compared all data, which is as good as a pass. */
+  async compared(summary: CheckSummary): Promise<void> {
+    if (!isComplete(summary)) return;
+    this.#pass?.stop.abort(new Error('all data was compared'));
+    await this.#end(summary);
+  }
+
+  async #runPass(): Promise<void> {
+    const { clock, logger, nodes, onFindings } = this.#options;
+    const running = { stop: new AbortController(), progress: { share: 0, doing: '' } };
+    const signal = AbortSignal.any([this.#stop.signal, running.stop.signal]);
+    this.#pass = running;
+    try {
+      await this.#untilBudget(signal);
+      const summary = await comparePass(this.#record, {
+        clock,
+        signal,
+        onFindings,
+        nodes: () => nodes(signal),
+        pacer: new Pacer({ clock, pieceMs, rest: (workedMs) => this.#rest(workedMs, signal) }),
+        wait: (ms) => this.#wait(ms, signal),
+        onPass: (pass) => {
+          signal.throwIfAborted();
+          this.#change({ pass });
+        },
+        onProgress: (progress) => {
+          running.progress = progress;
+        },
+      });
+      signal.throwIfAborted();
+      const { outcome, differences, notCompared } = summary;
+      const level = outcome === 'equal' ? 'info' : 'warn';
+      logger[level]('nodes-compared', { outcome, differences, notCompared });
+      onFindings(summary);
+      await this.#end(summary);
+    } catch (thrown) {
+      endOnAssertion(thrown);
+      await this.#save();
+      if (!signal.aborted) await this.#failed(thrown);
+    } finally {
+      this.#pass = null;
+    }
+  }
+
+  async #failed(thrown: unknown): Promise<void> {
+    const { clock, logger, pauseMs } = this.#options;
+    logger.error('check-failed', { reason: messageOf(thrown) });
+    this.#pass = null;
+    await clock.delay(pauseMs, { signal: this.#stop.signal }).catch(() => undefined);
+  }
+
+  async #end({ differences, notCompared }: CheckSummary): Promise<void> {
+    const endedMs = this.#options.clock.wallMs();
+    const open = [...differences, ...notCompared].flatMap(({ name }) => name ?? []);
+    const completed = isComplete({ notCompared }) && { completedMs: endedMs };
+    this.#change({ endedMs, open, pass: null, ...completed });
+    await this.#save();
+  }
+
+  async #rest(workedMs: number, signal: AbortSignal): Promise<void> {
+    const { clock, share } = this.#options;
+    this.#change({ spent: { day: this.#today, ms: this.#spentMs + workedMs } });
+    const restMs = workedMs * (1 / share - 1);
+    const isLong = this.#spentMs >= this.#options.dailyMs;
+    if (isLong || clock.monotonicMs() + restMs - this.#saved.atMs >= saveMs) await this.#save();
+    await this.#wait(restMs, signal);
+    await this.#untilBudget(signal);
+  }
+
+  async #untilBudget(signal: AbortSignal): Promise<void> {
+    while (this.#spentMs >= this.#options.dailyMs) await this.#wait(pollMs, signal);
+  }
+
+  /** Rejects soon after this node has ceased to be the primary. */
+  async #wait(ms: number, signal: AbortSignal): Promise<void> {
+    const { clock, isPrimary } = this.#options;
+    for (let leftMs = ms; ; leftMs -= 1000) {
+      if (!isPrimary()) this.#pass?.stop.abort(new Error('this node is no longer the primary'));
+      signal.throwIfAborted();
+      if (leftMs <= 0) return;
+      await clock.delay(Math.min(1000, leftMs), { signal });
+    }
+  }
+
+  get #today(): number {
+    return Math.floor(this.#options.clock.wallMs() / dayMs);
+  }
+
+  get #spentMs(): number {
+    const { day, ms } = this.#record.spent;
+    return day === this.#today ? ms : 0;
+  }
+
+  #change(change: Partial<CheckRecord>): void {
+    this.#record = { ...this.#record, ...change, revision: this.#record.revision + 1 };
+  }
+
+  /** A node that misses a record repeats some work if it becomes the primary. */
+  async #save(): Promise<void> {
+    const { clock, nodes } = this.#options;
+    const record = this.#record;
+    if (record === this.#saved.record) return;
+    this.#saved = { record, atMs: clock.monotonicMs() };
+    const sent = nodes(new AbortController().signal).map((node) => node.ask('record', { record }));
+    await Promise.allSettled([this.#write(record), ...sent]);
+  }
+
+  #write(record: CheckRecord): Promise<void> {
+    const { file, logger } = this.#options;
+    this.#writing = this.#writing
+      .then(() => file?.replace(`${JSON.stringify(record)}\n`))
+      .catch((thrown: unknown) => logger.error('check-failed', { reason: messageOf(thrown) }));
+    return this.#writing;
+  }
+}

@@ -1,0 +1,210 @@
+import type { Clock } from '../../../base/clock.ts';
+import { nameOf, type TableName } from '../../formats/sql/table-sql.ts';
+import { CompareError } from '../../replication/repair/compare-error.ts';
+import { repairOutvoted } from '../row-repair/repair-orders.ts';
+import {
+  type CheckDifference,
+  type CheckedTable,
+  type CheckProgress,
+  type CheckReport,
+  type NotCompared,
+  outcomeOf,
+} from './check-report.ts';
+import type { ComparedNode } from './compare-protocol.ts';
+import { ComparedViews } from './compared-views.ts';
+import { type ComparedName, nameKey, namesPerRequest, weightOf } from './core/compared-name.ts';
+import { mentionTest } from './core/mentions.ts';
+import type { StatementScope } from './core/statement-scope.ts';
+import type { WantedName } from './core/wanted-names.ts';
+import { type AlikeTable, compareDefinitions } from './definition-check.ts';
+import { listNames } from './name-list.ts';
+import type { Pacer } from './pacer.ts';
+import { RowCheck, type RowFindings, type RowPosition } from './row-check.ts';
+
+export interface CheckRunOptions {
+  readonly nodes: readonly ComparedNode[];
+  readonly clock: Clock;
+  /** Empty: everything. */
+  readonly wanted: readonly WantedName[];
+  /** In place of `wanted`: a part of what `listNames` has returned. */
+  readonly names?: readonly ComparedName[];
+  /**
+   * Compares only what some statements have touched. Replicas are then compared with the primary,
+   * and the caller decides who is right.
+   */
+  readonly scope?: StatementScope;
+  /** The statements of `scope` come after this log index. */
+  readonly statementsAfter?: number;
+  /** The columns that those statements have computed; null if they do not name the table. */
+  readonly computedColumns?: (table: string) => readonly string[] | null;
+  /** Gives way to a comparison that a person asked for. */
+  readonly isBackground: boolean;
+  /** Without it, the comparison never rests. */
+  readonly pacer?: Pacer;
+  /** The rows of this table are known to be equal up to here. */
+  readonly resume?: RowPosition | null;
+  readonly signal: AbortSignal;
+  onProgress(progress: CheckProgress): void;
+  /** Called between two ranges, with the nodes that are left out. It may throw to end the run. */
+  onPosition?(position: RowPosition, missing: readonly string[]): void;
+}
+
+/**
+ * Compares all nodes, and answers with what was found. What cannot be compared is named in the
+ * report; rejects only with the signal's reason.
+ */
+export async function runCheck(options: CheckRunOptions): Promise<CheckReport> {
+  const { clock, scope, signal } = options;
+  const startedAt = new Date(clock.wallMs()).toISOString();
+  const views = new ComparedViews({ ...options, isPrimaryRight: scope !== undefined });
+  const run = new CheckRun(options, views);
+  const { found } = run;
+  try {
+    await run.compareAll();
+  } catch (thrown) {
+    signal.throwIfAborted();
+    if (!(thrown instanceof CompareError)) throw thrown;
+    found.notCompared.push({ name: null, node: null, reason: thrown.message });
+  } finally {
+    await views.close();
+  }
+  for (const [node, reason] of views.missing) found.notCompared.push({ name: null, node, reason });
+  const repaired =
+    scope === undefined ? await repairOutvoted(found.differences, options) : { rebuilds: [] };
+  return {
+    outcome: outcomeOf(found),
+    startedAt,
+    endedAt: new Date(clock.wallMs()).toISOString(),
+    nodes: views.present.map(({ id }) => id),
+    primary: views.primary === '' ? null : views.primary,
+    logIndex: views.index,
+    ...found,
+    ...repaired,
+  };
+}
+
+class CheckRun {
+  readonly found = {
+    tables: [] as CheckedTable[],
+    differences: [] as CheckDifference[],
+    notCompared: [] as NotCompared[],
+  };
+  readonly #options: CheckRunOptions;
+  readonly #views: ComparedViews;
+  /** In the unit of `weightOf`. */
+  readonly #work = { done: 0, total: 1 };
+
+  constructor(options: CheckRunOptions, views: ComparedViews) {
+    this.#options = options;
+    this.#views = views;
+  }
+
+  async compareAll(): Promise<void> {
+    const { wanted, scope, onProgress } = this.#options;
+    onProgress({ share: 0, doing: 'the list of tables' });
+    let { names } = this.#options;
+    if (names === undefined) {
+      const listed = await listNames(this.#views, wanted, scope?.definitions);
+      this.found.notCompared.push(...listed.unknown);
+      ({ names } = listed);
+    }
+    this.#work.total = Math.max(1, weightOf(names));
+    for (let first = 0; first < names.length; first += namesPerRequest)
+      await this.#compareSome(names.slice(first, first + namesPerRequest));
+    // A statement may name nothing that exists. The report still says who was asked, and when.
+    if (names.length === 0) await this.#views.ensure();
+  }
+
+  async #compareSome(names: readonly ComparedName[]): Promise<void> {
+    const { statementsAfter, signal } = this.#options;
+    const doneBefore = this.#work.done;
+    await this.#pause('definitions', 0);
+    const views = this.#views;
+    const definitions = await compareDefinitions({ views, names, statementsAfter, signal });
+    this.found.notCompared.push(...definitions.notCompared);
+    for (const difference of definitions.differences) await this.#add(difference, difference.table);
+    const tables = new Map(definitions.tables.map((table) => [nameKey(table), table]));
+    for (const table of names.flatMap((name) => tables.get(nameKey(name)) ?? [])) {
+      await this.#compareTable(table);
+      this.#work.done += weightOf([table]);
+    }
+    this.#work.done = doneBefore + weightOf(names);
+  }
+
+  async #compareTable(table: AlikeTable): Promise<void> {
+    const name = nameOf(table);
+    const partitions = await this.#partitionsToRead(table);
+    if (partitions?.length === 0) return;
+    const { resume, scope, onPosition } = this.#options;
+    const { rows, difference, reason } = await this.#checkRows({
+      table: { schema: table.schema, name: table.name, ...(partitions && { partitions }) },
+      isThorough: scope !== undefined,
+      resume: resume?.table === name ? resume : null,
+      pause: async (position) => {
+        if (position !== null) onPosition?.(position, [...this.#views.missing.keys()]);
+        await this.#pause(name, Math.min(position?.rows ?? 0, table.rows));
+      },
+    });
+    if (difference !== null) await this.#add(difference, table);
+    if (reason !== null) this.found.notCompared.push({ name, node: null, reason });
+    const result = difference === null ? (reason === null ? 'equal' : 'not compared') : 'differs';
+    this.found.tables.push({ name, rows, result });
+  }
+
+  /** Null stands for the whole table. */
+  async #partitionsToRead(table: AlikeTable): Promise<readonly string[] | null> {
+    const { scope } = this.#options;
+    const name = nameOf(table);
+    if (scope === undefined || mentionTest(scope.allRows)(name)) return null;
+    if (!mentionTest(scope.rows)(name)) return [];
+    if (table.rewritten === 'all' || !this.#views.areAllCurrent) return null;
+    return (await this.#isSampleEqual(table)) ? table.rewritten : null;
+  }
+
+  /** A column that was added without a rewrite has one default for all rows, so a few show it. */
+  async #isSampleEqual({ schema, name }: TableName): Promise<boolean> {
+    const table = { schema, name };
+    const columns = this.#options.computedColumns?.(nameOf(table)) ?? [];
+    await this.#pause(nameOf(table), 0);
+    const answers = await this.#views
+      .persist(() => this.#views.askAll('sample', { table, columns }), 3)
+      .catch((thrown: unknown) => {
+        if (thrown instanceof CompareError) return [];
+        throw thrown;
+      });
+    return new Set(answers.map(({ answer }) => answer.text)).size === 1;
+  }
+
+  /** A table that differs is compared again without the columns that statements have computed. */
+  async #add(difference: CheckDifference, table: TableName | undefined): Promise<void> {
+    const at = this.found.differences.push(difference) - 1;
+    const ignoredColumns = table && this.#options.computedColumns?.(difference.name);
+    if (table === undefined || !ignoredColumns) return;
+    const { schema, name } = table;
+    const { objects } = await this.#views.persist(() =>
+      this.#views.askPrimary('objects', { wanted: [{ schema, name }] }),
+    );
+    if (objects.every(({ kind }) => kind !== 'table')) return;
+    const rest = await this.#checkRows({
+      table: { schema, name, ignoredColumns },
+      isThorough: false,
+      resume: null,
+      pause: () => this.#pause(difference.name, 0),
+    });
+    if (rest.difference === null && rest.reason === null)
+      this.found.differences[at] = { ...difference, isOnlyComputed: true };
+  }
+
+  #checkRows(
+    options: Omit<ConstructorParameters<typeof RowCheck>[0], 'clock' | 'views'>,
+  ): Promise<RowFindings> {
+    return new RowCheck({ ...options, views: this.#views, clock: this.#options.clock }).run();
+  }
+
+  async #pause(doing: string, rows: number): Promise<void> {
+    const { signal, onProgress, pacer } = this.#options;
+    signal.throwIfAborted();
+    onProgress({ share: Math.min(0.99, (this.#work.done + rows) / this.#work.total), doing });
+    await pacer?.pause(this.#views);
+  }
+}

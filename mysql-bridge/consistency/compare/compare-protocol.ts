@@ -1,0 +1,237 @@
+import type { Key, RowRange, TableName } from '../../formats/sql/table-sql.ts';
+import { CompareError, type CompareFaultKind } from '../../replication/repair/compare-error.ts';
+import type { ReseedOrder } from '../../replication/repair/core/repair-types.ts';
+import type { ObjectKind } from './core/definition-text.ts';
+import type { DefinitionDigests } from './core/match-definitions.ts';
+import type { Mentions } from './core/mentions.ts';
+import type { WantedName } from './core/wanted-names.ts';
+
+// What the node that runs a comparison asks of each node, itself included; over HTTP of the others.
+
+/**
+ * How digests and checksums are computed. Nodes with different methods would find differences in
+ * equal data, so they refuse to be compared. Version 0.1.0 names no method.
+ */
+export const compareMethod = 2;
+
+/**
+ * Which questions a node knows. Release 0.2.0 names no revision: it lacks `progress`, `sample`,
+ * `rows` and `repair`, and ignores the fields of a question that are new to it.
+ */
+export const compareRevision = 1;
+
+/**
+ * A point of the log: what a server has executed there, and an index that is in it with all before.
+ */
+export interface LogPoint {
+  readonly gtids: string;
+  readonly index: number;
+}
+
+export interface ListedObject extends TableName {
+  readonly kind: ObjectKind;
+  /** The server's estimate for a table. */
+  readonly rows?: number;
+  /** When a table was last written, on a wall clock; 0 if the server does not know. */
+  readonly writtenMs?: number;
+}
+
+/** The whole table, or the names of some partitions. An empty list means that no row was. */
+export type Rewritten = 'all' | readonly string[];
+
+export interface ObjectDigest extends ListedObject, DefinitionDigests {
+  /** Why the definition could not be read. */
+  readonly reason?: string;
+  /** What the server has rewritten of a table since `statementsAfter`; absent if unknown. */
+  readonly rewritten?: Rewritten;
+}
+
+/** A table whose rows are compared. */
+export interface ComparedTable extends TableName {
+  /** Leaves out these columns, given in lower case, and all generated ones. 0.2.0 ignores it. */
+  readonly ignoredColumns?: readonly string[];
+  /** Reads only these partitions. 0.2.0 ignores it. */
+  readonly partitions?: readonly string[];
+}
+
+/** Some rows of a table, as SQL. */
+export interface RowPage {
+  /** The columns that are not generated. */
+  readonly columns: readonly string[];
+  /** Such as `(1, NULL)`. Empty at the end of the range. */
+  readonly rows: readonly string[];
+}
+
+/** One step of a [row repair](../row-repair/DESIGN.md) on the replica that is repaired. */
+export type RowRepairStep =
+  | {
+      readonly step: 'begin';
+      readonly primary: string;
+      /** What the primary had executed in the view that the rows come from. */
+      readonly gtids: string;
+      readonly tables: readonly TableName[];
+      /** The names of the tables whose difference has no known cause. */
+      readonly unexplained: readonly string[];
+    }
+  | { readonly step: 'delete'; readonly table: TableName; readonly range: RowRange }
+  | { readonly step: 'insert'; readonly table: TableName; readonly page: RowPage }
+  /** The range must now have this checksum. */
+  | {
+      readonly step: 'verify';
+      readonly table: TableName;
+      readonly range: RowRange;
+      readonly checksum: string;
+    }
+  | { readonly step: 'commit' };
+
+/** The answer to each question, by its name. */
+export interface CompareAnswers {
+  /**
+   * A new comparison begins, or the same one anew. A follower answers once it has applied what was
+   * committed.
+   */
+  readonly begin: {
+    readonly role: 'primary' | 'replica';
+    readonly method?: number;
+    readonly revision?: number;
+  };
+  /** A number that changes while the node works on another question of this comparison. */
+  readonly progress: { readonly work: number };
+  /**
+   * Of a follower: it is fed nothing new until it joins, or for a moment. What it has been fed so
+   * far.
+   */
+  readonly hold: { readonly gtids: string };
+  /** Of the primary: opens its view, behind all that the others have been fed. */
+  readonly lead: LogPoint;
+  /** Of a follower: applies the log up to that place, and opens its view there. */
+  readonly join: Record<string, never>;
+  /** Of a follower that is read alone: opens its view at what is committed now. Not in 0.2.0. */
+  readonly view: LogPoint;
+  readonly objects: { readonly objects: readonly ObjectDigest[] };
+  /** Null: fewer rows are left, or the table can only be read whole. */
+  readonly nextKey: {
+    readonly key: Key | null;
+    readonly columns: readonly string[];
+    /** Another text, another order of keys. */
+    readonly keyTypes: string;
+  };
+  readonly hash: { readonly rows: number; readonly text: string };
+  /** The checksum of a few rows. */
+  readonly sample: CompareAnswers['hash'];
+  readonly rows: RowPage;
+  /** `rows` is how many the repair has deleted or inserted so far, whichever is more. */
+  readonly repair: { readonly rows: number };
+  readonly end: Record<string, never>;
+  /**
+   * This node's server holds something else than the primary and most nodes: it is to be built
+   * anew.
+   */
+  readonly rebuild: Record<string, never>;
+  /** From the primary: this replica equals it in all that some statements have touched. */
+  readonly verified: Record<string, never>;
+  /** From the primary: a statement left this replica different, and it must take a copy. */
+  readonly reseed: Record<string, never>;
+  /** To the primary: a replica has refused a transaction, so the primary flushes its redo log. */
+  readonly flush: Record<string, never>;
+  /** To all nodes: how far the background check is. */
+  readonly record: Record<string, never>;
+}
+
+interface CompareArguments {
+  readonly begin: {
+    readonly isBackground: boolean;
+    readonly method?: number;
+    /** The sender asks for `progress` while it waits, so no answer has a time limit. */
+    readonly isPolling?: boolean;
+  };
+  readonly progress: Record<string, never>;
+  readonly hold: Record<string, never>;
+  readonly lead: { readonly behind: readonly string[] };
+  readonly join: LogPoint & {
+    /** The server is fed nothing more until this comparison ends or begins anew. */
+    readonly isPinned?: boolean;
+  };
+  readonly view: Record<string, never>;
+  readonly objects: {
+    readonly wanted: readonly WantedName[];
+    readonly mentions?: Mentions | undefined;
+    /** No definition is read, and every `digest` is null. */
+    readonly isListOnly?: boolean;
+    /** Asks which tables were rewritten after this log index. */
+    readonly statementsAfter?: number | undefined;
+  };
+  readonly nextKey: {
+    readonly table: ComparedTable;
+    readonly after: Key | null;
+    /** The `keyTypes` that `after` belongs to. If the table has others, no key is returned. */
+    readonly keyTypes?: string;
+    readonly rows: number;
+  };
+  readonly hash: { readonly table: ComparedTable; readonly range: RowRange };
+  /** `columns` were added or converted, and are given in lower case. */
+  readonly sample: { readonly table: TableName; readonly columns: readonly string[] };
+  /** The next rows of a range, after `offset` of them. */
+  readonly rows: { readonly table: TableName; readonly range: RowRange; readonly offset: number };
+  readonly repair: RowRepairStep;
+  readonly end: Record<string, never>;
+  /** What differs. */
+  readonly rebuild: { readonly names: readonly string[] };
+  /** The statements are those after one log index, up to another. */
+  readonly verified: {
+    readonly primary: string;
+    readonly after: number;
+    readonly upTo: number;
+    /** The tables of the replica's careful retries up to this log index were compared too. */
+    readonly retriedUpTo?: number;
+    /** The primary has taken over the disputes that the replica found as an earlier primary. */
+    readonly hasDisputes?: boolean;
+  };
+  readonly reseed: ReseedOrder;
+  readonly flush: Record<string, never>;
+  /** See `CheckRecord`. The receiver validates it. */
+  readonly record: { readonly record: unknown };
+}
+
+export type CompareName = keyof CompareAnswers;
+
+export type CompareRequest<Name extends CompareName = CompareName> = {
+  readonly [Each in Name]: {
+    readonly name: Each;
+    /** Of one comparison. */
+    readonly session: string;
+    readonly with: CompareArguments[Each];
+  };
+}[Name];
+
+/** How an answer travels. */
+export type CompareReply =
+  | { readonly answer: CompareAnswers[CompareName] }
+  | { readonly fault: { readonly kind: CompareFaultKind; readonly message: string } };
+
+/** A node that can be asked. Rejects with CompareError. */
+export interface ComparedNode {
+  readonly id: string;
+  /** With `stop`, the answer is awaited until that aborts, and has no other time limit. */
+  ask<Name extends CompareName>(
+    name: Name,
+    details: CompareRequest<Name>['with'],
+    stop?: AbortSignal,
+  ): Promise<CompareAnswers[Name]>;
+}
+
+/** Identifies an object in a map. */
+export function objectKey({ kind, schema, name }: ListedObject): string {
+  return JSON.stringify([kind, schema, name]);
+}
+
+/** Null when the node has carried out the order. */
+export async function faultOf(order: Promise<unknown>): Promise<CompareError | null> {
+  try {
+    await order;
+    return null;
+  } catch (thrown) {
+    if (thrown instanceof CompareError) return thrown;
+    throw thrown;
+  }
+}

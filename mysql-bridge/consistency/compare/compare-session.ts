@@ -1,0 +1,297 @@
+import type { Clock } from '../../../base/clock.ts';
+import { scaledDeadline } from '../../../base/deadline.ts';
+import { messageOf } from '../../../base/errors.ts';
+import { GtidSet } from '../../formats/binlog/gtid-set.ts';
+import {
+  hashSql,
+  type Key,
+  nextKeySql,
+  planTable,
+  type RowRange,
+  sampleSql,
+  type TablePlan,
+  UnknownTypeError,
+} from '../../formats/sql/table-sql.ts';
+import { CompareError } from '../../replication/repair/compare-error.ts';
+import { MySqlServerError } from '../../replication/server/errors.ts';
+import { textOf } from '../../replication/server/server-facts.ts';
+import type { SqlConnection } from '../../replication/server/sql-connection.ts';
+import type { SqlRow } from '../../replication/server/sql-session.ts';
+import type {
+  CompareAnswers,
+  ComparedTable,
+  CompareRequest,
+  ObjectDigest,
+} from './compare-protocol.ts';
+import { allMentions, type Mentions } from './core/mentions.ts';
+import type { WantedName } from './core/wanted-names.ts';
+import { definitionSettingsSql, readDefinitions } from './definitions.ts';
+import { listAccounts, listObjects } from './object-list.ts';
+import { checksumOf, type TableChecksum } from './table-checksum.ts';
+import {
+  readTableShape,
+  type SqlAsk,
+  withComputedDefaults,
+  withoutColumns,
+} from './table-shape.ts';
+import type { TablespaceAges } from './tablespace-ages.ts';
+import { WatchedReads } from './watched-reads.ts';
+
+const timeoutMs = scaledDeadline(10_000);
+/** The longest that one statement may read for a sender that cannot ask for progress. */
+const unpolledMsMax = scaledDeadline(20_000);
+const sampleRows = 100;
+const packetBytesMin = 1024 * 1024;
+
+/** What the answers depend on is the same on every server, whatever anybody has set. */
+const settings: readonly string[] = [
+  definitionSettingsSql,
+  `SET SESSION lc_time_names = 'en_US', transaction_isolation = 'REPEATABLE-READ', autocommit = ON,
+    lock_wait_timeout = 1, sql_big_selects = ON, information_schema_stats_expiry = 0`,
+];
+/** Keys that MySQL made itself are hidden otherwise. Since 8.0.30. */
+const showGeneratedKeys = 'SET SESSION show_gipk_in_create_table_and_information_schema = ON';
+const unknownVariable = 1193;
+
+const tooLong = 3024;
+const interrupted = 1317;
+/**
+ * Definition changed, unknown column, no such table, no such index, lock, deadlock, no such
+ * savepoint (a lost connection), no such partition.
+ */
+const passingErrors: ReadonlySet<number> = new Set([
+  1412, 1054, 1146, 1176, 1205, 1213, 1305, 1735,
+]);
+
+/** One comparison as it is on one server: a consistent view, and definitions as they are now. */
+export class CompareSession {
+  readonly #reads: WatchedReads;
+  readonly #view: SqlConnection;
+  readonly #facts: SqlConnection;
+  #plans = new Map<string, TablePlan>();
+  /**
+   * The server's numbers for both connections. One that was lost is made again, without its view
+   * and its settings.
+   */
+  #threads = '';
+
+  constructor(connect: () => SqlConnection, clock: Clock) {
+    this.#reads = new WatchedReads(connect, clock);
+    this.#view = connect();
+    this.#facts = connect();
+  }
+
+  /** See `WatchedReads.progress`. */
+  get progress(): number {
+    return this.#reads.progress;
+  }
+
+  /** `isPolling`: see the question `begin`. */
+  async open(isPolling = false): Promise<void> {
+    for (const connection of [this.#view, this.#facts]) {
+      for (const sql of settings) await this.#ask(connection, sql);
+      await connection.query(showGeneratedKeys, { timeoutMs }).catch((thrown: unknown) => {
+        const isOld =
+          thrown instanceof MySqlServerError && thrown.serverErrorNumber === unknownVariable;
+        if (!isOld) throw compareFaultOf(thrown);
+      });
+    }
+    if (!isPolling) await this.#ask(this.#view, `SET max_execution_time = ${unpolledMsMax}`);
+    this.#threads = this.#threadsNow();
+    const [row] = await this.#ask(this.#facts, 'SELECT @@max_allowed_packet AS bytes');
+    if (Number(textOf(row, 'bytes')) >= packetBytesMin) return;
+    throw new CompareError('never', `max_allowed_packet is below ${packetBytesMin} bytes`);
+  }
+
+  async executed(): Promise<GtidSet> {
+    const sql = 'SELECT @@GLOBAL.gtid_executed AS executed';
+    const [row] = await this.#ask(this.#facts, sql);
+    return GtidSet.parse(textOf(row, 'executed').replaceAll(/\s/g, ''));
+  }
+
+  /** False at the timeout. */
+  async waitForExecuted(gtids: GtidSet, waitMs: number): Promise<boolean> {
+    if (gtids.isEmpty) return true;
+    const [row] = await this.#facts
+      .query('SELECT WAIT_FOR_EXECUTED_GTID_SET(?, ?) AS is_late', {
+        values: [gtids.toString(), waitMs / 1000],
+        timeoutMs: waitMs + timeoutMs,
+      })
+      .catch((thrown: unknown) => {
+        throw compareFaultOf(thrown);
+      });
+    return textOf(row, 'is_late') === '0';
+  }
+
+  /** A view of what is committed in the engine at this moment; an earlier one ends. */
+  async openView(): Promise<void> {
+    this.#plans = new Map();
+    await this.#ask(this.#view, 'START TRANSACTION WITH CONSISTENT SNAPSHOT, READ ONLY');
+  }
+
+  /** The names of what `definitions` would return. */
+  async list(
+    wanted: readonly WantedName[],
+    mentions: Mentions = allMentions,
+  ): Promise<readonly ObjectDigest[]> {
+    return await this.current(async (ask) => {
+      const accounts = wanted.length === 0 && mentions.hasAccounts ? await listAccounts(ask) : [];
+      const named = accounts.map(({ user, host }) => {
+        return { kind: 'account', schema: '', name: `${user}@${host}` } as const;
+      });
+      const objects = [...(await listObjects(ask, wanted, mentions)), ...named];
+      return objects.map((object) => ({ ...object, digest: null }));
+    });
+  }
+
+  async definitions(
+    wanted: readonly WantedName[],
+    mentions?: Mentions,
+  ): Promise<readonly ObjectDigest[]> {
+    return await this.current((ask) => readDefinitions(ask, wanted, mentions));
+  }
+
+  /** Adds to each table what the server has rewritten of it after a log index. */
+  async withRewritten(
+    objects: readonly ObjectDigest[],
+    index: number,
+    ages: TablespaceAges,
+  ): Promise<readonly ObjectDigest[]> {
+    const tables = objects.filter(({ kind }) => kind === 'table');
+    const found = await this.current((ask) => ages.rewrittenAfter(index, tables, ask));
+    return objects.map((object) => {
+      const rewritten = found[tables.indexOf(object)];
+      return { ...object, ...(rewritten && { rewritten }) };
+    });
+  }
+
+  async nextKey(
+    table: ComparedTable,
+    from: Key | null,
+    rows: number,
+    expectedTypes?: string,
+  ): Promise<CompareAnswers['nextKey']> {
+    return await this.reading(table, async (ask, plan) => {
+      if (plan.index === null) return { key: null, columns: [], keyTypes: '' };
+      const columns = plan.keyColumns.map(({ column }) => column.name);
+      const keyTypes = JSON.stringify(plan.keyColumns);
+      const isOtherKey = from !== null && keyTypes !== (expectedTypes ?? keyTypes);
+      const [row] = isOtherKey ? [] : await ask(nextKeySql(plan, from, rows));
+      if (row === undefined) return { key: null, columns, keyTypes };
+      const key = columns.map((_, place) => ({
+        raw: textOf(row, `k${place}`),
+        shown: textOf(row, `s${place}`),
+      }));
+      return { key, columns, keyTypes };
+    });
+  }
+
+  async hash(table: ComparedTable, range: RowRange): Promise<TableChecksum> {
+    return await this.reading(table, async (ask, plan) => {
+      const [row] = await ask(hashSql(plan, range)).catch((thrown: unknown) => {
+        const number = thrown instanceof MySqlServerError ? thrown.serverErrorNumber : null;
+        if (number !== tooLong || plan.index !== null) throw thrown;
+        const message = `it has no key to divide it by, and reading it whole takes over ${unpolledMsMax / 1000} s`;
+        throw new CompareError('never', message, { cause: thrown });
+      });
+      return checksumOf(row);
+    });
+  }
+
+  /** Without a key, servers read different rows. Those are equal only in a new column's default. */
+  async sample({ table, columns }: CompareRequest<'sample'>['with']): Promise<TableChecksum> {
+    return await this.reading(table, async (ask, plan) => {
+      const sampled =
+        plan.index === null ? planTable(await withComputedDefaults(ask, table, columns)) : plan;
+      return checksumOf((await ask(sampleSql(sampled, sampleRows)))[0]);
+    });
+  }
+
+  close(): void {
+    this.#reads.killRunning();
+    this.#view.close();
+    this.#facts.close();
+  }
+
+  /** Reads the server as it is now, outside the view. Rejects with CompareError. */
+  async current<Answer>(read: (ask: SqlAsk) => Promise<Answer>): Promise<Answer> {
+    const on = { reader: this.#facts, watcher: this.#view };
+    try {
+      const answer = await read((sql) => this.#reads.read(sql, on, null));
+      this.#expectSameThreads();
+      return answer;
+    } catch (thrown) {
+      throw compareFaultOf(thrown);
+    }
+  }
+
+  /**
+   * Reads a table in the view. Its metadata lock is released after each question, as `mysqldump`
+   * does it, and the question ends early if another session waits for that lock. Rejects with
+   * CompareError.
+   */
+  async reading<Answer>(
+    table: ComparedTable,
+    read: (ask: SqlAsk, plan: TablePlan) => Promise<Answer>,
+  ): Promise<Answer> {
+    const on = { reader: this.#view, watcher: this.#facts };
+    const ask: SqlAsk = (sql) => this.#reads.read(sql, on, table);
+    try {
+      await this.#ask(this.#view, 'SAVEPOINT binraft_compare');
+      try {
+        const plan = await this.#planOf(table, ask);
+        const answer = await read(ask, { ...plan, partitions: table.partitions });
+        this.#expectSameThreads();
+        return answer;
+      } finally {
+        await this.#ask(this.#view, 'ROLLBACK TO SAVEPOINT binraft_compare');
+      }
+    } catch (thrown) {
+      throw compareFaultOf(thrown);
+    }
+  }
+
+  #threadsNow(): string {
+    return `${this.#view.threadId} ${this.#facts.threadId}`;
+  }
+
+  #expectSameThreads(): void {
+    if (this.#threadsNow() === this.#threads) return;
+    throw new CompareError('moment', 'the connection to its server was lost');
+  }
+
+  async #planOf(table: ComparedTable, ask: SqlAsk): Promise<TablePlan> {
+    const id = JSON.stringify([table.schema, table.name, table.ignoredColumns]);
+    const known = this.#plans.get(id);
+    if (known !== undefined) return known;
+    const shape = await readTableShape(ask, table);
+    if (shape === null) throw new CompareError('moment', 'it is not there, or not yet');
+    const plan = planTable(await withoutColumns(ask, shape, table.ignoredColumns));
+    this.#plans.set(id, plan);
+    return plan;
+  }
+
+  async #ask(connection: SqlConnection, sql: string): Promise<readonly SqlRow[]> {
+    try {
+      return await connection.query(sql, { timeoutMs });
+    } catch (thrown) {
+      throw compareFaultOf(thrown);
+    }
+  }
+}
+
+/** What a server has refused, as a CompareError. */
+export function compareFaultOf(thrown: unknown): unknown {
+  if (thrown instanceof CompareError) return thrown;
+  if (thrown instanceof UnknownTypeError) {
+    return new CompareError('never', thrown.message, { cause: thrown });
+  }
+  if (!(thrown instanceof MySqlServerError)) return thrown;
+  const number = thrown.serverErrorNumber;
+  if (number === interrupted) {
+    const message = 'somebody waits for a table, and is let in front';
+    return new CompareError('moment', message, { cause: thrown });
+  }
+  const isPassing = number === null || number === tooLong || passingErrors.has(number);
+  return new CompareError(isPassing ? 'moment' : 'never', messageOf(thrown), { cause: thrown });
+}

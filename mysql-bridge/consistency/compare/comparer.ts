@@ -1,0 +1,331 @@
+import { after, type Clock } from '../../../base/clock.ts';
+import { scaledDeadline } from '../../../base/deadline.ts';
+import type { LogIndex } from '../../../raft/core/types.ts';
+import { GtidSet } from '../../formats/binlog/gtid-set.ts';
+import { CompareError } from '../../replication/repair/compare-error.ts';
+import type { RoleState } from '../../replication/role/core/role-types.ts';
+import type { SqlConnection } from '../../replication/server/sql-connection.ts';
+import {
+  type CompareAnswers,
+  type CompareName,
+  type CompareReply,
+  type CompareRequest,
+  compareMethod,
+  compareRevision,
+  type LogPoint,
+} from './compare-protocol.ts';
+import { CompareSession } from './compare-session.ts';
+import type { FeedValve } from './feed-valve.ts';
+import { readPage } from './row-pages.ts';
+import type { TablespaceAges } from './tablespace-ages.ts';
+
+/** The dump of a primary, which can keep commits waiting. */
+export interface AckHold {
+  /** No ack is sent until the function that this answers with is called. */
+  holdAcks(): () => void;
+  /** Whether the engine has committed all that an ack was sent for. */
+  hasCommittedAcked(executed: GtidSet): boolean;
+}
+
+export interface ComparerParts {
+  readonly node: string;
+  readonly clock: Clock;
+  readonly valve: FeedValve;
+  readonly ages: TablespaceAges;
+  readonly raft: { readonly status: { readonly commitIndex: LogIndex } };
+  readonly ledger: {
+    caughtUpTo(index: LogIndex): Promise<void>;
+    indexOfApplied(executed: GtidSet): Promise<LogIndex>;
+  };
+  role(): RoleState['kind'];
+  intake(): AckHold | null;
+  connect(): SqlConnection;
+  onFlush(): void;
+  onRecord(record: unknown): Promise<void>;
+  /** Throws CompareError. */
+  onRepair(request: CompareRequest<'repair'>): Promise<CompareAnswers['repair']>;
+  repairProgress(): number;
+  /** The present comparison has ended, and so must its repair. */
+  onEnd(): void;
+  /** These three carry out the orders that follow a comparison. They throw CompareError. */
+  onOutvoted(names: readonly string[]): Promise<void>;
+  onVerified(order: CompareRequest<'verified'>['with']): void;
+  onReseed(order: CompareRequest<'reseed'>['with']): Promise<void>;
+}
+
+/** Whoever compares asks more often, and nobody's view must outlive him. */
+const idleMsMax = scaledDeadline(30_000);
+/** For an applier to come to where it is wanted. */
+const applyMsMax = scaledDeadline(4_000);
+/**
+ * Commits wait so long at most for a view of the primary, and are left alone for a moment when that
+ * was not enough.
+ */
+const ackHoldMs = 50;
+const ackPauseMs = 100;
+const ackAttempts = 20;
+
+interface Comparison {
+  readonly id: string;
+  readonly isBackground: boolean;
+  readonly isPolling: boolean;
+  readonly session: CompareSession;
+}
+
+/**
+ * A node's part in comparisons, one at a time. It opens a view of its server at an exact place of
+ * the log: a follower is fed up to there and no further, and a primary gets no ack for some
+ * milliseconds, so that nothing commits while the view is opened.
+ */
+export class Comparer {
+  readonly #parts: ComparerParts;
+  #current: Comparison | null = null;
+  #catchUpSteps = 0;
+  #stopIdleTimer: () => void = () => undefined;
+
+  constructor(parts: ComparerParts) {
+    this.#parts = parts;
+  }
+
+  /** Never rejects for what is expected: a fault is an answer. */
+  async reply(request: CompareRequest): Promise<CompareReply> {
+    // A new primary that keeps asking must not keep the comparison of a dead one alive.
+    const isOfCurrent = (): boolean => this.#current?.id === request.session;
+    // A sender that polls goes on asking while it waits, so its silence counts at any time.
+    if (isOfCurrent() && this.#current?.isPolling) this.#armIdleTimer();
+    else if (isOfCurrent()) this.#stopIdleTimer();
+    try {
+      return { answer: await this.#answer(request) };
+    } catch (thrown) {
+      if (!(thrown instanceof CompareError)) throw thrown;
+      return { fault: { kind: thrown.kind, message: thrown.message } };
+    } finally {
+      if (isOfCurrent()) this.#armIdleTimer();
+    }
+  }
+
+  close(): void {
+    this.#end();
+  }
+
+  async #answer(request: CompareRequest): Promise<CompareAnswers[CompareName]> {
+    if (request.name === 'begin') return await this.#begin(request.session, request.with);
+    if (request.name === 'rebuild') return await this.#rebuild(request.with.names);
+    if (request.name === 'repair') return await this.#parts.onRepair(request);
+    if (request.name === 'verified') {
+      this.#parts.onVerified(request.with);
+      return {};
+    }
+    if (request.name === 'flush') {
+      this.#parts.onFlush();
+      return {};
+    }
+    if (request.name === 'record') {
+      await this.#parts.onRecord(request.with.record);
+      return {};
+    }
+    if (request.name === 'reseed') {
+      await this.#parts.onReseed(request.with);
+      return {};
+    }
+    const { session } = this.#comparison(request.session);
+    switch (request.name) {
+      case 'progress':
+        return { work: session.progress + this.#catchUpSteps + this.#parts.repairProgress() };
+      case 'hold':
+        return { gtids: this.#parts.valve.hold().toString() };
+      case 'lead':
+        return await this.#lead(session, request.with.behind);
+      case 'view':
+        return await this.#view(session);
+      case 'join':
+        return await this.#join(session, request.with);
+      case 'objects':
+        return { objects: await this.#objects(session, request.with) };
+      case 'nextKey': {
+        const { table, after: from, rows, keyTypes } = request.with;
+        return await session.nextKey(table, from, rows, keyTypes);
+      }
+      case 'sample':
+        return await session.sample(request.with);
+      case 'rows': {
+        const { table, range, offset } = request.with;
+        return await session.reading(table, (ask, plan) => readPage(ask, plan, { range, offset }));
+      }
+      case 'hash':
+        return await session.hash(request.with.table, request.with.range);
+      case 'end':
+        this.#end();
+        return {};
+      default:
+        throw new CompareError('unreachable', `${this.#parts.node} does not know that question`);
+    }
+  }
+
+  /** A person does not wait for what runs by itself. */
+  async #begin(
+    id: string,
+    { isBackground, method, isPolling = false }: CompareRequest<'begin'>['with'],
+  ): Promise<CompareAnswers['begin']> {
+    if (method !== compareMethod) {
+      throw new CompareError('never', `${this.#parts.node} runs another version of binraft`);
+    }
+    const role = this.#role();
+    const current = this.#current;
+    if (current !== null && current.id !== id && (isBackground || !current.isBackground)) {
+      throw new CompareError('busy', `${this.#parts.node} is being compared by somebody else`);
+    }
+    this.#end();
+    const { clock, connect, valve } = this.#parts;
+    const session = new CompareSession(connect, clock);
+    this.#current = { id, isBackground, isPolling, session };
+    try {
+      await session.open(isPolling);
+      // Nobody is held while another one is far behind.
+      if (role === 'replica')
+        await this.#catchUp(session, valve.committed, isPolling && !isBackground);
+      return { role, method, revision: compareRevision };
+    } catch (thrown) {
+      // Another comparison may have taken its place meanwhile.
+      if (this.#current?.session === session) this.#end();
+      throw thrown;
+    }
+  }
+
+  /** Only a person waits for a slow replica, because no other comparison can run meanwhile. */
+  async #catchUp(session: CompareSession, gtids: GtidSet, isPatient: boolean): Promise<void> {
+    if (!isPatient) return await this.#apply(session, gtids);
+    let before = await session.executed();
+    while (!(await session.waitForExecuted(gtids, applyMsMax))) {
+      const executed = await session.executed();
+      if (executed.equals(before)) throw this.#behind();
+      before = executed;
+      this.#catchUpSteps += 1;
+    }
+  }
+
+  async #objects(
+    session: CompareSession,
+    { wanted, mentions, isListOnly, statementsAfter }: CompareRequest<'objects'>['with'],
+  ): Promise<CompareAnswers['objects']['objects']> {
+    if (isListOnly) return await session.list(wanted, mentions);
+    const objects = await session.definitions(wanted, mentions);
+    if (statementsAfter === undefined) return objects;
+    return await session.withRewritten(objects, statementsAfter, this.#parts.ages);
+  }
+
+  async #lead(session: CompareSession, behind: readonly string[]): Promise<LogPoint> {
+    const { ledger, raft, clock } = this.#parts;
+    const fed = new GtidSet();
+    for (const text of behind) fed.addAll(GtidSet.parse(text));
+    await this.#apply(session, fed);
+    for (let attempt = 0; attempt < ackAttempts; attempt += 1) {
+      const gtids = await this.#openQuietly(session);
+      if (gtids !== null) {
+        if (this.#role() !== 'primary') break;
+        await ledger.caughtUpTo(raft.status.commitIndex);
+        return { gtids: gtids.toString(), index: await ledger.indexOfApplied(gtids) };
+      }
+      await clock.delay(ackPauseMs);
+    }
+    throw new CompareError('moment', `${this.#parts.node} had no moment without a commit`);
+  }
+
+  /**
+   * A commit is in the engine a moment before its GTID is told. With no ack on its way and all
+   * acked ones told, what the view shows is what was told: null when that did not come about in
+   * time.
+   */
+  async #openQuietly(session: CompareSession): Promise<GtidSet | null> {
+    const { clock } = this.#parts;
+    const intake = this.#parts.intake();
+    if (intake === null || this.#role() !== 'primary') {
+      throw new CompareError('moment', `${this.#parts.node} is no primary any more`);
+    }
+    const release = intake.holdAcks();
+    const stopTimer = after(clock, ackHoldMs, release);
+    const endsMs = clock.monotonicMs() + ackHoldMs;
+    try {
+      while (clock.monotonicMs() < endsMs) {
+        const executed = await session.executed();
+        if (!intake.hasCommittedAcked(executed)) continue;
+        await session.openView();
+        const isStill = (await session.executed()).equals(executed);
+        return isStill && clock.monotonicMs() < endsMs ? executed : null;
+      }
+      return null;
+    } finally {
+      stopTimer();
+      release();
+    }
+  }
+
+  async #view(session: CompareSession): Promise<LogPoint> {
+    const { valve, ledger } = this.#parts;
+    const fed = valve.hold().clone();
+    await this.#join(session, { gtids: fed.toString(), index: valve.ledgerIndex });
+    return { gtids: fed.toString(), index: await ledger.indexOfApplied(fed) };
+  }
+
+  async #join(
+    session: CompareSession,
+    { gtids, index, isPinned }: CompareRequest<'join'>['with'],
+  ): Promise<Record<string, never>> {
+    const { valve, node } = this.#parts;
+    const wanted = GtidSet.parse(gtids);
+    try {
+      valve.advanceTo(index);
+      await this.#apply(session, wanted);
+      const before = await session.executed();
+      await session.openView();
+      const isThere = before.equals(wanted) && (await session.executed()).equals(wanted);
+      if (!isThere) throw new CompareError('moment', `${node} went on before its view was open`);
+      if (isPinned && this.#current?.session === session) valve.pin();
+      return {};
+    } finally {
+      if (!valve.isPinned) valve.release();
+    }
+  }
+
+  async #apply(session: CompareSession, gtids: GtidSet): Promise<void> {
+    if (!(await session.waitForExecuted(gtids, applyMsMax))) throw this.#behind();
+  }
+
+  #behind(): CompareError {
+    const message = `${this.#parts.node} is behind: its server did not apply the log within ${applyMsMax / 1000} s`;
+    return new CompareError('moment', message);
+  }
+
+  async #rebuild(names: readonly string[]): Promise<Record<string, never>> {
+    const { node } = this.#parts;
+    if (this.#role() !== 'replica') throw new CompareError('moment', `${node} is primary by now`);
+    await this.#parts.onOutvoted(names);
+    this.#end();
+    return {};
+  }
+
+  #role(): 'primary' | 'replica' {
+    const role = this.#parts.role();
+    if (role === 'primary' || role === 'replica') return role;
+    throw new CompareError('moment', `the MySQL server of ${this.#parts.node} is ${role}`);
+  }
+
+  #comparison(id: string): Comparison {
+    const current = this.#current;
+    if (current?.id === id) return current;
+    throw new CompareError('moment', `${this.#parts.node} has no such comparison any more`);
+  }
+
+  #armIdleTimer(): void {
+    this.#stopIdleTimer();
+    this.#stopIdleTimer = after(this.#parts.clock, idleMsMax, () => this.#end());
+  }
+
+  #end(): void {
+    this.#stopIdleTimer();
+    this.#parts.onEnd();
+    this.#parts.valve.release();
+    this.#current?.session.close();
+    this.#current = null;
+  }
+}

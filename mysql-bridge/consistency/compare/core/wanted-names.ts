@@ -1,0 +1,29 @@
+import type { TableName } from '../../../formats/sql/table-sql.ts';
+
+/** A schema with all that is in it, or one table. */
+export interface WantedName {
+  readonly schema: string;
+  /** Null: all. */
+  readonly name: string | null;
+}
+
+const word = '(?:`((?:[^`]|``)+)`|([^.`]+))';
+const pattern = new RegExp(`^${word}(?:\\.${word})?$`, 'u');
+
+/** Reads `shop`, `shop.orders` or `` `my.shop`.`orders` ``; null when it is none of these. */
+export function parseWantedName(text: string): WantedName | null {
+  const found = pattern.exec(text);
+  if (found === null) return null;
+  const [, quotedSchema, plainSchema, quotedName, plainName] = found;
+  const schema = quotedSchema?.replaceAll('``', '`') ?? plainSchema;
+  const name = quotedName?.replaceAll('``', '`') ?? plainName;
+  return schema === undefined ? null : { schema, name: name ?? null };
+}
+
+/** No name at all wants everything. */
+export function isWanted(wanted: readonly WantedName[], { schema, name }: TableName): boolean {
+  return (
+    wanted.length === 0 ||
+    wanted.some((one) => one.schema === schema && (one.name ?? name) === name)
+  );
+}

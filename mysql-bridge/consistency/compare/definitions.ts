@@ -1,0 +1,140 @@
+import { hash } from 'node:crypto';
+import { messageOf } from '../../../base/errors.ts';
+import { quoteName } from '../../../base/quote-name.ts';
+import { MySqlServerError } from '../../replication/server/errors.ts';
+import { textOf } from '../../replication/server/server-facts.ts';
+import type { SqlRow } from '../../replication/server/sql-session.ts';
+import type { ObjectDigest } from './compare-protocol.ts';
+import { canonicalDefinition, withUtf8mb3 } from './core/canonical-definition.ts';
+import { comparableText, type ObjectKind } from './core/definition-text.ts';
+import type { CanonicalDigests } from './core/match-definitions.ts';
+import { allMentions, type Mentions } from './core/mentions.ts';
+import type { WantedName } from './core/wanted-names.ts';
+import { listAccounts, listObjects } from './object-list.ts';
+import { readTableDetails, type TableDetail } from './table-details.ts';
+import type { SqlAsk } from './table-shape.ts';
+
+/** Session settings that make the text of a definition the same on every server. */
+export const definitionSettingsSql = `SET SESSION sql_mode = '', time_zone = '+00:00',
+  sql_select_limit = DEFAULT, sql_quote_show_create = ON, print_identified_with_as_hex = ON`;
+
+/**
+ * A digest of each definition on a server as it is now; accounts too if everything is wanted. The
+ * session must have run `definitionSettingsSql`. `matchDefinitions` compares the digests.
+ */
+export async function readDefinitions(
+  ask: SqlAsk,
+  wanted: readonly WantedName[],
+  mentions: Mentions = allMentions,
+): Promise<readonly ObjectDigest[]> {
+  const digests: ObjectDigest[] = [];
+  const mysqlVersion = textOf((await ask('SELECT VERSION() AS version'))[0], 'version');
+  for (const object of await listObjects(ask, wanted, mentions)) {
+    const found = await digestOf(object.kind, mysqlVersion, () => readDefinition(ask, object));
+    if (found !== null) digests.push({ ...object, ...found });
+  }
+  const hasAccounts = wanted.length === 0 && mentions.hasAccounts;
+  return hasAccounts ? [...digests, ...(await readAccounts(ask, mysqlVersion))] : digests;
+}
+
+interface Definition {
+  /** The results of its `SHOW` statements. */
+  readonly shown: readonly string[];
+  readonly details: readonly TableDetail[];
+}
+
+async function readDefinition(
+  ask: SqlAsk,
+  object: Pick<ObjectDigest, 'kind' | 'name' | 'schema'>,
+): Promise<Definition> {
+  const { kind, schema, name } = object;
+  if (kind === 'schema')
+    return { shown: [await show(ask, kind, `CREATE DATABASE ${quoteName(schema)}`)], details: [] };
+  const place = `${quoteName(schema)}.${quoteName(name)}`;
+  const text = await show(ask, kind, `CREATE ${kind.toUpperCase()} ${place}`);
+  const details = kind === 'table' ? await readTableDetails(ask, object, text) : [];
+  return { shown: [text], details };
+}
+
+async function readAccounts(ask: SqlAsk, mysqlVersion: string): Promise<readonly ObjectDigest[]> {
+  const digests: ObjectDigest[] = [];
+  for (const { user, host } of await listAccounts(ask)) {
+    const name = `${user}@${host}`;
+    const account = `${quoteName(user)}@${quoteName(host)}`;
+    const found = await digestOf('account', mysqlVersion, async () => ({
+      shown: [
+        await show(ask, 'account', `CREATE USER ${account}`),
+        await show(ask, 'account', `GRANTS FOR ${account}`),
+      ],
+      details: [],
+    }));
+    if (found !== null) digests.push({ kind: 'account', schema: '', name, ...found });
+  }
+  return digests;
+}
+
+/** No such schema, table, routine, trigger, event, account: gone since the list was read. */
+const goneErrors: ReadonlySet<number> = new Set([1049, 1146, 1305, 1360, 1539, 1141, 1396, 3162]);
+
+/**
+ * Null when the object is gone. The error of a view, such as one whose table is gone, counts as its
+ * definition: it must be the same everywhere.
+ */
+async function digestOf(
+  kind: ObjectKind,
+  mysqlVersion: string,
+  read: () => Promise<Definition>,
+): Promise<Pick<ObjectDigest, 'canonical' | 'digest' | 'reason'> | null> {
+  try {
+    const { shown, details } = await read();
+    return {
+      digest: sha256(JSON.stringify([...shown, ...details.map(({ text }) => text)])),
+      canonical: { ...canonicalDigests(kind, { shown, details }), mysqlVersion },
+    };
+  } catch (thrown) {
+    const number = thrown instanceof MySqlServerError ? thrown.serverErrorNumber : null;
+    if (number === null) throw thrown;
+    if (goneErrors.has(number)) return null;
+    if (kind !== 'view') return { digest: null, reason: messageOf(thrown) };
+    const digest = sha256(`error ${number}`);
+    return { digest, canonical: { text: digest, outline: digest, unprintable: '', mysqlVersion } };
+  }
+}
+
+function canonicalDigests(
+  kind: ObjectKind,
+  { shown, details }: Definition,
+): Omit<CanonicalDigests, 'mysqlVersion'> {
+  const { text, outline, unprintable } = canonicalDefinition(kind, shown.join('\n'));
+  const detailsOf = (wanted: TableDetail['kind']): readonly string[] =>
+    details.filter((detail) => detail.kind === wanted).map((detail) => detail.text);
+  const collations = detailsOf('collation').map(withUtf8mb3);
+  // The ASCII characters of an expression are already in the text, in their canonical form.
+  const outsideAscii = detailsOf('expression').flatMap((hex) =>
+    (hex.match(/../g) ?? []).filter((byte) => byte >= '80'),
+  );
+  return {
+    text: sha256(JSON.stringify([text, collations])),
+    outline: sha256(JSON.stringify([outline, collations])),
+    unprintable: sha256(JSON.stringify([unprintable, outsideAscii, detailsOf('members')])),
+  };
+}
+
+function sha256(text: string): string {
+  return hash('sha256', text, 'base64url');
+}
+
+async function show(ask: SqlAsk, kind: ObjectKind, what: string): Promise<string> {
+  const rows = await ask(`SHOW ${what}`);
+  return comparableText(kind, rows.map(definitionOf).join('\n'));
+}
+
+/** All columns except a trigger's creation time, and the one SQL mode that is not replicated. */
+function definitionOf(row: SqlRow): string {
+  const modes = (text: string): string[] =>
+    text.split(',').filter((mode) => mode !== 'NO_DIR_IN_CREATE');
+  return Object.keys(row)
+    .filter((column) => column !== 'Created')
+    .map((column) => (column === 'sql_mode' ? modes(textOf(row, column)) : textOf(row, column)))
+    .join('\n');
+}

@@ -1,0 +1,48 @@
+import { OperationalError } from '../../../base/errors.ts';
+import type { CopySource } from '../../replication/repair/copy-source.ts';
+import { RepairOrders } from '../row-repair/repair-orders.ts';
+import { type CheckReport, isBrokenOff } from './check-report.ts';
+import { type CheckRunOptions, runCheck } from './check-run.ts';
+import { wholeScope } from './core/statement-scope.ts';
+
+export interface KeepOrder
+  extends Pick<CheckRunOptions, 'clock' | 'nodes' | 'onProgress' | 'signal'> {
+  /** The node whose data an operator has chosen. */
+  readonly primary: string;
+  /** The replicas that cannot apply the log, and so cannot be compared. */
+  readonly stuck: readonly string[];
+  /** The primary has applied the log at least up to here. */
+  readonly appliedIndex: number;
+  readonly copies: Pick<CopySource, 'forbidReplay'> | undefined;
+}
+
+/** `binraft repair --keep`: repairs every replica that differs from the primary, or is stuck. */
+export async function keepPrimary(order: KeepOrder): Promise<CheckReport> {
+  const { primary, stuck } = order;
+  const nodes = order.nodes.filter(({ id }) => !stuck.includes(id));
+  const report = await runCheck({
+    ...order,
+    nodes,
+    scope: wholeScope,
+    wanted: [],
+    isBackground: false,
+  });
+  if (report.nodes.length > 1 && (report.primary !== primary || isBrokenOff(report))) {
+    const message = `nothing was replaced, because the comparison with ${primary} did not finish; run the command again`;
+    throw new OperationalError('ADMIN_REFUSED', message, { retryable: true });
+  }
+  const fromIndex = Math.max(order.appliedIndex, report.logIndex);
+  const reason = `an operator chose to keep the data of ${primary}`;
+  const reseed = { primary, reason, after: 0, fromIndex, isChosen: true };
+  const serverCount = order.nodes.length;
+  const orders = new RepairOrders({ ...order, nodes, serverCount, isBackground: false });
+  // The log may not reproduce the chosen data.
+  if (report.differences.length > 0)
+    await order.copies?.forbidReplay({ first: fromIndex, last: fromIndex });
+  for (const node of order.nodes) {
+    const own = report.differences.filter(({ odd }) => odd.includes(node.id));
+    if (own.length > 0 || stuck.includes(node.id))
+      await orders.repair(node.id, own, () => node.ask('reseed', reseed));
+  }
+  return { ...report, ...orders.report };
+}

@@ -1,0 +1,35 @@
+import { nameOf } from '../../formats/sql/table-sql.ts';
+import type { NotCompared } from './check-report.ts';
+import type { ComparedViews } from './compared-views.ts';
+import { type ComparedName, compareNames, nameKey } from './core/compared-name.ts';
+import type { Mentions } from './core/mentions.ts';
+import { isWanted, type WantedName } from './core/wanted-names.ts';
+
+/** What there is to compare on any node, in order; and the wanted names that no node has. */
+export async function listNames(
+  views: ComparedViews,
+  wanted: readonly WantedName[],
+  mentions?: Mentions,
+): Promise<{ readonly names: readonly ComparedName[]; readonly unknown: readonly NotCompared[] }> {
+  const answers = await views.persist(() =>
+    views.askAll('objects', { wanted, mentions, isListOnly: true }),
+  );
+  const found = new Map<string, ComparedName>();
+  for (const object of answers.flatMap(({ answer }) => answer.objects)) {
+    const { schema, name } = object.kind === 'account' ? { schema: '', name: '' } : object;
+    const key = nameKey({ schema, name });
+    const known = found.get(key);
+    const rows = Math.max(known?.rows ?? 0, object.rows ?? 0);
+    const writtenMs = Math.max(known?.writtenMs ?? 0, object.writtenMs ?? 0);
+    found.set(key, { schema, name, rows, writtenMs });
+  }
+  const names = [...found.values()].sort(compareNames);
+  const unknown = wanted
+    .filter((one) => !names.some((name) => isWanted([one], name)))
+    .map(({ schema, name }) => ({
+      name: nameOf({ schema, name: name ?? '' }),
+      node: null,
+      reason: 'there is no such schema or table',
+    }));
+  return { names, unknown };
+}

@@ -1,0 +1,145 @@
+import { textSql } from '../../formats/sql/table-sql.ts';
+import { textOf } from '../../replication/server/server-facts.ts';
+import type { ListedObject } from './compare-protocol.ts';
+import { compareNames } from './core/compared-name.ts';
+import type { ObjectKind } from './core/definition-text.ts';
+import { type Mentions, mentionTest } from './core/mentions.ts';
+import { isWanted, type WantedName } from './core/wanted-names.ts';
+import type { SqlAsk } from './table-shape.ts';
+
+// Lists the objects of a server. Where their names are known, the cost does not depend on how many
+// other tables there are.
+
+const ownSchemas = "('mysql', 'information_schema', 'performance_schema', 'sys')";
+
+/** Every server makes these for itself, with a password of its own. */
+const ownAccounts: ReadonlySet<string> = new Set([
+  'binraft@localhost',
+  'binraft@127.0.0.1',
+  'mysql.infoschema@localhost',
+  'mysql.session@localhost',
+  'mysql.sys@localhost',
+  'root@localhost',
+]);
+
+/** Beyond this, one pass over the data dictionary is cheaper than a lookup of each name. */
+const lookupsMax = 10_000;
+
+/** A view of `information_schema`. Its columns begin with `prefix`. */
+interface Catalog {
+  readonly view: string;
+  readonly prefix: string;
+  readonly kindSql: string;
+  /** The collation of the index on its names. */
+  readonly collation: string;
+}
+
+const catalogs: readonly Catalog[] = [
+  {
+    view: 'TABLES',
+    prefix: 'TABLE',
+    kindSql: "IF(TABLE_TYPE = 'VIEW', 'view', 'table')",
+    collation: 'bin',
+  },
+  { view: 'ROUTINES', prefix: 'ROUTINE', kindSql: 'LOWER(ROUTINE_TYPE)', collation: 'general_ci' },
+  { view: 'TRIGGERS', prefix: 'TRIGGER', kindSql: "'trigger'", collation: 'general_ci' },
+  { view: 'EVENTS', prefix: 'EVENT', kindSql: "'event'", collation: 'general_ci' },
+];
+
+/** Each row has a schema, and may have a name in it. Null stands for all objects. */
+type Lookups = readonly (readonly string[])[] | null;
+
+/** Everything that is compared, except accounts, in the order of the names. */
+export async function listObjects(
+  ask: SqlAsk,
+  wanted: readonly WantedName[],
+  mentions: Mentions,
+): Promise<readonly ListedObject[]> {
+  if (mentions.words?.length === 0) return [];
+  const spelled = mentions.hasUndecoded ? undefined : mentions.names;
+  const schemas = await listSchemas(
+    ask,
+    wanted.length > 0 ? wanted.map(({ schema }) => schema) : spelled,
+  );
+  const objects = schemas.map((schema): ListedObject => ({ kind: 'schema', schema, name: '' }));
+  const lookups = lookupsOf(wanted, schemas, spelled);
+  // An estimate may open the table, which is too much for those that are not compared.
+  const hasStatistics = mentions.words === null;
+  for (const catalog of lookups?.length === 0 ? [] : catalogs) {
+    for (const row of await ask(objectsSql(catalog, lookups, hasStatistics))) {
+      const kind = textOf(row, 'kind') as ObjectKind;
+      const statistics = kind === 'table' && {
+        rows: Number(textOf(row, 'row_count')),
+        writtenMs: 1000 * Number(textOf(row, 'written')),
+      };
+      const name = textOf(row, 'name');
+      objects.push({ kind, schema: textOf(row, 'schema_name'), name, ...statistics });
+    }
+  }
+  const isMentioned = mentionTest(mentions);
+  return objects
+    .filter((one) => isWanted(wanted, one) && isMentioned(`${one.schema}.${one.name}`))
+    .sort(compareNames);
+}
+
+export async function listAccounts(
+  ask: SqlAsk,
+): Promise<readonly { readonly user: string; readonly host: string }[]> {
+  const rows = await ask('SELECT User AS user, Host AS host FROM mysql.user');
+  return rows
+    .map((row) => ({ user: textOf(row, 'user'), host: textOf(row, 'host') }))
+    .filter(({ user, host }) => !ownAccounts.has(`${user}@${host}`));
+}
+
+async function listSchemas(
+  ask: SqlAsk,
+  names: readonly string[] | undefined,
+): Promise<readonly string[]> {
+  const from =
+    names === undefined
+      ? 'information_schema.SCHEMATA'
+      : `${lookupsSql(
+          names.map((name) => [name]),
+          'bin',
+        )} STRAIGHT_JOIN information_schema.SCHEMATA ON SCHEMA_NAME = wanted_schema`;
+  const rows = await ask(
+    `SELECT DISTINCT SCHEMA_NAME AS name FROM ${from} WHERE SCHEMA_NAME NOT IN ${ownSchemas}`,
+  );
+  return rows.map((row) => textOf(row, 'name'));
+}
+
+function lookupsOf(
+  wanted: readonly WantedName[],
+  schemas: readonly string[],
+  spelled: readonly string[] | undefined,
+): Lookups {
+  const wholeSchemas = schemas.map((schema) => [schema]);
+  if (wanted.some(({ name }) => name === null)) return wholeSchemas;
+  if (wanted.length > 0) return wanted.map(({ schema, name }) => [schema, name ?? '']);
+  if (spelled === undefined) return null;
+  if (schemas.length * spelled.length > lookupsMax) return wholeSchemas;
+  return schemas.flatMap((schema) => spelled.map((name) => [schema, name]));
+}
+
+/** A join uses the index on table names, which MySQL does not use for `TABLE_NAME IN (…)`. */
+function objectsSql(catalog: Catalog, lookups: Lookups, hasStatistics: boolean): string {
+  const { view, prefix, kindSql, collation } = catalog;
+  const byName = lookups?.[0]?.length === 2 ? ` AND ${prefix}_NAME = wanted_name` : '';
+  const from =
+    lookups === null
+      ? `information_schema.${view}`
+      : `${lookupsSql(lookups, collation)} STRAIGHT_JOIN information_schema.${view}
+          ON ${prefix}_SCHEMA = wanted_schema${byName}`;
+  const statistics =
+    hasStatistics && view === 'TABLES'
+      ? ', TABLE_ROWS AS row_count, UNIX_TIMESTAMP(UPDATE_TIME) AS written'
+      : '';
+  return `SELECT DISTINCT ${kindSql} AS kind, ${prefix}_SCHEMA AS schema_name,
+    ${prefix}_NAME AS name${statistics} FROM ${from} WHERE ${prefix}_SCHEMA NOT IN ${ownSchemas}`;
+}
+
+function lookupsSql(rows: readonly (readonly string[])[], collation: string): string {
+  return `JSON_TABLE(${textSql(JSON.stringify(rows))}, '$[*]' COLUMNS (
+    wanted_schema VARCHAR(64) CHARSET utf8 COLLATE utf8_bin PATH '$[0]',
+    wanted_name VARCHAR(64) CHARSET utf8 COLLATE utf8_${collation} PATH '$[1]')) AS wanted`;
+}

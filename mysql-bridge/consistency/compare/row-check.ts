@@ -1,0 +1,230 @@
+import type { Clock } from '../../../base/clock.ts';
+import { type Key, nameOf, type RowRange } from '../../formats/sql/table-sql.ts';
+import { CompareError } from '../../replication/repair/compare-error.ts';
+import type { CheckDifference } from './check-report.ts';
+import type { ComparedTable } from './compare-protocol.ts';
+import type { ComparedViews } from './compared-views.ts';
+import { type CheckVerdict, isSameVerdict } from './core/judge.ts';
+import { RangeSize } from './core/range-size.ts';
+import { keyText, namedRowsMax, nameRows } from './row-names.ts';
+
+/** In a row, without anything compared in between. */
+const troublesMax = 8;
+
+export interface RowFindings {
+  readonly rows: number;
+  readonly difference: CheckDifference | null;
+  /** Why the table is not known to be equal; null when it is, or differs. */
+  readonly reason: string | null;
+}
+
+/** A table is equal on all nodes up to a key. */
+export interface RowPosition {
+  /** Such as `shop.orders`. */
+  readonly table: string;
+  readonly after: Key;
+  /** See the answer to `nextKey`. */
+  readonly keyTypes: string;
+  readonly rows: number;
+}
+
+interface Look {
+  readonly verdict: CheckVerdict;
+  /** On the primary. */
+  readonly rows: number;
+}
+
+type Step =
+  | { readonly kind: 'compared' | 'end' }
+  /** Worth another try, unless it `isLasting`. */
+  | { readonly kind: 'trouble'; readonly reason: string; readonly isLasting: boolean };
+
+/**
+ * Compares the rows of one table, range by range along its key. What differs is narrowed down to
+ * the first row, and looked at again at a later place of the log: only what is found twice is a
+ * difference.
+ */
+export class RowCheck {
+  readonly #views: ComparedViews;
+  readonly #table: ComparedTable;
+  readonly #clock: Clock;
+  readonly #pause: (position: RowPosition | null) => Promise<void>;
+  readonly #isThorough: boolean;
+  #difference: CheckDifference | null = null;
+  #after: Key | null = null;
+  #columns: readonly string[] = [];
+  #keyTypes = '';
+  #rows = 0;
+  readonly #size = new RangeSize();
+
+  constructor(options: {
+    readonly views: ComparedViews;
+    readonly table: ComparedTable;
+    readonly clock: Clock;
+    /** Goes on after a difference, until it is known of each replica whether it differs. */
+    readonly isThorough: boolean;
+    readonly resume: RowPosition | null;
+    /** Called before each range. The position is null at first, and after a difference. */
+    readonly pause: (position: RowPosition | null) => Promise<void>;
+  }) {
+    this.#views = options.views;
+    this.#table = options.table;
+    this.#clock = options.clock;
+    this.#pause = options.pause;
+    this.#isThorough = options.isThorough;
+    if (options.resume === null) return;
+    this.#after = options.resume.after;
+    this.#keyTypes = options.resume.keyTypes;
+    this.#rows = options.resume.rows;
+  }
+
+  get #position(): RowPosition | null {
+    const after = this.#after;
+    if (after === null || this.#difference !== null) return null;
+    return { table: nameOf(this.#table), after, keyTypes: this.#keyTypes, rows: this.#rows };
+  }
+
+  async run(): Promise<RowFindings> {
+    let troubles = 0;
+    for (;;) {
+      await this.#pause(this.#position);
+      await this.#views.ensure();
+      const step = await this.#step();
+      if (step.kind === 'end')
+        return { rows: this.#rows, difference: this.#difference, reason: null };
+      troubles = step.kind === 'compared' ? 0 : troubles + 1;
+      const isGivenUp = step.kind === 'trouble' && (step.isLasting || troubles >= troublesMax);
+      if (isGivenUp) return { rows: this.#rows, difference: null, reason: step.reason };
+    }
+  }
+
+  async #step(): Promise<Step> {
+    try {
+      return await this.#nextRange();
+    } catch (thrown) {
+      if (!(thrown instanceof CompareError)) throw thrown;
+      if (thrown.kind === 'never')
+        return { kind: 'trouble', reason: thrown.message, isLasting: true };
+      await this.#views.renew();
+      if (await this.#isGone()) {
+        this.#difference = null;
+        return { kind: 'end' };
+      }
+      this.#size.failed();
+      return { kind: 'trouble', reason: thrown.message, isLasting: false };
+    }
+  }
+
+  async #nextRange(): Promise<Step> {
+    const begunMs = this.#clock.monotonicMs();
+    const upTo = await this.#nextKey(this.#after, this.#size.rows);
+    const range = { after: this.#after, upTo };
+    const { verdict, rows } = await this.#look(range);
+    if (verdict.kind !== 'equal' && this.#wouldAdd(verdict.odd))
+      return await this.#confirm(await this.#narrow(range, rows));
+    this.#rows += rows;
+    this.#after = upTo;
+    this.#size.took(this.#clock.monotonicMs() - begunMs);
+    return { kind: upTo === null ? 'end' : 'compared' };
+  }
+
+  /** Whether a difference on these nodes would add to what is known. */
+  #wouldAdd(odd: readonly string[]): boolean {
+    const known = this.#difference;
+    if (known === null || (known.rows?.length ?? 0) < namedRowsMax) return true;
+    return odd.some((id) => !known.odd.includes(id));
+  }
+
+  async #look(range: RowRange): Promise<Look> {
+    const answers = await this.#views.askAll('hash', { table: this.#table, range });
+    const texts = answers.map(({ node, answer }) => ({ node, text: answer.text }));
+    const { primary } = this.#views;
+    return {
+      verdict: this.#views.judge(texts),
+      rows: answers.find(({ node }) => node === primary)?.answer.rows ?? 0,
+    };
+  }
+
+  /** A range that differs and has at most one row of the primary. */
+  async #narrow(whole: RowRange, rowsInIt: number): Promise<RowRange> {
+    let range = whole;
+    let rows = rowsInIt;
+    while (rows > 1 && this.#columns.length > 0) {
+      const half = Math.floor(rows / 2);
+      const middle = await this.#nextKey(range.after, half);
+      if (middle === null) break;
+      const lower = { after: range.after, upTo: middle };
+      const { verdict, rows: found } = await this.#look(lower);
+      const isHere = verdict.kind !== 'equal';
+      // Rows with one key in common are not divided.
+      if (isHere && found >= rows) break;
+      range = isHere ? lower : { after: middle, upTo: range.upTo };
+      rows = isHere ? found : rows - found;
+    }
+    return range;
+  }
+
+  async #confirm(range: RowRange): Promise<Step> {
+    const { verdict: first } = await this.#look(range);
+    const firstIndex = this.#views.index;
+    await this.#views.renew();
+    const { verdict } = await this.#look(range);
+    if (verdict.kind === 'equal' || !isSameVerdict(first, verdict)) {
+      const reason = 'it differs, each time in another way';
+      return { kind: 'trouble', reason, isLasting: false };
+    }
+    const rows = await nameRows(this.#views, this.#table, range);
+    const earlier = this.#difference;
+    this.#difference = {
+      kind: 'table',
+      name: nameOf(this.#table),
+      table: { schema: this.#table.schema, name: this.#table.name },
+      what: 'rows',
+      keys: earlier?.keys ?? this.#shown(range),
+      verdict: verdict.kind,
+      odd: [...new Set([...(earlier?.odd ?? []), ...verdict.odd])],
+      rows: [...(earlier?.rows ?? []), ...rows].slice(0, namedRowsMax),
+      seenAt: [firstIndex, this.#views.index],
+    };
+    this.#after = range.upTo;
+    const replicas = this.#views.present
+      .map(({ id }) => id)
+      .filter((id) => id !== this.#views.primary);
+    const goesOn = this.#isThorough && range.upTo !== null && this.#wouldAdd(replicas);
+    return { kind: goesOn ? 'compared' : 'end' };
+  }
+
+  /** Another key than before, as the table was changed: everything is compared anew. */
+  async #nextKey(from: Key | null, rows: number): Promise<Key | null> {
+    const request = { table: this.#table, after: from, rows, keyTypes: this.#keyTypes };
+    const { key, columns, keyTypes } = await this.#views.askPrimary('nextKey', request);
+    const isOther = this.#keyTypes !== keyTypes;
+    this.#keyTypes = keyTypes;
+    this.#columns = columns;
+    if (!isOther || from === null) return key;
+    this.#after = null;
+    this.#rows = 0;
+    throw new CompareError('moment', 'its key was changed');
+  }
+
+  async #isGone(): Promise<boolean> {
+    try {
+      const answers = await this.#views.askAll('objects', { wanted: [this.#table] });
+      return answers.every(({ answer }) => !answer.objects.some(({ kind }) => kind === 'table'));
+    } catch (thrown) {
+      // Trouble with one table must not end the comparison of the others.
+      if (thrown instanceof CompareError) return false;
+      throw thrown;
+    }
+  }
+
+  #shown({ after, upTo }: RowRange): string | null {
+    if (this.#columns.length === 0) return null;
+    const columns = this.#columns.join(', ');
+    const parts = [
+      ...(after === null ? [] : [`behind ${keyText(after)}`]),
+      ...(upTo === null ? [] : [`up to ${keyText(upTo)}`]),
+    ];
+    return `${columns}: ${parts.length === 0 ? 'all' : parts.join(', ')}`;
+  }
+}

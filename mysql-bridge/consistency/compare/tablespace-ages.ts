@@ -1,0 +1,132 @@
+import { scaledDeadline } from '../../../base/deadline.ts';
+import { endOnAssertion } from '../../../base/fatal.ts';
+import { isTableSql, type TableName, textSql } from '../../formats/sql/table-sql.ts';
+import { textOf } from '../../replication/server/server-facts.ts';
+import type { SqlConnection } from '../../replication/server/sql-connection.ts';
+import type { SqlRow } from '../../replication/server/sql-session.ts';
+import type { Rewritten } from './compare-protocol.ts';
+import type { SqlAsk } from './table-shape.ts';
+
+/** Nothing waits for the inventory. Without it, the rows of an altered table are compared. */
+const inventoryTimeoutMs = scaledDeadline(600_000);
+/** The ids of dropped tables stay until the next inventory, which is taken after so many. */
+const newIdsMax = 100_000;
+
+/** The data dictionary has an index on these names. */
+const tablespacesSql = `SELECT NAME AS name, CONCAT('space ', CAST(SPACE AS CHAR)) AS id
+  FROM information_schema.INNODB_TABLESPACES_BRIEF WHERE SPACE_TYPE = 'Single'`;
+/** This opens every table of the server, so it is used only for tables in shared tablespaces. */
+const sharedTablesSql = `SELECT NAME AS name, CONCAT('table ', TABLE_ID) AS id
+  FROM information_schema.INNODB_TABLES WHERE SPACE_TYPE <> 'Single' AND NAME NOT LIKE '%#sql%'`;
+const hasSharedSql = `SELECT NOT @@innodb_file_per_table OR EXISTS (SELECT 1
+  FROM information_schema.INNODB_TABLESPACES_BRIEF WHERE SPACE_TYPE = 'General') AS has_shared`;
+
+/** What was on the server at one time, and what has appeared since. */
+interface Inventory {
+  readonly index: number;
+  readonly ids: ReadonlySet<string>;
+  /** The end of the log when each later id was first seen. */
+  readonly seenAt: Map<string, number>;
+}
+
+interface Place {
+  readonly partition: string;
+  readonly id: string | undefined;
+}
+
+/**
+ * Knows since when InnoDB has stored each table in its present place. A statement that rewrites a
+ * table or a partition gives it a new tablespace, or in a shared tablespace a new table id.
+ */
+export class TablespaceAges {
+  readonly #connect: () => SqlConnection;
+  readonly #lastIndex: () => number;
+  #inventory: Inventory | null = null;
+  #taking: SqlConnection | null = null;
+
+  constructor(parts: { readonly connect: () => SqlConnection; readonly lastIndex: () => number }) {
+    this.#connect = parts.connect;
+    this.#lastIndex = parts.lastIndex;
+  }
+
+  /** Call it whenever a server has started, because its data may be another. Never rejects. */
+  async takeInventory(): Promise<void> {
+    this.forget();
+    const connection = this.#connect();
+    this.#taking = connection;
+    const ask: SqlAsk = (sql) => connection.query(sql, { timeoutMs: inventoryTimeoutMs });
+    try {
+      const hasShared = textOf((await ask(hasSharedSql))[0], 'has_shared') === '1';
+      const rows = [await ask(tablespacesSql), hasShared ? await ask(sharedTablesSql) : []].flat();
+      const ids = new Set(rows.map((row) => textOf(row, 'id')));
+      if (this.#taking === connection)
+        this.#inventory = { index: this.#lastIndex(), ids, seenAt: new Map() };
+    } catch (thrown) {
+      endOnAssertion(thrown);
+    } finally {
+      connection.close();
+    }
+  }
+
+  forget(): void {
+    this.#taking?.close();
+    this.#taking = null;
+    this.#inventory = null;
+  }
+
+  /** What of each table may have been rewritten after this log index; undefined if unknown. */
+  async rewrittenAfter(
+    index: number,
+    tables: readonly TableName[],
+    ask: SqlAsk,
+  ): Promise<readonly (Rewritten | undefined)[]> {
+    const inventory = this.#inventory;
+    if (inventory === null) return [];
+    let shared: Promise<readonly SqlRow[]> | null = null;
+    const readShared = (): Promise<readonly SqlRow[]> => {
+      shared ??= ask(sharedTablesSql);
+      return shared;
+    };
+    const all: (Rewritten | undefined)[] = [];
+    for (const table of tables)
+      all.push(this.#judge(inventory, index, await placesOf(ask, table, readShared)));
+    if (inventory.seenAt.size > newIdsMax) void this.takeInventory();
+    return all;
+  }
+
+  #judge(inventory: Inventory, index: number, places: readonly Place[]): Rewritten | undefined {
+    const rewritten = places.filter(({ id }) => {
+      if (id === undefined || inventory.ids.has(id)) return id === undefined;
+      const seenAt = inventory.seenAt.get(id) ?? this.#lastIndex();
+      inventory.seenAt.set(id, seenAt);
+      return seenAt > index;
+    });
+    if (rewritten.length === places.length) return 'all';
+    return inventory.index > index ? undefined : rewritten.map(({ partition }) => partition);
+  }
+}
+
+/** One place for each partition or subpartition, or one for the whole table. */
+async function placesOf(
+  ask: SqlAsk,
+  table: TableName,
+  readShared: () => Promise<readonly SqlRow[]>,
+): Promise<readonly Place[]> {
+  const whole = `${table.schema}/${table.name}`;
+  const partitions = await ask(`SELECT PARTITION_NAME AS part, SUBPARTITION_NAME AS subpart
+    FROM information_schema.PARTITIONS WHERE ${isTableSql(table)}`);
+  const isOfTable = `(NAME = ${textSql(whole)}
+    OR NAME BETWEEN ${textSql(`${whole}#p#`)} AND ${textSql(`${whole}#p$`)})`;
+  const own = await ask(`${tablespacesSql} AND ${isOfTable}`);
+  const rows = own.length > 0 ? own : await readShared();
+  const ids = new Map(rows.map((row) => [textOf(row, 'name'), textOf(row, 'id')]));
+  return partitions.map((row) => ({
+    partition: textOf(row, 'subpart') || textOf(row, 'part'),
+    id: ids.get(whole + suffixOf(row)),
+  }));
+}
+
+function suffixOf(partition: SqlRow): string {
+  const [part, subpart] = [textOf(partition, 'part'), textOf(partition, 'subpart')];
+  return `${part && `#p#${part}`}${subpart && `#sp#${subpart}`}`.toLowerCase();
+}

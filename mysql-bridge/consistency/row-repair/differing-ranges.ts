@@ -1,0 +1,142 @@
+import type { Clock } from '../../../base/clock.ts';
+import { type Key, nameOf, type RowRange, type TableName } from '../../formats/sql/table-sql.ts';
+import { CompareError } from '../../replication/repair/compare-error.ts';
+import type { ComparedViews } from '../compare/compared-views.ts';
+import { judge, judgeByPrimary } from '../compare/core/judge.ts';
+import { RangeSize } from '../compare/core/range-size.ts';
+
+/** The most rows that one repair replaces. A failover to the replica waits for their rollback. */
+export const repairedRowsMax = 250_000;
+const rangeRowsMax = 1000;
+/** After so many ranges, each further one may have one more row. */
+const rangesPerRow = 20;
+
+export interface DifferingTable extends TableName {
+  /** Otherwise most servers must agree with the primary in each range that is replaced. */
+  readonly isPrimaryRight: boolean;
+}
+
+export interface DifferingRange {
+  readonly table: DifferingTable;
+  readonly range: RowRange;
+  /** Those of the replicas under repair that differ from the primary. */
+  readonly odd: readonly string[];
+  /** The primary's checksum. */
+  readonly checksum: string;
+  /** On the server that has the most. */
+  readonly rows: number;
+}
+
+/** A replica may have the right data, so neither its rows nor its server may be replaced. */
+export class DisputedError extends Error {
+  override readonly name = 'DisputedError';
+}
+
+export interface RangeFinderOptions {
+  readonly views: ComparedViews;
+  readonly clock: Clock;
+  readonly replicas: readonly string[];
+  /** The members that have a server, whether or not they answer. */
+  readonly serverCount: number;
+  /** Called before each range. It may throw to end the search. */
+  readonly onRange: (table: TableName) => void;
+}
+
+/** Finds all ranges of keys in which some replicas differ from the primary. It changes nothing. */
+export class RangeFinder {
+  readonly #options: RangeFinderOptions;
+  #found: DifferingRange[] = [];
+  #foundRows = 0;
+
+  constructor(options: RangeFinderOptions) {
+    this.#options = options;
+  }
+
+  /** Rejects with CompareError or DisputedError. */
+  async find(tables: readonly DifferingTable[]): Promise<readonly DifferingRange[]> {
+    this.#found = [];
+    this.#foundRows = 0;
+    for (const table of tables) await this.#search(table);
+    return this.#found;
+  }
+
+  /** Compares one range in the open views. Rejects if the primary may be the one that is wrong. */
+  async confirm(table: DifferingTable, range: RowRange): Promise<DifferingRange> {
+    const { found, isDecided } = await this.#compare(table, range);
+    if (isDecided) return found;
+    throw new DisputedError(`most servers do not confirm the primary's rows of ${nameOf(table)}`);
+  }
+
+  async #search(table: DifferingTable): Promise<void> {
+    const { views, clock, onRange } = this.#options;
+    const size = new RangeSize();
+    let place: { readonly after: Key | null; readonly keyTypes: string } | null = null;
+    let wanted = size.rows;
+    /** The rows of the differing ranges that directly precede `place`. */
+    let runRows = 0;
+    for (;;) {
+      onRange(table);
+      const begunMs = clock.monotonicMs();
+      const { found, keyTypes } = await views.persist(() => this.#next(table, place, wanted));
+      const isEqual = found.odd.length === 0;
+      // Larger ranges replace some equal rows too, and take fewer requests when many differ.
+      const least = Math.max(runRows, Math.ceil((this.#found.length + 1) / rangesPerRow));
+      const smallest = Math.min(rangeRowsMax, least);
+      if (!isEqual && keyTypes !== '' && wanted > smallest) {
+        wanted = Math.max(smallest, Math.floor(Math.min(wanted, found.rows) / 4));
+        continue;
+      }
+      if (!isEqual) await this.#add(found);
+      if (found.range.upTo === null) return;
+      if (wanted === size.rows) size.took(clock.monotonicMs() - begunMs);
+      place = { after: found.range.upTo, keyTypes };
+      runRows = isEqual ? 0 : runRows + wanted;
+      wanted = Math.min(size.rows, 2 * wanted);
+    }
+  }
+
+  async #next(
+    table: DifferingTable,
+    place: { readonly after: Key | null; readonly keyTypes: string } | null,
+    rows: number,
+  ): Promise<{ readonly found: DifferingRange; readonly keyTypes: string }> {
+    const after = place?.after ?? null;
+    const request = { table, ...place, after, rows };
+    const { key, keyTypes } = await this.#options.views.askPrimary('nextKey', request);
+    if (place !== null && keyTypes !== place.keyTypes)
+      throw new CompareError('moment', `the key of ${nameOf(table)} was changed`);
+    return { found: (await this.#compare(table, { after, upTo: key })).found, keyTypes };
+  }
+
+  async #add(found: DifferingRange): Promise<void> {
+    const { table, range, rows } = found;
+    await this.#options.views.persist(() => this.confirm(table, range));
+    this.#found.push(found);
+    this.#foundRows += rows;
+    if (this.#foundRows <= repairedRowsMax) return;
+    const limit = repairedRowsMax.toLocaleString('en');
+    throw new CompareError('never', `more than ${limit} rows would have to be replaced`);
+  }
+
+  async #compare(
+    table: DifferingTable,
+    range: RowRange,
+  ): Promise<{ readonly found: DifferingRange; readonly isDecided: boolean }> {
+    const { views, replicas, serverCount } = this.#options;
+    const { primary } = views;
+    const hashes = await views.askAll('hash', { table, range });
+    const answers = hashes.map(({ node, answer }) => ({ node, ...answer }));
+    const unfit = replicas.find((id) => id === primary || views.missing.has(id));
+    if (unfit !== undefined)
+      throw new DisputedError(views.missing.get(unfit) ?? `${unfit} has become the primary`);
+    const verdict = judgeByPrimary(answers, primary);
+    const odd = verdict.kind === 'equal' ? [] : verdict.odd.filter((id) => replicas.includes(id));
+    const majority = judge(answers, { primary, memberCount: serverCount });
+    const checksum = answers.find(({ node }) => node === primary)?.text ?? '';
+    const rows = Math.max(...answers.map((answer) => answer.rows));
+    return {
+      found: { table, range, odd, checksum, rows },
+      isDecided: odd.length === 0 || table.isPrimaryRight || majority.kind === 'followers-odd',
+    };
+  }
+}

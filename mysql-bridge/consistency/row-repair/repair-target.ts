@@ -1,0 +1,210 @@
+import { assertNever } from '../../../base/assert.ts';
+import { after, type Clock } from '../../../base/clock.ts';
+import { scaledDeadline } from '../../../base/deadline.ts';
+import { messageOf } from '../../../base/errors.ts';
+import { endOnAssertion } from '../../../base/fatal.ts';
+import type { Logger } from '../../../base/logger.ts';
+import type { RaftStatus } from '../../../raft/raft-api.ts';
+import { nameOf } from '../../formats/sql/table-sql.ts';
+import { CompareError } from '../../replication/repair/compare-error.ts';
+import type { CopySource } from '../../replication/repair/copy-source.ts';
+import type { RebuildNote } from '../../replication/repair/rebuild-note.ts';
+import type { ServerAdmin } from '../../replication/role/bridge-parts.ts';
+import type { CompareAnswers, CompareRequest, RowRepairStep } from '../compare/compare-protocol.ts';
+import type { RowTransaction } from './row-transaction.ts';
+
+type Admin = Pick<ServerAdmin, 'setSuperReadOnly' | 'syncToDisk'>;
+type Begin = Extract<RowRepairStep, { readonly step: 'begin' }>;
+
+export interface RepairTargetParts {
+  readonly raft: { readonly status: Pick<RaftStatus, 'id' | 'leaderId' | 'term'> };
+  /** Another object after each start of the server; null while none runs. */
+  admin(): Admin | null;
+  isReplica(): boolean;
+  readonly copies: Pick<CopySource, 'distrust'> | undefined;
+  readonly note: Pick<RebuildNote, 'add' | 'earlierOf'> | undefined;
+  openTransaction(): RowTransaction;
+  readonly clock: Clock;
+  readonly logger: Logger;
+}
+
+/** A repair ends when its sender has been silent for this long. */
+const idleMsMax = scaledDeadline(30_000);
+const retryMs = 200;
+
+/** A replica's part in row repairs, one at a time. */
+export class RepairTarget {
+  readonly #parts: RepairTargetParts;
+  #current: OpenRepair | null = null;
+  #ended: Promise<void> = Promise.resolve();
+  #stopIdleTimer: () => void = () => undefined;
+
+  constructor(parts: RepairTargetParts) {
+    this.#parts = parts;
+  }
+
+  /** Grows while a step is being carried out. */
+  get progress(): number {
+    return this.#current?.transaction.progress ?? 0;
+  }
+
+  /** Rejects with CompareError, and then the repair is over. */
+  async step({ session, with: step }: CompareRequest<'repair'>): Promise<CompareAnswers['repair']> {
+    const repair = step.step === 'begin' ? await this.#open(session, step) : this.#current;
+    if (repair?.session !== session)
+      throw new CompareError('moment', `${this.#parts.raft.status.id} has ended the repair`);
+    this.#stopIdleTimer();
+    try {
+      await repair.run(step);
+    } catch (thrown) {
+      endOnAssertion(thrown);
+      if (this.#current === repair) void this.stop();
+      const reason = messageOf(thrown);
+      this.#parts.logger.warn('rows-not-repaired', { reason });
+      throw thrown instanceof CompareError ? thrown : new CompareError('moment', reason);
+    }
+    if (this.#current !== repair) return { rows: repair.rows };
+    if (step.step === 'commit') await this.stop();
+    else this.#stopIdleTimer = after(this.#parts.clock, idleMsMax, () => void this.stop());
+    return { rows: repair.rows };
+  }
+
+  /**
+   * Rolls back an open repair. Once this settles, no repair can commit, and the server is protected
+   * from writes again or has ended. Never rejects.
+   */
+  stop(): Promise<void> {
+    this.#stopIdleTimer();
+    if (this.#current !== null) this.#ended = this.#current.end();
+    this.#current = null;
+    return this.#ended;
+  }
+
+  async #open(session: string, begin: Begin): Promise<OpenRepair> {
+    const ended = this.stop();
+    await ended;
+    const admin = this.#parts.admin();
+    if (admin === null || this.#current !== null || ended !== this.#ended)
+      throw new CompareError('moment', `${this.#parts.raft.status.id} cannot be repaired now`);
+    this.#current = new OpenRepair(this.#parts, { session, begin, admin });
+    return this.#current;
+  }
+}
+
+class OpenRepair {
+  readonly session: string;
+  readonly transaction: RowTransaction;
+  readonly #parts: RepairTargetParts;
+  readonly #begin: Begin;
+  readonly #admin: Admin;
+  readonly #term: number;
+  readonly #counts = { deleted: 0, inserted: 0, unverifiedRanges: 0 };
+  #running: Promise<unknown> = Promise.resolve();
+  #isEnded = false;
+
+  constructor(
+    parts: RepairTargetParts,
+    order: { readonly session: string; readonly begin: Begin; readonly admin: Admin },
+  ) {
+    this.#parts = parts;
+    this.session = order.session;
+    this.#begin = order.begin;
+    this.#admin = order.admin;
+    this.#term = parts.raft.status.term;
+    this.transaction = parts.openTransaction();
+  }
+
+  get rows(): number {
+    return Math.max(this.#counts.deleted, this.#counts.inserted);
+  }
+
+  run(step: RowRepairStep): Promise<void> {
+    const done = this.#running.then(() => this.#run(step));
+    this.#running = done.catch(() => undefined);
+    return done;
+  }
+
+  async end(): Promise<void> {
+    const { admin, clock } = this.#parts;
+    this.#isEnded = true;
+    await this.transaction.close();
+    await this.#running;
+    // MySQL lets a commit in progress finish before this takes effect, and refuses any later one.
+    while (admin() === this.#admin) {
+      try {
+        return await this.#admin.setSuperReadOnly(true);
+      } catch (thrown) {
+        endOnAssertion(thrown);
+        await clock.delay(retryMs);
+      }
+    }
+  }
+
+  async #run(step: RowRepairStep): Promise<void> {
+    const { transaction } = this;
+    this.#expectUnchanged();
+    switch (step.step) {
+      case 'begin':
+        await this.#refuseRepetition();
+        await transaction.begin(step);
+        this.#expectUnchanged();
+        return await this.#admin.setSuperReadOnly(false);
+      case 'delete':
+        this.#counts.unverifiedRanges += 1;
+        this.#counts.deleted += await transaction.delete(step.table, step.range);
+        return;
+      case 'insert':
+        this.#counts.inserted += step.page.rows.length;
+        return await transaction.insert(step.table, step.page);
+      case 'verify':
+        if ((await transaction.checksum(step.table, step.range)) !== step.checksum)
+          throw new CompareError('moment', `the copied rows of ${nameOf(step.table)} differ too`);
+        this.#counts.unverifiedRanges -= 1;
+        return;
+      case 'commit':
+        return await this.#commit();
+      default:
+        return assertNever(step);
+    }
+  }
+
+  async #commit(): Promise<void> {
+    const { clock, copies, logger, note } = this.#parts;
+    const { primary, tables, unexplained } = this.#begin;
+    if (this.#counts.unverifiedRanges !== 0)
+      throw new CompareError('moment', 'a range of the repair was not verified');
+    await this.transaction.prepare();
+    // No server may be built from a copy that has the old rows, even if this node crashes now.
+    await copies?.distrust(clock.wallMs());
+    this.#expectUnchanged();
+    await this.transaction.commit();
+    logger.warn('rows-repaired', { primary, tables: tables.map(nameOf), rows: this.rows });
+    await this.#admin.syncToDisk();
+    await copies?.distrust(clock.wallMs());
+    if (unexplained.length > 0) await note?.add(unexplained.map(notedName), clock.wallMs());
+  }
+
+  /** If the same table differs again without a cause, the fault is not only in its rows. */
+  async #refuseRepetition(): Promise<void> {
+    const { clock, note, raft } = this.#parts;
+    const names = this.#begin.unexplained.flatMap((name) => [name, notedName(name)]);
+    const earlier = names.length === 0 ? null : await note?.earlierOf(names, clock.wallMs());
+    if (!earlier) return;
+    throw new CompareError('never', `${raft.status.id} was repaired for ${earlier} before`);
+  }
+
+  #expectUnchanged(): void {
+    const { admin, isReplica, raft } = this.#parts;
+    const { id, leaderId, term } = raft.status;
+    const { primary } = this.#begin;
+    const isSame = admin() === this.#admin && leaderId === primary && term === this.#term;
+    if (this.#isEnded) throw new CompareError('moment', `${id} has ended the repair`);
+    if (!isSame || !isReplica())
+      throw new CompareError('moment', `${id} is not a replica of ${primary} now`);
+  }
+}
+
+/** A table's own name in the note stands for a rebuild. */
+function notedName(table: string): string {
+  return `the rows of ${table}`;
+}

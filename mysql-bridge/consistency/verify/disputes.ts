@@ -1,0 +1,96 @@
+import { mayReseed, ruleOn } from '../../replication/repair/core/verdict.ts';
+import { type CheckReport, detailOf } from '../compare/check-report.ts';
+import type { RetriedRows } from './core/retried-rows.ts';
+import { canHaveCaused, isTouched } from './statement-causes.ts';
+import type { StatementRun } from './statement-log.ts';
+import type { Dispute, VerificationFinding, VerifiedPeer } from './verification-status.ts';
+
+// The primary's list of differences for which it has ordered no reseed.
+
+/** The list is part of a node's status. The comparison before any reseed finds the others again. */
+const disputesMax = 100;
+
+/**
+ * Adds the disputes of former primaries, and leaves out replicas that were removed or whose data is
+ * being replaced anyway.
+ */
+export function gatherDisputes(
+  own: readonly Dispute[],
+  self: string,
+  peers: readonly VerifiedPeer[],
+): readonly Dispute[] {
+  const all = new Map(own.map((dispute) => [dispute.name, dispute]));
+  for (const { id, told } of peers) {
+    const theirs = told?.verification?.disputes ?? [];
+    // A statement that explains a difference is still unverified, and is verified again. But
+    // verification has moved on if another dispute forbade the reseed.
+    const isStillUnverified = mayReseed(theirs);
+    for (const { name, detail, odd, ruling } of theirs) {
+      if (all.has(name) || (ruling === 'explained' && isStillUnverified)) continue;
+      all.set(name, { name, detail, odd: odd.includes(self) ? [id] : odd, ruling: 'tied' });
+    }
+  }
+  const staying = peers.filter(({ told }) => !told?.verification?.reseed).map(({ id }) => id);
+  return [...all.values()]
+    .map((dispute) => ({ ...dispute, odd: dispute.odd.filter((id) => staying.includes(id)) }))
+    .filter(({ odd }) => odd.length > 0);
+}
+
+export interface ComparedRound {
+  readonly report: CheckReport;
+  /** Whether the comparison was to include the definition and the rows of an object. */
+  readonly covers: (name: string) => boolean;
+  readonly statements: StatementRun | null;
+  /** The statements that came after the round began. */
+  readonly later: readonly StatementRun[];
+  /** The careful retries of every member that has a server. */
+  readonly retried: ReadonlyMap<string, RetriedRows | null>;
+}
+
+/** The list after a comparison. The disputes that forbid a reseed come first. */
+export function updateDisputes(
+  known: readonly Dispute[],
+  round: ComparedRound,
+): readonly Dispute[] {
+  const { report, statements, later, retried } = round;
+  const { differences, notCompared, nodes } = report;
+  const unsettled = new Set([...differences, ...notCompared].map(({ name }) => name));
+  const absentOf = (odd: readonly string[]): string[] => odd.filter((id) => !nodes.includes(id));
+  // Definitions are read as they are now, so a later statement can make them look different.
+  const certain = differences.filter(({ name }) => !isTouched(later, name));
+  const found = certain.map((difference): Dispute => {
+    const { name, odd } = difference;
+    const earlier = known.find((dispute) => dispute.name === name);
+    const ruling = ruleOn({
+      odd,
+      primary: report.primary ?? '',
+      comparedCount: nodes.length,
+      serverCount: retried.size,
+      isFromStatement: statements !== null && canHaveCaused(statements, difference),
+      retriedBy: nodes.filter((id) => retried.get(id)?.tables?.includes(name)),
+      earlier: earlier?.ruling,
+    });
+    const allOdd = new Set([...odd, ...absentOf(earlier?.odd ?? [])]);
+    return { name, detail: detailOf(difference), odd: [...allOdd], ruling };
+  });
+  const kept = known
+    .filter(({ name }) => found.every((dispute) => dispute.name !== name))
+    .map((dispute) => {
+      const isEqual = round.covers(dispute.name) && !unsettled.has(dispute.name);
+      return isEqual ? { ...dispute, odd: absentOf(dispute.odd) } : dispute;
+    });
+  return [...kept, ...found]
+    .filter(({ odd }) => odd.length > 0)
+    .toSorted((left, right) => Number(mayReseed([left])) - Number(mayReseed([right])))
+    .slice(0, disputesMax);
+}
+
+export function disputeFindings(disputes: readonly Dispute[]): readonly VerificationFinding[] {
+  const isDecided = mayReseed(disputes);
+  return disputes.map(({ name, detail, odd }) => {
+    const text = `${name} differs between the primary and ${odd.join(', ')}: ${detail}`;
+    return isDecided
+      ? { code: 'not-compared', text: `${text}. A repair is under way` }
+      : { code: 'nodes-differ', text: `${text}. All nodes keep their data until you choose` };
+  });
+}

@@ -1,0 +1,32 @@
+import type { Clock } from '../../../base/clock.ts';
+import type { Logger } from '../../../base/logger.ts';
+import type { Raft } from '../../../raft/raft-api.ts';
+import type { ReadableLog } from '../../replication/ledger/log-reader.ts';
+import type { TransactionLedger } from '../../replication/ledger/transaction-ledger.ts';
+import type { CopySource } from '../../replication/repair/copy-source.ts';
+import type { Bridge } from '../../replication/role/bridge.ts';
+import type { SqlConnection } from '../../replication/server/sql-connection.ts';
+import type { ComparedNode } from '../compare/compare-protocol.ts';
+import type { VerificationNote } from './verification-note.ts';
+import type { VerifiedPeer } from './verification-status.ts';
+
+/** What verification needs of the rest of a node. */
+export interface VerificationParts {
+  readonly raft: Pick<Raft, 'status'> & ReadableLog;
+  readonly ledger: Pick<
+    TransactionLedger,
+    'caughtUpTo' | 'committed' | 'ledgerIndex' | 'onEntries'
+  >;
+  readonly bridge: Pick<Bridge, 'onState' | 'state' | 'status'>;
+  readonly copies: Pick<CopySource, 'forbidReplay' | 'origin'>;
+  /** A new connection to this node's server. */
+  readonly connect: () => SqlConnection;
+  readonly mysqlVersion: string;
+  readonly note: VerificationNote;
+  /** All other members that have a server, as each says now. */
+  readonly peers: () => Promise<readonly VerifiedPeer[]>;
+  /** All members that have a server, this one included, for one comparison. */
+  readonly nodes: (signal: AbortSignal) => readonly ComparedNode[];
+  readonly clock: Clock;
+  readonly logger: Logger;
+}

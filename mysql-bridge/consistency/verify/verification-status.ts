@@ -1,0 +1,56 @@
+import type { ReseedWish } from '../../replication/repair/core/repair-types.ts';
+import type { Ruling } from '../../replication/repair/core/verdict.ts';
+import type { CheckProgress } from '../compare/check-report.ts';
+import type { RetriedRows } from './core/retried-rows.ts';
+
+/** A difference between the primary and replicas for which no reseed has been ordered. */
+export interface Dispute {
+  /** Such as `shop.orders`. */
+  readonly name: string;
+  /** What differs in it, in words, with the keys of the first rows. */
+  readonly detail: string;
+  /** The replicas that differ from the primary. */
+  readonly odd: readonly string[];
+  readonly ruling: Ruling;
+}
+
+/** How far a node's data is known to equal the primary's. Part of `GET /status`. */
+export interface VerificationStatus {
+  /** Every DDL and account statement up to this log index was verified on this node. */
+  readonly verifiedIndex: number;
+  readonly unverifiedStatements: number;
+  /** For how long the oldest of them has been waiting. */
+  readonly unverifiedSeconds: number;
+  /** Null unless this node waits to be reseeded. */
+  readonly reseed: ReseedWish | null;
+  /** On the primary, why nothing can be verified now; otherwise null. */
+  readonly pausedBecause: string | null;
+  /** On the primary, how far a long comparison is. Absent up to 0.2.0. */
+  readonly progress?: CheckProgress | null;
+  /** On the primary, what its last verification could neither confirm nor repair. */
+  readonly findings: readonly VerificationFinding[];
+  /** What this node has found as the primary. This and `retried` are absent up to 0.2.0. */
+  readonly disputes?: readonly Dispute[];
+  readonly retried?: RetriedRows | null;
+}
+
+export interface VerificationFinding {
+  readonly code: 'nodes-differ' | 'not-compared';
+  readonly text: string;
+}
+
+/** Another member that has a MySQL server. */
+export interface VerifiedPeer {
+  readonly id: string;
+  /** Null when it does not answer. */
+  readonly told: {
+    /** See `RoleState`. */
+    readonly role: string;
+    readonly mysqlVersion: string;
+    readonly appliedIndex: number;
+    /** It is an undamaged replica that applies the log, and is at most a few seconds behind. */
+    readonly isCurrent: boolean;
+    /** Absent on nodes of version 0.1.0. */
+    readonly verification: VerificationStatus | undefined;
+  } | null;
+}

@@ -1,0 +1,235 @@
+import { after } from '../../../base/clock.ts';
+import { messageOf } from '../../../base/errors.ts';
+import { endOnAssertion } from '../../../base/fatal.ts';
+import type { TableName } from '../../formats/sql/table-sql.ts';
+import { CompareError } from '../../replication/repair/compare-error.ts';
+import type { RoleState } from '../../replication/role/core/role-types.ts';
+import type { CompareRequest } from '../compare/compare-protocol.ts';
+import { joinRetriedRows, retriedRowsOf } from './core/retried-rows.ts';
+import { RedoFlusher } from './redo-flusher.ts';
+import { StatementLog } from './statement-log.ts';
+import type { VerificationNote } from './verification-note.ts';
+import type { VerificationParts } from './verification-parts.ts';
+import type { VerificationStatus } from './verification-status.ts';
+import { Verifier } from './verifier.ts';
+
+const lookMs = 200;
+/** Progress that a crash loses is only verified again. */
+const saveMs = 10_000;
+/** In these states the server still has the data of a primary, and may become writable again. */
+const primaryStates: readonly RoleState['kind'][] = [
+  'primary',
+  'quiescing',
+  'handing-over',
+  'resuming',
+];
+
+/** A node's part in verifying DDL and account statements, in whatever role it is. */
+export class Verification {
+  readonly #parts: VerificationParts;
+  readonly #note: VerificationNote;
+  readonly #statements: StatementLog;
+  readonly #flusher: RedoFlusher;
+  /** Callers of `verifyNow` that still wait. */
+  readonly #urgent = new Set<() => void>();
+  readonly #closing = new AbortController();
+  #primary: { verifier: Verifier | null; readonly stop: AbortController } | null = null;
+  #state: RoleState['kind'] = 'undecided';
+  /** The log index of the snapshot that the data began from. */
+  #originIndex = 0;
+  #savedMs = Number.NEGATIVE_INFINITY;
+  #running: Promise<void> = Promise.resolve();
+  #isOpen = false;
+
+  constructor(parts: VerificationParts) {
+    this.#parts = parts;
+    this.#note = parts.note;
+    this.#statements = new StatementLog({ log: parts.raft, clock: parts.clock }, 0);
+    this.#flusher = new RedoFlusher(parts);
+  }
+
+  get status(): VerificationStatus {
+    const nowMs = this.#parts.clock.monotonicMs();
+    const verifier = this.#primary?.verifier;
+    const runs = [...(verifier?.postponed ?? []), ...this.#statements.runs];
+    return {
+      verifiedIndex: this.#note.verifiedIndex,
+      unverifiedStatements: runs.reduce((sum, { count }) => sum + count, 0),
+      unverifiedSeconds: Math.floor((nowMs - (runs[0]?.seenMs ?? nowMs)) / 1000),
+      reseed: this.#note.reseed,
+      pausedBecause: verifier?.pausedBecause ?? null,
+      progress: verifier?.progress ?? null,
+      findings: verifier?.findings ?? [],
+      disputes: this.#note.disputes,
+      retried: this.#note.retried,
+    };
+  }
+
+  /** The log index of the first statement that is not verified on this node. */
+  get firstUnverified(): number | null {
+    return this.#statements.runs[0]?.first ?? null;
+  }
+
+  /** Must be called before the bridge is opened. */
+  async open(): Promise<void> {
+    const { bridge, ledger, raft } = this.#parts;
+    await this.#note.load(raft.status.lastIndex);
+    this.#setVerified(this.#note.verifiedIndex);
+    ledger.onEntries((entries) => {
+      const before = this.#statements.runs.at(-1);
+      this.#statements.take(entries);
+      if (this.#statements.runs.at(-1) !== before) this.flush();
+    });
+    bridge.onState(({ kind }) => this.#onState(kind));
+    this.#isOpen = true;
+    await this.#save();
+    this.#running = this.#keepLooking();
+  }
+
+  async close(): Promise<void> {
+    this.#closing.abort(new Error('this node is stopping'));
+    this.#primary?.stop.abort(this.#closing.signal.reason);
+    this.#flusher.disconnect();
+    await this.#running;
+    if (this.#isOpen) await this.#save();
+  }
+
+  /** Before a planned transfer: verifies without pauses, and waits for that at most this long. */
+  async verifyNow(msMax: number): Promise<void> {
+    if (this.#state !== 'primary') return;
+    const { promise, resolve } = Promise.withResolvers<void>();
+    const stopTimer = after(this.#parts.clock, msMax, resolve);
+    this.#urgent.add(resolve);
+    await promise;
+    this.#urgent.delete(resolve);
+    stopTimer();
+  }
+
+  /**
+   * This server applies the transaction at `index` in a careful form. All rows of its tables are
+   * compared with the other nodes as soon as possible; null stands for all tables. The request is
+   * on disk when the promise settles, unless the disk fails. Never rejects.
+   */
+  async compareRetried(index: number, tables: readonly TableName[] | null): Promise<void> {
+    this.#note.retried = joinRetriedRows([this.#note.retried, retriedRowsOf(index, tables)]);
+    await this.#save();
+  }
+
+  /** An operator has had replicas repaired, so the disputed objects are compared again soon. */
+  recheck(): void {
+    this.#primary?.verifier?.recheck();
+  }
+
+  /** See `RedoFlusher.request`. */
+  flush(): void {
+    if (!this.#closing.signal.aborted) this.#flusher.request();
+  }
+
+  /** This server has refused a transaction, so the primary's result may be the only one. */
+  askPrimaryToFlush(): void {
+    const { nodes, raft } = this.#parts;
+    const leader = nodes(this.#closing.signal).find(({ id }) => id === raft.status.leaderId);
+    // If the request is lost, InnoDB flushes within a second anyway.
+    leader?.ask('flush', {}).catch(endOnAssertion);
+  }
+
+  /** The primary has found this server equal to its own. Rejects with CompareError. */
+  verified(order: CompareRequest<'verified'>['with']): void {
+    const { primary, after: from, upTo, retriedUpTo = 0, hasDisputes } = order;
+    this.#expectReplicaOf(primary);
+    if (from > this.#note.verifiedIndex) {
+      throw new CompareError('moment', `the data of ${this.#parts.raft.status.id} is new`);
+    }
+    this.#setVerified(Math.max(this.#note.verifiedIndex, upTo));
+    if ((this.#note.retried?.last ?? 0) <= retriedUpTo) this.#note.retried = null;
+    if (hasDisputes === true) this.#note.disputes = [];
+    this.#savedMs = Number.NEGATIVE_INFINITY;
+  }
+
+  #expectReplicaOf(primary: string): void {
+    const { id, leaderId } = this.#parts.raft.status;
+    if (this.#state === 'replica' && leaderId === primary) return;
+    throw new CompareError('moment', `${id} is not a replica of ${primary} now`);
+  }
+
+  #onState(state: RoleState['kind']): void {
+    const { bridge, copies } = this.#parts;
+    const before = this.#state;
+    this.#state = state;
+    if (state === 'starting') {
+      void copies.origin().then((found) => {
+        this.#originIndex = found?.index ?? 0;
+      });
+    }
+    // A server that was rebuilt, or lost transactions in a crash, executes statements again.
+    if (before === 'starting' && state === 'joining') {
+      const kept = Math.min(this.#note.verifiedIndex, bridge.status.appliedIndex);
+      this.#setVerified(Math.max(kept, this.#originIndex));
+      this.#savedMs = Number.NEGATIVE_INFINITY;
+    }
+    // Disputes are about the data that was replaced.
+    if (before === 'rebuilding' && state === 'undecided') this.#note.disputes = [];
+    if (primaryStates.includes(state)) {
+      this.#primary ??= { verifier: null, stop: new AbortController() };
+    } else {
+      this.#primary?.stop.abort(new Error('this node is no longer the primary'));
+      this.#primary = null;
+      this.#flusher.disconnect();
+      // The next primary takes up the objects that this one has postponed.
+      if (this.#note.postponedAfter !== null) this.#setVerified(this.#note.postponedAfter);
+      this.#note.postponedAfter = null;
+    }
+  }
+
+  async #keepLooking(): Promise<void> {
+    const { clock, logger } = this.#parts;
+    const { signal } = this.#closing;
+    while (!signal.aborted) {
+      const primary = this.#primary;
+      try {
+        await clock.delay(lookMs, { signal });
+        await this.#look();
+      } catch (thrown) {
+        endOnAssertion(thrown);
+        if (signal.aborted || primary !== this.#primary) continue;
+        logger.warn('verification-failed', { reason: messageOf(thrown) });
+        await clock.delay(saveMs / 2, { signal }).catch(() => undefined);
+      }
+    }
+  }
+
+  async #look(): Promise<void> {
+    const { bridge, clock, ledger, raft } = this.#parts;
+    if (raft.status.isRemoved) return;
+    const committed = Math.min(ledger.ledgerIndex, raft.status.commitIndex);
+    await this.#statements.readUpTo(committed, this.#closing.signal);
+    if (this.#state === 'replica' || this.#state === 'primary') {
+      // Rows arrive as rows, so there is nothing to verify up to the next statement.
+      const next = this.#statements.runs[0]?.first ?? this.#statements.index + 1;
+      const reached = Math.min(next - 1, bridge.status.appliedIndex);
+      if (reached > this.#note.verifiedIndex) this.#setVerified(reached);
+    }
+    if (clock.monotonicMs() - this.#savedMs >= saveMs) await this.#save();
+    const primary = this.#primary;
+    if (primary === null || this.#state !== 'primary') return;
+    primary.verifier ??= new Verifier(this.#parts, this.#statements);
+    const urgent = [...this.#urgent];
+    const isMoreToDo = await primary.verifier.look(urgent.length > 0, primary.stop.signal);
+    if (!isMoreToDo) for (const resolve of urgent) resolve();
+  }
+
+  #setVerified(index: number): void {
+    this.#note.verifiedIndex = index;
+    this.#statements.beginAfter(index);
+  }
+
+  async #save(): Promise<void> {
+    const { clock, logger } = this.#parts;
+    this.#savedMs = clock.monotonicMs();
+    await this.#note
+      .save()
+      .catch((thrown: unknown) =>
+        logger.warn('verification-failed', { reason: messageOf(thrown) }),
+      );
+  }
+}

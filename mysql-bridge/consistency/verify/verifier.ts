@@ -1,0 +1,421 @@
+import { logIndex } from '../../../raft/core/types.ts';
+import { mayReseed } from '../../replication/repair/core/verdict.ts';
+import type { ReplayBarrier } from '../../replication/snapshot/core/snapshot-trust.ts';
+import { type CheckProgress, type CheckReport, isBrokenOff } from '../compare/check-report.ts';
+import { runCheck } from '../compare/check-run.ts';
+import { faultOf } from '../compare/compare-protocol.ts';
+import { isEmptyMentions, joinMentions, mentionTest } from '../compare/core/mentions.ts';
+import { joinScopes, type StatementScope, wholeScope } from '../compare/core/statement-scope.ts';
+import { Pacer } from '../compare/pacer.ts';
+import { joinRetriedRows, type RetriedRows } from './core/retried-rows.ts';
+import { disputeFindings, gatherDisputes, updateDisputes } from './disputes.ts';
+import { PostponedObjects } from './postponed-objects.ts';
+import {
+  type Recheck,
+  RecheckSchedule,
+  recheckFindings,
+  recheckScope,
+} from './recheck-schedule.ts';
+import { ReseedOrders } from './reseed-orders.ts';
+import { computedColumns, isTouched } from './statement-causes.ts';
+import { mergeRuns, StatementLog, type StatementRun } from './statement-log.ts';
+import type { VerificationNote } from './verification-note.ts';
+import type { VerificationParts } from './verification-parts.ts';
+import type { VerificationFinding, VerifiedPeer } from './verification-status.ts';
+
+/** Statements are verified once none has come for this long, or the oldest has waited too long. */
+const quietMs = 500;
+const batchMsMax = 10_000;
+/** How often replicas are asked while statements wait, and while none do. */
+const busyLookMs = 1000;
+const idleLookMs = 5000;
+/** A round is followed by a rest this many times as long, up to a maximum. */
+const restFactor = 4;
+const restMsMax = 30_000;
+/** The part of the time in which rows are read. */
+const rowShare = 0.5;
+const namesShownMax = 5;
+/** The progress of a shorter comparison is not shown. */
+const briefMsMax = 2000;
+
+/** One comparison of the primary with the replicas that are ready for it. */
+interface Round {
+  readonly replicas: readonly string[];
+  /** It covers the statements after one log index, up to another. */
+  readonly after: number;
+  readonly upTo: number;
+  readonly statements: StatementRun | null;
+  readonly recheck: Recheck | null;
+  /** All other servers, as they were when the round was planned. */
+  readonly peers: readonly VerifiedPeer[];
+  readonly signal: AbortSignal;
+}
+
+/**
+ * On the primary, for as long as it is one: compares what statements have touched with the
+ * replicas, and tells each replica that it is verified or must be reseeded.
+ */
+export class Verifier {
+  readonly #parts: VerificationParts;
+  readonly #note: VerificationNote;
+  readonly #statements: StatementLog;
+  /**
+   * Replicas that must be compared after this log index, however far they say they are verified.
+   */
+  readonly #owed = new Map<string, number>();
+  readonly #postponed = new PostponedObjects();
+  readonly #rechecks = new RecheckSchedule();
+  readonly #orders: ReseedOrders;
+  #lookedMs = Number.NEGATIVE_INFINITY;
+  #restUntilMs = 0;
+  /** A table that was renamed up to this log index may have escaped a comparison of its rows. */
+  #rowsReadUpTo = 0;
+  #pausedBecause: string | null = null;
+  #comparing: { readonly progress: CheckProgress; readonly begunMs: number } | null = null;
+  #findings: readonly VerificationFinding[] = [];
+
+  constructor(parts: VerificationParts, statements: StatementLog) {
+    const { note } = parts;
+    this.#orders = new ReseedOrders(parts);
+    this.#parts = parts;
+    this.#note = note;
+    this.#statements = statements;
+    // Others may have been verified against the former primary further than this node was.
+    if (statements.runs.length > 0)
+      for (const { id, kind } of parts.raft.status.peers)
+        if (kind !== 'witness') this.#owed.set(id, note.verifiedIndex);
+  }
+
+  get pausedBecause(): string | null {
+    return this.#pausedBecause;
+  }
+
+  get progress(): CheckProgress | null {
+    const { progress = null, begunMs = 0 } = this.#comparing ?? {};
+    return this.#parts.clock.monotonicMs() - begunMs > briefMsMax ? progress : null;
+  }
+
+  get findings(): readonly VerificationFinding[] {
+    return [...disputeFindings(this.#note.disputes), ...this.#findings].slice(0, namesShownMax);
+  }
+
+  get postponed(): readonly StatementRun[] {
+    return this.#postponed.runs;
+  }
+
+  recheck(): void {
+    this.#rechecks.hasten();
+    this.#lookedMs = Number.NEGATIVE_INFINITY;
+  }
+
+  /**
+   * Called several times a second; `isUrgent` skips all pauses. Answers whether another look could
+   * verify more of what was known before. The signal aborts when this node stops being the primary.
+   */
+  async look(isUrgent: boolean, signal: AbortSignal): Promise<boolean> {
+    const { clock, mysqlVersion, raft } = this.#parts;
+    if (!isUrgent && !this.#isDue()) return true;
+    const begunMs = clock.monotonicMs();
+    const known = this.#statements.runs.at(-1)?.last ?? 0;
+    this.#lookedMs = begunMs;
+    const peers = await this.#parts.peers();
+    signal.throwIfAborted();
+    this.#note.disputes = gatherDisputes(this.#note.disputes, raft.status.id, peers);
+    // Alone, there is nobody to compare with.
+    if (peers.length === 0) {
+      this.#advance(this.#statements.index);
+      this.#note.retried = null;
+    }
+    this.#pausedBecause = pauseReason(peers, mysqlVersion);
+    if (this.#pausedBecause !== null || !peers.some(mayBeCompared)) return false;
+    const round = await this.#plan(peers, signal);
+    if (round === null) return this.#note.verifiedIndex < known;
+    await this.#run(round);
+    const nowMs = clock.monotonicMs();
+    this.#restUntilMs = nowMs + Math.min(restMsMax, (nowMs - begunMs) * restFactor);
+    return this.#note.verifiedIndex < known || round.replicas.some((id) => this.#owed.has(id));
+  }
+
+  #isDue(): boolean {
+    const nowMs = this.#parts.clock.monotonicMs();
+    const [oldest, newest] = [this.#statements.runs.at(0), this.#statements.runs.at(-1)];
+    const sinceMs = nowMs - this.#lookedMs;
+    if (nowMs < this.#restUntilMs) return false;
+    if (oldest === undefined || newest === undefined) {
+      return sinceMs >= (this.#owed.size > 0 ? 2 * busyLookMs : idleLookMs);
+    }
+    if (sinceMs < busyLookMs) return false;
+    return nowMs - newest.seenMs >= quietMs || nowMs - oldest.seenMs >= batchMsMax;
+  }
+
+  /** Null when no replica both needs a round and is ready for one. */
+  async #plan(peers: readonly VerifiedPeer[], signal: AbortSignal): Promise<Round | null> {
+    const { bridge, clock, raft } = this.#parts;
+    const own = this.#note.verifiedIndex;
+    const recheck = this.#recheckOf(peers);
+    const isRecheckDue = this.#rechecks.isDue(recheck, clock.monotonicMs());
+    if (isRecheckDue)
+      this.#owe(
+        peers.filter(mayBeCompared).map(({ id }) => id),
+        own,
+      );
+    const firstOwn = this.#statements.runs[0]?.first;
+    const ready = peers.filter(mayBeCompared).flatMap(({ id, told }) => {
+      const verification = told?.verification;
+      if (told === null || verification === undefined) return [];
+      const hasOwn = verification.unverifiedStatements > 0;
+      const first = firstOwn ?? (hasOwn ? verification.verifiedIndex + 1 : this.#owed.get(id));
+      const after = Math.min(own, verification.verifiedIndex, this.#owed.get(id) ?? own);
+      // A replica that is still busy with a long ALTER TABLE must not hold up the others.
+      return first !== undefined && told.appliedIndex >= first ? [{ id, after }] : [];
+    });
+    if (ready.length === 0) return null;
+    const after = Math.min(...ready.map((replica) => replica.after));
+    const earlier = new StatementLog({ log: raft, clock }, after);
+    await earlier.readUpTo(own, signal);
+    // A statement is in the log a moment before the primary's own server has committed it.
+    const upTo = Math.min(this.#statements.index, bridge.status.appliedIndex);
+    const runs = [...earlier.runs, ...this.#statements.runs.filter(({ last }) => last <= upTo)];
+    const statements = mergeRuns([
+      ...this.postponed,
+      ...runs.map((run) => this.#withEscapedRows(run)),
+    ]);
+    const replicas = ready.map(({ id }) => id);
+    const hasRecheck = isRecheckDue || recheck.disputes.some(({ name }) => isTouched(runs, name));
+    return {
+      replicas,
+      after,
+      upTo,
+      statements,
+      recheck: hasRecheck ? recheck : null,
+      peers,
+      signal,
+    };
+  }
+
+  #recheckOf(peers: readonly VerifiedPeer[]): Recheck {
+    const { disputes } = this.#note;
+    const comparable = peers.filter(mayBeCompared);
+    const retried = this.#retriedOf(comparable);
+    const situation = JSON.stringify([[...retried], disputes.map(({ name }) => name)]);
+    return { disputes, retried: joinRetriedRows([...retried.values()]), situation };
+  }
+
+  #retriedOf(peers: readonly VerifiedPeer[]): ReadonlyMap<string, RetriedRows | null> {
+    const others = peers.map(({ id, told }) => [id, told?.verification?.retried ?? null] as const);
+    return new Map([[this.#parts.raft.status.id, this.#note.retried], ...others]);
+  }
+
+  #withEscapedRows(run: StatementRun): StatementRun {
+    if (run.first > this.#rowsReadUpTo) return run;
+    const { rows, renames } = run.scope;
+    return { ...run, scope: { ...run.scope, rows: joinMentions([rows, renames]) } };
+  }
+
+  async #run(round: Round): Promise<void> {
+    const { clock } = this.#parts;
+    const { statements, recheck } = round;
+    const scopes = [statements?.scope, recheck && recheckScope(recheck)].flatMap(
+      (one) => one ?? [],
+    );
+    // A replica may count a stretch as unverified that its own log no longer has.
+    if (scopes.length === 0) return await this.#confirm(round, round.replicas, false);
+    const begunMs = clock.monotonicMs();
+    const scope = joinScopes(scopes);
+    const report = await this.#compare(round, scope);
+    if (report === null || this.#needsMoreReplicas(round, report)) return;
+    if (recheck !== null) this.#rechecks.done(recheck, begunMs, clock.monotonicMs());
+    await this.#judge(round, report, scope);
+    const replicas = round.replicas.filter((id) => report.nodes.includes(id));
+    const { disputes } = this.#note;
+    const isRepairDue =
+      mayReseed(disputes) &&
+      disputes.some(({ name }) => report.differences.some((one) => one.name === name));
+    // The other replicas are confirmed in the next round.
+    if (isRepairDue) return await this.#repair(round, report);
+    this.#postpone(round, report);
+    await this.#confirm(round, replicas, disputes.length === 0 && report.outcome === 'equal');
+  }
+
+  /** Null if nothing can be concluded from the comparison. */
+  async #compare(round: Round, scope: StatementScope): Promise<CheckReport | null> {
+    const { clock, ledger, logger, nodes, raft } = this.#parts;
+    const { statements, replicas, signal } = round;
+    const self = raft.status.id;
+    const begunMs = clock.monotonicMs();
+    const report = await runCheck({
+      nodes: nodes(signal).filter(({ id }) => id === self || replicas.includes(id)),
+      clock,
+      scope,
+      statementsAfter: Math.min(round.after, (statements?.first ?? Infinity) - 1),
+      computedColumns: (table) => statements && computedColumns(statements, table),
+      signal,
+      wanted: [],
+      isBackground: true,
+      pacer: Pacer.withShare(rowShare, { clock, signal }),
+      onProgress: (progress) => {
+        this.#comparing = { progress, begunMs };
+      },
+    }).finally(() => {
+      this.#comparing = null;
+    });
+    await ledger.caughtUpTo(logIndex(raft.status.commitIndex), { signal });
+    await this.#statements.readUpTo(ledger.ledgerIndex, signal);
+    signal.throwIfAborted();
+    if (report.primary !== self) return null;
+    if (!isEmptyMentions(scope.rows)) this.#rowsReadUpTo = this.#statements.index;
+    const { outcome, differences, notCompared } = report;
+    logger[outcome === 'equal' ? 'info' : 'warn']('statements-verified', {
+      outcome,
+      count: statements?.count ?? 0,
+      upTo: round.upTo,
+      replicas,
+      tookMs: Math.round(clock.monotonicMs() - begunMs),
+      differences: differences.slice(0, namesShownMax),
+      notCompared: notCompared.slice(0, namesShownMax),
+    });
+    return isBrokenOff(report) ? null : report;
+  }
+
+  /** A difference is judged by all replicas that can answer. They join the next round. */
+  #needsMoreReplicas({ peers, replicas }: Round, report: CheckReport): boolean {
+    if (report.differences.length === 0) return false;
+    const others = peers
+      .filter(mayBeCompared)
+      .map(({ id }) => id)
+      .filter((id) => !replicas.includes(id) && !this.#owed.has(id));
+    this.#owe(others, this.#note.verifiedIndex);
+    return others.length > 0;
+  }
+
+  /** Updates the disputes. They are on disk before any replica is told that it is verified. */
+  async #judge(round: Round, report: CheckReport, scope: StatementScope): Promise<void> {
+    if (report.differences.length === 0 && this.#note.disputes.length === 0) return;
+    // A replica may have retried a transaction during the comparison.
+    const retried = this.#retriedOf(await this.#parts.peers());
+    round.signal.throwIfAborted();
+    this.#note.disputes = updateDisputes(this.#note.disputes, {
+      report: this.#orders.curable(report),
+      covers: mentionTest(scope.allRows),
+      statements: round.statements,
+      later: this.#laterThan(round),
+      retried,
+    });
+    await this.#note.save();
+    round.signal.throwIfAborted();
+  }
+
+  /** Replaces the differing rows if that is enough. The next round verifies them again. */
+  async #repair(round: Round, report: CheckReport): Promise<void> {
+    const { disputes } = this.#note;
+    const replicas = round.replicas.filter((id) => report.nodes.includes(id));
+    const begunMs = this.#parts.clock.monotonicMs();
+    const result = await this.#orders
+      .repairRows(disputes, report, {
+        ...round,
+        replicas,
+        entries: this.#causesOf(round),
+        onProgress: (progress) => {
+          this.#comparing = { progress, begunMs };
+        },
+      })
+      .finally(() => {
+        this.#comparing = null;
+      });
+    if (result === 'needs-copy') return await this.#reseed(round);
+    this.#owe(replicas, round.after);
+    if (result === 'repaired') this.#rechecks.hasten();
+  }
+
+  /** The log entries among which is whatever has caused the disputes. */
+  #causesOf({ upTo, statements, peers }: Round): ReplayBarrier {
+    const { disputes } = this.#note;
+    const retried = joinRetriedRows([...this.#retriedOf(peers).values()]);
+    const last = Math.max(statements?.last ?? 0, retried?.last ?? 0) || upTo;
+    const causes = [
+      retried,
+      this.#statements.runs[0],
+      ...this.postponed.filter((run) => disputes.some(({ name }) => isTouched([run], name))),
+    ];
+    return { first: Math.min(last, ...causes.map((cause) => cause?.first ?? last)), last };
+  }
+
+  /** A reseed replaces every table, so the primary must not be wrong about any other one. */
+  async #reseed(round: Round): Promise<void> {
+    const { after, upTo, signal } = round;
+    const report = await this.#compare(round, wholeScope);
+    if (report === null) return;
+    await this.#judge(round, report, wholeScope);
+    const { disputes } = this.#note;
+    if (!mayReseed(disputes)) return;
+    const replicas = round.replicas.filter((id) => report.nodes.includes(id));
+    // The new data is compared too.
+    this.#owe(replicas, after);
+    const obeying = await this.#orders.send(
+      disputes,
+      { replicas, after, entries: this.#causesOf(round) },
+      signal,
+    );
+    this.#note.disputes = disputes.filter(({ odd }) => odd.some((id) => !obeying.includes(id)));
+    if (obeying.length > 0) this.#advance(upTo);
+  }
+
+  #postpone(round: Round, report: CheckReport): void {
+    const { after, statements, peers } = round;
+    // A replica that has missed this round may not have been compared for these objects at all.
+    const absent = peers.map(({ id }) => id).filter((id) => !report.nodes.includes(id));
+    if (this.#postponed.after !== null) this.#owe(absent, this.#postponed.after);
+    const givenUp =
+      statements === null
+        ? []
+        : this.#postponed.update(report, { after, statements }, this.#laterThan(round));
+    this.#note.postponedAfter = this.#postponed.after;
+    const unchecked = round.recheck ? recheckFindings(round.recheck, report) : [];
+    this.#findings = [...this.#orders.findings(report), ...givenUp, ...unchecked];
+  }
+
+  async #confirm(round: Round, replicas: readonly string[], isEqual: boolean): Promise<void> {
+    const { nodes, raft } = this.#parts;
+    const { after, upTo, peers, recheck, signal } = round;
+    const own = this.#note.retried;
+    // If the primary has retried too, only an absent server may have run the original.
+    const isSettled = isEqual && (own === null || replicas.length === peers.length);
+    const retriedUpTo = isSettled ? Math.min(upTo, recheck?.retried?.last ?? 0) : 0;
+    const order = { primary: raft.status.id, after, upTo, retriedUpTo, hasDisputes: true };
+    for (const replica of nodes(signal).filter(({ id }) => replicas.includes(id))) {
+      if ((await faultOf(replica.ask('verified', order))) !== null) continue;
+      signal.throwIfAborted();
+      this.#owed.delete(replica.id);
+      this.#advance(upTo);
+    }
+    if (own !== null && own.last <= retriedUpTo) this.#note.retried = null;
+    if (this.#postponed.after !== null) this.#owe(replicas, upTo);
+  }
+
+  #laterThan({ upTo }: Round): readonly StatementRun[] {
+    return this.#statements.runs.filter(({ last }) => last > upTo);
+  }
+
+  #owe(replicas: readonly string[], after: number): void {
+    for (const id of replicas) this.#owed.set(id, Math.min(after, this.#owed.get(id) ?? after));
+  }
+
+  #advance(index: number): void {
+    this.#note.verifiedIndex = Math.max(this.#note.verifiedIndex, index);
+    this.#statements.beginAfter(this.#note.verifiedIndex);
+  }
+}
+
+/** Other versions may run a statement differently, and no reseed between them could cure that. */
+function pauseReason(peers: readonly VerifiedPeer[], mysqlVersion: string): string | null {
+  for (const { id, told } of peers) {
+    if (told === null) continue;
+    if (told.verification === undefined) return `${id} runs an older version of binraft`;
+    if (told.mysqlVersion !== mysqlVersion) return `${id} runs MySQL ${told.mysqlVersion}`;
+  }
+  return null;
+}
+
+function mayBeCompared({ told }: VerifiedPeer): boolean {
+  return told?.isCurrent === true && told.verification?.reseed === null;
+}

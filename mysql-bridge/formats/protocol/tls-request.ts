@@ -1,0 +1,34 @@
+import { ByteReader } from '../../../base/bytes.ts';
+import { Capability, wireHeaderBytes } from './constants.ts';
+import { tlsRequestBytes } from './handshake.ts';
+import { encodePacket } from './packet-writer.ts';
+
+/**
+ * Whether a client's first bytes ask for TLS; null until that is clear. A request is a handshake
+ * response that ends before the name of the user, and the client's first TLS bytes may come in the
+ * same chunk.
+ */
+export function asksForTls(bytes: Uint8Array): boolean | null {
+  if (bytes.length < wireHeaderBytes) return null;
+  const reader = new ByteReader(bytes);
+  if (reader.u24() !== tlsRequestBytes) return false;
+  if (bytes.length < tlsRequestWireBytes) return null;
+  reader.u8();
+  return (reader.u32() & Capability.ssl) !== 0;
+}
+
+/** What a client says ahead of this answer to a greeting, to begin TLS. Both are wire packets. */
+export function tlsRequestFor(answer: Uint8Array): Uint8Array {
+  const payload = withTls(answer).subarray(wireHeaderBytes, tlsRequestWireBytes);
+  return encodePacket(payload, answer[3] ?? 0);
+}
+
+/** An answer to a greeting as it is given over TLS. */
+export function withTls(answer: Uint8Array): Uint8Array {
+  const copy = new Uint8Array(answer);
+  const view = new DataView(copy.buffer, wireHeaderBytes);
+  view.setUint32(0, (view.getUint32(0, true) | Capability.ssl) >>> 0, true);
+  return copy;
+}
+
+export const tlsRequestWireBytes: number = wireHeaderBytes + tlsRequestBytes;

@@ -1,0 +1,392 @@
+import { fromLatin1, latin1 } from '../../../base/bytes.ts';
+import { closingQuoteAt } from '../../../base/quoted-text.ts';
+import { type DoubleByteSet, SecondByteMask } from './double-byte-sets.ts';
+
+/** A piece of a statement. */
+export interface SqlToken {
+  /**
+   * `word`: a keyword, a bare name or a number. `name`: in backticks. `text`: in single quotes.
+   * `either`: in double quotes, which stand for a text or, under ANSI_QUOTES, for a name. `mark`:
+   * any other single character.
+   */
+  readonly kind: 'word' | 'name' | 'text' | 'either' | 'mark';
+  /**
+   * One character for each byte. Words and names are in lower case; what was quoted has its escapes
+   * still.
+   */
+  readonly text: string;
+}
+
+/** `start` and `end` are byte offsets in the whole text, and include the token's quotes. */
+type TokenListener = (token: SqlToken, start: number, end: number) => void;
+
+/** The settings of a session and its server that decide where a token ends. */
+export interface SqlDialect {
+  /** False under NO_BACKSLASH_ESCAPES. */
+  readonly hasEscapes: boolean;
+  /** Under ANSI_QUOTES, double quotes enclose a name, in which a backslash escapes nothing. */
+  readonly hasAnsiQuotes: boolean;
+  readonly characterSet: DoubleByteSet | null;
+  /** 80411 for MySQL 8.4.11. The server skips versioned comments with a higher number. */
+  readonly serverVersion: number;
+}
+
+/** Its version is above MySQL 9, and below the six digits of MariaDB. */
+export const usualDialect: SqlDialect = {
+  hasEscapes: true,
+  hasAnsiQuotes: false,
+  characterSet: null,
+  serverVersion: 99_998,
+};
+
+/** Where the lexer stands between two bytes. */
+type Place =
+  | 'code'
+  | 'word'
+  | 'quoted'
+  /** Behind a backslash within quotes. */
+  | 'escaped'
+  /** Behind a quote that ends the text, unless another one follows. */
+  | 'closing'
+  | 'slash'
+  | 'star'
+  /** Behind the opening of a comment, which may be one that the server carries out. */
+  | 'opened'
+  | 'version'
+  | 'comment'
+  | 'comment-star'
+  | 'dash'
+  | 'dashes'
+  | 'line-comment';
+
+/** Versions are written with five or six digits. */
+const versionDigitsMax = 6;
+/** What is kept of one token. */
+const tokenBytesMax = 64 * 1024;
+
+const byte = (character: string): number => character.charCodeAt(0);
+const quoteKinds: ReadonlyMap<number, SqlToken['kind']> = new Map([
+  [byte("'"), 'text'],
+  [byte('"'), 'either'],
+  [byte('`'), 'name'],
+]);
+
+/** 1: part of a word; 2: blank; 0: anything else. */
+const classes = Uint8Array.from({ length: 256 }, (_, code) => {
+  const isBlank = code === 0x20 || (code >= 0x09 && code <= 0x0d);
+  if (isBlank) return 2;
+  return code >= 0x80 || /[\w$]/.test(String.fromCharCode(code)) ? 1 : 0;
+});
+
+const blanks = classes.map((kind) => Number(kind === 2));
+/** 1: it neither ends a statement, nor begins or ends what is quoted or commented out. */
+const inert = classes.map((_, code) => Number(!`;/*-#'"\``.includes(String.fromCharCode(code))));
+
+/**
+ * Cuts SQL into tokens as MySQL does (`sql/sql_lex.cc`), however the bytes are cut: nothing but the
+ * token at hand is kept. Comments are left out, and those that the server carries out are not
+ * comments.
+ */
+export class SqlLexer {
+  /** Tokens are not told, but the ends of statements are. */
+  isSkipping = false;
+  /** May change between two statements of one text. */
+  dialect: SqlDialect = usualDialect;
+  readonly #onToken: TokenListener;
+  readonly #onHint: ((hint: string) => void) | undefined;
+  readonly #mask = new SecondByteMask();
+  /** The piece that is being read, without the mask. */
+  #piece: Uint8Array = new Uint8Array();
+  /** How many bytes of the text came before that piece. */
+  #offset = 0;
+  /** Offset of the current token. */
+  #start = 0;
+  /** The text of the optimizer hint that is being read; null outside of one. */
+  #hint: string | null = null;
+  #place: Place = 'code';
+  #quote = 0;
+  #text = '';
+  #digits = '';
+  /** Within a comment that the server carries out. */
+  #isInVersion = false;
+
+  /** `onHint` gets the text of each optimizer hint, also while tokens are skipped. */
+  constructor(onToken: TokenListener, onHint?: (hint: string) => void) {
+    this.#onToken = onToken;
+    this.#onHint = onHint;
+  }
+
+  get hasEscapes(): boolean {
+    return this.dialect.hasEscapes;
+  }
+
+  set hasEscapes(hasEscapes: boolean) {
+    this.dialect = { ...this.dialect, hasEscapes };
+  }
+
+  /** False while the next byte would be part of quoted text or of a comment. */
+  get isInCode(): boolean {
+    return !/^(?:quoted|escaped|opened|comment|comment-star|line-comment)$/.test(this.#place);
+  }
+
+  push(piece: Uint8Array): void {
+    this.#piece = piece;
+    let at = 0;
+    while (at < piece.length) {
+      const { characterSet: set, hasEscapes } = this.dialect;
+      if (at > 0) this.#mask.reset();
+      const bytes = set === null ? piece : this.#mask.apply(piece, at, { set, hasEscapes });
+      while (at < piece.length && this.dialect.characterSet === set) at = this.#step(bytes, at);
+    }
+    this.#offset += piece.length;
+  }
+
+  /** The text is over: a last word or mark is told. */
+  end(): void {
+    if (this.#place === 'word') this.#emit('word', 0);
+    else if (this.#place === 'closing') this.#endQuoted(0);
+    else if (this.#place === 'star') this.#mark('*');
+    this.#place = 'code';
+  }
+
+  /** Prepares the lexer for another text. */
+  reset(): void {
+    this.#place = 'code';
+    this.#text = '';
+    this.#offset = 0;
+    this.#hint = null;
+    this.#mask.reset();
+    this.#isInVersion = false;
+    this.isSkipping = false;
+  }
+
+  /** Answers where to go on. */
+  #step(bytes: Uint8Array, at: number): number {
+    switch (this.#place) {
+      case 'code':
+        return this.#code(bytes, at);
+      case 'word':
+        return this.#word(bytes, at);
+      case 'quoted':
+        return this.#quoted(bytes, at);
+      case 'escaped':
+        this.#place = 'quoted';
+        return this.#keep(at, at + 1);
+      case 'closing':
+        return this.#closing(bytes, at);
+      case 'comment':
+        return this.#comment(bytes, at);
+      case 'line-comment':
+        return this.#goBehind(bytes, at, { mark: '\n', place: 'code' });
+      default:
+        return this.#lookAhead(bytes[at] ?? 0, at);
+    }
+  }
+
+  #code(bytes: Uint8Array, from: number): number {
+    let at = from;
+    // What is skipped over need not be cut into words.
+    const passed = this.isSkipping ? inert : blanks;
+    while (at < bytes.length && passed[bytes[at] ?? 0] === 1) at += 1;
+    if (at === bytes.length) return at;
+    this.#start = this.#offset + at;
+    const code = bytes[at] ?? 0;
+    if (classes[code] === 1) {
+      this.#place = 'word';
+      return at;
+    }
+    if (quoteKinds.has(code)) {
+      this.#place = 'quoted';
+      this.#quote = code;
+    } else if (code === byte('/')) this.#place = 'slash';
+    else if (code === byte('*')) this.#place = 'star';
+    else if (code === byte('-')) this.#place = 'dash';
+    else if (code === byte('#')) this.#place = 'line-comment';
+    else this.#mark(String.fromCharCode(code));
+    return at + 1;
+  }
+
+  #word(bytes: Uint8Array, from: number): number {
+    let at = from;
+    while (at < bytes.length && classes[bytes[at] ?? 0] === 1) at += 1;
+    this.#keep(from, at);
+    if (at < bytes.length) this.#emit('word', at);
+    return at;
+  }
+
+  #quoted(bytes: Uint8Array, from: number): number {
+    const quote = this.#quote;
+    const { hasEscapes, hasAnsiQuotes } = this.dialect;
+    const isName = quote === byte('`') || (hasAnsiQuotes && quote === byte('"'));
+    const at = closingQuoteAt(bytes, from, { quote, hasEscapes: hasEscapes && !isName });
+    this.#keep(from, Math.min(at, bytes.length));
+    if (at !== bytes.length) this.#place = at < bytes.length ? 'closing' : 'escaped';
+    return at + 1;
+  }
+
+  #closing(bytes: Uint8Array, at: number): number {
+    if (bytes[at] !== this.#quote) {
+      this.#endQuoted(at);
+      return at;
+    }
+    this.#place = 'quoted';
+    return this.#keep(at, at + 1);
+  }
+
+  #endQuoted(end: number): void {
+    this.#emit(quoteKinds.get(this.#quote) ?? 'text', end);
+  }
+
+  #comment(bytes: Uint8Array, from: number): number {
+    const to = this.#goBehind(bytes, from, { mark: '*', place: 'comment-star' });
+    if (this.#hint !== null && this.#hint.length < tokenBytesMax)
+      this.#hint += fromLatin1(bytes.subarray(from, to));
+    return to;
+  }
+
+  #endComment(): void {
+    if (this.#hint !== null) this.#onHint?.(this.#hint);
+    this.#hint = null;
+    this.#place = 'code';
+  }
+
+  /** Places that one more byte decides. */
+  #lookAhead(code: number, at: number): number {
+    switch (this.#place) {
+      case 'slash':
+        return this.#decide(code === byte('*'), { place: 'opened', mark: '/', at });
+      case 'dash':
+        return this.#decide(code === byte('-'), { place: 'dashes', mark: '-', at });
+      case 'dashes':
+        return this.#behindDashes(code, at);
+      case 'star':
+        return this.#behindStar(code, at);
+      case 'opened':
+        this.#place = code === byte('!') ? 'version' : 'comment';
+        this.#digits = '';
+        this.#hint = code === byte('+') ? '' : null;
+        return this.#place === 'version' ? at + 1 : at;
+      case 'version':
+        return this.#version(code, at);
+      case 'comment-star':
+        if (code === byte('/')) this.#endComment();
+        else if (code !== byte('*')) this.#place = 'comment';
+        return at + 1;
+      default:
+        this.#place = 'code';
+        return at;
+    }
+  }
+
+  /** Two of them are a comment only in front of a blank; else they are two signs. */
+  #behindDashes(code: number, at: number): number {
+    const isComment = classes[code] === 2 || code < 0x20;
+    this.#place = isComment ? 'line-comment' : 'code';
+    if (!isComment) {
+      this.#mark('-');
+      this.#mark('-');
+    }
+    return at;
+  }
+
+  #behindStar(code: number, at: number): number {
+    const endsVersion = code === byte('/') && this.#isInVersion;
+    this.#place = 'code';
+    if (!endsVersion) {
+      this.#mark('*');
+      return at;
+    }
+    this.#isInVersion = false;
+    return at + 1;
+  }
+
+  #decide(
+    isFound: boolean,
+    then: { readonly place: Place; readonly mark: string; readonly at: number },
+  ): number {
+    this.#place = isFound ? then.place : 'code';
+    if (!isFound) this.#mark(then.mark);
+    return isFound ? then.at + 1 : then.at;
+  }
+
+  #version(code: number, at: number): number {
+    const isDigit = code >= byte('0') && code <= byte('9');
+    if (isDigit && this.#digits.length < versionDigitsMax) {
+      this.#digits += String.fromCharCode(code);
+      return at + 1;
+    }
+    const isLater = Number(this.#digits) > this.dialect.serverVersion;
+    this.#isInVersion = !isLater;
+    this.#place = isLater ? 'comment' : 'code';
+    return at;
+  }
+
+  #goBehind(
+    bytes: Uint8Array,
+    from: number,
+    then: { readonly mark: string; readonly place: Place },
+  ): number {
+    const found = bytes.indexOf(byte(then.mark), from);
+    if (found === -1) return bytes.length;
+    this.#place = then.place;
+    return found + 1;
+  }
+
+  #keep(from: number, to: number): number {
+    const bytes = this.#piece;
+    if (!this.isSkipping && this.#text.length < tokenBytesMax) {
+      for (let at = from; at < to; at += 1) this.#text += String.fromCharCode(bytes[at] ?? 0);
+    }
+    return to;
+  }
+
+  #emit(kind: SqlToken['kind'], end: number): void {
+    const text = this.#text;
+    this.#text = '';
+    this.#place = 'code';
+    if (this.isSkipping) return;
+    const isFolded = kind === 'word' || kind === 'name';
+    this.#onToken(
+      { kind, text: isFolded ? lowerAscii(text) : text },
+      this.#start,
+      this.#offset + end,
+    );
+  }
+
+  #mark(text: string): void {
+    const start = this.#start;
+    this.#start += 1;
+    if (!this.isSkipping || text === ';') this.#onToken({ kind: 'mark', text }, start, start + 1);
+  }
+}
+
+/** Bytes above ASCII are parts of characters, and stay as they are. */
+export function lowerAscii(text: string): string {
+  if (!/[\x80-\xff]/.test(text)) return text.toLowerCase();
+  return text.replaceAll(/[A-Z]+/g, (letters) => letters.toLowerCase());
+}
+
+/** The tokens of a whole text that has one character for each byte. */
+export function tokensOf(
+  text: string,
+  dialect: SqlDialect = usualDialect,
+  onHint?: (hint: string) => void,
+): readonly SqlToken[] {
+  const tokens: SqlToken[] = [];
+  const lexer = new SqlLexer((token) => tokens.push(token), onHint);
+  lexer.dialect = dialect;
+  lexer.push(latin1(text));
+  lexer.end();
+  return tokens;
+}
+
+/** What a quoted token stands for. Control characters part words as blanks do. */
+export function unquoted(token: SqlToken): string {
+  const quote = token.kind === 'either' ? '""' : "''";
+  return token.text
+    .replaceAll(quote, quote.charAt(0))
+    .replaceAll(/\\([\s\S])/g, (both, escaped: string) => {
+      if (/[_%]/.test(escaped)) return both;
+      return /[0bnrtZ]/.test(escaped) ? ' ' : escaped;
+    });
+}

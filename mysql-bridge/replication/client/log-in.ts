@@ -1,0 +1,235 @@
+import { bytesEqual, fromUtf8 } from '../../../base/bytes.ts';
+import { sha1 } from '../../../base/sha1.ts';
+import { sha256 } from '../../../base/sha256.ts';
+import {
+  cachingSha2Password,
+  FastAuthResult,
+  fastAuthProof,
+  maskPassword,
+  type Password,
+  passwordBytes,
+  publicKeyRequest,
+} from '../../formats/protocol/auth/caching-sha2-password.ts';
+import {
+  nativePassword,
+  nativeProof,
+  sha256KeyRequest,
+  sha256Password,
+} from '../../formats/protocol/auth/older-passwords.ts';
+import { readAuthMoreData, readAuthSwitchRequest } from '../../formats/protocol/auth-packets.ts';
+import {
+  Capability,
+  ErrorNumber,
+  ResponseHeader,
+  utf8mb4GeneralCi,
+} from '../../formats/protocol/constants.ts';
+import { isErr, readErr } from '../../formats/protocol/err-packet.ts';
+import { MalformedPacketError } from '../../formats/protocol/errors.ts';
+import {
+  type Greeting,
+  type HandshakeResponse,
+  nonceBytes,
+  readGreeting,
+  tlsRequestBytes,
+  writeHandshakeResponse,
+} from '../../formats/protocol/handshake.ts';
+import type { Packet } from '../../formats/protocol/packet-framer.ts';
+import { MySqlConnectionError, type MySqlConnectionErrorCode, serverError } from './errors.ts';
+import { sealPassword } from './seal-password.ts';
+
+/** What a client chooses for its session at the log-in. */
+export type SessionChoices = Pick<HandshakeResponse, 'capabilities' | 'characterSet' | 'database'> &
+  Partial<Pick<HandshakeResponse, 'attributes'>>;
+
+export interface LoginAccount {
+  /** Bytes are in the character set of the session. */
+  readonly user: string | Uint8Array;
+  readonly password: Password;
+  /** Whether the two older password plugins are answered too. That needs a link without TLS. */
+  readonly takesOlderPlugins?: boolean;
+  /** SHA1(password), which serves for `mysql_native_password` in place of the password. */
+  readonly nativeHash?: Uint8Array | undefined;
+}
+
+/** A connection on which nothing has been said yet. */
+export interface LogInOptions {
+  readonly account: LoginAccount;
+  /** Of a client whose session this is to be; else those that `MySqlConnection` reads by. */
+  readonly choices?: SessionChoices | undefined;
+  /** Nobody between the two ends can read along: the password may be sent as it is. */
+  readonly isPrivate: boolean;
+  /** The next packet of the server; rejects when the connection is lost. */
+  next(): Promise<Packet>;
+  send(payload: Uint8Array, sequence: number): void;
+  /** If given, the server must offer TLS, and this begins it. */
+  readonly startTls?: (() => Promise<void>) | undefined;
+  /** Given if the login is made for another client. */
+  readonly forwarded?:
+    | {
+        readonly isClientSecure: boolean;
+        sendResponse(response: Uint8Array, sequence: number): void;
+      }
+    | undefined;
+}
+
+const loginCapabilities =
+  Capability.longPassword |
+  Capability.longFlag |
+  Capability.protocol41 |
+  Capability.transactions |
+  Capability.secureConnection |
+  Capability.pluginAuth |
+  Capability.pluginAuthLengthEncoded;
+const ownChoices: SessionChoices = {
+  capabilities: Capability.deprecateEof,
+  characterSet: utf8mb4GeneralCi,
+  database: null,
+};
+const clientPacketBytesMax = 0x4000_0000;
+/** A log-in takes a handful of packets; a server that asks on and on is none. */
+const packetsMax = 8;
+
+/**
+ * The server is full or on its way out: another attempt may succeed, and the account is not at
+ * fault.
+ */
+const refusalsForNow: ReadonlySet<number> = new Set<number>([
+  ErrorNumber.conCount,
+  ErrorNumber.outOfResources,
+  ErrorNumber.serverShutdown,
+  ErrorNumber.cannotCreateThread,
+  ErrorNumber.netReadError,
+  ErrorNumber.netReadInterrupted,
+  ErrorNumber.tooManyUserConnections,
+  ErrorNumber.serverOfflineMode,
+]);
+const refusalsOfAccount: ReadonlySet<number> = new Set<number>([
+  ErrorNumber.dbAccessDenied,
+  ErrorNumber.accessDenied,
+  ErrorNumber.hostNotPrivileged,
+  ErrorNumber.accessDeniedNoPassword,
+  ErrorNumber.accountLocked,
+  ErrorNumber.accountBlockedByPasswordLock,
+]);
+
+/**
+ * The client's side of the handshake with `caching_sha2_password`. Settles with the capabilities in
+ * force. Rejects with MYSQL_ACCESS_DENIED, MYSQL_AUTH_UNSUPPORTED, MYSQL_PACKET_MALFORMED; with
+ * MYSQL_CONNECTION_LOST when the server takes nobody now, and MYSQL_SERVER_ERROR when it refuses
+ * for another reason.
+ */
+export async function logIn(options: LogInOptions): Promise<number> {
+  const first = await options.next();
+  refuseErr(first.payload);
+  const greeting = readGreeting(first.payload);
+  if ((greeting.capabilities & Capability.pluginAuth) === 0) {
+    throw new MySqlConnectionError('MYSQL_AUTH_UNSUPPORTED', 'the server knows no auth plug-ins');
+  }
+  const { account, choices = ownChoices } = options;
+  const capabilities = (greeting.capabilities & (loginCapabilities | choices.capabilities)) >>> 0;
+  const plain = { ...choices, capabilities };
+  const secure = { ...choices, capabilities: (capabilities | Capability.ssl) >>> 0 };
+  if (options.forwarded !== undefined) {
+    const told = options.forwarded.isClientSecure ? secure : plain;
+    options.forwarded.sendResponse(handshakeResponse(greeting, told, account), first.sequence + 1);
+  } else if (options.startTls === undefined) {
+    const response = handshakeResponse(greeting, plain, account);
+    options.send(response, first.sequence + 1);
+  } else {
+    if ((greeting.capabilities & Capability.ssl) === 0)
+      throw new MySqlConnectionError('MYSQL_AUTH_UNSUPPORTED', 'the server does not offer TLS');
+    const response = handshakeResponse(greeting, secure, account);
+    options.send(response.subarray(0, tlsRequestBytes), first.sequence + 1);
+    await options.startTls();
+    options.send(response, first.sequence + 2);
+  }
+  await authenticate(options, greeting.nonce);
+  return capabilities;
+}
+
+function handshakeResponse(
+  greeting: Greeting,
+  choices: SessionChoices,
+  account: LoginAccount,
+): Uint8Array {
+  return writeHandshakeResponse({
+    ...choices,
+    packetBytesMax: clientPacketBytesMax,
+    user: account.user,
+    authResponse: fastAuthProof(account.password, greeting.nonce, sha256),
+    authPlugin: cachingSha2Password,
+    attributes: choices.attributes ?? [],
+  });
+}
+
+async function authenticate(options: LogInOptions, firstNonce: Uint8Array): Promise<void> {
+  let nonce = firstNonce;
+  for (let packets = 0; packets < packetsMax; packets += 1) {
+    const { payload, sequence } = await options.next();
+    refuseErr(payload);
+    switch (payload[0]) {
+      case ResponseHeader.ok:
+        return;
+      case ResponseHeader.eof: {
+        const { plugin, initialBytes } = readAuthSwitchRequest(payload);
+        nonce = initialBytes.slice(0, nonceBytes);
+        const answer = answerToSwitch(plugin, options.account, nonce);
+        if (nonce.length < nonceBytes)
+          throw new MalformedPacketError(`a nonce of ${nonce.length} bytes, not ${nonceBytes}`);
+        options.send(answer, sequence + 1);
+        break;
+      }
+      case ResponseHeader.authMoreData: {
+        const message = readAuthMoreData(payload);
+        if (bytesEqual(message, Uint8Array.of(FastAuthResult.success))) break;
+        options.send(fullAuthMessage(message, options, nonce), sequence + 1);
+        break;
+      }
+      default:
+        throw new MalformedPacketError(`a log-in is not answered with ${payload[0]}`);
+    }
+  }
+  throw new MalformedPacketError(`no log-in after ${packetsMax} packets of the server`);
+}
+
+/**
+ * The answer to "I do not know you from memory": the password, or a request for the key, or the
+ * password under that key.
+ */
+function fullAuthMessage(
+  message: Uint8Array,
+  options: LogInOptions,
+  nonce: Uint8Array,
+): Uint8Array {
+  const { password } = options.account;
+  if (bytesEqual(message, Uint8Array.of(FastAuthResult.fullAuthRequired))) {
+    return options.isPrivate ? Uint8Array.of(...passwordBytes(password), 0) : publicKeyRequest;
+  }
+  return sealPassword(fromUtf8(message), maskPassword(password, nonce));
+}
+
+function answerToSwitch(plugin: string, account: LoginAccount, nonce: Uint8Array): Uint8Array {
+  const { nativeHash, password, takesOlderPlugins = false } = account;
+  if (plugin === cachingSha2Password) return fastAuthProof(password, nonce, sha256);
+  if (takesOlderPlugins && plugin === sha256Password)
+    return password.length === 0 ? Uint8Array.of(0) : sha256KeyRequest;
+  if (takesOlderPlugins && plugin === nativePassword) {
+    if (nativeHash === undefined && password.length === 0) return new Uint8Array(0);
+    return nativeProof(nativeHash ?? sha1([passwordBytes(password)]), nonce, sha1);
+  }
+  throw new MySqlConnectionError(
+    'MYSQL_AUTH_UNSUPPORTED',
+    `the account uses ${plugin}; create it with ${cachingSha2Password}`,
+  );
+}
+
+function refuseErr(payload: Uint8Array): void {
+  if (!isErr(payload)) return;
+  const err = readErr(payload);
+  throw serverError(err, 'the log-in', codeOfRefusal(err.number));
+}
+
+function codeOfRefusal(number: number): MySqlConnectionErrorCode {
+  if (refusalsForNow.has(number)) return 'MYSQL_CONNECTION_LOST';
+  return refusalsOfAccount.has(number) ? 'MYSQL_ACCESS_DENIED' : 'MYSQL_SERVER_ERROR';
+}

@@ -1,0 +1,72 @@
+import { ByteReader } from '../../../base/bytes.ts';
+import { type Entry, EntryKind } from '../../../raft/core/entry.ts';
+import { decodeEntryPayload } from '../../formats/binlog/entry-payload.ts';
+import {
+  decodeEventHeader,
+  eventChecksumBytes,
+  eventHeaderBytes,
+} from '../../formats/binlog/event-header.ts';
+import { EventType } from '../../formats/binlog/event-types.ts';
+import type { ReplicatedStatement } from '../../formats/binlog/statement-events.ts';
+import {
+  type QueryEvent,
+  queryHeadBytesMax,
+  readQueryEvent,
+} from '../../formats/binlog/statement-events.ts';
+
+/** A statement follows the GTID event, or the BEGIN behind that in `CREATE TABLE … SELECT`. */
+const eventsMax = 3;
+const transactionControl = /^(?:BEGIN|COMMIT|ROLLBACK|SAVEPOINT|XA)\b/;
+const decoder = new TextDecoder();
+
+/** The statement that replicas execute for this entry; null if it has only rows, or no events. */
+export function readStatement(entry: Pick<Entry, 'kind' | 'payload'>): ReplicatedStatement | null {
+  if (entry.kind !== EntryKind.data) return null;
+  const { fragment, events } = decodeEntryPayload(entry.payload);
+  if (fragment > 0) return null;
+  let at = 0;
+  for (let count = 0; count < eventsMax && at + eventHeaderBytes <= events.length; count += 1) {
+    const { type, eventSize } = decodeEventHeader(events, at);
+    const body = events.subarray(at + eventHeaderBytes, at + eventSize - eventChecksumBytes);
+    at += eventSize;
+    if (type !== EventType.query) continue;
+    const isCut = at > events.length;
+    if (isCut && body.length < queryHeadBytesMax) {
+      return { schema: '', text: '', hasUndecoded: false, isCut };
+    }
+    const query = readQueryEvent(new ByteReader(body));
+    const firstWord = String.fromCharCode(...query.statement.subarray(0, 10));
+    if (!transactionControl.test(firstWord)) return { ...textOf(query), isCut };
+  }
+  return null;
+}
+
+function textOf(query: QueryEvent): Omit<ReplicatedStatement, 'isCut'> {
+  const { schema, statement, statusVariables } = query;
+  const hasUndecoded = statement.some((byte) => byte > 0x7f) && !isUtf8(statusVariables);
+  const bytes = hasUndecoded
+    ? Uint8Array.from(statement, (byte) => (byte > 0x7f ? 0x20 : byte))
+    : statement;
+  return { schema: decoder.decode(schema), text: decoder.decode(bytes), hasUndecoded };
+}
+
+/** Codes of the status variables that MySQL writes first, in this order. */
+const variable = { flags: 0, sqlMode: 1, catalog: 6, autoIncrement: 3, charset: 4 } as const;
+
+/** Whether `character_set_client` was utf8mb3 or utf8mb4. */
+function isUtf8(statusVariables: Uint8Array): boolean {
+  const reader = new ByteReader(statusVariables);
+  while (reader.left > 0) {
+    const code = reader.u8();
+    if (code === variable.charset) return isUtf8Collation(reader.u16());
+    if (code === variable.flags || code === variable.autoIncrement) reader.bytes(4);
+    else if (code === variable.sqlMode) reader.bytes(8);
+    else if (code === variable.catalog) reader.bytes(reader.u8());
+    else return false;
+  }
+  return false;
+}
+
+function isUtf8Collation(id: number): boolean {
+  return [33, 45, 46, 76, 83].includes(id) || (id >= 192 && id <= 247) || (id >= 255 && id <= 323);
+}

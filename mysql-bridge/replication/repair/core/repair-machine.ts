@@ -1,0 +1,287 @@
+import { assertNever } from '../../../../base/assert.ts';
+import type { Condemnation } from '../../role/core/role-types.ts';
+import { mayDeleteFirst, patienceMs, type RebuildStage, rebuildTurn } from './rebuild-turn.ts';
+import { planRepair, primaryOf } from './repair-plan.ts';
+import type {
+  RepairCause,
+  RepairEffect,
+  RepairFacts,
+  RepairInput,
+  RepairState,
+  RepairStatus,
+  ReseedWish,
+} from './repair-types.ts';
+
+/** Each attempt at a switchover holds the statements of clients. */
+const handOverEveryMs = 20_000;
+
+type Causes = {
+  [Kind in RepairCause['kind']]?: Extract<RepairCause, { readonly kind: Kind }> | undefined;
+};
+
+/**
+ * Decides whether and when this node's data is replaced. Pure: `step` takes a fact and returns
+ * orders.
+ *
+ * It condemns a server only if all of this holds in one look:
+ * - the server is not writable, and `planRepair` knows of better data;
+ * - that data is on this node, as a verified copy or as the whole log, and the disk has room; or
+ *   the disk has room only without the old data, and two other servers run;
+ * - this node has claimed the turn before it asked the others, and none of them is being rebuilt.
+ */
+export class RepairMachine {
+  readonly #leadPatienceMs: number;
+  #causes: Causes = {};
+  /** Null while there is no cause. */
+  #progress: RepairState | null = null;
+  #isReplaying = false;
+  #areCopiesDistrusted = false;
+  #handedOverMs = Number.NEGATIVE_INFINITY;
+  /** When a node with better data was last seen, and whether that was too long ago. */
+  #better: { readonly seenMs: number; readonly isGone: boolean } | null = null;
+  #isWritable = false;
+  /** What each other node last showed of its own rebuild, and since when. */
+  readonly #seen = new Map<string, { readonly sign: string; readonly sinceMs: number }>();
+
+  /** `leadPatienceMs`: how long a node with flawed data waits for a better node to lead. */
+  constructor(options: { readonly leadPatienceMs: number }) {
+    this.#leadPatienceMs = options.leadPatienceMs;
+  }
+
+  get cause(): RepairCause | null {
+    const { condemned, overruled, stuck, outvoted, damaged } = this.#causes;
+    return condemned ?? overruled ?? stuck ?? outvoted ?? damaged ?? null;
+  }
+
+  get state(): RepairState {
+    return this.#progress ?? { kind: this.#isReplaying ? 'replaying' : 'idle' };
+  }
+
+  get wish(): ReseedWish | null {
+    if (this.#causes.overruled === undefined) return null;
+    const { reason, fromIndex, isStuck, primary } = this.#causes.overruled;
+    return { reason, fromIndex, isStuck, primary };
+  }
+
+  get status(): RepairStatus {
+    const { state } = this;
+    const { damaged, overruled } = this.#causes;
+    const isFlawed = overruled !== undefined || (damaged !== undefined && !this.#isWritable);
+    return {
+      state: state.kind,
+      cause: this.cause?.kind ?? null,
+      waitsFor: 'reason' in state ? state.reason : null,
+      damage: damaged?.reason ?? null,
+      mayLead: !isFlawed || this.#better?.isGone === true,
+    };
+  }
+
+  /** The state in the terms of `rebuildTurn`. A server is copied only in the stage `none`. */
+  get stage(): RebuildStage {
+    const { state } = this;
+    switch (state.kind) {
+      case 'idle':
+        return 'none';
+      case 'given-up':
+        return this.#causes.overruled || this.#causes.outvoted ? 'wanted' : 'none';
+      case 'fetching':
+        return 'wanted';
+      case 'waiting':
+        return state.isClaiming ? 'under-way' : 'wanted';
+      default:
+        return 'under-way';
+    }
+  }
+
+  step(input: RepairInput): readonly RepairEffect[] {
+    const before = this.cause?.kind;
+    const effects = this.#receive(input);
+    if (this.cause?.kind !== before) this.#beginCause();
+    return effects;
+  }
+
+  #receive(input: RepairInput): readonly RepairEffect[] {
+    switch (input.kind) {
+      case 'look':
+        return this.#look(input.facts);
+      case 'found':
+        this.#causes = { ...this.#causes, [input.cause.kind]: input.cause };
+        return [];
+      case 'gone':
+        this.#causes[input.cause] = undefined;
+        return [];
+      case 'promoted':
+        // Clients build on this data now, so earlier verdicts against it no longer hold.
+        this.#causes = { damaged: this.#causes.damaged };
+        this.#isWritable = true;
+        return [];
+      case 'failed':
+        this.#areCopiesDistrusted = false;
+        this.#progress = this.cause && { kind: 'waiting', reason: input.reason, isClaiming: false };
+        return [];
+      case 'replaced':
+        this.#causes = {};
+        this.#isReplaying = true;
+        return [];
+      case 'replayed':
+        this.#isReplaying = false;
+        return [];
+      default:
+        return assertNever(input);
+    }
+  }
+
+  #beginCause(): void {
+    const isCondemned = this.cause?.kind === 'condemned';
+    this.#areCopiesDistrusted = false;
+    this.#better = null;
+    // A condemnation that this machine has ordered keeps its turn.
+    if (isCondemned && this.#progress?.kind === 'rebuilding') return;
+    this.#progress = this.cause && { kind: 'waiting', reason: null, isClaiming: isCondemned };
+  }
+
+  #look(facts: RepairFacts): readonly RepairEffect[] {
+    const { cause } = this;
+    if (cause === null) return [];
+    this.#observe(facts);
+    if (cause.kind === 'condemned') return this.#lookCondemned(facts);
+    if (this.state.kind === 'rebuilding') return [];
+    if (cause.kind === 'overruled' && cause.isStuck && facts.appliedIndex >= cause.fromIndex) {
+      this.#causes.overruled = undefined;
+      return [];
+    }
+    const plan = planRepair(cause, facts);
+    switch (plan.kind) {
+      case 'keep':
+        this.#progress = { kind: 'given-up', reason: plan.reason };
+        return [];
+      case 'hand-over':
+        this.#wait(`${plan.target} must take over as the primary first`);
+        if (facts.nowMs - this.#handedOverMs < handOverEveryMs) return [];
+        this.#handedOverMs = facts.nowMs;
+        return [plan];
+      case 'reseed':
+        return [plan];
+      case 'replace':
+        return this.#approach(cause, plan.condemnation, facts);
+      default:
+        return assertNever(plan);
+    }
+  }
+
+  #observe(facts: RepairFacts): void {
+    const { nowMs, others } = facts;
+    const { damaged, overruled } = this.#causes;
+    this.#isWritable = facts.server === 'writable';
+    // Intact pages count for more than the primary's result of a statement: they can be copied.
+    const hasBetter = others
+      .filter(({ server }) => server?.isVoter)
+      .some(
+        ({ server }) =>
+          server?.flaw === null || (damaged !== undefined && server?.flaw === 'differs'),
+      );
+    const primary = primaryOf(facts);
+    // A damaged primary is not waited for: it wants to hand over.
+    const earlierMs = primary?.flaw === 'damaged' ? -Infinity : (this.#better?.seenMs ?? nowMs);
+    const seenMs = hasBetter ? nowMs : earlierMs;
+    this.#better = { seenMs, isGone: nowMs - seenMs > this.#leadPatienceMs };
+    if (overruled && primary) this.#causes.overruled = { ...overruled, primary: primary.id };
+  }
+
+  /** The data is lost already, so the only questions are the copy and the turn. */
+  #lookCondemned(facts: RepairFacts): readonly RepairEffect[] {
+    if (deletesFirst(facts)) return [{ kind: 'delete-data' }, { kind: 'look-again' }];
+    if (facts.copy.kind === 'wait') {
+      this.#progress = { kind: 'fetching', reason: spaceAdvice(facts) ?? facts.copy.reason };
+      return [];
+    }
+    const hasBegun = this.state.kind === 'rebuilding' && facts.roomFault === null;
+    if (hasBegun || !this.#hasTurn(facts, false)) return [];
+    return this.#claim(facts, []);
+  }
+
+  /** Takes the next step towards replacing a server that still has its data. */
+  #approach(
+    cause: RepairCause,
+    condemnation: Condemnation,
+    facts: RepairFacts,
+  ): readonly RepairEffect[] {
+    const isDamaged = cause.kind === 'damaged';
+    if (facts.server === 'down' && this.#causes.damaged === undefined) {
+      this.#wait('its MySQL must run as a replica first');
+      return [];
+    }
+    // The primary's copy is better than this server, so a reseed reduces no count of copies.
+    if (!this.#hasTurn(facts, cause.kind !== 'overruled' && facts.server !== 'down')) return [];
+    if ((cause.kind === 'stuck' || cause.kind === 'outvoted') && !this.#areCopiesDistrusted) {
+      this.#areCopiesDistrusted = true;
+      this.#progress = { kind: 'fetching', reason: null };
+      return [{ kind: 'distrust-copies' }, { kind: 'look-again' }];
+    }
+    const { copy } = facts;
+    if (copy.kind === 'wait' && !deletesFirst(facts)) {
+      this.#progress = { kind: 'fetching', reason: spaceAdvice(facts) ?? copy.reason };
+      return [];
+    }
+    // Damaged pages say nothing against earlier copies, whose own pages are verified.
+    return this.#claim(facts, [
+      { kind: 'condemn', condemnation: { ...condemnation, isFresh: isDamaged } },
+    ]);
+  }
+
+  /** `countsAsCopy`: the server may be given up only while enough other servers run. */
+  #hasTurn(facts: RepairFacts, countsAsCopy: boolean): boolean {
+    const turn = rebuildTurn({
+      self: facts.self,
+      others: facts.others,
+      isRunning: countsAsCopy,
+      stuckAt: this.#causes.stuck?.standstill.gtid ?? null,
+      givenUp: this.#unmoving(facts),
+    });
+    if (turn.kind === 'go') return true;
+    this.#wait(turn.reason, turn.stage === 'under-way' && facts.copy.kind === 'ready');
+    return false;
+  }
+
+  /** Returns `effects` once the others have been asked while this node's claim was visible. */
+  #claim(facts: RepairFacts, effects: readonly RepairEffect[]): readonly RepairEffect[] {
+    if (facts.roomFault !== null && !deletesFirst(facts)) {
+      this.#wait(spaceAdvice(facts));
+      return [];
+    }
+    if (this.stage !== 'under-way') {
+      this.#wait(null, true);
+      return [{ kind: 'look-again' }];
+    }
+    this.#progress = { kind: 'rebuilding' };
+    return effects;
+  }
+
+  #wait(reason: string | null, isClaiming = false): void {
+    this.#progress = { kind: 'waiting', reason, isClaiming };
+  }
+
+  /** The nodes that have been silent, or have made no progress, for too long. */
+  #unmoving({ nowMs, others }: RepairFacts): ReadonlySet<string> {
+    const unmoving = new Set<string>();
+    for (const { id, server } of others) {
+      const sign = server === null ? 'silent' : `${server.rebuild} ${server.appliedIndex}`;
+      const seen = this.#seen.get(id);
+      if (seen?.sign !== sign) this.#seen.set(id, { sign, sinceMs: nowMs });
+      else if (nowMs - seen.sinceMs >= patienceMs(others)) unmoving.add(id);
+    }
+    return unmoving;
+  }
+}
+
+/** Whether the old data is given up before the new data is in place. */
+function deletesFirst(facts: RepairFacts): boolean {
+  return facts.roomFault !== null && facts.canDeleteData && mayDeleteFirst(facts.others, facts);
+}
+
+function spaceAdvice({ roomFault, canDeleteData }: RepairFacts): string | null {
+  if (roomFault === null) return null;
+  return canDeleteData
+    ? `${roomFault}; the old data is deleted only while two other servers run, so start those or add disk space`
+    : `${roomFault}; free some, or move data.previous elsewhere`;
+}

@@ -1,0 +1,145 @@
+import type { Standstill } from '../../role/core/applier-policy.ts';
+import type { Condemnation } from '../../role/core/role-types.ts';
+import type { ReplayBarrier } from '../../snapshot/core/snapshot-trust.ts';
+import type { OtherServer } from './rebuild-turn.ts';
+
+/** A replica's need for a copy of the primary's data. */
+export interface ReseedWish {
+  /** What is wrong with the replica's data, in words. */
+  readonly reason: string;
+  /** The snapshot must include this log index. */
+  readonly fromIndex: number;
+  /** The replica cannot apply the transaction at `fromIndex`. Otherwise its data differs. */
+  readonly isStuck: boolean;
+  /** The node that was last seen as the primary, whose snapshot it must be. */
+  readonly primary: string;
+}
+
+/** Why this node's data should be replaced. Of several causes, the first in this list counts. */
+export type RepairCause =
+  /** No mysqld may run on the data again. */
+  | { readonly kind: 'condemned' }
+  /** The primary's data is right, and the log may not reproduce it. */
+  | ({ readonly kind: 'overruled' } & ReseedWish)
+  /** A transaction keeps failing, also in its careful forms. */
+  | { readonly kind: 'stuck'; readonly standstill: Standstill; readonly isCuredByCopy: boolean }
+  /** `binraft check` found that the data differs from the primary and from most nodes. */
+  | { readonly kind: 'outvoted'; readonly reason: string; readonly names: readonly string[] }
+  /** InnoDB pages have wrong checksums. */
+  | { readonly kind: 'damaged'; readonly reason: string };
+
+export type RepairState =
+  | { readonly kind: 'idle' }
+  /** No safe repair is known, so the data stays. This is decided again at each look. */
+  | { readonly kind: 'given-up'; readonly reason: string }
+  /** No verified copy is on this node yet. */
+  | { readonly kind: 'fetching'; readonly reason: string | null }
+  /** It waits for its turn, or for disk space. `isClaiming`: other nodes must wait for this one. */
+  | { readonly kind: 'waiting'; readonly reason: string | null; readonly isClaiming: boolean }
+  /** The server is being condemned and replaced. */
+  | { readonly kind: 'rebuilding' }
+  /** The new server applies what the log held when it was built. */
+  | { readonly kind: 'replaying' };
+
+/** A repair as other nodes and operators see it. Part of `GET /status`. */
+export interface RepairStatus {
+  readonly state: RepairState['kind'];
+  readonly cause: RepairCause['kind'] | null;
+  /** What holds the repair up; null if nothing does. */
+  readonly waitsFor: string | null;
+  /** The damaged pages of this server, in words; null if none are known. */
+  readonly damage: string | null;
+  /** False while the node leaves leadership to a node with better data. */
+  readonly mayLead: boolean;
+}
+
+/** Another member that has a MySQL server. `server` is null when the node does not answer. */
+export interface RepairPeer extends OtherServer {
+  readonly server: PeerServer | null;
+}
+
+export interface PeerServer extends NonNullable<OtherServer['server']> {
+  /** A copy of it could run on this node's version of MySQL. */
+  readonly isCompatible: boolean;
+  /** What is known against its data. */
+  readonly flaw: 'unusable' | 'damaged' | 'differs' | null;
+  readonly isVoter: boolean;
+  /** It is an electable replica that has caught up. */
+  readonly canTakeOver: boolean;
+  /** Null on releases that neither verify statements nor reseed replicas. */
+  readonly verifiedIndex: number | null;
+  /** It has found that this node's data differs from its own, and nobody knows which is right. */
+  readonly isDisputing: boolean;
+}
+
+/** What the machine is shown about once a second while it has a cause. */
+export interface RepairFacts {
+  readonly self: string;
+  readonly nowMs: number;
+  readonly server: 'writable' | 'following' | 'down';
+  readonly appliedIndex: number;
+  readonly verifiedIndex: number;
+  /** The log index of the first statement that is not verified on this node. */
+  readonly firstUnverified: number | null;
+  /** This node, as the primary, has found differences that an operator must decide. */
+  readonly hasDisputes: boolean;
+  /** They were asked after the previous look, so they may have seen this node's claim. */
+  readonly others: readonly RepairPeer[];
+  /** An empty server could be built from this node's log alone. */
+  readonly isLogWhole: boolean;
+  /** Whether a verified copy for the present cause, or the whole log, is on this node. */
+  readonly copy:
+    | { readonly kind: 'ready' }
+    | { readonly kind: 'wait'; readonly reason: string | null };
+  /** Why the disk cannot take a second server; null if it can. */
+  readonly roomFault: string | null;
+  /** Deleting the present data would cure `roomFault`. */
+  readonly canDeleteData: boolean;
+  /** The server was condemned because its data is older than the log. */
+  readonly isOutdated: boolean;
+}
+
+export type RepairInput =
+  | { readonly kind: 'found'; readonly cause: RepairCause }
+  /** The transaction is applied or retried in another form, or a copy had only intact pages. */
+  | { readonly kind: 'gone'; readonly cause: 'stuck' | 'damaged' }
+  | { readonly kind: 'look'; readonly facts: RepairFacts }
+  /** Clients write on this server from now on. */
+  | { readonly kind: 'promoted' }
+  /** An effect could not be carried out. */
+  | { readonly kind: 'failed'; readonly reason: string }
+  /** The data directory is new. */
+  | { readonly kind: 'replaced' }
+  /** The new server has applied what the log held when it was built. */
+  | { readonly kind: 'replayed' };
+
+/** Only a look has effects. Each must be durable before the next one begins. */
+export type RepairEffect =
+  /** The copies of this server, and the copy that it began from, may have its fault. */
+  | { readonly kind: 'distrust-copies' }
+  /** Records the barrier, if any, and answers with the cause `overruled`. */
+  | {
+      readonly kind: 'reseed';
+      readonly wish: ReseedWish;
+      /** This server's data was right up to this log index. */
+      readonly soundIndex: number;
+      readonly barrier: ReplayBarrier | null;
+    }
+  | { readonly kind: 'hand-over'; readonly target: string }
+  /** The data of the condemned server makes way for the new data. */
+  | { readonly kind: 'delete-data' }
+  /** The next look should not wait. */
+  | { readonly kind: 'look-again' }
+  | { readonly kind: 'condemn'; readonly condemnation: Condemnation };
+
+/** What the primary sends to a replica whose data must be replaced by the primary's. */
+export interface ReseedOrder {
+  readonly primary: string;
+  readonly reason: string;
+  /** The replica's data was right up to this log index. */
+  readonly after: number;
+  /** The copy must include this log index. */
+  readonly fromIndex: number;
+  /** An operator has chosen the primary's data, which the log may not reproduce. */
+  readonly isChosen?: boolean;
+}

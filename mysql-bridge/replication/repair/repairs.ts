@@ -1,0 +1,338 @@
+import { assertNever } from '../../../base/assert.ts';
+import { scaledDeadline } from '../../../base/deadline.ts';
+import { messageOf } from '../../../base/errors.ts';
+import { endOnAssertion } from '../../../base/fatal.ts';
+import { SnapshotDamagedError } from '../../../raft/errors.ts';
+import type { GtidSet } from '../../formats/binlog/gtid-set.ts';
+import type { BridgeParts } from '../role/bridge-parts.ts';
+import { isCuredByCopy } from '../role/core/applier-errors.ts';
+import type { Standstill } from '../role/core/applier-policy.ts';
+import { writableTerm } from '../role/core/role-machine.ts';
+import type { Condemnation, RoleState } from '../role/core/role-types.ts';
+import type { CondemnedMark } from '../server/mysql-server.ts';
+import type { SnapshotCopy } from '../snapshot/snapshot-files.ts';
+import { CompareError } from './compare-error.ts';
+import type { RebuildStart } from './copy-source.ts';
+import { RepairMachine } from './core/repair-machine.ts';
+import type { RepairEffect, RepairFacts, RepairInput, ReseedOrder } from './core/repair-types.ts';
+import { mayReseed } from './core/verdict.ts';
+import { ReplayRecord } from './replay-record.ts';
+
+const lookMs = 1000;
+/** A primary that crashed has this long to come back before a replica with flawed data may lead. */
+const leadPatienceMs = scaledDeadline(15_000);
+const namesShownMax = 20;
+const wholeLog: RebuildStart = { kind: 'ready', copy: null };
+
+type CopyAtHand = RebuildStart | { readonly kind: 'wait'; readonly reason: null };
+
+/** What repairs need of the bridge. */
+export interface RepairedServer {
+  state(): RoleState;
+  appliedIndex(): number;
+  /** The role machine then kills the server, and calls `Repairs.rebuild`. */
+  condemn(condemnation: Condemnation): void;
+  transfer(target: string): Promise<unknown>;
+  setMayLead(mayLead: boolean): void;
+}
+
+/** The shell around the repair machine: gathers its facts, and carries out its orders. */
+export class Repairs {
+  readonly #parts: BridgeParts;
+  readonly #server: RepairedServer;
+  readonly #machine = new RepairMachine({ leadPatienceMs });
+  readonly #replay: ReplayRecord;
+  readonly #closing = new AbortController();
+  #isLooking = false;
+
+  constructor(parts: BridgeParts, server: RepairedServer) {
+    this.#parts = parts;
+    this.#server = server;
+    this.#replay = new ReplayRecord(parts);
+  }
+
+  get current(): Pick<RepairMachine, 'stage' | 'status' | 'wish'> {
+    return this.#machine;
+  }
+
+  async open(): Promise<void> {
+    const { reseed, damage } = this.#parts.records?.note ?? {};
+    if (await this.#replay.open()) this.#machine.step({ kind: 'replaced' });
+    if (reseed) this.#machine.step({ kind: 'found', cause: { kind: 'overruled', ...reseed } });
+    if (damage) this.#machine.step({ kind: 'found', cause: { kind: 'damaged', reason: damage } });
+    this.#publish();
+  }
+
+  close(): void {
+    this.#closing.abort(new Error('this node is stopping'));
+  }
+
+  /** See `ReplayRecord.covers`. */
+  isReplayed(gtid: string): boolean {
+    return this.#replay.covers(gtid);
+  }
+
+  async executed(executed: GtidSet): Promise<void> {
+    if (await this.#replay.completes(executed)) this.#step({ kind: 'replayed' });
+  }
+
+  promoted(): void {
+    this.#step({ kind: 'promoted' });
+  }
+
+  /** A transaction keeps failing; null: it has passed, or is being retried in another form. */
+  stuck(standstill: Standstill | null): void {
+    if (standstill === null) {
+      this.#step({ kind: 'gone', cause: 'stuck' });
+      return;
+    }
+    const cause = { kind: 'stuck', standstill, isCuredByCopy: isCuredByCopy(standstill) } as const;
+    this.#step({ kind: 'found', cause });
+  }
+
+  /** The server has damaged pages; null: a copy of it had none. */
+  damaged(reason: string | null): void {
+    if (reason === null) {
+      this.#step({ kind: 'gone', cause: 'damaged' });
+      return;
+    }
+    this.#parts.logger.error('pages-damaged', { reason });
+    this.#step({ kind: 'found', cause: { kind: 'damaged', reason } });
+  }
+
+  /** Rejects with CompareError if a rebuild has already failed to cure one of these objects. */
+  async outvoted(names: readonly string[]): Promise<void> {
+    const { clock, raft, records } = this.#parts;
+    const earlier = await records?.rebuilds.earlierOf(names, clock.wallMs());
+    if (this.#machine.status.cause === 'outvoted') return;
+    if (earlier) {
+      throw new CompareError(
+        'never',
+        `${raft.status.id} was rebuilt for ${earlier} before, and differs again`,
+      );
+    }
+    const shown = names.slice(0, namesShownMax).join(', ');
+    const reason = `it differs from the primary and from most nodes in ${shown}`;
+    this.#step({ kind: 'found', cause: { kind: 'outvoted', reason, names } });
+  }
+
+  /** Rejects with CompareError if the order is outdated, or a reseed has already failed. */
+  async overruled(order: ReseedOrder): Promise<void> {
+    const { primary, reason, fromIndex, isChosen = false } = order;
+    const origin = await this.#parts.copies?.origin();
+    const { id, leaderId } = this.#parts.raft.status;
+    if (this.#server.state().kind !== 'replica' || leaderId !== primary)
+      throw new CompareError('moment', `${id} is not a replica of ${primary} now`);
+    if (!isChosen && origin?.takenBy === primary && origin.index >= fromIndex)
+      throw new CompareError('never', 'its data is already a later copy of the primary');
+    await this.#reseed({
+      kind: 'reseed',
+      wish: { reason, fromIndex, isStuck: false, primary },
+      soundIndex: order.after,
+      barrier: isChosen ? { first: fromIndex, last: fromIndex } : null,
+    });
+  }
+
+  /**
+   * Replaces the data of a condemned server once it has a copy, disk space and the turn. Rejects if
+   * the signal aborts first, or no data directory can be made.
+   */
+  async rebuild(signal: AbortSignal): Promise<void> {
+    const { copies, logger, server } = this.#parts;
+    const mark = await server.condemnedMark();
+    const copy = await this.#untilReplaceable(mark, signal);
+    signal.throwIfAborted();
+    await this.#replay.write('');
+    // Data that is merely old, such as that of a new node, is not worth setting aside.
+    if (mark?.isOutdated === true && copy?.movableFrom !== undefined) await copies?.deleteData();
+    try {
+      await server.rebuild(copy);
+    } catch (thrown) {
+      if (copy !== null && thrown instanceof SnapshotDamagedError) await copies?.discard(copy);
+      throw thrown;
+    }
+    if (copy !== null) logger.warn('server-from-snapshot', { index: copy.note.index });
+    this.#replay.replaced({ isFromSnapshot: copy !== null });
+    this.#step({ kind: 'replaced' });
+  }
+
+  async #untilReplaceable(
+    mark: CondemnedMark | null,
+    signal: AbortSignal,
+  ): Promise<SnapshotCopy | null> {
+    const { clock, copies } = this.#parts;
+    this.#step({ kind: 'found', cause: { kind: 'condemned' } });
+    if (mark?.isInCopies === true) await copies?.distrust(mark.atMs);
+    for (;;) {
+      const { start, facts } = await this.#condemnedFacts(mark);
+      const effects = this.#step({ kind: 'look', facts });
+      signal.throwIfAborted();
+      for (const effect of effects) await this.#carryOut(effect);
+      if (start.kind === 'ready' && this.#hasTurn && facts.roomFault === null) return start.copy;
+      if (effects.length === 0) await clock.delay(lookMs, { signal });
+    }
+  }
+
+  get #hasTurn(): boolean {
+    return this.#machine.state.kind === 'rebuilding';
+  }
+
+  async #condemnedFacts(
+    mark: CondemnedMark | null,
+  ): Promise<{ readonly start: RebuildStart; readonly facts: RepairFacts }> {
+    const { copies, otherServers } = this.#parts;
+    const isOutdated = mark?.isOutdated === true;
+    // No other node counts on data that is older than the log, so its rebuild waits for none.
+    const waitsForNone = isOutdated || this.#hasTurn;
+    const others = waitsForNone ? [] : await otherServers();
+    const start = (await copies?.inPlaceOf(mark)) ?? wholeLog;
+    const facts = { ...(await this.#facts(others, start)), isOutdated };
+    // Whether data may be deleted to make space always depends on the other servers.
+    if (!waitsForNone || facts.roomFault === null) return { start, facts };
+    return { start, facts: { ...facts, others: await otherServers() } };
+  }
+
+  #step(input: RepairInput): readonly RepairEffect[] {
+    const before = this.#machine.status.waitsFor;
+    const effects = this.#machine.step(input);
+    const reason = this.#machine.status.waitsFor;
+    if (reason !== null && reason !== before) this.#parts.logger.warn('rebuild-waits', { reason });
+    this.#publish();
+    return effects;
+  }
+
+  #publish(): void {
+    const { copies, logger, records } = this.#parts;
+    const { wish, status } = this.#machine;
+    copies?.wantSeed(wish && { takenBy: wish.primary, fromIndex: wish.fromIndex });
+    this.#server.setMayLead(status.mayLead);
+    if (records !== undefined) {
+      records.note.reseed = wish;
+      records.note.damage = status.damage;
+      records.note
+        .save()
+        .catch((thrown) => logger.warn('verification-failed', { reason: messageOf(thrown) }));
+    }
+    if (!this.#isLooking) void this.#keepLooking();
+  }
+
+  /** Runs while a server that is not condemned has a cause for a repair. */
+  async #keepLooking(): Promise<void> {
+    const { clock, logger } = this.#parts;
+    const { signal } = this.#closing;
+    this.#isLooking = true;
+    while (!signal.aborted && (this.#machine.status.cause ?? 'condemned') !== 'condemned') {
+      try {
+        const effects = await this.#look();
+        for (const effect of effects) await this.#carryOut(effect);
+        if (effects.at(-1)?.kind === 'look-again') continue;
+      } catch (thrown) {
+        endOnAssertion(thrown);
+        logger.warn('rebuild-not-asked', { reason: messageOf(thrown) });
+        this.#step({ kind: 'failed', reason: messageOf(thrown) });
+      }
+      await clock.delay(lookMs, { signal }).catch(() => undefined);
+    }
+    this.#isLooking = false;
+  }
+
+  async #look(): Promise<readonly RepairEffect[]> {
+    const { cause } = this.#machine.status;
+    const facts = await this.#facts(await this.#parts.otherServers(), await this.#copyAtHand());
+    // The copy was chosen for the cause at the start of this look.
+    if (this.#closing.signal.aborted || cause !== this.#machine.status.cause) return [];
+    return this.#step({ kind: 'look', facts });
+  }
+
+  async #copyAtHand(): Promise<CopyAtHand> {
+    const { copies } = this.#parts;
+    const { cause, state } = this.#machine.status;
+    if (copies === undefined) return wholeLog;
+    const start = await copies.inPlaceOf({ isFresh: cause === 'damaged' });
+    // Reading a whole copy is not worth it for a repair that may never begin.
+    const isWanted = cause === 'overruled' ? copies.hasSeed() : state !== 'given-up';
+    if (!isWanted) return { kind: 'wait', reason: null };
+    if (start.kind === 'wait' || start.copy === null || copies.isVerified(start.copy)) return start;
+    return { kind: 'wait', reason: `snapshot ${start.copy.note.index} is being verified` };
+  }
+
+  async #facts(others: RepairFacts['others'], copy: CopyAtHand): Promise<RepairFacts> {
+    const { clock, copies, raft, records } = this.#parts;
+    const roomFault = await this.#roomFault(copy);
+    return {
+      others,
+      copy,
+      roomFault,
+      canDeleteData: roomFault !== null && (await copies?.canDeleteData()) === true,
+      isOutdated: false,
+      self: raft.status.id,
+      nowMs: clock.monotonicMs(),
+      server: serverIn(this.#server.state()),
+      appliedIndex: this.#server.appliedIndex(),
+      verifiedIndex: records?.note.verifiedIndex ?? 0,
+      firstUnverified: records?.firstUnverified() ?? null,
+      hasDisputes: !mayReseed(records?.note.disputes ?? []),
+      isLogWhole: copies?.isLogWhole() ?? true,
+    };
+  }
+
+  async #roomFault(start: CopyAtHand): Promise<string | null> {
+    const { copies, server } = this.#parts;
+    if (start.kind === 'wait') return copies?.cloneSpaceFault() ?? null;
+    return start.copy?.movableFrom === undefined ? await server.rebuildFault() : null;
+  }
+
+  async #carryOut(effect: RepairEffect): Promise<void> {
+    const { clock, copies, logger } = this.#parts;
+    switch (effect.kind) {
+      case 'distrust-copies':
+        return await copies?.distrust(clock.wallMs());
+      case 'reseed':
+        return await this.#reseed(effect);
+      case 'hand-over':
+        await this.#server.transfer(effect.target);
+        return;
+      case 'condemn':
+        return await this.#condemn(effect.condemnation);
+      case 'delete-data':
+        await this.#replay.write('');
+        await copies?.deleteData();
+        logger.warn('data-deleted');
+        return;
+      case 'look-again':
+        return;
+      default:
+        return assertNever(effect);
+    }
+  }
+
+  async #reseed({
+    wish,
+    soundIndex,
+    barrier,
+  }: Extract<RepairEffect, { readonly kind: 'reseed' }>): Promise<void> {
+    const { copies, logger, records } = this.#parts;
+    if (this.#machine.wish === null) {
+      logger.warn('reseed-wanted', { reason: wish.reason, fromIndex: wish.fromIndex });
+      this.#step({ kind: 'found', cause: { kind: 'overruled', ...wish } });
+    }
+    if (barrier !== null) await copies?.forbidReplay(barrier);
+    await copies?.distrustAfter(soundIndex);
+    await records?.note.save();
+  }
+
+  /** First records what the rebuild is for, so that it is not repeated after a crash. */
+  async #condemn(condemnation: Condemnation): Promise<void> {
+    const { clock, records } = this.#parts;
+    const { cause } = this.#machine;
+    await this.#replay.write(condemnation.gtids);
+    if (cause?.kind === 'outvoted') await records?.rebuilds.add(cause.names, clock.wallMs());
+    if (serverIn(this.#server.state()) === 'writable') throw new Error('it has become the primary');
+    if (this.#machine.state.kind === 'rebuilding') this.#server.condemn(condemnation);
+  }
+}
+
+function serverIn(state: RoleState): RepairFacts['server'] {
+  if (writableTerm(state) !== null) return 'writable';
+  return state.kind === 'replica' || state.kind === 'catching-up' ? 'following' : 'down';
+}

@@ -1,0 +1,140 @@
+import { assert } from '../../../base/assert.ts';
+import { ByteReader, ByteWriter, utf8 } from '../../../base/bytes.ts';
+import { eventChecksum } from '../../formats/binlog/checksum.ts';
+import { decodeEvent, encodeEvent } from '../../formats/binlog/event-codec.ts';
+import {
+  decodeEventHeader,
+  eventChecksumBytes,
+  eventHeaderBytes,
+} from '../../formats/binlog/event-header.ts';
+import { EventType } from '../../formats/binlog/event-types.ts';
+import { StatusCode, withStatusValue } from '../../formats/binlog/query-status.ts';
+import { type QueryEvent, readQueryEvent } from '../../formats/binlog/statement-events.ts';
+import { RowsFlag, rowsFlagsAt } from '../../formats/rows/rows-event.ts';
+import type { RowSettings } from './settings/row-settings.ts';
+
+// Builds the events that an applier gets in place of those of the log, or between them.
+
+const at = { type: 4, size: 9, position: 13, rowsFlags: eventHeaderBytes + rowsFlagsAt } as const;
+/** So many bytes of a row event hold its table id and its flags. */
+export const rowsHeadBytes: number = at.rowsFlags + 2;
+
+/** A flag of a GTID event. */
+export const mayHaveStatements = 1;
+
+const noChecksum = Buffer.alloc(eventChecksumBytes);
+/** OPTION_NO_FOREIGN_KEY_CHECKS. */
+const noForeignKeyChecks = 1 << 26;
+/** `utf8mb4_0900_ai_ci` for the client, the connection and the server. */
+export const utf8Charsets: Uint8Array = Uint8Array.of(255, 0, 255, 0, 255, 0);
+/** One row of one NULL, in a table whose id no server reaches. */
+const unmappedRow = Buffer.from('feffffffffff000002000101ff', 'hex');
+
+export function eventAt(events: Buffer, start: number): Buffer {
+  return events.subarray(start, start + events.readUInt32LE(start + at.size));
+}
+
+export function typeOf(event: Buffer | undefined): number | undefined {
+  return event?.[at.type];
+}
+
+export function bodyOf(event: Buffer): Buffer {
+  return event.subarray(eventHeaderBytes, -eventChecksumBytes);
+}
+
+export function queryOf(event: Buffer): QueryEvent {
+  return readQueryEvent(new ByteReader(bodyOf(event)));
+}
+
+export function rowsFlagsOf(event: Buffer): number {
+  return event.readUInt16LE(at.rowsFlags);
+}
+
+/** Where the source has logged what foreign keys did, an applier must not run them again. */
+export function literalFlags(flags: number): number {
+  return (flags & RowsFlag.hasCascadedRows) === 0 ? flags : flags | RowsFlag.noForeignKeyChecks;
+}
+
+/** A copy of the first bytes of a row event, with other flags. */
+export function headWithFlags(event: Buffer, flags: number): Buffer {
+  const head = Buffer.from(event.subarray(0, rowsHeadBytes));
+  head.writeUInt16LE(flags, at.rowsFlags);
+  return head;
+}
+
+/** A row event with the header of `like`. An applier's error names `position` as `end_log_pos`. */
+export function rowsEvent(
+  like: Buffer,
+  body: readonly Buffer[],
+  changes: { readonly flags: number; readonly type?: number; readonly position?: number },
+): Buffer {
+  const event = Buffer.concat([like.subarray(0, eventHeaderBytes), ...body, noChecksum]);
+  event.writeUInt32LE(event.length, at.size);
+  event.writeUInt16LE(changes.flags, at.rowsFlags);
+  if (changes.type !== undefined) event.writeUInt8(changes.type, at.type);
+  if (changes.position !== undefined) event.writeUInt32LE(changes.position, at.position);
+  event.writeUInt32LE(eventChecksum(event), event.length - eventChecksumBytes);
+  return event;
+}
+
+/**
+ * Ends a statement without changing a row. An applier passes over rows without a table map, as it
+ * does for a filtered table, but it heeds their flags.
+ */
+export function endOfStatement(like: Buffer): Buffer {
+  const changes = { flags: RowsFlag.endOfStatement, type: EventType.writeRows };
+  return rowsEvent(like, [unmappedRow], changes);
+}
+
+export function zoneValue(zone: string): Uint8Array {
+  return new ByteWriter().lengthEncodedBytes(utf8(zone)).finish();
+}
+
+/** Changes the applier's settings. A channel that takes only rows still takes a savepoint. */
+export function settingsEvent(begin: Buffer, { zone, sqlMode, locale }: RowSettings): Uint8Array {
+  return queryEvent(begin, 'SAVEPOINT `binraft settings`', [
+    [StatusCode.timeZone, zoneValue(zone)],
+    [StatusCode.sqlMode, new ByteWriter().u64(sqlMode).finish()],
+    [StatusCode.locale, new ByteWriter().u16(locale).finish()],
+  ]);
+}
+
+/**
+ * The GTID event for a transaction that gets statements. An applier refuses them unless this event
+ * announces them. They may lock any row, so they also wait for all earlier transactions.
+ */
+export function gtidEventForSql(event: Uint8Array): Uint8Array {
+  const { header, body } = decodeEvent(event);
+  assert(body.kind === 'gtid', 'a transaction begins with its GTID');
+  const changes = { flags: mayHaveStatements, lastCommitted: body.sequenceNumber - 1n };
+  return encodeEvent({ header, body: { ...body, ...changes } });
+}
+
+/** A statement of our own, in UTC. `rowsFlags` says whether foreign keys apply to it. */
+export function sqlEvent(begin: Buffer, sql: string, rowsFlags: number): Uint8Array {
+  const flags = (rowsFlags & RowsFlag.noForeignKeyChecks) === 0 ? 0 : noForeignKeyChecks;
+  return queryEvent(begin, sql, [
+    [StatusCode.timeZone, zoneValue('+00:00')],
+    [StatusCode.charsets, utf8Charsets],
+    [StatusCode.flags, new ByteWriter().u32(flags).finish()],
+  ]);
+}
+
+export function withZone(statement: Buffer, zone: string): Uint8Array {
+  return queryEvent(statement, null, [[StatusCode.timeZone, zoneValue(zone)]]);
+}
+
+/** A copy of a QUERY event with some other settings, and with other SQL unless that is null. */
+function queryEvent(
+  like: Buffer,
+  sql: string | null,
+  settings: readonly (readonly [code: number, value: Uint8Array])[],
+): Uint8Array {
+  const query = queryOf(like);
+  const statusVariables = settings.reduce(
+    (variables, [code, value]) => withStatusValue(variables, code, value),
+    query.statusVariables,
+  );
+  const body = { ...query, statusVariables, statement: sql === null ? query.statement : utf8(sql) };
+  return encodeEvent({ header: decodeEventHeader(like), body });
+}

@@ -1,0 +1,104 @@
+import { EventType } from '../../../formats/binlog/event-types.ts';
+import type { EventRows } from '../../../formats/rows/rows-event.ts';
+import { rowLiteral } from '../../../formats/rows/sql-literal.ts';
+import type { AppliedTable } from '../applied-table.ts';
+import type { ComputedValues } from './computed-values.ts';
+import { type RowSettings, valueModes } from './row-settings.ts';
+
+// The SQL that asks a server under which settings it computes the logged values. A temporary table
+// holds those values as plain columns, beside virtual columns with the same types and expressions.
+// A virtual column is computed when it is read, under the settings of the reader.
+
+const numberColumn = '`binraft sample`';
+const isBeforeColumn = '`binraft is before`';
+/** A date with a zero part, or one that its month may not have. */
+const oddDate = /'(?:0000-|\d{4}-(?:00|\d\d-00|02-(?:29|3)|(?:04|06|09|11)-31))/;
+const fewSamples = 200;
+const fraction = /:\d\d\.0*[1-9]/;
+
+/** The values of a row's images as SQL lists. Null for an image that any settings will do for. */
+export interface RowSamples {
+  readonly before: string | null;
+  readonly after: string | null;
+}
+
+export function samplesOf(
+  computed: ComputedValues,
+  type: number,
+  rows: EventRows,
+  row: number,
+): RowSamples {
+  const { columns, searched, usesZone, usesLocale, usesFractions } = computed;
+  const sampleOf = (image: number, isBefore: boolean): string | null => {
+    const values = rows.values(row, image);
+    const literals = columns.map((at) => {
+      const column = rows.columns[at];
+      return column === undefined ? 'NULL' : rowLiteral(column, values[at] ?? null);
+    });
+    const sample = [Number(isBefore), ...literals].join();
+    const usesMode = oddDate.test(sample) || (usesFractions && fraction.test(sample));
+    return usesZone || usesLocale || usesMode ? sample : null;
+  };
+  const before = type === EventType.writeRows || searched.length === 0 ? null : sampleOf(0, true);
+  const after = type === EventType.deleteRows ? null : sampleOf(rows.imagesPerRow - 1, false);
+  // Settings that give the new values also give old values that are the same.
+  return { before: before?.slice(1) === after?.slice(1) ? null : before, after };
+}
+
+export class SettingsProbe {
+  readonly #name: string;
+  readonly #table: AppliedTable;
+  readonly #computed: ComputedValues;
+
+  constructor(serial: number, table: AppliedTable, computed: ComputedValues) {
+    this.#name = `mysql.binraft_probe_${serial}`;
+    this.#table = table;
+    this.#computed = computed;
+  }
+
+  get createSql(): string {
+    const { columns, charset } = this.#table;
+    const parts = [
+      `${numberColumn} INT PRIMARY KEY, ${isBeforeColumn} BOOL`,
+      ...this.#computed.columns.map((at) => `${columns[at]?.name} ${columns[at]?.type} NULL`),
+      ...this.#computed.generated.map(
+        (at) => `${twinOf(at)} ${columns[at]?.type} AS ${columns[at]?.generated?.expression} NULL`,
+      ),
+    ];
+    return `CREATE TEMPORARY TABLE ${this.#name} (${parts.join(', ')}) ${charset}`;
+  }
+
+  get dropSql(): string {
+    return `DROP TEMPORARY TABLE IF EXISTS ${this.#name}`;
+  }
+
+  /** Numbers the samples from 0. Many rows go faster into an empty table. */
+  loadSql(samples: readonly string[]): readonly string[] {
+    const names = this.#computed.columns.map((at) => this.#table.columns[at]?.name);
+    const rows = samples.map((sample, number) => `(${number},${sample})`);
+    const load = `REPLACE INTO ${this.#name} (${[numberColumn, isBeforeColumn, ...names]}) VALUES ${rows}`;
+    return samples.length > fewSamples ? [this.dropSql, this.createSql, load] : [load];
+  }
+
+  /** The last statement selects, as `number`, the samples in this range that come out wrong. */
+  misfitsSql(
+    { zone, sqlMode, locale }: RowSettings,
+    first: number,
+    end: number,
+  ): readonly string[] {
+    const { generated, searched, checks, usesLocale } = this.#computed;
+    const isEqual = (at: number): string =>
+      `CAST(${this.#table.columns[at]?.name} AS BINARY) <=> CAST(${twinOf(at)} AS BINARY)`;
+    const all = (conditions: readonly string[]): string => conditions.join(' AND ') || 'TRUE';
+    const fits = all([...generated.map(isEqual), ...checks.map((one) => `${one} IS NOT FALSE`)]);
+    const hints = `SET_VAR(time_zone = '${zone}') SET_VAR(sql_mode = ${sqlMode & valueModes})`;
+    const select = `SELECT /*+ ${hints} */ ${numberColumn} AS number
+      FROM ${this.#name} WHERE ${numberColumn} >= ${first} AND ${numberColumn} < ${end}
+      AND NOT IF(${isBeforeColumn}, ${all(searched.map(isEqual))}, ${fits})`;
+    return usesLocale ? [`SET lc_time_names = ${locale}`, select] : [select];
+  }
+}
+
+function twinOf(position: number): string {
+  return `\`binraft computed ${position}\``;
+}

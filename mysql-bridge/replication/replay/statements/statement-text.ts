@@ -1,0 +1,75 @@
+import { encodeText } from '../../../formats/charsets/character-sets.ts';
+import { doubleByteSetOf } from '../../../formats/sql/double-byte-sets.ts';
+import { SqlLexer, type SqlToken, usualDialect } from '../../../formats/sql/sql-lexer.ts';
+import { hasMode, type LoggedSql, SqlMode } from './logged-sql.ts';
+
+// Finds and replaces parts of a logged statement. All texts have one character for each byte.
+
+export interface TextEdit {
+  readonly start: number;
+  readonly end: number;
+  readonly text: string;
+}
+
+export interface LoggedToken extends SqlToken {
+  readonly start: number;
+  readonly end: number;
+  /** How many parentheses enclose the token. A parenthesis does not enclose itself. */
+  readonly depth: number;
+}
+
+/** The pattern of a name as MySQL prints it under any SQL mode. */
+export const printedName = '(?:(?:`[^`]*`)+|(?:"[^"]*")+|[\\w$]+)';
+
+/** The name that `printedName` matched, as ordinary text. */
+export function readPrintedName(printed: string): string {
+  const quote = /^[`"]/.exec(printed)?.[0];
+  if (quote === undefined) return printed;
+  return Buffer.from(printed.slice(1, -1).replaceAll(quote + quote, quote), 'latin1').toString();
+}
+
+export function loggedTokens(statement: LoggedSql): readonly LoggedToken[] {
+  const tokens: LoggedToken[] = [];
+  let depth = 0;
+  const lexer = new SqlLexer((token, start, end) => {
+    if (isToken(token, ')')) depth -= 1;
+    tokens.push({ ...token, start, end, depth });
+    if (isToken(token, '(')) depth += 1;
+  });
+  lexer.dialect = {
+    ...usualDialect,
+    hasEscapes: !hasMode(statement, SqlMode.noBackslashEscapes),
+    hasAnsiQuotes: hasMode(statement, SqlMode.ansiQuotes),
+    characterSet: doubleByteSetOf(statement.clientCollation),
+  };
+  lexer.push(Buffer.from(statement.text, 'latin1'));
+  lexer.end();
+  return tokens;
+}
+
+/** Whether the token is one of these keywords or marks, and not quoted. */
+export function isToken(token: SqlToken | undefined, ...texts: readonly string[]): boolean {
+  return (token?.kind === 'word' || token?.kind === 'mark') && texts.includes(token.text);
+}
+
+/** The edits must not overlap. */
+export function edited(statement: LoggedSql, changes: readonly TextEdit[]): LoggedSql {
+  const edits = changes.toSorted((one, other) => one.start - other.start);
+  const parts = edits.map(
+    ({ start, text }, at) => statement.text.slice(edits[at - 1]?.end ?? 0, start) + text,
+  );
+  return { ...statement, text: parts.join('') + statement.text.slice(edits.at(-1)?.end ?? 0) };
+}
+
+/** A string literal that has this value under the statement's SQL mode. */
+export function stringLiteral(value: string, statement: LoggedSql): string {
+  const special = hasMode(statement, SqlMode.noBackslashEscapes) ? /'/g : /['\\]/g;
+  return `'${value.replaceAll(special, '$&$&')}'`;
+}
+
+/** Converts UTF-8 to the client's character set. Null if that set lacks one of the characters. */
+export function inClientSet(utf8: string, { clientCollation }: LoggedSql): string | null {
+  const text = Buffer.from(utf8, 'latin1').toString();
+  if (Buffer.from(text).toString('latin1') !== utf8) return null;
+  return encodeText(text, clientCollation)?.toString('latin1') ?? null;
+}

@@ -1,0 +1,174 @@
+import { EventType } from '../../formats/binlog/event-types.ts';
+import {
+  type EventRows,
+  RowsFlag,
+  type RowValues,
+  valuesText,
+} from '../../formats/rows/rows-event.ts';
+import { imagesOf, type RowFate } from '../../formats/rows/stale-rows.ts';
+import {
+  type AppliedForeignKey,
+  type AppliedTable,
+  changesRows,
+  columnsIn,
+} from './applied-table.ts';
+import type { FedTable, RowsHead } from './fed-table.ts';
+
+/** A foreign key that changes rows, between two tables of the statement. */
+interface Link {
+  readonly parent: FedTable;
+  readonly parentColumns: readonly number[];
+  readonly child: FedTable;
+  readonly foreignKey: AppliedForeignKey;
+  /** The keys that parents have lost last, and what their children have got instead. */
+  readonly lost: Map<string, RowValues | 'gone'>;
+}
+
+const lostMax = 4096;
+const followedMax = 64;
+
+/**
+ * As `StaleRows`, for sources that do not log cascades: MySQL before 9.6. There a row is stale if
+ * it still refers to a key that the statement has deleted or changed.
+ */
+export class UnloggedCascades {
+  readonly #links: readonly Link[];
+  readonly #assumesStale: boolean;
+
+  /**
+   * A key that was changed and then used again leaves open which parent a child means. Normally it
+   * is the new one. With `assumesStale`, each child was read just after the child before it.
+   */
+  constructor(tables: readonly FedTable[], assumesStale: boolean) {
+    this.#assumesStale = assumesStale;
+    this.#links = tables.flatMap((child) =>
+      (child.definition?.foreignKeys ?? []).filter(changesRows).flatMap((foreignKey) => {
+        const parent = tables.find(({ definition }) => definition?.name === foreignKey.parent);
+        if (parent === undefined) return [];
+        const names = foreignKey.parentColumns.join();
+        const parentColumns = columnsIn(names, parent.definition?.columns ?? []);
+        return [{ parent, parentColumns, child, foreignKey, lost: new Map() }];
+      }),
+    );
+  }
+
+  /** Whether `take` needs the rows of such an event. */
+  needs({ type, flags, table }: RowsHead): boolean {
+    const runsCascades = (flags & (RowsFlag.noForeignKeyChecks | RowsFlag.hasCascadedRows)) === 0;
+    const isLinked = this.#links.some((link) => joins(link, table));
+    return type !== EventType.writeRows && runsCascades && isLinked;
+  }
+
+  /** Takes every row event. Unread rows may bring a key back, as may a third table's cascade. */
+  note({ type, table }: RowsHead, isRead: boolean): void {
+    if (type === EventType.deleteRows || this.#assumesStale) return;
+    for (const link of this.#links) {
+      const mayCascade = type !== EventType.writeRows && hasOtherCascades(link);
+      if (joins(link, table) ? !isRead : mayCascade) link.lost.clear();
+    }
+  }
+
+  /** Takes each row of the events that it needs, in order. */
+  take({ id, definition }: FedTable, rows: EventRows, row: number): RowFate {
+    const asChild = this.#links.filter(({ child }) => child.id === id);
+    const fate = afterCascades(rows.values(row, 0), asChild, definition?.key ?? []);
+    const [before, after] = imagesOf(rows, row, fate);
+    for (const { lost, foreignKey } of asChild) {
+      if (this.#assumesStale) lost.clear();
+      else if (after !== undefined) lost.delete(textAt(after, foreignKey.columns));
+    }
+    const noteChange = this.#assumesStale ? follow : remember;
+    for (const link of this.#links) if (link.parent.id === id) noteChange(link, before, after);
+    return fate;
+  }
+}
+
+/** Gives the fate of a row that its delete has missed. */
+export type PossibleCascade = (values: RowValues) => RowFate;
+
+/**
+ * What a cascade can have done that no comparison of bytes shows: by a collation, or through a
+ * third table. `deletedFrom` has the tables from which the statement has deleted, this one too.
+ */
+export function possibleCascade(
+  { name, key, foreignKeys }: AppliedTable,
+  deletedFrom: readonly string[],
+): PossibleCascade | null {
+  const nulled = foreignKeys
+    .filter(({ onDelete, parent }) => onDelete === 'SET NULL' && deletedFrom.includes(parent))
+    .flatMap(({ columns }) => columns);
+  if (key.length === 0 && nulled.length > 0)
+    return (values) => values.map((value, at) => (nulled.includes(at) ? null : value));
+  const mayBeGone = foreignKeys.some(
+    ({ onDelete, parent }) => onDelete === 'CASCADE' && (deletedFrom.length > 1 || parent === name),
+  );
+  return mayBeGone ? () => 'gone' : null;
+}
+
+function joins({ parent, child }: Link, { id }: FedTable): boolean {
+  return parent.id === id || child.id === id;
+}
+
+function hasOtherCascades({ parent, child, foreignKey }: Link): boolean {
+  return [parent, child].some(({ definition }) =>
+    definition?.foreignKeys.some((other) => other !== foreignKey && other.onUpdate !== null),
+  );
+}
+
+/** A row whose own key a cascade has changed is another row to InnoDB, so the old one is gone. */
+function afterCascades(values: RowValues, links: readonly Link[], key: readonly number[]): RowFate {
+  let current = values;
+  for (const { foreignKey, lost } of links) {
+    const { columns } = foreignKey;
+    const now = lost.get(textAt(values, columns));
+    if (now === 'gone') return now;
+    if (now === undefined) continue;
+    current = current.map((value, at) =>
+      columns.includes(at) ? (now[columns.indexOf(at)] ?? null) : value,
+    );
+  }
+  if (current === values) return 'as-logged';
+  return textAt(current, key) === textAt(values, key) ? current : 'gone';
+}
+
+function remember(link: Link, before: RowValues, after: RowValues | undefined): void {
+  const { parentColumns, lost } = link;
+  const now = childrenGet(link, before, after);
+  if (lost.size >= lostMax) lost.clear();
+  if (now !== null) lost.set(textAt(before, parentColumns), now);
+  if (after !== undefined) lost.delete(textAt(after, parentColumns));
+}
+
+/** As `remember`, but children stay with their parent through every further change. */
+function follow(link: Link, before: RowValues, after: RowValues | undefined): void {
+  const { parentColumns, lost } = link;
+  const now = childrenGet(link, before, after);
+  if (now === null) return;
+  const old = textAt(before, parentColumns);
+  for (const [key, value] of lost)
+    if (value !== 'gone' && valuesText(value) === old) lost.set(key, now);
+  if (!lost.has(old) && lost.size < followedMax) lost.set(old, now);
+}
+
+/** What this change of a parent gives its children; null if it leaves them alone. */
+function childrenGet(
+  { parentColumns, foreignKey }: Link,
+  before: RowValues,
+  after: RowValues | undefined,
+): RowValues | 'gone' | null {
+  const action = after === undefined ? foreignKey.onDelete : foreignKey.onUpdate;
+  const isKept =
+    after !== undefined && textAt(after, parentColumns) === textAt(before, parentColumns);
+  if (action === null || isKept || valuesAt(before, parentColumns).includes(null)) return null;
+  if (action !== 'CASCADE') return [];
+  // The values are views, which would keep their whole event in memory.
+  return after ? valuesAt(after, parentColumns).map((one) => one && Buffer.from(one)) : 'gone';
+}
+
+function valuesAt(values: RowValues, columns: readonly number[]): RowValues {
+  return columns.map((column) => values[column] ?? null);
+}
+
+function textAt(values: RowValues, columns: readonly number[]): string {
+  return valuesText(valuesAt(values, columns));
+}

@@ -1,0 +1,85 @@
+import { after, type Clock } from '../../../base/clock.ts';
+import { messageOf } from '../../../base/errors.ts';
+import type { Logger } from '../../../base/logger.ts';
+import type { AppAccount } from '../server/app-account.ts';
+import type { BridgeOptions, ServerAdmin } from './bridge-parts.ts';
+
+const retryMs = 5000;
+
+export type KeptAccounts = Pick<BridgeOptions, 'appAccount' | 'administrator'>;
+
+/** Sees to it that a primary has the accounts of the settings, however often that takes. */
+export class AppAccountKeeper {
+  readonly #prepare: BridgeOptions['prepare'];
+  readonly #clock: Clock;
+  readonly #logger: Logger;
+  #accounts: readonly AppAccount[];
+  /** One attempt at a time: a slow one must not bring an older password back. */
+  #attempts: Promise<void> = Promise.resolve();
+  #isReady: boolean;
+  #fault: string | null = null;
+
+  constructor(
+    options: KeptAccounts & Pick<BridgeOptions, 'prepare'>,
+    parts: { readonly clock: Clock; readonly logger: Logger },
+  ) {
+    this.#accounts = listOf(options);
+    this.#prepare = options.prepare;
+    this.#clock = parts.clock;
+    this.#logger = parts.logger;
+    this.#isReady = this.#accounts.length === 0;
+  }
+
+  /** They exist, or none is configured; known on a primary only. */
+  get isReady(): boolean {
+    return this.#isReady;
+  }
+
+  /** Why they could not be made yet; null when that was not tried, or worked. */
+  get fault(): string | null {
+    return this.#fault;
+  }
+
+  /** For the next `ensure`. */
+  replace(accounts: KeptAccounts): void {
+    this.#accounts = listOf(accounts);
+  }
+
+  /** Does the slow part of `ensure` on a replica. Never rejects: `ensure` reports what fails. */
+  async preview(replica: ServerAdmin | null): Promise<void> {
+    for (const account of this.#accounts)
+      await replica?.previewAppAccount(account).catch(() => undefined);
+  }
+
+  /** `primary` answers its connections while that server is the primary, else null. */
+  ensure(primary: () => ServerAdmin | null): void {
+    const admin = primary();
+    if (admin === null) return;
+    const ensureAll = async (): Promise<void> => {
+      await this.#prepare?.();
+      for (const account of this.#accounts) await admin.ensureAppAccount(account);
+    };
+    this.#attempts = this.#attempts.then(ensureAll).then(
+      () => {
+        this.#isReady = true;
+        this.#fault = null;
+      },
+      (thrown) => {
+        this.#isReady = false;
+        this.#fault = messageOf(thrown);
+        this.#logger.warn('app-account-failed', { reason: this.#fault });
+        // Of another primary, its own promotion takes care.
+        after(this.#clock, retryMs, () => {
+          if (primary() === admin) this.ensure(primary);
+        });
+      },
+    );
+  }
+}
+
+function listOf({ appAccount, administrator = null }: KeptAccounts): readonly AppAccount[] {
+  return [
+    ...(appAccount === null ? [] : [appAccount]),
+    ...(administrator === null ? [] : [{ ...administrator, isAdministrator: true }]),
+  ];
+}

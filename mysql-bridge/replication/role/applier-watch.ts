@@ -1,0 +1,86 @@
+import type { Clock } from '../../../base/clock.ts';
+import type { Logger } from '../../../base/logger.ts';
+import { ApplierPace } from '../flow/core/applier-pace.ts';
+import type { BridgeParts, ClientGate, ServerAdmin } from './bridge-parts.ts';
+import { ReaderHolds } from './core/reader-holds.ts';
+
+/**
+ * An applier that stands still so long may wait for a reader. Asking whom costs the server more
+ * than the rest of a look.
+ */
+const standstillMsMin = 500;
+const askEveryMs = 500;
+/** For the proxy to say why, before the server closes the connection. */
+const farewellMs = 100;
+
+export interface ApplierWatchOptions {
+  readonly gate: Pick<ClientGate, 'endReaders'>;
+  readonly backlog: BridgeParts['backlog'];
+  readonly clock: Clock;
+  readonly logger: Logger;
+  /** For so long a reader may hold up the applier. */
+  readonly readerHoldMs: number;
+}
+
+/**
+ * Watches how a replica applies the log: how far it is from being able to take over, and which
+ * readers hold it up.
+ */
+export class ApplierWatch {
+  readonly #options: ApplierWatchOptions;
+  readonly #pace = new ApplierPace();
+  readonly #holds = new ReaderHolds();
+  #askedMs = Number.NEGATIVE_INFINITY;
+
+  constructor(options: ApplierWatchOptions) {
+    this.#options = options;
+  }
+
+  /** What this server would need to apply before it could be the primary. */
+  get takeOverMs(): number {
+    const { backlog, clock } = this.#options;
+    return this.#pace.takeOverMs(backlog.costs, clock.monotonicMs());
+  }
+
+  /** In words, who holds up the applier; null: nobody. */
+  get heldBy(): string | null {
+    const [hold] = this.#holds.all;
+    if (hold === undefined) return null;
+    const seconds = Math.round((this.#options.clock.monotonicMs() - hold.sinceMs) / 1000);
+    return `a session of ${hold.user} (connection ${hold.connectionId}) holds ${hold.object}, and has blocked replication for ${seconds} s`;
+  }
+
+  /** Call this several times a second, whether the index has changed or not. */
+  noteApplied(appliedIndex: number): void {
+    const { backlog, clock } = this.#options;
+    void backlog.readBackTo(appliedIndex);
+    this.#pace.poll(appliedIndex, backlog.costs, clock.monotonicMs());
+  }
+
+  /** Finds the sessions that block the applier, and ends those that have done so for too long. */
+  async pollReaders(admin: ServerAdmin): Promise<void> {
+    const { clock } = this.#options;
+    const nowMs = clock.monotonicMs();
+    if (this.#pace.standstillMs(nowMs) < standstillMsMin) {
+      this.#holds.look([], { nowMs, holdMs: 0 });
+      return;
+    }
+    if (nowMs - this.#askedMs < askEveryMs) return;
+    this.#askedMs = nowMs;
+    const holdMs = this.#options.readerHoldMs;
+    const overdue = this.#holds.look(await admin.sessionsInTheWay(), { nowMs, holdMs });
+    if (this.#holds.all.length > 0) this.#pace.noteBlocked(nowMs);
+    if (overdue.length === 0) return;
+    this.#options.logger.warn('sessions-in-the-way-ended', { why: 'readerHoldMs', overdue });
+    const connectionIds = overdue.map(({ connectionId }) => connectionId);
+    this.#options.gate.endReaders(connectionIds);
+    await clock.delay(farewellMs);
+    await admin.killConnections(connectionIds);
+  }
+
+  /** The server is another one, or begins anew. */
+  forget(): void {
+    this.#pace.forget();
+    this.#holds.look([], { nowMs: 0, holdMs: 0 });
+  }
+}

@@ -1,0 +1,497 @@
+import { assertNever } from '../../../base/assert.ts';
+import { after } from '../../../base/clock.ts';
+import { scaledDeadline } from '../../../base/deadline.ts';
+import { codeOf, messageOf } from '../../../base/errors.ts';
+import { endOnAssertion } from '../../../base/fatal.ts';
+import { withinDeadline } from '../../../base/within-deadline.ts';
+import type { LogIndex } from '../../../raft/core/types.ts';
+import type { RaftStatus } from '../../../raft/raft-api.ts';
+import { damageInErrorLog } from '../repair/core/page-damage.ts';
+import { Repairs } from '../repair/repairs.ts';
+import type { AccountRow } from '../server/account-rows.ts';
+import type { ServerHoldings } from '../server/session-holdings.ts';
+import { AppAccountKeeper, type KeptAccounts } from './app-account-keeper.ts';
+import type { BridgeOptions, BridgeParts, ServerAdmin } from './bridge-parts.ts';
+import type { BridgeStatus, ServerCrash, ServerFailure, TransferOutcome } from './bridge-status.ts';
+import { ConnectedServer } from './connected-server.ts';
+import { leadershipView } from './core/leadership-view.ts';
+import { RoleMachine, writableTerm } from './core/role-machine.ts';
+import { isServerUp } from './core/role-servers.ts';
+import type {
+  Condemnation,
+  RoleEffect,
+  RoleInput,
+  RoleState,
+  RoleTask,
+} from './core/role-types.ts';
+import type { RunningReplica } from './freshness.ts';
+import { MarkKeeper } from './mark-keeper.ts';
+import { RoleTasks } from './role-tasks.ts';
+import { ServerWatch } from './server-watch.ts';
+
+export type { BridgeStatus, ServerFailure, TransferOutcome } from './bridge-status.ts';
+
+const tickMs = 100;
+/** A server that is shutting down is killed after this long without progress. */
+const stopStallMs = scaledDeadline(60_000);
+/** When all nodes stop together, the followers get this long to withdraw before the leader does. */
+const leaderStaysMs = scaledDeadline(1000);
+const joinForStopMs = scaledDeadline(10_000);
+const quiesceForStopMs = scaledDeadline(1500);
+
+/**
+ * The shell around the role machine: tells it facts, carries out its orders, owns the server's
+ * life. One instance per node; `open`, then it runs until `close`.
+ */
+export class Bridge {
+  readonly repairs: Repairs;
+  readonly #parts: BridgeParts;
+  readonly #options: BridgeOptions;
+  readonly #machine = new RoleMachine();
+  readonly #server: ConnectedServer;
+  readonly #tasks: RoleTasks;
+  readonly #marks: MarkKeeper;
+  readonly #watch: ServerWatch;
+  readonly #inputs: RoleInput[] = [];
+  readonly #cancels = new Map<number, AbortController>();
+  readonly #stateListeners = new Set<(state: RoleState) => void>();
+  #isStepping = false;
+  #isFirstPrimary = false;
+  #isClosed = false;
+  #isDeferring = false;
+  /** What the role machine says, and what a pending repair says; Raft is told when both agree. */
+  readonly #electable = { byRole: true, byRepair: true };
+  #stopTicks: () => void = () => undefined;
+  #unsubscribe: () => void = () => undefined;
+  #watching: Promise<void> = Promise.resolve();
+  #transfer: PromiseWithResolvers<TransferOutcome> | null = null;
+  #reason = 'just started';
+  #sinceMs: number;
+  #failure: ServerFailure | null = null;
+  #lastCrash: ServerCrash | null = null;
+  /** The current server process has come up, and no crash of it has been counted. */
+  #mayCountCrash = false;
+  readonly #appAccount: AppAccountKeeper;
+
+  constructor(parts: BridgeParts, options: BridgeOptions) {
+    this.#parts = parts;
+    this.#options = options;
+    this.#sinceMs = parts.clock.wallMs();
+    this.#appAccount = new AppAccountKeeper(options, parts);
+    this.#server = new ConnectedServer(parts, options);
+    const events = { feed: (input: RoleInput): void => this.#feed(input) };
+    this.#tasks = new RoleTasks(this.#server, { parts, options, events });
+    this.#marks = new MarkKeeper(parts);
+    this.repairs = new Repairs(parts, {
+      state: () => this.state,
+      appliedIndex: () => this.#server.appliedIndex,
+      condemn: (condemnation) => this.#tasks.feedErrant(condemnation.reason, condemnation),
+      transfer: (target) => this.transfer(target),
+      setMayLead: (mayLead) => this.#setMayLead(mayLead),
+    });
+    this.#watch = new ServerWatch(this.#server, {
+      parts,
+      options,
+      repairs: this.repairs,
+      state: () => this.#machine.state,
+      feed: (input) => this.#feed(input),
+      feedJudged: (trust) => this.#tasks.feedJudged(trust),
+      onStandstill: () => this.#tellRaft(),
+    });
+  }
+
+  /** As in `status`, for whoever needs no more: the rest costs a text of all transactions. */
+  get state(): RoleState {
+    return this.#machine.state;
+  }
+
+  /** What logins and the limits of accounts need of the server; null while none runs. */
+  get accountAdmin(): Pick<ServerAdmin, 'killQuery' | 'readAttributes' | 'readPasswordKey'> | null {
+    return this.#server.admin;
+  }
+
+  /** Null while no server runs. */
+  get repairAdmin(): Pick<ServerAdmin, 'setSuperReadOnly' | 'syncToDisk'> | null {
+    return this.#server.admin;
+  }
+
+  /** Null unless the server is a replica. */
+  get replica(): RunningReplica | null {
+    const { admin, currentAppliedIndex: appliedIndex } = this.#server;
+    return this.state.kind === 'replica' && admin !== null ? { admin, appliedIndex } : null;
+  }
+
+  /** How many looks at the server have found nothing against it. */
+  get trustedPolls(): number {
+    return this.#watch.trustedPolls;
+  }
+
+  get status(): BridgeStatus {
+    return {
+      state: this.#machine.state,
+      isStopping: this.#isClosed,
+      reason: this.#reason,
+      sinceMs: this.#sinceMs,
+      complaints: this.#watch.complaints,
+      diskFault: this.#watch.diskFault,
+      failure: this.#failure,
+      lastCrash: this.#lastCrash,
+      standstill: this.#watch.standstill,
+      rebuild: this.repairs.current.stage,
+      repair: this.repairs.current.status,
+      gtidExecuted: this.#server.executed.toString(),
+      appliedIndex: this.#server.appliedIndex,
+      unackedTransactions: this.#server.unackedCount,
+      takeOverMs: this.#machine.state.kind === 'primary' ? 0 : this.#server.applier.takeOverMs,
+      heldBy: this.#server.applier.heldBy,
+      isAppAccountReady: this.#appAccount.isReady,
+      appAccountFault: this.#appAccount.fault,
+      isFirstPrimary: this.#isFirstPrimary,
+    };
+  }
+
+  /**
+   * Kills a server left behind, makes the data folder if there is none, then lets the role machine
+   * decide.
+   */
+  async open(): Promise<void> {
+    const { server, raft, clock } = this.#parts;
+    server.onExit((exit) => {
+      const how = exit.signal === null ? `status ${exit.status}` : `signal ${exit.signal}`;
+      const reason = [`mysqld ended with ${how}`, ...exit.lastErrors.slice(-1)].join(': ');
+      if (!exit.wanted) this.#feed({ kind: 'server-exited', reason });
+      // The node may have fenced a crashed server before its exit is reported.
+      else if (exit.isSudden === true) this.#noteCrash(reason);
+      const damage = damageInErrorLog(exit.lastErrors);
+      if (damage !== null) this.repairs.damaged(damage);
+    });
+    server.onCrash(() => {
+      if (writableTerm(this.state) !== null)
+        this.#feed({ kind: 'server-unsafe', reason: 'mysqld has crashed or was killed' });
+    });
+    await server.prepare();
+    await this.repairs.open();
+    const condemned = await server.condemnedMark();
+    if (condemned !== null) this.#tasks.feedCondemned(condemned);
+    this.#unsubscribe = raft.onChange((status) => this.#onRaft(status));
+    this.#onRaft(raft.status);
+    this.#stopTicks = clock.every(tickMs, () => this.#feed({ kind: 'tick' }));
+    this.#watching = this.#watch.run();
+    this.#parts.formats.whenOn(() => this.#stopSyncing());
+  }
+
+  /** Calls back after each change of the role, in order. */
+  onState(listener: (state: RoleState) => void): () => void {
+    this.#stateListeners.add(listener);
+    return () => this.#stateListeners.delete(listener);
+  }
+
+  /** A primary gives the accounts their new passwords at once, another server when it is one. */
+  setAccounts(accounts: KeptAccounts): void {
+    this.#appAccount.replace(accounts);
+    this.#ensureAccounts();
+  }
+
+  /** See `ConnectedServer.makeDurable`. */
+  makeDurable(index: LogIndex): Promise<boolean> {
+    return this.#server.makeDurable(index);
+  }
+
+  /** Ends sessions of the server, as `KILL` does. Nothing happens while no server runs. */
+  async killConnections(connectionIds: readonly number[]): Promise<void> {
+    await this.#server.admin?.killConnections(connectionIds);
+  }
+
+  /** See `ServerAdmin.readAccounts`. Rejects with MYSQL_NOT_RUNNING while no server runs. */
+  async readAccounts(users: readonly string[]): Promise<readonly AccountRow[]> {
+    return await this.#server.running.readAccounts(users);
+  }
+
+  /** Null while no server runs. */
+  async readHoldings(): Promise<ServerHoldings | null> {
+    return (await this.#server.admin?.readHoldings?.()) ?? null;
+  }
+
+  /** See `readOpenAccounts` of `account-rows.ts`; none while no server runs. */
+  async readOpenAccounts(ownUsers: readonly string[]): Promise<readonly AccountRow[]> {
+    return (await this.#server.admin?.readOpenAccounts(ownUsers)) ?? [];
+  }
+
+  /** This node then campaigns as late as one without a server. */
+  letOthersGoFirst(isDeferring: boolean): void {
+    if (isDeferring === this.#isDeferring) return;
+    this.#isDeferring = isDeferring;
+    this.#tellRaft();
+  }
+
+  /** One at a time. Never rejects. */
+  transfer(target: string | null): Promise<TransferOutcome> {
+    if (this.#transfer !== null) {
+      return Promise.resolve({ outcome: 'refused', reason: 'a transfer is under way' });
+    }
+    const transfer = Promise.withResolvers<TransferOutcome>();
+    this.#transfer = transfer;
+    this.#feed({
+      kind: 'transfer-requested',
+      target,
+      deadlineMs: this.#options.transferDeadlineMs,
+    });
+    return transfer.promise;
+  }
+
+  /**
+   * Stops the server and everything around it. Politely only if it was made read-only with nothing
+   * un-acked: a polite stop commits what waits for its ack (docs/internals/mysql-facts.md).
+   */
+  async close(): Promise<void> {
+    if (this.#isClosed) return;
+    if (this.state.kind === 'joining') await this.#untilJoined();
+    const canStopPolitely = await this.#quiesceForStop();
+    this.#isClosed = true;
+    this.#reason = 'this node is stopping';
+    this.#sinceMs = this.#parts.clock.wallMs();
+    this.#stopTicks();
+    this.#unsubscribe();
+    this.#watch.stop();
+    this.repairs.close();
+    this.#parts.gate.closeGate('this node is stopping');
+    this.#server.stopAcks();
+    for (const cancel of this.#cancels.values()) cancel.abort();
+    // The server's own shutdown waits for our dump and our connections, if they are still there.
+    this.#tasks.disconnect();
+    if (canStopPolitely) await this.#shutDownServer();
+    await this.#tasks.run({ kind: 'kill-server' }, AbortSignal.abort());
+    await this.#watching;
+    this.#transfer?.resolve({ outcome: 'aborted', reason: 'this node is stopping' });
+    await this.#marks.close();
+  }
+
+  /** A former primary is joining when it stops, and a shutdown during START REPLICA can hang. */
+  async #untilJoined(): Promise<void> {
+    const changed = Promise.withResolvers<void>();
+    const unsubscribe = this.onState(() => changed.resolve());
+    await withinDeadline(changed.promise, joinForStopMs, this.#parts.clock);
+    unsubscribe();
+  }
+
+  /** A shutdown can take minutes. The node votes meanwhile, but must not lead without a server. */
+  async #shutDownServer(): Promise<void> {
+    const { server, raft, clock } = this.#parts;
+    const withdraw = (): void => {
+      this.#tellRaft();
+      this.#tellElectable();
+    };
+    if (raft.status.role !== 'leader') withdraw();
+    const cancel = after(clock, leaderStaysMs, withdraw);
+    await server.stop({ deadlineMs: stopStallMs }).finally(cancel);
+  }
+
+  /** True when nothing can be un-acked on the server any more. */
+  async #quiesceForStop(): Promise<boolean> {
+    const { state } = this.#machine;
+    const { gate, logger } = this.#parts;
+    const admin = this.#server.admin;
+    if (admin === null) return false;
+    if (state.kind === 'replica' || state.kind === 'catching-up') return true;
+    if (state.kind !== 'primary') return false;
+    try {
+      await gate.holdStatements({ deadlineMs: quiesceForStopMs });
+      await admin.setWritable(false, { timeoutMs: quiesceForStopMs });
+      // The server may have been fenced and replaced meanwhile; or be about to be, with what it
+      // holds no longer counted.
+      const isSame = this.#machine.state === state && this.#server.admin === admin;
+      return isSame && this.#server.unackedCount === 0;
+    } catch (thrown) {
+      logger.warn('stop-impolite', { reason: messageOf(thrown) });
+      return false;
+    }
+  }
+
+  /** An upgrade was finished under this primary. Any later one gets its settings when promoted. */
+  #stopSyncing(): void {
+    if (writableTerm(this.state) === null) return;
+    this.#server.admin
+      ?.setFlush('primary')
+      .catch((thrown) => this.#parts.logger.warn('syncs-left-on', { reason: messageOf(thrown) }));
+  }
+
+  #onRaft(status: RaftStatus): void {
+    this.#feed({ kind: 'leadership', view: leadershipView(status) });
+  }
+
+  /**
+   * Steps are never nested: a fact that arises while orders are carried out waits until they are.
+   */
+  #feed(input: RoleInput): void {
+    if (this.#isClosed) {
+      // Nobody acts on facts any more. This one must outlive the node.
+      if (input.kind === 'errant-found') this.#marks.condemn(input).catch(() => undefined);
+      return;
+    }
+    this.#inputs.push(input);
+    if (this.#isStepping) return;
+    this.#isStepping = true;
+    try {
+      for (let next = this.#inputs.shift(); next !== undefined; next = this.#inputs.shift()) {
+        if (next.kind === 'server-exited' || next.kind === 'server-unresponsive')
+          this.#noteCrash(next.reason);
+        for (const effect of this.#machine.step(next)) this.#carryOut(effect);
+      }
+    } finally {
+      this.#isStepping = false;
+    }
+  }
+
+  #carryOut(effect: RoleEffect): void {
+    const { gate, raft } = this.#parts;
+    switch (effect.kind) {
+      case 'close-gate':
+        gate.closeGate(effect.reason);
+        return;
+      case 'open-gate':
+        gate.openGate(effect.term);
+        return;
+      case 'stop-acks':
+        this.#server.stopAcks();
+        return;
+      case 'abdicate':
+        raft.abdicate(effect.reason);
+        return;
+      case 'set-electable':
+        this.#electable.byRole = effect.isElectable;
+        this.#tellElectable();
+        return;
+      case 'condemn':
+        this.#condemn(effect.condemnation);
+        return;
+      case 'cancel-task':
+        this.#cancels.get(effect.taskId)?.abort();
+        return;
+      case 'run-task':
+        this.#runTask(effect.taskId, effect.task);
+        return;
+      case 'release-statements':
+        gate.releaseStatements(effect.outcome);
+        return;
+      case 'transfer-ended':
+        this.#transfer?.resolve({ outcome: effect.outcome, reason: effect.reason });
+        this.#transfer = null;
+        return;
+      case 'state-changed':
+        this.#onState(effect.state, effect.reason);
+        return;
+      default:
+        assertNever(effect);
+    }
+  }
+
+  #condemn(condemnation: Condemnation): void {
+    this.#marks.condemn(condemnation).then(
+      () => this.#tasks.feedCondemned(condemnation),
+      (thrown) => this.#feed({ kind: 'condemn-failed', reason: messageOf(thrown) }),
+    );
+  }
+
+  #runTask(taskId: number, task: RoleTask): void {
+    const { logger, clock } = this.#parts;
+    const cancel = new AbortController();
+    this.#cancels.set(taskId, cancel);
+    const begunMs = clock.monotonicMs();
+    const ended = (): { task: string; tookMs: number } => {
+      this.#cancels.delete(taskId);
+      return { task: task.kind, tookMs: Math.round(clock.monotonicMs() - begunMs) };
+    };
+    // Not in the same turn as the step that ordered it: the orders that follow take effect first.
+    Promise.resolve()
+      .then(() =>
+        task.kind === 'rebuild'
+          ? this.#rebuild(cancel.signal)
+          : this.#tasks.run(task, cancel.signal),
+      )
+      .then(
+        () => {
+          logger.info('role-task-done', ended());
+          this.#feed({ kind: 'task-done', taskId });
+        },
+        (thrown) => {
+          endOnAssertion(thrown);
+          const code = codeOf(thrown) ?? 'MYSQL_ROLE_TASK';
+          const reason = messageOf(thrown);
+          const fields = { ...ended(), code, reason };
+          if (cancel.signal.aborted) logger.info('role-task-cancelled', fields);
+          else {
+            logger.warn('role-task-failed', fields);
+            this.#failed(code, reason);
+          }
+          this.#feed({ kind: 'task-failed', taskId, code, reason });
+        },
+      );
+  }
+
+  #noteCrash(reason: string): void {
+    if (!this.#mayCountCrash) return;
+    this.#mayCountCrash = false;
+    const count = (this.#lastCrash?.count ?? 0) + 1;
+    this.#lastCrash = { reason, atMs: this.#parts.clock.wallMs(), count };
+  }
+
+  #failed(code: string | null, reason: string): void {
+    const sinceMs = this.#failure?.sinceMs ?? this.#parts.clock.wallMs();
+    this.#failure = { code, reason, sinceMs };
+  }
+
+  async #rebuild(signal: AbortSignal): Promise<void> {
+    this.#watch.rebuilding();
+    await this.repairs.rebuild(signal);
+    this.#server.dataIsNew();
+  }
+
+  #onState(state: RoleState, reason: string): void {
+    const { logger, clock } = this.#parts;
+    if (state.kind === 'replica' || state.kind === 'primary') this.#failure = null;
+    else if (state.kind === 'fencing' && reason !== this.#failure?.reason)
+      this.#failed(null, reason);
+    if (state.kind !== 'fencing') this.#mayCountCrash = isServerUp(state.kind);
+    logger.info('role', { ...state, reason });
+    this.#reason = reason;
+    this.#sinceMs = clock.wallMs();
+    this.#watch.roleChanged();
+    this.#parts.server.watchForCrash(writableTerm(state) !== null);
+    this.#tellRaft();
+    if (state.kind === 'primary') {
+      this.#isFirstPrimary = this.#server.executed.isEmpty;
+      this.repairs.promoted();
+      this.#ensureAccounts();
+    }
+    if (state.kind === 'replica') void this.#appAccount.preview(this.#server.admin);
+    for (const listener of this.#stateListeners) listener(state);
+  }
+
+  #ensureAccounts(): void {
+    const isPrimary = (): boolean => !this.#isClosed && this.state.kind === 'primary';
+    this.#appAccount.ensure(() => (isPrimary() ? this.#server.admin : null));
+  }
+
+  /** One that cannot apply the log could not serve as a primary: it lets others go first. */
+  #tellRaft(): void {
+    const isUp = !this.#isClosed && this.#isServerUp() && this.#watch.standstill === null;
+    this.#parts.raft.setServerUp(isUp && !this.#isDeferring);
+  }
+
+  #setMayLead(mayLead: boolean): void {
+    if (mayLead === this.#electable.byRepair) return;
+    this.#electable.byRepair = mayLead;
+    this.#tellElectable();
+  }
+
+  #tellElectable(): void {
+    this.#parts.raft.setElectable(
+      this.#electable.byRole && this.#electable.byRepair && !this.#isClosed,
+    );
+  }
+
+  /** Not while it is being killed or started. */
+  #isServerUp(): boolean {
+    return isServerUp(this.#machine.state.kind);
+  }
+}

@@ -1,0 +1,229 @@
+import { scaledDeadline } from '../../../base/deadline.ts';
+import { messageOf, OperationalError } from '../../../base/errors.ts';
+import { type LogIndex, logIndex } from '../../../raft/core/types.ts';
+import type { Gtid } from '../../formats/binlog/gtid.ts';
+import { GtidSet } from '../../formats/binlog/gtid-set.ts';
+import { comparePositions } from '../../formats/binlog/position.ts';
+import { ApplierWatch } from './applier-watch.ts';
+import type {
+  BridgeOptions,
+  BridgeParts,
+  Intake,
+  ServerAdmin,
+  SourceAddress,
+} from './bridge-parts.ts';
+import { ExecutedMemory } from './core/executed-memory.ts';
+
+export const unackedPollMs = 5;
+const drainMsMax = scaledDeadline(1000);
+/** A switchover accepts a successor that needs this long, so Raft must not hand leadership back. */
+const laggingMs = scaledDeadline(2000);
+
+/** A task that cannot go on; the role machine decides what follows. */
+export class RoleTaskError extends OperationalError {
+  override readonly name = 'RoleTaskError';
+}
+
+/** What a server says it has executed, compared with the log and with what it said before. */
+export interface ServerGtids {
+  readonly executed: GtidSet;
+  readonly errant: GtidSet;
+  readonly vanished: GtidSet;
+}
+
+/** What a server was last seen to have, and in which of its lives. */
+interface SeenServer {
+  readonly executed: GtidSet;
+  readonly appliedIndex: LogIndex;
+  readonly admin: ServerAdmin | null;
+}
+
+/** This node's server while it runs: the connections to it, and what it has executed. */
+export class ConnectedServer {
+  readonly #parts: BridgeParts;
+  /** How this server applies the log, while it is a replica. */
+  readonly applier: ApplierWatch;
+  #admin: ServerAdmin | null = null;
+  #intake: Intake | null = null;
+  readonly #memory = new ExecutedMemory<GtidSet>();
+  #seen: SeenServer = { executed: new GtidSet(), appliedIndex: logIndex(0), admin: null };
+  /** No crash takes this life of the server back before this index. */
+  #durable: { readonly index: LogIndex; readonly admin: ServerAdmin } | null = null;
+  #channelChange: Promise<unknown> = Promise.resolve();
+
+  constructor(parts: BridgeParts, { readerHoldMs }: Pick<BridgeOptions, 'readerHoldMs'>) {
+    this.#parts = parts;
+    this.applier = new ApplierWatch({ ...parts, readerHoldMs });
+  }
+
+  /** Null while no server runs. */
+  get admin(): ServerAdmin | null {
+    return this.#admin;
+  }
+
+  /** Throws MYSQL_NOT_RUNNING while no server runs. */
+  get running(): ServerAdmin {
+    if (this.#admin === null) throw new RoleTaskError('MYSQL_NOT_RUNNING', 'no mysqld runs here');
+    return this.#admin;
+  }
+
+  /** Null while no dump is attached. */
+  get intake(): Intake | null {
+    return this.#intake;
+  }
+
+  /**
+   * As last seen; of a server that does not run, what it had. Everything up to `appliedIndex` is in
+   * it.
+   */
+  get executed(): GtidSet {
+    return this.#seen.executed;
+  }
+
+  /**
+   * Goes back where Raft's never does: with a server rebuilt, or one that lost its newest
+   * transactions in a crash.
+   */
+  get appliedIndex(): LogIndex {
+    return this.#seen.appliedIndex;
+  }
+
+  /** `appliedIndex`, or 0 if that was seen before the server's latest start. */
+  get currentAppliedIndex(): LogIndex {
+    return this.#seen.admin === this.#admin ? this.#seen.appliedIndex : logIndex(0);
+  }
+
+  get unackedCount(): number {
+    return this.#intake?.unackedCount ?? 0;
+  }
+
+  /** See `Intake.passedWithoutAck`. */
+  passedWithoutAck(executed: GtidSet): Gtid | null {
+    return this.#intake?.passedWithoutAck(executed) ?? null;
+  }
+
+  connected(admin: ServerAdmin): void {
+    this.#admin = admin;
+  }
+
+  /** It counts from now on, though its dump has not begun. */
+  attaching(intake: Intake): void {
+    this.#intake = intake;
+  }
+
+  /** Discards the relay log, and replicates from what the server has executed. */
+  follow(admin: ServerAdmin, source: SourceAddress): Promise<void> {
+    return this.#changeChannel(() => admin.follow(source));
+  }
+
+  stopFollowing(admin: ServerAdmin): Promise<void> {
+    return this.#changeChannel(() => admin.stopFollowing());
+  }
+
+  /** A change takes several statements, which must not interleave with those of another change. */
+  #changeChannel(change: () => Promise<void>): Promise<void> {
+    const changed = this.#channelChange.then(change);
+    this.#channelChange = changed.catch(() => undefined);
+    return changed;
+  }
+
+  /** Takes effect before it returns. */
+  stopAcks(): void {
+    this.#intake?.stopAcks();
+  }
+
+  /** Drops every connection to the server, the dump included: nothing is acked any more. */
+  disconnect(): void {
+    this.#intake?.close();
+    this.#intake = null;
+    this.#admin?.close();
+    this.#admin = null;
+    this.#channelChange = Promise.resolve();
+    this.applier.forget();
+  }
+
+  /**
+   * What the server has executed and the log does not hold, looked at in an order that cannot
+   * mistake a fresh commit; and what it had executed earlier and no longer says so: somebody reset
+   * its GTIDs, and would make it apply its data a second time.
+   */
+  async findErrant(): Promise<ServerGtids> {
+    const admin = this.running;
+    const executed = GtidSet.parse(await admin.executedGtids());
+    const seen = this.#seen;
+    const isSame = seen.admin === admin;
+    const isCurrent = admin === this.#admin;
+    const vanished = isCurrent
+      ? this.#memory.look(executed, { isSameLife: isSame })
+      : new GtidSet();
+    if (isCurrent) {
+      const appliedIndex = isSame && vanished.isEmpty ? seen.appliedIndex : logIndex(0);
+      this.#seen = { executed, appliedIndex, admin };
+    }
+    // Whatever was executed by then was committed in Raft before: the ledger only has to catch up
+    // with that.
+    await this.#parts.ledger.caughtUpTo(this.#parts.raft.status.commitIndex);
+    return { executed, errant: this.#parts.ledger.errantOf(executed), vanished };
+  }
+
+  /** What a server lacks that the log no longer has, as a GTID set. */
+  purgedOf(executed: GtidSet): string {
+    return this.#parts.ledger.purged.subtract(executed).toString();
+  }
+
+  /** The server was rebuilt: what it had before says nothing about it. */
+  dataIsNew(): void {
+    this.#memory.forget();
+  }
+
+  /** A binlog that ends in front of what its server has sent of it was deleted, and begun anew. */
+  async wasBinlogReset(): Promise<boolean> {
+    const sent = this.#intake?.receivedEnd ?? null;
+    return sent !== null && comparePositions(await this.running.binlogEnd(), sent) < 0;
+  }
+
+  /**
+   * Makes sure that the server needs no entry up to this index again, even after a power loss.
+   * False when it has not applied them, or cannot sync now.
+   */
+  async makeDurable(index: LogIndex): Promise<boolean> {
+    const { admin, appliedIndex } = this.#seen;
+    if (admin === null || admin !== this.#admin || appliedIndex < index) return false;
+    if (this.#durable?.admin === admin && this.#durable.index >= index) return true;
+    try {
+      await admin.syncToDisk();
+    } catch (thrown) {
+      this.#parts.logger.warn('compaction-waits', { reason: messageOf(thrown) });
+      return false;
+    }
+    this.#durable = { index: appliedIndex, admin };
+    return true;
+  }
+
+  /** Tells Raft how far a server with these transactions has come. */
+  async reportApplied(executed: GtidSet): Promise<void> {
+    const admin = this.#admin;
+    const appliedIndex = await this.#parts.ledger.indexOfApplied(executed);
+    // Of a server that was replaced meanwhile it says nothing.
+    if (admin === null || admin !== this.#seen.admin) return;
+    this.#seen = { ...this.#seen, appliedIndex };
+    this.applier.noteApplied(appliedIndex);
+    this.#parts.raft.setApplied(appliedIndex, { isLagging: this.applier.takeOverMs > laggingMs });
+    await this.applier.pollReaders(admin);
+  }
+
+  /**
+   * Waits until the log holds everything that the server has executed, or not much longer: commits
+   * that passed without an ack are proposed like all others, if the server lives long enough to
+   * send them.
+   */
+  async drain(): Promise<void> {
+    const { clock } = this.#parts;
+    const endsMs = clock.monotonicMs() + drainMsMax;
+    while (clock.monotonicMs() < endsMs) {
+      const { errant } = await this.findErrant();
+      if (errant.isEmpty && this.unackedCount === 0) return;
+      await clock.delay(unackedPollMs);
+    }
+  }
+}

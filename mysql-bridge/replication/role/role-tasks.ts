@@ -1,0 +1,402 @@
+import { assertNever } from '../../../base/assert.ts';
+import { scaledDeadline } from '../../../base/deadline.ts';
+import { codeOf, messageOf } from '../../../base/errors.ts';
+import type { LogIndex } from '../../../raft/core/types.ts';
+import { formatGtid, type Gtid } from '../../formats/binlog/gtid.ts';
+import { GtidSet } from '../../formats/binlog/gtid-set.ts';
+import type { BridgeOptions, BridgeParts, ScheduledEvents } from './bridge-parts.ts';
+import { type ConnectedServer, RoleTaskError, unackedPollMs } from './connected-server.ts';
+import type { Condemnation, RoleInput, RoleTask } from './core/role-types.ts';
+import { condemnationOf } from './core/role-types.ts';
+import {
+  judgeEqual,
+  judgeErrantWrite,
+  judgeExecuted,
+  judgeReused,
+  type Trust,
+  type WriteFate,
+} from './core/server-trust.ts';
+
+/** How long a promotion waits for the applier before it looks whether it is still wanted. */
+const catchUpSliceMs = 250;
+const writableTimeoutMs = scaledDeadline(5000);
+const leaderPollMs = 50;
+
+/** Facts that a task finds besides its own end. */
+export interface RoleTaskEvents {
+  feed(input: RoleInput): void;
+}
+
+/**
+ * Carries out the role machine's tasks on the real server. Holds no rule of its own about roles: it
+ * does one thing, and says whether that worked.
+ */
+export class RoleTasks {
+  readonly #parts: BridgeParts;
+  readonly #options: BridgeOptions;
+  readonly #events: RoleTaskEvents;
+  readonly #server: ConnectedServer;
+  #eventKeeper: ScheduledEvents | undefined;
+
+  constructor(
+    server: ConnectedServer,
+    context: {
+      readonly parts: BridgeParts;
+      readonly options: BridgeOptions;
+      readonly events: RoleTaskEvents;
+    },
+  ) {
+    this.#server = server;
+    this.#parts = context.parts;
+    this.#options = context.options;
+    this.#events = context.events;
+  }
+
+  run(task: RoleTask, signal: AbortSignal): Promise<void> {
+    switch (task.kind) {
+      case 'cut-binlog':
+        return this.#cutBinlog();
+      case 'start-server':
+        return this.#startServer(signal);
+      case 'follow':
+        return this.#follow();
+      case 'catch-up':
+        return this.#catchUp(task.term, signal);
+      case 'take-over':
+        return this.#takeOver(task.term, signal);
+      case 'quiesce':
+        return this.#quiesce(task.deadlineMs, signal);
+      case 'transfer-leadership':
+        return this.#transfer(task.target);
+      case 'resume':
+        return this.#resume(signal);
+      case 'kill-server':
+        return this.#killServer();
+      case 'rebuild':
+        return this.#parts.server.rebuild();
+      default:
+        return assertNever(task);
+    }
+  }
+
+  /** Closes every connection that the tasks have opened to the server. */
+  disconnect(): void {
+    this.#eventKeeper?.stop();
+    this.#server.disconnect();
+  }
+
+  async #cutBinlog(): Promise<void> {
+    const { ledger, raft, logger, cutBinlog } = this.#parts;
+    await ledger.caughtUpTo(raft.status.commitIndex);
+    try {
+      const cut = await cutBinlog((gtid) => ledger.hasTransaction(gtid));
+      if (cut.length > 0)
+        logger.warn('binlog-cut', { transactions: cut.length, gtids: cut.slice(0, 20) });
+    } catch (thrown) {
+      if (codeOf(thrown) === 'BINLOG_UNDECIDABLE' && thrown instanceof Error) {
+        this.feedErrant(thrown.message);
+      }
+      throw thrown;
+    }
+  }
+
+  async #startServer(signal: AbortSignal): Promise<void> {
+    await this.#startProcess();
+    signal.throwIfAborted();
+    const admin = await this.#parts.connectAdmin();
+    if (signal.aborted) admin.close();
+    signal.throwIfAborted();
+    this.#server.connected(admin);
+    const { executed, errant, vanished } = await this.#server.findErrant();
+    this.#mustBeFine({ errant: '', vanished: vanished.toString() });
+    if (!errant.isEmpty) await this.#settleErrant(executed, errant, signal);
+    if (this.#parts.copies !== undefined) await this.#judgeOrigin(executed);
+    this.#mustBeFine({ errant: '', vanished: '', purged: this.#server.purgedOf(executed) });
+    const recovered = await this.#fillGaps(executed);
+    await this.#attachIntake(recovered);
+    await this.#server.reportApplied(recovered);
+  }
+
+  /**
+   * Gives the server back the GTIDs that only its binlog knew before the cut. Otherwise it would
+   * apply those statements behind later ones: `DROP TABLE IF EXISTS t` behind `CREATE TABLE t`.
+   * Answers what the server has executed afterwards.
+   */
+  async #fillGaps(executed: GtidSet): Promise<GtidSet> {
+    const { ledger, logger } = this.#parts;
+    const admin = this.#server.running;
+    // A snapshot of a primary has no binlog either, so it can have the gaps of that server.
+    const writer = (await this.#isFreshCopy()) ? null : await admin.serverUuid();
+    const { unrecorded, unexplained } = await ledger.gapsIn(executed, writer);
+    if (unexplained !== null) {
+      const gtid = formatGtid(unexplained);
+      await this.#refuseData(`it lacks ${gtid}, and has later transactions of the log`);
+    }
+    if (unrecorded.isEmpty) return executed;
+    await admin.markExecuted(unrecorded.toString());
+    logger.info('gtids-restored', { gtids: unrecorded.toString() });
+    return (await this.#server.findErrant()).executed;
+  }
+
+  /**
+   * A data folder may be put back while this node runs, with the mark that an earlier condemnation
+   * left in it.
+   */
+  async #startProcess(): Promise<void> {
+    try {
+      await this.#parts.server.start();
+    } catch (thrown) {
+      if (codeOf(thrown) === 'MYSQL_SERVER_CONDEMNED') {
+        const reason = messageOf(thrown);
+        this.#events.feed({ kind: 'condemned', reason, gtids: '', isFound: true });
+      }
+      throw thrown;
+    }
+  }
+
+  /**
+   * What an earlier life of this node was fed was committed, but this one may not know it yet:
+   * after a restart within a term the commit index begins low, and an entry that was not on this
+   * disk comes again. Only a leader's word about now settles it.
+   */
+  async #settleErrant(executed: GtidSet, unknown: GtidSet, signal: AbortSignal): Promise<void> {
+    const { ledger, logger } = this.#parts;
+    logger.warn('errant-unsettled', { gtids: unknown.toString() });
+    await ledger.caughtUpTo(await this.#readIndexOfLeader(signal), { signal });
+    this.#mustBeFine({ errant: ledger.errantOf(executed).toString(), vanished: '' });
+  }
+
+  /** Ends a start before anything is applied to data that cannot stay. */
+  #mustBeFine(executed: Omit<Parameters<typeof judgeExecuted>[0], 'unacked'>): void {
+    const trust = judgeExecuted({ unacked: '', ...executed });
+    if (trust.kind === 'fine') return;
+    this.feedJudged(trust);
+    throw new RoleTaskError('MYSQL_ERRANT_GTID', trust.reason);
+  }
+
+  /** A copy that does not know its transactions would apply them a second time. */
+  async #judgeOrigin(executed: GtidSet): Promise<void> {
+    const origin = await this.#parts.copies?.origin();
+    if (!origin) return;
+    const missing = GtidSet.parse(origin.gtids).subtract(executed);
+    if (missing.isEmpty) return;
+    await this.#refuseData(
+      `its data is from the snapshot of log index ${origin.index}, and lacks ${missing}`,
+    );
+  }
+
+  /** Ends a start on data that lacks GTIDs. The snapshot that it came from may be to blame. */
+  async #refuseData(reason: string): Promise<never> {
+    this.feedErrant(reason, { isInCopies: await this.#isFreshCopy() });
+    throw new RoleTaskError('MYSQL_GTID_GAP', reason);
+  }
+
+  /** The data is from a snapshot, and has never caught up with the log. */
+  async #isFreshCopy(): Promise<boolean> {
+    const { server, copies } = this.#parts;
+    return Boolean(await copies?.origin()) && (await server.replay())?.isComplete !== true;
+  }
+
+  /** Asks until a leader answers: nothing but the end of the task ends the wait for one. */
+  async #readIndexOfLeader(signal: AbortSignal): Promise<LogIndex> {
+    const { raft, clock } = this.#parts;
+    for (;;) {
+      signal.throwIfAborted();
+      try {
+        return await raft.readIndexOfLeader();
+      } catch (thrown) {
+        if (codeOf(thrown) !== 'RAFT_NOT_LEADER') throw thrown;
+      }
+      await clock.delay(leaderPollMs, { signal });
+    }
+  }
+
+  /**
+   * Attached on replicas too: a server whose only semisync replica never acks cannot commit a write
+   * of its own, whoever lifts its read-only setting.
+   */
+  async #attachIntake(executed: GtidSet): Promise<void> {
+    const intake = this.#parts.createIntake();
+    this.#server.attaching(intake);
+    intake.onLost((reason) =>
+      this.#events.feed({ kind: 'server-unsafe', reason: `dump lost: ${reason}` }),
+    );
+    intake.onErrant((gtid) => void this.#onErrantWrite(gtid));
+    intake.onReused((gtid) => this.feedJudged(judgeReused(formatGtid(gtid))));
+    await intake.attach(executed);
+  }
+
+  async #onErrantWrite(gtid: Gtid): Promise<void> {
+    const isLogged = this.#parts.ledger.hasTransaction(gtid);
+    const fate = isLogged ? 'in-the-log' : await this.#fateOf(gtid);
+    this.feedJudged(judgeErrantWrite(formatGtid(gtid), fate));
+  }
+
+  async #fateOf(gtid: Gtid): Promise<WriteFate> {
+    try {
+      const admin = this.#server.running;
+      const bypasses = await admin.bypasses();
+      const executed = GtidSet.parse(await admin.executedGtids());
+      return { kind: 'known', isExecuted: executed.has(gtid), ...bypasses };
+    } catch (thrown) {
+      return { kind: 'unknown', reason: messageOf(thrown) };
+    }
+  }
+
+  /** Tells the role machine what follows from a judgement; nothing while the server is fine. */
+  feedJudged(trust: Trust): void {
+    if (trust.kind === 'restart')
+      this.#events.feed({ kind: 'server-unsafe', reason: trust.reason });
+    else if (trust.kind === 'rebuild') this.feedErrant(trust.reason, trust);
+  }
+
+  /**
+   * What the server holds cannot be made to fit the log; `gtids` are the transactions to blame, if
+   * they can be named.
+   */
+  feedErrant(reason: string, more: Partial<Condemnation> = {}): void {
+    this.#events.feed({ kind: 'errant-found', ...condemnationOf({ gtids: '', ...more, reason }) });
+  }
+
+  /** The mark that says so is on disk. */
+  feedCondemned({ reason, gtids }: Condemnation): void {
+    this.#events.feed({ kind: 'condemned', reason, gtids });
+  }
+
+  async #follow(): Promise<void> {
+    const admin = this.#server.running;
+    void this.#newEventKeeper()?.prepare();
+    await admin.setFlush('replica');
+    await admin.setEventScheduler(false);
+    await this.#server.follow(admin, this.#options.source);
+  }
+
+  async #catchUp(term: number, signal: AbortSignal): Promise<void> {
+    const { raft, gate } = this.#parts;
+    const readyIndex = raft.status.leaderReadyIndex;
+    if (readyIndex === null || raft.status.term !== term) {
+      throw new RoleTaskError('MYSQL_FENCED', `leadership of term ${term} ended`);
+    }
+    // One that reads may hold what the applier needs next: an idle transaction stands in front of
+    // every schema change.
+    const readersGone = gate.endLocalReadOnlySessions();
+    // Not only the own-term entry: whatever of this term is in the log belongs to what a primary
+    // must hold. An operator's decision about a stuck transaction may be appended meanwhile.
+    let lastIndex: LogIndex;
+    do {
+      lastIndex = raft.status.lastIndex;
+      await this.#applyUpTo(lastIndex, signal);
+      await readersGone;
+      await this.#parts.beforeServing?.();
+      signal.throwIfAborted();
+    } while (raft.status.lastIndex > lastIndex);
+  }
+
+  async #applyUpTo(index: LogIndex, signal: AbortSignal): Promise<void> {
+    const { ledger } = this.#parts;
+    await ledger.caughtUpTo(index, { signal });
+    const wanted = ledger.committed.toString();
+    while (!(await this.#server.running.waitForExecuted(wanted, catchUpSliceMs))) {
+      signal.throwIfAborted();
+      await this.#endSessionsInTheWay();
+    }
+  }
+
+  /**
+   * Of those that came past the proxy: a backup on the server's own socket, or an administrator.
+   */
+  async #endSessionsInTheWay(): Promise<void> {
+    const admin = this.#server.running;
+    const sessions = await admin.sessionsInTheWay();
+    if (sessions.length === 0) return;
+    this.#parts.logger.warn('sessions-in-the-way-ended', { why: 'promotion', sessions });
+    await admin.killConnections(sessions.map(({ connectionId }) => connectionId));
+  }
+
+  async #takeOver(term: number, signal: AbortSignal): Promise<void> {
+    const admin = this.#server.running;
+    const intake = this.#server.intake;
+    if (intake === null) throw new RoleTaskError('MYSQL_NOT_RUNNING', 'no dump is attached');
+    await Promise.all([
+      this.#parts.gate.endLocalReadOnlySessions(),
+      this.#server.stopFollowing(admin),
+    ]);
+    const [{ executed, errant }] = await Promise.all([
+      this.#server.findErrant(),
+      admin.setFlush('primary'),
+    ]);
+    const missing = this.#parts.ledger.committed.subtract(executed);
+    const trust = judgeEqual({ errant: errant.toString(), missing: missing.toString() });
+    if (trust.kind !== 'fine') throw new RoleTaskError('MYSQL_GTID_GAP', trust.reason);
+    // Raft hands leadership to a better replica until it learns that this one has caught up.
+    await this.#server.reportApplied(executed);
+    const faults = await admin.semisyncFaults();
+    if (faults.length > 0) throw new RoleTaskError('MYSQL_SEMISYNC_OFF', faults.join('; '));
+    signal.throwIfAborted();
+    if (!intake.beginProposing(term)) {
+      throw new RoleTaskError('MYSQL_FENCED', 'its server wrote, or the dump was lost, first');
+    }
+    await admin.setWritable(true, { timeoutMs: writableTimeoutMs });
+    if (!signal.aborted) await this.#eventKeeper?.start();
+    await admin.setEventScheduler(true);
+  }
+
+  #newEventKeeper(): ScheduledEvents | undefined {
+    this.#eventKeeper?.stop();
+    this.#eventKeeper = this.#parts.createEventKeeper?.();
+    return this.#eventKeeper;
+  }
+
+  async #quiesce(deadlineMs: number, signal: AbortSignal): Promise<void> {
+    const { gate, clock } = this.#parts;
+    const admin = this.#server.running;
+    const held = await gate.holdStatements({ deadlineMs, waitsFirst: true });
+    const endsMs = clock.monotonicMs() + deadlineMs;
+    if (held.kind === 'blocked') {
+      const who = held.sessions
+        .slice(0, 5)
+        .map(
+          (session) =>
+            `${session.user}@${session.peer} (${Math.round(session.inTransactionMs)} ms)`,
+        );
+      const reason = `${held.sessions.length} session(s) stayed in a transaction: ${who.join(', ')}`;
+      throw new RoleTaskError('MYSQL_TRANSFER_BLOCKED', reason);
+    }
+    signal.throwIfAborted();
+    this.#eventKeeper?.stop();
+    await admin.setEventScheduler(false);
+    await admin.setWritable(false, { timeoutMs: deadlineMs });
+    while (this.#server.unackedCount > 0) {
+      signal.throwIfAborted();
+      if (clock.monotonicMs() > endsMs) {
+        throw new RoleTaskError(
+          'MYSQL_TRANSFER_BLOCKED',
+          `${this.#server.unackedCount} transactions wait for a quorum`,
+        );
+      }
+      await clock.delay(unackedPollMs);
+    }
+  }
+
+  async #transfer(target: string | null): Promise<void> {
+    const { raft } = this.#parts;
+    const peer = raft.status.peers.find(({ id }) => id === target);
+    if (target !== null && peer === undefined) {
+      throw new RoleTaskError('MYSQL_TRANSFER_BLOCKED', `${target} is no member of this cluster`);
+    }
+    await raft.transferLeadership(peer?.id ?? null);
+  }
+
+  async #resume(signal: AbortSignal): Promise<void> {
+    const admin = this.#server.running;
+    await admin.setWritable(true, { timeoutMs: writableTimeoutMs });
+    signal.throwIfAborted();
+    await this.#newEventKeeper()?.start();
+    await admin.setEventScheduler(true);
+  }
+
+  async #killServer(): Promise<void> {
+    this.disconnect();
+    await this.#parts.server.kill();
+  }
+}

@@ -1,0 +1,130 @@
+import { after, type Clock } from '../../../base/clock.ts';
+import { messageOf } from '../../../base/errors.ts';
+import { endOnAssertion } from '../../../base/fatal.ts';
+import { askUnpaused } from './ask-unpaused.ts';
+import type { ServerAdmin } from './bridge-parts.ts';
+import { judgeBypasses, judgeSettings, type Trust } from './core/server-trust.ts';
+
+/** What the monitor sees; the bridge turns it into facts for the role machine. */
+export interface MonitorEvents {
+  onUnresponsive(reason: string): void;
+  /** What the server said was judged, and it is not fine: that ends the poll. */
+  onJudged(trust: Trust): Promise<void>;
+  /** Every poll, while connected: look for errant transactions and how far the server is. */
+  onPoll(): Promise<void>;
+  onReplicaFaults(faults: readonly string[]): void;
+}
+
+const pollMs = 200;
+/**
+ * Questions are answered in a fraction of this. Who answers one of them is there, and is probed
+ * only after a longer silence.
+ */
+const silenceMs = 100;
+/** Settings are looked at every this many polls. */
+const settingsPolls = 10;
+
+/**
+ * Watches a running server on the reserved connection: does it answer, is every setting as it must
+ * be, is replication in order. One loop, one poll at a time; stops when told.
+ */
+export class ServerMonitor {
+  readonly #clock: Clock;
+  readonly #events: MonitorEvents;
+  readonly #probeTimeoutMs: number;
+  readonly #stop = new AbortController();
+
+  constructor(options: {
+    readonly clock: Clock;
+    readonly events: MonitorEvents;
+    readonly probeTimeoutMs: number;
+  }) {
+    this.#clock = options.clock;
+    this.#events = options.events;
+    this.#probeTimeoutMs = options.probeTimeoutMs;
+  }
+
+  /** Runs until stopped; `admin` is asked for each poll, null skips it. */
+  async run(admin: () => ServerAdmin | null): Promise<void> {
+    for (let poll = 0; !this.#stop.signal.aborted; poll += 1) {
+      const connected = admin();
+      if (connected !== null) await this.#poll(connected, poll, admin);
+      await this.#clock.delay(pollMs, { signal: this.#stop.signal }).catch(() => undefined);
+    }
+  }
+
+  stop(): void {
+    this.#stop.abort();
+  }
+
+  async #poll(
+    connected: ServerAdmin,
+    poll: number,
+    admin: () => ServerAdmin | null,
+  ): Promise<void> {
+    // The server may be killed or replaced while a question is under way: an answer about an old
+    // one means nothing.
+    const isCurrent = (): boolean => admin() === connected && !this.#stop.signal.aborted;
+    const askedMs = this.#clock.monotonicMs();
+    const asked = connected.bypasses();
+    if (!(await this.#isAnsweredSoon(asked)) && !(await this.#answers(connected))) {
+      if (isCurrent()) this.#events.onUnresponsive(this.#silenceText(askedMs));
+      return;
+    }
+    try {
+      const trust = judgeBypasses(await asked);
+      if (isCurrent() && trust.kind !== 'fine') return await this.#events.onJudged(trust);
+      if (isCurrent()) await this.#events.onPoll();
+      if (isCurrent() && poll % settingsPolls === 0)
+        await this.#checkSettings(connected, isCurrent);
+    } catch (thrown) {
+      endOnAssertion(thrown);
+      if (isCurrent()) this.#events.onReplicaFaults([`monitoring failed: ${messageOf(thrown)}`]);
+    }
+  }
+
+  /** A probe fails at once when the server has died, which can be before its exit is reported. */
+  #silenceText(askedMs: number): string {
+    return this.#clock.monotonicMs() - askedMs < this.#probeTimeoutMs
+      ? 'mysqld closed its connections, as when it crashes or is killed'
+      : `mysqld did not answer for ${this.#probeTimeoutMs} ms`;
+  }
+
+  /** False when the answer is an error, or not there yet. */
+  #isAnsweredSoon(asked: Promise<unknown>): Promise<boolean> {
+    const { promise, resolve } = Promise.withResolvers<boolean>();
+    const stop = after(this.#clock, silenceMs, () => resolve(false));
+    asked
+      .then(
+        () => resolve(true),
+        () => resolve(false),
+      )
+      .finally(stop);
+    return promise;
+  }
+
+  #answers(admin: ServerAdmin): Promise<boolean> {
+    return askUnpaused({
+      clock: this.#clock,
+      timeoutMs: this.#probeTimeoutMs,
+      ask: (timeoutMs) => admin.probe(timeoutMs),
+      isGood: (hasAnswered) => hasAnswered,
+    });
+  }
+
+  async #checkSettings(admin: ServerAdmin, isCurrent: () => boolean): Promise<void> {
+    const settings = await admin.settingsFaults();
+    const semisync = await admin.semisyncFaults();
+    if (settings.length === 0 && semisync.length === 0) {
+      const replicaFaults = await admin.replicaFaults();
+      if (isCurrent()) this.#events.onReplicaFaults(replicaFaults);
+      return;
+    }
+    // Whoever lifts a server's protection may have written past the log since the poll began.
+    const trust = judgeBypasses(await admin.bypasses());
+    if (isCurrent() && trust.kind !== 'fine') return await this.#events.onJudged(trust);
+    const semisyncAgain = semisync.length === 0 ? [] : await admin.semisyncFaults();
+    if (!isCurrent()) return;
+    await this.#events.onJudged(judgeSettings({ settings, semisync, semisyncAgain }));
+  }
+}

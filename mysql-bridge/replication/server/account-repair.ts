@@ -1,0 +1,86 @@
+import { rm } from 'node:fs/promises';
+import { join } from 'node:path';
+import { escape as quote } from 'mysql2';
+import type { Clock } from '../../../base/clock.ts';
+import { writeSecret } from './data-folder.ts';
+import { MySqlServerError } from './errors.ts';
+import type { InternalAccount } from './mysql-server.ts';
+import { failureOf, runProgram } from './run-program.ts';
+import { textOf } from './server-facts.ts';
+import type { SqlConnection } from './sql-connection.ts';
+
+const stallMs = 5 * 60 * 1000;
+/** Access denied; host not allowed; wrong plugin; locked; password expired (`mysqld_error.h`). */
+const refusals = [1045, 1130, 1698, 1820, 1862, 3118];
+/** SELECT is denied on the very table that says what we may do. */
+const denials = [1142, 1143, 1227];
+
+/** Whether an error says that a server does not let us in. */
+export function isAccountRefused(error: unknown): boolean {
+  return error instanceof MySqlServerError && refusals.includes(error.serverErrorNumber ?? 0);
+}
+
+/** Whether both of the sidecar's accounts are there, and may do everything. */
+export async function areAccountsWhole(
+  connection: SqlConnection,
+  account: InternalAccount,
+  options: { readonly timeoutMs: number },
+): Promise<boolean> {
+  const sql = `SELECT COUNT(*) AS whole FROM mysql.user
+    WHERE User = ? AND Host IN ('localhost', '127.0.0.1') AND account_locked = 'N'
+      AND Super_priv = 'Y' AND Repl_slave_priv = 'Y' AND Create_user_priv = 'Y' AND Grant_priv = 'Y'`;
+  try {
+    const [row] = await connection.query(sql, { ...options, values: [account.user] });
+    return textOf(row, 'whole') === '2';
+  } catch (error) {
+    if (!(error instanceof MySqlServerError)) throw error;
+    if (denials.includes(error.serverErrorNumber ?? 0)) return false;
+    throw error;
+  }
+}
+
+/**
+ * Gives a stopped server the sidecar's accounts back: it is started for a moment that nobody can
+ * connect in, without a binlog, so that no transaction comes of it that other nodes lack. Only on a
+ * data folder that a server has stopped on politely: recovery needs the binlog.
+ */
+export async function repairAccounts(options: {
+  /** The server's command with its configuration and data folder. */
+  readonly command: readonly string[];
+  readonly account: InternalAccount;
+  readonly directory: string;
+  readonly clock: Clock;
+}): Promise<void> {
+  const script = join(options.directory, 'repair.sql');
+  await writeSecret(script, repairStatements(options.account));
+  try {
+    const command = [
+      ...options.command,
+      '--skip-log-bin',
+      '--skip-networking',
+      '--super-read-only=OFF',
+      '--read-only=OFF',
+      `--init-file=${script}`,
+    ];
+    const result = await runProgram(command, { timeoutMs: stallMs, progressClock: options.clock });
+    if (result.status === 0) return;
+    const message = `the accounts of this node could not be made again: ${failureOf(result)}`;
+    throw new MySqlServerError('MYSQL_START_FAILED', message);
+  } finally {
+    await rm(script, { force: true });
+  }
+}
+
+/** mysqld wants each statement on one line (MySQL manual, init_file). */
+function repairStatements(account: InternalAccount): string {
+  const identified = `IDENTIFIED WITH caching_sha2_password BY ${quote(account.password)} PASSWORD EXPIRE NEVER`;
+  const statements = ['localhost', '127.0.0.1'].flatMap((host) => {
+    const name = `${quote(account.user)}@${quote(host)}`;
+    return [
+      `DROP USER IF EXISTS ${name}`,
+      `CREATE USER ${name} ${identified}`,
+      `GRANT ALL ON *.* TO ${name} WITH GRANT OPTION`,
+    ];
+  });
+  return [...statements, 'SHUTDOWN'].map((statement) => `${statement};\n`).join('');
+}

@@ -1,0 +1,134 @@
+import { type FileHandle, lstat, open, readFile, rename, rm } from 'node:fs/promises';
+import { join } from 'node:path';
+import { z } from 'zod';
+import { decodeChecked, encodeChecked } from '../../../base/checked-json.ts';
+import { syncFolder } from '../../../base/durable-files.ts';
+import { codeOf, messageOf } from '../../../base/errors.ts';
+import { condemnationOf } from '../role/core/role-types.ts';
+import { MySqlServerError } from './errors.ts';
+import type { CondemnedMark } from './mysql-server.ts';
+
+/**
+ * Inside the data folder: whatever is done to the folder is done to its mark, in the same act.
+ * mysqld reads no such file.
+ */
+const markName = 'binraft-condemned.json';
+/**
+ * Until it is whole. Found by a start, it says as much: it is only ever written after a
+ * condemnation.
+ */
+const unfinishedName = `${markName}.unfinished`;
+const markBytesMax = 1024 * 1024;
+/** More than a person reads. The mark condemns the whole folder, whatever it names. */
+const textCharactersMax = 64 * 1024;
+
+const version = 1;
+const markSchema = z.object({
+  version: z.literal(version),
+  reason: z.string(),
+  gtids: z.string(),
+  isFresh: z.boolean().optional(),
+  isOutdated: z.boolean().optional(),
+  isInCopies: z.boolean().optional(),
+  at: z.string().refine((text) => !Number.isNaN(Date.parse(text))),
+});
+
+/**
+ * Marks a data folder as condemned. Settles when mark and name are on disk. Each attempt writes a
+ * new file: after a failed sync the pages of the old one may count as written although they are
+ * not.
+ */
+export async function writeCondemnedMark(
+  dataDirectory: string,
+  mark: CondemnedMark,
+): Promise<void> {
+  const unfinished = join(dataDirectory, unfinishedName);
+  await rm(unfinished, { force: true });
+  const file = await createIn(dataDirectory, unfinished);
+  if (file === null) return;
+  try {
+    await file.writeFile(encodeMark(mark));
+    await file.sync();
+  } finally {
+    await file.close();
+  }
+  await rename(unfinished, join(dataDirectory, markName));
+  await syncFolder(dataDirectory);
+}
+
+/**
+ * Null without a data folder: then there is nothing that a server could start on, and the next one
+ * begins with a new folder.
+ */
+async function createIn(dataDirectory: string, path: string): Promise<FileHandle | null> {
+  try {
+    return await open(path, 'wx', 0o600);
+  } catch (thrown) {
+    if (codeOf(thrown) === 'ENOENT' && !(await isThere(dataDirectory))) return null;
+    throw thrown;
+  }
+}
+
+async function isThere(path: string): Promise<boolean> {
+  try {
+    await lstat(path);
+    return true;
+  } catch (thrown) {
+    if (codeOf(thrown) === 'ENOENT') return false;
+    throw thrown;
+  }
+}
+
+/**
+ * What the mark of a data folder says, null without one. Whatever cannot be read condemns too:
+ * somebody wrote it for a reason.
+ */
+export async function readCondemnedMark(dataDirectory: string): Promise<CondemnedMark | null> {
+  const whole = await readMark(join(dataDirectory, markName));
+  return whole ?? (await readMark(join(dataDirectory, unfinishedName)));
+}
+
+export function condemnedError({ reason, gtids, atMs }: CondemnedMark): MySqlServerError {
+  const about = gtids === '' ? '' : ` (${gtids})`;
+  return new MySqlServerError(
+    'MYSQL_SERVER_CONDEMNED',
+    `the server was condemned at ${timeText(atMs)}: ${reason}${about}; it must be rebuilt`,
+  );
+}
+
+async function readMark(path: string): Promise<CondemnedMark | null> {
+  let atMs = 0;
+  try {
+    const stat = await lstat(path);
+    atMs = Math.round(stat.mtimeMs);
+    if (!stat.isFile()) throw new Error('it is no file');
+    if (stat.size > markBytesMax) throw new Error(`it has ${stat.size} bytes`);
+    return decodeMark(await readFile(path, 'utf8'));
+  } catch (thrown) {
+    const code = codeOf(thrown);
+    if (code === 'ENOENT' || code === 'ENOTDIR') return null;
+    const reason = `the mark ${path} cannot be read, and condemns all the same: ${messageOf(thrown)}`;
+    return { reason, gtids: '', atMs };
+  }
+}
+
+function encodeMark(mark: CondemnedMark): string {
+  const { reason, gtids, atMs } = mark;
+  const fields: z.input<typeof markSchema> = {
+    version,
+    ...condemnationOf(mark),
+    reason: reason.slice(0, textCharactersMax),
+    gtids: gtids.slice(0, textCharactersMax),
+    at: timeText(atMs),
+  };
+  return encodeChecked(fields);
+}
+
+function decodeMark(text: string): CondemnedMark {
+  const { at, ...found } = markSchema.parse(decodeChecked(text));
+  return { ...condemnationOf(found), atMs: Date.parse(at) };
+}
+
+function timeText(atMs: number): string {
+  return new Date(atMs).toISOString();
+}

@@ -1,0 +1,234 @@
+import { randomBytes } from 'node:crypto';
+import { lstat, mkdir, open, readdir, rename, rm, statfs, writeFile } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
+import { escape as quote } from 'mysql2';
+import { syncFolder } from '../../../base/durable-files.ts';
+import { FatalError } from '../../../base/fatal.ts';
+import { fatalCauseOf } from './explain-failure.ts';
+import { initialArguments, noteInitialOptions } from './initial-options.ts';
+import { dataDirectoryArgument } from './left-behind.ts';
+import { pathExists } from './machine.ts';
+import type { InternalAccount, MySqlInstallation } from './mysql-server.ts';
+import { failureOf, runProgram } from './run-program.ts';
+
+const initialiseTimeoutMs = 5 * 60 * 1000;
+const secretMode = 0o600;
+/** What a server takes that has just been made, with its redo log. */
+const emptyServerBytes = 256 * 1024 * 1024;
+/** Of `stat.blocks`, whatever the file system. */
+const blockBytes = 512;
+
+export interface DataFolderOptions {
+  readonly installation: MySqlInstallation;
+  /** In front of the server's command, such as `setpriv --pdeathsig KILL`. */
+  readonly launcher: readonly string[];
+  readonly account: InternalAccount;
+  /** The folder whose `data` is to be made. */
+  readonly directory: string;
+  readonly temporaryDirectory: string;
+  readonly runAs: 'root' | null;
+  /** The user's own options of the server. */
+  readonly extraOptions?: Readonly<Record<string, string>>;
+}
+
+export function dataDirectoryOf(directory: string): string {
+  return join(directory, 'data');
+}
+
+/** Beside the data folder. */
+export const rootPasswordName = 'root.password';
+
+/** Where a data folder is made before it is moved into place. */
+export function draftDirectoryOf(directory: string): string {
+  return join(directory, 'data.new');
+}
+
+/**
+ * Makes a data folder unless there is one. It appears by one rename, complete, so that a crash in
+ * between leaves none. All nodes start from the same content, but for the secrets, and none of it
+ * is in a binlog: the first GTID is the first write.
+ */
+export async function createDataFolder(options: DataFolderOptions): Promise<void> {
+  const place = dataDirectoryOf(options.directory);
+  if (await pathExists(place)) return;
+  const draft = draftDirectoryOf(options.directory);
+  await rm(draft, { recursive: true, force: true });
+  const rootPassword = randomBytes(24).toString('base64url');
+  const script = join(options.directory, 'init.sql');
+  await writeSecret(script, initialStatements(options.account, rootPassword));
+  try {
+    await initialise(options, { draft, script });
+  } finally {
+    await rm(script, { force: true });
+  }
+  // A server makes itself a new identity when it starts without one; a copied folder must not keep
+  // another's.
+  await rm(join(draft, 'auto.cnf'), { force: true });
+  await noteInitialOptions(draft, options.extraOptions ?? {});
+  await writeSecret(join(options.directory, rootPasswordName), `${rootPassword}\n`);
+  await rename(draft, place);
+  await syncFolder(options.directory);
+}
+
+/**
+ * In a data folder that has had all that the log held when it was made: it is as good as the one
+ * before it.
+ */
+const completeMark = 'binraft-complete';
+
+export async function markComplete(dataDirectory: string): Promise<void> {
+  const file = await open(join(dataDirectory, completeMark), 'a', secretMode);
+  await file.sync();
+  await file.close();
+  await syncFolder(dataDirectory);
+}
+
+export async function isComplete(dataDirectory: string): Promise<boolean> {
+  return await pathExists(join(dataDirectory, completeMark));
+}
+
+/**
+ * Moves a data folder out of the way. One copy is kept, for whoever must find out what went wrong,
+ * or has to go back to it: the newest that was ever complete. What was built from the log and has
+ * not come so far is worth less than the copy before it, and is removed.
+ */
+export async function moveDataFolderAside(directory: string): Promise<void> {
+  const place = dataDirectoryOf(directory);
+  const aside = setAsideDirectoryOf(directory);
+  await removeDiscarded(directory);
+  if (!(await pathExists(place))) return;
+  const discarded = discardedDirectoryOf(directory);
+  const isFirst = !(await pathExists(aside));
+  if (isFirst || (await isComplete(place))) {
+    if (!isFirst) await rename(aside, discarded);
+    await rename(place, aside);
+  } else {
+    await rename(place, discarded);
+  }
+  await syncFolder(directory);
+  await removeDiscarded(directory);
+}
+
+export function setAsideDirectoryOf(directory: string): string {
+  return join(directory, 'data.previous');
+}
+
+/** It is renamed first, so that no server can start on half of a data directory. */
+export async function deleteDataFolder(place: string): Promise<void> {
+  const directory = dirname(place);
+  if (!(await pathExists(place))) return;
+  await removeDiscarded(directory);
+  await rename(place, discardedDirectoryOf(directory));
+  await syncFolder(directory);
+  await removeDiscarded(directory);
+}
+
+/** What a move was to remove when it was interrupted. */
+export async function removeDiscarded(directory: string): Promise<void> {
+  await rm(discardedDirectoryOf(directory), { recursive: true, force: true });
+}
+
+function discardedDirectoryOf(directory: string): string {
+  return join(directory, 'data.discarded');
+}
+
+/**
+ * In words, why there is no room to build a server anew; null when there is. The new data takes
+ * about as much as the old, and the old stays.
+ */
+export async function rebuildFaultOf(
+  directory: string,
+  { bytesOf = bytesOfTables }: { readonly bytesOf?: (directory: string) => Promise<number> } = {},
+): Promise<string | null> {
+  const needed = Math.max(emptyServerBytes, await bytesOf(dataDirectoryOf(directory)));
+  const free = await freeBytesOf(directory);
+  if (free >= needed) return null;
+  return `${directory} has ${mebibytes(free)} MiB free, and building its server anew takes ${mebibytes(needed)} MiB beside the old data`;
+}
+
+/** A directory that does not exist yet has the free space of its parent. */
+export async function freeBytesOf(directory: string): Promise<number> {
+  if (!(await pathExists(directory))) return await freeBytesOf(dirname(directory));
+  const { bavail, bsize } = await statfs(directory);
+  return bavail * bsize;
+}
+
+/** Binlogs and relay logs left out: a new server has none of them. */
+export async function bytesOfTables(directory: string): Promise<number> {
+  return await bytesBelow(directory, (name) => !/^(?:binlog|relay)\./.test(name));
+}
+
+/** What the files in a folder take of the disk. */
+export async function bytesBelow(
+  directory: string,
+  isCounted: (name: string) => boolean = () => true,
+): Promise<number> {
+  const entries = await readdir(directory, { recursive: true, withFileTypes: true }).catch(
+    () => [],
+  );
+  let sum = 0;
+  for (const entry of entries) {
+    if (!entry.isFile() || !isCounted(entry.name)) continue;
+    // One that was dropped meanwhile takes no room.
+    const stat = await lstat(join(entry.parentPath, entry.name)).catch(() => null);
+    sum += (stat?.blocks ?? 0) * blockBytes;
+  }
+  return sum;
+}
+
+function mebibytes(bytes: number): number {
+  return Math.round(bytes / 1024 / 1024);
+}
+
+/**
+ * The account of the sidecar, from this machine alone; root gets a password nobody needs to know.
+ */
+function initialStatements(account: InternalAccount, rootPassword: string): string {
+  const names = ['localhost', '127.0.0.1'].map((host) => `${quote(account.user)}@${quote(host)}`);
+  const identified = (password: string): string =>
+    `IDENTIFIED WITH caching_sha2_password BY ${quote(password)} PASSWORD EXPIRE NEVER`;
+  const statements = [
+    ...names.map((name) => `CREATE USER ${name} ${identified(account.password)}`),
+    ...names.map((name) => `GRANT ALL ON *.* TO ${name} WITH GRANT OPTION`),
+    `ALTER USER 'root'@'localhost' ${identified(rootPassword)}`,
+  ];
+  // mysqld wants each statement on one line (MySQL manual, init_file).
+  return statements.map((statement) => `${statement};\n`).join('');
+}
+
+async function initialise(
+  options: DataFolderOptions,
+  paths: { readonly draft: string; readonly script: string },
+): Promise<void> {
+  const { installation } = options;
+  const command = [
+    ...options.launcher,
+    ...installation.mysqldCommand,
+    '--no-defaults',
+    ...installation.mysqldOptions,
+    '--initialize-insecure',
+    dataDirectoryArgument(paths.draft),
+    `--init-file=${paths.script}`,
+    `--tmpdir=${options.temporaryDirectory}`,
+    '--skip-log-bin',
+    '--auto-generate-certs=OFF',
+    '--secure-file-priv=NULL',
+    '--default-time-zone=+00:00',
+    ...initialArguments(options.extraOptions ?? {}),
+    ...(options.runAs === null ? [] : [`--user=${options.runAs}`]),
+  ];
+  const result = await runProgram(command, { timeoutMs: initialiseTimeoutMs });
+  if (result.status === 0) return;
+  const errors = result.stderr.split('\n').filter((line) => line.includes('[ERROR]'));
+  const words = errors.length === 0 ? failureOf(result) : errors.slice(0, 3).join(' / ');
+  const cause = fatalCauseOf([...errors, words], options.directory);
+  if (cause !== null) throw cause;
+  throw new FatalError('MYSQL_INIT_FAILED', `mysqld could not make ${paths.draft}: ${words}`);
+}
+
+export async function writeSecret(path: string, content: string): Promise<void> {
+  // Removed first: the mode counts only when the file is made.
+  await rm(path, { force: true });
+  await mkdir(dirname(path), { recursive: true, mode: 0o700 });
+  await writeFile(path, content, { mode: secretMode, flag: 'wx', flush: true });
+}

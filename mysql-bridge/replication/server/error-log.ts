@@ -1,0 +1,103 @@
+import { copyFile, open, rename, rm, stat, truncate } from 'node:fs/promises';
+import type { Clock } from '../../../base/clock.ts';
+import type { Logger } from '../../../base/logger.ts';
+import { poll } from '../../../base/poll.ts';
+
+const earlierLogsMax = 5;
+const tailBytesMax = 64 * 1024;
+const linesMax = 20;
+const lineCharactersMax = 500;
+/** One run may write this much before its log is moved aside while it runs. */
+const logBytesMax = 16 * 1024 * 1024;
+const copyEveryMs = 500;
+
+/** Lines of mysqld's log that explain why it is gone; notes and warnings do not. */
+const explaining =
+  /\[ERROR\]|got signal|Assertion failure|InnoDB: Failing|cannot open shared|terminate called|^mysqld: /;
+
+/** Moves the log of the run before aside, and drops the oldest of those kept. */
+export async function rotateErrorLog(path: string): Promise<void> {
+  await rm(`${path}.${earlierLogsMax}`, { force: true });
+  for (let age = earlierLogsMax - 1; age >= 0; age -= 1) {
+    const from = age === 0 ? path : `${path}.${age}`;
+    // The first starts of a node have fewer logs than are kept.
+    await rename(from, `${path}.${age + 1}`).catch(() => undefined);
+  }
+}
+
+/**
+ * Keeps the log of a run that goes on from growing without end. It is copied and emptied in place,
+ * because mysqld keeps it open for appending; lines written between the two are lost, which is the
+ * price of asking nothing of the server.
+ */
+export async function trimErrorLog(path: string): Promise<void> {
+  const status = await stat(path).catch(() => null);
+  if (status === null || status.size <= logBytesMax) return;
+  await copyFile(path, `${path}.1`);
+  await truncate(path, 0);
+}
+
+/** The last lines that explain an end, newest last. */
+export async function lastErrorsOf(path: string): Promise<readonly string[]> {
+  const { bytes } = await tailOf(path, 0);
+  const lines = bytes
+    .toString()
+    .split('\n')
+    .filter((line) => explaining.test(line));
+  return lines.slice(-linesMax).map((line) => line.slice(0, lineCharactersMax));
+}
+
+/**
+ * Copies each new line after `offset` to the node's log, until the returned function is called,
+ * which copies the rest. A pipe would block mysqld whenever the node is slow, so the file is
+ * polled. Of a flood only the newest lines are copied, and the gap is reported.
+ */
+export function copyErrorLog(
+  { path, offset }: { readonly path: string; readonly offset: number },
+  { clock, logger }: { readonly clock: Clock; readonly logger: Logger },
+): () => Promise<void> {
+  let copiedTo = offset;
+  const copyNewLines = async (): Promise<void> => {
+    const { bytes, start } = await tailOf(path, copiedTo);
+    if (start > copiedTo)
+      logger.warn('mysqld-warning', { line: `${start - copiedTo} bytes are only in ${path}` });
+    const length = bytes.lastIndexOf('\n') + 1;
+    copiedTo = start + length;
+    for (const line of bytes.toString('utf8', 0, length).split('\n')) logLine(line, logger);
+  };
+  let copying = Promise.resolve();
+  const copy = (): Promise<void> => {
+    copying = copying.then(copyNewLines).catch(() => undefined);
+    return copying;
+  };
+  const stop = poll(clock, { everyMs: copyEveryMs }, copy);
+  return () => {
+    stop();
+    return copy();
+  };
+}
+
+/** MySQL 8.4 logs a closed connection as an error at each graceful shutdown. */
+const warning = /\[Warning\]|\[MY-013129\].*MY-001158/;
+
+function logLine(line: string, logger: Logger): void {
+  if (warning.test(line)) logger.warn('mysqld-warning', { line });
+  else if (explaining.test(line)) logger.error('mysqld-error', { line });
+  else if (line !== '') logger.info('mysqld-log', { line });
+}
+
+/** The end of the file after `offset`, or after its beginning if it was emptied since. */
+async function tailOf(
+  path: string,
+  offset: number,
+): Promise<{ readonly bytes: Buffer; readonly start: number }> {
+  await using file = await open(path, 'r').catch(() => null);
+  if (file === null) return { bytes: Buffer.alloc(0), start: offset };
+  const { size } = await file.stat();
+  const start = Math.max(size < offset ? 0 : offset, size - tailBytesMax);
+  const { buffer, bytesRead } = await file.read({
+    buffer: Buffer.alloc(size - start),
+    position: start,
+  });
+  return { bytes: buffer.subarray(0, bytesRead), start };
+}

@@ -1,0 +1,494 @@
+import { assert } from '../../../base/assert.ts';
+import type { Clock } from '../../../base/clock.ts';
+import { scaledDeadline } from '../../../base/deadline.ts';
+import { messageOf } from '../../../base/errors.ts';
+import type { NewFormats } from '../../../base/new-formats.ts';
+import type { BinlogPosition } from '../../formats/binlog/position.ts';
+import type { Bypasses, ServerAdmin, SourceAddress } from '../role/bridge-parts.ts';
+import { type ApplierFailure, statementRefused } from '../role/core/applier-errors.ts';
+import type { SessionInTheWay } from '../role/core/reader-holds.ts';
+import {
+  type AccountRow,
+  type AttributeRow,
+  readAccounts,
+  readAttributes,
+  readOpenAccounts,
+} from './account-rows.ts';
+import {
+  type AppAccount,
+  ensureAppAccount,
+  type MatchedMark,
+  previewAppAccount,
+} from './app-account.ts';
+import { MySqlServerError } from './errors.ts';
+import type { InternalAccount } from './mysql-server.ts';
+import { type MySqlVersion, parseVersion } from './mysql-version.ts';
+import { chosenOptions } from './option-names.ts';
+import { readPasswordKey } from './password-key.ts';
+import { channelStatements, mayTakeRowsOnly, startStatement } from './replica-channel.ts';
+import {
+  type ReplicaStatus,
+  readApplierFailure,
+  readReplicaStatus,
+  replicaFaultsOf,
+} from './replica-status.ts';
+import type { CheckedRole } from './required-settings.ts';
+import { roleStatement, schedulerStatement } from './role-settings.ts';
+import { readSemisyncCounters, readSemisyncStatus, readVariables, textOf } from './server-facts.ts';
+import { readHoldings, type ServerHoldings } from './session-holdings.ts';
+import { readSessionsInTheWay } from './sessions-in-the-way.ts';
+import {
+  checkBypass,
+  checkSemisync,
+  checkSettings,
+  formatFaults,
+  type SemisyncStatus,
+  type SettingFault,
+} from './settings-check.ts';
+import { SqlConnection, type StatementDeadline } from './sql-connection.ts';
+import type { OpenSqlSession } from './sql-session.ts';
+import { StatementTraces, traceFaults } from './statement-traces.ts';
+import { stopReplica } from './stop-replica.ts';
+
+export interface MySqlAdminOptions {
+  readonly adminPort: number;
+  readonly socketPath: string;
+  readonly account: InternalAccount;
+  /** Of the installation, `9.7.4`. */
+  readonly version: string;
+  /** The user's own options of the server. */
+  readonly extraOptions?: Readonly<Record<string, string>>;
+  /** Until they are on, and when left out, a primary syncs every commit. */
+  readonly formats?: Pick<NewFormats, 'areOn'>;
+  /** `MySqlServer.progress`. Statements whose work grows with the data may run while it changes. */
+  readonly progress?: StatementDeadline['progress'];
+  readonly clock: Clock;
+  /** Of a real server when left out. */
+  readonly openSession?: OpenSqlSession;
+}
+
+const connectTimeoutMs = scaledDeadline(5_000);
+/** Statements that wait for nothing but the server itself. */
+const statementTimeoutMs = scaledDeadline(5_000);
+/** Setting up replication syncs many times, and must succeed on a slow disk too. */
+const followTimeoutMs = scaledDeadline(30_000);
+/** On an overloaded machine, a late answer is better than a session that cannot move. */
+const holdingsTimeoutMs = scaledDeadline(60_000);
+/** STOP REPLICA waits for the current transaction, which may be an ALTER TABLE of hours. */
+const stopTimeoutMs = scaledDeadline(60_000);
+/** Beyond the server's own deadline, for its answer to arrive. */
+const answerGraceMs = scaledDeadline(1_000);
+const queryInterrupted = 1317;
+const unknownThread = 1094;
+
+/**
+ * The statements of the sidecar on its own server, for one life of that server. Every connection is
+ * on the reserved port, which clients cannot fill, and is opened in advance: leadership must never
+ * depend on getting a connection. Each kind of question has a connection of its own, so that none
+ * waits behind an answer that waits for commits. All statements may be repeated. Names are those of
+ * 8.0.26 and later, which has `replica` and `source` throughout.
+ */
+export class MySqlAdmin implements ServerAdmin, AsyncDisposable {
+  readonly #options: MySqlAdminOptions;
+  readonly #version: MySqlVersion;
+  /** Asked whether the server is there, and nothing else. */
+  readonly #reserved: SqlConnection;
+  readonly #facts: SqlConnection;
+  readonly #control: SqlConnection;
+  readonly #waits: SqlConnection;
+  /** For logins and the limits of accounts. Leadership does not depend on it, so it opens late. */
+  readonly #accounts: SqlConnection;
+  #passwordKey: string | null = null;
+  /** For what the sessions of clients hold, and also opened on demand. */
+  readonly #holdings: SqlConnection;
+  /** For fresh reads, and also opened on demand. */
+  readonly #readerWaits: SqlConnection;
+  /** For `syncToDisk`, which waits for commits. Opened by its first call. */
+  readonly #flushes: SqlConnection;
+  readonly #traces: StatementTraces;
+  readonly #matches = new Map<string, MatchedMark>();
+  #role: CheckedRole | 'changing' = 'replica';
+  /** Whom the server follows. */
+  #source: SourceAddress | null = null;
+  #stopsPending = 0;
+
+  private constructor(options: MySqlAdminOptions, version: MySqlVersion) {
+    const endpoint = { kind: 'port', port: options.adminPort } as const;
+    const connection = (): SqlConnection =>
+      new SqlConnection({ ...options.account, endpoint }, options.clock, options.openSession);
+    this.#options = options;
+    this.#version = version;
+    this.#reserved = connection();
+    this.#facts = connection();
+    this.#traces = new StatementTraces(this.#facts);
+    this.#control = connection();
+    this.#waits = connection();
+    this.#accounts = connection();
+    this.#holdings = connection();
+    this.#flushes = connection();
+    this.#readerWaits = connection();
+  }
+
+  /** Opens all connections to a server that was just started, and is therefore read-only. */
+  static async connect(options: MySqlAdminOptions): Promise<MySqlAdmin> {
+    const version = parseVersion(options.version);
+    assert(version !== null, 'an installation has a version');
+    const admin = new MySqlAdmin(options, version);
+    try {
+      const open = { timeoutMs: connectTimeoutMs };
+      await Promise.all(admin.#connections.map((connection) => connection.open(open)));
+      return admin;
+    } catch (error) {
+      admin.close();
+      throw error;
+    }
+  }
+
+  /**
+   * What the server has committed, as a GTID set in text without spaces. Does not wait for commits
+   * in progress.
+   */
+  async executedGtids(): Promise<string> {
+    const sql = 'SELECT @@GLOBAL.gtid_executed AS executed';
+    const [row] = await this.#facts.query(sql, { timeoutMs: statementTimeoutMs });
+    return textOf(row, 'executed').replaceAll(/\s/g, '');
+  }
+
+  async serverUuid(): Promise<string> {
+    const sql = 'SELECT @@GLOBAL.server_uuid AS uuid';
+    const [row] = await this.#facts.query(sql, { timeoutMs: statementTimeoutMs });
+    return textOf(row, 'uuid');
+  }
+
+  async markExecuted(gtidSet: string): Promise<void> {
+    await this.#control.query('SET GLOBAL gtid_purged = ?', {
+      values: [`+${gtidSet}`],
+      timeoutMs: statementTimeoutMs,
+    });
+  }
+
+  /** A rotation stores the GTIDs that only the binlog has, but does not promise to sync them. */
+  async syncToDisk(): Promise<void> {
+    for (const logs of ['BINARY', 'ENGINE'])
+      await this.#flushes.query(
+        `FLUSH LOCAL ${logs} LOGS`,
+        this.#unlessStalled(statementTimeoutMs),
+      );
+  }
+
+  async binlogEnd(): Promise<BinlogPosition> {
+    const files = await this.#facts.query('SHOW BINARY LOGS', { timeoutMs: statementTimeoutMs });
+    const newest = files.at(-1);
+    return { file: textOf(newest, 'Log_name'), offset: BigInt(textOf(newest, 'File_size')) };
+  }
+
+  waitForExecuted(gtidSet: string, timeoutMs: number): Promise<boolean> {
+    return waitForGtids(this.#waits, gtidSet, timeoutMs);
+  }
+
+  waitForApplied(gtidSet: string, timeoutMs: number): Promise<boolean> {
+    return waitForGtids(this.#readerWaits, gtidSet, timeoutMs);
+  }
+
+  /**
+   * Follows a source by GTID from whatever is executed here; relay logs of an earlier source are
+   * dropped.
+   */
+  async follow(source: SourceAddress): Promise<void> {
+    await this.stopFollowing();
+    const takes = mayTakeRowsOnly(this.#version) ? 'rows' : 'everything';
+    for (const sql of channelStatements(source, takes))
+      await this.#control.query(sql, this.#unlessStalled(followTimeoutMs));
+    this.#source = source;
+  }
+
+  /** One statement: two would save some 2 ms, and could leave one half running. */
+  async stopFollowing(): Promise<void> {
+    this.#source = null;
+    this.#stopsPending += 1;
+    try {
+      await stopReplica(this.#control, this.#unlessStalled(stopTimeoutMs));
+    } finally {
+      this.#stopsPending -= 1;
+    }
+  }
+
+  async applierFailure(): Promise<ApplierFailure | null> {
+    return await readApplierFailure(this.#facts, { timeoutMs: statementTimeoutMs });
+  }
+
+  /** A channel that has refused a statement takes everything from now on. */
+  async applyAgain(): Promise<void> {
+    const source = this.#source;
+    if (source === null) return;
+    const statements =
+      (await this.applierFailure())?.number === statementRefused
+        ? ['STOP REPLICA', ...channelStatements(source, 'everything')]
+        : [startStatement(source)];
+    // On the connection of every other change of this: one that comes later takes effect later.
+    for (const sql of statements)
+      if (this.#isFollowing)
+        await this.#control.query(sql, this.#unlessStalled(statementTimeoutMs));
+  }
+
+  /**
+   * As INSTALL PLUGIN on the primary, of the file that is named like the plug-in. MySQL writes no
+   * such statement to a binlog, so no ack is waited for; `read_only` stays on, and nobody but the
+   * sidecar could write meanwhile.
+   */
+  async installPlugin(name: string): Promise<void> {
+    if (!/^[A-Za-z]\w*$/.test(name) || !this.#isFollowing) return;
+    const before = this.#role;
+    const options = { timeoutMs: statementTimeoutMs };
+    this.#role = 'changing';
+    try {
+      await this.#control.query('SET GLOBAL super_read_only = OFF', options);
+      await this.#control.query(`INSTALL PLUGIN ${name} SONAME '${name}.so'`, options);
+    } finally {
+      // Whoever is being promoted meanwhile is made writable by that.
+      if (this.#isFollowing) {
+        await this.#control.query('SET GLOBAL super_read_only = ON', options);
+        this.#role = before;
+      }
+    }
+  }
+
+  /**
+   * Lifts or sets `super_read_only`. Setting it waits for commits in progress: at the deadline the
+   * attempt is taken back, and MYSQL_STATEMENT_TIMEOUT says that the server is as writable as
+   * before.
+   */
+  async setWritable(isWritable: boolean, options: { readonly timeoutMs: number }): Promise<void> {
+    const before = this.#role;
+    this.#role = 'changing';
+    try {
+      // Either way both settings change: `read_only` implies the one, `super_read_only` the other.
+      if (isWritable) await this.#control.query('SET GLOBAL read_only = OFF', options);
+      else await this.#becomeReadOnly(options.timeoutMs);
+      this.#role = isWritable ? 'primary' : 'replica';
+    } catch (error) {
+      this.#role = before;
+      throw error;
+    }
+  }
+
+  async setSuperReadOnly(isOn: boolean): Promise<void> {
+    // A repair that never lifted the protection has nothing to restore.
+    if (this.#role !== (isOn ? 'changing' : 'replica')) return;
+    this.#role = 'changing';
+    const sql = `SET GLOBAL super_read_only = ${isOn ? 'ON' : 'OFF'}`;
+    await this.#control.query(sql, { timeoutMs: statementTimeoutMs });
+    if (isOn) this.#role = 'replica';
+  }
+
+  /**
+   * Sets what is synced at a commit. No server needs to sync: what a crash takes from it, it
+   * applies again from the Raft log. A primary still does while an older release could start on its
+   * data. What else goes with a role changes in the same statement, see `role-settings.ts`.
+   */
+  async setFlush(role: 'primary' | 'replica'): Promise<void> {
+    const chosen = chosenOptions(this.#options.extraOptions ?? {});
+    const sql = roleStatement(role, chosen, { maySkipSyncs: this.#maySkipSyncs });
+    await this.#control.query(sql, { timeoutMs: statementTimeoutMs });
+  }
+
+  async setEventScheduler(isOn: boolean): Promise<void> {
+    const sql = schedulerStatement(isOn, chosenOptions(this.#options.extraOptions ?? {}));
+    await this.#control.query(sql, { timeoutMs: statementTimeoutMs });
+  }
+
+  async settingsFaults(): Promise<readonly string[]> {
+    const before = this.#role;
+    const variables = await this.globalVariables();
+    const roles: readonly CheckedRole[] =
+      before === this.#role && before !== 'changing' ? [before] : ['primary', 'replica'];
+    const faults = roles.map((role) =>
+      checkSettings({ variables, role, version: this.#version, maySkipSyncs: this.#maySkipSyncs }),
+    );
+    const tracing = await traceFaults(this.#facts, { timeoutMs: statementTimeoutMs });
+    return formatEach([...inAll(faults), ...tracing]);
+  }
+
+  async semisyncFaults(): Promise<readonly string[]> {
+    return formatEach(checkSemisync(await this.semisyncStatus()));
+  }
+
+  async bypasses(): Promise<Bypasses> {
+    const timeoutMs = statementTimeoutMs;
+    const { waitPoint, traces } = await this.#traces.look({ timeoutMs });
+    const status = await readSemisyncCounters(this.#facts, { timeoutMs });
+    return { semisync: formatEach(checkBypass(status, waitPoint)), traces };
+  }
+
+  async replicaFaults(): Promise<readonly string[]> {
+    if (!this.#isFollowing) return [];
+    const status = await this.replicaStatus();
+    return this.#isFollowing ? replicaFaultsOf(status) : [];
+  }
+
+  globalVariables(): Promise<ReadonlyMap<string, string>> {
+    return readVariables(this.#facts, { timeoutMs: statementTimeoutMs });
+  }
+
+  semisyncStatus(): Promise<SemisyncStatus> {
+    return readSemisyncStatus(this.#facts, { timeoutMs: statementTimeoutMs });
+  }
+
+  /** Null when the server was never told to follow. */
+  replicaStatus(): Promise<ReplicaStatus | null> {
+    return readReplicaStatus(this.#facts, { timeoutMs: statementTimeoutMs });
+  }
+
+  async probe(timeoutMs: number): Promise<boolean> {
+    try {
+      await this.#reserved.query('DO 1', { timeoutMs });
+      return true;
+    } catch {
+      return false;
+    }
+  }
+
+  async sessionsInTheWay(): Promise<readonly SessionInTheWay[]> {
+    // STOP REPLICA waits for an applier, and so for the readers that block it.
+    if (!this.#isFollowing && this.#stopsPending === 0) return [];
+    const ownUser = this.#options.account.user;
+    return await readSessionsInTheWay(this.#facts, { timeoutMs: statementTimeoutMs, ownUser });
+  }
+
+  async killConnections(connectionIds: readonly number[]): Promise<void> {
+    for (const id of connectionIds) await kill(this.#facts, `KILL ${id}`);
+  }
+
+  async killQuery(connectionId: number): Promise<void> {
+    await kill(this.#accounts, `KILL QUERY ${connectionId}`);
+  }
+
+  async ensureAppAccount(account: AppAccount): Promise<void> {
+    const matches = this.#matches;
+    await ensureAppAccount({ ...this.#options, account, matches, control: this.#control });
+  }
+
+  async previewAppAccount(account: AppAccount): Promise<void> {
+    const matches = this.#matches;
+    await previewAppAccount({ ...this.#options, account, matches, control: this.#accounts });
+  }
+
+  async readAccounts(users: readonly string[]): Promise<readonly AccountRow[]> {
+    return await readAccounts(this.#accounts, users, { timeoutMs: statementTimeoutMs });
+  }
+
+  async readHoldings(): Promise<ServerHoldings | null> {
+    return await readHoldings((sql) => this.#holdings.query(sql, { timeoutMs: holdingsTimeoutMs }));
+  }
+
+  async readOpenAccounts(ownUsers: readonly string[]): Promise<readonly AccountRow[]> {
+    return await readOpenAccounts(this.#accounts, ownUsers, { timeoutMs: statementTimeoutMs });
+  }
+
+  async readPasswordKey(): Promise<string | null> {
+    this.#passwordKey ??= await readPasswordKey(this.#accounts, { timeoutMs: statementTimeoutMs });
+    return this.#passwordKey;
+  }
+
+  async readAttributes(): Promise<readonly AttributeRow[]> {
+    return await readAttributes(this.#accounts, { timeoutMs: statementTimeoutMs });
+  }
+
+  close(): void {
+    this.#accounts.close();
+    this.#holdings.close();
+    this.#flushes.close();
+    this.#readerWaits.close();
+    for (const connection of this.#connections) connection.close();
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    this.close();
+    return Promise.resolve();
+  }
+
+  get #maySkipSyncs(): boolean {
+    return this.#options.formats?.areOn === true;
+  }
+
+  get #isFollowing(): boolean {
+    return this.#source !== null;
+  }
+
+  get #connections(): readonly SqlConnection[] {
+    return [this.#reserved, this.#facts, this.#control, this.#waits];
+  }
+
+  #unlessStalled(timeoutMs: number): StatementDeadline {
+    return { timeoutMs, progress: this.#options.progress };
+  }
+
+  async #becomeReadOnly(timeoutMs: number): Promise<void> {
+    const { clock } = this.#options;
+    await this.#control.open({ timeoutMs });
+    const { threadId } = this.#control;
+    const abort = new AbortController();
+    const attempt = this.#control.query('SET GLOBAL super_read_only = ON', {
+      timeoutMs: timeoutMs + statementTimeoutMs,
+    });
+    // While the attempt waits it holds up every new write, so it must not outlive its deadline.
+    const takenBack = clock.delay(timeoutMs, { signal: abort.signal }).then(
+      () => this.#facts.query(`KILL QUERY ${threadId}`, { timeoutMs: statementTimeoutMs }),
+      () => [],
+    );
+    try {
+      await attempt;
+    } catch (error) {
+      if (!(error instanceof MySqlServerError && error.serverErrorNumber === queryInterrupted)) {
+        throw error;
+      }
+      // `super_read_only` sets `read_only` first, in a step of its own: the attempt may have got
+      // that far.
+      await this.#control.query('SET GLOBAL read_only = OFF', { timeoutMs: statementTimeoutMs });
+      throw new MySqlServerError(
+        'MYSQL_STATEMENT_TIMEOUT',
+        `mysqld did not become read-only within ${timeoutMs} ms: commits or locked tables are in the way`,
+        { cause: error },
+      );
+    } finally {
+      abort.abort();
+      await takenBack.catch((error: unknown) => messageOf(error));
+    }
+  }
+}
+
+async function kill(connection: SqlConnection, sql: string): Promise<void> {
+  try {
+    await connection.query(sql, { timeoutMs: statementTimeoutMs });
+  } catch (thrown) {
+    const isGone = thrown instanceof MySqlServerError && thrown.serverErrorNumber === unknownThread;
+    if (!isGone) throw thrown;
+  }
+}
+
+async function waitForGtids(
+  connection: SqlConnection,
+  gtidSet: string,
+  timeoutMs: number,
+): Promise<boolean> {
+  const [row] = await connection.query('SELECT WAIT_FOR_EXECUTED_GTID_SET(?, ?) AS is_late', {
+    values: [gtidSet, timeoutMs / 1000],
+    timeoutMs: timeoutMs + answerGraceMs,
+  });
+  return textOf(row, 'is_late') === '0';
+}
+
+function formatEach(faults: readonly SettingFault[]): readonly string[] {
+  return faults.map((fault) => formatFaults([fault]));
+}
+
+/**
+ * Faults that hold in each of the roles looked at: in the middle of a change either role's settings
+ * may be there.
+ */
+function inAll(faults: readonly (readonly SettingFault[])[]): readonly SettingFault[] {
+  const [first = [], ...others] = faults;
+  return first.filter(({ name }) =>
+    others.every((other) => other.some((fault) => fault.name === name)),
+  );
+}

@@ -1,0 +1,487 @@
+import { type ChildProcess, spawn } from 'node:child_process';
+import { mkdir, open, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { assert } from '../../../base/assert.ts';
+import type { Clock } from '../../../base/clock.ts';
+import { messageOf } from '../../../base/errors.ts';
+import type { Logger } from '../../../base/logger.ts';
+import { ProgressDeadline, whileProgressing } from '../../../base/progress-deadline.ts';
+import { installSnapshot } from '../snapshot/install-snapshot.ts';
+import type { SnapshotCopy } from '../snapshot/snapshot-files.ts';
+import { judgeAccount, writeAccountMark } from './account-mark.ts';
+import { repairAccounts } from './account-repair.ts';
+import { type ActivityMeter, meterOf } from './activity-meter.ts';
+import { condemnedError, readCondemnedMark, writeCondemnedMark } from './condemned-mark.ts';
+import { DataDisk } from './data-disk.ts';
+import {
+  createDataFolder,
+  dataDirectoryOf,
+  draftDirectoryOf,
+  freeBytesOf,
+  isComplete,
+  markComplete,
+  moveDataFolderAside,
+  rebuildFaultOf,
+  removeDiscarded,
+} from './data-folder.ts';
+import { copyErrorLog, lastErrorsOf, rotateErrorLog, trimErrorLog } from './error-log.ts';
+import { MySqlServerError } from './errors.ts';
+import { endedWhileStarting, startFailureOf } from './explain-failure.ts';
+import { writeIdentity } from './identity-file.ts';
+import { noteInitialOptions } from './initial-options.ts';
+import { hasLostDirectory, isCrashing, isEnding } from './is-ending.ts';
+import { deathLauncher } from './launcher.ts';
+import { dataDirectoryArgument, killLeftBehind, removeApplierFiles } from './left-behind.ts';
+import { pathExists, runAs } from './machine.ts';
+import type {
+  CondemnedMark,
+  InternalAccount,
+  MySqlExit,
+  MySqlInstallation,
+  MySqlServer,
+  MySqlServerState,
+  ServerActivity,
+} from './mysql-server.ts';
+import { type MySqlVersion, parseVersion } from './mysql-version.ts';
+import { readReplayNote, writeReplayNote } from './replay-note.ts';
+import { limitRows } from './row-limit.ts';
+import { noteComponents, writeInitFile } from './server-components.ts';
+import { extrasOf, type ServerTuning, serverConfig } from './server-config.ts';
+import { makeSocketFolder, removeSocketFiles, socketPathFor } from './socket-path.ts';
+import { SqlConnection } from './sql-connection.ts';
+import { AccountsLostError, StartProbe } from './start-probe.ts';
+
+export interface MysqldOptions {
+  readonly installation: MySqlInstallation;
+  /**
+   * The folder of this server alone: data, logs, generated configuration and secrets are below it.
+   */
+  readonly directory: string;
+  readonly port: number;
+  readonly adminPort: number;
+  readonly serverId: number;
+  readonly account: InternalAccount;
+  /** The file that the account's password is derived from, for whoever must correct it. */
+  readonly secretFile?: string;
+  readonly tuning: ServerTuning;
+  /** Certificate and key that it shows, PEM one behind the other; it has no TLS without them. */
+  readonly identity?: string | null;
+  /** Whether the lines of the error log also go to `logger`. */
+  readonly isLogCopied?: boolean;
+  /** A start fails when the server has made no progress for this long. */
+  readonly startTimeoutMs: number;
+  readonly clock: Clock;
+  readonly logger: Logger;
+}
+
+const readyPollMs = 20;
+const crashPollMs = 20;
+const trimEveryMs = 60_000;
+const repairStopMs = 60_000;
+
+/** The one mysqld of a node, as a child process. See `MySqlServer` for what each call promises. */
+export class MysqldProcess implements MySqlServer {
+  readonly port: number;
+  readonly adminPort: number;
+  readonly dataDirectory: string;
+  readonly socketPath: string;
+  readonly #options: MysqldOptions;
+  readonly #version: MySqlVersion;
+  /** What mysqld says; the logs of runs before are beside it. */
+  readonly errorLogPath: string;
+  readonly #temporaryDirectory: string;
+  readonly #exitListeners = new Set<(exit: MySqlExit) => void>();
+  readonly #crashListeners = new Set<() => void>();
+  readonly #disk: DataDisk;
+  readonly #probe: StartProbe;
+  #launcher: readonly string[] = [];
+  #run: Run | null = null;
+  #isReady = false;
+  /** How often an end was asked for: a start that was still preparing then spawns nothing. */
+  #endsAsked = 0;
+
+  constructor(options: MysqldOptions) {
+    const version = parseVersion(options.installation.version);
+    assert(version !== null, 'an installation has a version');
+    this.#options = options;
+    this.#version = version;
+    this.port = options.port;
+    this.adminPort = options.adminPort;
+    this.dataDirectory = dataDirectoryOf(options.directory);
+    this.socketPath = socketPathFor(options.directory);
+    this.errorLogPath = join(options.directory, 'log', 'mysqld.log');
+    this.#temporaryDirectory = join(options.directory, 'tmp');
+    this.#disk = new DataDisk({ directory: this.dataDirectory, clock: options.clock });
+    const { dataDirectory, socketPath } = this;
+    this.#probe = new StartProbe({ ...options, dataDirectory, socketPath, version });
+  }
+
+  get state(): MySqlServerState {
+    if (this.#run === null) return 'stopped';
+    return this.#isReady ? 'running' : 'starting';
+  }
+
+  get pid(): number | null {
+    return this.#run?.child.pid ?? null;
+  }
+
+  get activity(): ServerActivity | null {
+    const phase = this.#run?.phase;
+    return phase ? { phase: phase.name, ...phase.meter.activity } : null;
+  }
+
+  get progress(): number | null {
+    return this.#run?.phase?.meter.progress ?? null;
+  }
+
+  async prepare(): Promise<void> {
+    assert(this.#run === null, 'a server is prepared while it is stopped');
+    const { directory, clock, logger } = this.#options;
+    const folders = [this.dataDirectory, draftDirectoryOf(directory)];
+    const killed = await killLeftBehind(folders, clock);
+    if (killed.length > 0) logger.warn('mysqld-left-behind-killed', { pids: killed });
+    await removeSocketFiles(this.socketPath);
+    await mkdir(directory, { recursive: true, mode: 0o700 });
+    await mkdir(this.#temporaryDirectory, { recursive: true, mode: 0o700 });
+    await mkdir(join(directory, 'log'), { recursive: true, mode: 0o700 });
+    await makeSocketFolder(this.socketPath);
+    await removeDiscarded(directory);
+    // An unsafe option is refused here, when the node opens: a start comes later, and only once
+    // there is a leader.
+    await this.#writeConfig();
+    this.#launcher = await deathLauncher();
+    await this.#createDataFolder();
+  }
+
+  async start(): Promise<void> {
+    assert(this.#run === null, 'a server is started while it is stopped');
+    const endsAsked = this.#endsAsked;
+    const condemned = await this.condemnedMark();
+    if (condemned !== null) throw condemnedError(condemned);
+    if ((await judgeAccount(this.dataDirectory, this.#options)) === 'another')
+      throw this.#probe.otherSecretError;
+    await this.#writeConfig();
+    await rotateErrorLog(this.errorLogPath);
+    await removeApplierFiles(this.#temporaryDirectory);
+    await removeSocketFiles(this.socketPath);
+    try {
+      await this.#startOnce(endsAsked);
+    } catch (error) {
+      if (!(error instanceof AccountsLostError)) throw error;
+      await this.#repairAccounts(error);
+      // One of the ends asked for is our own.
+      await this.#startOnce(endsAsked + 1);
+    }
+    this.#isReady = true;
+    // It let us in. A note that cannot be made now is made at the next start.
+    const { password } = this.#options.account;
+    await writeAccountMark(this.dataDirectory, password).catch(() => undefined);
+    const { extraOptions } = this.#options.tuning;
+    await noteInitialOptions(this.dataDirectory, extraOptions).catch(() => undefined);
+  }
+
+  async #startOnce(endsAsked: number): Promise<void> {
+    const run = await this.#spawn(endsAsked);
+    try {
+      await this.#untilReady(run);
+      if (!run.isEndWanted) this.#enter(run, 'running');
+    } catch (error) {
+      // Its recovery is over and nobody can have written to it: what follows needs a data folder in
+      // order.
+      if (error instanceof AccountsLostError) await this.stop({ deadlineMs: repairStopMs });
+      else await this.kill();
+      throw error;
+    }
+  }
+
+  async #repairAccounts({ message }: AccountsLostError): Promise<void> {
+    const { account, directory, clock, logger } = this.#options;
+    logger.warn('own-accounts-lost', { reason: message });
+    await repairAccounts({ command: this.#command, account, directory, clock });
+    logger.info('own-accounts-made-again', { user: account.user });
+  }
+
+  async kill(): Promise<void> {
+    const run = this.#end('SIGKILL');
+    if (run === null) return;
+    run.phase = null;
+    await run.exited.promise;
+  }
+
+  async stop({ deadlineMs: stallMs }: { readonly deadlineMs: number }): Promise<void> {
+    const { clock, logger } = this.#options;
+    const run = this.#end('SIGTERM');
+    if (run === null) return;
+    this.#enter(run, 'stopping');
+    const progress = (): number | null => {
+      // InnoDB tries to open a deleted redo log for ever, and its errors look like progress.
+      if (hasLostDirectory(run.child.pid ?? 0)) run.child.kill('SIGKILL');
+      return this.progress;
+    };
+    if (await whileProgressing(run.exited.promise, { stallMs, progress, clock })) return;
+    logger.warn('mysqld-stop-stalled', { stalledMs: stallMs });
+    run.phase = null;
+    run.child.kill('SIGKILL');
+    await run.exited.promise;
+  }
+
+  diskFault(timeoutMs: number): Promise<string | null> {
+    return this.#disk.fault(timeoutMs);
+  }
+
+  async condemn(mark: CondemnedMark): Promise<void> {
+    await writeCondemnedMark(this.dataDirectory, mark);
+  }
+
+  async condemnedMark(): Promise<CondemnedMark | null> {
+    return await readCondemnedMark(this.dataDirectory);
+  }
+
+  async freeBytes(): Promise<number> {
+    return await freeBytesOf(this.#options.directory);
+  }
+
+  async rebuildFault(): Promise<string | null> {
+    return await rebuildFaultOf(this.#options.directory);
+  }
+
+  async rebuild(from: SnapshotCopy | null = null): Promise<void> {
+    assert(this.#run === null, 'a server is rebuilt while it is stopped');
+    await moveDataFolderAside(this.#options.directory);
+    if (from !== null) await installSnapshot(from, this.#options);
+    await this.#createDataFolder();
+  }
+
+  async noteReplay(gtids: string): Promise<void> {
+    await writeReplayNote(this.#options.directory, { gtids, atMs: this.#options.clock.wallMs() });
+  }
+
+  async replay(): Promise<{ readonly gtids: string; readonly isComplete: boolean } | null> {
+    const note = await readReplayNote(this.#options.directory);
+    return note && { gtids: note.gtids, isComplete: await isComplete(this.dataDirectory) };
+  }
+
+  async markComplete(): Promise<void> {
+    await markComplete(this.dataDirectory);
+  }
+
+  onExit(listener: (exit: MySqlExit) => void): () => void {
+    this.#exitListeners.add(listener);
+    return () => this.#exitListeners.delete(listener);
+  }
+
+  onCrash(listener: () => void): () => void {
+    this.#crashListeners.add(listener);
+    return () => this.#crashListeners.delete(listener);
+  }
+
+  watchForCrash(isOn: boolean): void {
+    const run = this.#run;
+    if (run === null || run.isOver) return;
+    run.stopCrashPolls?.();
+    const { pid } = run.child;
+    if (!isOn || pid === undefined) return;
+    run.stopCrashPolls = this.#options.clock.every(crashPollMs, () => {
+      if (!run.isEndWanted && isCrashing(pid)) this.#reportCrash(run);
+    });
+  }
+
+  #reportCrash(run: Run): void {
+    if (run.isCrashReported) return;
+    run.isCrashReported = true;
+    run.isSudden = true;
+    for (const listener of this.#crashListeners) listener();
+  }
+
+  async #createDataFolder(): Promise<void> {
+    await createDataFolder({
+      ...this.#options,
+      launcher: this.#launcher,
+      temporaryDirectory: this.#temporaryDirectory,
+      runAs: runAs(),
+      extraOptions: this.#options.tuning.extraOptions,
+    });
+  }
+
+  get #command(): readonly string[] {
+    return [
+      ...this.#launcher,
+      // A session may choose the zone of the system, and its binlog says no more than that.
+      'env',
+      'TZ=UTC',
+      ...this.#options.installation.mysqldCommand,
+      `--defaults-file=${this.#configPath}`,
+      ...this.#options.installation.mysqldOptions,
+      // Also in the file; here it names the process to whoever looks for servers left behind.
+      dataDirectoryArgument(this.dataDirectory),
+    ];
+  }
+
+  get #components(): readonly string[] {
+    return extrasOf({ tuning: this.#options.tuning, version: this.#version }).components;
+  }
+
+  get #configPath(): string {
+    return join(this.#options.directory, 'my.cnf');
+  }
+
+  get #pidPath(): string {
+    return join(this.dataDirectory, 'mysqld.pid');
+  }
+
+  async #writeConfig(): Promise<void> {
+    const { tuning, serverId, directory, identity = null } = this.#options;
+    const initFilePath = await writeInitFile({
+      path: join(directory, 'start.sql'),
+      dataDirectory: this.dataDirectory,
+      components: this.#components,
+    });
+    const text = serverConfig({
+      version: this.#version,
+      dataDirectory: this.dataDirectory,
+      temporaryDirectory: this.#temporaryDirectory,
+      errorLogPath: this.errorLogPath,
+      socketPath: this.socketPath,
+      pidPath: this.#pidPath,
+      port: this.port,
+      adminPort: this.adminPort,
+      serverId,
+      runAs: runAs(),
+      initFilePath,
+      identityPath: await writeIdentity(directory, identity),
+      tuning,
+    });
+    await writeFile(this.#configPath, text, { mode: 0o600 });
+  }
+
+  async #spawn(endsAsked: number): Promise<Run> {
+    const { clock } = this.#options;
+    const [program = '', ...args] = this.#command;
+    // A clean shutdown removes the file.
+    const hasCrashed = await pathExists(this.#pidPath);
+    const log = await open(this.errorLogPath, 'a', 0o600);
+    try {
+      const logEnd = { path: this.errorLogPath, offset: (await log.stat()).size };
+      if (this.#endsAsked !== endsAsked) throw endedWhileStarting();
+      // A process group of its own: what a terminal sends to ours at Ctrl-C would end mysqld
+      // politely, and a polite end lets commits through that nobody acknowledged (HAZARDS H2).
+      const child = spawn(program, args, { stdio: ['ignore', log.fd, log.fd], detached: true });
+      const stopTrimming = clock.every(
+        trimEveryMs,
+        () => void trimErrorLog(this.errorLogPath).catch(() => undefined),
+      );
+      const exited = Promise.withResolvers<MySqlExit>();
+      const run: Run = {
+        child,
+        stopTrimming,
+        finishLogCopy: this.#options.isLogCopied ? copyErrorLog(logEnd, this.#options) : null,
+        stopCrashPolls: null,
+        phase: null,
+        exited,
+        isEndWanted: false,
+        isSudden: false,
+        isCrashReported: false,
+        isOver: false,
+      };
+      this.#run = run;
+      this.#enter(run, hasCrashed ? 'recovering' : 'starting');
+      child.once('error', (error) => void this.#onExit(run, [messageOf(error)]));
+      child.once('exit', () => void this.#onExit(run, []));
+      return run;
+    } finally {
+      await log.close();
+    }
+  }
+
+  async #onExit(run: Run, words: readonly string[]): Promise<void> {
+    // A program that could not be started reports an error, one that was an exit, and some systems
+    // both.
+    if (run.isOver) return;
+    run.isOver = true;
+    run.stopTrimming();
+    run.stopCrashPolls?.();
+    const { exitCode: status, signalCode: signal } = run.child;
+    const isSudden = run.isSudden || !run.isEndWanted;
+    if (isSudden && status !== 0) this.#reportCrash(run);
+    await run.finishLogCopy?.();
+    const lastErrors = [...(await lastErrorsOf(this.errorLogPath).catch(() => [])), ...words];
+    await removeSocketFiles(this.socketPath).catch(() => undefined);
+    // Only now, or the next start could lose its new socket to this clean-up.
+    this.#run = null;
+    this.#isReady = false;
+    const exit = { status, signal, wanted: run.isEndWanted, isSudden, lastErrors };
+    run.exited.resolve(exit);
+    for (const listener of this.#exitListeners) listener(exit);
+  }
+
+  /** Signals the process, and returns its run; null if there is none. */
+  #end(signal: 'SIGKILL' | 'SIGTERM'): Run | null {
+    this.#endsAsked += 1;
+    const run = this.#run;
+    if (run === null) return null;
+    const { pid } = run.child;
+    run.isSudden ||= !run.isEndWanted && pid !== undefined && isEnding(pid);
+    run.isEndWanted = true;
+    run.child.kill(signal);
+    return run;
+  }
+
+  #enter(run: Run, name: ServerActivity['phase']): void {
+    run.phase = { name, meter: meterOf(run.child.pid, this.#options.clock) };
+  }
+
+  /**
+   * Settles when the server answers on its reserved port, is the one that was started, and is set
+   * as it must be.
+   */
+  async #untilReady(run: Run): Promise<void> {
+    const { clock, startTimeoutMs, account } = this.#options;
+    const endpoint = { kind: 'port', port: this.adminPort } as const;
+    const connection = new SqlConnection({ ...account, endpoint }, clock);
+    const deadline = new ProgressDeadline(startTimeoutMs, clock);
+    let problem: string | null = null;
+    try {
+      while (!deadline.hasPassed) {
+        if (run.isOver) throw startFailureOf(await run.exited.promise, this.#options);
+        problem = await this.#probe.problemOf(connection);
+        if (problem === null) {
+          await this.#noteComponents(connection);
+          await limitRows(connection, { ...this.#options, version: this.#version });
+          return;
+        }
+        await clock.delay(readyPollMs);
+        deadline.observe(this.progress);
+      }
+    } finally {
+      connection.close();
+    }
+    throw new MySqlServerError(
+      'MYSQL_START_FAILED',
+      `mysqld is not ready, and has made no progress for ${startTimeoutMs / 1000} s: ${problem}; its log is ${this.errorLogPath}`,
+    );
+  }
+
+  /** A component that cannot be had is missed by whoever uses it, and by nobody else. */
+  async #noteComponents(connection: SqlConnection): Promise<void> {
+    const { dataDirectory } = this;
+    const components = this.#components;
+    const missing = await noteComponents(connection, { dataDirectory, components });
+    if (missing.length > 0) this.#options.logger.warn('mysqld-components-missing', { missing });
+  }
+}
+
+/** One life of the process. */
+interface Run {
+  readonly child: ChildProcess;
+  readonly stopTrimming: () => void;
+  readonly finishLogCopy: (() => Promise<void>) | null;
+  readonly exited: PromiseWithResolvers<MySqlExit>;
+  stopCrashPolls: (() => void) | null;
+  /** Null once the process was killed. */
+  phase: { readonly name: ServerActivity['phase']; readonly meter: ActivityMeter } | null;
+  isEndWanted: boolean;
+  /** It ended by itself, whatever was wanted later. */
+  isSudden: boolean;
+  isCrashReported: boolean;
+  isOver: boolean;
+}

@@ -1,0 +1,127 @@
+import { randomBytes } from 'node:crypto';
+import { mkdtemp, readFile, rm } from 'node:fs/promises';
+import { type AddressInfo, createServer } from 'node:net';
+import { tmpdir } from 'node:os';
+import { isAbsolute, join } from 'node:path';
+import type { Clock } from '../../../base/clock.ts';
+import { scaledDeadline } from '../../../base/deadline.ts';
+import { messageOf } from '../../../base/errors.ts';
+import { silentLogger } from '../../../base/logger.ts';
+import { pathExists } from './machine.ts';
+import type { MySqlInstallation } from './mysql-server.ts';
+import { MysqldProcess } from './mysqld-process.ts';
+import { chosenOptions, plainName } from './option-names.ts';
+import { defaultTuning } from './server-config.ts';
+
+type Options = Readonly<Record<string, string>>;
+
+const startTimeoutMs = scaledDeadline(120_000);
+const smallBufferPoolBytes = 32 * 1024 * 1024;
+
+/**
+ * These arguments follow the user's options and override them. The trial runs beside the node's
+ * real server, so it must not take as much memory and disk, nor touch that server's files.
+ */
+const besideRealServer: readonly string[] = [
+  `--innodb-buffer-pool-size=${smallBufferPoolBytes}`,
+  '--loose-innodb-redo-log-capacity=32M',
+  '--loose-innodb-log-file-size=16M',
+  '--innodb-dedicated-server=OFF',
+  '--innodb-temp-data-file-path=ibtmp1:12M:autoextend',
+  '--innodb-buffer-pool-filename=ib_buffer_pool',
+  '--general-log-file=general.log',
+  '--slow-query-log-file=slow.log',
+];
+
+/** A starting server deletes the files in this directory, so the trial leaves the option out. */
+const temporaryTables = 'innodb_temp_tablespaces_dir';
+
+export interface OptionTrial {
+  /** Why the server did not start, with the options to blame; null when it started. */
+  readonly fault: string | null;
+  /** What mysqld said about values that it replaced with others. */
+  readonly warnings: readonly string[];
+}
+
+/**
+ * Initializes and starts an empty server with the user's options in a temporary directory, as a
+ * rebuild would. `mysqld --validate-config` would be cheaper, but it knows no options of InnoDB or
+ * plugins, and looks up no character set, time zone or file.
+ */
+export async function tryOptions(
+  extraOptions: Options,
+  { installation, clock }: { readonly installation: MySqlInstallation; readonly clock: Clock },
+): Promise<OptionTrial> {
+  const tried = Object.fromEntries(
+    Object.entries(extraOptions).filter(([name]) => plainName(name) !== temporaryTables),
+  );
+  const named = chosenOptions(extraOptions).get(temporaryTables);
+  if (named !== undefined && !(isAbsolute(named) && (await pathExists(named)))) {
+    const fault = `option ${temporaryTables} = ${named} is not the absolute path of an existing directory`;
+    return { fault, warnings: [] };
+  }
+  const [port = 0, adminPort = 0] = await freePorts(2);
+  const directory = await mkdtemp(join(tmpdir(), 'binraft-trial-'));
+  const server = new MysqldProcess({
+    installation: {
+      ...installation,
+      mysqldOptions: [...installation.mysqldOptions, ...besideRealServer],
+    },
+    directory,
+    port,
+    adminPort,
+    serverId: 1,
+    account: { user: 'binraft', password: randomBytes(24).toString('base64url') },
+    tuning: { ...defaultTuning, bufferPoolBytes: smallBufferPoolBytes, extraOptions: tried },
+    startTimeoutMs,
+    clock,
+    logger: silentLogger,
+  });
+  try {
+    await server.prepare();
+    await server.start();
+    const log = await readFile(server.errorLogPath, 'utf8');
+    return { fault: null, warnings: replacedValues(log, extraOptions) };
+  } catch (thrown) {
+    return { fault: faultOf(messageOf(thrown), extraOptions), warnings: [] };
+  } finally {
+    await server.kill();
+    await rm(directory, { recursive: true, force: true });
+  }
+}
+
+function replacedValues(log: string, extraOptions: Options): readonly string[] {
+  const names = Object.keys(extraOptions).map(plainName);
+  const found = [...log.matchAll(/option '([\w-]+)': .*/g)]
+    .filter(([, name = '']) => names.includes(plainName(name)))
+    .map(([line]) => line);
+  return [...new Set(found)];
+}
+
+/** Blames the options that mysqld mentions by name or by value, and all if it mentions none. */
+function faultOf(message: string, extraOptions: Options): string {
+  const errors = [...message.matchAll(/\[ERROR\](?: \[[\w-]+\])* (.*)/g)]
+    .map(([, text = '']) => text)
+    .filter((text) => text !== 'Aborting');
+  const reason = errors.length === 0 ? message : errors.join(' ');
+  const all = Object.entries(extraOptions);
+  const mentioned = all.filter(
+    ([name, value]) =>
+      reason.replaceAll('-', '_').includes(plainName(name)) || reason.includes(`'${value}'`),
+  );
+  const blamed = (mentioned.length === 0 ? all : mentioned).map((pair) => pair.join(' = '));
+  return `a new MySQL server does not start with option ${blamed.join(', ')}: ${reason}`;
+}
+
+async function freePorts(count: number): Promise<readonly number[]> {
+  const listeners = Array.from({ length: count }, () => createServer());
+  const ports: number[] = [];
+  for (const listener of listeners) {
+    await new Promise<void>((resolve, reject) => {
+      listener.once('error', reject).listen(0, '127.0.0.1', resolve);
+    });
+    ports.push((listener.address() as AddressInfo).port);
+  }
+  for (const listener of listeners) await new Promise((resolve) => listener.close(resolve));
+  return ports;
+}

@@ -1,0 +1,112 @@
+import type {
+  HeldLocks,
+  SessionEnvironment,
+  SessionHoldings,
+} from '../../formats/protocol/holdings.ts';
+import { textOf } from './server-facts.ts';
+import { readEnvironment } from './session-environment.ts';
+import type { SqlRow } from './sql-session.ts';
+
+// User variables are counted by their allocations, because MySQL's own list of them must never be
+// read: the server crashes if a session has a variable whose name is longer than 64 bytes.
+
+type Query = (sql: string) => Promise<readonly SqlRow[]>;
+
+/** Questions about the sessions of one running server. The maps are by connection id. */
+export interface ServerHoldings {
+  environment(): Promise<SessionEnvironment>;
+  /** The locks of the node's own account are left out. */
+  locks(): Promise<ReadonlyMap<number, HeldLocks>>;
+  /** A session that the server does not report on is missing. */
+  sessions(connectionIds: readonly number[]): Promise<ReadonlyMap<number, SessionHoldings>>;
+}
+
+const variableMemory = 'memory/sql/user_var_entry';
+const statementMemory = 'memory/sql/Prepared_statement::infrastructure';
+const handlerMemory = 'memory/sql/THD::handler_tables_hash';
+/** A variable or a handler takes two allocations. Their list takes at most one more. */
+const allocationsPerEntry = 2;
+
+/** The instruments of `performance_schema` that this file needs, besides that of metadata locks. */
+export const holdingsInstruments: readonly string[] = [
+  variableMemory,
+  statementMemory,
+  handlerMemory,
+  'transaction',
+];
+
+/**
+ * Null if the server does not report what sessions hold. That is tried on the session of `query`,
+ * which nobody else may use.
+ */
+export async function readHoldings(query: Query): Promise<ServerHoldings | null> {
+  await query("PREPARE probe FROM 'DO 0'");
+  await query('SET @probe = 1');
+  const [row] = await query('SELECT CONNECTION_ID() AS id');
+  if (row === undefined) return null;
+  const own = (await readSessions(query, [idOf(row)])).get(idOf(row));
+  const locks = await query(`SELECT 1 FROM performance_schema.metadata_locks
+    WHERE OWNER_THREAD_ID = PS_CURRENT_THREAD_ID()`);
+  if (own?.variables !== 1 || own.statementEntries < 2 || locks.length === 0) return null;
+  return {
+    environment: () => readEnvironment(query),
+    locks: () => readLocks(query),
+    sessions: (connectionIds) => readSessions(query, connectionIds),
+  };
+}
+
+/** Without autocommit, CALL and SHOW VARIABLES leave shared locks that protect no data. */
+async function readLocks(query: Query): Promise<ReadonlyMap<number, HeldLocks>> {
+  const rows = await query(`
+    SELECT PROCESSLIST_ID AS id, IF(MAX(LOCK_DURATION = 'EXPLICIT'
+      OR LOCK_TYPE IN ('SHARED_READ_ONLY', 'SHARED_NO_READ_WRITE')), 'lasting', 'some') AS kind
+    FROM performance_schema.metadata_locks
+    STRAIGHT_JOIN performance_schema.threads ON THREAD_ID = OWNER_THREAD_ID
+      AND CAST(IFNULL(PROCESSLIST_USER, '') AS BINARY) <> SUBSTRING_INDEX(CURRENT_USER(), '@', 1)
+    WHERE LOCK_DURATION = 'EXPLICIT' OR (OBJECT_TYPE NOT IN ('SCHEMA', 'PROCEDURE', 'FUNCTION')
+      AND NOT (OBJECT_SCHEMA <=> 'performance_schema' AND LOCK_TYPE = 'SHARED_READ'))
+    GROUP BY PROCESSLIST_ID`);
+  return new Map(rows.map((row) => [idOf(row), textOf(row, 'kind') as HeldLocks]));
+}
+
+/** Temporary tables are all InnoDB, because the other engines are disabled. */
+async function readSessions(
+  query: Query,
+  connectionIds: readonly number[],
+): Promise<ReadonlyMap<number, SessionHoldings>> {
+  const rows = await query(`
+    SELECT PROCESSLIST_ID AS id, IFNULL(RESOURCE_GROUP, 'USR_default') AS resource_group,
+      IFNULL(ISOLATION_LEVEL, '') AS isolation, ACCESS_MODE AS access,
+      ${allocationsSql(variableMemory)} AS variables,
+      ${allocationsSql(statementMemory)} AS statements,
+      ${allocationsSql(handlerMemory)} AS handlers,
+      PROCESSLIST_ID IN (SELECT ID FROM information_schema.INNODB_SESSION_TEMP_TABLESPACES
+        JOIN information_schema.INNODB_TEMP_TABLE_INFO USING (SPACE)
+        WHERE PURPOSE = 'USER') AS has_temporary
+    FROM performance_schema.threads AS thread FORCE INDEX (PROCESSLIST_ID)
+    LEFT JOIN performance_schema.events_transactions_current AS latest FORCE INDEX (PRIMARY)
+      ON latest.THREAD_ID = thread.THREAD_ID AND latest.STATE = 'ACTIVE'
+    WHERE PROCESSLIST_ID IN (${connectionIds.join(', ')}) AND INSTRUMENTED = 'YES'`);
+  return new Map(rows.map((row) => [idOf(row), holdingsOf(row)]));
+}
+
+function allocationsSql(instrument: string): string {
+  return `(SELECT CURRENT_COUNT_USED FROM performance_schema.memory_summary_by_thread_by_event_name
+    WHERE THREAD_ID = thread.THREAD_ID AND EVENT_NAME = '${instrument}')`;
+}
+
+function holdingsOf(row: SqlRow): SessionHoldings {
+  const isolation = textOf(row, 'isolation');
+  return {
+    variables: Math.floor(Number(row['variables']) / allocationsPerEntry),
+    statementEntries: Number(row['statements']),
+    hasTemporaryTables: Number(row['has_temporary']) !== 0,
+    hasHandlers: Number(row['handlers']) >= allocationsPerEntry,
+    hasResourceGroup: textOf(row, 'resource_group') !== 'USR_default',
+    transaction: isolation === '' ? null : { isolation, access: textOf(row, 'access') },
+  };
+}
+
+function idOf(row: SqlRow): number {
+  return Number(row['id']);
+}

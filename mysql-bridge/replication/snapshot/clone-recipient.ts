@@ -1,0 +1,125 @@
+import { endOnAssertion } from '../../../base/fatal.ts';
+import { ProgressDeadline } from '../../../base/progress-deadline.ts';
+import {
+  type CloneOffer,
+  type CloneReply,
+  type CloneStep,
+  silentPollsMax,
+} from './clone-protocol.ts';
+import { PageDamagedError } from './file-sum.ts';
+import type { SnapshotJobs } from './snapshot-jobs.ts';
+import type { SnapshotParts } from './snapshot-parts.ts';
+import type { CopyOrder } from './snapshot-shelf.ts';
+
+/** While the recipient waits for an answer, it asks this many times in each poll interval. */
+const asksPerPoll = 25;
+
+export interface CloneOrder {
+  readonly donor: string;
+  /** The clone must include the log up to this index. */
+  readonly fromIndex: number;
+  /** Rejects if a clone of this size does not fit. */
+  readonly checkSpace: (tableBytes: number) => Promise<void>;
+  /** Writes the clone to its place. */
+  readonly write: (order: CopyOrder) => Promise<void>;
+}
+
+/** The recipient's side of one clone of another node's MySQL. */
+export class CloneRecipient {
+  readonly #parts: SnapshotParts;
+  readonly #order: CloneOrder;
+  readonly #id: string;
+  readonly #failed = new AbortController();
+  readonly #signal: AbortSignal;
+  readonly #silence: ProgressDeadline;
+
+  constructor(parts: SnapshotParts, order: CloneOrder, signal: AbortSignal) {
+    const { clock, limits, raft } = parts;
+    this.#parts = parts;
+    this.#order = order;
+    this.#id = `${raft.status.id}-${clock.wallMs()}-${Math.round(clock.monotonicMs())}`;
+    this.#signal = AbortSignal.any([signal, this.#failed.signal]);
+    this.#silence = new ProgressDeadline(silentPollsMax * limits.lookMs, clock);
+  }
+
+  /** Returns the log index of the clone. */
+  async run(jobs: Pick<SnapshotJobs, 'track'>): Promise<number> {
+    const { clock, logger } = this.#parts;
+    const { donor, fromIndex, checkSpace } = this.#order;
+    const begunMs = clock.monotonicMs();
+    try {
+      const { offer } = await this.#askUntil('offer', { step: 'begin', fromIndex });
+      const { index } = offer.head;
+      await checkSpace(offer.tableBytes);
+      const copy = { index, donor, totalBytes: offer.tableBytes };
+      logger.info('clone-begun', copy);
+      await this.#copy(offer, jobs.track(copy));
+      await this.#send({ step: 'report', damagedPage: null });
+      const tookMs = Math.round(clock.monotonicMs() - begunMs);
+      logger.info('clone-received', { index, donor, tookMs });
+      return index;
+    } catch (thrown) {
+      const error: unknown = this.#signal.aborted ? this.#signal.reason : thrown;
+      this.#failed.abort(error);
+      if (error instanceof PageDamagedError)
+        await this.#send({ step: 'report', damagedPage: error.page });
+      await this.#send({ step: 'cancel' });
+      throw error;
+    }
+  }
+
+  async #copy(offer: CloneOffer, onProgress: CopyOrder['onProgress']): Promise<void> {
+    const { clock, donors, installation, limits } = this.#parts;
+    const { donor, write } = this.#order;
+    const stopAsking = clock.every(limits.lookMs, () => {
+      this.#ask({ step: 'copy' }).catch((thrown: unknown) => {
+        endOnAssertion(thrown);
+        this.#failed.abort(thrown);
+      });
+    });
+    await write({
+      head: offer.head,
+      signal: this.#signal,
+      onProgress,
+      source: {
+        kind: 'peer',
+        offer,
+        installation,
+        openTunnel: (client, signal) => donors.openTunnel(donor, { id: this.#id, client, signal }),
+      },
+      confirm: async () => {
+        stopAsking();
+        return (await this.#askUntil('confirmed', { step: 'confirm' })).reachesAtMost;
+      },
+    }).finally(stopAsking);
+  }
+
+  async #askUntil<Kind extends CloneReply['kind']>(
+    kind: Kind,
+    step: CloneStep,
+  ): Promise<Extract<CloneReply, { readonly kind: Kind }>> {
+    const { clock, limits } = this.#parts;
+    for (;;) {
+      const reply = await this.#ask(step);
+      if (reply?.kind === kind) return reply as Extract<CloneReply, { readonly kind: Kind }>;
+      await clock.delay(limits.lookMs / asksPerPoll, { signal: this.#signal });
+    }
+  }
+
+  /** Null if the donor did not answer. Throws if it refuses, or if waiting has no point. */
+  async #ask(step: CloneStep): Promise<CloneReply | null> {
+    const { donor } = this.#order;
+    const reply = await this.#send(step);
+    if (reply?.kind === 'refused') throw new Error(`${donor} cannot be cloned: ${reply.reason}`);
+    if (reply !== null) this.#silence.advance();
+    // Before the copy has begun, another donor costs nothing.
+    else if (step.step === 'begin' || this.#silence.hasPassed)
+      throw new Error(`${donor} does not answer`);
+    return reply;
+  }
+
+  #send(step: CloneStep): Promise<CloneReply | null> {
+    const { donors, raft } = this.#parts;
+    return donors.ask(this.#order.donor, { ...step, id: this.#id, recipient: raft.status.id });
+  }
+}

@@ -1,0 +1,65 @@
+import { messageOf } from '../../../base/errors.ts';
+import { endOnAssertion } from '../../../base/fatal.ts';
+import { SnapshotDamagedError } from '../../../raft/errors.ts';
+import type { SnapshotCopy } from './snapshot-files.ts';
+import type { SnapshotNote } from './snapshot-note.ts';
+import type { SnapshotParts } from './snapshot-parts.ts';
+
+/** A result is forgotten when no repair has asked for it for this long. */
+const unaskedMsMax = 10 * 60_000;
+
+interface Check {
+  readonly note: SnapshotNote;
+  readonly stop: AbortController;
+  askedMs: number;
+  isIntact: boolean;
+}
+
+/**
+ * Reads a snapshot in the background before a running server is given up for it. Its files may have
+ * decayed on the disk, and earlier releases did not verify pages.
+ */
+export class CopyCheck {
+  readonly #parts: Pick<SnapshotParts, 'clock' | 'logger' | 'shelf'>;
+  readonly #discard: (copy: SnapshotCopy) => Promise<void>;
+  #current: Check | null = null;
+  #reading: Promise<void> = Promise.resolve();
+
+  constructor(parts: SnapshotParts, discard: (copy: SnapshotCopy) => Promise<void>) {
+    this.#parts = parts;
+    this.#discard = discard;
+  }
+
+  isVerified(copy: SnapshotCopy): boolean {
+    const askedMs = this.#parts.clock.monotonicMs();
+    const current = this.#current;
+    if (current?.note === copy.note && askedMs - current.askedMs < unaskedMsMax) {
+      current.askedMs = askedMs;
+      return current.isIntact;
+    }
+    current?.stop.abort();
+    this.#current = { note: copy.note, stop: new AbortController(), askedMs, isIntact: false };
+    this.#reading = this.#read(copy, this.#current);
+    return false;
+  }
+
+  async close(): Promise<void> {
+    this.#current?.stop.abort();
+    await this.#reading;
+  }
+
+  async #read(copy: SnapshotCopy, check: Check): Promise<void> {
+    const { logger, shelf } = this.#parts;
+    try {
+      await shelf.verify(copy.note, check.stop.signal);
+      check.isIntact = true;
+    } catch (thrown) {
+      endOnAssertion(thrown);
+      if (check.stop.signal.aborted) return;
+      logger.warn('snapshot-unreadable', { index: copy.note.index, reason: messageOf(thrown) });
+      // A copy that is still there is read again when it is next asked for.
+      if (thrown instanceof SnapshotDamagedError) await this.#discard(copy).catch(endOnAssertion);
+      if (this.#current === check) this.#current = null;
+    }
+  }
+}

@@ -1,0 +1,196 @@
+import { logIndex } from '../../../raft/core/types.ts';
+import { encodeCheckpoint } from '../ledger/ledger-checkpoint.ts';
+import { isServerReady } from '../role/core/role-servers.ts';
+import { logBudget, retainedLogBytes } from './core/disk-space.ts';
+import type { HoldClaim } from './core/log-holds.ts';
+import { claimsOf, isHeeded, MemberHolds, oldestHold } from './core/log-holds.ts';
+import { keptSnapshots, keptTemporarily } from './core/snapshot-policy.ts';
+import type { LogHold, SnapshotLabel, SnapshotPeer } from './core/snapshot-status.ts';
+import type { LogStart } from './log-start.ts';
+import type { SnapshotMemory } from './snapshot-memory.ts';
+import type { SnapshotParts } from './snapshot-parts.ts';
+
+/** While a new log start waits for MySQL and the disk, they are polled so often, and so long. */
+const reachPollMs = 10;
+const reachPollsMax = 100;
+
+/** What a node keeps for its own sake. */
+interface Retention {
+  /** The indexes of the snapshots that stay. */
+  readonly snapshots: readonly number[];
+  readonly hold: LogHold;
+  /** A log of this size is not compacted. */
+  readonly uncompactedBytes: number;
+}
+
+interface LogSize {
+  readonly logBytes: number;
+  readonly budgetBytes: number;
+}
+
+/** Removes the snapshots and the entries that nobody needs any more. */
+export class LogCompactor {
+  readonly #parts: SnapshotParts;
+  readonly #memory: SnapshotMemory;
+  readonly #members = new MemberHolds();
+  #hold: LogHold | null = null;
+  /** The ledger is ahead of MySQL, so its record waits here until MySQL has applied as much. */
+  #nextStart: Omit<LogStart, 'membership'> | null = null;
+
+  constructor(parts: SnapshotParts, memory: SnapshotMemory) {
+    this.#parts = parts;
+    this.#memory = memory;
+  }
+
+  get hold(): LogHold | null {
+    return this.#hold;
+  }
+
+  /** `pendingIndex`: a copy at this log index is on its way, and needs the log after it. */
+  async look(peers: readonly SnapshotPeer[], pendingIndex: number | null): Promise<void> {
+    const { bridge, limits, logBytesBehind, shelf } = this.#parts;
+    const logBytes = await logBytesBehind(0);
+    const freeBytes = (await shelf.freeBytes()).log;
+    const size = { logBytes, budgetBytes: logBudget({ ...limits, logBytes, freeBytes }) };
+    const heeded = await this.#heeded(this.#claims(peers, pendingIndex), size);
+    // Rather than fill its disk, a node does without a standing snapshot.
+    const isOverBudget = this.#memory.mayGoWithout && logBytes > size.budgetBytes;
+    const own =
+      this.#memory.isStanding && !isOverBudget
+        ? this.#beforeSnapshots(heeded)
+        : await this.#beforeNewest(size);
+    // One that does not serve may be built from a snapshot right now.
+    const isServing = isServerReady(bridge.state.kind);
+    const hold = oldestHold({
+      logBytes,
+      heeded,
+      everyLogBytes: own.uncompactedBytes,
+      isFirstReleaseLetIn: this.#parts.isFirstReleaseLetIn(),
+      own: [own.hold, { by: 'its MySQL', index: isServing ? bridge.status.appliedIndex : 0 }],
+    });
+    this.#hold = hold;
+    // A snapshot that is removed below may be the only record of where the log begins.
+    const baseIndex = this.#parts.raft.status.firstIndex - 1;
+    if ((await this.#startableUpTo(baseIndex)) < baseIndex) return;
+    if (isServing && own.snapshots.length < shelf.held.length) await shelf.keep(own.snapshots);
+    await this.#compact(hold);
+  }
+
+  async #compact(hold: LogHold): Promise<void> {
+    const { bridge, ledger, logger, raft } = this.#parts;
+    if (hold.index < raft.status.firstIndex) return;
+    const index = logIndex(await this.#startableUpTo(hold.index));
+    if (index < raft.status.firstIndex || raft.describeSnapshot(index) === null) return;
+    // What MySQL has applied may not be on its disk yet, and after a crash only the log has it.
+    if (!(await bridge.makeDurable(index))) return;
+    const upTo = await ledger.purge(index);
+    if (upTo < raft.status.firstIndex) return;
+    raft.compact(upTo);
+    logger.info('log-compacted', { upTo, heldBy: hold.by });
+  }
+
+  /** With standing snapshots, the log goes back to the oldest of them. */
+  #beforeSnapshots(holds: readonly LogHold[]): Retention {
+    const { limits, shelf } = this.#parts;
+    const { reachedIndex } = this.#memory;
+    const [held, sound] = [indexesOf(shelf.held), indexesOf(this.#memory.sound)];
+    const snapshots = keptSnapshots({ held, sound, holds, reachedIndex, count: limits.kept });
+    const oldest = sound.find((index) => snapshots.includes(index) && index <= reachedIndex);
+    const by = oldest === undefined ? 'the lack of a snapshot' : 'the oldest snapshot';
+    return { snapshots, hold: { by, index: oldest ?? 0 }, uncompactedBytes: limits.everyLogBytes };
+  }
+
+  /** Otherwise the node's own MySQL stands in for a snapshot, and only the newest log stays. */
+  async #beforeNewest({ logBytes, budgetBytes }: LogSize): Promise<Retention> {
+    const { limits, shelf } = this.#parts;
+    const retainedBytes = retainedLogBytes(limits.everyLogBytes, budgetBytes);
+    const uncompactedBytes = 2 * retainedBytes;
+    const index = logBytes > uncompactedBytes ? await this.#indexBefore(retainedBytes) : 0;
+    const hold = { by: 'snapshots.everyLogMiB', index };
+    const temporary = logBytes > budgetBytes ? [] : this.#temporary;
+    const needed = [...this.#memory.readSnapshots, ...temporary];
+    const isNeeded = (one: number): boolean =>
+      needed.includes(one) || (this.#memory.isStanding && one >= index);
+    return { snapshots: indexesOf(shelf.held).filter(isNeeded), hold, uncompactedBytes };
+  }
+
+  /** The highest index after which the log still has so many bytes. */
+  async #indexBefore(bytes: number): Promise<number> {
+    const { logBytesBehind, raft } = this.#parts;
+    let [low, high]: [number, number] = [raft.status.firstIndex - 1, raft.status.lastIndex];
+    while (low < high) {
+      const middle = Math.ceil((low + high) / 2);
+      if ((await logBytesBehind(middle)) >= bytes) low = middle;
+      else high = middle - 1;
+    }
+    return low;
+  }
+
+  /**
+   * The highest index up to `wanted` after which the node could start with the rest of its log. In
+   * the older formats, the log is compacted only up to a snapshot, whose manifest serves for that.
+   */
+  async #startableUpTo(wanted: number): Promise<number> {
+    if (!this.#memory.mayGoWithout) return wanted;
+    if (this.#startIndex < wanted) await this.#addStart();
+    return Math.min(wanted, this.#startIndex);
+  }
+
+  /** The index of the newest log start that the log on disk has reached. */
+  get #startIndex(): number {
+    const { reachedIndex } = this.#memory;
+    return this.#parts.shelf.starts.findLast(({ index }) => index <= reachedIndex)?.index ?? 0;
+  }
+
+  async #addStart(): Promise<void> {
+    const { clock, ledger, raft, shelf } = this.#parts;
+    const { index, term } = ledger.record.settled;
+    this.#nextStart ??= { index, term, ledger: encodeCheckpoint(ledger.record) };
+    const start = this.#nextStart;
+    const isReached = (): boolean =>
+      start.index <= Math.min(raft.status.appliedIndex, this.#memory.reachedIndex);
+    for (let polls = 0; polls < reachPollsMax && !isReached(); polls += 1)
+      await clock.delay(reachPollMs);
+    if (!isReached()) return;
+    this.#nextStart = null;
+    // Raft may have forgotten the members of that time. Then the next poll takes a newer record.
+    const meta = raft.describeSnapshot(logIndex(start.index));
+    if (meta !== null)
+      await shelf.addStart({ ...start, membership: meta.membership }, this.#memory.reachedIndex);
+  }
+
+  /** The snapshot that somebody has asked for, on a node that keeps none by itself. */
+  get #temporary(): readonly number[] {
+    const { clock, limits } = this.#parts;
+    if (this.#memory.isStanding) return [];
+    const { sound, backedUp } = this.#memory;
+    return keptTemporarily({ sound, backedUp, nowMs: clock.wallMs(), ageMsMax: limits.everyMs });
+  }
+
+  #claims(peers: readonly SnapshotPeer[], pendingIndex: number | null): readonly HoldClaim[] {
+    const { clock, raft } = this.#parts;
+    const pending = pendingIndex === null ? [] : [pendingIndex];
+    return [
+      ...this.#members.look(peers, raft.status),
+      ...this.#memory.known.readers.flatMap((place) => claimsOf(place, clock.wallMs())),
+      ...this.#temporary.map((index) => ({ by: 'the newest snapshot', index, isUnlimited: false })),
+      ...pending.map((index) => ({ by: 'a copy that is under way', index, isUnlimited: true })),
+    ];
+  }
+
+  /** The claims that count. What the log has lost already is held by nobody. */
+  async #heeded(claims: readonly HoldClaim[], size: LogSize): Promise<readonly LogHold[]> {
+    const { limits, logBytesBehind, raft } = this.#parts;
+    const heeded: LogHold[] = [];
+    for (const claim of claims.filter(({ index }) => index >= raft.status.firstIndex - 1)) {
+      const { by, index } = claim;
+      const sizes = { ...size, bytesMax: limits.heldLogBytes, bytes: await logBytesBehind(index) };
+      if (isHeeded(claim, sizes)) heeded.push({ by, index });
+    }
+    return heeded;
+  }
+}
+
+function indexesOf(snapshots: readonly SnapshotLabel[]): number[] {
+  return snapshots.map(({ index }) => index);
+}

@@ -1,0 +1,130 @@
+import { existsSync } from 'node:fs';
+import { mkdir, open, readFile, stat } from 'node:fs/promises';
+import { join } from 'node:path';
+import { syncFolder } from '../../../base/durable-files.ts';
+import {
+  bytesBelow,
+  bytesOfTables,
+  dataDirectoryOf,
+  deleteDataFolder,
+  freeBytesOf,
+  setAsideDirectoryOf,
+} from '../server/data-folder.ts';
+import { isDamagedPage, pageBytesMin, pageFormatOf } from '../server/innodb-page.ts';
+import type { DamagedPage } from '../server/page-check.ts';
+import type { SetAsideData } from './core/snapshot-status.ts';
+import { originOf, type SnapshotOrigin } from './install-snapshot.ts';
+import { type SnapshotCopy, storedCopy } from './snapshot-files.ts';
+import { decodeNote, isBelow, noteName } from './snapshot-note.ts';
+import type { CopyOrder, ServerFiles } from './snapshot-shelf.ts';
+import { type CopyOptions, readRootPassword, removeCopy, writeCopy } from './write-copy.ts';
+
+/** A clone arrives beside MySQL's data directory, so that a rename can put it in place. */
+export function incomingDirectoryOf(serverDirectory: string): string {
+  return join(serverDirectory, 'incoming');
+}
+
+/** `ServerFiles` on a real disk. */
+export class ServerDirectory implements ServerFiles {
+  readonly #options: CopyOptions;
+  readonly #directory: string;
+  readonly #incomingDirectory: string;
+  #incoming: SnapshotCopy | null = null;
+  #setAside: (SetAsideData & { readonly inode: number }) | null = null;
+
+  constructor(options: CopyOptions) {
+    this.#options = options;
+    this.#directory = options.serverDirectory;
+    this.#incomingDirectory = incomingDirectoryOf(options.serverDirectory);
+  }
+
+  get incoming(): SnapshotCopy | null {
+    const path = this.#incoming?.movableFrom;
+    return path !== undefined && existsSync(path) ? this.#incoming : null;
+  }
+
+  get setAside(): SetAsideData | null {
+    if (this.#setAside === null) return null;
+    const { path, bytes, since } = this.#setAside;
+    return { path, bytes, since };
+  }
+
+  /** Finds a whole clone that an earlier process has received, and removes a partial one. */
+  async open(): Promise<void> {
+    const note = await readFile(join(this.#incomingDirectory, noteName), 'utf8')
+      .then(decodeNote)
+      .catch(() => null);
+    this.#hold(note);
+    if (this.incoming === null) await this.deleteIncoming();
+  }
+
+  async refresh(): Promise<void> {
+    const path = setAsideDirectoryOf(this.#directory);
+    const found = await stat(path).catch(() => null);
+    if (found?.ino === this.#setAside?.inode) return;
+    this.#setAside = found && {
+      path,
+      inode: found.ino,
+      since: found.ctime.toISOString(),
+      bytes: await bytesBelow(path),
+    };
+  }
+
+  async receive(order: CopyOrder): Promise<void> {
+    await this.deleteIncoming();
+    try {
+      await mkdir(this.#incomingDirectory, { recursive: true, mode: 0o700 });
+      await syncFolder(this.#directory);
+      this.#hold(await writeCopy(this.#incomingDirectory, order, this.#options));
+    } catch (thrown) {
+      await this.deleteIncoming();
+      throw thrown;
+    }
+  }
+
+  async deleteIncoming(): Promise<void> {
+    this.#incoming = null;
+    await removeCopy(this.#incomingDirectory, this.#options.clock);
+  }
+
+  async deleteSetAside(): Promise<void> {
+    await deleteDataFolder(setAsideDirectoryOf(this.#directory));
+    this.#setAside = null;
+  }
+
+  deleteData(): Promise<void> {
+    return deleteDataFolder(dataDirectoryOf(this.#directory));
+  }
+
+  origin(): Promise<SnapshotOrigin | null> {
+    return originOf(dataDirectoryOf(this.#directory));
+  }
+
+  rootPassword(): Promise<string> {
+    return readRootPassword(this.#directory);
+  }
+
+  async isPageDamaged({ file, page }: DamagedPage): Promise<boolean> {
+    const path = join(dataDirectoryOf(this.#directory), file);
+    if (!isBelow(file) || !existsSync(path)) return false;
+    await using handle = await open(path, 'r');
+    const read = async (bytes: number, position: number): Promise<Buffer> =>
+      (await handle.read(Buffer.alloc(bytes), 0, bytes, position)).buffer;
+    const format = pageFormatOf(await read(pageBytesMin, 0));
+    if (format === null) return true;
+    return isDamagedPage(await read(format.bytes, page * format.bytes), page, format);
+  }
+
+  tableBytes(): Promise<number> {
+    return bytesOfTables(dataDirectoryOf(this.#directory));
+  }
+
+  freeBytes(): Promise<number> {
+    return freeBytesOf(this.#directory);
+  }
+
+  #hold(note: SnapshotCopy['note'] | null): void {
+    const data = join(this.#incomingDirectory, 'data');
+    this.#incoming = note && { ...storedCopy(note, data), movableFrom: data };
+  }
+}

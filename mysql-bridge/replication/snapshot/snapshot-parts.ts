@@ -1,0 +1,77 @@
+import type { Duplex, Readable } from 'node:stream';
+import type { Clock } from '../../../base/clock.ts';
+import type { Logger } from '../../../base/logger.ts';
+import type { NewFormats } from '../../../base/new-formats.ts';
+import type { Raft } from '../../../raft/raft-api.ts';
+import type { TransactionLedger } from '../ledger/transaction-ledger.ts';
+import type { Bridge } from '../role/bridge.ts';
+import type { InternalAccount, MySqlInstallation } from '../server/mysql-server.ts';
+import type { CloneReply, CloneRequest } from './clone-protocol.ts';
+import type { Donation } from './core/donor-choice.ts';
+import type { ReaderPlace, SnapshotPeer } from './core/snapshot-status.ts';
+import type { LogStart } from './log-start.ts';
+import type { SnapshotCopy } from './snapshot-files.ts';
+import type { OwnSource, SnapshotShelf } from './snapshot-shelf.ts';
+
+export interface SnapshotLimits {
+  /** The log is compacted when it has grown by so much; 0: it stays whole. */
+  readonly everyLogBytes: number;
+  readonly everyMs: number;
+  readonly kept: number;
+  /** The operator has set `everyMs` or `kept`. */
+  readonly isStandingAskedFor: boolean;
+  /** See `logBudget`. */
+  readonly logBytesMin: number;
+  /** So much of the log is kept for somebody who is away. */
+  readonly heldLogBytes: number;
+  readonly bytesPerSecond: number;
+  /** How often a node looks what is due. */
+  readonly lookMs: number;
+}
+
+/** One connection of a clone, on its way to the donor's MySQL. */
+export interface TunnelOrder {
+  /** The clone that it belongs to. */
+  readonly id: string;
+  readonly client: Duplex;
+  readonly signal: AbortSignal;
+}
+
+/** The other members, as sources of data. */
+export interface Donors {
+  openCopy(donation: Donation, signal: AbortSignal): Promise<SnapshotCopy>;
+  /** Null if the member does not answer, or no longer has this start. */
+  logStart(member: string, index: number): Promise<LogStart | null>;
+  /** Null if the member does not answer. */
+  ask(member: string, request: CloneRequest): Promise<CloneReply | null>;
+  /** Returns what the member's MySQL answers. */
+  openTunnel(member: string, order: TunnelOrder): Promise<Readable>;
+}
+
+/** What the snapshots of a node need of the rest of it. */
+export interface SnapshotParts {
+  readonly shelf: SnapshotShelf;
+  readonly limits: SnapshotLimits;
+  readonly raft: Pick<Raft, 'status' | 'describeSnapshot' | 'compact'>;
+  readonly ledger: Pick<TransactionLedger, 'record' | 'ledgerIndex' | 'purge' | 'caughtUpTo'>;
+  readonly bridge: Pick<Bridge, 'status' | 'state' | 'onState' | 'trustedPolls' | 'makeDurable'>;
+  /** A copy of the own server had this damage; null: it had none. */
+  readonly onDamage: (damage: string | null) => void;
+  /** Whether the log may be compacted without a snapshot. */
+  readonly formats: Pick<NewFormats, 'areOn'>;
+  readonly installation: MySqlInstallation;
+  readonly account: InternalAccount;
+  readonly connect: OwnSource['connect'];
+  /** About what the entries behind this index take on disk. */
+  readonly logBytesBehind: (index: number) => Promise<number>;
+  /** All other members, as each says now. */
+  readonly peers: () => Promise<readonly SnapshotPeer[]>;
+  /** Waits for the node's next periodic poll of the other members, about every `lookMs`. */
+  readonly nextPoll: (signal: AbortSignal) => Promise<readonly SnapshotPeer[]>;
+  readonly donors: Donors;
+  /** Replicas outside of the cluster that read this node's log now. */
+  readonly replicas: () => readonly Omit<ReaderPlace, 'seenAt'>[];
+  readonly isFirstReleaseLetIn: () => boolean;
+  readonly clock: Clock;
+  readonly logger: Logger;
+}

@@ -1,0 +1,117 @@
+import { ProgressDeadline } from '../../../base/progress-deadline.ts';
+import { encodeCheckpoint } from '../ledger/ledger-checkpoint.ts';
+import { bytesForSnapshot, spaceFault } from './core/disk-space.ts';
+import { PageDamagedError } from './file-sum.ts';
+import type { SnapshotJobs } from './snapshot-jobs.ts';
+import type { SnapshotMemory } from './snapshot-memory.ts';
+import type { NoteHead } from './snapshot-note.ts';
+import type { SnapshotParts } from './snapshot-parts.ts';
+
+const pollMs = 100;
+/** A server that applies nothing for so long is not waited for. */
+const stallMs = 60_000;
+
+/** Takes one snapshot of the node's own server. The caller aborts it when the role changes. */
+export async function takeSnapshot(
+  parts: SnapshotParts,
+  { memory, jobs }: { readonly memory: SnapshotMemory; readonly jobs: SnapshotJobs },
+  signal: AbortSignal,
+): Promise<void> {
+  const { bridge, clock, connect, logger, raft, shelf } = parts;
+  const begunMs = clock.monotonicMs();
+  // A replica's copy does not do for a primary that is asked for its own.
+  const isPrimary = bridge.state.kind === 'primary';
+  const there = memory.sound.find(({ index }) => index === parts.ledger.record.settled.index);
+  if (there !== undefined && (!isPrimary || there.takenBy === raft.status.id)) return;
+  const head = await describeCopy(parts, memory, signal);
+  const totalBytes = await shelf.server.tableBytes();
+  await checkSnapshotSpace(parts, totalBytes, memory);
+  const onProgress = jobs.track({ index: head.index, donor: raft.status.id, totalBytes });
+  try {
+    await shelf.copyServer({
+      head,
+      signal,
+      onProgress,
+      source: { kind: 'own', connect },
+      confirm: () => confirmCopy(parts, signal),
+    });
+  } catch (thrown) {
+    if (thrown instanceof PageDamagedError) parts.onDamage(thrown.message);
+    throw thrown;
+  }
+  parts.onDamage(null);
+  const tookMs = Math.round(clock.monotonicMs() - begunMs);
+  logger.info('snapshot-taken', { index: head.index, tookMs });
+}
+
+/** Throws if a snapshot of this size does not fit. A node may give up its older one for it. */
+export async function checkSnapshotSpace(
+  { shelf }: Pick<SnapshotParts, 'shelf'>,
+  tableBytes: number,
+  { isStanding, readSnapshots }: SnapshotMemory,
+): Promise<void> {
+  const fault = async (): Promise<string | null> =>
+    spaceFault((await shelf.freeBytes()).snapshots, bytesForSnapshot(tableBytes, { isStanding }));
+  if (!isStanding && (await fault()) !== null) await shelf.keep(readSnapshots);
+  const shortage = await fault();
+  if (shortage !== null)
+    throw new Error(`${shortage}; snapshots.directory in node.yaml can name a larger disk`);
+}
+
+/** Settles when a copy of the node's own server would include the returned log index. */
+export async function describeCopy(
+  parts: SnapshotParts,
+  memory: SnapshotMemory,
+  signal: AbortSignal,
+): Promise<NoteHead> {
+  const { bridge, clock, installation, raft } = parts;
+  const { record } = parts.ledger;
+  const { index, term } = record.settled;
+  // As text: the ledger goes on.
+  const ledger = encodeCheckpoint(record);
+  if (index === 0) throw new Error('the log is empty');
+  const isApplied = (): boolean =>
+    Math.min(bridge.status.appliedIndex, raft.status.appliedIndex) >= index;
+  await whileApplying(parts, isApplied, signal);
+  const meta = raft.describeSnapshot(index);
+  if (meta === null) throw new Error('the log or its members have changed meanwhile');
+
+  const takenBy = raft.status.id;
+  // A clock that was set back must not make it look like one of those that are suspect.
+  const suspectMs = Date.parse(memory.known.suspicions[takenBy] ?? '') || 0;
+  const takenAt = new Date(Math.max(clock.wallMs(), suspectMs + 1)).toISOString();
+  const { membership } = meta;
+  const mysqlVersion = installation.version;
+  return { version: 2, index, term, ledger, membership, mysqlVersion, takenBy, takenAt };
+}
+
+/**
+ * Waits for one full health check of the own server after its copy, which detects earlier writes
+ * that bypassed the log. Returns the log index after which the copy holds nothing.
+ */
+export async function confirmCopy(parts: SnapshotParts, signal: AbortSignal): Promise<number> {
+  const { bridge, raft } = parts;
+  const { commitIndex } = raft.status;
+  const polls = bridge.trustedPolls + 2;
+  await whileApplying(parts, () => bridge.trustedPolls >= polls, signal);
+  signal.throwIfAborted();
+  if (bridge.status.rebuild !== 'none') throw new Error('its MySQL is to be rebuilt');
+  return commitIndex;
+}
+
+async function whileApplying(
+  { bridge, clock }: SnapshotParts,
+  isDone: () => boolean,
+  signal: AbortSignal,
+): Promise<void> {
+  const deadline = new ProgressDeadline(stallMs, clock);
+  while (!isDone()) {
+    const { appliedIndex, standstill } = bridge.status;
+    // No other node takes a snapshot meanwhile, and this one may need theirs.
+    if (standstill !== null) throw new Error('its MySQL cannot apply the log');
+    deadline.observe(appliedIndex);
+    if (deadline.hasPassed)
+      throw new Error(`its MySQL has applied nothing for ${stallMs / 1000} s`);
+    await clock.delay(pollMs, { signal });
+  }
+}

@@ -1,0 +1,77 @@
+import { existsSync } from 'node:fs';
+import { readFile, rm } from 'node:fs/promises';
+import { join } from 'node:path';
+import type { Clock } from '../../../base/clock.ts';
+import { replaceFile, syncFolder } from '../../../base/durable-files.ts';
+import { rootPasswordName } from '../server/data-folder.ts';
+import { clonePeer } from './clone-peer.ts';
+import { cloneServer } from './clone-server.ts';
+import { removeRecipientServer } from './recipient-server.ts';
+import { settleFiles } from './snapshot-files.ts';
+import { encodeNote, noteName, type SnapshotNote } from './snapshot-note.ts';
+import type { CopyOrder } from './snapshot-shelf.ts';
+import { Throttle } from './throttle.ts';
+
+const recipientName = 'recipient';
+/** Reading a copy burdens a disk less than writing it, so it may be this many times as fast. */
+const verifyRateFactor = 4;
+
+export interface CopyOptions {
+  /** The directory of this node's MySQL. */
+  readonly serverDirectory: string;
+  readonly mebibytesPerSecond: number;
+  readonly clock: Clock;
+}
+
+/**
+ * Copies a running server into the empty `directory`, verifies the copy and makes it durable. The
+ * manifest is written last. Rejects with MYSQL_PAGE_DAMAGED if the copy has a damaged page.
+ */
+export async function writeCopy(
+  directory: string,
+  order: CopyOrder,
+  { serverDirectory, mebibytesPerSecond, clock }: CopyOptions,
+): Promise<SnapshotNote> {
+  const { head, source, confirm } = order;
+  const failed = new AbortController();
+  const signal = AbortSignal.any([order.signal, failed.signal]);
+  const place = join(directory, 'data');
+  const onProgress = (bytes: number): void => order.onProgress('copying', bytes);
+  const clone = { place, mebibytesPerSecond, onProgress, signal, clock };
+  await (source.kind === 'own'
+    ? cloneServer(source.connect, clone)
+    : clonePeer(source, { ...clone, workDirectory: join(directory, recipientName) }));
+
+  const throttle = new Throttle(clock, verifyRateFactor * mebibytesPerSecond, signal);
+  let verifiedBytes = 0;
+  const onPiece = (bytes: number): Promise<void> => {
+    verifiedBytes += bytes;
+    order.onProgress('verifying', verifiedBytes);
+    return throttle.took(bytes);
+  };
+  const tasks = [confirm(), settleFiles(place, onPiece)] as const;
+  const [reachesAtMost, files] = await Promise.all(tasks).catch(async (thrown: unknown) => {
+    failed.abort(thrown);
+    await Promise.allSettled(tasks);
+    throw thrown;
+  });
+  const rootPassword =
+    source.kind === 'own' ? await readRootPassword(serverDirectory) : source.offer.rootPassword;
+  const note = { ...head, reachesAtMost, rootPassword, files };
+  await replaceFile(join(directory, noteName), encodeNote(note));
+  await syncFolder(directory);
+  return note;
+}
+
+/** Removes a copy, whole or not, and a server that may still write into it. */
+export async function removeCopy(directory: string, clock: Clock): Promise<void> {
+  const recipient = join(directory, recipientName);
+  if (existsSync(recipient)) await removeRecipientServer(recipient, clock);
+  // Without its manifest, the rest is never mistaken for a copy.
+  await rm(join(directory, noteName), { force: true });
+  await rm(directory, { recursive: true, force: true });
+}
+
+export function readRootPassword(serverDirectory: string): Promise<string> {
+  return readFile(join(serverDirectory, rootPasswordName), 'utf8');
+}

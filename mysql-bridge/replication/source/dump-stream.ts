@@ -1,0 +1,469 @@
+import { assert } from '../../../base/assert.ts';
+import type { Clock } from '../../../base/clock.ts';
+import { scaledDeadline } from '../../../base/deadline.ts';
+import { codeOf } from '../../../base/errors.ts';
+import { joinSmallParts } from '../../../base/join-small-parts.ts';
+import type { Entry } from '../../../raft/core/entry.ts';
+import { EntryKind } from '../../../raft/core/entry.ts';
+import { type LogIndex, logIndex } from '../../../raft/core/types.ts';
+import { BinlogError } from '../../formats/binlog/binlog-error.ts';
+import { decodeEntryPayload, type EntryPayload } from '../../formats/binlog/entry-payload.ts';
+import { GtidSet } from '../../formats/binlog/gtid-set.ts';
+import { isOneShot } from '../../formats/protocol/commands.ts';
+import type { ErrPacket } from '../../formats/protocol/err-packet.ts';
+import { PacketWriter } from '../../formats/protocol/packet-writer.ts';
+import { type ReadableLog, readLog } from '../ledger/log-reader.ts';
+import { TransactionScan } from '../ledger/transaction-scan.ts';
+import { ConsumerPlace } from './consumer-place.ts';
+import { type DumpTimeline, readLogicalClock } from './dump-timeline.ts';
+import type { EventFeed, FeedOutput, OpenFeed } from './event-feed.ts';
+import { EventPackets } from './event-packets.ts';
+import { indexBehind } from './find-place.ts';
+import { fileAt, type LogPlace, startOfLog } from './log-place.ts';
+import { fatalDumpError, retryableDumpError } from './source-error.ts';
+import type { DumpRequest } from './source-session.ts';
+
+/** What a dump needs to know of the ledger. */
+export interface DumpLedger {
+  readonly ledgerIndex: LogIndex;
+  errantOf(executed: GtidSet): GtidSet;
+  firstIndexToSend(executed: GtidSet): Promise<LogIndex>;
+  onAdvance(listener: (ledgerIndex: LogIndex) => void): () => void;
+  caughtUpTo(index: LogIndex, options: { readonly signal: AbortSignal }): Promise<void>;
+}
+
+/** The connection that the dump goes to. */
+export interface DumpSink {
+  /** Settles when there is room for more; rejects when the connection is gone. */
+  write(bytes: Uint8Array): Promise<void>;
+}
+
+export interface DumpStreamOptions {
+  readonly log: ReadableLog;
+  readonly ledger: DumpLedger;
+  readonly timeline: DumpTimeline;
+  readonly request: DumpRequest;
+  /** What this client gets in place of a payload of the log. */
+  readonly adapt: (payload: EntryPayload) => EntryPayload;
+  /** Prepares events for an applier. Without it, the events of `adapt` are sent as they are. */
+  readonly openFeed?: OpenFeed | undefined;
+  readonly sink: DumpSink;
+  readonly clock: Clock;
+  readonly unknownGtidWaitMs: number;
+  /** Whether this node knows a leader. Only the dump of a consumer asks. */
+  readonly hasLeader?: () => boolean;
+  /** Ends the dump; `run` then rejects with its reason. */
+  readonly signal: AbortSignal;
+}
+
+/** How a dump ended by itself. `sequence`: of the packet that says so. */
+export type DumpEnd =
+  /** Everything committed was sent, and the client did not want to wait for more. */
+  | { readonly kind: 'end-of-log'; readonly sequence: number }
+  | { readonly kind: 'refused'; readonly err: ErrPacket; readonly sequence: number };
+
+/** What becomes of fragments: the index of the final one, if they get that far. */
+type Fate = LogIndex | 'abandoned' | 'unfinished';
+
+/** Wire bytes are gathered up to this size, so that many small events are one write. */
+const writeBytesMax = 64 * 1024;
+/** An ERR message is cut at 512 bytes by clients. */
+const errantTextMax = 300;
+const heartbeatCheckMsMin = 10;
+/** A consumer can turn to another node, so it is not kept waiting by one that may be cut off. */
+const consumerWaitMsMax = scaledDeadline(2000);
+/** A consumer does not wait for the ledger's pause, unless it was written to within this time. */
+const consumerGapMs = 3;
+
+/**
+ * The committed transactions that a replica does not have, in the order of the log, each once and
+ * each whole (HAZARDS C7, G6, G9); then those that commit from now on. One per session. Holds one
+ * batch of entries and one write, whatever the size of a transaction; a client that does not read
+ * stops it.
+ */
+export class DumpStream {
+  readonly #options: DumpStreamOptions;
+  readonly #packets: PacketWriter;
+  readonly #events: EventPackets;
+  readonly #isOneShot: boolean;
+  readonly #heartbeatPeriodMs: number;
+  #parts: Uint8Array[] = [];
+  #partsBytes = 0;
+  #lastWriteMs: number;
+  #wake: PromiseWithResolvers<void> | null = null;
+  #nextIndex: LogIndex = logIndex(1);
+  /** The final fragment of the transaction that is being sent. */
+  #sendingUntil: LogIndex | null = null;
+  #ending: ErrPacket | null = null;
+  #place: ConsumerPlace | null = null;
+  #feed: EventFeed | null = null;
+  #leaderSeenMs: number;
+
+  constructor(options: DumpStreamOptions) {
+    this.#options = options;
+    this.#packets = new PacketWriter(options.request.sequence);
+    this.#events = new EventPackets(this.#packets);
+    this.#isOneShot = isOneShot(options.request);
+    this.#heartbeatPeriodMs = Number(options.request.heartbeatPeriodNs) / 1e6;
+    this.#lastWriteMs = options.clock.monotonicMs();
+    this.#leaderSeenMs = this.#lastWriteMs;
+  }
+
+  /** The first entry not looked at yet. */
+  get nextIndex(): LogIndex {
+    return this.#nextIndex;
+  }
+
+  /** The first entry that a consumer may ask for again; null for other clients, and at first. */
+  get resumeIndex(): LogIndex | null {
+    return this.#place?.resumeIndex ?? null;
+  }
+
+  /** Makes it end with this error as soon as no transaction is being sent. */
+  end(err: ErrPacket): void {
+    this.#ending = err;
+    this.#wake?.resolve();
+  }
+
+  async run(): Promise<DumpEnd> {
+    const { log, ledger, clock, signal } = this.#options;
+    const wake = (): void => this.#wake?.resolve();
+    const unsubscribe = ledger.onAdvance(wake);
+    const unwatch = this.#isConsumer ? log.onChange(() => this.#hurry()) : () => {};
+    signal.addEventListener('abort', wake, { once: true });
+    const stopHeartbeats =
+      this.#heartbeatPeriodMs > 0
+        ? clock.every(Math.max(this.#heartbeatPeriodMs / 2, heartbeatCheckMsMin), wake)
+        : () => {};
+    try {
+      return await this.#dump();
+    } finally {
+      this.#feed?.close();
+      stopHeartbeats();
+      signal.removeEventListener('abort', wake);
+      unwatch();
+      unsubscribe();
+    }
+  }
+
+  async #dump(): Promise<DumpEnd> {
+    const executed = decodeExcluded(this.#options.request.exclude);
+    if (executed === null) {
+      return this.#refused(fatalDumpError('The GTID set of the replica is malformed'));
+    }
+    const { place } = this.#options.request;
+    const refusal =
+      place === null
+        ? ((await this.#refusalOf(executed)) ?? (await this.#seek(executed)))
+        : await this.#seekPlace(place);
+    if (refusal !== null) return this.#refused(refusal);
+    if (this.#isConsumer) this.#place = new ConsumerPlace(this.#nextIndex);
+    this.#feed = this.#options.openFeed?.(this.#feedOutput, executed, this.#options.signal) ?? null;
+    for (;;) {
+      await this.#sendCommitted(executed);
+      this.#begin();
+      await this.#flush();
+      if (this.#ending !== null) return this.#refused(this.#ending);
+      if (this.#isOneShot) return { kind: 'end-of-log', sequence: this.#sequence };
+      await this.#waitFor(this.#nextIndex);
+    }
+  }
+
+  get #isConsumer(): boolean {
+    return this.#options.request.consumer !== undefined;
+  }
+
+  /**
+   * Makes the ledger read a commit at once for which this dump waits. Its advance wakes the dump.
+   */
+  #hurry(): void {
+    const { log, ledger, clock, signal } = this.#options;
+    const { commitIndex } = log.status;
+    if (this.#wake === null || commitIndex <= ledger.ledgerIndex) return;
+    if (clock.monotonicMs() - this.#lastWriteMs < consumerGapMs) return;
+    // A ledger that fails ends the node.
+    ledger.caughtUpTo(commitIndex, { signal }).catch(() => undefined);
+  }
+
+  /** It was told to end, and may. */
+  get #isOver(): boolean {
+    return this.#ending !== null && this.#sendingUntil === null;
+  }
+
+  #refused(err: ErrPacket): DumpEnd {
+    return { kind: 'refused', err, sequence: this.#sequence };
+  }
+
+  get #sequence(): number {
+    return this.#packets.sequence;
+  }
+
+  /**
+   * A replica with transactions that the log does not have must not be served: it is another
+   * history (HAZARDS G5).
+   */
+  async #refusalOf(executed: GtidSet): Promise<ErrPacket | null> {
+    const { ledger, log, clock, unknownGtidWaitMs } = this.#options;
+    const deadlineMs =
+      clock.monotonicMs() + (this.#isConsumer ? consumerWaitMsMax : unknownGtidWaitMs);
+    const timer = clock.every(Math.max(unknownGtidWaitMs / 10, 1), () => this.#wake?.resolve());
+    try {
+      // It may have come from a node that knew of a commit earlier than this one.
+      while (!ledger.errantOf(executed).isEmpty && clock.monotonicMs() < deadlineMs) {
+        const { leaderReadyIndex, commitIndex } = log.status;
+        if (leaderReadyIndex !== null && ledger.ledgerIndex >= commitIndex) break;
+        await this.#nextWake();
+      }
+    } finally {
+      timer();
+    }
+    const errant = ledger.errantOf(executed);
+    if (errant.isEmpty) return null;
+    const text = shortened(errant.toString());
+    // A follower may only be behind, and a consumer goes on to ask the leader.
+    const isSure = this.#isConsumer
+      ? log.status.leaderReadyIndex !== null
+      : log.status.isTailDecided;
+    return isSure
+      ? fatalDumpError(
+          `The replica has transactions that are not in the log of this cluster, rebuild it: ${text}`,
+        )
+      : retryableDumpError(`This node does not yet know the log up to ${text}; try again`);
+  }
+
+  /** Finds the first entry to send. */
+  async #seek(executed: GtidSet): Promise<ErrPacket | null> {
+    const { ledger, log, signal } = this.#options;
+    // It ends where the ledger does, which may pause a little behind the commits.
+    if (this.#isOneShot) await ledger.caughtUpTo(log.status.commitIndex, { signal });
+    try {
+      this.#nextIndex = await ledger.firstIndexToSend(executed);
+    } catch (thrown) {
+      if (codeOf(thrown) !== 'LOG_STORE_COMPACTED') throw thrown;
+      return purged(log.status.firstIndex);
+    }
+    const { firstIndex } = log.status;
+    // `mysqlbinlog` asks for a file, and gets what is left of it.
+    if (this.#isOneShot && executed.isEmpty && this.#options.request.file !== '')
+      this.#nextIndex = firstIndex;
+    return this.#nextIndex < firstIndex ? purged(firstIndex) : null;
+  }
+
+  /** As `#seek`, for a client that knows no GTIDs. */
+  async #seekPlace(asked: LogPlace): Promise<ErrPacket | null> {
+    const { ledger, log, signal } = this.#options;
+    if (this.#isOneShot) await ledger.caughtUpTo(log.status.commitIndex, { signal });
+    const { firstIndex } = log.status;
+    const place = asked === startOfLog ? { ...asked, index: firstIndex } : asked;
+    if (place.index < firstIndex) return purged(firstIndex);
+    const known = ledger.ledgerIndex;
+    const index = place.index > known + 1 ? null : await indexBehind(place, log, known);
+    if (index !== null) {
+      this.#nextIndex = index;
+      return null;
+    }
+    // The client may have heard of it from a node that is ahead.
+    return retryableDumpError(
+      `This node does not know ${fileAt(place.index)} up to position ${place.offset}; try again`,
+    );
+  }
+
+  /** Everything committed; a one-shot dump leaves out a transaction that is not complete yet. */
+  async #sendCommitted(executed: GtidSet): Promise<void> {
+    const { log, ledger, signal } = this.#options;
+    while (this.#nextIndex <= ledger.ledgerIndex) {
+      const range = { first: this.#nextIndex, last: ledger.ledgerIndex };
+      for await (const entries of readLog(log, range)) {
+        signal.throwIfAborted();
+        for (const entry of entries) {
+          if (this.#isOver || !(await this.#sendEntry(entry, executed))) return;
+          this.#nextIndex = logIndex(entry.index + 1);
+        }
+      }
+    }
+  }
+
+  /** False when the dump must end before this entry, as its transaction is not complete. */
+  async #sendEntry(entry: Entry, executed: GtidSet): Promise<boolean> {
+    if (entry.kind !== EntryKind.data) return true;
+    const logged = decodeEntryPayload(entry.payload);
+    const payload = this.#options.adapt(logged);
+    if (this.#sendingUntil === null) {
+      // The rest of a transaction that was left out, or of an abandoned one.
+      if (payload.fragment > 0) return true;
+      const finalIndex = payload.isFinal ? entry.index : await this.#finalIndexOf(entry.index);
+      if (finalIndex === 'unfinished') return false;
+      if (finalIndex === 'abandoned') return true;
+      if (this.#isLeftOut(logged, executed)) return true;
+      const clock = readLogicalClock(logged);
+      for (const event of this.#options.timeline.before(entry.index, clock)) this.#add(event);
+      this.#sendingUntil = finalIndex;
+      this.#place?.begin(entry.index);
+    }
+    await this.#sendEvents(payload, entry.index);
+    if (entry.index === this.#sendingUntil) {
+      assert(this.#events.isBetweenTransactions, 'the final payload ends the transaction');
+      this.#sendingUntil = null;
+    }
+    return true;
+  }
+
+  #isLeftOut(payload: EntryPayload, executed: GtidSet): boolean {
+    if (!executed.has(payload.gtid)) return false;
+    this.#options.timeline.skip(readLogicalClock(payload));
+    return true;
+  }
+
+  get #feedOutput(): FeedOutput {
+    const { timeline } = this.#options;
+    return {
+      beginEvent: (size) => {
+        timeline.sent(size);
+        this.#keep(this.#events.begin(size));
+      },
+      write: (bytes) => this.#keep(this.#packets.part(bytes)),
+      isFull: () => this.#partsBytes >= writeBytesMax,
+      flush: () => this.#flush(),
+      keepAlive: async () => {
+        if (!this.#isHeartbeatDue) return;
+        if (!timeline.isPastHeartbeats) this.#add(timeline.heartbeat());
+        await this.#flush();
+      },
+    };
+  }
+
+  async #sendEvents(payload: EntryPayload, index: LogIndex): Promise<void> {
+    if (this.#feed !== null) return await this.#feed.send(payload, index);
+    this.#options.timeline.sent(payload.events.length);
+    this.#place?.sent(payload.events.length);
+    this.#keep(this.#events.payload(payload));
+    if (this.#partsBytes >= writeBytesMax) await this.#flush();
+  }
+
+  /**
+   * What becomes of the fragments that begin here. Nothing of them is sent before the final one is
+   * committed: a replica would wait in the middle of a transaction that may never end (HAZARDS G9).
+   * Reads ahead, as fragments may have been abandoned although they are committed.
+   */
+  async #finalIndexOf(firstIndex: LogIndex): Promise<Fate> {
+    const { log, ledger } = this.#options;
+    const scan = new TransactionScan(logIndex(firstIndex - 1));
+    let first = firstIndex;
+    for (;;) {
+      const last = ledger.ledgerIndex;
+      for await (const entries of readLog(log, { first, last })) {
+        const fate = fateIn(entries, scan, firstIndex);
+        if (fate !== 'unfinished') return fate;
+        await this.#keepConsumerWaiting();
+      }
+      if (this.#isOneShot || this.#ending !== null) return 'unfinished';
+      first = logIndex(last + 1);
+      this.#begin();
+      await this.#flush();
+      await this.#waitFor(first);
+    }
+  }
+
+  /** A consumer leaves a silent node, and reading ahead through a gigabyte takes seconds. */
+  async #keepConsumerWaiting(): Promise<void> {
+    if (!this.#isConsumer || !this.#isHeartbeatDue) return;
+    this.#begin();
+    await this.#sendHeartbeat();
+  }
+
+  get #isHeartbeatDue(): boolean {
+    const silentMs = this.#options.clock.monotonicMs() - this.#lastWriteMs;
+    return this.#heartbeatPeriodMs > 0 && silentMs >= this.#heartbeatPeriodMs;
+  }
+
+  #endIfCutOff(): void {
+    const { clock, hasLeader } = this.#options;
+    if (hasLeader?.() !== false) this.#leaderSeenMs = clock.monotonicMs();
+    else if (clock.monotonicMs() - this.#leaderSeenMs > consumerWaitMsMax)
+      this.#ending ??= retryableDumpError('This node knows no leader; try another node');
+  }
+
+  /** A replica hears that it is served, though nothing is there to be sent. */
+  #begin(): void {
+    const { timeline } = this.#options;
+    if (timeline.isBegun) return;
+    for (const event of timeline.beginFile(this.#nextIndex)) this.#add(event);
+  }
+
+  /** Returns when the entry is committed; sends heartbeats meanwhile. Only between transactions. */
+  async #waitFor(index: LogIndex): Promise<void> {
+    const { ledger } = this.#options;
+    while (ledger.ledgerIndex < index && this.#ending === null) {
+      await this.#nextWake();
+      if (ledger.ledgerIndex >= index) return;
+      if (this.#isHeartbeatDue) await this.#sendHeartbeat();
+      if (this.#isConsumer) this.#endIfCutOff();
+    }
+  }
+
+  async #sendHeartbeat(): Promise<void> {
+    const { timeline } = this.#options;
+    if (timeline.isPastHeartbeats) {
+      for (const event of timeline.beginFile(this.#nextIndex)) this.#add(event);
+    }
+    this.#add(timeline.heartbeat());
+    await this.#flush();
+  }
+
+  async #nextWake(): Promise<void> {
+    this.#options.signal.throwIfAborted();
+    this.#wake = Promise.withResolvers<void>();
+    await this.#wake.promise;
+    this.#wake = null;
+    this.#options.signal.throwIfAborted();
+  }
+
+  #add(event: Uint8Array): void {
+    this.#keep(this.#events.event(event));
+  }
+
+  #keep(parts: readonly Uint8Array[]): void {
+    for (const part of parts) {
+      this.#parts.push(part);
+      this.#partsBytes += part.length;
+    }
+  }
+
+  async #flush(): Promise<void> {
+    if (this.#partsBytes === 0) return;
+    const writes = joinSmallParts(this.#parts);
+    this.#parts = [];
+    this.#partsBytes = 0;
+    this.#lastWriteMs = this.#options.clock.monotonicMs();
+    await Promise.all(writes.map((bytes) => this.#options.sink.write(bytes)));
+  }
+}
+
+/** How the fragments from `firstIndex` on go on in these entries. */
+function fateIn(entries: readonly Entry[], scan: TransactionScan, firstIndex: LogIndex): Fate {
+  for (const entry of entries) {
+    const transaction = scan.take(entry);
+    if (transaction?.firstIndex === firstIndex) return entry.index;
+    if (scan.openFrom !== firstIndex) return 'abandoned';
+  }
+  return 'unfinished';
+}
+
+function decodeExcluded(encoded: Uint8Array): GtidSet | null {
+  try {
+    return GtidSet.decode(encoded);
+  } catch (thrown) {
+    if (thrown instanceof BinlogError) return null;
+    throw thrown;
+  }
+}
+
+function purged(firstIndex: LogIndex): ErrPacket {
+  return fatalDumpError(
+    `Cannot replicate because this source has purged transactions that the replica needs: its log begins at ${firstIndex}. Begin the replica from a dump`,
+  );
+}
+
+function shortened(text: string): string {
+  return text.length > errantTextMax ? `${text.slice(0, errantTextMax)}…` : text;
+}

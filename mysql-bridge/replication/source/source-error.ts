@@ -1,0 +1,86 @@
+import { ErrorNumber } from '../../formats/protocol/constants.ts';
+import type { ErrPacket } from '../../formats/protocol/err-packet.ts';
+import type { ConsumerRefusal } from '../consumers/consumer-access.ts';
+
+// What this source answers when it refuses. Numbers are MySQL's, because a replica decides by them
+// whether to try again: it stops for good at 1236 and reconnects after any other (MySQL source,
+// `rpl_replica.cc`, `handle_slave_io`).
+
+const generalState = 'HY000';
+
+export function accessDenied(user: string): ErrPacket {
+  return {
+    number: ErrorNumber.accessDenied,
+    sqlState: '28000',
+    message: `Access denied for user '${user.slice(0, 32)}' on the binlog port`,
+  };
+}
+
+export function loginRefused(user: string, { kind, reason }: ConsumerRefusal): ErrPacket {
+  if (kind === 'try-again') return retryableDumpError(`Try again, because ${reason}`);
+  const denied = accessDenied(user);
+  return { ...denied, message: `${denied.message}: ${reason}` };
+}
+
+export function handshakeRefused(reason: string): ErrPacket {
+  return { number: ErrorNumber.handshake, sqlState: '08S01', message: `Bad handshake: ${reason}` };
+}
+
+export function tooManySessions(sessionsMax: number): ErrPacket {
+  const message = `Too many connections: the binlog port serves at most ${sessionsMax}`;
+  return { number: ErrorNumber.conCount, sqlState: '08004', message };
+}
+
+export function unknownCommand(code: number): ErrPacket {
+  const message = `Unknown command ${code}; the binlog port knows query, ping, register and dump by GTID`;
+  return { number: ErrorNumber.unknownCommand, sqlState: '08S01', message };
+}
+
+export function malformedPacket(reason: string): ErrPacket {
+  return { number: ErrorNumber.malformedPacket, sqlState: generalState, message: reason };
+}
+
+export function packetTooLarge(reason: string): ErrPacket {
+  return { number: ErrorNumber.netPacketTooLarge, sqlState: '08S01', message: reason };
+}
+
+export function unsupportedQuery(): ErrPacket {
+  const message =
+    'The binlog port answers only what a replica asks: SELECT of @@variables, @variables and ' +
+    'UNIX_TIMESTAMP(), SHOW VARIABLES LIKE, and SET. Send queries to the read-write or the read-only port';
+  return { number: ErrorNumber.notSupportedYet, sqlState: '42000', message };
+}
+
+export function primaryNotReached(reason: string): ErrPacket {
+  return retryableDumpError(
+    `Not executed, as the binlog port has no way to the primary: ${reason}`,
+  );
+}
+
+/** ER_NO_SUCH_THREAD: clients kill the dump that they have just closed, and expect this. */
+export const nothingToKill: ErrPacket = {
+  number: 1094,
+  sqlState: generalState,
+  message: 'Unknown thread id: the binlog port ends none of its own sessions',
+};
+
+export function unknownVariable(name: string): ErrPacket {
+  // ER_UNKNOWN_SYSTEM_VARIABLE: a replica that asks for a plug-in's variable goes on without that
+  // plug-in.
+  return { number: 1193, sqlState: generalState, message: `Unknown system variable '${name}'` };
+}
+
+/** The replica stops: an operator must act. */
+export function fatalDumpError(message: string): ErrPacket {
+  return { number: ErrorNumber.sourceFatalErrorReadingBinlog, sqlState: generalState, message };
+}
+
+/** As a server tells it: two replicas that throw each other out would never end. */
+export const replicaReplaced: ErrPacket = fatalDumpError(
+  'A replica with the same server_uuid as this replica has connected to the source',
+);
+
+/** The replica tries again by itself. */
+export function retryableDumpError(message: string): ErrPacket {
+  return { number: ErrorNumber.serverShutdown, sqlState: '08S01', message };
+}

@@ -1,0 +1,181 @@
+import { setImmediate } from 'node:timers/promises';
+import { expect, test } from 'vitest';
+import type { CheckReport } from '../../../../mysql-bridge/consistency/compare/check-report.ts';
+import { runCheck } from '../../../../mysql-bridge/consistency/compare/check-run.ts';
+import { FakeClock } from '../../../support/fake-clock.ts';
+import { type FakeNode, HastyClock, threeNodes as three } from './fake-nodes.ts';
+
+function check(nodes: readonly FakeNode[], change = {}): Promise<CheckReport> {
+  return runCheck({
+    nodes,
+    clock: new HastyClock(),
+    wanted: [],
+    isBackground: false,
+    signal: new AbortController().signal,
+    onProgress: () => undefined,
+    ...change,
+  });
+}
+
+test('nodes with the same rows are equal, and all rows were looked at', async () => {
+  const nodes = three();
+  expect(await check(nodes)).toMatchObject({
+    outcome: 'equal',
+    nodes: ['n1', 'n2', 'n3'],
+    primary: 'n1',
+    tables: [{ name: 'shop.orders', rows: 5000, result: 'equal' }],
+    notCompared: [],
+  });
+  expect(nodes[0].asked.at(-1)).toBe('end');
+});
+
+test.for([
+  [
+    'changed',
+    (rows: Map<number, string>) => rows.set(3333, 'other'),
+    'id: behind 3332, up to 3333',
+  ],
+  ['missing', (rows: Map<number, string>) => rows.delete(3333), 'id: behind 3332, up to 3333'],
+  ['one too many', (rows: Map<number, string>) => rows.set(9999, 'more'), 'id: behind 5000'],
+] as const)(
+  'a row that is %s on a follower is named, and that server rebuilt',
+  async ([, harm, keys]) => {
+    const nodes = three();
+    harm(nodes[1].rows);
+    const report = await check(nodes);
+    expect(report).toMatchObject({
+      outcome: 'differ',
+      differences: [
+        { name: 'shop.orders', what: 'rows', keys, verdict: 'followers-odd', odd: ['n2'] },
+      ],
+      rebuilds: [{ node: 'n2', refusal: null }],
+    });
+    const [first = 0, second = 0] = report.differences[0]?.seenAt ?? [];
+    expect(second).toBeGreaterThan(first);
+    expect(nodes.map(({ rebuiltFor }) => rebuiltFor)).toEqual([[], ['shop.orders'], []]);
+  },
+);
+
+test('nothing is rebuilt when the primary is the odd one, or no two agree', async () => {
+  const nodes = three();
+  nodes[0].rows.set(7, 'other');
+  expect(await check(nodes)).toMatchObject({
+    outcome: 'differ',
+    differences: [{ verdict: 'primary-odd', odd: ['n1'] }],
+    rebuilds: [],
+  });
+  nodes[1].rows.set(7, 'yet another');
+  expect(await check(nodes)).toMatchObject({
+    differences: [{ verdict: 'undecided', odd: ['n1', 'n2', 'n3'] }],
+    rebuilds: [],
+  });
+});
+
+test('what is gone at the second look is no difference', async () => {
+  const nodes = three();
+  nodes[1].rows.set(7, 'other');
+  let views = 0;
+  nodes[0].onView = () => {
+    views += 1;
+    if (views === 2) nodes[1].rows.set(7, 'row 7');
+  };
+  expect(await check(nodes)).toMatchObject({ outcome: 'equal', rebuilds: [] });
+});
+
+test('another definition is a difference, and rows are not compared by it', async () => {
+  const nodes = three();
+  nodes[2].definition = 'CREATE OTHER TABLE';
+  expect(await check(nodes)).toMatchObject({
+    differences: [{ kind: 'table', what: 'definition', keys: null, odd: ['n3'] }],
+    tables: [],
+  });
+});
+
+test.for([
+  ['unreachable', 'n3 runs an older version'],
+  ['moment', 'n3 is behind'],
+] as const)(
+  'a node that cannot be compared is named, and nothing is called equal: %s',
+  async ([kind, reason]) => {
+    const nodes = three();
+    nodes[2].fault = () => [kind, reason];
+    expect(await check(nodes)).toMatchObject({
+      outcome: 'not-compared',
+      nodes: ['n1', 'n2'],
+      notCompared: [{ name: null, node: 'n3', reason }],
+    });
+    // Two that differ say nothing about which of them is right.
+    nodes[1].rows.delete(7);
+    expect(await check(nodes)).toMatchObject({ outcome: 'differ', rebuilds: [] });
+  },
+);
+
+test('a node that computes checksums in an older way is not compared, and not rebuilt', async () => {
+  const nodes = three();
+  nodes[2].isOld = true;
+  nodes[2].definition = 'another digest of the same table';
+  expect(await check(nodes)).toMatchObject({
+    outcome: 'not-compared',
+    nodes: ['n1', 'n2'],
+    notCompared: [{ node: 'n3', reason: 'n3 runs an older version' }],
+    rebuilds: [],
+  });
+});
+
+test('a table that cannot be compared is named with its reason', async () => {
+  const nodes = three();
+  const reason = 'column odd is of type hologram, which cannot be compared';
+  nodes[1].fault = (name) => (name === 'hash' ? ['never', reason] : null);
+  expect(await check(nodes)).toMatchObject({
+    outcome: 'not-compared',
+    nodes: ['n1', 'n2', 'n3'],
+    notCompared: [{ name: 'shop.orders', node: null, reason }],
+  });
+});
+
+test('what fails for a moment is asked again, and a name that means nothing is said', async () => {
+  const nodes = three();
+  let faults = 3;
+  nodes[1].fault = (name) => {
+    if (name !== 'hash' || faults === 0) return null;
+    faults -= 1;
+    return ['moment', 'its definition has changed'];
+  };
+  expect(await check(nodes)).toMatchObject({ outcome: 'equal' });
+  expect(await check(nodes, { wanted: [{ schema: 'shop', name: 'odrers' }] })).toMatchObject({
+    outcome: 'not-compared',
+    notCompared: [{ name: 'shop.odrers', reason: 'there is no such schema or table' }],
+  });
+});
+
+test('one node alone is no comparison', async () => {
+  const [first] = three();
+  expect(await check([first])).toMatchObject({ outcome: 'not-compared', tables: [] });
+});
+
+test.for([
+  { isAdvancing: true, report: { outcome: 'equal' } },
+  {
+    isAdvancing: false,
+    report: {
+      notCompared: [{ reason: expect.stringMatching(/n3 has made no progress/) }],
+    },
+  },
+])('a read of an hour fails only without progress: %o', async ({ isAdvancing, report }) => {
+  const nodes = three(10);
+  const clock = new FakeClock();
+  nodes[2].onAsk = ({ name }) => (name === 'hash' ? clock.delay(3_600_000) : undefined);
+  let found: CheckReport | null = null;
+  const checked = check(nodes, { clock }).then((ended) => {
+    found = ended;
+  });
+
+  while (found === null) {
+    await setImmediate();
+    clock.advance(1000);
+    if (isAdvancing) nodes[2].work += 1;
+  }
+
+  await checked;
+  expect(found).toMatchObject(report);
+});

@@ -1,0 +1,80 @@
+import { expect, test } from 'vitest';
+import { FeedValve } from '../../../../mysql-bridge/consistency/compare/feed-valve.ts';
+import { GtidSet } from '../../../../mysql-bridge/formats/binlog/gtid-set.ts';
+import { type LogIndex, logIndex } from '../../../../raft/core/types.ts';
+import { FakeClock } from '../../../support/fake-clock.ts';
+
+interface Site {
+  readonly valve: FeedValve;
+  readonly clock: FakeClock;
+  readonly status: { role: 'follower' | 'leader'; term: number };
+  /** What whoever feeds the server was told. */
+  readonly heard: number[];
+  commitUpTo(index: number): void;
+}
+
+function site(): Site {
+  const clock = new FakeClock();
+  const status: Site['status'] = { role: 'follower', term: 1 };
+  const listeners = new Set<(index: LogIndex) => void>();
+  const ledger = {
+    ledgerIndex: logIndex(10),
+    committed: new GtidSet(),
+    errantOf: () => new GtidSet(),
+    firstIndexToSend: () => Promise.resolve(logIndex(1)),
+    caughtUpTo: () => Promise.resolve(),
+    onAdvance: (listener: (index: LogIndex) => void) => {
+      listeners.add(listener);
+      return () => listeners.delete(listener);
+    },
+  };
+  const valve = new FeedValve({ ledger, raft: { status }, clock });
+  const heard: number[] = [];
+  valve.onAdvance(() => heard.push(valve.ledgerIndex));
+  const commitUpTo = (index: number): void => {
+    ledger.ledgerIndex = logIndex(index);
+    for (const listener of listeners) listener(ledger.ledgerIndex);
+  };
+  return { valve, clock, status, heard, commitUpTo };
+}
+
+test('a server is fed what is committed, up to where it is held, and on from there', () => {
+  const { valve, heard, commitUpTo } = site();
+  valve.hold();
+  commitUpTo(20);
+  valve.advanceTo(15);
+  valve.advanceTo(12);
+  valve.release();
+  expect(heard).toEqual([10, 15, 15, 20]);
+});
+
+test('a hold that nobody ends does so by itself', () => {
+  const { valve, clock, commitUpTo } = site();
+  valve.hold();
+  commitUpTo(20);
+  clock.advance(5000);
+  expect(valve.ledgerIndex).toBe(20);
+});
+
+test('a node that leads holds nothing back: its server is to be primary', () => {
+  const { valve, status, heard, commitUpTo } = site();
+  valve.hold();
+  status.role = 'leader';
+  commitUpTo(20);
+  expect(heard).toEqual([20]);
+});
+
+test('a pinned hold has no time limit, and counts as broken once the node may have led', () => {
+  const { valve, clock, status, commitUpTo } = site();
+  valve.pin();
+  expect(valve.isPinned).toBe(false);
+  valve.hold();
+  valve.pin();
+  commitUpTo(20);
+
+  clock.advance(3_600_000);
+
+  expect([valve.isPinned, valve.ledgerIndex]).toEqual([true, 10]);
+  status.term += 1;
+  expect(valve.isPinned).toBe(false);
+});

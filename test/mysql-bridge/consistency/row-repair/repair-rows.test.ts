@@ -1,0 +1,90 @@
+import fc from 'fast-check';
+import { expect, test } from 'vitest';
+import type { CheckReport } from '../../../../mysql-bridge/consistency/compare/check-report.ts';
+import { runCheck } from '../../../../mysql-bridge/consistency/compare/check-run.ts';
+import { type FakeNode, HastyClock, threeNodes } from '../compare/fake-nodes.ts';
+
+function three(rowCount = 200): ReturnType<typeof threeNodes> {
+  const nodes = threeNodes(rowCount);
+  for (const node of nodes) node.isReleased = false;
+  return nodes;
+}
+
+function check(nodes: readonly FakeNode[]): Promise<CheckReport> {
+  return runCheck({
+    nodes,
+    clock: new HastyClock(),
+    wanted: [],
+    isBackground: false,
+    signal: new AbortController().signal,
+    onProgress: () => undefined,
+  });
+}
+
+test('whichever rows a follower has otherwise, one transaction makes it equal', async () => {
+  const harm = fc.tuple(fc.integer({ min: -5, max: 205 }), fc.constantFrom('other', null));
+  await fc.assert(
+    fc.asyncProperty(fc.array(harm, { maxLength: 30 }), async (harms) => {
+      const nodes = three();
+      for (const [key, value] of [...harms, [100, 'other'] as const])
+        if (value === null) nodes[1].rows.delete(key);
+        else nodes[1].rows.set(key, value);
+      let commits = 0;
+      nodes[1].onAsk = (request) => {
+        if (request.name === 'repair' && request.with.step === 'commit') commits += 1;
+        return undefined;
+      };
+
+      expect(await check(nodes)).toMatchObject({ repairs: [{ node: 'n2' }], rebuilds: [] });
+
+      expect([nodes[1].rows, commits]).toEqual([nodes[0].rows, 1]);
+    }),
+    { numRuns: 15 },
+  );
+});
+
+test('the number of requests for one wrong row hardly grows with the table', async () => {
+  const nodes = three(5000);
+  nodes[1].rows.set(3333, 'other');
+
+  await check(nodes);
+
+  expect(nodes[1].asked.filter((name) => name === 'repair')).toHaveLength(5);
+  expect(nodes[1].asked.filter((name) => name === 'hash').length).toBeLessThan(80);
+});
+
+test('a follower keeps its data if the primary is outvoted in a later range', async () => {
+  const nodes = three();
+  nodes[1].rows.set(10, 'other');
+  nodes[0].rows.delete(150);
+
+  const { rebuilds } = await check(nodes);
+
+  expect(rebuilds).toEqual([{ node: 'n2', refusal: expect.stringContaining('do not confirm') }]);
+  expect([nodes[1].rows.get(10), nodes[1].rebuiltFor]).toEqual(['other', []]);
+});
+
+test.for([
+  { fault: 'moment', times: 2, rebuiltFor: [] },
+  { fault: 'moment', times: 3, rebuiltFor: ['shop.orders'] },
+  { fault: 'never', times: 1, rebuiltFor: ['shop.orders'] },
+] as const)('a copy is the last resort: %o', async ({ fault, times, rebuiltFor }) => {
+  const nodes = three();
+  nodes[1].rows.delete(10);
+  let left: number = times;
+  nodes[1].fault = (name) => (name === 'repair' && left-- > 0 ? [fault, 'not now'] : null);
+
+  await check(nodes);
+
+  expect([nodes[1].rebuiltFor, nodes[1].rows.has(10)]).toEqual([rebuiltFor, times === 2]);
+});
+
+test('a follower that is lost during its repair is not told to rebuild', async () => {
+  const nodes = three();
+  nodes[1].rows.delete(10);
+  nodes[1].fault = () => (nodes[1].asked.includes('repair') ? ['unreachable', 'no answer'] : null);
+
+  expect(await check(nodes)).toMatchObject({ rebuilds: [{ refusal: 'no answer' }] });
+
+  expect(nodes[1].asked).not.toContain('rebuild');
+});

@@ -1,0 +1,95 @@
+import fc from 'fast-check';
+import { expect, test } from 'vitest';
+import { utf8 } from '../../../../base/bytes.ts';
+import {
+  SqlLexer,
+  type SqlToken,
+  tokensOf,
+  unquoted,
+} from '../../../../mysql-bridge/formats/sql/sql-lexer.ts';
+
+function textsOf(sql: string): string {
+  return tokensOf(sql)
+    .map(({ text }) => text)
+    .join(' ');
+}
+
+test.each([
+  ['SELECT a_1,b$ FROM t', 'select a_1 , b$ from t'],
+  ['SET @@global.x := 1', 'set @ @ global . x : = 1'],
+  ["DROP USER 'It''s'@`lo``c`", "drop user It's @ lo`c"],
+  [String.raw`SET x = 'a\'b' , "c""d"`, String.raw`set x = a\'b , c"d`],
+  ['a /* x; y */ b -- c\n d # e\n f', 'a b d f'],
+  ['5--1 - 2', '5 - - 1 - 2'],
+  ['a-- \nb', 'a b'],
+  ['/*!80000 DROP */ TABLE /*! t */ /*!50001 u*/', 'drop table t u'],
+  ['/*!100100 DROP */ /*!080000 TABLE */ /*M!100616 x */ t', 'table t'],
+  ['SELECT /*+ SET_VAR(x = 1) */ 2 */ 3 * 4', 'select 2 * / 3 * 4'],
+  ['x / y', 'x / y'],
+  ['a;b', 'a ; b'],
+])('%s', (sql, expected) => {
+  expect(textsOf(sql)).toBe(expected);
+});
+
+test('a text is told as what it stands for', () => {
+  const [text] = tokensOf(String.raw`'DROP\nUSER ''a'' \'b\''`);
+  expect(text === undefined ? '' : unquoted(text)).toBe("DROP USER 'a' 'b'");
+});
+
+test('without escapes a backslash is a letter', () => {
+  const tokens: string[] = [];
+  const lexer = new SqlLexer(({ text }) => tokens.push(text));
+  lexer.hasEscapes = false;
+  lexer.push(utf8(String.raw`'C:\' ; x`));
+  lexer.end();
+  expect(tokens).toEqual(['C:\\', ';', 'x']);
+});
+
+test('tokens are the same wherever the bytes are cut', () => {
+  const pieces = [
+    '/*',
+    '*/',
+    '/*!',
+    '80000',
+    "'",
+    '"',
+    '`',
+    '\\',
+    '--',
+    ' ',
+    '\n',
+    '#',
+    ';',
+    'a',
+    '*',
+    '/',
+  ];
+  const texts = fc.array(fc.constantFrom(...pieces), { maxLength: 30 }).map((all) => all.join(''));
+  fc.assert(
+    fc.property(texts, fc.array(fc.nat(4)), (text, sizes) => {
+      const bytes = utf8(text);
+      const tokens: SqlToken[] = [];
+      const lexer = new SqlLexer((token) => tokens.push(token));
+      let offset = 0;
+      for (const size of [...sizes, bytes.length]) {
+        lexer.push(bytes.subarray(offset, offset + size));
+        offset = Math.min(bytes.length, offset + size);
+      }
+      lexer.end();
+      expect(tokens).toEqual(tokensOf(text));
+    }),
+  );
+});
+
+test('each token is reported with its offsets, wherever the text is cut', () => {
+  const text = "SET /* a */ `B`=/*!5 1--2*/'it''s' x";
+  const bytes = Uint8Array.from(text, (character) => character.charCodeAt(0));
+  for (let cut = 0; cut <= text.length; cut += 1) {
+    const written: string[] = [];
+    const lexer = new SqlLexer((_, start, end) => written.push(text.slice(start, end)));
+    lexer.push(bytes.subarray(0, cut));
+    lexer.push(bytes.subarray(cut));
+    lexer.end();
+    expect(written).toEqual(['SET', '`B`', '=', '1', '-', '-', '2', "'it''s'", 'x']);
+  }
+});

@@ -1,0 +1,132 @@
+import { expect, test } from 'vitest';
+import {
+  type OtherServer,
+  patienceMs,
+  type RebuildStage,
+  rebuildTurn,
+} from '../../../../mysql-bridge/replication/repair/core/rebuild-turn.ts';
+
+const nobody: ReadonlySet<string> = new Set();
+const stuckAt = 'u:5';
+
+function other(id: string, server: Partial<OtherServer['server']> | null = {}): OtherServer {
+  const healthy = {
+    isUp: true,
+    isPrimary: false,
+    rebuild: 'none',
+    appliedIndex: 9,
+    standstill: null,
+  } as const;
+  return { id, server: server === null ? null : { ...healthy, ...server } };
+}
+
+function turn(wish: Partial<Parameters<typeof rebuildTurn>[0]>): unknown {
+  return rebuildTurn({
+    self: 'n2',
+    isRunning: true,
+    stuckAt,
+    others: [],
+    givenUp: nobody,
+    ...wish,
+  });
+}
+
+test('a server that runs is rebuilt only while two others have their data, or all there are', () => {
+  const down = [other('n1'), other('n3', { isUp: false })];
+  const silent = [other('n1'), other('n3', null)];
+
+  expect(turn({ others: [other('n1'), other('n3')] })).toEqual({ kind: 'go' });
+  expect(turn({ others: [other('n1')] })).toEqual({ kind: 'go' });
+  expect(
+    turn({ others: [other('n1'), other('n3'), other('n4', null), other('n5', null)] }),
+  ).toEqual({
+    kind: 'go',
+  });
+  for (const others of [down, silent]) {
+    expect(turn({ others, givenUp: new Set(['n3']) })).toMatchObject({
+      kind: 'wait',
+      stage: 'wanted',
+      reason: expect.stringContaining('n3'),
+    });
+  }
+});
+
+test('nobody is rebuilt for what stopped another one that was', () => {
+  const alike = other('n3', { standstill: { gtid: stuckAt, isReplayed: true } });
+  const notYet = other('n3', { standstill: { gtid: stuckAt, isReplayed: false } });
+
+  expect(turn({ others: [other('n1'), alike] })).toMatchObject({ kind: 'wait' });
+  expect(turn({ others: [other('n1'), notYet] })).toEqual({ kind: 'go' });
+});
+
+test('a condemned server waits for whoever is under way or silent, and not for ever', () => {
+  const busy = [other('n1'), other('n3', { isUp: false, rebuild: 'under-way' })];
+  const silent = [other('n1'), other('n3', null)];
+
+  for (const others of [busy, silent]) {
+    expect(turn({ isRunning: false, stuckAt: null, others })).toMatchObject({ kind: 'wait' });
+    expect(turn({ isRunning: false, stuckAt: null, others, givenUp: new Set(['n3']) })).toEqual({
+      kind: 'go',
+    });
+  }
+});
+
+// Every order in which three nodes can publish, ask one another and decide.
+test('of nodes that want it at the same moment one after the other gets its turn', () => {
+  const ids = ['n1', 'n2', 'n3'] as const;
+  interface Node {
+    readonly stage: RebuildStage;
+    /** What it was answered since it published. */
+    readonly heard: readonly RebuildStage[];
+    readonly isAt: 'idle' | 'asking' | 'building' | 'done';
+  }
+  const start: readonly Node[] = ids.map(() => ({ stage: 'none', heard: [], isAt: 'idle' }));
+  const seen = new Set<string>();
+  const ends = new Set<string>();
+  const queue = [start];
+
+  for (let nodes = queue.pop(); nodes !== undefined; nodes = queue.pop()) {
+    const key = JSON.stringify(nodes);
+    if (seen.has(key)) continue;
+    seen.add(key);
+    expect(nodes.filter(({ isAt }) => isAt === 'building').length, key).toBeLessThanOrEqual(1);
+    if (nodes.every(({ isAt }) => isAt === 'done')) ends.add(key);
+    nodes.forEach((node, place) => {
+      const next = step(nodes, node, place);
+      if (next !== null) queue.push(nodes.with(place, next));
+    });
+  }
+  expect(ends.size).toBe(1);
+
+  function step(nodes: readonly Node[], node: Node, place: number): Node | null {
+    const others = ids.filter((_, at) => at !== place);
+    switch (node.isAt) {
+      case 'idle':
+        return { stage: 'under-way', heard: [], isAt: 'asking' };
+      case 'building':
+        return { stage: 'none', heard: [], isAt: 'done' };
+      case 'done':
+        return null;
+      case 'asking':
+        break;
+    }
+    if (node.heard.length < others.length) {
+      const asked = nodes[ids.indexOf(others[node.heard.length] ?? 'n1')];
+      return { ...node, heard: [...node.heard, asked?.stage ?? 'none'] };
+    }
+    const answer = rebuildTurn({
+      self: ids[place] ?? '',
+      isRunning: false,
+      stuckAt: null,
+      others: others.map((id, at) => other(id, { rebuild: node.heard[at] ?? 'none' })),
+      givenUp: nobody,
+    });
+    if (answer.kind === 'go') return { stage: 'under-way', heard: [], isAt: 'building' };
+    return { stage: answer.stage, heard: [], isAt: 'idle' };
+  }
+});
+
+test('a condemned server has less patience while nobody can write', () => {
+  expect(patienceMs([other('n1', { isPrimary: true }), other('n3', null)])).toBe(60_000);
+  expect(patienceMs([other('n1'), other('n3', null)])).toBe(10_000);
+});

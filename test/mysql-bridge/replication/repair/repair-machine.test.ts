@@ -1,0 +1,152 @@
+import { expect, test } from 'vitest';
+import { RepairMachine } from '../../../../mysql-bridge/replication/repair/core/repair-machine.ts';
+import type {
+  PeerServer,
+  RepairCause,
+  RepairFacts,
+} from '../../../../mysql-bridge/replication/repair/core/repair-types.ts';
+import { healthyPrimary, healthyReplica } from './repair-peers.ts';
+
+const outvoted: RepairCause = { kind: 'outvoted', reason: 'it differs', names: ['shop.t'] };
+const damaged: RepairCause = { kind: 'damaged', reason: 'page 4 is damaged' };
+const overruled: RepairCause = {
+  kind: 'overruled',
+  reason: 'it differs',
+  fromIndex: 5,
+  isStuck: false,
+  primary: 'n2',
+};
+const noCopy = { kind: 'wait', reason: null } as const;
+
+function stuck(number: number, isReplayed = false): RepairCause {
+  const failure = { gtid: 'u:5', number, error: 'why', statement: '' };
+  return {
+    kind: 'stuck',
+    standstill: { ...failure, kind: 'data', isReplayed },
+    isCuredByCopy: true,
+  };
+}
+
+function others(
+  primary: Partial<PeerServer> | null,
+  replica: Partial<PeerServer> = {},
+): RepairFacts['others'] {
+  return [
+    { id: 'n2', server: primary && { ...healthyPrimary, ...primary } },
+    { id: 'n3', server: { ...healthyReplica, ...replica } },
+  ];
+}
+
+/** Shows the machine the same facts for 30 seconds. */
+function run(cause: RepairCause, changes: Partial<RepairFacts> = {}) {
+  const machine = new RepairMachine({ leadPatienceMs: 15_000 });
+  machine.step({ kind: 'found', cause });
+  const effects = Array.from({ length: 30 }, (_, second) => {
+    const facts: RepairFacts = {
+      self: 'n1',
+      nowMs: second * 1000,
+      server: 'following',
+      appliedIndex: 4,
+      verifiedIndex: 4,
+      firstUnverified: null,
+      hasDisputes: false,
+      others: others({}),
+      isLogWhole: true,
+      copy: { kind: 'ready' },
+      roomFault: null,
+      canDeleteData: false,
+      isOutdated: false,
+      ...changes,
+    };
+    return machine.step({ kind: 'look', facts });
+  }).flat();
+  return { machine, effects, kinds: effects.map(({ kind }) => kind) };
+}
+
+test('a server is condemned once, after its copies were distrusted and its claim was visible', () => {
+  expect(run(outvoted).kinds).toEqual(['distrust-copies', 'look-again', 'look-again', 'condemn']);
+});
+
+test.for([outvoted, damaged, overruled, stuck(1032)])(
+  'a server that is $kind is kept without a copy, without room, and as the primary',
+  (cause) => {
+    expect(run(cause).kinds).toContain('condemn');
+    for (const facts of [
+      { copy: noCopy },
+      { roomFault: 'no room' },
+      { server: 'writable' },
+    ] as const)
+      expect(run(cause, facts).kinds).not.toContain('condemn');
+  },
+);
+
+test.for([outvoted, damaged, stuck(1032), stuck(1032, true)])(
+  'nothing is done to a server that is $kind while the primary is missing, disputed or of another version',
+  (cause) => {
+    for (const primary of [null, { isDisputing: true }, { isCompatible: false }]) {
+      const { machine, kinds } = run(cause, { others: others(primary) });
+      expect([machine.state.kind, kinds]).toEqual(['given-up', []]);
+    }
+  },
+);
+
+test('data makes way for a clone only beside two other servers, or one if it is outdated', () => {
+  const small = { copy: noCopy, roomFault: 'no room', canDeleteData: true };
+  const alone = { ...small, others: others({}, { isUp: false }) };
+  const condemned = { kind: 'condemned' } as const;
+
+  expect(run(damaged, small).kinds).toContain('condemn');
+  expect(run(damaged, alone).kinds).not.toContain('condemn');
+  expect(run(condemned, small).kinds).toContain('delete-data');
+  expect(run(condemned, alone).machine.status.waitsFor).toContain('two other servers');
+  expect(run(condemned, alone).kinds).toEqual([]);
+  expect(run(condemned, { ...alone, isOutdated: true }).kinds).toContain('delete-data');
+  const nobody = others(null, { isUp: false });
+  expect(run(condemned, { ...small, isOutdated: true, others: nobody }).kinds).toEqual([]);
+});
+
+test('replicas that all stop are reseeded behind a barrier, unless they hold more than the primary', () => {
+  const allStuck = { others: others({}, { appliedIndex: 4 }) };
+
+  expect(run(stuck(1032, true), allStuck).effects[0]).toMatchObject({
+    kind: 'reseed',
+    barrier: { first: 5, last: 5 },
+  });
+  expect(run(stuck(1062, true), allStuck).kinds).toEqual([]);
+  expect(run(stuck(1062), { ...allStuck, isLogWhole: false }).kinds).toEqual([]);
+  expect(run(stuck(1062, true)).effects[0]).toMatchObject({ kind: 'reseed', barrier: null });
+});
+
+test('a reseed whose copy has arrived goes on without the primary', () => {
+  expect(run(overruled, { others: others(null) }).kinds).toContain('condemn');
+});
+
+test('a damaged primary hands over to the best replica, unless an operator has to choose', () => {
+  const facts = {
+    server: 'writable',
+    others: others({ ...healthyReplica, flaw: 'differs' }),
+  } as const;
+
+  expect(run(damaged, facts).effects[0]).toEqual({ kind: 'hand-over', target: 'n3' });
+  expect(run(damaged, { ...facts, hasDisputes: true }).effects).toEqual([]);
+});
+
+test('a replica that differs may lead only when no voter has better data', () => {
+  const mayLead = (replica: Partial<PeerServer>): boolean =>
+    run(overruled, { copy: noCopy, others: others(null, replica) }).machine.status.mayLead;
+
+  expect([mayLead({}), mayLead({ flaw: 'differs' }), mayLead({ isVoter: false })]).toEqual([
+    false,
+    true,
+    true,
+  ]);
+});
+
+test('a promotion cancels a verdict against the data, but not its damage', () => {
+  const { machine } = run(overruled, { copy: noCopy });
+  machine.step({ kind: 'found', cause: damaged });
+
+  machine.step({ kind: 'promoted' });
+
+  expect(machine.status).toMatchObject({ cause: 'damaged', mayLead: true });
+});

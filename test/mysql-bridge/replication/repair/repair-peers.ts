@@ -1,0 +1,21 @@
+import type { PeerServer } from '../../../../mysql-bridge/replication/repair/core/repair-types.ts';
+
+export const healthyReplica: PeerServer = {
+  isUp: true,
+  isPrimary: false,
+  rebuild: 'none',
+  appliedIndex: 9,
+  standstill: null,
+  isCompatible: true,
+  flaw: null,
+  isVoter: true,
+  canTakeOver: true,
+  verifiedIndex: 9,
+  isDisputing: false,
+};
+
+export const healthyPrimary: PeerServer = {
+  ...healthyReplica,
+  isPrimary: true,
+  canTakeOver: false,
+};

@@ -1,0 +1,99 @@
+import { expect, test } from 'vitest';
+import { GtidSet } from '../../../../mysql-bridge/formats/binlog/gtid-set.ts';
+import { Repairs } from '../../../../mysql-bridge/replication/repair/repairs.ts';
+import { FakeWorld, settle } from '../role/bridge-fakes.ts';
+import { replica } from '../role/test-bridge.ts';
+import { healthyPrimary as healthy } from './repair-peers.ts';
+
+const uuid = '83e5dba5-e55d-11f1-b697-02fc00000001';
+
+async function opened(world: FakeWorld): Promise<Repairs> {
+  const repairs = new Repairs(world.parts, {
+    state: () => ({ kind: 'replica' }),
+    appliedIndex: () => 4,
+    condemn: () => undefined,
+    transfer: () => Promise.resolve(),
+    setMayLead: () => undefined,
+  });
+  await repairs.open();
+  return repairs;
+}
+
+test('others wait for a server that was rebuilt until it has had everything, and so long it counts as a replay', async () => {
+  const world = new FakeWorld();
+  world.server.note = `${uuid}:1-5`;
+  const repairs = await opened(world);
+
+  const during = [
+    repairs.current.stage,
+    repairs.isReplayed(`${uuid}:5`),
+    repairs.isReplayed(`${uuid}:6`),
+  ];
+  await repairs.executed(GtidSet.parse(`${uuid}:1-4`));
+  const almost = repairs.current.stage;
+  const failure = { gtid: `${uuid}:5`, number: 1032, error: 'why', statement: '' };
+  repairs.stuck({ ...failure, kind: 'data', isReplayed: true });
+  await settle();
+  const stuck = repairs.current.stage;
+  repairs.stuck(null);
+  const again = repairs.current.stage;
+  await repairs.executed(GtidSet.parse(`${uuid}:1-6`));
+  const nextLife = await opened(world);
+
+  expect([...during, almost]).toEqual(['under-way', true, false, 'under-way']);
+  expect([stuck, again]).toEqual(['none', 'under-way']);
+  expect([repairs.current.stage, repairs.isReplayed(`${uuid}:5`)]).toEqual(['none', false]);
+  expect([nextLife.current.stage, nextLife.isReplayed(`${uuid}:5`)]).toEqual(['none', false]);
+});
+
+test('a condemned server waits a minute for a node that does not answer, and no longer', async () => {
+  const world = new FakeWorld();
+  world.others = [
+    { id: 'n2', server: healthy },
+    { id: 'n3', server: null },
+  ];
+  const repairs = await opened(world);
+  const run = repairs.rebuild(new AbortController().signal);
+
+  const pass = async (ms: number): Promise<boolean> => {
+    for (let passed = 0; passed < ms; passed += 1000) {
+      await settle();
+      world.clock.advance(1000);
+    }
+    await settle();
+    return world.calls.list.includes('rebuild');
+  };
+  const early = await pass(58_000);
+  const waitsFor = repairs.current.status.waitsFor;
+  const late = await pass(4000);
+  await run;
+
+  expect([early, late]).toEqual([false, true]);
+  expect(waitsFor).toMatch(/^n3 does not answer/);
+  expect(repairs.current.status.waitsFor).toBeNull();
+});
+
+test('a server that a comparison finds to differ runs until the others can spare it', async () => {
+  await using node = await replica();
+  const { world, bridge } = node;
+  world.others = [
+    { id: 'n2', server: healthy },
+    { id: 'n3', server: { ...healthy, rebuild: 'under-way' } },
+  ];
+
+  await bridge.repairs.outvoted(['shop.t']);
+  await node.pass(120_000);
+  const { complaints, rebuild } = bridge.status;
+  const before = world.calls.taken();
+  world.others = world.others.map(({ id }) => ({ id, server: healthy }));
+  await node.pass(3000);
+
+  expect(before).not.toContain('condemn');
+  expect(complaints).toEqual([expect.stringContaining('waits: n3 is being rebuilt')]);
+  expect(rebuild).toBe('under-way');
+  expect(world.calls.list.filter((call) => ['condemn', 'kill', 'rebuild'].includes(call))).toEqual([
+    'condemn',
+    'kill',
+    'rebuild',
+  ]);
+});

@@ -1,0 +1,93 @@
+import { expect, test } from 'vitest';
+import type { ApplierFailure } from '../../../../../mysql-bridge/replication/role/core/applier-errors.ts';
+import {
+  ApplierPolicy,
+  pauseMsMax,
+  type Remedy,
+} from '../../../../../mysql-bridge/replication/role/core/applier-policy.ts';
+import { standstillText } from '../../../../../mysql-bridge/replication/role/core/standstill-text.ts';
+
+const uuid = '7f17557e-fb0b-11f1-b4a4-e1a182a9c8ee';
+const everySeconds = 2;
+
+function failure(number: number, error = 'why', gtid = `${uuid}:5`): ApplierFailure {
+  return { gtid, number, error, statement: 'INSERT' };
+}
+
+/** What follows as the same failure is seen every two seconds. */
+function remedies(
+  policy: ApplierPolicy,
+  seen: ApplierFailure,
+  options: { seconds: number; fromMs?: number; isReplayed?: boolean; freeBytes?: number },
+): readonly (readonly [second: number, Remedy])[] {
+  const { seconds, fromMs = 0, isReplayed = false, freeBytes = 1000 } = options;
+  const all: [number, Remedy][] = [];
+  for (let second = 0; second <= seconds; second += everySeconds) {
+    const nowMs = fromMs + second * 1000;
+    all.push([second, policy.failed(seen, { nowMs, freeBytes, isReplayed })]);
+  }
+  return all.filter(([, remedy]) => remedy !== 'wait');
+}
+
+test('what passes is tried again at once, then ever more rarely, for ever', () => {
+  const tries = remedies(new ApplierPolicy(), failure(1205), { seconds: 600 });
+
+  expect(new Set(tries.map(([, remedy]) => remedy))).toEqual(new Set(['try-again']));
+  expect(tries.slice(0, 6).map(([second]) => second)).toEqual([0, 2, 4, 8, 16, 32]);
+  expect(tries.at(-1)?.[0]).toBeGreaterThan(600 - pauseMsMax / 1000);
+});
+
+test('a full disk is not filled again before there is more room', () => {
+  const policy = new ApplierPolicy();
+
+  const full = remedies(policy, failure(1114), { seconds: 300 });
+  const freed = remedies(policy, failure(1114), { seconds: 0, fromMs: 302_000, freeBytes: 2000 });
+
+  expect(full).toEqual([[0, 'try-again']]);
+  expect(freed).toEqual([[0, 'try-again']]);
+});
+
+test('a refusal counts as lasting after two retries have failed, and a passing error never does', () => {
+  const isLasting = (number: number, seconds: number): boolean => {
+    const policy = new ApplierPolicy();
+    remedies(policy, failure(number), { seconds });
+    return policy.lasting !== null;
+  };
+
+  expect([isLasting(1062, 2), isLasting(1062, 4), isLasting(1118, 4)]).toEqual([false, true, true]);
+  expect(isLasting(1205, 600)).toBe(false);
+});
+
+test('another transaction, or the same one on another server, begins anew', () => {
+  const policy = new ApplierPolicy();
+  remedies(policy, failure(1205), { seconds: 60 });
+  const next = failure(1205, 'why', `${uuid}:6`);
+
+  expect(policy.standstill).toMatchObject({ gtid: `${uuid}:5`, kind: 'passing' });
+  expect(remedies(policy, next, { seconds: 0, fromMs: 60_100 })).toEqual([[0, 'try-again']]);
+  policy.forget();
+  expect(policy.standstill).toBeNull();
+  expect(remedies(policy, next, { seconds: 0, fromMs: 60_200 })).toEqual([[0, 'try-again']]);
+});
+
+test('status says what, why, and what ends it', () => {
+  const text = (number: number, isReplayed: boolean, waitsFor: string | null): string => {
+    const policy = new ApplierPolicy();
+    remedies(policy, failure(number), { seconds: 0, isReplayed });
+    const { standstill } = policy;
+    return standstill === null
+      ? ''
+      : standstillText(standstill, { cause: 'stuck', state: 'waiting', waitsFor });
+  };
+
+  expect(text(1114, false, null)).toBe(
+    `cannot apply ${uuid}:5, INSERT: error 1114, why. The disk is full: free some room, and it goes on by itself`,
+  );
+  expect(text(1118, true, null)).toMatch(
+    /a setting that this server lacks|plug-in, component or setting/,
+  );
+  expect(text(1062, false, 'n3 does not answer')).toMatch(
+    /waits: n3 does not answer\. `binraft replay` shows/,
+  );
+  expect(text(1062, true, null)).toMatch(/stopped here again: it is reseeded/);
+});

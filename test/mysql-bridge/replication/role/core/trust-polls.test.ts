@@ -1,0 +1,58 @@
+import { expect, test } from 'vitest';
+import {
+  type MissingGtid,
+  MissingPolls,
+  StandstillPolls,
+} from '../../../../../mysql-bridge/replication/role/core/trust-polls.ts';
+
+const gap: MissingGtid = { gtid: 'u:7', isGap: true };
+const otherGap: MissingGtid = { gtid: 'u:9', isGap: true };
+const end: MissingGtid = { gtid: 'u:7', isGap: false };
+const replica = { isPrimary: false };
+const primary = { isPrimary: true };
+const stopped = ['applier stopped'];
+const mayHelp = { isCurable: true };
+
+test.each([
+  ['a gap, three polls long', [gap, gap, gap], replica, [null, null, gap]],
+  ['it is told once, and counted anew', [gap, gap, gap, gap], replica, [null, null, gap, null]],
+  ['a gap that closed, and another', [gap, gap, otherGap, gap], replica, [null, null, null, null]],
+  ['a gap that came back', [gap, gap, null, gap, gap], replica, [null, null, null, null, null]],
+  ['what a replica lacks at the end is to come', [end, end, end], replica, [null, null, null]],
+  ['a primary has executed everything', [end, end, end], primary, [null, null, end]],
+] as const)('missing transactions: %s (G6, N8)', (_seen, looks, server, expected) => {
+  const polls = new MissingPolls();
+  expect(looks.map((missing) => polls.look(missing, server))).toEqual(expected);
+});
+
+test('replication that stands still for three polls is started anew, and then gets its time again', () => {
+  const polls = new StandstillPolls();
+  const looks = [stopped, stopped, [], stopped, stopped, ['receiver stopped'], stopped];
+
+  expect(looks.map((faults) => polls.judge(faults, mayHelp).kind)).toEqual([
+    ...['fine', 'fine', 'fine', 'fine', 'fine'],
+    'restart',
+    'fine',
+  ]);
+});
+
+test('what no start cures is left alone, and counts for the time when one may', () => {
+  const polls = new StandstillPolls();
+  for (let poll = 0; poll < 5; poll += 1) {
+    expect(polls.judge(stopped, { isCurable: false }).kind).toBe('fine');
+  }
+
+  expect(polls.judge(stopped, mayHelp)).toEqual({
+    kind: 'restart',
+    reason: 'replication has stopped: applier stopped',
+  });
+});
+
+test('in another role the count begins anew', () => {
+  const polls = new StandstillPolls();
+  polls.judge(stopped, mayHelp);
+  polls.judge(stopped, mayHelp);
+  polls.forget();
+
+  expect(polls.judge(stopped, mayHelp).kind).toBe('fine');
+});

@@ -1,0 +1,25 @@
+import { expect, test } from 'vitest';
+import {
+  judgeAccount,
+  keepPassword,
+  writeAccountMark,
+} from '../../../../mysql-bridge/replication/server/account-mark.ts';
+import { temporaryFolder } from './fixtures.ts';
+
+test('an account with another password is taken for ours only if we know which it had', async () => {
+  await using folder = await temporaryFolder();
+  const { path } = folder;
+  const judge = (password: string, formerPassword: string | null = null): Promise<string> =>
+    judgeAccount(path, { directory: path, account: { user: 'u', password, formerPassword } });
+
+  expect(await judge('first')).toBe('unknown');
+  await writeAccountMark(path, 'first');
+  expect(await judge('first')).toBe('same');
+  expect([await judge('second'), await judge('second', 'wrong')]).toEqual(['another', 'another']);
+  expect(await judge('second', 'first')).toBe('former');
+
+  // Secrets that are changed twice before the next start.
+  await keepPassword(path, 'first');
+  await keepPassword(path, 'second');
+  expect(await judge('third')).toBe('former');
+});

@@ -1,0 +1,52 @@
+import { expect, test } from 'vitest';
+import {
+  connectionsInTheWay,
+  type MetadataLock,
+} from '../../../../mysql-bridge/replication/server/metadata-locks.ts';
+
+const reader = 7;
+
+function lock(type: string, options: Partial<MetadataLock> = {}): MetadataLock {
+  return {
+    connectionId: reader,
+    isApplier: false,
+    object: 'TABLE.shop.orders',
+    type,
+    isGranted: true,
+    ...options,
+  };
+}
+
+function waiting(type: string, options: Partial<MetadataLock> = {}): MetadataLock {
+  return lock(type, { connectionId: 5, isApplier: true, isGranted: false, ...options });
+}
+
+test.each([
+  ['a schema change behind an idle transaction', 'EXCLUSIVE', 'SHARED_READ', true],
+  ['a write behind LOCK TABLES … READ', 'SHARED_WRITE', 'SHARED_READ_ONLY', true],
+  ['a write beside a reader', 'SHARED_WRITE', 'SHARED_READ', false],
+  ['any change behind FLUSH TABLES WITH READ LOCK', 'INTENTION_EXCLUSIVE', 'SHARED', true],
+  ['a schema change behind LOCK INSTANCE FOR BACKUP', 'INTENTION_EXCLUSIVE', 'SHARED', true],
+  ['one change beside another', 'INTENTION_EXCLUSIVE', 'INTENTION_EXCLUSIVE', false],
+  ['a type that a later server has', 'SHARED_ODD', 'SHARED_READ', true],
+])('%s: in the way or not', (_name, wanted, held, isInTheWay) => {
+  const found = connectionsInTheWay([waiting(wanted), lock(held)]);
+  expect([...found]).toEqual(isInTheWay ? [reader] : []);
+});
+
+test('who waits for a whole table in front of the applier is in its way, who reads there is not', () => {
+  const locks = [
+    lock('SHARED_READ', { connectionId: 8 }),
+    lock('EXCLUSIVE', { isGranted: false }),
+    waiting('SHARED_WRITE'),
+  ];
+  expect([...connectionsInTheWay(locks)]).toEqual([reader]);
+});
+
+test('nobody is in the way on another object, or while no applier waits, and no applier is', () => {
+  const other = waiting('EXCLUSIVE', { object: 'TABLE.shop.carts' });
+  const applier = waiting('SHARED_WRITE', { connectionId: 6, isGranted: true });
+  expect([...connectionsInTheWay([other, lock('SHARED_READ')])]).toEqual([]);
+  expect([...connectionsInTheWay([lock('EXCLUSIVE', { isGranted: false })])]).toEqual([]);
+  expect([...connectionsInTheWay([waiting('EXCLUSIVE'), applier])]).toEqual([]);
+});

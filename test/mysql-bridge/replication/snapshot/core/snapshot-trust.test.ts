@@ -1,0 +1,47 @@
+import { expect, test } from 'vitest';
+import {
+  canRunOn,
+  isSuspect,
+  joinSuspicions,
+  startingSnapshot,
+} from '../../../../../mysql-bridge/replication/snapshot/core/snapshot-trust.ts';
+import { label } from './told-peer.ts';
+
+const sound = [label(10), label(20)];
+const fault = { isLogWhole: true, isFresh: true, builtFrom: null };
+
+test('after a fault that was found at once a server begins from the newest snapshot', () => {
+  expect(startingSnapshot(sound, fault)).toEqual(label(20));
+  expect(startingSnapshot([], fault)).toBeNull();
+});
+
+test('a whole log is preferred to snapshots that may have the fault', () => {
+  expect(startingSnapshot(sound, { ...fault, isFresh: false })).toBeNull();
+  expect(startingSnapshot(sound, { ...fault, builtFrom: 20 })).toEqual(label(10));
+  expect(startingSnapshot(sound, { ...fault, builtFrom: 10 })).toBeNull();
+});
+
+test('a compacted log makes no server by itself', () => {
+  expect(startingSnapshot(sound, { ...fault, isLogWhole: false, isFresh: false })).toEqual(
+    label(20),
+  );
+  expect(startingSnapshot([], { ...fault, isLogWhole: false })).toBe('none-fits');
+});
+
+test('a suspicion covers the snapshots of one node up to its time, and the latest stands', () => {
+  const suspicions = joinSuspicions([{ n2: label(1).takenAt }, { n2: '2029-01-01T00:00:00.000Z' }]);
+
+  expect(isSuspect(label(10), suspicions)).toBe(true);
+  expect(isSuspect({ ...label(10), takenAt: '2030-01-02T12:00:00.001Z' }, suspicions)).toBe(false);
+  expect(isSuspect(label(10, 'constructor'), suspicions)).toBe(false);
+});
+
+test.each([
+  ['9.7.4', true],
+  ['9.7.10', true],
+  ['9.7.3', false],
+  ['8.4.9', false],
+  ['10.0.0', false],
+])('MySQL %s runs on a copy of 9.7.4: %s', (program, isSo) => {
+  expect(canRunOn(label(1), program)).toBe(isSo);
+});

@@ -1,0 +1,74 @@
+import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { readAccountMark } from '../../../../mysql-bridge/replication/server/account-mark.ts';
+import {
+  installSnapshot,
+  originOf,
+} from '../../../../mysql-bridge/replication/snapshot/install-snapshot.ts';
+import { verifyFiles } from '../../../../mysql-bridge/replication/snapshot/snapshot-files.ts';
+import {
+  decodeNote,
+  encodeNote,
+} from '../../../../mysql-bridge/replication/snapshot/snapshot-note.ts';
+import { temporaryFolder } from '../../../support/temporary-folder.ts';
+import { madeSnapshot } from './made-snapshot.ts';
+
+const gtids = '83e5dba5-e55d-11f1-b697-02fc00000001:1-7';
+const files = { 'empty/': '', ibdata1: 'system', 'shop/': '', 'shop/a.ibd': 'rows' };
+const account = { user: 'binraft', password: 'of now' };
+
+test('a server gets the data, the password of root, and a note of where both are from', async () => {
+  using folder = temporaryFolder();
+  const server = folder.path;
+
+  await installSnapshot(madeSnapshot(files, { gtids }), { directory: server, account });
+
+  const data = join(server, 'data');
+  expect(readFileSync(join(data, 'shop', 'a.ibd'), 'utf8')).toBe('rows');
+  expect(readdirSync(join(data, 'empty'))).toEqual([]);
+  expect(readFileSync(join(server, 'root.password'), 'utf8')).toBe('of then\n');
+  expect(await originOf(data)).toMatchObject({ index: 7, gtids, takenBy: 'n2' });
+  expect(await readAccountMark(data, 'of now')).toBe('same');
+  expect(existsSync(join(server, 'data.new'))).toBe(false);
+});
+
+test('a damaged snapshot gives no data at all', async () => {
+  using folder = temporaryFolder();
+  const copy = {
+    ...madeSnapshot({ ...files, 'shop/a.ibd': 'rowz' }),
+    note: madeSnapshot(files).note,
+  };
+
+  await expect(installSnapshot(copy, { directory: folder.path, account })).rejects.toThrow(
+    'shop/a.ibd of snapshot 7 is damaged',
+  );
+
+  expect(readdirSync(folder.path)).toEqual([]);
+});
+
+test('data that the whole log made has no origin, and that of a damaged note is built on no more', async () => {
+  using folder = temporaryFolder();
+  expect(await originOf(folder.path)).toBeNull();
+  writeFileSync(join(folder.path, 'binraft-snapshot.json'), '{"index"');
+  expect(await originOf(folder.path)).toMatchObject({ index: 0, gtids: '' });
+});
+
+test.each(['../evil', '/etc/passwd', 'a/../../b', 'a//b', '.', ''])(
+  'a note that lists the file %j is refused',
+  (path) => {
+    const noteWith = (name: string): string => encodeNote(madeSnapshot({ [name]: '' }).note);
+
+    expect(decodeNote(noteWith('shop/a.ibd'))).toMatchObject({ index: 7 });
+    expect(() => decodeNote(noteWith(path))).toThrow();
+  },
+);
+
+test('a snapshot with right file checksums and a damaged page is neither verified nor installed', async () => {
+  using folder = temporaryFolder();
+  const copy = madeSnapshot({ 'old.ibd': 'x'.repeat(16_384) });
+  const refusal = 'page 0 of old.ibd of snapshot 7 is damaged';
+
+  await expect(verifyFiles(copy, new AbortController().signal)).rejects.toThrow(refusal);
+  await expect(installSnapshot(copy, { directory: folder.path, account })).rejects.toThrow(refusal);
+});
