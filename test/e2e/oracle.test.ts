@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { refusals } from '../oracle/documented.ts';
-import { reseedKind, stopKind } from '../oracle/finds.ts';
+import { repairKind, stopKind } from '../oracle/finds.ts';
 import { successCount, type Verdict } from '../oracle/judge.ts';
 import { Oracle } from '../oracle/oracle.ts';
 import { renderCounterexample, runCase, shrink } from '../oracle/search.ts';
@@ -73,7 +73,7 @@ test('a stopped applier is a find, and the generator provokes one on a stock rep
   expect(finds).toMatchObject([{ kind: stopKind(1062) }]);
 });
 
-test('a reseed is a find, although the nodes are equal afterwards', async () => {
+test('a repair is a find, although the nodes are equal afterwards', async () => {
   // Written in lower case, this known cause is not recognised as a documented one.
   const renumber = 'alter table t modify id int, drop primary key, add n serial';
   const statements = [
@@ -83,7 +83,7 @@ test('a reseed is a find, although the nodes are equal afterwards', async () => 
     `PREPARE s FROM '${renumber}'`,
     'EXECUTE s',
   ];
-  expect(await findsOf(...statements)).toEqual([reseedKind]);
+  expect(await findsOf(...statements)).toEqual([repairKind]);
 });
 
 test('each refusal that the oracle accepts is documented', () => {

@@ -1,6 +1,6 @@
 import type { Catalog, Column, Table } from './catalog.ts';
 import type { Contents } from './contents.ts';
-import { type Find, reseedKind, stopKind } from './finds.ts';
+import { type Find, repairKind, stopKind } from './finds.ts';
 import type { Answer } from './sessions.ts';
 import { quoteName, renderStatement, type Statement } from './statement.ts';
 
@@ -43,14 +43,14 @@ const emojiMember = /(?:ENUM|SET)\([^)]*[\u{10000}-\u{10FFFF}]/u;
 
 const repairs: readonly Repair[] = [
   // The proxy cannot prepare these statements.
-  { kinds: [reseedKind], causes: [new RegExp(`(?:BEGIN |')${numbering.source}`)] },
-  { kinds: [reseedKind], causes: [new RegExp(`${numbering.source}.*at the same time`)] },
-  { kinds: [reseedKind], causes: [new RegExp(`'${emptyPassword.source}`)] },
-  { kinds: [reseedKind], causes: [/'[\w,]*ANSI\b/, notAlone(createSelect)] },
-  { kinds: [reseedKind, stopKind(13146)], causes: [notAlone(likeTemporary)] },
+  { kinds: [repairKind], causes: [new RegExp(`(?:BEGIN |')${numbering.source}`)] },
+  { kinds: [repairKind], causes: [new RegExp(`${numbering.source}.*at the same time`)] },
+  { kinds: [repairKind], causes: [new RegExp(`'${emptyPassword.source}`)] },
+  { kinds: [repairKind], causes: [/'[\w,]*ANSI\b/, notAlone(createSelect)] },
+  { kinds: [repairKind, stopKind(13146)], causes: [notAlone(likeTemporary)] },
   // MySQL logs a definition with `?` in place of the emoji.
   ...[createSelect, likeTemporary, /sql_generate_invisible_primary_key/].map((printing) => ({
-    kinds: [reseedKind, stopKind(1067), stopKind(1291)],
+    kinds: [repairKind, stopKind(1067), stopKind(1291)],
     causes: [emojiMember, printing],
   })),
   // Before MySQL 9.6, a joined DELETE of a child that matches its parent only by the collation.
@@ -70,7 +70,7 @@ const repairs: readonly Repair[] = [
   // The log has neither the values of a functional index nor always the time zone that gave them.
   { kinds: [stopKind(1062)], causes: [/functional_index.*retried with .*time zone/] },
   // MySQL logs a VECTOR with more dimensions than it accepts.
-  { kinds: [reseedKind, stopKind(6137)], causes: [/VECTOR/, /CREATE TABLE .* UNION/] },
+  { kinds: [repairKind, stopKind(6137)], causes: [/VECTOR/, /CREATE TABLE .* UNION/] },
 ];
 
 /** The incidents of a case that the manual announces. The nodes must still be equal in the end. */

@@ -11,7 +11,7 @@ export interface Find {
   readonly isRepaired?: boolean;
 }
 
-export const reseedKind = 'a node is reseeded or rebuilt';
+export const repairKind = 'the data of a node is repaired';
 
 export function stopKind(errorNumber: number): string {
   return `a replica stops with error ${errorNumber}`;

@@ -1,5 +1,5 @@
 import type { BinraftCluster } from '../support/binraft-cluster.ts';
-import { type Find, reseedKind, stopFind } from './finds.ts';
+import { type Find, repairKind, stopFind } from './finds.ts';
 
 type LogLine = Readonly<Record<string, unknown>>;
 
@@ -31,7 +31,9 @@ function findOf(node: string, { event, number, error, form, reason }: LogLine): 
       return stopFind(Number(number), `${node}: ${error}; retried with ${form}`);
     case 'reseed-wanted':
     case 'server-condemned':
-      return { kind: reseedKind, details: [`${node}: ${reason}`] };
+      return { kind: repairKind, details: [`${node}: ${reason}`] };
+    case 'rows-repaired':
+      return { kind: repairKind, details: [`${node}: rows were replaced`] };
     default:
       return null;
   }
