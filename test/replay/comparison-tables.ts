@@ -1,4 +1,4 @@
-import { reseedKind } from '../oracle/finds.ts';
+import { repairKind } from '../oracle/finds.ts';
 import type { Verdict } from '../oracle/judge.ts';
 import { casesBySubject, replayCases } from './cases.ts';
 import type { ReplayCase } from './replay-case.ts';
@@ -12,7 +12,7 @@ export interface SystemResults {
 const categories = [
   'equal',
   'equal after a retry',
-  'equal after a reseed',
+  'equal after a repair',
   'stops',
   'differs silently',
   'refused',
@@ -26,7 +26,7 @@ export function resultOf({ answers, finds, documented }: Verdict): string {
   if (lasting?.startsWith('the nodes differ')) return 'differs silently';
   if (refusal !== undefined) return `refused with ${refusal.outcome}`;
   if (lasting !== undefined) return lasting;
-  if (all.some(({ kind }) => kind === reseedKind)) return 'equal after a reseed';
+  if (all.some(({ kind }) => kind === repairKind)) return 'equal after a repair';
   return all.length === 0 ? 'equal' : 'equal after a retry';
 }
 
