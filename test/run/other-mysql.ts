@@ -15,6 +15,7 @@ export async function chooseMysql(which: string): Promise<void> {
  * conda-forge, and throws if that is not possible.
  */
 export function mysqldOfSeries(series: string): string {
-  const packages = [`mysql-server=${series}`, `mysql-client=${series}`];
+  const names = series.startsWith('5.') ? ['mysql'] : ['mysql-server', 'mysql-client'];
+  const packages = names.map((name) => `${name}=${series}`);
   return join(condaEnvironment(`mysql-${series}`, packages), 'bin', 'mysqld');
 }

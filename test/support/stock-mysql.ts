@@ -31,7 +31,7 @@ export class StockMySql implements AsyncDisposable {
   /** `options` are further arguments of mysqld. */
   static async start(
     wanted: {
-      readonly installation?: MySqlInstallation;
+      readonly installation?: Pick<MySqlInstallation, 'mysqldCommand' | 'mysqldOptions'>;
       readonly options?: readonly string[];
     } = {},
   ): Promise<StockMySql> {
@@ -44,13 +44,15 @@ export class StockMySql implements AsyncDisposable {
         `--datadir=${join(folder, 'data')}`,
         ...(process.getuid?.() === 0 ? ['--user=root'] : []),
       ],
-      ...(wanted.options ?? []),
     ];
-    execFileSync(program, [...own, '--initialize-insecure'], { stdio: 'ignore' });
+    const options = wanted.options ?? [];
+    execFileSync(program, [...own, ...options, '--skip-log-bin', '--initialize-insecure'], {
+      stdio: 'ignore',
+    });
     const port = await lowPort();
-    const network = [`--port=${port}`, '--mysqlx=0', `--socket=${join(folder, 'socket')}`];
+    const network = [`--port=${port}`, '--loose-mysqlx=0', `--socket=${join(folder, 'socket')}`];
     const replication = ['--server-id=4000001', '--gtid-mode=ON', '--enforce-gtid-consistency=ON'];
-    const command = [program, ...own, ...network, ...replication];
+    const command = [program, ...own, ...network, ...replication, ...options];
     const server = new StockMySql({ port, folder, command });
     await server.#run();
     return server;
@@ -70,7 +72,12 @@ export class StockMySql implements AsyncDisposable {
     }, 'the server answers');
   }
 
-  /** In order, as an administrator does it. */
+  /** Ends the server as a crash does. `restart` starts it again. */
+  async kill(): Promise<void> {
+    await this.#end('SIGKILL');
+  }
+
+  /** Shuts the server down gracefully, and starts it again. */
   async restart(): Promise<void> {
     await this.#end('SIGTERM');
     await this.#run();
