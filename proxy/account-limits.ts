@@ -6,7 +6,7 @@ import { type AccountSettings, parseAccountSettings } from './core/admission/acc
 import { Breaker, type StatementCounts } from './core/admission/breaker.ts';
 import type { AccountAttribute, AccountStatus } from './proxy-api.ts';
 
-/** How often breakers are judged, while there is one. */
+/** The interval at which circuit breakers are evaluated, if any account has one. */
 const breakerStepMs = 100;
 
 export interface AccountLimitsOptions {
@@ -23,7 +23,7 @@ interface LimitedAccount {
   readonly settings: AccountSettings;
   readonly share: AccountShare;
   readonly breaker: Breaker;
-  /** The statements that the breaker has been told of. */
+  /** The statement totals at the breaker's previous step. */
   counted: StatementCounts;
 }
 
@@ -60,7 +60,9 @@ export class AccountLimits {
     }));
   }
 
-  /** Takes what the server says now. A drill that is over by then ends. */
+  /**
+   * Applies the account attributes that were just read from the server, and ends expired drills.
+   */
   update(attributes: readonly AccountAttribute[]): void {
     const faults: string[] = [];
     const byUser = new Map<string, AccountSettings>();
@@ -131,8 +133,8 @@ export class AccountLimits {
       if (settings.breakerMs === undefined) continue;
       const { inTime, timedOut } = share.statements;
       account.counted = { inTime, timedOut };
-      const news = { inTime: inTime - counted.inTime, timedOut: timedOut - counted.timedOut };
-      breaker.step(news, { nowMs: clock.monotonicMs(), openMs: settings.breakerMs });
+      const delta = { inTime: inTime - counted.inTime, timedOut: timedOut - counted.timedOut };
+      breaker.step(delta, { nowMs: clock.monotonicMs(), openMs: settings.breakerMs });
       if (breaker.state === share.breaker) continue;
       share.setBreaker(breaker.state);
       logger.warn('breaker-changed', { user, state: breaker.state });

@@ -3,9 +3,9 @@ import { messageOf } from '../base/errors.ts';
 import type { Account } from './core/login/account-hosts.ts';
 import type { ProxyOptions } from './options.ts';
 
-/** The most users in one query. The others wait for the next one. */
+/** The maximum number of users in one query. Further users wait for the next query. */
 const usersMax = 200;
-/** Past these, the passwords that were heard longest ago are forgotten. */
+/** Above these limits, the least recently received passwords are evicted. */
 const rememberedUsersMax = 10_000;
 const passwordsEachMax = 8;
 
@@ -23,8 +23,8 @@ type Answer = (lookup: UserLookup | null) => void;
 type LookupSources = Pick<ProxyOptions, 'logger' | 'readAccounts' | 'readPasswordKey'>;
 
 /**
- * Main thread: asks the local server for accounts, with one query for all logins that came before
- * it. No account is cached, so each counts as soon as it is created. Passwords stay in memory only.
+ * Main thread: reads accounts from the local server, with one query for all waiting logins.
+ * Accounts are not cached, so a new account works at once. Passwords are kept only in memory.
  */
 export class AccountLookups {
   readonly #sources: LookupSources;
@@ -44,7 +44,7 @@ export class AccountLookups {
     });
   }
 
-  /** The server has accepted this password. */
+  /** Caches a password that the server has accepted. */
   remember(user: string, password: Uint8Array): void {
     const others = (this.#passwords.get(user) ?? []).filter((one) => !bytesEqual(one, password));
     this.#passwords.delete(user);

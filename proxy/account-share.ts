@@ -16,11 +16,14 @@ const Cell = {
   timedOut: 5,
   /** One for each `RefusalCause`. */
   refused: 6,
-  /** One for each worker: since when its oldest command waits for a place, in µs; 0 if none. */
+  /** One cell for each worker: when its oldest waiting command arrived, in µs; 0 if none waits. */
   firstWorker: 6 + refusalCauses.length,
 } as const;
 
-/** The counters of one account on this node, in memory that all threads share. */
+/**
+ * The counters of one account on this node, in memory that all threads share. A "place" is one of
+ * the concurrency slots that the account's `running` limit allows.
+ */
 export class AccountShare {
   readonly buffer: SharedArrayBuffer;
   readonly #cells: BigInt64Array;

@@ -8,7 +8,7 @@ export interface SharedAccount {
   readonly buffer: SharedArrayBuffer;
 }
 
-/** What the admission of a worker asks of the main thread. */
+/** A message from a worker's admission control to the main thread. */
 export type AdmissionRequest =
   /** A command waits for the replica. It is answered by `fresher`. */
   | { readonly kind: 'refresh' }
@@ -16,7 +16,7 @@ export type AdmissionRequest =
   /** A place is free, and the command that has waited longest is in another worker. */
   | { readonly kind: 'offer-place'; readonly user: string; readonly worker: number };
 
-/** What the main thread tells the admission of a worker. */
+/** A message from the main thread to a worker's admission control. */
 export type AdmissionNews =
   | { readonly kind: 'accounts'; readonly accounts: readonly SharedAccount[] }
   | { readonly kind: 'fresher' }

@@ -13,16 +13,16 @@ const recentUsersMax = 10_000;
 export interface AdmissionServiceOptions
   extends Pick<ProxyOptions, 'administrator' | 'allowsDrills' | 'clock' | 'logger' | 'workers'> {
   readonly backend: AdmissionBackend;
-  readonly post: (worker: number, news: AdmissionNews) => void;
+  readonly post: (worker: number, event: AdmissionNews) => void;
 }
 
-/** Main thread: does for the admission of the workers what needs the server or another thread. */
+/** Main thread: the part of admission control that needs the server or another worker. */
 export class AdmissionService {
   readonly limits: AccountLimits;
   readonly #options: AdmissionServiceOptions;
   /** The workers in which a command waits for the replica. */
   readonly #staleWorkers = new Set<number>();
-  /** Each is called after a read of the settings that begins after it was added. */
+  /** Each callback waits for a read of the settings that begins after it was added. */
   readonly #afterRead: (() => void)[] = [];
   readonly #recentUsers = new Map<number, string>();
   #attributes: readonly AccountAttribute[] = [];
@@ -82,7 +82,7 @@ export class AdmissionService {
     return this.#attributes.find((one) => one.user === user && one.host === host)?.json ?? null;
   }
 
-  /** Reads all settings again, unless the workers have those that these accounts have now. */
+  /** Reads all settings again, unless the workers have the current settings of these accounts. */
   async catchUpWith(accounts: readonly Account[]): Promise<void> {
     const isCurrent = accounts.every((account) => account.settings === this.#settingsOf(account));
     if (!isCurrent || !this.#hasRead) await this.readSettings();
@@ -116,7 +116,7 @@ export class AdmissionService {
     }
   }
 
-  /** The replica is known to be fresher than before. */
+  /** Wakes the workers whose commands wait for the replica, because its freshness has advanced. */
   fresher(): void {
     for (const worker of this.#staleWorkers) this.#options.post(worker, { kind: 'fresher' });
     this.#staleWorkers.clear();

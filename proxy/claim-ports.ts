@@ -7,9 +7,9 @@ import { type ListenAddress, type PortName, portNames } from './options.ts';
 type Addresses = Readonly<Record<PortName, ListenAddress>>;
 
 /**
- * Finds out whether the ports are free, and which ones stand for port 0. Listeners that share a
- * port (`reusePort`) would join those of another process of the same user without a word, so each
- * port is first claimed for itself alone. Rejects FatalError PORT_TAKEN.
+ * Checks that the ports are free, and resolves port 0 to a real port. A listener with `reusePort`
+ * would silently share its port with another process of the same user, so each port is first bound
+ * exclusively. Rejects with the FatalError PORT_TAKEN.
  */
 export async function claimPorts(addresses: Addresses): Promise<Addresses> {
   const servers: Server[] = [];

@@ -3,8 +3,8 @@ import type { ProposalReceipt } from '../raft/raft-api.ts';
 import type { SharedGate } from './shared-gate.ts';
 
 /**
- * Proposals followed at once; one beyond that confirms nothing, which costs its client a round and
- * no more.
+ * The maximum number of tracked proposals. A further proposal does not confirm leadership, so its
+ * client waits for one more quorum round.
  */
 const pendingMax = 1024;
 
@@ -15,10 +15,10 @@ interface Pending {
 }
 
 /**
- * Main thread: commits as quorum rounds. An entry that was proposed in a term and is committed by
- * the leader of that term was taken by a majority that followed this leader then, after the
- * proposal: what a round of heartbeats begun at the proposal would have shown (Raft thesis §6.4). A
- * write therefore confirms its own answer, and all that came before its proposal.
+ * Main thread: uses commits to confirm leadership. If an entry commits in the term in which it was
+ * proposed, a majority still followed this leader after the proposal. A round of heartbeats would
+ * prove the same (Raft thesis §6.4). So a write confirms its own response, and the responses to all
+ * commands that arrived before its proposal.
  */
 export class CommitRounds {
   readonly #gate: SharedGate;
@@ -31,7 +31,7 @@ export class CommitRounds {
     this.#onConfirmed = onConfirmed;
   }
 
-  /** Proposes. The round is counted as started before anything of it can be on its way. */
+  /** Runs `propose`. The round is counted as started before any of its messages can be sent. */
   propose(propose: () => ProposalReceipt): ProposalReceipt {
     const round = this.#gate.beginRound();
     const receipt = propose();
@@ -43,7 +43,8 @@ export class CommitRounds {
   }
 
   /**
-   * This node leads in `term` and has committed so far. Before the acks that let the answers come.
+   * Reports the commit index of this node as the leader of `term`. Call it before sending the
+   * semi-sync acknowledgements, which release the responses.
    */
   committed(commitIndex: LogIndex, term: Term): void {
     this.#gate.setCommitIndex(commitIndex);
@@ -52,7 +53,7 @@ export class CommitRounds {
     for (const pending of this.#pending) {
       const isCommitted = pending.term === term && pending.lastIndex <= commitIndex;
       if (!isCommitted && pending.term >= term) break;
-      // What was proposed in an earlier term may have been replaced since: it confirms nothing.
+      // An entry of an earlier term may have been overwritten since, so it confirms nothing.
       if (isCommitted) round = pending.round;
       done += 1;
     }

@@ -1,7 +1,4 @@
-/**
- * What a client can be told by the proxy itself; `mysql-errors.ts` has number, SQLSTATE and text of
- * each.
- */
+/** The proxy's own errors. `mysql-errors.ts` has the number, SQLSTATE and text of each. */
 export type ClientErrorCode =
   | 'PROXY_OUTCOME_UNKNOWN'
   | 'PROXY_COMMITTED'
@@ -37,7 +34,7 @@ export type ClientErrorCode =
   | 'PROXY_PACKET_MALFORMED'
   | 'PROXY_ACCESS_DENIED';
 
-/** What a client is told; `detail` replaces the text that the table of errors has for the code. */
+/** An error for a client. `detail` replaces the default text of the code. */
 export interface ToldError {
   readonly code: ClientErrorCode;
   readonly detail?: string;

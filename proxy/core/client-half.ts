@@ -4,8 +4,8 @@ import { ClientStream } from './wire/client-stream.ts';
 import type { Run } from './wire/wire-cutter.ts';
 
 /**
- * The client's side of a session: what it has sent and is still to be taken, and which packet
- * number it expects next. It knows nothing of a server, so it can outlive one.
+ * The client's side of a session: its unprocessed bytes, and the next sequence number that it
+ * expects. This state does not depend on a server, so it survives a move to another server.
  */
 export class ClientHalf {
   readonly stream: ClientStream;
@@ -24,14 +24,14 @@ export class ClientHalf {
     return (this.lastSequence + 1) & 0xff;
   }
 
-  /** The client has sent nothing that waits. */
+  /** No bytes of the client are queued. */
   get isSilent(): boolean {
     return this.stream.peek() === null;
   }
 
   /**
-   * Takes the next run; null if there is none yet, or if its command must wait. `admit` is given
-   * where a command begins.
+   * Returns the next part of a packet; null if none has arrived, or if its command must wait. The
+   * caller passes `admit` at the start of a command.
    */
   next(admit: ((run: Run) => AdmissionVerdict) | null): Run | null {
     const run = this.stream.next({ beginsCommand: admit !== null });
@@ -55,7 +55,7 @@ export class ClientHalf {
     this.#emit({ kind: 'error', ...error, sequence: this.nextSequence });
   }
 
-  /** Stops reading a client that sends too far ahead, and starts again once that is taken. */
+  /** Applies backpressure: pauses a client whose queue is full, and resumes it once that drains. */
   balance(): void {
     const isRead = this.stream.balance();
     if (isRead !== null) this.#emit({ kind: 'read-client', on: isRead });

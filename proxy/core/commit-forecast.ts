@@ -1,26 +1,25 @@
 /**
- * Whether a command will commit something, as far as can be told from how it begins. A commit is a
- * quorum round itself, so a round of heartbeats for its answer would be one too many. Nothing
- * depends on it but speed: an answer that no commit has confirmed waits for a round that is asked
- * for then.
+ * Predicts from the first bytes of a command whether it will commit. A commit confirms leadership
+ * by itself, so its response needs no round of heartbeats. A wrong prediction only costs time: the
+ * round is then requested when the response arrives.
  */
 export interface CommitForecast {
-  /** `head` as `headOf` made it. */
+  /** `head` is the result of `headOf`. */
   expectsCommit(head: number): boolean;
   learn(head: number, hasCommitted: boolean): void;
 }
 
-/** Enough for `INSERT I` of a text and for the number of a prepared statement. */
+/** Enough for the text `INSERT I`, and for the id of a prepared statement. */
 const headBytes = 9;
-/** Beginnings remembered at once; a power of two. */
+/** The size of the hash table; a power of two. */
 const slots = 64;
 
 /** The head of a login, and of any command that needs no forecast. */
 export const noHead = 0;
 
 /**
- * A number for the first bytes of a command, its code among them, and for whether a transaction is
- * open. FNV-1a, never `noHead`. Two commands of one number cost a wrong guess at worst.
+ * Hashes the first bytes of a command, including its code, and whether a transaction is open
+ * (FNV-1a). Never returns `noHead`. A collision causes a wrong prediction at worst.
  */
 export function headOf(payload: Uint8Array, inTransaction: boolean): number {
   let hash = inTransaction ? 0x811c9dc5 : 0x050c5d1f;
@@ -31,9 +30,7 @@ export function headOf(payload: Uint8Array, inTransaction: boolean): number {
   return hash === noHead ? 1 : hash;
 }
 
-/**
- * Expects what was last time. A command that was never seen is taken for one that commits nothing.
- */
+/** Predicts that a command behaves as it did last time, and that a new command does not commit. */
 export class LearnedForecast implements CommitForecast {
   /** Heads that committed something the last time. */
   readonly #heads = new Int32Array(slots);

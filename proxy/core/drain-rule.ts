@@ -19,8 +19,8 @@ export type DrainStage = 'none' | 'idle' | 'commands' | 'transactions';
 export const drainIdleMs = 2000;
 
 /**
- * What drivers send when a connection goes back to its pool. An error in answer to these would be
- * thrown at an application whose transaction has just committed.
+ * The statements that drivers send when a connection returns to its pool. An error in response
+ * would reach an application whose transaction has just committed.
  */
 const cleanUpStatement = /^\s*(?:rollback|commit|set)\b/i;
 

@@ -1,7 +1,7 @@
 import type { ClientErrorCode } from './client-error.ts';
 import type { EndCause } from './session-types.ts';
 
-/** What the client is told when nothing of its own was at stake. */
+/** The error for a session that ends with no write or transaction in progress. */
 export const harmlessCodes: Readonly<Record<EndCause | 'server-lost', ClientErrorCode>> = {
   moved: 'PROXY_SESSION_MOVED',
   'idle-timeout': 'PROXY_IDLE_TIMEOUT',
@@ -13,8 +13,9 @@ export const harmlessCodes: Readonly<Record<EndCause | 'server-lost', ClientErro
 };
 
 /**
- * Why an idle session may end without a word, as at a server that restarts. Pools take that for a
- * lost connection. What nobody asked for, they would take for the answer to their check.
+ * The causes for which an idle session is closed without an error, as when a server restarts. Pools
+ * then see a lost connection. They would mistake an unsolicited error for the response to their
+ * health check.
  */
 const quietCauses: ReadonlySet<EndCause | 'server-lost'> = new Set([
   'moved',
@@ -22,11 +23,11 @@ const quietCauses: ReadonlySet<EndCause | 'server-lost'> = new Set([
   'server-lost',
 ]);
 
-/** What was at stake in a session that must end. */
+/** The work in progress in a session that must end. */
 export interface Stake {
   /**
-   * None, or a pool's check; one that the server has not been given whole; or one that it may have
-   * carried out.
+   * `none`: no command, or a pool's health check. `not-started`: the server has not received the
+   * whole command. `started`: the server may have executed it.
    */
   readonly command: 'none' | 'not-started' | 'started';
   readonly mayWrite: boolean;
@@ -36,9 +37,10 @@ export interface Stake {
 }
 
 /**
- * What is true of the client's latest statement: HAZARDS C9, H16. A command that the server was
- * given whole may have been carried out, and even have been a COMMIT; one that it was not is
- * without any effect, and so is a transaction that no COMMIT was sent for. Null: nothing is said.
+ * Returns the error that describes the outcome of the client's latest statement, or null to close
+ * without one (HAZARDS C9, H16). A command that the server received completely may have been
+ * executed, and may have committed. An incomplete command has no effect, and neither has a
+ * transaction whose COMMIT was not sent.
  */
 export function endingCode(cause: EndCause | 'server-lost', stake: Stake): ClientErrorCode | null {
   if (stake.command === 'started' && stake.mayWrite) return 'PROXY_OUTCOME_UNKNOWN';

@@ -1,26 +1,26 @@
 import { ResponseHeader, wireHeaderBytes } from '../../mysql-bridge/formats/protocol/constants.ts';
 
-// An ERR that is the last of a session. One that nobody asked for, as a server sends it before it
-// closes a connection, is numbered from 0.
+// Recognises the final ERR packet of a session. An unsolicited ERR, which a server sends before it
+// closes a connection, has the sequence number 0.
 
 const sequenceAt = 3;
 /** `ER_SERVER_SHUTDOWN` of `mysqld_error.h`. */
 const shutdown = 1053;
-/** `#`, an SQLSTATE, and how the text of every code of this proxy begins. */
-const lastWords = /^#(?:08S01|08007)PROXY_/;
+/** Matches `#`, an SQLSTATE, and the prefix of the proxy's error codes. */
+const sessionEndPrefix = /^#(?:08S01|08007)PROXY_/;
 const textAt = 3;
 
-/** The server ends, or another one serves: for an idle client a closed connection says the same. */
+/** Whether the ERR reports a shutdown or a new primary. An idle client can simply be closed. */
 export function isShutdown(packet: Uint8Array): boolean {
   return numberOf(packet.subarray(wireHeaderBytes)) === shutdown;
 }
 
 /**
- * The answer of another node that has ended the session with it, by the first bytes of an ERR. A
- * server's own errors are never taken for one, whatever a `SIGNAL` says.
+ * Whether another node has ended the session with this ERR. Only its first bytes are needed. An
+ * SQLSTATE from a `SIGNAL` does not match, because the text must begin with `PROXY_` too.
  */
 export function isLastWord(err: Uint8Array): boolean {
-  return lastWords.test(String.fromCharCode(...err.subarray(textAt, textAt + 12)));
+  return sessionEndPrefix.test(String.fromCharCode(...err.subarray(textAt, textAt + 12)));
 }
 
 function numberOf(err: Uint8Array): number {
@@ -28,12 +28,12 @@ function numberOf(err: Uint8Array): number {
 }
 
 /**
- * A farewell that was sent before the command came is its answer all the same: it gets the number
- * that the client expects. Anything else is left alone.
+ * If a final ERR crossed a command on the wire, it serves as that command's response, and gets the
+ * sequence number that the client expects. Other packets are returned unchanged.
  */
 export function asAnswer(bytes: Uint8Array, expectedSequence: number): Uint8Array {
-  const isFarewell = bytes[sequenceAt] === 0 && bytes[wireHeaderBytes] === ResponseHeader.err;
-  if (!isFarewell || expectedSequence === 0) return bytes;
+  const isUnsolicited = bytes[sequenceAt] === 0 && bytes[wireHeaderBytes] === ResponseHeader.err;
+  if (!isUnsolicited || expectedSequence === 0) return bytes;
   const answer = bytes.slice();
   answer[sequenceAt] = expectedSequence;
   return answer;

@@ -1,38 +1,38 @@
-/** Sessions are looked at this often while they are to come to rest. */
+/** The interval at which sessions are polled while a worker waits for them to become idle. */
 export const lookMs = 1;
-/** So many looks without a command make a lull. */
-const quietLooksMin = 20;
+/** This many consecutive polls without a command make an idle period. */
+const quietPollsMin = 20;
 
 /**
- * Tells when the sessions of a worker have come to rest: requests of applications have got to their
- * end, and no command has begun for a while.
+ * Detects an idle period of a worker's sessions: the requests of applications have finished, and no
+ * command has begun for a while.
  */
 export class Lull {
-  #lookedAtMs = Number.NEGATIVE_INFINITY;
+  #polledAtMs = Number.NEGATIVE_INFINITY;
   #commandsSeen = -1;
-  #quietLooks = 0;
+  #quietPolls = 0;
 
   /**
-   * Null for a look that comes too soon behind the last one. A thread that had no processor for a
-   * while finds many at once, and has not read its sockets in between.
+   * Begins a poll. Returns null if it comes too soon after the previous one: a thread that was
+   * starved of CPU gets many polls at once, without having read its sockets in between.
    */
   begin(nowMs: number): 'first' | 'next' | null {
-    const sinceMs = nowMs - this.#lookedAtMs;
+    const sinceMs = nowMs - this.#polledAtMs;
     if (sinceMs < lookMs / 2) return null;
-    this.#lookedAtMs = nowMs;
+    this.#polledAtMs = nowMs;
     return sinceMs === Number.POSITIVE_INFINITY ? 'first' : 'next';
   }
 
-  /** The pause before the next look counts from here, or slow looks would leave no pause. */
+  /** Ends a poll. The interval counts from here, or slow polls would leave no pause. */
   end(nowMs: number): void {
-    this.#lookedAtMs = nowMs;
+    this.#polledAtMs = nowMs;
   }
 
-  /** `commandsEver`: that have begun. True once, when the lull is there. */
-  look(commandsEver: number, isBusy: boolean): boolean {
-    const isQuiet = commandsEver === this.#commandsSeen && !isBusy;
-    this.#commandsSeen = commandsEver;
-    this.#quietLooks = isQuiet ? this.#quietLooks + 1 : 0;
-    return this.#quietLooks === quietLooksMin;
+  /** `commandsTotal` counts all commands begun. Returns true once, when the period is complete. */
+  look(commandsTotal: number, isBusy: boolean): boolean {
+    const isQuiet = commandsTotal === this.#commandsSeen && !isBusy;
+    this.#commandsSeen = commandsTotal;
+    this.#quietPolls = isQuiet ? this.#quietPolls + 1 : 0;
+    return this.#quietPolls === quietPollsMin;
   }
 }

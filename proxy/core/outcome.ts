@@ -13,9 +13,8 @@ export interface LostCommand {
 }
 
 /**
- * What the client is told about such a command, once the log has been searched for a transaction of
- * its connection. Only one COMMIT or one autocommit write is certain to be complete if there is
- * one.
+ * Returns the response to a lost command, once the log has been searched for a transaction of its
+ * connection. A found transaction proves completion only for a single COMMIT or autocommit write.
  */
 export function outcomeOf(command: LostCommand, verdict: LogVerdict): ClientErrorCode | 'ok' {
   if (verdict === 'absent')

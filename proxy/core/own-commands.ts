@@ -8,7 +8,7 @@ import type { GateView } from './session-types.ts';
 import { queryRule, type ResponseShape } from './wire/command-table.ts';
 import type { Run } from './wire/wire-cutter.ts';
 
-/** What `OwnCommands` needs of its machine. */
+/** The parts of the session machine that `OwnCommands` uses. */
 export interface CommandingMachine {
   readonly guard: CommandGuard;
   readonly commands: SessionCommands;
@@ -46,7 +46,7 @@ export class OwnCommands {
     this.#onAnswer = null;
   }
 
-  /** Takes a script one step further: to its next statement, or to what it ends with. */
+  /** Advances a script to its next statement, or to its result. */
   run(steps: Script, command: Run | null, gate: GateView, answer?: OwnAnswer): void {
     const { commands, guard } = this.#machine;
     const server = this.#machine.server();

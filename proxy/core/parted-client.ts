@@ -2,22 +2,22 @@ import { CommandCode } from '../../mysql-bridge/formats/protocol/constants.ts';
 import { isCheck } from './wire/command-table.ts';
 import { WireCutter } from './wire/wire-cutter.ts';
 
-/** How pools check a session when their driver has no `COM_PING`. */
+/** The health check of pools whose driver has no `COM_PING`. */
 const checkStatement = /^(?:\/\*[^*]*\*\/ ?)?select 1;?$/i;
 
 /** With query attributes, the text follows two counts. */
 const resetStatement = /^\W{0,2}(?:rollback|set autocommit ?= ?1)$/i;
 const resetBytesMax = 32;
 
-/** A pool that checks the session, and a client that quits, expect no answer but the end. */
+/** `nothing` is for a pool's health check and for COM_QUIT: the connection is just closed. */
 export interface PartedAnswer {
   readonly kind: 'nothing' | 'ok' | 'not-executed';
   readonly sequence: number;
 }
 
 /**
- * A client whose session has ended while it was idle, and who would not notice before its next
- * command.
+ * Answers a client whose session ended while it was idle, and whose driver would notice a closed
+ * connection only at its next command.
  */
 export class PartedClient {
   readonly #cutter = new WireCutter();

@@ -19,9 +19,9 @@ import type { Run } from './wire/wire-cutter.ts';
 
 /** As many statements as a server allows by default (`max_prepared_stmt_count`). */
 const statementsMax = 16_382;
-/** Of the commands that prepared them. */
+/** The limit on the total size of the COM_STMT_PREPARE packets that are kept. */
 const keptBytesMax = 4 * 1024 * 1024;
-/** The server reads a statement under these, as they are when it is prepared. */
+/** A statement is parsed with the values that these variables have when it is prepared. */
 const contextVariables: ReadonlySet<string> = new Set([
   'character_set_client',
   'character_set_connection',
@@ -31,7 +31,7 @@ const contextVariables: ReadonlySet<string> = new Set([
 /** SET NAMES reports no collation, and a session may turn the reports of variables off. */
 const textSetting = /\b(?:names|charset|character|collation_connection)/i;
 const modeSetting = /\bsql_mode/i;
-/** The start of a SET statement in any text. A column's CHARACTER SET is none. */
+/** Matches the start of a SET statement anywhere in a text, but not a column's CHARACTER SET. */
 const setStatement = /(?:^|;|\*\/|\/\*!\d*)\s*set\s/i;
 const schemaUnreported = /session_track_schema\W{1,8}(?:0|off|false)\b/i;
 
@@ -52,9 +52,11 @@ interface Prepared {
   readonly isScripted: boolean;
   /** 0 if a new server could not prepare it, for example because its table is gone. */
   serverId: number;
-  /** As the client last sent them; null before it has. */
+  /** The parameter types that the client last sent; null before the first execution. */
   types: Uint8Array | 'unreadable' | null;
-  /** The server has not seen them: it is a new one, or their execution was refused. */
+  /**
+   * The server lacks `types`: the session has moved, or the execution that had them was refused.
+   */
   lacksTypes: boolean;
   hasCursor: boolean;
   /** The server holds parameters that were sent ahead with COM_STMT_SEND_LONG_DATA. */
@@ -185,12 +187,12 @@ export class PreparedStatements {
     return text === null ? 'other' : kindOf(text, run.isLast);
   }
 
-  /** Why the command may not pass; null if it may. */
+  /** Returns null if the command may pass. */
   refusalOf(run: Run): ToldError | null {
     const statement = this.#executedBy(run);
     if (statement === undefined) return null;
-    const lacksRoom = statement.lacksTypes && !this.#canCarryTypes(run, statement);
-    return statement.isSpoiled || lacksRoom ? spoiled : null;
+    const isTooLarge = statement.lacksTypes && !this.#canCarryTypes(run, statement);
+    return statement.isSpoiled || isTooLarge ? spoiled : null;
   }
 
   /**
@@ -262,8 +264,8 @@ export class PreparedStatements {
    * gives out from now on.
    */
   moved(serverIds: readonly number[]): number {
-    for (const [place, statement] of [...this.#statements.values()].entries()) {
-      statement.serverId = serverIds[place] ?? 0;
+    for (const [index, statement] of [...this.#statements.values()].entries()) {
+      statement.serverId = serverIds[index] ?? 0;
       statement.lacksTypes = true;
     }
     this.#idOffset = this.#highestId;

@@ -40,7 +40,8 @@ export class ReplicaChoice {
       this.#inTurn(fit) ??
       usable[0] ??
       this.#inTurn(candidates);
-    // This session probes a replica that has failed before. The others keep away until it is in.
+    // This session probes a replica that failed before. Other sessions avoid it until that
+    // succeeds.
     if (chosen !== undefined && this.#leftOutUntilMs.has(chosen.nodeId))
       this.#leftOutUntilMs.set(chosen.nodeId, nowMs + leftOutMs);
     return chosen;

@@ -5,14 +5,14 @@ import { statementDigest } from './statement-digest.ts';
 import { refusalOf, type Suspects } from './suspects.ts';
 import type { Run } from './wire/wire-cutter.ts';
 
-/** The newest statements that a session has prepared; older ones are never named. */
+/** The number of prepared statements whose text is kept. Older ones cannot be reported. */
 const preparedMax = 1000;
 const textBytesMax = 4096;
-/** Header of the wire, OK, statement id. */
+/** The packet header, the OK byte and the statement id. */
 const preparedHeadBytes = wireHeaderBytes + 5;
 
 interface SqlText {
-  /** Null: the command carries none. */
+  /** Null if the command has no SQL. */
   readonly text: Uint8Array | null;
   readonly hasEscapes: boolean;
 }
@@ -20,8 +20,8 @@ interface SqlText {
 const nothing: SqlText = { text: null, hasEscapes: true };
 
 /**
- * What a session has the server carry out just now. It is named when the server goes away
- * meanwhile, or was suspected of such.
+ * Tracks the statement that a session is running, to find statements that crash MySQL. Its digest
+ * is reported if the server is lost meanwhile, or if a suspected statement completes.
  */
 export class RunningStatement {
   readonly #suspects: Suspects;
@@ -33,7 +33,7 @@ export class RunningStatement {
     this.#suspects = suspects;
   }
 
-  /** A command begins, of which this much is here. Why it does not pass; null when it may. */
+  /** Takes the first part of a command. Returns the error that refuses it, or null. */
   begin(run: Run, sql: SqlText): ToldError | null {
     this.#sql = sql;
     this.#isPreparing = run.code === CommandCode.stmtPrepare;
@@ -56,12 +56,12 @@ export class RunningStatement {
     if (!isPrepared || this.#sql.text === null) return;
     const [oldest] = this.#prepared.keys();
     if (oldest !== undefined && this.#prepared.size >= preparedMax) this.#prepared.delete(oldest);
-    // A copy: the rest of what came with it need not stay for as long as the statement.
+    // The text is copied, so that the statement does not retain the whole chunk.
     const text = this.#sql.text.slice(0, textBytesMax);
     this.#prepared.set(idAt(bytes, wireHeaderBytes + 1), { ...this.#sql, text });
   }
 
-  /** The server has answered, so it lived through it. */
+  /** The server has responded, so the statement did not crash it. */
   end(): readonly SessionEffect[] {
     const digest = this.#suspects.isEmpty ? null : this.#digest;
     this.#sql = nothing;
@@ -69,7 +69,7 @@ export class RunningStatement {
     return isSuspect ? [{ kind: 'suspect-ended', digest }] : [];
   }
 
-  /** The server went away in the middle of it. */
+  /** The server connection was lost during the statement. */
   cut(): readonly SessionEffect[] {
     const digest = this.#digest;
     return digest === null ? [] : [{ kind: 'statement-cut', digest }];

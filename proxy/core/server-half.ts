@@ -9,7 +9,7 @@ import type { StateChange } from './wire/state-report.ts';
 import { StatementCursors } from './wire/statement-cursors.ts';
 
 export interface ServerHalfOptions {
-  /** The server is not read any more while so many bytes of a response are held. */
+  /** Reading from the server pauses while this many bytes of a response are held. */
   readonly heldBytesMax: number;
   readonly emit: (effect: SessionEffect) => void;
   readonly onChange: (change: StateChange) => void;

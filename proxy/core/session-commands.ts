@@ -11,7 +11,7 @@ import type { ResponseStream } from './wire/response-stream.ts';
 import type { StateChange } from './wire/state-report.ts';
 import type { Run } from './wire/wire-cutter.ts';
 
-/** What a session remembers of the commands that have passed. */
+/** The state that a session derives from the commands that it has passed to the server. */
 export class SessionCommands {
   readonly prepared: PreparedStatements = new PreparedStatements();
   readonly variables: SeenVariables = new SeenVariables();
@@ -74,7 +74,7 @@ export class SessionCommands {
     this.steps.report(change);
   }
 
-  /** `text` is the command's SQL, if it has any. Returns whether the command is a step. */
+  /** `text` is the command's SQL, if it has any. Returns the result of `TransactionSteps.begin`. */
   begin(run: Run, text: Uint8Array | null, before: ResponseStream): boolean {
     const kind = this.prepared.begin(run, text);
     this.latest = { kind, inTransaction: before.inTransaction };

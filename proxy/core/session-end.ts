@@ -10,7 +10,7 @@ import type { SessionCommands } from './session-commands.ts';
 import type { EndCause, SessionEffect, SessionMachineOptions } from './session-types.ts';
 import { commandAtStake, type Turn } from './turn.ts';
 
-/** What `SessionEnd` needs of its machine. */
+/** The parts of the session machine that `SessionEnd` uses. */
 export interface EndingMachine {
   readonly options: SessionMachineOptions;
   readonly login: LoginMachine;
@@ -23,7 +23,7 @@ export interface EndingMachine {
   enter(phase: 'inquiry' | 'ended'): void;
 }
 
-/** The ways in which a session ends, and what its client is told in each (HAZARDS C9, H16). */
+/** Ends a session, and chooses the error that its client gets (HAZARDS C9, H16). */
 export class SessionEnd {
   readonly #machine: EndingMachine;
 
@@ -34,7 +34,8 @@ export class SessionEnd {
   serverLost(): void {
     const { phase, response } = this.#machine.turn();
     if (phase === 'turn' && response.isAnswered && response.heldBytes > 0) {
-      // The answer is whole and only waits for leave: it is still true, so it goes out first.
+      // The response is complete, and only waits for leadership to be confirmed. It is still valid,
+      // so it is sent first.
       this.#machine.server().isGone = true;
     } else if (response.hasFarewell) this.close();
     else this.say('server-lost');
@@ -52,21 +53,21 @@ export class SessionEnd {
     const isCheck = turn.isCheck && turn.response.hasLastWord;
     if (!this.#isQuiet(turn) || (isAsked && !isCheck)) return false;
     if (isAsked) this.close();
-    else if (this.#machine.client.isSilent) this.#part();
+    else if (this.#machine.client.isSilent) this.#endIdle();
     else this.say('moved');
     return true;
   }
 
-  /** Tells the client what became of its latest statement. */
+  /** Ends the session, and reports the outcome of the latest statement to the client. */
   say(cause: EndCause | 'server-lost'): void {
     const turn = this.#machine.turn();
     const { phase, response } = turn;
-    // Half a packet is with the client: whatever came next would be read as its other half.
+    // The client has received part of a packet, and would read an error as the rest of it.
     const cutsPacket = phase === 'turn' && response.isReleased && !response.isAtBoundary;
     if (phase === 'quit') this.close();
     else if (phase === 'inquiry') this.conclude('unknown');
     else if (cutsPacket) this.abort('the end cuts a packet');
-    else this.#sayWhatWasAtStake(cause, turn);
+    else this.#reportOutcome(cause, turn);
   }
 
   /** The log has been searched for the latest command. */
@@ -81,7 +82,7 @@ export class SessionEnd {
       return;
     }
     client.send(server.okPacket(client.nextSequence), client.nextSequence);
-    if (client.isSilent) this.#part();
+    if (client.isSilent) this.#endIdle();
     else this.close();
   }
 
@@ -98,9 +99,9 @@ export class SessionEnd {
     this.#finish({ kind: 'abort', reason });
   }
 
-  #sayWhatWasAtStake(cause: EndCause | 'server-lost', turn: Turn): void {
+  #reportOutcome(cause: EndCause | 'server-lost', turn: Turn): void {
     const { client, emit, guard, options } = this.#machine;
-    // The client's answer to the greeting, number 1, is to be expected on the wire by now.
+    // The client has probably sent its handshake response, with sequence number 1, by now.
     if (turn.phase === 'answer') client.lastSequence = 1;
     const { command, sequence = client.lastSequence } = commandAtStake(turn);
     client.lastSequence = sequence;
@@ -114,7 +115,7 @@ export class SessionEnd {
     });
     if (code === 'PROXY_OUTCOME_UNKNOWN' && this.#inquires(cause)) return;
     if (code !== null) this.fail({ code });
-    else if (turn.phase === 'idle' && client.isSilent) this.#part();
+    else if (turn.phase === 'idle' && client.isSilent) this.#endIdle();
     else this.close();
   }
 
@@ -135,8 +136,8 @@ export class SessionEnd {
     return isLoggedIn && this.#machine.options.isForwarded !== true;
   }
 
-  /** The client is idle: it would take an error for the answer to what it asks next. */
-  #part(): void {
+  /** Ends an idle session without an error, which the client would take for its next response. */
+  #endIdle(): void {
     this.#finish({ kind: 'part', isBlind: this.#machine.login.closeDetection === 'blind' });
   }
 

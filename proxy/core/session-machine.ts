@@ -31,9 +31,10 @@ import type { ResponseStream } from './wire/response-stream.ts';
 import type { Run } from './wire/wire-cutter.ts';
 
 /**
- * One session between a client and a server: what passes, what is held, and what is said when it
- * must end. It has no socket and no clock. One command at a time is with the server; what the
- * client sends ahead waits here. No command is ever sent twice (HAZARDS C9, H33).
+ * The state machine of one session: decides which bytes pass, which are held, and which error the
+ * client gets when the session must end. It has no socket and no clock. The server gets one command
+ * at a time, and pipelined commands wait here. A "turn" is one command with its response. No
+ * command is ever sent twice (HAZARDS C9, H33).
  */
 export class SessionMachine {
   readonly login: LoginMachine;
@@ -51,7 +52,7 @@ export class SessionMachine {
   #rule: CommandRule | null = null;
   #refusal: ToldError = { code: 'PROXY_COMMAND_UNKNOWN' };
   #isLoggedIn = false;
-  /** The command of this turn has not been passed to its end. */
+  /** Part of the current command has not been sent to the server yet. */
   #isSending = false;
 
   constructor(options: SessionMachineOptions) {
@@ -90,7 +91,9 @@ export class SessionMachine {
     return this.#isLoggedIn;
   }
 
-  /** A `GateView.mayLeave` need not be worked out when it is true. */
+  /**
+   * The current response may already be sent, so the caller need not compute `GateView.mayLeave`.
+   */
   get isReleased(): boolean {
     return this.#response.isReleased;
   }
@@ -109,7 +112,7 @@ export class SessionMachine {
     return this.#client.isSilent;
   }
 
-  /** Its client would notice the end of the session now, and take it for no error. */
+  /** The client's driver would notice a close now, without raising an error in the application. */
   get mayPart(): boolean {
     const isIdle = this.#phase === 'idle' && this.#client.isSilent;
     return this.login.closeDetection === 'watchful' && isIdle && !this.inTransaction;
@@ -226,7 +229,7 @@ export class SessionMachine {
     else this.#own.run(steps, null, gate);
   }
 
-  /** The server speaks first; only what both it and this proxy can do is offered to the client. */
+  /** Passes the greeting on, with only the capabilities that both server and proxy support. */
   #greet(bytes: Uint8Array): void {
     const greeting = this.login.greet(bytes);
     if (greeting === null) return;
@@ -239,7 +242,7 @@ export class SessionMachine {
     else this.#phase = 'answer';
   }
 
-  /** A part of the response to the client's command leaves, or is held. */
+  /** Sends or holds a part of the response to the client's command. */
   #respond(followed: Uint8Array, gate: GateView): void {
     const response = this.#response;
     this.#guard.answer(followed);
@@ -275,7 +278,7 @@ export class SessionMachine {
     this.#client.stream.forgetCommand();
     this.#options.admission?.answered(this.#response, this.#commands.latest.kind);
     const isLoginEnd = this.#rule === null || this.#rule.shape === 'login';
-    // After a refused log-in the server has nothing more to say; it closes, and so do we.
+    // The server closes the connection after a failed login, so the proxy does too.
     const hasEnded = this.#server.isGone || this.#response.hasLastWord;
     if (hasEnded || (isLoginEnd && this.#response.hasFailed)) {
       this.#end.close();
@@ -300,7 +303,7 @@ export class SessionMachine {
     };
   }
 
-  /** Takes what the client has sent as far as the session may go on now. */
+  /** Processes the client's queued bytes until the session must wait. */
   #takeClientBytes(gate: GateView): void {
     while (mayTake(this.#turn, gate)) {
       const run = this.#client.next(this.#phase === 'idle' ? this.#admit : null);
@@ -450,7 +453,7 @@ export class SessionMachine {
     this.#takeClientBytes(gate);
   }
 
-  /** The client has sent all of a command that does not pass. */
+  /** Answers a refused command, once the client has sent all of it. */
   #endRefused(run: Run): void {
     const replacement = this.#guard.replacement(run);
     this.#phase = 'idle';
@@ -466,8 +469,8 @@ export class SessionMachine {
   }
 
   #takeInTurn(run: Run): void {
-    const looksBack = this.#isSending && this.#commands.needsFormerServer(run);
-    const refusal: ToldError | null = looksBack
+    const needsFormerServer = this.#isSending && this.#commands.needsFormerServer(run);
+    const refusal: ToldError | null = needsFormerServer
       ? { code: 'PROXY_NOT_EXECUTED' }
       : this.#guard.goOn(run);
     if (refusal !== null) {

@@ -8,11 +8,11 @@ export interface Drill {
   readonly cutAfterCommit?: number;
 }
 
-/** What `ALTER USER … ATTRIBUTE '{"binraft": {…}}'` has set. What is absent has no limit. */
+/** The limits from `ALTER USER … ATTRIBUTE '{"binraft": {…}}'`. An absent field sets no limit. */
 export interface AccountSettings {
   /** How many sessions may have a statement or a transaction under way on one server. */
   readonly running?: number;
-  /** How long a command may wait for a place or for its replica. */
+  /** How long a command may wait for the `running` limit, or for its replica to catch up. */
   readonly waitMs?: number;
   readonly statementTimeoutMs?: number;
   /** For how long the circuit breaker stays open. Without this setting there is no breaker. */

@@ -23,7 +23,10 @@ export interface WaitingCommand {
   readonly freshAsOfMs: number;
   /** The circuit breaker lets no further command through now. */
   readonly isBreakerInTheWay: boolean;
-  /** Takes a place of the account if one is free and nobody has waited longer. Is called last. */
+  /**
+   * Takes one of the account's `running` slots, if one is free and no other command has waited
+   * longer. It is called after all other checks.
+   */
   readonly takePlace: () => boolean;
 }
 

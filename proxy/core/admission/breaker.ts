@@ -1,10 +1,10 @@
-/** `open`: commands are refused. `probing`: a few at a time may find out whether all is well. */
+/** `open`: commands are refused. `probing` (half-open): a few trial commands run at a time. */
 export const breakerStates = ['closed', 'open', 'probing'] as const;
 export type BreakerState = (typeof breakerStates)[number];
 
-/** So many probes run at a time, and so many must end in time before the breaker closes. */
+/** The number of concurrent probes, and of successful probes that close the breaker. */
 export const probesMax = 3;
-/** The breaker judges by at least this many of the latest statements. */
+/** The minimum number of recent statements on which the breaker bases its decision. */
 const sampleSize = 10;
 
 /** How many statements have ended in time, and how many have timed out. */
@@ -17,20 +17,20 @@ export interface StatementCounts {
 export class Breaker {
   #state: BreakerState = 'closed';
   #openedAtMs = 0;
-  /** What the latest steps have brought, oldest first. */
+  /** The counts of the latest steps, oldest first. */
   #recent: StatementCounts[] = [];
 
   get state(): BreakerState {
     return this.#state;
   }
 
-  /** `news` counts the statements since the previous step. */
-  step(news: StatementCounts, time: { readonly nowMs: number; readonly openMs: number }): void {
+  /** `delta` counts the statements since the previous step. */
+  step(delta: StatementCounts, time: { readonly nowMs: number; readonly openMs: number }): void {
     if (this.#state === 'open') {
       if (time.nowMs - this.#openedAtMs >= time.openMs) this.#enter('probing');
       return;
     }
-    const { inTime, timedOut } = this.#remember(news);
+    const { inTime, timedOut } = this.#remember(delta);
     const hasFailed =
       this.#state === 'probing'
         ? timedOut > 0
@@ -47,8 +47,8 @@ export class Breaker {
   }
 
   /** Returns the sum over the fewest recent steps that make up a sample. */
-  #remember(news: StatementCounts): StatementCounts {
-    if (news.inTime + news.timedOut > 0) this.#recent.push(news);
+  #remember(delta: StatementCounts): StatementCounts {
+    if (delta.inTime + delta.timedOut > 0) this.#recent.push(delta);
     const sample: StatementCounts[] = [];
     const sum = { inTime: 0, timedOut: 0 };
     for (const counts of this.#recent.toReversed()) {

@@ -13,9 +13,9 @@ import type { Run } from '../wire/wire-cutter.ts';
  */
 export type CommandWeight = 'free' | 'lookup' | 'begin' | 'work';
 
-/** A longer statement is work. This is enough for what drivers ask after a login. */
+/** A longer statement counts as `work`. The queries of drivers after a login are shorter. */
 const lightBytesMax = 4096;
-/** Spares most statements the lexer. */
+/** A fast path that classifies most statements without the lexer. */
 const namesTable = /^\s*(?:select\s[^'"`#/-]*\sfrom|insert|update|delete)\s/i;
 
 const weightsByWord: ReadonlyMap<string, CommandWeight> = new Map([

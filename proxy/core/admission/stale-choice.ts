@@ -17,12 +17,12 @@ const unreadable: ToldError = {
 };
 
 /**
- * Follows `SET @binraft_stale_ms = N`. After an error nobody knows which assignments of a command
- * took effect, so the strictest of the possible bounds holds until the next assignment.
+ * Tracks `SET @binraft_stale_ms = N`. After an error it is unknown which assignments of a command
+ * took effect, so the strictest possible bound applies until the next assignment.
  */
 export class SessionStaleness {
   #possible: readonly Bound[] = [null];
-  /** What the command under way assigns, in order. */
+  /** The values that the current command assigns, in order. */
   #assigned: readonly Bound[] = [];
 
   get isChosen(): boolean {
@@ -71,7 +71,7 @@ function assignedBy(text: Uint8Array | null): readonly Bound[] | null {
   return bounds;
 }
 
-/** Whether a SET statement assigns the variable whose name stands at this index. */
+/** Whether a SET statement assigns the variable whose name is at this index. */
 function isAssignment(words: readonly string[], index: number): boolean {
   if (words[index] !== variable || words[index - 1] !== '@') return false;
   if (![':', '='].includes(words[index + 1] ?? '')) return false;

@@ -1,26 +1,16 @@
 import { type Refusal, refuse } from './refusal.ts';
 import type { Statement } from './statement.ts';
 
-/**
- * In front of the accounts that a statement is about. Elsewhere a name is a privilege, an object or
- * a password.
- */
+/** The keywords that precede account names. Other names are privileges, objects or passwords. */
 const openers = ['user', 'role', 'exists', 'to', 'from', 'for'] as const;
 
-/**
- * MySQL's own: without them the views of `information_schema` and `sys` answer with errors, on all
- * nodes.
- */
+/** MySQL's system accounts. Without them, the views of `information_schema` and `sys` fail. */
 const systemUsers: readonly string[] = ['mysql.infoschema', 'mysql.session', 'mysql.sys'];
 
-/**
- * `CREATE USER`, `GRANT`, `SET PASSWORD` and their like, where they are about an account of the
- * nodes.
- */
+/** Refuses `CREATE USER`, `GRANT`, `SET PASSWORD` and the like for a protected account. */
 export function accountRefusal(statement: Statement): Refusal | null {
   const end = statement.tokens.length;
-  // `GRANT … ON binraft.* TO …` is about a schema that happens to have the name; GRANT PROXY ON is
-  // about an account.
+  // In `GRANT … ON binraft.* TO …` the name is a schema. After `GRANT PROXY ON` it is an account.
   const objects = statement.find(0, 'on');
   const isProxy = statement.word(objects - 1) === 'proxy';
   const subjects = isProxy ? objects : statement.find(objects, 'to', 'from');
@@ -50,7 +40,7 @@ function ownLimitsRefusal(statement: Statement): Refusal | null {
   });
 }
 
-/** What is defined as an account of the nodes runs with all their privileges. */
+/** Refuses a node's account as DEFINER, because the object would run with all its privileges. */
 export function definerRefusal(statement: Statement): Refusal | null {
   const definer = statement.find(0, 'definer') + 2;
   return definer < statement.kindAt && isReserved(statement, definer)

@@ -19,15 +19,15 @@ import {
   writtenTextOf,
 } from './text-edits.ts';
 
-// `proxy.alterTableMaxMiB`. The session asks the server for the size of the table. On a large
-// table it runs the statement with an ALGORITHM under which no rows are read, so MySQL either does
-// all of it at once or refuses before it has changed anything.
+// Enforces `proxy.alterTableMaxMiB`. The session asks the server for the size of the table. On a
+// large table it runs the statement with an ALGORITHM under which no rows are read, so MySQL either
+// does all of it at once or refuses before it has changed anything.
 //
 // All texts have one character for each byte, in the character set of the session.
 
 export interface AlterCommand {
   readonly sql: string;
-  /** Those for which `concernsAlters` holds, in their order. */
+  /** The statements for which `concernsAlters` is true, in order. */
   readonly statements: readonly PlacedStatement[];
   readonly rewrites: readonly PlacedRewrite[];
   /** The command has no other statement. */
@@ -35,7 +35,7 @@ export interface AlterCommand {
   readonly bytesMax: number;
 }
 
-/** A statement with work on a table, in the text that it came in. */
+/** A statement that may rebuild or scan a table, with the SQL text that contains it. */
 interface Candidate extends PlacedStatement {
   readonly sql: string;
   readonly work: TableWork;
@@ -54,7 +54,7 @@ const statsExpiry = 'information_schema_stats_expiry';
 /** ER_ALTER_OPERATION_NOT_SUPPORTED, without and with a reason. */
 const unsupportedErrors = [1845, 1846];
 
-/** Whether a statement may work on a whole table, or changes how a later one is judged. */
+/** Whether a statement may work on a whole table, or affects the check of a later statement. */
 export function concernsAlters(statement: Statement): boolean {
   return statement.word(0) === 'use' || isOverride(statement) || mayWork(statement);
 }
@@ -156,11 +156,11 @@ function tableName({ sql, spans, statement, schema }: Candidate, at: number): st
 
 function sizeQuery(candidate: Candidate, at: number, characterSet: string): string {
   const { sql, spans, statement, schema, work } = candidate;
-  const written = (place: number): string => writtenTextOf(sql, spans)(place, place + 1);
+  const written = (index: number): string => writtenTextOf(sql, spans)(index, index + 1);
   const literal = (name: string): string => `_${characterSet} X'${hexOf(withoutQuotes(name))}'`;
   const isQualified = statement.mark(at + 1) === '.';
   const schemaName = isQualified ? written(at) : schema;
-  const partitions = work.partitionsAt.map((place) => literal(written(place)));
+  const partitions = work.partitionsAt.map((index) => literal(written(index)));
   return `SELECT SUM(data_length + index_length)
     FROM information_schema.${partitions.length === 0 ? 'tables' : 'partitions'}
     WHERE table_schema = ${schemaName === null ? 'DATABASE()' : literal(schemaName)}

@@ -12,7 +12,7 @@ export interface Assignment {
   readonly nameAt: number;
   /** Null when it is more than one plain value. */
   readonly value: string | null;
-  /** The places of the first and the last token of the value. */
+  /** The indexes of the first and the last token of the value. */
   readonly valueAt: { readonly first: number; readonly last: number };
 }
 
@@ -20,8 +20,8 @@ export function assignmentsOf(statement: Statement): readonly Assignment[] {
   const end = statement.tokens.length;
   const begins = statement.listed({ from: 1, to: end });
   const assignments: Assignment[] = [];
-  // GLOBAL or SESSION counts for what follows without one, too (MySQL manual, "SET Syntax for
-  // Variable Assignment").
+  // GLOBAL or SESSION also applies to later assignments that have no scope keyword (MySQL manual,
+  // "SET Syntax for Variable Assignment").
   let scope = '';
   for (const [index, from] of begins.entries()) {
     const target = readTarget(statement, from, scope);
@@ -36,7 +36,7 @@ export function assignmentsOf(statement: Statement): readonly Assignment[] {
   return assignments;
 }
 
-/** Whose variable is set, and where its name stands; null for one of the user's own. */
+/** Returns the variable's scope and the index of its name, which is null for a user variable. */
 function readTarget(
   statement: Statement,
   from: number,

@@ -16,7 +16,7 @@ import { ReportedSettings } from './reported-settings.ts';
 import { dialectOf } from './setting-rules.ts';
 import { StatementGuard } from './statement-guard.ts';
 
-/** This much of a command with a statement is kept back until it is judged. */
+/** Up to this many bytes of an SQL command are buffered until the guard has checked them. */
 export const statementHeadBytesMax: number = 16 * 1024;
 
 /** At most 128 characters, as SIGNAL takes no more. */
@@ -39,7 +39,7 @@ export class CommandGuard {
   /** The server's default, to which COM_RESET_CONNECTION returns. */
   #serverCollation = 0;
   #code = -1;
-  /** A text is on its way whose end has not been seen. */
+  /** The end of the current SQL text has not arrived yet. */
   #isReading = false;
   #mayLeaveOut = false;
 
@@ -60,7 +60,7 @@ export class CommandGuard {
     this.#plans = new CommandPlans(this.#statements, alterBytesMax);
   }
 
-  /** The latest command, which has passed to its end, holds no more than one statement. */
+  /** The latest command, which has been read completely, has at most one statement. */
   get isOneStatement(): boolean {
     return this.#code !== CommandCode.query || this.#statements.statementCount <= 1;
   }
@@ -104,19 +104,21 @@ export class CommandGuard {
     return this.#running.end();
   }
 
-  /** The server went away in the middle of the latest command. */
+  /** Reports that the server connection was lost during the latest command. */
   cut(): readonly SessionEffect[] {
     return this.#running.cut();
   }
 
-  /** How a command is answered, or why it does not pass, judged by as much of it as is here. */
+  /**
+   * Checks the first part of a command. Returns its protocol rule, or the error that refuses it.
+   */
   begin(run: Run, options: { readonly hasEscapes: boolean }): CommandRule | ToldError {
-    const verdict = this.#judge(run, options);
+    const verdict = this.#check(run, options);
     if ('code' in verdict) return verdict;
     return this.#running.begin(run, { text: this.textOf(run), ...options }) ?? verdict;
   }
 
-  #judge(run: Run, { hasEscapes }: { readonly hasEscapes: boolean }): CommandRule | ToldError {
+  #check(run: Run, { hasEscapes }: { readonly hasEscapes: boolean }): CommandRule | ToldError {
     const verdict = judgeCommand(run.code);
     this.#code = run.code;
     this.#mayLeaveOut = false;
@@ -130,14 +132,14 @@ export class CommandGuard {
     if (run.code === CommandCode.resetConnection) this.#restart(this.#serverCollation);
     const text = this.textOf(run);
     const reported = this.#reportedRefusal(run, text);
-    if (reported !== null) return toldOf(reported);
+    if (reported !== null) return clientErrorOf(reported);
     const refusal = text && this.#statements.begin(text, { isWhole: run.isLast, hasEscapes });
     if (refusal === null) return verdict;
-    if (run.code !== CommandCode.query) return toldOf(refusal);
+    if (run.code !== CommandCode.query) return clientErrorOf(refusal);
     this.#mayLeaveOut = this.#statements.mayLeaveOut(refusal);
-    // The server's own node judges the statement again, and runs the script.
+    // The server's own node checks the statement again, and runs the script.
     const isLeftToScript = !this.#mayLeaveOut && this.#plans.asksServer(refusal);
-    return isLeftToScript ? verdict : toldOf(refusal);
+    return isLeftToScript ? verdict : clientErrorOf(refusal);
   }
 
   #reportedRefusal(run: Run, text: Uint8Array | null): Refusal | null {
@@ -153,18 +155,18 @@ export class CommandGuard {
     this.#plans.clear();
   }
 
-  /** Judges more of the same command. The server does not have all of it, and has done nothing. */
+  /** Checks the next part of the command. The server lacks the rest, so it has executed nothing. */
   goOn(run: Run): ToldError | null {
     if (!this.#isReading || run.isFirst) return null;
     this.#isReading = !run.isLast;
     const text = run.bytes.subarray(run.headerBytes);
     const refusal = this.#statements.goOn(text, { isLast: run.isLast });
-    return refusal === null ? null : toldOf(refusal);
+    return refusal === null ? null : clientErrorOf(refusal);
   }
 
   /**
-   * What the session runs for a command that has just passed; null to send the command as it is.
-   * Only the server's own node does this, or a forwarded command would be rewritten twice.
+   * Returns the script for a command that has just passed; null to send the command unchanged. Only
+   * the server's own node runs scripts, or a forwarded command would be rewritten twice.
    */
   scriptFor(run: Run, inTransaction: boolean): Script | null {
     if (!run.isLast || this.#options.isLocal?.() !== true) return null;
@@ -172,12 +174,12 @@ export class CommandGuard {
   }
 
   /**
-   * A packet for the server in place of the refused command that ends with this run; the server
-   * answers it with a warning. Null when the client must be told the error.
+   * Returns a statement that only raises a warning, to be sent instead of the refused command that
+   * ends with `run`. Returns null if the client must get the error.
    */
   replacement(run: Run): Uint8Array | null {
-    // A command of several wire packets would have to be answered by a later number than the
-    // server's.
+    // After a multi-packet command, the client expects a higher sequence number than the server
+    // would use.
     const isReplaced = this.#mayLeaveOut && run.sequence === 0;
     this.#mayLeaveOut = false;
     if (!isReplaced) return null;
@@ -197,13 +199,13 @@ export class CommandGuard {
     return encodePacket(concatBytes([head, latin1(sql)]), 0);
   }
 
-  /** The SQL in as much of a command as is here; null when it carries none. */
+  /** The part of the command's SQL that has arrived; null if the command has no SQL. */
   textOf(run: Run): Uint8Array | null {
     const payload = run.bytes.subarray(run.headerBytes);
     return hasText(run.code) ? payload.subarray(this.#textOffset(payload)) : null;
   }
 
-  /** Past the end when attributes in front of the text fill all that is there. */
+  /** Returns the payload's length if query attributes fill all the bytes that have arrived. */
   #textOffset(payload: Uint8Array): number {
     const hasAttributes = (this.#capabilities & Capability.queryAttributes) !== 0;
     if (payload[0] !== CommandCode.query || !hasAttributes) return 1;
@@ -223,6 +225,6 @@ function isReset({ bytes, code, headerBytes }: Run): boolean {
   return code === CommandCode.refresh && ((bytes[headerBytes + 1] ?? 0) & 0xc0) !== 0;
 }
 
-function toldOf({ code, text }: Refusal): ToldError {
+function clientErrorOf({ code, text }: Refusal): ToldError {
   return text === null ? { code } : { code, detail: text };
 }

@@ -2,15 +2,15 @@ import { type Refusal, refuse } from './refusal.ts';
 import type { Statement } from './statement.ts';
 
 /** These functions describe the session, and each node runs the statement in another session. */
-const ofTheSession: ReadonlySet<string> = new Set([
+const sessionFunctions: ReadonlySet<string> = new Set([
   'current_role',
   'ps_current_thread_id',
   'roles_graphml',
 ]);
-/** They follow `block_encryption_mode`, which is a session's own, and of which no binlog tells. */
-const ofTheMode: ReadonlySet<string> = new Set(['aes_encrypt', 'aes_decrypt']);
+/** These functions depend on the session's `block_encryption_mode`, which is not in the binlog. */
+const encryptionFunctions: ReadonlySet<string> = new Set(['aes_encrypt', 'aes_decrypt']);
 
-/** What each node would compute, or look for in its file system, by its own. */
+/** Refuses DDL with an expression or a file path that each node would evaluate differently. */
 export function computedRefusal(statement: Statement): Refusal | null {
   const { kind } = statement;
   if (kind === 'tablespace') return datafileRefusal(statement);
@@ -19,8 +19,8 @@ export function computedRefusal(statement: Statement): Refusal | null {
     const isName = /^(?:exists|index|key|on|references|table|unique)$/.test(statement.word(at - 1));
     return token.kind === 'word' && statement.mark(at + 1) === '(' && !isName;
   });
-  const name = called.find(({ text }) => ofTheMode.has(text))?.text;
-  // Of CREATE TABLE … SELECT the rows are sent.
+  const name = called.find(({ text }) => encryptionFunctions.has(text))?.text;
+  // CREATE TABLE … SELECT is replicated as rows, so its query may call these functions.
   if (name !== undefined && statement.find(0, 'select') === statement.tokens.length) {
     return refuse('PROXY_NOT_REPLICATED', {
       what: `${name.toUpperCase()}() in the definition of a table`,
@@ -28,7 +28,7 @@ export function computedRefusal(statement: Statement): Refusal | null {
       instead: 'write its value into an ordinary column',
     });
   }
-  const own = called.find(({ text }) => ofTheSession.has(text))?.text;
+  const own = called.find(({ text }) => sessionFunctions.has(text))?.text;
   if (own !== undefined && statement.word(0) === 'alter') {
     return refuse('PROXY_NOT_REPLICATED', {
       what: `ALTER TABLE with ${own.toUpperCase()}()`,

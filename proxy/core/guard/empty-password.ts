@@ -6,7 +6,7 @@ import type { Statement } from './statement.ts';
 // `mysql-bridge/replication/replay/statements/accounts.ts`. SET PASSWORD is logged correctly, but
 // it needs a privilege on the schema `mysql`.
 
-/** The places of the first and the last token of a clause. */
+/** The indexes of the first and the last token of a clause. */
 interface Clause {
   readonly from: number;
   readonly at: number;

@@ -10,7 +10,7 @@ import { placed, type Rewrite, replacing, rewritten, type TokenSpan } from './te
 /** The engines that store rows. MySQL refuses the others, such as BLACKHOLE and MERGE. */
 export const convertedEngines: RegExp = /^(?:archive|csv|heap|memory|myisam)$/i;
 
-/** InnoDB refuses these options of other engines, or takes them as an order to compress. */
+/** InnoDB refuses these options of other engines, or takes them as a request for compression. */
 const neutralValues: ReadonlyMap<string, string> = new Map([
   ['row_format', 'DEFAULT'],
   ['key_block_size', '0'],
@@ -90,7 +90,7 @@ function convertedLiteral(literal: string, { context }: Statement): string {
   return rewritten(literal, placed(rewrites, spans));
 }
 
-/** The places of an option's values, for the table and its partitions. */
+/** The token indexes of an option's values, for the table and its partitions. */
 function optionValues(statement: Statement, option: string): readonly number[] {
   const { behindObject, tokens } = statement;
   const queryAt = tokens.findIndex(
@@ -98,24 +98,24 @@ function optionValues(statement: Statement, option: string): readonly number[] {
   );
   const end = queryAt === -1 ? tokens.length : queryAt;
   const partitionsAt = statement.find(behindObject, 'partition');
-  const places: number[] = [];
+  const indexes: number[] = [];
   for (let at = behindObject; at < end; ) {
     if (statement.word(at) === option && !beforeColumn.test(statement.word(at - 1)))
-      places.push(at + (statement.mark(at + 1) === '=' ? 2 : 1));
+      indexes.push(at + (statement.mark(at + 1) === '=' ? 2 : 1));
     at = statement.mark(at) === '(' && at < partitionsAt ? statement.behindBrackets(at) : at + 1;
   }
-  return places.filter((at) => statement.name(at) !== '');
+  return indexes.filter((at) => statement.name(at) !== '');
 }
 
 function elementsOf(statement: Statement): readonly Element[] {
   const open = statement.behindObject;
   if (statement.mark(open) !== '(') return [];
-  const behind = statement.behindBrackets(open);
-  const starts = statement.listed({ from: open + 1, to: behind - 1 });
-  return starts.map((from, index) => ({ from, to: (starts[index + 1] ?? behind) - 1 }));
+  const end = statement.behindBrackets(open);
+  const starts = statement.listed({ from: open + 1, to: end - 1 });
+  return starts.map((from, index) => ({ from, to: (starts[index + 1] ?? end) - 1 }));
 }
 
-/** The place of one of these keywords in an element, outside of brackets; null if there is none. */
+/** The index of one of these keywords in an element, outside of brackets; null if there is none. */
 function findIn(statement: Statement, { from, to }: Element, ...words: string[]): number | null {
   const part = new Statement(statement.tokens.slice(from, to), statement.context);
   const at = from + part.find(0, ...words);

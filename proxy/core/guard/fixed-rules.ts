@@ -4,7 +4,7 @@ import type { GuardContext, Statement } from './statement.ts';
 
 /** Statements that are refused by the words they begin with, whatever follows. */
 interface FixedRule {
-  /** Alternatives for each word are parted by `|`. */
+  /** The first words of the statement. `|` separates the alternatives for a word. */
   readonly begins: string;
   /** The only port on which the rule applies. */
   readonly access?: GuardContext['access'];

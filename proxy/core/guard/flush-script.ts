@@ -7,8 +7,8 @@ import type { Statement } from './statement.ts';
 // loss of acknowledged commits. The administrator lacks it, and the node flushes the logs instead.
 
 /**
- * These have nothing to do: the grant tables change only by account statements, no host name is
- * looked up, and the relay log is the node's own.
+ * These options are no-ops: the grant tables change only by account statements, host names are not
+ * resolved, and the node manages the relay log.
  */
 const needless = /^(?:privileges|hosts|relay)$/;
 const logs = /^(?:logs|binary|engine|error|general|slow)$/;

@@ -27,7 +27,7 @@ export const reloadSubstitutes: readonly string[] = [
   'FLUSH_USER_RESOURCES',
 ];
 
-/** What the session's account may grant on `*.*`; nothing unless it administers accounts. */
+/** The privileges that the session's account may grant on `*.*`; none if it lacks CREATE USER. */
 export function* grantablePrivileges(): ScriptSteps<readonly string[]> {
   const { rows } = yield `SELECT PRIVILEGE_TYPE FROM information_schema.USER_PRIVILEGES
     WHERE IS_GRANTABLE = 'YES' AND CAST(REPLACE(GRANTEE, '''', '') AS BINARY) = CURRENT_USER()

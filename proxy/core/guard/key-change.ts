@@ -8,7 +8,7 @@ export interface KeyChange {
   readonly numbersRows: boolean;
   /** That column in lower case, if MODIFY or CHANGE names it; null for a column that is added. */
   readonly numberedColumn: string | null;
-  /** It says by itself what becomes of a generated invisible primary key. */
+  /** The statement itself drops the primary key, or names the generated invisible primary key. */
   readonly namesOldKey: boolean;
   /** It adds a foreign key, which LOCK TABLES on this table alone would make fail. */
   readonly hasReferences: boolean;
@@ -26,7 +26,7 @@ export function keyChangeOf(statement: Statement): KeyChange | null {
   const { tokens } = statement;
   const has = (word: string, next: string): boolean =>
     tokens.some((_, at) => statement.word(at) === word && statement.name(at + 1) === next);
-  // A node of version 0.1.0 forwards the statement with this clause, so that it always fails.
+  // Version 0.1.0 forwards the statement with this clause, which makes it always fail.
   if (has('index', 'primary')) return null;
   const changesAt = statement.behindName(2);
   const clauses = statement.listed({ from: changesAt, to: tokens.length });
@@ -45,7 +45,7 @@ export function keyChangeOf(statement: Statement): KeyChange | null {
   };
 }
 
-/** Whether the clause between two places defines a column as AUTO_INCREMENT or SERIAL. */
+/** Whether the clause in this token range defines a column as AUTO_INCREMENT or SERIAL. */
 function isNumbering(statement: Statement, from: number, to: number): boolean {
   const verb = statement.word(from);
   const columnAt = statement.behind(from + 1, 'column');

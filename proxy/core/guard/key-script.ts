@@ -16,14 +16,14 @@ import { isInterrupted, type ScriptSteps, withoutAnsiMode } from './script-steps
 //
 // All texts have one character for each byte, in the character set of the session.
 
-/** A key change, and where it stands in the client's command. */
+/** A key change, and its position in the client's command. */
 export interface SentKeyChange extends KeyChange {
   /** The name of the table as the client wrote it. */
   readonly table: string;
   readonly sql: string;
   /** The offset in `sql` after the name of the table. */
   readonly changesAt: number;
-  /** Other statements of the same command come before it, or after it. */
+  /** The position of the ALTER TABLE among the statements of the command. */
   readonly place: 'alone' | 'first' | 'later';
 }
 
@@ -34,7 +34,7 @@ interface TableColumn {
   readonly extra: string;
 }
 
-/** What must be made equal on all servers. `order` is empty for a table with a key. */
+/** The sort order and counter to align on all servers. `order` is empty for a table with a key. */
 interface Equalizing {
   readonly order: readonly string[];
   readonly hasCounter: boolean;
@@ -45,7 +45,7 @@ const tableNotLocked = 1100;
 const showInvisibleKeys = 'show_gipk_in_create_table_and_information_schema';
 const unsortable = /^(?:json|vector|geom|(?:multi)?(?:point|linestring|polygon))/;
 
-/** What the session runs in place of a command with a key change. */
+/** The script that runs instead of a command with a key change. */
 export function* keyScript(
   change: SentKeyChange,
   session: { readonly inTransaction: boolean; readonly dialect: SqlDialect },

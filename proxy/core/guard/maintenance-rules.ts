@@ -1,14 +1,14 @@
 import { type Refusal, refuse } from './refusal.ts';
 import type { Statement } from './statement.ts';
 
-/** What MySQL writes to the binlog of a server that is read-only, unless it is told not to. */
+/** Even a read-only server writes these statements to its binlog, unless they have LOCAL. */
 export const maintenanceWords: readonly string[] = ['analyze', 'flush', 'optimize', 'repair'];
 
 const local: ReadonlySet<string> = new Set(['local', 'no_write_to_binlog']);
 
 /**
- * Maintenance on a read-only port. The server lets it pass, and gives it a GTID that the log does
- * not have: its node would have to replace it.
+ * Refuses logged maintenance statements on the read-only port. MySQL would run them and create an
+ * errant GTID, so the node would have to rebuild the replica.
  */
 export function maintenanceRefusal(statement: Statement): Refusal | null {
   const verb = statement.word(0);
@@ -23,7 +23,7 @@ export function maintenanceRefusal(statement: Statement): Refusal | null {
   });
 }
 
-/** MySQL manual, "FLUSH Statement". */
+/** Whether this form of FLUSH never reaches the binlog (MySQL manual, "FLUSH Statement"). */
 function isNeverLogged(statement: Statement): boolean {
   const end = statement.tokens.length;
   const isLogs = statement.word(1) === 'logs' || statement.word(1) === 'binary';

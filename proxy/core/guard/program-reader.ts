@@ -23,7 +23,7 @@ const functionBodies = ['return', 'begin', 'if', 'case', 'while', 'loop', 'repea
 const beforeOperand =
   /^(?:and|between|binary|case|div|else|elseif|if|interval|like|mod|not|or|regexp|rlike|then|when|while|xor)$/;
 
-/** Where the body of the stored program begins that a statement defines; null if there is none. */
+/** The token index at which a stored program's body begins; null if the statement defines none. */
 export function programBodyOf(statement: Statement): number | null {
   if (!/^(?:create|alter)$/.test(statement.word(0)) || !programKinds.includes(statement.kind))
     return null;
@@ -32,15 +32,15 @@ export function programBodyOf(statement: Statement): number | null {
 }
 
 function bodyAt(statement: Statement): number {
-  const behindName = statement.behindObject;
-  if (statement.kind === 'event') return statement.find(behindName, 'do') + 1;
+  const afterName = statement.behindObject;
+  if (statement.kind === 'event') return statement.find(afterName, 'do') + 1;
   if (statement.kind === 'trigger') {
-    const at = statement.find(behindName, 'each') + 2;
+    const at = statement.find(afterName, 'each') + 2;
     return /^(?:follows|precedes)$/.test(statement.word(at)) ? at + 2 : at;
   }
-  if (statement.mark(behindName) !== '(') return statement.tokens.length;
-  if (statement.kind === 'function') return statement.find(behindName, ...functionBodies);
-  let at = statement.behindBrackets(behindName);
+  if (statement.mark(afterName) !== '(') return statement.tokens.length;
+  if (statement.kind === 'function') return statement.find(afterName, ...functionBodies);
+  let at = statement.behindBrackets(afterName);
   while (characteristics.includes(statement.word(at)))
     at += statement.word(at) === 'comment' ? 2 : 1;
   return at;
@@ -65,29 +65,31 @@ export class ProgramReader {
    */
   read(part: Statement, from: number): number {
     let at = from;
-    for (let next = this.#behindOpening(part, at); next !== null; ) {
+    for (let next = this.#afterOpening(part, at); next !== null; ) {
       at = next;
-      next = this.#behindOpening(part, at);
+      next = this.#afterOpening(part, at);
     }
     return Math.min(at, part.tokens.length);
   }
 
-  /** Null when no label, keyword or condition of a compound statement stands at `at`. */
-  #behindOpening(part: Statement, at: number): number | null {
+  /** Skips a label, keyword or condition of a compound statement. Returns null if `at` has none. */
+  #afterOpening(part: Statement, at: number): number | null {
     if (part.mark(at + 1) === ':' && part.mark(at + 2) !== '=') return at + 2;
     const word = part.word(at);
     if (/^(?:begin|loop|repeat|if|case|while)$/.test(word)) this.#depth += 1;
     if (word === 'end' || word === 'until') this.#depth -= 1;
     if (/^(?:begin|loop|repeat|else)$/.test(word)) return at + 1;
-    if (/^(?:if|elseif|case|when)$/.test(word)) return behindCondition(part, at + 1, 'then');
-    if (word === 'while') return behindCondition(part, at + 1, 'do');
+    if (/^(?:if|elseif|case|when)$/.test(word)) return afterCondition(part, at + 1, 'then');
+    if (word === 'while') return afterCondition(part, at + 1, 'do');
     const isHandler = word === 'declare' && part.word(at + 3) === 'for';
-    return isHandler && part.word(at + 2) === 'handler' ? behindHandled(part, at + 4) : null;
+    return isHandler && part.word(at + 2) === 'handler'
+      ? afterHandlerConditions(part, at + 4)
+      : null;
   }
 }
 
 /** Skips an expression, which may contain CASE expressions, and the keyword that ends it. */
-function behindCondition(part: Statement, from: number, keyword: 'then' | 'do'): number {
+function afterCondition(part: Statement, from: number, keyword: 'then' | 'do'): number {
   let openCases = 0;
   let at = part.find(from, keyword, 'case', 'end');
   for (; at < part.tokens.length; at = part.find(at + 1, keyword, 'case', 'end')) {
@@ -103,7 +105,7 @@ function behindCondition(part: Statement, from: number, keyword: 'then' | 'do'):
 }
 
 /** Skips the list of conditions in `DECLARE … HANDLER FOR`. */
-function behindHandled(part: Statement, from: number): number {
+function afterHandlerConditions(part: Statement, from: number): number {
   const at = part.behind(from, 'not', 'sqlstate', 'value') + 1;
-  return part.mark(at) === ',' ? behindHandled(part, at + 1) : at;
+  return part.mark(at) === ',' ? afterHandlerConditions(part, at + 1) : at;
 }

@@ -1,13 +1,13 @@
 import type { ClientErrorCode } from '../client-error.ts';
 
-/** Why a statement does not pass, and what to do in its place. */
+/** The reason why a statement is refused, and what to do instead. */
 export interface Refusal {
   readonly code: ClientErrorCode;
-  /** Null: what the table of errors says of the code. */
+  /** Null selects the default text of the code. */
   readonly text: string | null;
   /**
-   * Left out with a warning when a dump is being loaded: what is in the way there is not what its
-   * user wants to bring.
+   * While a dump is loaded, the statement is skipped with a warning, because it concerns system
+   * data that the user does not mean to import.
    */
   readonly isSkippedInDumps: boolean;
 }

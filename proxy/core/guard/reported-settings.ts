@@ -4,9 +4,8 @@ import { assignedNames } from './setting-rules.ts';
 import type { GuardContext, Statement } from './statement.ts';
 
 /**
- * The restricted settings that the server has reported as changed. Such a change comes from SQL
- * that was put together on the server, which no rule over the text can see. The session may then
- * run nothing but the SET that takes the change back.
+ * The restricted settings that the server has reported as changed. Such a change comes from dynamic
+ * SQL, which the guard cannot see. The session may then run only the SET that undoes it.
  */
 export class ReportedSettings {
   readonly #serverSettings: GuardContext['serverSettings'];
@@ -31,7 +30,7 @@ export class ReportedSettings {
     this.#changed.clear();
   }
 
-  /** Why a statement does not pass; null when it does. */
+  /** Returns null if the statement may run. */
   refusal(statement: Statement): Refusal | null {
     const [setting] = this.#changed.values();
     if (setting === undefined) return null;

@@ -15,8 +15,8 @@ import { errorAnswer, type ScriptSteps } from './script-steps.ts';
 // The session's side of mysql-bridge/formats/protocol/node-requests.ts.
 
 /** The session waits about ten seconds for its own node. */
-const looksMax = 200;
-const lookPauseSeconds = 0.05;
+const pollsMax = 200;
+const pollIntervalSeconds = 0.05;
 
 export function* newTicket(): ScriptSteps<string> {
   return (yield 'SELECT UUID() LIMIT 1').rows[0]?.[0]?.replaceAll(/\W/g, '') ?? '';
@@ -51,8 +51,8 @@ export function* awaitReceipt(
   const outcomes = ['done', 'failed'] as const;
   const tests = outcomes.map((one) => `IS_USED_LOCK('${receiptLock(one, ticket)}') ${holderTest}`);
   let outcome: ReceiptOutcome | undefined;
-  for (let look = 0; look < looksMax && outcome === undefined; look += 1) {
-    yield `DO IS_FREE_LOCK('${bellLock}') AND GET_LOCK('${bellLock}', 0), SLEEP(${lookPauseSeconds})`;
+  for (let poll = 0; poll < pollsMax && outcome === undefined; poll += 1) {
+    yield `DO IS_FREE_LOCK('${bellLock}') AND GET_LOCK('${bellLock}', 0), SLEEP(${pollIntervalSeconds})`;
     const { rows } = yield `SELECT ${tests.join(', ')} LIMIT 1`;
     outcome = outcomes[rows[0]?.indexOf('1') ?? -1];
   }

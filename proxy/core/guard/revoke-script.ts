@@ -12,8 +12,8 @@ import type { Statement } from './statement.ts';
 import type { WrittenText } from './text-edits.ts';
 
 // MySQL denies REVOKE ALL to an account that is kept out of the schema `mysql`, and MySQL 8 denies
-// it most other forms of REVOKE on `*.*` too. So the node revokes for it, in one statement. That
-// gives nobody more power: whoever can store the order could drop the account.
+// it most other forms of REVOKE on `*.*` too. So the node revokes for it, in one statement. This
+// grants no extra power: an account that can store the request could also drop the user.
 
 const schemaDenied = 3879;
 const notRevoked = {
@@ -28,10 +28,10 @@ export function* revokeScript(statement: Statement, written: WrittenText): Scrip
   const answer = yield null;
   const isDenied = answer.error === schemaDenied || grantDenials.includes(answer.error);
   if (!isDenied || (yield* grantablePrivileges()).length === 0) return answer;
-  const order = yield* orderOf(statement, written);
-  if (order === null) return answer;
+  const request = yield* requestOf(statement, written);
+  if (request === null) return answer;
   const ticket = yield* newTicket();
-  const stored = yield* storeAttribute({ revokes: { [ticket]: order } });
+  const stored = yield* storeAttribute({ revokes: { [ticket]: request } });
   if (stored.error !== null) return stored;
   // The account that loses its privileges must not be able to forge the receipt.
   const isNode = `IN (SELECT PROCESSLIST_ID FROM performance_schema.threads
@@ -43,7 +43,7 @@ export function* revokeScript(statement: Statement, written: WrittenText): Scrip
 }
 
 /** Null if an account is not given by its name. */
-function* orderOf(statement: Statement, written: WrittenText): ScriptSteps<RevokeOrder | null> {
+function* requestOf(statement: Statement, written: WrittenText): ScriptSteps<RevokeOrder | null> {
   const from = statement.find(1, 'from') + 1;
   const to = statement.find(from, 'ignore');
   const starts = statement.listed({ from, to });

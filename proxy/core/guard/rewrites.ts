@@ -8,7 +8,7 @@ import { settingRewrites } from './setting-rewrites.ts';
 import type { Statement } from './statement.ts';
 import type { Rewrite } from './text-edits.ts';
 
-// Which tokens of a statement are replaced before it reaches the server.
+// Chooses the tokens of a statement that are replaced before it reaches the server.
 
 const patternEscape = /\\[_%\\]/g;
 
@@ -54,7 +54,7 @@ function literalDatabase(statement: Statement): readonly Rewrite[] {
   return [{ at, write: (written) => unescaped(written, dialect), otherwise }];
 }
 
-/** The place of `name` in `ON name.*`; -1 if the statement is about something else. */
+/** The token index of `name` in `ON name.*`; -1 if the statement has another form. */
 function databaseAt(statement: Statement): number {
   const at = statement.behind(statement.find(1, 'on') + 1, 'table');
   return statement.mark(at + 1) === '.' && statement.mark(at + 2) === '*' ? at : -1;

@@ -72,7 +72,7 @@ export function* withWarning(answer: OwnAnswer, text: string, number?: number): 
   return { ...answer, bytes };
 }
 
-/** Where an OK packet has its two bytes of status. The number of warnings follows them. */
+/** The offset of the two status bytes in an OK packet. The number of warnings follows them. */
 export function statusOffset(packet: Uint8Array): number {
   const reader = new ByteReader(packet, wireHeaderBytes + 1);
   reader.lengthEncodedInteger();

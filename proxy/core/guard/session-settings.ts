@@ -4,7 +4,7 @@
  * does carry (`sql_mode`, `time_zone`, character sets and others) are not listed here.
  */
 export interface SessionSetting {
-  /** As SHOW VARIABLES has it. */
+  /** The name as SHOW VARIABLES prints it. */
   readonly name: string;
   /** The value on all servers, unless `mysql.options` has another. Lower case, without quotes. */
   readonly standard: string;

@@ -16,7 +16,7 @@ const threadIdRefusal = refuse('PROXY_SETTING_REFUSED', {
   instead: 'leave it out, or send it by itself',
 });
 
-/** What is replaced in a SET. */
+/** Returns the token replacements for a SET statement. */
 export function settingRewrites(statement: Statement): readonly Rewrite[] {
   const trust = ignoredTrustChange(statement);
   if (trust === null) return assignmentsOf(statement).flatMap((one) => inSession(one, statement));

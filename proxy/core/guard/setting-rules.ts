@@ -9,15 +9,12 @@ import type { GuardContext, Statement } from './statement.ts';
 
 const trustsCreators = 'log_bin_trust_function_creators';
 
-/**
- * What every server is configured with already: to set it again changes nothing, and scripts that
- * install something do.
- */
+/** These settings are already on in every server. Installers set them again, which is harmless. */
 const onEverywhere: readonly string[] = ['event_scheduler', 'local_infile', trustsCreators];
 
 /**
- * What mysqldump keeps in variables of the session at the head of a file; the last line of it gives
- * the last one back.
+ * The user variables in which mysqldump saves session settings at the start of a dump. The dump's
+ * last statement restores `sql_notes`.
  */
 const keptByDumps: ReadonlySet<string> = new Set([
   'old_character_set_client',
@@ -26,17 +23,14 @@ const keptByDumps: ReadonlySet<string> = new Set([
   'old_foreign_key_checks',
   'old_sql_notes',
 ]);
-/** Set by mysqldump for the sake of the tables of statistics, which are left out. */
+/** mysqldump sets this variable to load the statistics tables, which the guard skips. */
 const setByDumps = 'innodb_stats_auto_recalc';
 
 const setVar = /set_var\s*\(\s*[`"]?(\w+)[`"]?\s*=\s*['"]?([^\s'")]*)/g;
 
 type Settings = Pick<GuardContext, 'serverSettings'>;
 
-/**
- * `SET` of variables: those of a whole server, and those of a session that others would have to
- * know of.
- */
+/** Refuses a `SET` of global variables, or of session variables that replicas would need too. */
 export function settingRefusal(statement: Statement): Refusal | null {
   if (ignoredTrustChange(statement) !== null) return null;
   for (const assignment of assignmentsOf(statement)) {
@@ -114,7 +108,7 @@ export function hintRefusal(hint: string, context: Settings): Refusal | null {
   return null;
 }
 
-/** How a SET changes the way in which the statements after it in the same command are read. */
+/** Returns how a SET changes the lexing of later statements in the same command. */
 export function readingChanges(statement: Statement): Partial<SqlDialect> {
   const names = statement
     .listed({ from: 1, to: statement.tokens.length })
@@ -128,7 +122,7 @@ export function readingChanges(statement: Statement): Partial<SqlDialect> {
   return Object.assign({}, ...names, ...assigned);
 }
 
-/** What the value of a session variable says about how SQL is read. */
+/** Returns how the value of a session variable affects the lexing of SQL. */
 export function dialectOf(name: string, value: string): Partial<SqlDialect> {
   if (name === 'character_set_client')
     return { characterSet: doubleByteSetOf(value.toLowerCase()) };

@@ -13,8 +13,8 @@ export interface SettingChange {
 const wrongValue = 1231;
 
 /**
- * What a session runs in place of `SET GLOBAL`: it stores the values by a replicated statement, and
- * waits until the primary has them. See mysql-bridge/replication/settings/DESIGN.md.
+ * Runs instead of `SET GLOBAL`: stores the values with a replicated statement, and waits until the
+ * primary has applied them. See mysql-bridge/replication/settings/DESIGN.md.
  */
 export function* settingScript(changes: readonly SettingChange[], inTransaction: boolean): Script {
   if (inTransaction)

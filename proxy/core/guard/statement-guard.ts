@@ -23,9 +23,9 @@ import {
   type TokenSpan,
 } from './text-edits.ts';
 
-/** How much of one statement is kept. Those that matter show by their beginning what they are. */
+/** The number of tokens kept of a statement. The rules need only the start of a statement. */
 const tokensMax = 4096;
-/** The engine of a table stands behind its columns, of which there may be a thousand. */
+/** The ENGINE option comes after the columns, of which there may be a thousand. */
 const createTokensMax = 32 * 1024;
 /** The rows of an INSERT begin at these tokens, and are not read. */
 const rowWords: ReadonlySet<string> = new Set(['(', 'values', 'value', 'select', 'set']);
@@ -57,13 +57,13 @@ export interface FoundKeyChange {
 /** `end` is the offset of the statement's semicolon, if it has one. */
 export type SeriesPart = PlacedStatement & { readonly end: number | undefined };
 
-/** Where the value for a cluster-wide setting stands in its command. */
+/** The position of a cluster-wide setting's value in its command. */
 export type PlacedSetting = TokenSpan & { readonly name: string };
 
 /**
- * Judges the statements of one session by their tokens, as they pass: several in one command, in
- * comments that the server executes, in texts that are prepared, and in stored programs. SQL that
- * is put together on the server cannot be seen here. The node finds its effects afterwards.
+ * Checks the statements of one session by their tokens, as they stream through. This includes
+ * multi-statement commands, executable comments, prepared texts and stored programs. Dynamic SQL
+ * that is built on the server cannot be seen here; the node detects its effects afterwards.
  */
 export class StatementGuard {
   readonly #options: GuardOptions;
@@ -93,9 +93,9 @@ export class StatementGuard {
   readonly #sessionVariables = new Map<string, NotedVariable>();
   /** A stored program sets its variables only when it runs, so it gets a map of its own. */
   #variables = this.#sessionVariables;
-  /** What the server has reported, or has accepted a command for. */
+  /** The state that the server has reported, or that follows from commands which succeeded. */
   #known: SessionReading = { ...usualDialect, schema: '' };
-  /** What holds if the statements of the current command so far succeed. */
+  /** The state that results if the statements read so far in the current command succeed. */
   #expected: SessionReading = this.#known;
 
   constructor(options: GuardOptions) {
@@ -125,7 +125,7 @@ export class StatementGuard {
     return this.#alters;
   }
 
-  /** What must be replaced in the current command, in the order of its text. */
+  /** The replacements for the current command, in the order of its text. */
   get rewrites(): readonly PlacedRewrite[] {
     return this.#rewrites;
   }
@@ -179,8 +179,8 @@ export class StatementGuard {
     this.#isWhole = options.isWhole;
     if (options.isWhole && isPlainSelect(text)) return null;
     this.#lexer.push(text);
-    // A statement that is not whole by now is judged by its beginning, and its rest passes.
-    if (!options.isWhole && this.#program === null) this.#judgeEarly();
+    // An incomplete statement is checked by its beginning, and its rest passes unchecked.
+    if (!options.isWhole && this.#program === null) this.#checkEarly();
     return this.#verdict({ isLast: options.isWhole });
   }
 
@@ -230,17 +230,17 @@ export class StatementGuard {
       this.#endStatement(span.start);
       return;
     }
-    // Only SELECT stands in brackets.
+    // Only a SELECT can begin with a bracket.
     if (this.#tokens.length === 0 && token.text === '(') return;
     if (this.#tokens.length === 0 && this.#program === null) this.#statements += 1;
     this.#tokens.push(token);
     this.#spans.push(span);
-    if (this.#isFull) this.#judgeEarly();
+    if (this.#isFull) this.#checkEarly();
     const [first] = this.#tokens;
     if (first === undefined || this.#program !== null) return;
     const isInsert = first.text === 'insert' || first.text === 'replace';
     if (first.kind !== 'word' || !isSeen(first.text)) this.#lexer.isSkipping = true;
-    else if (isInsert && token.kind !== 'name' && rowWords.has(token.text)) this.#judgeEarly();
+    else if (isInsert && token.kind !== 'name' && rowWords.has(token.text)) this.#checkEarly();
   }
 
   get #isFull(): boolean {
@@ -249,16 +249,16 @@ export class StatementGuard {
     );
   }
 
-  #judgeEarly(): void {
-    if (!this.#lexer.isSkipping) this.#judge();
+  #checkEarly(): void {
+    if (!this.#lexer.isSkipping) this.#check();
     this.#latest = null;
     // Between two statements there is nothing to skip.
     this.#lexer.isSkipping = this.#tokens.length > 0;
   }
 
   #endStatement(end?: number): void {
-    // A statement that was judged by its beginning is not judged again.
-    if (!this.#lexer.isSkipping) this.#judge();
+    // A statement that was checked by its beginning is not checked again.
+    if (!this.#lexer.isSkipping) this.#check();
     if (this.#isWhole && this.#latest?.spans === this.#spans && fitsSeries(this.#latest.statement))
       this.#series.push({ ...this.#latest, end });
     this.#lexer.isSkipping = false;
@@ -272,7 +272,7 @@ export class StatementGuard {
     this.#variables = this.#sessionVariables;
   }
 
-  /** Reads a text as this session would, without judging it. */
+  /** Parses a text in this session's dialect, without checking it. */
   parse(sql: string): Statement {
     return new Statement(tokensOf(sql, this.#known), this.#context);
   }
@@ -295,10 +295,10 @@ export class StatementGuard {
     };
   }
 
-  #judge(): void {
+  #check(): void {
     if (this.#refusal !== null || this.#tokens.length === 0) return;
     if (this.#program !== null) {
-      this.#judgeProgramPart(this.#program, 0);
+      this.#checkProgramPart(this.#program, 0);
       return;
     }
     const statement = this.#statement();
@@ -314,7 +314,7 @@ export class StatementGuard {
     if (this.#program === null) this.#note(statement);
     else {
       this.#variables = new Map();
-      this.#judgeProgramPart(this.#program, bodyAt ?? 0);
+      this.#checkProgramPart(this.#program, bodyAt ?? 0);
     }
   }
 
@@ -331,7 +331,7 @@ export class StatementGuard {
     return true;
   }
 
-  #judgeProgramPart(program: ProgramReader, from: number): void {
+  #checkProgramPart(program: ProgramReader, from: number): void {
     const at = program.read(this.#statement(), from);
     const statement = this.#statement(at);
     const refusal = judgeStatement(statement) ?? this.#rewrite(statement, at);
@@ -339,7 +339,7 @@ export class StatementGuard {
     if (refusal !== null) this.#refusal = { ...refusal, isSkippedInDumps: false };
   }
 
-  /** A command that is passed on in pieces cannot be rewritten. `from`: the statement's place. */
+  /** A streamed command cannot be rewritten. `from` is the index of the statement's first token. */
   #rewrite(statement: Statement, from: number): Refusal | null {
     const rewrites = rewritesOf(statement);
     if (!this.#isWhole || rewrites.length === 0) return refusalWithout(rewrites);

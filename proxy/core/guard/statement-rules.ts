@@ -20,7 +20,7 @@ type Rule = (statement: Statement) => Refusal | null;
 const definitionRules: readonly Rule[] = [definitionRefusal, tableRefusal];
 const tableRules: readonly Rule[] = [...definitionRules, computedRefusal];
 
-/** By the first word of a statement; what begins otherwise passes unseen. */
+/** The rules by the first word of a statement. Other statements pass unchecked. */
 const rules: ReadonlyMap<string, readonly Rule[]> = new Map<string, readonly Rule[]>([
   ...fixedWords.map((word) => [word, []] as const),
   ...maintenanceWords.map((word) => [word, []] as const),
@@ -32,32 +32,32 @@ const rules: ReadonlyMap<string, readonly Rule[]> = new Map<string, readonly Rul
   ['grant', [accountRefusal, grantRefusal]],
   ['revoke', [accountRefusal]],
   ['set', [setRefusal]],
-  ['with', [behindWith]],
+  ['with', [cteRefusal]],
   ['prepare', [preparedRefusal]],
   ['call', [callRefusal]],
   ['xa', [() => ({ code: 'PROXY_XA_REFUSED', text: null, isSkippedInDumps: false })]],
 ]);
 
-/** A statement that begins with another word need not be read. */
+/** Whether any rule applies to statements that begin with this word. Others need not be read. */
 export function isJudged(firstWord: string): boolean {
   return rules.has(firstWord);
 }
 
-/** Why one statement does not pass, or null. */
+/** Applies the rules to one statement. Returns null if it may run. */
 export function judgeStatement(statement: Statement): Refusal | null {
   const found = rules.get(statement.word(0));
   if (found === undefined) return null;
   return firstOf([fixedRefusal, maintenanceRefusal, ...found], statement);
 }
 
-/** Judges a statement that stands in a string, where it cannot be rewritten. */
-function judgeText(text: string, context: GuardContext): Refusal | null {
-  let ofHint: Refusal | null = null;
+/** Checks a statement inside a string literal, where it cannot be rewritten. */
+function checkText(text: string, context: GuardContext): Refusal | null {
+  let refusedHint: Refusal | null = null;
   const tokens = tokensOf(text, context.dialect, (hint) => {
-    ofHint ??= hintRefusal(hint, context);
+    refusedHint ??= hintRefusal(hint, context);
   });
   const statement = new Statement(tokens, context);
-  return judgeStatement(statement) ?? ofHint ?? refusalWithout(rewritesOf(statement));
+  return judgeStatement(statement) ?? refusedHint ?? refusalWithout(rewritesOf(statement));
 }
 
 function firstOf(list: readonly Rule[], statement: Statement): Refusal | null {
@@ -76,8 +76,8 @@ function setRefusal(statement: Statement): Refusal | null {
 }
 
 /**
- * `SET @sql = '…'`, and texts put together there: what they say is judged now, and refused where
- * they are prepared. `SET @old = @@setting` is remembered too.
+ * Checks the SQL that `SET @sql = …` assigns, and remembers the refusal for a later PREPARE of that
+ * variable. Also remembers `SET @old = @@setting`.
  */
 function noteVariables(statement: Statement): void {
   const { tokens, context } = statement;
@@ -86,7 +86,7 @@ function noteVariables(statement: Statement): void {
     if (statement.mark(from) !== '@' || statement.mark(from + 1) === '@') continue;
     const valueAt = from + (statement.mark(from + 2) === ':' ? 4 : 3);
     const refusal = possibleTexts(statement, valueAt, begins[index + 1] ?? tokens.length)
-      .map((text) => judgeText(text, context))
+      .map((text) => checkText(text, context))
       .find((found) => found !== null);
     const name = statement.name(from + 1).toLowerCase();
     const last = (begins[index + 1] ?? tokens.length + 1) - 2;
@@ -140,7 +140,7 @@ function definitionRefusal(statement: Statement): Refusal | null {
 }
 
 /** `WITH … UPDATE`, `WITH … DELETE`. */
-function behindWith(statement: Statement): Refusal | null {
+function cteRefusal(statement: Statement): Refusal | null {
   const verb = statement.find(1, 'update', 'delete', 'select');
   return judgeStatement(new Statement(statement.tokens.slice(verb), statement.context));
 }
@@ -152,9 +152,7 @@ function preparedRefusal(statement: Statement): Refusal | null {
   return statement.context.variables.get(statement.name(at + 1).toLowerCase())?.refusal ?? null;
 }
 
-/**
- * What MySQL ships that carries out a text, and what would switch off how the server is watched.
- */
+/** Checks the `sys` procedures that execute a text, or disable instruments that the node needs. */
 function callRefusal(statement: Statement): Refusal | null {
   const { schema, table: program } = statement.table(1);
   if (schema !== 'sys') return null;
@@ -170,7 +168,7 @@ function callRefusal(statement: Statement): Refusal | null {
 function textRefusal(statement: Statement, at: number): Refusal | null {
   const token = statement.tokens[at];
   if (token === undefined || !isText(token)) return null;
-  return judgeText(unquoted(token), statement.context);
+  return checkText(unquoted(token), statement.context);
 }
 
 function isText({ kind }: SqlToken): boolean {

@@ -1,10 +1,10 @@
 import type { SqlDialect, SqlToken } from '../../../mysql-bridge/formats/sql/sql-lexer.ts';
 import type { Refusal } from './refusal.ts';
 
-/** What of a session decides how its statements are judged. */
+/** The session state that the guard's rules depend on. */
 export interface GuardContext {
   readonly access: 'read-write' | 'read-only';
-  /** The schema that names without one mean, in lower case; empty when there is none. */
+  /** The default schema in lower case; empty when there is none. */
   readonly schema: string;
   readonly dialect: SqlDialect;
   /** The `mysql.options` that are equal on all nodes, by MySQL's names. */
@@ -52,8 +52,8 @@ const modifiers = [
 ];
 
 /**
- * One statement, read by its tokens. Places are indices into them; past the end there is nothing,
- * which is no word.
+ * The tokens of one statement. Positions such as `at` and `from` are token indexes. Reading beyond
+ * the end returns an empty string. A "mark" is a punctuation token.
  */
 export class Statement {
   readonly tokens: readonly SqlToken[];
@@ -64,38 +64,38 @@ export class Statement {
     this.context = context;
   }
 
-  /** The place of the word that says what is created, altered or dropped. */
+  /** The index of the keyword that names the kind of object in a CREATE, ALTER or DROP. */
   get kindAt(): number {
     let at = this.behind(1, ...modifiers);
-    while (this.mark(at) === '=') at = this.behind(this.#behindValue(at + 1), ...modifiers);
+    while (this.mark(at) === '=') at = this.behind(this.#afterValue(at + 1), ...modifiers);
     return at;
   }
 
-  /** That word, such as `table`. */
+  /** The kind of object, such as `table`. */
   get kind(): string {
     return this.word(this.kindAt);
   }
 
-  /** The place after the name of the object that is created, altered or dropped. */
+  /** The index after the name of the object that is created, altered or dropped. */
   get behindObject(): number {
     return this.behindName(this.behind(this.kindAt + 1, 'if', 'not', 'exists'));
   }
 
   /** Skips the value of ALGORITHM or DEFINER: a word, `CURRENT_USER()`, or `user@host`. */
-  #behindValue(at: number): number {
+  #afterValue(at: number): number {
     if (this.mark(at + 1) === '(') return at + 3;
     if (this.mark(at + 1) !== '@') return at + 1;
-    let behind = at + 3;
-    while (this.mark(behind) === '.') behind += 2;
-    return behind;
+    let end = at + 3;
+    while (this.mark(end) === '.') end += 2;
+    return end;
   }
 
-  /** The place after the name that begins at `at`, with or without a schema. */
+  /** The index after the name that begins at `at`, with or without a schema. */
   behindName(at: number): number {
     return at + (this.mark(at + 1) === '.' ? 3 : 1);
   }
 
-  /** The place after the bracket that closes the one at `from`. */
+  /** The index after the bracket that closes the one at `from`. */
   behindBrackets(from: number): number {
     let depth = 0;
     for (let at = from; at < this.tokens.length; at += 1) {
@@ -106,7 +106,7 @@ export class Statement {
     return this.tokens.length;
   }
 
-  /** The keyword, number or bare name there; empty for anything else. */
+  /** The keyword, number or unquoted name at `at`; empty for any other token. */
   word(at: number): string {
     const token = this.tokens[at];
     return token?.kind === 'word' ? token.text : '';
@@ -117,13 +117,13 @@ export class Statement {
     return token?.kind === 'mark' ? token.text : '';
   }
 
-  /** A name however it is written, accounts included; empty for a mark. */
+  /** The name at `at`, with any kind of quoting; empty for punctuation. */
   name(at: number): string {
     const token = this.tokens[at];
     return token === undefined || token.kind === 'mark' ? '' : token.text;
   }
 
-  /** The place behind all words from here on that are among these. */
+  /** Skips any of these words, starting at `at`, and returns the index after them. */
   behind(at: number, ...words: readonly string[]): number {
     let next = at;
     while (words.includes(this.word(next))) next += 1;
@@ -131,8 +131,8 @@ export class Statement {
   }
 
   /**
-   * The first place from here on with one of these keywords, outside of brackets; the end when
-   * there is none. A word after `.` or `@` is a name.
+   * Returns the index of the first of these keywords outside of brackets, or the number of tokens
+   * if there is none. A word after `.` or `@` is a name, not a keyword.
    */
   find(from: number, ...words: readonly string[]): number {
     let depth = 0;
@@ -152,7 +152,7 @@ export class Statement {
     return { schema: first, table: this.name(at + 2).toLowerCase() };
   }
 
-  /** Names between two places that begin a list, follow a comma of it, or one of these words. */
+  /** Returns the index at which each item of a list begins. Commas and `words` separate items. */
   listed(range: { readonly from: number; readonly to: number }, ...words: string[]): number[] {
     const found: number[] = [];
     let depth = 0;

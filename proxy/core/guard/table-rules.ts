@@ -1,10 +1,7 @@
 import { type Refusal, refuse } from './refusal.ts';
 import type { Statement, TableReference } from './statement.ts';
 
-/**
- * Tables of `mysql` that are data like any other: nothing in the cluster rests on them, and they
- * are replicated.
- */
+/** The writable tables of `mysql`: they are replicated, and the cluster does not depend on them. */
 const openTables: ReadonlySet<string> = new Set([
   'time_zone',
   'time_zone_leap_second',
@@ -25,14 +22,14 @@ const watchTables: ReadonlySet<string> = new Set([
   'setup_instruments',
 ]);
 
-/** Where the tables stand that a statement writes to, by its first word. */
+/** Returns the token indexes of the tables that a statement writes to. */
 type Targets = (statement: Statement) => readonly number[];
 
-const behindModifiers =
+const afterModifiers =
   (...modifiers: readonly string[]): Targets =>
   (statement) => [statement.behind(1, ...modifiers)];
 
-/** Those from the first word on to one of these, joined ones too. */
+/** Finds the tables between the first word and one of `ends`, including joined tables. */
 const listedUpTo =
   (...ends: readonly string[]): Targets =>
   (statement) =>
@@ -55,9 +52,9 @@ const openingWords = [
 ];
 
 export const writers: ReadonlyMap<string, Targets> = new Map<string, Targets>([
-  ['insert', behindModifiers('low_priority', 'delayed', 'high_priority', 'ignore', 'into')],
-  ['replace', behindModifiers('low_priority', 'delayed', 'into')],
-  ['truncate', behindModifiers('table')],
+  ['insert', afterModifiers('low_priority', 'delayed', 'high_priority', 'ignore', 'into')],
+  ['replace', afterModifiers('low_priority', 'delayed', 'into')],
+  ['truncate', afterModifiers('table')],
   ['update', updatedTables],
   ['delete', deletedTables],
   ['load', (statement) => [statement.find(1, 'into') + 2]],
@@ -68,19 +65,19 @@ export const writers: ReadonlyMap<string, Targets> = new Map<string, Targets>([
   ['alter', definedTable],
 ]);
 
-/** Writing to what the cluster, or each server for itself, keeps in system tables. */
+/** Refuses writes to system tables that hold the state of the cluster or of one server. */
 export function tableRefusal(statement: Statement): Refusal | null {
   const verb = statement.word(0);
   const isSchema = /^(?:database|schema)$/.test(statement.word(1));
   const { isLoadingDump, schema } = statement.context;
-  // A dump creates the schema if it is not there; who may not write to it could not even do that.
+  // A dump has CREATE DATABASE IF NOT EXISTS, which fails without write access to the schema.
   if (isSchema && (verb !== 'create' || isLoadingDump)) {
     const at = statement.behind(2, 'if', 'not', 'exists');
     return statement.name(at).toLowerCase() === 'mysql' ? systemRefusal('mysql') : null;
   }
   const isAboutAccount = /^(?:user|role)$/.test(statement.word(1));
-  // Tables, views and programs of another server, perhaps of another version, would take the place
-  // of this one's.
+  // The dump would replace this server's system tables, views and programs, perhaps with those of
+  // another version.
   if (isLoadingDump && !isSchema && !isAboutAccount && /^(?:mysql|sys)$/.test(schema)) {
     return systemRefusal(schema);
   }
@@ -119,7 +116,7 @@ function deletedTables(statement: Statement): readonly number[] {
   return namedBy(statement, statement.listed({ from: sourcesAt + 1, to }, 'join'), names);
 }
 
-/** Those of the tables whose name or alias is among `names`. */
+/** Returns the tables whose name or alias is in `names`. */
 function namedBy(
   statement: Statement,
   tables: readonly number[],
@@ -140,14 +137,14 @@ function lockedForWriting(statement: Statement): readonly number[] {
   });
 }
 
-/** Temporary tables are the session's own. */
+/** Ignores temporary tables, which belong to the session. */
 function droppedTables(statement: Statement): readonly number[] {
   if (statement.word(1) === 'index') return [statement.find(1, 'on') + 1];
   if (!/^(?:tables?|view)$/.test(statement.word(1))) return [];
   return statement.listed({ from: 2, to: statement.tokens.length }, 'exists');
 }
 
-/** Behind `TABLE`, `VIEW`, or the `ON` of an index. */
+/** The table's name follows `TABLE`, `VIEW`, or the `ON` of an index. */
 function definedTable(statement: Statement): readonly number[] {
   const kind = statement.kindAt;
   if (statement.word(kind) === 'index') return [statement.find(kind, 'on') + 1];

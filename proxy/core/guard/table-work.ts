@@ -9,15 +9,15 @@ import type { Rewrite } from './text-edits.ts';
 
 export type AlterAlgorithm = 'INSTANT' | 'INPLACE';
 
-/** A column that MODIFY or CHANGE defines anew. A change of NULL rebuilds the table. */
+/** A column that MODIFY or CHANGE redefines. A change of nullability rebuilds the table. */
 export interface RedefinedColumn {
   readonly nameAt: number;
   readonly isNotNull: boolean;
 }
 
-/** Places are indices of tokens. */
+/** The work that a statement may do on whole tables. Fields that end in `At` are token indexes. */
 export interface TableWork {
-  /** Such as `ALTER TABLE`. */
+  /** The kind of statement, such as `ALTER TABLE`. */
   readonly what: string;
   readonly tablesAt: readonly number[];
   /** Empty unless only these partitions are rewritten. */
@@ -113,7 +113,7 @@ function partitionWork(statement: Statement, at: number, work: TableWork): Table
 
 interface AlgorithmFacts {
   readonly statement: Statement;
-  /** Where the statement has ALGORITHM and LOCK. */
+  /** The token indexes of the options ALGORITHM and LOCK. */
   readonly optionsAt: readonly number[];
   /** Adds a clause to the statement. */
   readonly added: (clause: string) => Rewrite;

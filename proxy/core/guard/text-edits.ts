@@ -1,26 +1,26 @@
 import type { Refusal } from './refusal.ts';
 import type { Statement } from './statement.ts';
 
-// How parts of a command are replaced. All texts have one character for each byte.
+// Replaces parts of a command. All texts have one character for each byte.
 
 export interface Rewrite {
-  /** The place of the token. */
+  /** The index of the token. */
   readonly at: number;
-  /** The place of an earlier token, if the text from there on is replaced too. */
+  /** The index of an earlier token, if the text from there on is replaced too. */
   readonly from?: number;
   /** Gives the new text for the token as it was written. */
   readonly write: (written: string) => string;
-  /** The answer where the token cannot be replaced; null if the statement may pass as it is. */
+  /** The refusal if the token cannot be replaced; null if the statement may pass unchanged. */
   readonly otherwise: Refusal | null;
 }
 
-/** Where a token stands in the text of its command, quotes included. */
+/** The offsets of a token in the text of its command, quotes included. */
 export interface TokenSpan {
   readonly start: number;
   readonly end: number;
 }
 
-/** A statement, and where each of its tokens stands. */
+/** A statement, and the offsets of its tokens. */
 export interface PlacedStatement {
   readonly statement: Statement;
   readonly spans: readonly TokenSpan[];
@@ -44,7 +44,7 @@ export function replacing(
   }));
 }
 
-/** Why a statement does not pass if these rewrites cannot be made. */
+/** Returns the refusal that applies if these rewrites cannot be made. */
 export function refusalWithout(rewrites: readonly Rewrite[]): Refusal | null {
   return rewrites.find(({ otherwise }) => otherwise !== null)?.otherwise ?? null;
 }

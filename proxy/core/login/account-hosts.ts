@@ -1,10 +1,10 @@
 import { ipv4Number } from '../../../base/ip-address.ts';
 
-/** An account of the server; an empty `user` is for everybody who has no account. */
+/** A MySQL account. An empty `user` is the anonymous account. */
 export interface Account {
   readonly user: string;
   readonly host: string;
-  /** It wants something of the client's TLS: `REQUIRE SSL`, `X509`, `SUBJECT`, … */
+  /** The account has a TLS requirement: `REQUIRE SSL`, `X509`, `SUBJECT`, … */
   readonly needsTls: boolean;
   /** It is at `localhost`, and must not be reached through a port. */
   readonly isSocketOnly: boolean;
@@ -17,7 +17,7 @@ export interface Account {
   readonly settings: string | null;
 }
 
-/** Where the server sees a connection by its Unix socket come from. */
+/** The host that MySQL gives to connections on its Unix socket. */
 export const localhost = 'localhost';
 
 type Name = Pick<Account, 'user' | 'host'>;
@@ -50,10 +50,10 @@ export function matchesHost(host: string, address: string): boolean {
 }
 
 /**
- * The account that a server takes for a user who comes from this address: of those that match, the
- * one with the most specific host part. More than one where MySQL's manual leaves open which
- * (MySQL manual, "Access Control, Stage 1: Connection Verification"). The server resolves no names.
- * With `isLocalhost`, the address also has the name `localhost`.
+ * Returns the account that MySQL chooses for a user at this address: the match with the most
+ * specific host. Returns several if the choice is unspecified (MySQL manual, "Access Control, Stage
+ * 1: Connection Verification"). The server resolves no names. With `isLocalhost`, the address also
+ * has the name `localhost`.
  */
 export function accountsFor<Row extends Name>(
   accounts: readonly Row[],
@@ -85,7 +85,7 @@ function rankOf(host: string): readonly number[] {
   const { text } = pattern;
   const wildcardAt = text.search(/(?<!\\)[%_]/);
   if (wildcardAt === -1 && text !== '') return [3, 0];
-  // The earlier the first wildcard, the less specific; `%` alone and nothing at all come last.
+  // The earlier the first wildcard, the less specific. `%` and the empty host come last.
   return [4, text === '' ? 2 : text === '%' ? 1 : -wildcardAt];
 }
 
@@ -93,7 +93,7 @@ function patternOf(host: string): HostPattern {
   const [addressText = '', maskText] = host.split('/');
   const network = ipv4Number(addressText);
   const text = { kind: 'text', text: host } as const;
-  // To the server 0.0.0.0 is no address, whatever its mask.
+  // MySQL does not treat 0.0.0.0 as an address, whatever its mask.
   if (network === null || network === 0) return text;
   if (maskText === undefined) return { kind: 'network', network, mask: wholeMask, form: 'address' };
   const form = maskText.includes('.') ? 'mask' : 'prefix';
@@ -113,13 +113,13 @@ function isPrefix(mask: number): boolean {
 }
 
 /**
- * Whether a text fits a pattern: `%` is any text, `_` any character, and a backslash takes that
- * from them. Takes no more steps than the product of both lengths.
+ * Matches like SQL's LIKE: `%` is any text, `_` is any character, and a backslash escapes them. The
+ * number of steps is at most the product of both lengths.
  */
 function isLike(text: string, pattern: string): boolean {
   const parts = pattern.match(/\\?[\s\S]/g) ?? [];
   let [at, partAt] = [0, 0];
-  /** Where to go on when what follows the latest `%` does not fit. */
+  /** The position to backtrack to if the pattern after the latest `%` does not match. */
   let retry: { readonly at: number; readonly partAt: number } | null = null;
   while (at < text.length) {
     const part = parts[partAt];

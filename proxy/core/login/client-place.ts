@@ -10,7 +10,7 @@ export const strangerAddress = '127.255.255.254';
 
 const loopbackByte = 127;
 
-/** What decides where the local server sees clients come from. */
+/** The facts from which the source address of a connection to the local server is chosen. */
 export interface Surroundings {
   /** IPv4 addresses of this machine, without those that begin with 127. */
   readonly ownAddresses: readonly string[];
@@ -46,8 +46,8 @@ export function addressAtServer(
 }
 
 /**
- * All places at which the server can be made to see this client. The first is the likeliest to be
- * right, because the connection is made before the client names its user.
+ * Returns all source hosts from which the proxy can connect to the server for this client. The
+ * likeliest comes first, because the connection is made before the client names its user.
  */
 export function placesFor(client: string, around: Surroundings): readonly [string, ...string[]] {
   const addresses = [
@@ -63,7 +63,7 @@ export function placesFor(client: string, around: Surroundings): readonly [strin
   return prefersSocket ? [localhost, ...addresses] : [...addresses, localhost];
 }
 
-/** Whether nobody who comes through the proxy of this machine gets an account with this host. */
+/** Whether no client of this machine's proxy can match an account with this host. */
 export function isOutOfReach(host: string, ownAddresses: readonly string[]): boolean {
   const seen = [strangerAddress, ...ownAddresses];
   if (host === localhost) return false;

@@ -13,7 +13,7 @@ import {
 import type { Account } from './account-hosts.ts';
 import type { PasswordKey } from './server-login.ts';
 
-/** What a moved session logs in with. The texts have one character for each byte. */
+/** The credentials with which a moved session logs in. Texts have one character for each byte. */
 export interface LoginSecret {
   readonly password: string;
   /** SHA1(password), which is all that `mysql_native_password` reveals and needs. */
@@ -33,8 +33,9 @@ export interface HeardPasswordOptions {
 const fastProofBytes = 32;
 
 /**
- * Follows one login, to find out what the session can log in with after a switchover. MySQL takes a
- * mere proof only for a password that it has received whole before, normally through this node.
+ * Observes one login, to capture credentials for logging in again after a switchover. MySQL accepts
+ * a scramble (fast authentication) only for a password that it has received in full before,
+ * normally through this node.
  */
 export class HeardPassword {
   readonly #options: HeardPasswordOptions;
@@ -47,8 +48,8 @@ export class HeardPassword {
   }
 
   /**
-   * Takes what the client says of its password. Over TLS, the proof of a password that the node
-   * does not know is erased in place, so that the server asks for the password itself.
+   * Receives an authentication message of the client. Over TLS, the scramble of a password that the
+   * node does not know is overwritten in place, so that the server asks for the password.
    */
   hear(message: Uint8Array, nonce: Uint8Array): void {
     const { account, hasTls, known } = this.#options;

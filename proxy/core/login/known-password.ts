@@ -32,17 +32,18 @@ export interface KnownPasswordOptions {
   readonly password: string;
   /** The nonce of the server's greeting. */
   readonly nonce: Uint8Array;
-  /** Largest packet of a log-in (HAZARDS S6). */
+  /** The maximum size of a login packet (HAZARDS S6). */
   readonly packetBytesMax: number;
   readonly sha256: Sha256;
-  /** A masked password under the server's RSA key; null when that key cannot take it. */
+  /** Encrypts a masked password with the server's RSA key. Returns null if that is not possible. */
   seal(publicKeyPem: string, masked: Uint8Array): Uint8Array | null;
 }
 
 /**
- * A server that has just started knows no password, and asks the client for it. Many clients refuse
- * that without TLS. Of an account in the settings the node knows the password, too: if the client
- * has proved to know the same one, the node says it in its place.
+ * A server that has just started has an empty password cache, and asks for full authentication,
+ * which many clients refuse without TLS. The node knows the passwords of the accounts in its
+ * configuration. If the client's scramble ("proof") matches, the node sends the RSA-encrypted
+ * ("sealed") password on the client's behalf.
  *
  * ```text
  * session                        server
@@ -69,34 +70,34 @@ export class KnownPassword {
     this.#gatherer = new PacketGatherer(options.packetBytesMax);
   }
 
-  /** All that follows passes as it is. */
+  /** The exchange is over, and all further bytes pass unchanged. */
   get isOver(): boolean {
     return this.#phase === 'over';
   }
 
-  /** Everything passes; what the client proves is remembered. */
+  /** Records the client's scramble. The bytes themselves pass unchanged. */
   fromSession(bytes: Uint8Array): void {
     this.#cutter.push(bytes);
     for (let run = this.#cutter.next(); run !== null; run = this.#cutter.next()) {
       const packet = this.#gatherer.add(run);
       if (packet === 'too-large') this.#phase = 'over';
-      else if (packet !== null) this.#sessionSays(packet.subarray(wireHeaderBytes));
+      else if (packet !== null) this.#onSessionPacket(packet.subarray(wireHeaderBytes));
     }
   }
 
-  /** One whole packet of a log-in. */
+  /** Handles one complete login packet of the server. */
   fromServer(packet: Uint8Array): readonly ServerLoginEffect[] {
     const payload = packet.subarray(wireHeaderBytes);
     const sequence = packet[3] ?? 0;
     try {
-      return this.#serverSays(payload, sequence) ?? [{ kind: 'to-session', bytes: packet }];
+      return this.#onServerPacket(payload, sequence) ?? [{ kind: 'to-session', bytes: packet }];
     } catch (thrown) {
       if (!(thrown instanceof MalformedPacketError)) throw thrown;
       return [{ kind: 'abort' }];
     }
   }
 
-  #sessionSays(payload: Uint8Array): void {
+  #onSessionPacket(payload: Uint8Array): void {
     if (this.#phase === 'response') {
       this.#phase = 'listening';
       const answer = readGreetingAnswer(payload);
@@ -109,13 +110,13 @@ export class KnownPassword {
     }
   }
 
-  /** Null: the packet passes as it is. */
-  #serverSays(payload: Uint8Array, sequence: number): readonly ServerLoginEffect[] | null {
+  /** Returns null if the packet passes unchanged. */
+  #onServerPacket(payload: Uint8Array, sequence: number): readonly ServerLoginEffect[] | null {
     switch (this.#phase) {
       case 'key':
-        return this.#hearKey(payload, sequence);
+        return this.#receiveKey(payload, sequence);
       case 'sealed':
-        return this.#hearOutcome(payload, sequence);
+        return this.#receiveOutcome(payload, sequence);
       default:
         return this.#listen(payload, sequence);
     }
@@ -147,7 +148,7 @@ export class KnownPassword {
     return proof !== null && isFastAuthProof({ proof, nonce: this.#nonce, digest, sha256 });
   }
 
-  #hearKey(payload: Uint8Array, sequence: number): readonly ServerLoginEffect[] {
+  #receiveKey(payload: Uint8Array, sequence: number): readonly ServerLoginEffect[] {
     if (payload[0] === ResponseHeader.err) return this.#end([payload], sequence - 2);
     const { password, seal } = this.#options;
     const publicKeyPem = fromUtf8(readAuthMoreData(payload));
@@ -157,13 +158,13 @@ export class KnownPassword {
     return [toServer(sealed, sequence + 1)];
   }
 
-  #hearOutcome(payload: Uint8Array, sequence: number): readonly ServerLoginEffect[] {
+  #receiveOutcome(payload: Uint8Array, sequence: number): readonly ServerLoginEffect[] {
     const isRight = payload[0] === ResponseHeader.ok;
     const proofIsRight = writeAuthMoreData(Uint8Array.of(FastAuthResult.success));
     return this.#end(isRight ? [proofIsRight, payload] : [payload], sequence - 4);
   }
 
-  /** The client has seen nothing of what was said in its place. */
+  /** Sends the final packets, numbered as if the key exchange had not happened. */
   #end(payloads: readonly Uint8Array[], sequence: number): readonly ServerLoginEffect[] {
     this.#phase = 'over';
     return payloads.map((payload, index) => ({

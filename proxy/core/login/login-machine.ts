@@ -23,7 +23,7 @@ import {
 import { loginScript } from './login-script.ts';
 import { readMovedNote } from './moved-login.ts';
 
-/** What the two sides have agreed on in a login. */
+/** The parameters that client and server have negotiated in a login. */
 export interface LoginFacts {
   /** The capabilities that both the client and the server have. */
   readonly capabilities: number;
@@ -38,7 +38,7 @@ export interface LoginFacts {
   readonly serverVersion: number;
 }
 
-/** What becomes of a packet in which the client names its account. Null while more is needed. */
+/** The decision about a packet that names an account. Null while the packet is incomplete. */
 export type LoginStep =
   | { readonly kind: 'pass'; readonly packet: Uint8Array; readonly facts: LoginFacts }
   | { readonly kind: 'refuse'; readonly code: ClientErrorCode }
@@ -47,17 +47,17 @@ export type LoginStep =
 const malformed: LoginStep = { kind: 'refuse', code: 'PROXY_PACKET_MALFORMED' };
 
 /**
- * The packets of a session that say who logs in: the server's greeting, the client's answer, and a
- * later COM_CHANGE_USER. The exchange of passwords after them passes like any response.
+ * Reads the packets that identify a session's user: the server's greeting, the client's handshake
+ * response, and a later COM_CHANGE_USER. The password exchange passes like any response.
  */
 export class LoginMachine {
-  /** What the client says of its TLS. Only another node is believed. */
+  /** The TLS state that the client claims. It is trusted only if the client is another node. */
   saysTls: ClientTls | null = null;
   /** The user that the client has named, and after a local login that of its account. */
   user = '';
   /** The name as the client has sent it. */
   name: Uint8Array = new Uint8Array(0);
-  /** The server's own number of this connection, as KILL takes it. */
+  /** The connection id on the server, which KILL takes. */
   connectionId: number | null = null;
   /** The id that the client knows. It differs from `connectionId` once the session has moved. */
   greetedId: number | null = null;
@@ -105,18 +105,22 @@ export class LoginMachine {
     const packet = this.#gatherer.add(run);
     if (packet === null) return null;
     if (packet === 'too-large') return { kind: 'refuse', code: 'PROXY_PACKET_TOO_LARGE' };
-    // The number 0 begins a command.
+    // The sequence number 0 is valid only at the start of a command.
     if (run.sequence === 0) return malformed;
     const payload = packet.subarray(wireHeaderBytes);
-    if (this.#options.isForwarded === true && this.#takeNote(payload)) return null;
-    const told = this.#options.tellsTls?.() ?? null;
-    const answer = readAnswer(payload, told !== null, this.#offered & Capability.sessionTrack);
+    if (this.#options.isForwarded === true && this.#takePreamble(payload)) return null;
+    const forwardedTls = this.#options.tellsTls?.() ?? null;
+    const answer = readAnswer(
+      payload,
+      forwardedTls !== null,
+      this.#offered & Capability.sessionTrack,
+    );
     if (answer.kind === 'refused') return { kind: 'refuse', code: answer.code };
     if (answer.saysTls) this.saysTls ??= { certificate: null };
     this.attributes = answer.attributes;
     this.closeDetection = closeDetectionOf(answer.attributes);
     this.#facts = { ...this.#facts, capabilities: answer.capabilities & this.#offered };
-    const passed = withNote(told, answer.payload, run.sequence);
+    const passed = withNote(forwardedTls, answer.payload, run.sequence);
     return this.#admit(readFirstLogin(payload), passed, { isChange: false });
   }
 
@@ -138,14 +142,14 @@ export class LoginMachine {
     if (!this.#isScriptDue) return null;
     this.#isScriptDue = false;
     const { administrator, loginJudge } = this.#options;
-    const judge = loginJudge?.() ?? null;
-    if (judge === null && this.user !== administrator) return null;
+    const verifier = loginJudge?.() ?? null;
+    if (verifier === null && this.user !== administrator) return null;
     const admits = (user: string): boolean => this.#refusalOf(user) === null;
-    return loginScript(loginEnd, { login: this, judge, admits, administrator });
+    return loginScript(loginEnd, { login: this, judge: verifier, admits, administrator });
   }
 
-  /** Returns whether the packet is a note that another node has put ahead of the answer. */
-  #takeNote(payload: Uint8Array): boolean {
+  /** Returns whether the packet is a preamble that another node sent before the login packet. */
+  #takePreamble(payload: Uint8Array): boolean {
     const certificate = readCertificateNote(payload);
     if (certificate !== null) this.saysTls = { certificate };
     const greetedId = readMovedNote(payload);

@@ -22,7 +22,7 @@ export interface LoginName {
 
 export interface LoginPacket {
   readonly name: Uint8Array;
-  /** What the client says about its password unasked. It is a view of the payload. */
+  /** The initial authentication response, as a view of the payload. */
   readonly proof: Uint8Array;
   readonly schema: Uint8Array;
   readonly collation: number | null;
@@ -31,12 +31,12 @@ export interface LoginPacket {
   withoutProof(): Uint8Array;
 }
 
-/** No account that can log in through the proxy has it, so the server asks for another one. */
+/** No account that can log in through the proxy uses this plugin, so MySQL requests a switch. */
 const askingPlugin = utf8('mysql_clear_password\0');
 const nothing = new Uint8Array(0);
 const collationAt = 8;
 
-/** Whether this plugin only proves the password. The others send it as it is once there is TLS. */
+/** Whether this plugin sends only a scramble. The others send the cleartext password over TLS. */
 export function sendsProof(plugin: string | null): boolean {
   return plugin === null || plugin === cachingSha2Password || plugin === nativePassword;
 }

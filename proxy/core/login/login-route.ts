@@ -1,7 +1,7 @@
 import { type Account, accountsFor, localhost, matchesHost } from './account-hosts.ts';
 
-// The server chooses an account by where it sees a connection come from. These rules find a place
-// at which it chooses the account that is meant for the client's real address.
+// MySQL chooses an account by the source host of a connection. These rules find a source host for
+// which it chooses the account that matches the client's real address.
 
 /** A client who logs in. */
 export interface Caller {
@@ -12,36 +12,36 @@ export interface Caller {
 export type HostedAccount = Pick<Account, 'user' | 'host' | 'isSocketOnly'>;
 
 export interface LoginRoute {
-  /** Where the server is to see the client. Null if the proxy must refuse the login itself. */
+  /** The host from which to connect to the server. Null if the proxy must refuse the login. */
   readonly place: string | null;
   /** Why the login fails although a plain MySQL might admit it; else null. */
   readonly obstacle: string | null;
 }
 
-/** What the server says after a login: `CURRENT_USER()`, and the user of `USER()`. */
+/** The server's view after a login: `CURRENT_USER()`, and the user of `USER()`. */
 export interface ChosenAccount extends Pick<Account, 'user' | 'host'> {
   readonly loginName: string;
 }
 
 /**
- * `accounts` include all of the user's, and the anonymous ones. The first of the `places` is that
- * of the present connection.
+ * `accounts` includes all of the user's accounts, and the anonymous ones. The first of
+ * `sourceHosts` is that of the current connection.
  */
 export function routeLogin(
   accounts: readonly HostedAccount[],
   caller: Caller,
-  places: readonly [string, ...string[]],
+  sourceHosts: readonly [string, ...string[]],
 ): LoginRoute {
   const own = ownAccounts(accounts, caller);
   const takenAt = (address: string): readonly HostedAccount[] =>
     accountsFor(accounts, { user: caller.user, address });
-  const place = places.find((candidate) => {
+  const sourceHost = sourceHosts.find((candidate) => {
     const taken = takenAt(candidate);
     return taken.length > 0 && taken.every((account) => own.includes(account));
   });
-  if (place !== undefined) return { place, obstacle: null };
+  if (sourceHost !== undefined) return { place: sourceHost, obstacle: null };
   // The server refuses an unknown user by itself, and takes as long as for a wrong password.
-  const [present] = places;
+  const [present] = sourceHosts;
   return {
     place: takenAt(present).length === 0 ? present : null,
     obstacle: obstacleOf(accounts, caller),

@@ -17,8 +17,8 @@ import type { ClientErrorCode } from '../client-error.ts';
 import { type Run, WireCutter } from '../wire/wire-cutter.ts';
 
 /**
- * Not passed between client and server: TLS and compression would hide the packets, and without
- * column definitions the first byte of a result could not be told from an OK.
+ * These capabilities are masked between client and server. TLS and compression would hide the
+ * packets, and without column definitions the first byte of a result could look like an OK.
  */
 const hiddenCapabilities =
   Capability.ssl |
@@ -28,7 +28,7 @@ const hiddenCapabilities =
 
 const passedCapabilities: number = ~hiddenCapabilities >>> 0;
 
-/** The server's first packet, as the client is to have it. */
+/** The server's first packet, as it is passed to the client. */
 export type PassedGreeting =
   | {
       readonly kind: 'offered';
@@ -44,28 +44,28 @@ export type PassedGreeting =
   | { readonly kind: 'refused'; readonly packet: Uint8Array; readonly sequence: number }
   | { readonly kind: 'malformed'; readonly reason: string };
 
-/** The client's answer to the greeting, as it may be shown to the server. */
+/** The client's handshake response, as it is passed to the server. */
 export type LoginAnswer =
   | {
       readonly kind: 'answered';
       readonly payload: Uint8Array;
       readonly capabilities: number;
       readonly attributes: HandshakeResponse['attributes'];
-      /** The client says that it has TLS. Only another node is believed. */
+      /** The client claims to have TLS. This is trusted only if the client is another node. */
       readonly saysTls: boolean;
     }
   | { readonly kind: 'refused'; readonly code: ClientErrorCode };
 
 /**
- * `tellsTls`: what the client says of its TLS is passed on. `added`: capabilities that the server
- * is asked for on behalf of the proxy.
+ * Reads and filters a handshake response. `forwardsTls` keeps the client's TLS flag. `added` has
+ * the capabilities that the proxy requests for itself.
  */
-export function readAnswer(payload: Uint8Array, tellsTls = false, added = 0): LoginAnswer {
+export function readAnswer(payload: Uint8Array, forwardsTls = false, added = 0): LoginAnswer {
   return orMalformed<LoginAnswer>(
     () => {
       const answer = readGreetingAnswer(payload);
       if (answer.kind === 'tls-request') return { kind: 'refused', code: 'PROXY_TLS_NOT_OFFERED' };
-      const allowed = tellsTls ? passedCapabilities | Capability.ssl : passedCapabilities;
+      const allowed = forwardsTls ? passedCapabilities | Capability.ssl : passedCapabilities;
       const passed = filterResponseCapabilities(payload, allowed);
       const view = new DataView(passed.buffer, passed.byteOffset);
       view.setUint32(0, view.getUint32(0, true) | added, true);
@@ -110,8 +110,8 @@ export class PacketGatherer {
     this.#length += run.bytes.length;
     if (this.#length > this.#bytesMax + wireHeaderBytes) return 'too-large';
     if (!run.isLast) return null;
-    // Of one part `concatBytes` makes no copy, and a socket's chunk would stay in memory for a
-    // small packet's sake.
+    // `concatBytes` does not copy a single part, so a small packet would retain the socket's whole
+    // chunk.
     const whole = new Uint8Array(concatBytes(this.#parts));
     this.#parts = [];
     this.#length = 0;
@@ -119,7 +119,7 @@ export class PacketGatherer {
   }
 }
 
-/** The server's first packet, in whatever pieces it comes. */
+/** Assembles the server's first packet from chunks. */
 export class GreetingReader {
   readonly #cutter = new WireCutter();
   readonly #gatherer: PacketGatherer;
@@ -128,7 +128,7 @@ export class GreetingReader {
     this.#gatherer = new PacketGatherer(bytesMax);
   }
 
-  /** Null until it is whole. */
+  /** Returns null until the packet is complete. */
   take(bytes: Uint8Array): PassedGreeting | null {
     this.#cutter.push(bytes);
     for (let run = this.#cutter.next(); run !== null; run = this.#cutter.next()) {

@@ -3,30 +3,30 @@ import { Capability } from '../../../mysql-bridge/formats/protocol/constants.ts'
 import { encodePacket } from '../../../mysql-bridge/formats/protocol/packet-writer.ts';
 import { type ClientTls, withNote } from './client-tls.ts';
 
-/** Capabilities that no client has, like the mark of the note in `client-tls.ts`. */
-const noteMark = 0xffff_fffe;
+/** Starts the preamble of a moved session. Like the one in `client-tls.ts`, it cannot be forged. */
+const preambleMarker = 0xffff_fffe;
 
 export interface MovedAnswer {
   /** The proxy's own answer to the greeting of the new primary. */
   readonly payload: Uint8Array;
   readonly sequence: number;
-  /** These two are null unless they are to be told to another node. */
+  /** These two fields are null unless the login goes to another node. */
   readonly tls: ClientTls | null;
   readonly greetedId: number | null;
 }
 
-/** The answer on the wire, behind the notes that tell another node about the client. */
+/** Encodes the handshake response, after the preambles that describe the client to another node. */
 export function movedAnswer({ payload, sequence, tls, greetedId }: MovedAnswer): Uint8Array {
   const view = new DataView(payload.buffer, payload.byteOffset);
   if (tls !== null) view.setUint32(0, view.getUint32(0, true) | Capability.ssl, true);
   const answer = withNote(tls, payload, sequence);
   if (greetedId === null) return answer;
-  const note = new ByteWriter().u32(noteMark).u32(greetedId).finish();
-  return concatBytes([encodePacket(note, sequence), answer]);
+  const preamble = new ByteWriter().u32(preambleMarker).u32(greetedId).finish();
+  return concatBytes([encodePacket(preamble, sequence), answer]);
 }
 
-/** The connection id that a moved session was greeted with; null if the packet is no such note. */
+/** Returns the original connection id of a moved session; null for any other packet. */
 export function readMovedNote(payload: Uint8Array): number | null {
   const reader = new ByteReader(payload);
-  return payload.length === 8 && reader.u32() === noteMark ? reader.u32() : null;
+  return payload.length === 8 && reader.u32() === preambleMarker ? reader.u32() : null;
 }

@@ -1,10 +1,9 @@
 import { ByteWriter, bytesEqual, fromUtf8 } from '../../../base/bytes.ts';
 import { ipv4Number, ipv6Bytes, plainAddress } from '../../../base/ip-address.ts';
 
-// The PROXY protocol (haproxy.org/download/1.8/doc/proxy-protocol.txt): the first bytes of a
-// connection, in which whoever passes it on says for whom.
+// The PROXY protocol (haproxy.org/download/1.8/doc/proxy-protocol.txt): a header at the start of a
+// forwarded connection, which has the address of the original client.
 
-/** Where a client is. */
 export interface ClientOrigin {
   readonly address: string;
   readonly port: number;
@@ -13,7 +12,7 @@ export interface ClientOrigin {
 /** `bytes`: length of the header, after which the client's own bytes begin. */
 export type ProxyHeader =
   | { readonly kind: 'client'; readonly origin: ClientOrigin; readonly bytes: number }
-  /** The sender speaks for itself, as a health check does. */
+  /** The connection is the sender's own, such as a health check. */
   | { readonly kind: 'sender'; readonly bytes: number }
   | { readonly kind: 'incomplete' }
   | { readonly kind: 'invalid' };
@@ -38,14 +37,14 @@ export function readProxyHeader(bytes: Uint8Array): ProxyHeader {
   return readText(bytes);
 }
 
-/** What another node is told of a client. */
+/** Writes the header that gives another node the client's address. */
 export function writeProxyHeader({ address, port }: ClientOrigin): Uint8Array {
   const number = ipv4Number(address);
-  const places = new ByteWriter();
-  if (number !== null) places.bytes(bigEndian(number, 4)).zeros(4);
-  else places.bytes(ipv6Bytes(address)).zeros(16);
-  places.bytes(bigEndian(port, 2)).zeros(2);
-  const body = places.finish();
+  const addresses = new ByteWriter();
+  if (number !== null) addresses.bytes(bigEndian(number, 4)).zeros(4);
+  else addresses.bytes(ipv6Bytes(address)).zeros(16);
+  addresses.bytes(bigEndian(port, 2)).zeros(2);
+  const body = addresses.finish();
   return new ByteWriter()
     .bytes(signature)
     .u8(Version2.proxy)
@@ -78,9 +77,9 @@ function readBinary(bytes: Uint8Array): ProxyHeader {
   if (bytes.length < length) return incomplete;
   if (command === Version2.local) return { kind: 'sender', bytes: length };
   const addressBytes = family === Version2.tcp4 ? 4 : 16;
-  const placesEnd = headBytes + 2 * addressBytes + 4;
+  const addressesEnd = headBytes + 2 * addressBytes + 4;
   const isTcp = family === Version2.tcp4 || family === Version2.tcp6;
-  if (command !== Version2.proxy || !isTcp || length < placesEnd) return invalid;
+  if (command !== Version2.proxy || !isTcp || length < addressesEnd) return invalid;
   const source = bytes.subarray(headBytes, headBytes + addressBytes);
   const address = addressBytes === 4 ? source.join('.') : ipv6Text(source);
   const port = numberAt(bytes, headBytes + 2 * addressBytes, 2);
@@ -109,7 +108,7 @@ function ipv6Text(bytes: Uint8Array): string {
   return shortIpv6(groups.join(':')) ?? '';
 }
 
-/** In the one form that each address has (RFC 5952); null for what is no IPv6 address. */
+/** Returns the canonical form (RFC 5952); null if the text is not an IPv6 address. */
 function shortIpv6(text: string): string | null {
   const url = `http://[${text}]`;
   const isAddress = /^[0-9a-f:.]+$/i.test(text) && URL.canParse(url);

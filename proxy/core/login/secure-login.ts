@@ -27,11 +27,11 @@ import { type Run, WireCutter } from '../wire/wire-cutter.ts';
 import { PacketGatherer } from './login.ts';
 import { type LoginPacket, readChangeUser, readFirstLogin, sendsProof } from './login-packet.ts';
 
-/** Where bytes go, in this order. */
+/** The caller must carry out the effects in order. */
 export type SecureLoginEffect =
   | { readonly kind: 'to-session'; readonly bytes: Uint8Array }
   | { readonly kind: 'to-client'; readonly bytes: Uint8Array }
-  /** The log-in cannot go on. Nothing follows. */
+  /** The login has failed. This is the last effect. */
   | {
       readonly kind: 'refuse';
       readonly code: ClientErrorCode;
@@ -42,16 +42,17 @@ export type SecureLoginEffect =
 export interface SecureLoginOptions {
   /** The nonce of the server's greeting. */
   readonly nonce: Uint8Array;
-  /** Largest packet of a log-in (HAZARDS S6). */
+  /** The maximum size of a login packet (HAZARDS S6). */
   readonly packetBytesMax: number;
-  /** A masked password under the server's RSA key; null when that key cannot take it. */
+  /** Encrypts a masked password with the server's RSA key. Returns null if that is not possible. */
   seal(publicKeyPem: string, masked: Uint8Array): Uint8Array | null;
 }
 
 /**
- * Stands between a client with TLS and its session, which knows of none. The client sends its
- * password as it is, because nobody can read along; from here on somebody could, so the server gets
- * it under its own RSA key (HAZARDS S7). After a login, all bytes pass as they are.
+ * Translates logins between a TLS client and its session, which is unaware of TLS. The client sends
+ * its password in cleartext inside TLS. The onward connection may be unencrypted, so the password
+ * is encrypted ("sealed") with the server's RSA key (HAZARDS S7). After a login, all bytes pass
+ * unchanged.
  *
  * ```text
  * client                         session and server
@@ -74,18 +75,14 @@ export class SecureLogin {
   #isFirst = true;
   /** The packet that the client is sending is read here before it passes. */
   #isGathering = false;
-  /**
-   * How far the client's sequence numbers are ahead of the session's: its request for TLS had a
-   * number, too.
-   */
+  /** How far the client's sequence numbers are ahead of the session's. Its TLS request used one. */
   #ahead = 1;
   #nonce: Uint8Array;
   /**
-   * What the server wants to be asked for its key with, when the client's next packet is a
-   * password.
+   * The request for the server's RSA key. It is set when the client's next packet is a password.
    */
   #keyRequest: Uint8Array | null = null;
-  /** Waits for the server's key. */
+  /** The client's password, kept until the server's key arrives. */
   #password: Uint8Array | null = null;
   #capabilities = 0;
 
@@ -96,14 +93,14 @@ export class SecureLogin {
     this.#serverPacket = new PacketGatherer(options.packetBytesMax);
   }
 
-  /** What the session says now goes to the client as it is. */
+  /** The session's bytes now go to the client unchanged. */
   get isPassing(): boolean {
     return (
       this.#phase === 'session' && !this.#server.isInsidePacket && this.#server.queuedBytes === 0
     );
   }
 
-  /** A change of user has begun: what the session says from now on belongs to it. */
+  /** A COM_CHANGE_USER has begun, so the session's next packets belong to a login. */
   logInAgain(): void {
     if (this.#phase === 'session') this.#phase = 'log-in';
   }
@@ -112,11 +109,12 @@ export class SecureLogin {
     this.#effects = [];
     this.#client.push(bytes);
     for (let run = this.#next(this.#client); run !== null; run = this.#next(this.#client)) {
-      if (run.isFirst) this.#isGathering = this.#isOfLogin(run);
+      if (run.isFirst) this.#isGathering = this.#belongsToLogin(run);
       if (!this.#isGathering) this.#effects.push({ kind: 'to-session', bytes: run.bytes });
       else {
         const packet = this.#gather(this.#clientPacket, run, run.sequence + 1);
-        if (packet !== null) this.#orRefuse(run.sequence + 1, () => this.#clientSays(packet, run));
+        if (packet !== null)
+          this.#orRefuse(run.sequence + 1, () => this.#onClientPacket(packet, run));
       }
     }
     return this.#effects;
@@ -131,7 +129,7 @@ export class SecureLogin {
         const { sequence } = run;
         const packet = this.#gather(this.#serverPacket, run, sequence + this.#ahead);
         if (packet !== null) {
-          this.#orRefuse(sequence + this.#ahead, () => this.#serverSays(packet, sequence));
+          this.#orRefuse(sequence + this.#ahead, () => this.#onServerPacket(packet, sequence));
         }
       }
     }
@@ -142,10 +140,10 @@ export class SecureLogin {
     return this.#phase === 'refused' ? null : cutter.next();
   }
 
-  #isOfLogin(run: Run): boolean {
+  #belongsToLogin(run: Run): boolean {
     if (run.code === CommandCode.changeUser && run.sequence === 0) return true;
     if (this.#phase === 'session') return false;
-    // Numbers start again with a command, which the client sends ahead.
+    // The sequence number 0 starts a command that the client has pipelined.
     return this.#isFirst || run.sequence !== 0;
   }
 
@@ -156,7 +154,7 @@ export class SecureLogin {
     return null;
   }
 
-  #clientSays(packet: Uint8Array, { sequence }: Run): void {
+  #onClientPacket(packet: Uint8Array, { sequence }: Run): void {
     const payload = packet.subarray(wireHeaderBytes);
     if (this.#phase === 'response') {
       this.#phase = 'log-in';
@@ -180,7 +178,7 @@ export class SecureLogin {
     }
   }
 
-  #serverSays(packet: Uint8Array, sequence: number): void {
+  #onServerPacket(packet: Uint8Array, sequence: number): void {
     const payload = packet.subarray(wireHeaderBytes);
     switch (payload[0]) {
       case ResponseHeader.ok:
@@ -192,7 +190,7 @@ export class SecureLogin {
         this.#switchPlugin(payload, sequence);
         return;
       case ResponseHeader.authMoreData:
-        this.#hearMore(payload, sequence);
+        this.#onAuthMoreData(payload, sequence);
         return;
       default:
         throw new MalformedPacketError(`a log-in is not answered with ${payload[0]}`);
@@ -210,7 +208,7 @@ export class SecureLogin {
   #switchPlugin(payload: Uint8Array, sequence: number): void {
     const { plugin, initialBytes } = readAuthSwitchRequest(payload);
     if (plugin !== sha256Password && !sendsProof(plugin)) {
-      // It would send the password as it is, and the server has no key for it.
+      // The plugin would send the password in cleartext, and has no RSA exchange.
       const detail = `accounts with the plug-in ${plugin} cannot log in with TLS here; use ${cachingSha2Password}`;
       this.#refuse('PROXY_ACCESS_DENIED', sequence + this.#ahead, detail);
       return;
@@ -220,7 +218,7 @@ export class SecureLogin {
     this.#toClient(payload, sequence);
   }
 
-  #hearMore(payload: Uint8Array, sequence: number): void {
+  #onAuthMoreData(payload: Uint8Array, sequence: number): void {
     const message = readAuthMoreData(payload);
     if (this.#password !== null) {
       this.#sealPassword(fromUtf8(message), sequence);
@@ -258,9 +256,9 @@ export class SecureLogin {
     this.#effects.push({ kind: 'to-client', bytes });
   }
 
-  #orRefuse(sequence: number, say: () => void): void {
+  #orRefuse(sequence: number, handle: () => void): void {
     try {
-      say();
+      handle();
     } catch (thrown) {
       if (!(thrown instanceof MalformedPacketError)) throw thrown;
       this.#refuse('PROXY_PACKET_MALFORMED', sequence);

@@ -21,9 +21,9 @@ export interface ServerLoginOptions {
   /** The client's address as the server sees it, and its real address. */
   readonly seenAddress: string;
   readonly address: string;
-  /** Largest packet of a log-in (HAZARDS S6). */
+  /** The maximum size of a login packet (HAZARDS S6). */
   readonly packetBytesMax: number;
-  /** On its Unix socket, as over TLS, `caching_sha2_password` wants the password as it is. */
+  /** On a Unix socket, as over TLS, `caching_sha2_password` expects the cleartext password. */
   readonly isUnixSocket?: boolean;
   readonly key?: () => PasswordKey | null;
   /** Gets each message of the client after the first, and may change it in place. */
@@ -33,25 +33,26 @@ export interface ServerLoginOptions {
 /** The RSA key with which the server receives passwords. */
 export interface PasswordKey {
   readonly publicPem: string;
-  /** Null when it was not sealed under this key. */
+  /** Decrypts a password. Returns null if it was not encrypted with this key. */
   open(sealed: Uint8Array): Uint8Array | null;
 }
 
 export type ServerLoginEffect =
   | { readonly kind: 'to-session'; readonly bytes: Uint8Array }
   | { readonly kind: 'to-server'; readonly bytes: Uint8Array }
-  /** Somebody breaks the protocol. Nothing follows. */
+  /** One side has violated the protocol. This is the last effect. */
   | { readonly kind: 'abort' };
 
-/** With either of them a client asks for the key, of `caching_sha2_password` or its predecessor. */
+/** The requests for the public key in `sha256_password` and `caching_sha2_password`. */
 const keyRequests: readonly (number | undefined)[] = [0x01, 0x02];
 /** A client that has the server's key already sends its sealed password without asking for it. */
 const sealedBytesMin = 128;
 
 /**
- * Stands between a session and its server during log-ins. Errors name the client's own address. If
- * the link to the server is private, the session does not notice: it seals the password as usual,
- * and the server gets the password as it is. After a login, all bytes pass as they are.
+ * Translates logins between a session and its server, and puts the client's real address into
+ * errors. Over TLS or a Unix socket, the server expects a cleartext password. The session still
+ * sends it RSA-encrypted ("sealed"), and it is decrypted here. After a login, all bytes pass
+ * unchanged.
  *
  * ```text
  * session                        server, over TLS
@@ -97,13 +98,13 @@ export class ServerLogin {
     this.#isSealing = false;
   }
 
-  /** From now on the server hears by TLS, which it was asked for by a packet of its own. */
+  /** The link to the server has switched to TLS. The TLS request used one sequence number. */
   secured(): void {
     this.#hasTls = true;
     this.#ahead = 1;
   }
 
-  /** What the server wants the client to prove its password with. */
+  /** The server's nonce for the password scramble. */
   get nonce(): Uint8Array {
     return this.#nonce;
   }
@@ -121,7 +122,7 @@ export class ServerLogin {
     for (let run = this.#fromSession.next(); run !== null; run = this.#fromSession.next()) {
       const packet = this.#sessionPacket.add(run);
       if (packet === 'too-large') return [{ kind: 'abort' }];
-      if (packet !== null) this.#sessionSays(packet.subarray(wireHeaderBytes), run.sequence);
+      if (packet !== null) this.#onSessionPacket(packet.subarray(wireHeaderBytes), run.sequence);
     }
     return this.#effects;
   }
@@ -136,12 +137,12 @@ export class ServerLogin {
       }
       const packet = this.#serverPacket.add(run);
       if (packet === 'too-large') return [{ kind: 'abort' }];
-      if (packet !== null) this.#serverSays(packet.subarray(wireHeaderBytes), run.sequence);
+      if (packet !== null) this.#onServerPacket(packet.subarray(wireHeaderBytes), run.sequence);
     }
     return this.#effects;
   }
 
-  #sessionSays(payload: Uint8Array, sequence: number): void {
+  #onSessionPacket(payload: Uint8Array, sequence: number): void {
     const { isUnixSocket = false, key: readKey, onPassword } = this.#options;
     const isPrivate = this.#hasTls || (isUnixSocket && this.#isPasswordAsked);
     const key = isPrivate && this.#isNamed ? (readKey?.() ?? null) : null;
@@ -169,7 +170,7 @@ export class ServerLogin {
     } else this.#toServer(payload, sequence);
   }
 
-  #serverSays(payload: Uint8Array, sequence: number): void {
+  #onServerPacket(payload: Uint8Array, sequence: number): void {
     const number = (sequence - this.#ahead) & 0xff;
     this.#isPasswordAsked =
       payload[0] === ResponseHeader.authMoreData && payload[1] === FastAuthResult.fullAuthRequired;
@@ -206,7 +207,7 @@ function nonceIn(payload: Uint8Array): Uint8Array | null {
   }
 }
 
-/** The text may be in any character set: only the bytes that were looked for change. */
+/** Replaces bytes rather than characters, because the text may be in any character set. */
 function replace(bytes: Uint8Array, sought: Uint8Array, replacement: Uint8Array): Uint8Array {
   const at = bytes.findIndex((_, start) =>
     sought.every((byte, offset) => bytes[start + offset] === byte),

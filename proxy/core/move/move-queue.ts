@@ -1,7 +1,7 @@
 export interface QueuedMove {
   /** An urgent move does not wait for others. */
   readonly isUrgent: boolean;
-  /** Its turn may have come. */
+  /** Called when the queue may admit this move. */
   reconsider(): void;
 }
 
@@ -20,7 +20,7 @@ export class MoveQueue {
 
   /** Whether the move may begin now. Either way, it stays in the queue until `remove`. */
   admits(move: QueuedMove): boolean {
-    if (!move.isUrgent && !this.#hasRoom) {
+    if (!move.isUrgent && !this.#hasCapacity) {
       this.#waiting.add(move);
       return false;
     }
@@ -33,10 +33,10 @@ export class MoveQueue {
     this.#waiting.delete(move);
     this.#running.delete(move);
     const [next] = this.#waiting;
-    if (this.#hasRoom) next?.reconsider();
+    if (this.#hasCapacity) next?.reconsider();
   }
 
-  get #hasRoom(): boolean {
+  get #hasCapacity(): boolean {
     const running = this.#running;
     return running.size < this.#idleMax && !running.values().some(({ isUrgent }) => isUrgent);
   }

@@ -3,7 +3,7 @@ import type {
   SessionHoldings,
 } from '../../../mysql-bridge/formats/protocol/holdings.ts';
 
-// The reasons against a move that the node's own account learns from the server.
+// The reasons why a session cannot move, as far as the node reads them from the server.
 
 const userVariablesMax = 200;
 
@@ -15,7 +15,7 @@ export function lockObstacle(locks: HeldLocks): string {
     : 'it holds a lock on a table';
 }
 
-/** `driverStatements` counts its statements from COM_STMT_PREPARE. Null if it can move. */
+/** Returns null if the session can move. `driverStatements` counts its COM_STMT_PREPAREs. */
 export function holdingsObstacle(
   holdings: SessionHoldings,
   driverStatements: number,

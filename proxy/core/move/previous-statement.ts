@@ -1,9 +1,9 @@
 import { fromUtf8 } from '../../../base/bytes.ts';
 
-// What a session can ask about its previous statement. FOUND_ROWS() is restored after a move. The
-// row count and the warnings cannot be, but they last only until the next statement.
+// Handles queries about the previous statement after a session has moved. FOUND_ROWS() is restored.
+// The row count and the warnings cannot be, but they last only until the next statement.
 
-/** A server needs up to a tenth of a second to count so far. */
+/** The largest FOUND_ROWS() that is restored. A server needs up to 100 ms to count that far. */
 export const foundRowsMax = 1_000_000;
 
 /** Blanks and comments between two words, and the marks of a comment that MySQL executes. */

@@ -17,7 +17,7 @@ export interface LeavingSession {
   readonly record: SessionRecord;
   readonly environment: SessionEnvironment;
   readonly foundRows: number;
-  /** As they are after `beginTransaction`. */
+  /** The session's resources on the server, read after `beginTransaction`. */
   readonly holdings: SessionHoldings | null;
 }
 
@@ -49,7 +49,7 @@ export function* readState(session: LeavingSession): Dialogue<SessionState | str
   yield 'SET NAMES utf8mb4, sql_select_limit = DEFAULT';
   const [[account = '', schema = '', roles = '', insertId = '', timestamp] = []] =
     yield 'SELECT CURRENT_USER(), DATABASE(), CURRENT_ROLE(), LAST_INSERT_ID(), @@timestamp';
-  // The clock of the session stands still.
+  // Two equal readings of `timestamp` mean that the session has set it.
   if (Number(timestamp) === Number(values.get('timestamp')) || values.get('insert_id') !== '0')
     return 'it has set timestamp or insert_id';
   if (variables.changed.some(isTracing)) return 'it collects profiles or optimizer traces';

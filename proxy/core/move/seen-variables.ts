@@ -3,7 +3,7 @@ import { variableNamesIn } from '../../../mysql-bridge/formats/protocol/variable
 import type { StatementKind } from '../statement-kind.ts';
 
 const atSign = 0x40;
-/** For each of the two lists. */
+/** The limit for each of the two sets of names. */
 const namesMax = 400;
 const textBytesMax = 64 * 1024;
 

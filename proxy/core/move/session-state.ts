@@ -12,25 +12,25 @@ import {
 // for each byte.
 
 /**
- * A pending SET TRANSACTION travels as a changed variable of this name. A node of version 0.2.0
- * would overlook a new field, but it ends a session whose variables it cannot set.
+ * A pending SET TRANSACTION is sent as a changed variable of this name. Version 0.2.0 would ignore
+ * a new field, but it ends a session whose variables it cannot set.
  */
 export const nextTransaction = 'next_transaction';
 
-/** What makes a new session equal to the old one, apart from its prepared statements. */
+/** The state that makes a new session equal to the old one, apart from prepared statements. */
 export interface SessionState {
   /** `CURRENT_USER()`, which must be the same on the new server. */
   readonly account: string;
-  /** What the client has logged in with. A node of version 0.2.0 does not send it. */
+  /** The client's credentials. Version 0.2.0 does not send them. */
   readonly secret?: LoginSecret | undefined;
   /** `CURRENT_ROLE()` and `LAST_INSERT_ID()`. */
   readonly roles: string;
   readonly insertId: string;
-  /** They choose the schema and set the user variables, in UTF-8. */
+  /** The statements that select the schema and set the user variables, in UTF-8. */
   readonly statements: readonly string[];
   /** They are set last, because they change how statements are read. */
   readonly variables: SystemVariables;
-  /** See `previous-statement.ts`. A node of version 0.2.0 does not send it. */
+  /** See `previous-statement.ts`. Version 0.2.0 does not send this field. */
   readonly previous?: { readonly foundRows: number; readonly backwardPrograms: readonly string[] };
 }
 

@@ -11,11 +11,11 @@ type Values = ReadonlyMap<string, string>;
 export type Setting = readonly [name: string, value: string];
 
 export interface SystemVariables {
-  /** The session cannot move without these. */
+  /** The variables that the session has changed. It cannot move without them. */
   readonly changed: readonly Setting[];
   /**
-   * These equal the old server's defaults. One stays behind if the new server refuses it: it needs
-   * a privilege, so the session has not set it, or that version of MySQL has other values.
+   * The variables that equal the old server's defaults. One is skipped if the new server refuses
+   * it: it needs a privilege, so the session has not set it, or that MySQL has other values.
    */
   readonly defaults: readonly Setting[];
 }
@@ -51,7 +51,7 @@ const neverCarried: ReadonlySet<string> = new Set([
  */
 const dependsOnRole = 'innodb_strict_mode';
 
-/** They come as one value, because hundreds of rows for each session would lengthen the pause. */
+/** Reads all variables as one value, because hundreds of rows per session slow a switchover. */
 export function* readValues(): Dialogue<Values> {
   const [[json = '{}'] = []] =
     yield `SELECT CAST(JSON_OBJECTAGG(VARIABLE_NAME, VARIABLE_VALUE) AS BINARY)

@@ -13,7 +13,7 @@ export interface AnsweredStatement {
   readonly kind: StatementKind;
   /** Its SQL, or that of the prepared statement that it executes. */
   readonly text: Uint8Array;
-  /** `text` is all of it. */
+  /** `text` is the complete statement. */
   readonly isWhole: boolean;
 }
 
@@ -32,10 +32,10 @@ export interface StatementAnswer {
 export class UnreportedState {
   /** Without autocommit, MySQL takes a savepoint before it says that a transaction has begun. */
   mayHaveSavepoint = false;
-  /** SET TRANSACTION may be pending. A node of version 0.2.0 does not say so. */
+  /** SET TRANSACTION may be pending. Version 0.2.0 does not report that in a session's state. */
   mayHaveSetTransaction = false;
   hasSeededRandom = false;
-  /** The procedures that it has called since it changed which variables are reported, if it did. */
+  /** The procedures called since `session_track_system_variables` changed; null if it has not. */
   untrackedCalls: Set<string> | null = null;
 
   report(change: StateChange): void {
