@@ -20,10 +20,9 @@ import type { Bypasses } from './core/server-trust.ts';
 
 export type { Bypasses } from './core/server-trust.ts';
 
-// What the bridge needs of its parts, declared by it: small enough that a simulation can stand in
-// for each.
+// The interfaces of the bridge's dependencies. Each is small enough for the simulation to replace.
 
-/** Where a replica connects to. */
+/** The address and account from which a replica replicates. */
 export interface SourceAddress {
   readonly host: string;
   readonly port: number;
@@ -32,7 +31,8 @@ export interface SourceAddress {
 }
 
 /**
- * Connections of the sidecar to its own server; every statement has a timeout and is idempotent.
+ * The node's administrative connections to its own server. Every statement has a timeout and is
+ * idempotent.
  */
 export interface ServerAdmin {
   executedGtids(): Promise<string>;
@@ -41,9 +41,9 @@ export interface ServerAdmin {
   markExecuted(gtidSet: string): Promise<void>;
   /** No crash takes back what was executed before this call. Waits for commits in progress. */
   syncToDisk(): Promise<void>;
-  /** Where the next event goes. */
+  /** Returns the position at which the next binlog event will be written. */
   binlogEnd(): Promise<BinlogPosition>;
-  /** False at the timeout. */
+  /** Returns false if the timeout passes first. */
   waitForExecuted(gtidSet: string, timeoutMs: number): Promise<boolean>;
   /** The same wait for readers, on a connection of its own, so that it delays no promotion. */
   waitForApplied(gtidSet: string, timeoutMs: number): Promise<boolean>;
@@ -55,30 +55,30 @@ export interface ServerAdmin {
   setSuperReadOnly(isOn: boolean): Promise<void>;
   setFlush(role: 'primary' | 'replica'): Promise<void>;
   setEventScheduler(isOn: boolean): Promise<void>;
-  /** Faults in words; empty when every setting that safety depends on is as it must be. */
+  /** Returns a message for each setting that safety depends on and that has a wrong value. */
   settingsFaults(): Promise<readonly string[]>;
   /**
-   * Faults in words; empty when semisync waits for exactly one replica, ours, and has never been
+   * Returns no messages if semisync waits for exactly one replica, this node, and has never been
    * bypassed.
    */
   semisyncFaults(): Promise<readonly string[]>;
-  /** Cheap: asked several times a second. */
+  /** Returns evidence of writes that bypassed the log. Cheap enough to call in every poll. */
   bypasses(): Promise<Bypasses>;
   /** Errors of the receiver and the appliers, see `isApplierError`; empty when they run. */
   replicaFaults(): Promise<readonly string[]>;
-  /** What an applier that stopped with an error met; null when none did. */
+  /** Returns the error that stopped the applier, or null if there is none. */
   applierFailure(): Promise<ApplierFailure | null>;
   /**
    * Starts an applier that stopped with an error; nothing happens on a server that does not follow.
    */
   applyAgain(): Promise<void>;
-  /** Loads a plug-in that the primary has, for good. */
+  /** Permanently installs a plugin that the primary has. */
   installPlugin(name: string): Promise<void>;
   /** False when the server did not answer in time. */
   probe(timeoutMs: number): Promise<boolean>;
-  /** Whom the applier waits for, our own connections left out; empty while it goes on. */
+  /** Returns the sessions that block the applier, except for the node's own connections. */
   sessionsInTheWay(): Promise<readonly SessionInTheWay[]>;
-  /** Ends these connections; one that is gone is no error. */
+  /** Kills these connections, and ignores those that have already closed. */
   killConnections(connectionIds: readonly number[]): Promise<void>;
   /** Ends the statement that this connection runs, if any. */
   killQuery(connectionId: number): Promise<void>;
@@ -99,38 +99,35 @@ export interface ServerAdmin {
   close(): void;
 }
 
-/** The bridge posing as the only semisync replica of its server. */
+/** The node's connection to its own server, as that server's only semisync replica. */
 export interface Intake {
   attach(exclude: GtidSet): Promise<void>;
   /**
-   * Propose what arrives from now on, and ack what commits, under this term only. False, and
-   * nothing changes, when an errant write arrived before or the connection is lost: whoever listens
-   * has been told.
+   * Starts to propose arriving transactions and to ack committed ones, in this term only. Returns
+   * false and changes nothing after an errant write or a lost connection, which the listeners have
+   * already received.
    */
   beginProposing(term: number): boolean;
-  /**
-   * From this call on nothing is proposed and nothing acked; what arrives is an errant write
-   * attempt.
-   */
+  /** Stops proposing and acking. Any later transaction counts as an errant write. */
   stopAcks(): void;
   readonly unackedCount: number;
-  /** Where the newest transaction ends that came to be proposed; null: none came. */
+  /** The end position of the last transaction received for proposal; null if there was none. */
   readonly receivedEnd: BinlogPosition | null;
   /**
-   * A transaction that is executed, by what the server told before this call, though no ack of ours
-   * has covered it; null: there is none.
+   * Returns a transaction of `executed` that this node has not acked, or null. `executed` must have
+   * been read before this call.
    */
   passedWithoutAck(executed: GtidSet): Gtid | null;
   /**
-   * The connection is lost for good, or what came is not understood: the server cannot commit any
-   * more.
+   * Reports a connection that is permanently lost, or a stream that cannot be parsed. The server
+   * can then no longer commit.
    */
   onLost(listener: (reason: string) => void): void;
   /** A transaction arrived while not proposing. It waits for an ack it will never get. */
   onErrant(listener: (gtid: Gtid) => void): void;
   /**
-   * While proposing: a GTID came that the log holds already. Nothing of it was proposed, and
-   * nothing is from here on.
+   * Reports a new transaction whose GTID is already in the log. Neither it nor any later
+   * transaction is proposed.
    */
   onReused(listener: (gtid: Gtid) => void): void;
   close(): void;
@@ -140,8 +137,8 @@ export interface Intake {
 export interface MissingTransaction {
   readonly gtid: Gtid;
   /**
-   * A later one of the log is there. A server commits in the order of the log, so it was told to
-   * forget what it has applied.
+   * The server has a later transaction. Since it commits in log order, its GTIDs must have been
+   * reset.
    */
   readonly isGap: boolean;
 }
@@ -154,14 +151,14 @@ export interface Gaps {
    * `DROP TABLE IF EXISTS` of a missing table, so only the binlog knew of them.
    */
   readonly unrecorded: GtidSet;
-  /** The first of any other kind. No crash leaves such a gap. */
+  /** The first missing transaction that is not in `unrecorded`. No crash leaves such a gap. */
   readonly unexplained: Gtid | null;
 }
 
-/** What the log says about transactions. */
+/** The index of the transactions in the committed log. */
 export interface Ledger {
   readonly committed: GtidSet;
-  /** No longer in the log. */
+  /** The transactions that compaction has removed from the log. */
   readonly purged: GtidSet;
   readonly ledgerIndex: LogIndex;
   readonly logHash: string;
@@ -228,8 +225,8 @@ export interface BridgeParts {
   /** Absent: events keep the status that replication gave them. */
   createEventKeeper?(): ScheduledEvents;
   /**
-   * The servers of all other members, as each says now; of one that does not answer, that it does
-   * not. Never rejects.
+   * Polls all other members for the state of their servers. Unreachable members are included. Never
+   * rejects.
    */
   otherServers(): Promise<readonly RepairPeer[]>;
   /** A new leader waits for this before its server becomes writable. Never rejects. */
@@ -242,7 +239,7 @@ export interface BridgeParts {
   readonly onRefusal?: () => void;
   /** Absent: a refused transaction is only retried as it is. */
   readonly replay?: CarefulReplay;
-  /** Removes the binlog; answers the GTIDs in it that were not committed. */
+  /** Removes the binlog, and returns the GTIDs in it that were not committed. */
   cutBinlog(isCommitted: (gtid: Gtid) => boolean): Promise<readonly string[]>;
 }
 
@@ -250,14 +247,16 @@ export interface BridgeOptions {
   /** The source this node's own server replicates from: the bridge's own listener. */
   readonly source: SourceAddress;
   readonly appAccount: AppAccount | null;
-  /** An account for people; none when left out. */
+  /** The administrator's account, if one is configured. */
   readonly administrator?: AppAccount | null;
-  /** Runs on each new primary before its accounts are made: no application finds it undone. */
+  /**
+   * Runs on each new primary before its accounts are created, and so before applications log in.
+   */
   readonly prepare?: () => Promise<void>;
   readonly probeTimeoutMs: number;
-  /** A disk that does not take a write for so long is given up. */
+  /** The disk counts as failed if a write takes longer than this. */
   readonly diskTimeoutMs: number;
   readonly transferDeadlineMs: number;
-  /** For so long a session may hold up the applier of a replica. */
+  /** How long a session may block the applier of a replica. */
   readonly readerHoldMs: number;
 }

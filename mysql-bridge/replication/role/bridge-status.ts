@@ -11,10 +11,10 @@ export interface TransferOutcome {
 }
 
 export interface ServerFailure {
-  /** Of the newest failure; null when the server ended, or was ended, by itself. */
+  /** The error code of the latest failure; null if the server exited or was fenced. */
   readonly code: string | null;
   readonly reason: string;
-  /** Wall clock of the first one. */
+  /** The wall-clock time of the first failure. */
   readonly sinceMs: number;
 }
 
@@ -34,26 +34,26 @@ export interface BridgeStatus {
   readonly reason: string;
   readonly sinceMs: number;
   readonly complaints: readonly string[];
-  /** What the disk under the server has against writes; one of `complaints` too. */
+  /** Why the server's disk does not accept writes. Also listed in `complaints`. */
   readonly diskFault: string | null;
   /** Why the server does not serve, from its first failure until it does; null while it serves. */
   readonly failure: ServerFailure | null;
   readonly lastCrash: ServerCrash | null;
-  /** What this server cannot apply; null while everything passes. */
+  /** The transaction at which replication has stopped; null if it has not. */
   readonly standstill: Standstill | null;
   readonly rebuild: RebuildStage;
   readonly repair: RepairStatus;
   readonly gtidExecuted: string;
-  /** Everything up to it is in `gtidExecuted`. */
+  /** Every transaction up to this log index is in `gtidExecuted`. */
   readonly appliedIndex: LogIndex;
   readonly unackedTransactions: number;
-  /** What a replica would need to apply before it could be the primary; 0 on a primary. */
+  /** How long a replica would need to apply its backlog before a promotion; 0 on a primary. */
   readonly takeOverMs: number;
-  /** Who holds up the applier, in words. */
+  /** A description of the session that blocks the applier. */
   readonly heldBy: string | null;
   /** The account for applications exists, or none is configured; known on a primary only. */
   readonly isAppAccountReady: boolean;
-  /** Why it could not be made yet; null when that was not tried, or worked. */
+  /** Why the application account could not be created; null if no attempt has failed. */
   readonly appAccountFault: string | null;
   /** Whether the server had no transactions when it last became the primary. */
   readonly isFirstPrimary: boolean;

@@ -40,8 +40,8 @@ const joinForStopMs = scaledDeadline(10_000);
 const quiesceForStopMs = scaledDeadline(1500);
 
 /**
- * The shell around the role machine: tells it facts, carries out its orders, owns the server's
- * life. One instance per node; `open`, then it runs until `close`.
+ * The shell around the role machine. It supplies the inputs, runs the effects, and starts and stops
+ * the server. Each node has one, which runs from `open` until `close`.
  */
 export class Bridge {
   readonly repairs: Repairs;
@@ -59,7 +59,7 @@ export class Bridge {
   #isFirstPrimary = false;
   #isClosed = false;
   #isDeferring = false;
-  /** What the role machine says, and what a pending repair says; Raft is told when both agree. */
+  /** The node is electable only if both the role machine and any pending repair allow it. */
   readonly #electable = { byRole: true, byRepair: true };
   #stopTicks: () => void = () => undefined;
   #unsubscribe: () => void = () => undefined;
@@ -85,7 +85,7 @@ export class Bridge {
     this.repairs = new Repairs(parts, {
       state: () => this.state,
       appliedIndex: () => this.#server.appliedIndex,
-      condemn: (condemnation) => this.#tasks.feedErrant(condemnation.reason, condemnation),
+      condemn: (cause) => this.#tasks.feedErrant(cause.reason, cause),
       transfer: (target) => this.transfer(target),
       setMayLead: (mayLead) => this.#setMayLead(mayLead),
     });
@@ -96,16 +96,16 @@ export class Bridge {
       state: () => this.#machine.state,
       feed: (input) => this.#feed(input),
       feedJudged: (trust) => this.#tasks.feedJudged(trust),
-      onStandstill: () => this.#tellRaft(),
+      onStandstill: () => this.#reportServerUp(),
     });
   }
 
-  /** As in `status`, for whoever needs no more: the rest costs a text of all transactions. */
+  /** Cheaper than `status`, which formats the whole executed GTID set. */
   get state(): RoleState {
     return this.#machine.state;
   }
 
-  /** What logins and the limits of accounts need of the server; null while none runs. */
+  /** The operations that logins and account limits need; null while no server runs. */
   get accountAdmin(): Pick<ServerAdmin, 'killQuery' | 'readAttributes' | 'readPasswordKey'> | null {
     return this.#server.admin;
   }
@@ -121,7 +121,7 @@ export class Bridge {
     return this.state.kind === 'replica' && admin !== null ? { admin, appliedIndex } : null;
   }
 
-  /** How many looks at the server have found nothing against it. */
+  /** The number of health polls that the server has passed. */
   get trustedPolls(): number {
     return this.#watch.trustedPolls;
   }
@@ -151,8 +151,7 @@ export class Bridge {
   }
 
   /**
-   * Kills a server left behind, makes the data folder if there is none, then lets the role machine
-   * decide.
+   * Kills an orphaned mysqld, creates the data directory if needed, and starts the role machine.
    */
   async open(): Promise<void> {
     const { server, raft, clock } = this.#parts;
@@ -161,7 +160,7 @@ export class Bridge {
       const reason = [`mysqld ended with ${how}`, ...exit.lastErrors.slice(-1)].join(': ');
       if (!exit.wanted) this.#feed({ kind: 'server-exited', reason });
       // The node may have fenced a crashed server before its exit is reported.
-      else if (exit.isSudden === true) this.#noteCrash(reason);
+      else if (exit.isSudden === true) this.#recordCrash(reason);
       const damage = damageInErrorLog(exit.lastErrors);
       if (damage !== null) this.repairs.damaged(damage);
     });
@@ -171,8 +170,8 @@ export class Bridge {
     });
     await server.prepare();
     await this.repairs.open();
-    const condemned = await server.condemnedMark();
-    if (condemned !== null) this.#tasks.feedCondemned(condemned);
+    const mark = await server.condemnedMark();
+    if (mark !== null) this.#tasks.feedCondemned(mark);
     this.#unsubscribe = raft.onChange((status) => this.#onRaft(status));
     this.#onRaft(raft.status);
     this.#stopTicks = clock.every(tickMs, () => this.#feed({ kind: 'tick' }));
@@ -186,7 +185,7 @@ export class Bridge {
     return () => this.#stateListeners.delete(listener);
   }
 
-  /** A primary gives the accounts their new passwords at once, another server when it is one. */
+  /** A primary applies the new passwords at once. Any other server does so when it is promoted. */
   setAccounts(accounts: KeptAccounts): void {
     this.#appAccount.replace(accounts);
     this.#ensureAccounts();
@@ -221,10 +220,10 @@ export class Bridge {
   letOthersGoFirst(isDeferring: boolean): void {
     if (isDeferring === this.#isDeferring) return;
     this.#isDeferring = isDeferring;
-    this.#tellRaft();
+    this.#reportServerUp();
   }
 
-  /** One at a time. Never rejects. */
+  /** Starts a switchover, unless one is in progress. Never rejects. */
   transfer(target: string | null): Promise<TransferOutcome> {
     if (this.#transfer !== null) {
       return Promise.resolve({ outcome: 'refused', reason: 'a transfer is under way' });
@@ -240,13 +239,14 @@ export class Bridge {
   }
 
   /**
-   * Stops the server and everything around it. Politely only if it was made read-only with nothing
-   * un-acked: a polite stop commits what waits for its ack (docs/internals/mysql-facts.md).
+   * Stops the bridge and the server. The server is shut down gracefully only if it is read-only and
+   * no transaction waits for an ack, because a graceful shutdown commits such transactions
+   * (docs/internals/mysql-facts.md). Otherwise it is killed.
    */
   async close(): Promise<void> {
     if (this.#isClosed) return;
     if (this.state.kind === 'joining') await this.#untilJoined();
-    const canStopPolitely = await this.#quiesceForStop();
+    const canStopGracefully = await this.#quiesceForStop();
     this.#isClosed = true;
     this.#reason = 'this node is stopping';
     this.#sinceMs = this.#parts.clock.wallMs();
@@ -259,7 +259,7 @@ export class Bridge {
     for (const cancel of this.#cancels.values()) cancel.abort();
     // The server's own shutdown waits for our dump and our connections, if they are still there.
     this.#tasks.disconnect();
-    if (canStopPolitely) await this.#shutDownServer();
+    if (canStopGracefully) await this.#shutDownServer();
     await this.#tasks.run({ kind: 'kill-server' }, AbortSignal.abort());
     await this.#watching;
     this.#transfer?.resolve({ outcome: 'aborted', reason: 'this node is stopping' });
@@ -278,15 +278,15 @@ export class Bridge {
   async #shutDownServer(): Promise<void> {
     const { server, raft, clock } = this.#parts;
     const withdraw = (): void => {
-      this.#tellRaft();
-      this.#tellElectable();
+      this.#reportServerUp();
+      this.#reportElectable();
     };
     if (raft.status.role !== 'leader') withdraw();
     const cancel = after(clock, leaderStaysMs, withdraw);
     await server.stop({ deadlineMs: stopStallMs }).finally(cancel);
   }
 
-  /** True when nothing can be un-acked on the server any more. */
+  /** Returns true if no transaction on the server can be waiting for an ack any more. */
   async #quiesceForStop(): Promise<boolean> {
     const { state } = this.#machine;
     const { gate, logger } = this.#parts;
@@ -297,8 +297,8 @@ export class Bridge {
     try {
       await gate.holdStatements({ deadlineMs: quiesceForStopMs });
       await admin.setWritable(false, { timeoutMs: quiesceForStopMs });
-      // The server may have been fenced and replaced meanwhile; or be about to be, with what it
-      // holds no longer counted.
+      // The server may have been fenced meanwhile. Then `unackedCount` no longer includes its
+      // waiting transactions.
       const isSame = this.#machine.state === state && this.#server.admin === admin;
       return isSame && this.#server.unackedCount === 0;
     } catch (thrown) {
@@ -319,12 +319,10 @@ export class Bridge {
     this.#feed({ kind: 'leadership', view: leadershipView(status) });
   }
 
-  /**
-   * Steps are never nested: a fact that arises while orders are carried out waits until they are.
-   */
+  /** Steps never nest: an input that arises while effects run is queued until they have all run. */
   #feed(input: RoleInput): void {
     if (this.#isClosed) {
-      // Nobody acts on facts any more. This one must outlive the node.
+      // The machine has stopped, but the mark for a rebuild must still reach the disk.
       if (input.kind === 'errant-found') this.#marks.condemn(input).catch(() => undefined);
       return;
     }
@@ -334,15 +332,15 @@ export class Bridge {
     try {
       for (let next = this.#inputs.shift(); next !== undefined; next = this.#inputs.shift()) {
         if (next.kind === 'server-exited' || next.kind === 'server-unresponsive')
-          this.#noteCrash(next.reason);
-        for (const effect of this.#machine.step(next)) this.#carryOut(effect);
+          this.#recordCrash(next.reason);
+        for (const effect of this.#machine.step(next)) this.#runEffect(effect);
       }
     } finally {
       this.#isStepping = false;
     }
   }
 
-  #carryOut(effect: RoleEffect): void {
+  #runEffect(effect: RoleEffect): void {
     const { gate, raft } = this.#parts;
     switch (effect.kind) {
       case 'close-gate':
@@ -359,10 +357,10 @@ export class Bridge {
         return;
       case 'set-electable':
         this.#electable.byRole = effect.isElectable;
-        this.#tellElectable();
+        this.#reportElectable();
         return;
       case 'condemn':
-        this.#condemn(effect.condemnation);
+        this.#markForRebuild(effect.condemnation);
         return;
       case 'cancel-task':
         this.#cancels.get(effect.taskId)?.abort();
@@ -385,9 +383,9 @@ export class Bridge {
     }
   }
 
-  #condemn(condemnation: Condemnation): void {
-    this.#marks.condemn(condemnation).then(
-      () => this.#tasks.feedCondemned(condemnation),
+  #markForRebuild(cause: Condemnation): void {
+    this.#marks.condemn(cause).then(
+      () => this.#tasks.feedCondemned(cause),
       (thrown) => this.#feed({ kind: 'condemn-failed', reason: messageOf(thrown) }),
     );
   }
@@ -401,7 +399,7 @@ export class Bridge {
       this.#cancels.delete(taskId);
       return { task: task.kind, tookMs: Math.round(clock.monotonicMs() - begunMs) };
     };
-    // Not in the same turn as the step that ordered it: the orders that follow take effect first.
+    // Start the task in a later microtask, so that the remaining effects of this step run first.
     Promise.resolve()
       .then(() =>
         task.kind === 'rebuild'
@@ -428,7 +426,7 @@ export class Bridge {
       );
   }
 
-  #noteCrash(reason: string): void {
+  #recordCrash(reason: string): void {
     if (!this.#mayCountCrash) return;
     this.#mayCountCrash = false;
     const count = (this.#lastCrash?.count ?? 0) + 1;
@@ -457,7 +455,7 @@ export class Bridge {
     this.#sinceMs = clock.wallMs();
     this.#watch.roleChanged();
     this.#parts.server.watchForCrash(writableTerm(state) !== null);
-    this.#tellRaft();
+    this.#reportServerUp();
     if (state.kind === 'primary') {
       this.#isFirstPrimary = this.#server.executed.isEmpty;
       this.repairs.promoted();
@@ -472,8 +470,8 @@ export class Bridge {
     this.#appAccount.ensure(() => (isPrimary() ? this.#server.admin : null));
   }
 
-  /** One that cannot apply the log could not serve as a primary: it lets others go first. */
-  #tellRaft(): void {
+  /** A server that cannot apply the log is reported as down, so that other nodes campaign first. */
+  #reportServerUp(): void {
     const isUp = !this.#isClosed && this.#isServerUp() && this.#watch.standstill === null;
     this.#parts.raft.setServerUp(isUp && !this.#isDeferring);
   }
@@ -481,16 +479,16 @@ export class Bridge {
   #setMayLead(mayLead: boolean): void {
     if (mayLead === this.#electable.byRepair) return;
     this.#electable.byRepair = mayLead;
-    this.#tellElectable();
+    this.#reportElectable();
   }
 
-  #tellElectable(): void {
+  #reportElectable(): void {
     this.#parts.raft.setElectable(
       this.#electable.byRole && this.#electable.byRepair && !this.#isClosed,
     );
   }
 
-  /** Not while it is being killed or started. */
+  /** False while the server is being killed or started. */
   #isServerUp(): boolean {
     return isServerUp(this.#machine.state.kind);
   }

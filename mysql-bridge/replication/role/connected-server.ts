@@ -24,14 +24,14 @@ export class RoleTaskError extends OperationalError {
   override readonly name = 'RoleTaskError';
 }
 
-/** What a server says it has executed, compared with the log and with what it said before. */
+/** A server's `gtid_executed`, and how it differs from the log and from earlier readings. */
 export interface ServerGtids {
   readonly executed: GtidSet;
   readonly errant: GtidSet;
   readonly vanished: GtidSet;
 }
 
-/** What a server was last seen to have, and in which of its lives. */
+/** The last observed state of the server. `admin` identifies the mysqld process. */
 interface SeenServer {
   readonly executed: GtidSet;
   readonly appliedIndex: LogIndex;
@@ -47,7 +47,7 @@ export class ConnectedServer {
   #intake: Intake | null = null;
   readonly #memory = new ExecutedMemory<GtidSet>();
   #seen: SeenServer = { executed: new GtidSet(), appliedIndex: logIndex(0), admin: null };
-  /** No crash takes this life of the server back before this index. */
+  /** The index up to which the mysqld process that `admin` identifies has synced to disk. */
   #durable: { readonly index: LogIndex; readonly admin: ServerAdmin } | null = null;
   #channelChange: Promise<unknown> = Promise.resolve();
 
@@ -73,16 +73,16 @@ export class ConnectedServer {
   }
 
   /**
-   * As last seen; of a server that does not run, what it had. Everything up to `appliedIndex` is in
-   * it.
+   * The last observed `gtid_executed`, also after the server has stopped. It includes everything up
+   * to `appliedIndex`.
    */
   get executed(): GtidSet {
     return this.#seen.executed;
   }
 
   /**
-   * Goes back where Raft's never does: with a server rebuilt, or one that lost its newest
-   * transactions in a crash.
+   * Unlike Raft's applied index, this one can decrease: after a rebuild, or when a crash loses the
+   * newest transactions.
    */
   get appliedIndex(): LogIndex {
     return this.#seen.appliedIndex;
@@ -106,7 +106,7 @@ export class ConnectedServer {
     this.#admin = admin;
   }
 
-  /** It counts from now on, though its dump has not begun. */
+  /** Registers the intake before its dump begins. */
   attaching(intake: Intake): void {
     this.#intake = intake;
   }
@@ -143,9 +143,9 @@ export class ConnectedServer {
   }
 
   /**
-   * What the server has executed and the log does not hold, looked at in an order that cannot
-   * mistake a fresh commit; and what it had executed earlier and no longer says so: somebody reset
-   * its GTIDs, and would make it apply its data a second time.
+   * Finds errant GTIDs, which the server has and the log lacks. It reads the server before the log,
+   * so that a recent commit cannot appear errant. Also finds vanished GTIDs, which the server had
+   * earlier: after such a reset it would apply transactions a second time.
    */
   async findErrant(): Promise<ServerGtids> {
     const admin = this.running;
@@ -160,23 +160,22 @@ export class ConnectedServer {
       const appliedIndex = isSame && vanished.isEmpty ? seen.appliedIndex : logIndex(0);
       this.#seen = { executed, appliedIndex, admin };
     }
-    // Whatever was executed by then was committed in Raft before: the ledger only has to catch up
-    // with that.
+    // Raft commits a transaction before the server executes it, so the ledger only has to catch up.
     await this.#parts.ledger.caughtUpTo(this.#parts.raft.status.commitIndex);
     return { executed, errant: this.#parts.ledger.errantOf(executed), vanished };
   }
 
-  /** What a server lacks that the log no longer has, as a GTID set. */
+  /** Returns the GTID set that the server lacks and the log no longer has. */
   purgedOf(executed: GtidSet): string {
     return this.#parts.ledger.purged.subtract(executed).toString();
   }
 
-  /** The server was rebuilt: what it had before says nothing about it. */
+  /** Forgets the GTIDs seen so far, because the server was rebuilt. */
   dataIsNew(): void {
     this.#memory.forget();
   }
 
-  /** A binlog that ends in front of what its server has sent of it was deleted, and begun anew. */
+  /** The binlog was reset if it now ends before a position that the server has already sent. */
   async wasBinlogReset(): Promise<boolean> {
     const sent = this.#intake?.receivedEnd ?? null;
     return sent !== null && comparePositions(await this.running.binlogEnd(), sent) < 0;
@@ -200,11 +199,11 @@ export class ConnectedServer {
     return true;
   }
 
-  /** Tells Raft how far a server with these transactions has come. */
+  /** Reports to Raft the applied index that corresponds to these GTIDs. */
   async reportApplied(executed: GtidSet): Promise<void> {
     const admin = this.#admin;
     const appliedIndex = await this.#parts.ledger.indexOfApplied(executed);
-    // Of a server that was replaced meanwhile it says nothing.
+    // Discard the result if the server was restarted meanwhile.
     if (admin === null || admin !== this.#seen.admin) return;
     this.#seen = { ...this.#seen, appliedIndex };
     this.applier.noteApplied(appliedIndex);
@@ -213,9 +212,9 @@ export class ConnectedServer {
   }
 
   /**
-   * Waits until the log holds everything that the server has executed, or not much longer: commits
-   * that passed without an ack are proposed like all others, if the server lives long enough to
-   * send them.
+   * Waits at most `drainMsMax` until the log holds everything that the server has executed.
+   * Transactions that committed without an ack are still proposed, if the server has time to send
+   * them.
    */
   async drain(): Promise<void> {
     const { clock } = this.#parts;

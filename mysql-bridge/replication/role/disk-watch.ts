@@ -4,8 +4,8 @@ import { askUnpaused } from './ask-unpaused.ts';
 const pollMs = 1000;
 
 /**
- * Asks again and again whether the disk under the server takes writes. A loop of its own: the
- * monitor's must go on while a disk hangs.
+ * Polls whether the server's disk accepts writes. It has its own loop, because the monitor must
+ * keep running while the disk hangs.
  */
 export class DiskWatch {
   readonly #clock: Clock;
@@ -13,7 +13,7 @@ export class DiskWatch {
   readonly #onFault: (fault: string | null) => void;
   readonly #stop = new AbortController();
 
-  /** `onFault` hears each answer, in words, null when all is well. */
+  /** `onFault` receives the result of each poll: a message, or null if the disk is healthy. */
   constructor(options: {
     readonly clock: Clock;
     readonly timeoutMs: number;
@@ -24,7 +24,7 @@ export class DiskWatch {
     this.#onFault = options.onFault;
   }
 
-  /** Runs until stopped; polls in which nothing is wanted ask nothing. */
+  /** Runs until stopped, and skips polls while `isWanted` returns false. */
   async run(options: {
     readonly isWanted: () => boolean;
     readonly ask: (timeoutMs: number) => Promise<string | null>;

@@ -23,7 +23,7 @@ export interface RunningReplica {
 export interface FreshnessOptions {
   readonly raft: Pick<Raft, 'readIndexOfLeader'>;
   readonly ledger: Pick<Ledger, 'caughtUpTo' | 'committed' | 'ledgerIndex'>;
-  /** Null while the server is no replica. */
+  /** Null while the server is not a replica. */
   readonly replica: () => RunningReplica | null;
   /**
    * Gets the moment on the monotonic clock as of which the replica is fresh: it has everything that
@@ -55,7 +55,7 @@ export class Freshness {
   /** The latest moment for which a reader waits; null if none does. */
   #wantedAtMs: number | null = null;
   #role: RoleState['kind'] = 'undecided';
-  /** Grows with each change of role, which makes answers that are under way worthless. */
+  /** Incremented at each role change, to invalidate the requests in flight. */
   #generation = 0;
   #hasCaughtUp = false;
   #isProbing = false;
@@ -174,7 +174,7 @@ export class Freshness {
 
   /**
    * While a reader waits, asks the server itself to say when it has caught up. Otherwise the
-   * monitor's periodic look is soon enough, and costs nothing more.
+   * monitor's next poll is soon enough, and costs nothing more.
    */
   async #waitForServer(): Promise<void> {
     if (this.#isWaiting) return;

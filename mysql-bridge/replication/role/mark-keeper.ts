@@ -7,24 +7,24 @@ import type { Condemnation } from './core/role-types.ts';
 import { condemnationOf } from './core/role-types.ts';
 
 /**
- * A condemnation is in memory alone, and this node ends: the next start would judge anew, and may
- * not see what this one saw.
+ * The node is stopping, and the rebuild mark is not on disk. The next start would check the server
+ * again, and might miss the fault.
  */
 export class CondemnError extends OperationalError {
   override readonly name = 'CondemnError';
 
-  constructor(condemnation: Condemnation, cause: unknown) {
-    const message = `the mark of a condemned server could not be written: ${messageOf(cause)}; free or mend the disk, and before the next start move its data folder away, because ${condemnation.reason}`;
+  constructor(finding: Condemnation, cause: unknown) {
+    const message = `the mark of a condemned server could not be written: ${messageOf(cause)}; free or mend the disk, and before the next start move its data folder away, because ${finding.reason}`;
     super('MYSQL_CONDEMN_FAILED', message, { retryable: true, cause });
   }
 }
 
-/** Makes condemnations durable, one at a time, and lets no node end in good order before that. */
+/** Writes rebuild marks, one at a time. A graceful stop waits until the mark is durable. */
 export class MarkKeeper {
   readonly #server: Pick<MySqlServer, 'condemn'>;
   readonly #clock: Clock;
   readonly #logger: Logger;
-  /** Found, and not known to be on disk. */
+  /** A mark that may not be on disk yet. */
   #pending: CondemnedMark | null = null;
   #writing: Promise<void> = Promise.resolve();
 
@@ -39,9 +39,9 @@ export class MarkKeeper {
   }
 
   /** Settles when the mark is durable, and rejects when it may not be. */
-  async condemn(condemnation: Condemnation): Promise<void> {
-    const { reason, gtids } = condemnation;
-    const mark = { ...condemnationOf(condemnation), atMs: this.#clock.wallMs() };
+  async condemn(finding: Condemnation): Promise<void> {
+    const { reason, gtids } = finding;
+    const mark = { ...condemnationOf(finding), atMs: this.#clock.wallMs() };
     this.#logger.error('server-condemned', { reason, gtids });
     this.#pending = mark;
     const written = this.#writing.then(() => this.#write(mark));
@@ -50,7 +50,8 @@ export class MarkKeeper {
   }
 
   /**
-   * What is under way is awaited, and what failed tried once more. Rejects MYSQL_CONDEMN_FAILED.
+   * Waits for a write in progress, and retries a failed one once. Rejects with
+   * MYSQL_CONDEMN_FAILED.
    */
   async close(): Promise<void> {
     await this.#writing;

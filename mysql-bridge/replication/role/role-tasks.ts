@@ -17,26 +17,26 @@ import {
   type WriteFate,
 } from './core/server-trust.ts';
 
-/** How long a promotion waits for the applier before it looks whether it is still wanted. */
+/** How long a promotion waits for the applier before it checks for cancellation. */
 const catchUpSliceMs = 250;
 const writableTimeoutMs = scaledDeadline(5000);
 const leaderPollMs = 50;
 
-/** Facts that a task finds besides its own end. */
+/** Receives the inputs that a task produces in addition to its result. */
 export interface RoleTaskEvents {
   feed(input: RoleInput): void;
 }
 
 /**
- * Carries out the role machine's tasks on the real server. Holds no rule of its own about roles: it
- * does one thing, and says whether that worked.
+ * Runs the role machine's tasks on the real server. It makes no decisions about roles, and only
+ * reports whether each task succeeded.
  */
 export class RoleTasks {
   readonly #parts: BridgeParts;
   readonly #options: BridgeOptions;
   readonly #events: RoleTaskEvents;
   readonly #server: ConnectedServer;
-  #eventKeeper: ScheduledEvents | undefined;
+  #eventManager: ScheduledEvents | undefined;
 
   constructor(
     server: ConnectedServer,
@@ -81,7 +81,7 @@ export class RoleTasks {
 
   /** Closes every connection that the tasks have opened to the server. */
   disconnect(): void {
-    this.#eventKeeper?.stop();
+    this.#eventManager?.stop();
     this.#server.disconnect();
   }
 
@@ -110,7 +110,7 @@ export class RoleTasks {
     const { executed, errant, vanished } = await this.#server.findErrant();
     this.#mustBeFine({ errant: '', vanished: vanished.toString() });
     if (!errant.isEmpty) await this.#settleErrant(executed, errant, signal);
-    if (this.#parts.copies !== undefined) await this.#judgeOrigin(executed);
+    if (this.#parts.copies !== undefined) await this.#checkOrigin(executed);
     this.#mustBeFine({ errant: '', vanished: '', purged: this.#server.purgedOf(executed) });
     const recovered = await this.#fillGaps(executed);
     await this.#attachIntake(recovered);
@@ -118,9 +118,9 @@ export class RoleTasks {
   }
 
   /**
-   * Gives the server back the GTIDs that only its binlog knew before the cut. Otherwise it would
-   * apply those statements behind later ones: `DROP TABLE IF EXISTS t` behind `CREATE TABLE t`.
-   * Answers what the server has executed afterwards.
+   * Restores the GTIDs that only the binlog recorded before the cut. Otherwise the server would
+   * apply those statements out of order: `DROP TABLE IF EXISTS t` after `CREATE TABLE t`. Returns
+   * the new `gtid_executed`.
    */
   async #fillGaps(executed: GtidSet): Promise<GtidSet> {
     const { ledger, logger } = this.#parts;
@@ -138,10 +138,7 @@ export class RoleTasks {
     return (await this.#server.findErrant()).executed;
   }
 
-  /**
-   * A data folder may be put back while this node runs, with the mark that an earlier condemnation
-   * left in it.
-   */
+  /** An operator may restore a data directory with an old rebuild mark while this node runs. */
   async #startProcess(): Promise<void> {
     try {
       await this.#parts.server.start();
@@ -155,9 +152,10 @@ export class RoleTasks {
   }
 
   /**
-   * What an earlier life of this node was fed was committed, but this one may not know it yet:
-   * after a restart within a term the commit index begins low, and an entry that was not on this
-   * disk comes again. Only a leader's word about now settles it.
+   * Decides whether GTIDs that the local log lacks are really errant. The server was only sent
+   * committed transactions, but a restarted node may not know that yet: its commit index starts
+   * low, and entries that were not on its disk must be sent again. So it first catches up with the
+   * leader's read index.
    */
   async #settleErrant(executed: GtidSet, unknown: GtidSet, signal: AbortSignal): Promise<void> {
     const { ledger, logger } = this.#parts;
@@ -166,7 +164,7 @@ export class RoleTasks {
     this.#mustBeFine({ errant: ledger.errantOf(executed).toString(), vanished: '' });
   }
 
-  /** Ends a start before anything is applied to data that cannot stay. */
+  /** Aborts the start if the data must be rebuilt, before anything is applied to it. */
   #mustBeFine(executed: Omit<Parameters<typeof judgeExecuted>[0], 'unacked'>): void {
     const trust = judgeExecuted({ unacked: '', ...executed });
     if (trust.kind === 'fine') return;
@@ -174,8 +172,8 @@ export class RoleTasks {
     throw new RoleTaskError('MYSQL_ERRANT_GTID', trust.reason);
   }
 
-  /** A copy that does not know its transactions would apply them a second time. */
-  async #judgeOrigin(executed: GtidSet): Promise<void> {
+  /** Refuses a copy that lacks the GTIDs of its snapshot, because it would apply them again. */
+  async #checkOrigin(executed: GtidSet): Promise<void> {
     const origin = await this.#parts.copies?.origin();
     if (!origin) return;
     const missing = GtidSet.parse(origin.gtids).subtract(executed);
@@ -197,7 +195,7 @@ export class RoleTasks {
     return Boolean(await copies?.origin()) && (await server.replay())?.isComplete !== true;
   }
 
-  /** Asks until a leader answers: nothing but the end of the task ends the wait for one. */
+  /** Retries until a leader answers or the task is cancelled. */
   async #readIndexOfLeader(signal: AbortSignal): Promise<LogIndex> {
     const { raft, clock } = this.#parts;
     for (;;) {
@@ -243,29 +241,26 @@ export class RoleTasks {
     }
   }
 
-  /** Tells the role machine what follows from a judgement; nothing while the server is fine. */
+  /** Passes a required restart or rebuild to the role machine. */
   feedJudged(trust: Trust): void {
     if (trust.kind === 'restart')
       this.#events.feed({ kind: 'server-unsafe', reason: trust.reason });
     else if (trust.kind === 'rebuild') this.feedErrant(trust.reason, trust);
   }
 
-  /**
-   * What the server holds cannot be made to fit the log; `gtids` are the transactions to blame, if
-   * they can be named.
-   */
+  /** Reports that the server's data differs from the log, and must be rebuilt. */
   feedErrant(reason: string, more: Partial<Condemnation> = {}): void {
     this.#events.feed({ kind: 'errant-found', ...condemnationOf({ gtids: '', ...more, reason }) });
   }
 
-  /** The mark that says so is on disk. */
+  /** Reports that the rebuild mark is on disk. */
   feedCondemned({ reason, gtids }: Condemnation): void {
     this.#events.feed({ kind: 'condemned', reason, gtids });
   }
 
   async #follow(): Promise<void> {
     const admin = this.#server.running;
-    void this.#newEventKeeper()?.prepare();
+    void this.#newEventManager()?.prepare();
     await admin.setFlush('replica');
     await admin.setEventScheduler(false);
     await this.#server.follow(admin, this.#options.source);
@@ -277,11 +272,10 @@ export class RoleTasks {
     if (readyIndex === null || raft.status.term !== term) {
       throw new RoleTaskError('MYSQL_FENCED', `leadership of term ${term} ended`);
     }
-    // One that reads may hold what the applier needs next: an idle transaction stands in front of
-    // every schema change.
+    // A reader may block the applier: even an idle transaction holds metadata locks that DDL needs.
     const readersGone = gate.endLocalReadOnlySessions();
-    // Not only the own-term entry: whatever of this term is in the log belongs to what a primary
-    // must hold. An operator's decision about a stuck transaction may be appended meanwhile.
+    // A primary needs every entry of this term, not only the no-op. An operator's decision about a
+    // stuck transaction may be appended meanwhile.
     let lastIndex: LogIndex;
     do {
       lastIndex = raft.status.lastIndex;
@@ -298,14 +292,12 @@ export class RoleTasks {
     const wanted = ledger.committed.toString();
     while (!(await this.#server.running.waitForExecuted(wanted, catchUpSliceMs))) {
       signal.throwIfAborted();
-      await this.#endSessionsInTheWay();
+      await this.#killBlockingSessions();
     }
   }
 
-  /**
-   * Of those that came past the proxy: a backup on the server's own socket, or an administrator.
-   */
-  async #endSessionsInTheWay(): Promise<void> {
+  /** Kills blocking sessions that bypassed the proxy, such as a backup on the server's socket. */
+  async #killBlockingSessions(): Promise<void> {
     const admin = this.#server.running;
     const sessions = await admin.sessionsInTheWay();
     if (sessions.length === 0) return;
@@ -337,14 +329,14 @@ export class RoleTasks {
       throw new RoleTaskError('MYSQL_FENCED', 'its server wrote, or the dump was lost, first');
     }
     await admin.setWritable(true, { timeoutMs: writableTimeoutMs });
-    if (!signal.aborted) await this.#eventKeeper?.start();
+    if (!signal.aborted) await this.#eventManager?.start();
     await admin.setEventScheduler(true);
   }
 
-  #newEventKeeper(): ScheduledEvents | undefined {
-    this.#eventKeeper?.stop();
-    this.#eventKeeper = this.#parts.createEventKeeper?.();
-    return this.#eventKeeper;
+  #newEventManager(): ScheduledEvents | undefined {
+    this.#eventManager?.stop();
+    this.#eventManager = this.#parts.createEventKeeper?.();
+    return this.#eventManager;
   }
 
   async #quiesce(deadlineMs: number, signal: AbortSignal): Promise<void> {
@@ -363,7 +355,7 @@ export class RoleTasks {
       throw new RoleTaskError('MYSQL_TRANSFER_BLOCKED', reason);
     }
     signal.throwIfAborted();
-    this.#eventKeeper?.stop();
+    this.#eventManager?.stop();
     await admin.setEventScheduler(false);
     await admin.setWritable(false, { timeoutMs: deadlineMs });
     while (this.#server.unackedCount > 0) {
@@ -391,7 +383,7 @@ export class RoleTasks {
     const admin = this.#server.running;
     await admin.setWritable(true, { timeoutMs: writableTimeoutMs });
     signal.throwIfAborted();
-    await this.#newEventKeeper()?.start();
+    await this.#newEventManager()?.start();
     await admin.setEventScheduler(true);
   }
 

@@ -5,28 +5,25 @@ import { askUnpaused } from './ask-unpaused.ts';
 import type { ServerAdmin } from './bridge-parts.ts';
 import { judgeBypasses, judgeSettings, type Trust } from './core/server-trust.ts';
 
-/** What the monitor sees; the bridge turns it into facts for the role machine. */
+/** The monitor's findings, which the bridge turns into inputs for the role machine. */
 export interface MonitorEvents {
   onUnresponsive(reason: string): void;
-  /** What the server said was judged, and it is not fine: that ends the poll. */
+  /** The server needs a restart or a rebuild. This ends the poll. */
   onJudged(trust: Trust): Promise<void>;
-  /** Every poll, while connected: look for errant transactions and how far the server is. */
+  /** Called in every poll, to check for errant transactions and to measure progress. */
   onPoll(): Promise<void>;
   onReplicaFaults(faults: readonly string[]): void;
 }
 
 const pollMs = 200;
-/**
- * Questions are answered in a fraction of this. Who answers one of them is there, and is probed
- * only after a longer silence.
- */
+/** A healthy server answers much faster than this. Only a longer silence triggers a probe. */
 const silenceMs = 100;
-/** Settings are looked at every this many polls. */
+/** The settings are checked once in this many polls. */
 const settingsPolls = 10;
 
 /**
- * Watches a running server on the reserved connection: does it answer, is every setting as it must
- * be, is replication in order. One loop, one poll at a time; stops when told.
+ * Polls a running server on the reserved connection. It checks that the server responds, that its
+ * settings are right, and that replication runs. Polls never overlap.
  */
 export class ServerMonitor {
   readonly #clock: Clock;
@@ -44,7 +41,7 @@ export class ServerMonitor {
     this.#probeTimeoutMs = options.probeTimeoutMs;
   }
 
-  /** Runs until stopped; `admin` is asked for each poll, null skips it. */
+  /** Runs until stopped, and skips polls while `admin` returns null. */
   async run(admin: () => ServerAdmin | null): Promise<void> {
     for (let poll = 0; !this.#stop.signal.aborted; poll += 1) {
       const connected = admin();
@@ -62,8 +59,7 @@ export class ServerMonitor {
     poll: number,
     admin: () => ServerAdmin | null,
   ): Promise<void> {
-    // The server may be killed or replaced while a question is under way: an answer about an old
-    // one means nothing.
+    // The server may be killed or replaced during a query. The result is then ignored.
     const isCurrent = (): boolean => admin() === connected && !this.#stop.signal.aborted;
     const askedMs = this.#clock.monotonicMs();
     const asked = connected.bypasses();
@@ -90,7 +86,7 @@ export class ServerMonitor {
       : `mysqld did not answer for ${this.#probeTimeoutMs} ms`;
   }
 
-  /** False when the answer is an error, or not there yet. */
+  /** Returns false if the query fails or takes longer than `silenceMs`. */
   #isAnsweredSoon(asked: Promise<unknown>): Promise<boolean> {
     const { promise, resolve } = Promise.withResolvers<boolean>();
     const stop = after(this.#clock, silenceMs, () => resolve(false));
@@ -120,7 +116,7 @@ export class ServerMonitor {
       if (isCurrent()) this.#events.onReplicaFaults(replicaFaults);
       return;
     }
-    // Whoever lifts a server's protection may have written past the log since the poll began.
+    // Whoever changed the settings may also have bypassed the log since this poll began.
     const trust = judgeBypasses(await admin.bypasses());
     if (isCurrent() && trust.kind !== 'fine') return await this.#events.onJudged(trust);
     const semisyncAgain = semisync.length === 0 ? [] : await admin.semisyncFaults();

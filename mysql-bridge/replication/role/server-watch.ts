@@ -12,37 +12,37 @@ import { MissingPolls, StandstillPolls } from './core/trust-polls.ts';
 import { DiskWatch } from './disk-watch.ts';
 import { ServerMonitor } from './server-monitor.ts';
 
-interface Surroundings {
+interface WatchContext {
   readonly parts: BridgeParts;
   readonly options: BridgeOptions;
   readonly repairs: Repairs;
   readonly state: () => RoleState;
   readonly feed: (input: RoleInput) => void;
   readonly feedJudged: (trust: Trust) => void;
-  /** Replication came to a standstill, or goes on. */
+  /** Called when replication stops or resumes. */
   readonly onStandstill: () => void;
 }
 
 /**
- * Looks at the running server and its disk, and judges what they show: facts for the role machine,
- * and complaints for people.
+ * Polls the running server and its disk. It turns the results into inputs for the role machine, and
+ * into messages for `binraft status`.
  */
 export class ServerWatch {
   readonly #server: ConnectedServer;
-  readonly #around: Surroundings;
+  readonly #context: WatchContext;
   readonly #monitor: ServerMonitor;
   readonly #diskWatch: DiskWatch;
   readonly #applier: ApplierCare;
   readonly #missing = new MissingPolls();
-  readonly #standstill = new StandstillPolls();
+  readonly #stopPolls = new StandstillPolls();
   #replicaFaults: readonly string[] = [];
   #diskFault: string | null = null;
   #trustedPolls = 0;
 
-  constructor(server: ConnectedServer, around: Surroundings) {
-    const { parts, options, repairs, feed, feedJudged, onStandstill } = around;
+  constructor(server: ConnectedServer, context: WatchContext) {
+    const { parts, options, repairs, feed, feedJudged, onStandstill } = context;
     this.#server = server;
-    this.#around = around;
+    this.#context = context;
     this.#applier = new ApplierCare({
       parts,
       repairs,
@@ -56,7 +56,7 @@ export class ServerWatch {
       probeTimeoutMs: options.probeTimeoutMs,
       events: {
         onUnresponsive: (reason) => feed({ kind: 'server-unresponsive', reason }),
-        onJudged: (trust) => this.#onJudged(trust),
+        onJudged: (trust) => this.#onUntrusted(trust),
         onReplicaFaults: (faults) => this.#onReplicaFaults(faults),
         onPoll: () => this.#onPoll(),
       },
@@ -69,8 +69,8 @@ export class ServerWatch {
   }
 
   get complaints(): readonly string[] {
-    const ofDisk = this.#diskFault === null ? [] : [this.#diskFault];
-    return [...this.#applier.complaintsWith(this.#replicaFaults), ...ofDisk];
+    const diskFaults = this.#diskFault === null ? [] : [this.#diskFault];
+    return [...this.#applier.complaintsWith(this.#replicaFaults), ...diskFaults];
   }
 
   get trustedPolls(): number {
@@ -85,13 +85,13 @@ export class ServerWatch {
     return this.#applier.standstill;
   }
 
-  /** Settles once it was stopped. */
+  /** Runs until `stop` is called. */
   async run(): Promise<void> {
     await Promise.all([
       this.#monitor.run(() => (this.#isServerUp() ? this.#server.admin : null)),
       this.#diskWatch.run({
         isWanted: () => this.#isServerUp(),
-        ask: (timeoutMs) => this.#around.parts.server.diskFault(timeoutMs),
+        ask: (timeoutMs) => this.#context.parts.server.diskFault(timeoutMs),
       }),
     ]);
   }
@@ -101,29 +101,29 @@ export class ServerWatch {
     this.#diskWatch.stop();
   }
 
-  /** What replication complained of was about the role before. */
+  /** Forgets the replication errors of the previous role. */
   roleChanged(): void {
     this.#replicaFaults = [];
-    this.#standstill.forget();
+    this.#stopPolls.forget();
   }
 
-  /** What stopped the applier goes with the data. */
+  /** Forgets the applier's error, because the data is being replaced. */
   rebuilding(): void {
     this.#applier.forget();
   }
 
   #isServerUp(): boolean {
-    return isServerUp(this.#around.state().kind);
+    return isServerUp(this.#context.state().kind);
   }
 
   #following(): FollowingServer | null {
     const { admin, executed, appliedIndex } = this.#server;
-    const isFollowing = ['replica', 'catching-up'].includes(this.#around.state().kind);
+    const isFollowing = ['replica', 'catching-up'].includes(this.#context.state().kind);
     return isFollowing && admin !== null ? { admin, executed, appliedIndex } : null;
   }
 
   #onDisk(fault: string | null): void {
-    const { parts, feed } = this.#around;
+    const { parts, feed } = this.#context;
     if (fault !== null && fault !== this.#diskFault)
       parts.logger.warn('mysql-disk-fault', { reason: fault });
     this.#diskFault = fault;
@@ -141,22 +141,22 @@ export class ServerWatch {
       purged: this.#server.purgedOf(executed),
     });
     if (trust.kind !== 'fine') {
-      await this.#onJudged(trust);
+      await this.#onUntrusted(trust);
       return;
     }
     this.#applier.executed(executed);
-    await this.#around.repairs.executed(executed);
+    await this.#context.repairs.executed(executed);
     const appliedBefore = this.#server.appliedIndex;
     await this.#server.reportApplied(executed);
     const { appliedIndex } = this.#server;
-    const isBehind = appliedIndex < this.#around.parts.raft.status.commitIndex;
+    const isBehind = appliedIndex < this.#context.parts.raft.status.commitIndex;
     if (isBehind && appliedIndex === appliedBefore) await this.#applier.stalled();
-    await this.#lookForMissing(executed);
+    await this.#checkMissing(executed);
     this.#trustedPolls += 1;
   }
 
-  async #lookForMissing(executed: GtidSet): Promise<void> {
-    const { parts, state, feedJudged } = this.#around;
+  async #checkMissing(executed: GtidSet): Promise<void> {
+    const { parts, state, feedJudged } = this.#context;
     const isPrimary = state().kind === 'primary';
     const first = await parts.ledger.missingIn(executed);
     const seen = first === null ? null : { gtid: formatGtid(first.gtid), isGap: first.isGap };
@@ -167,28 +167,28 @@ export class ServerWatch {
   }
 
   /**
-   * Where semisync was bypassed no more answers leave; what was answered already gets its chance to
-   * commit in the log; then the server is rebuilt from it.
+   * If semisync was bypassed on a primary, the gate closes first. Transactions that clients have
+   * already seen commit then get a chance to reach the log before the rebuild.
    */
-  async #onJudged(trust: Trust): Promise<void> {
-    const { parts, state, feedJudged } = this.#around;
+  async #onUntrusted(trust: Trust): Promise<void> {
+    const { parts, state, feedJudged } = this.#context;
     const isBypassed = trust.kind === 'rebuild' && trust.isSemisyncBypassed;
     if (isBypassed && state().kind === 'primary') {
       parts.gate.closeGate(trust.reason);
       await this.#server.drain().catch(() => undefined);
     }
-    // Also when leadership ended meanwhile: the cut that follows takes a commit out of the binlog
-    // and not out of the engine.
+    // Rebuild even if leadership ended meanwhile, because a cut does not remove a commit from
+    // InnoDB.
     feedJudged(trust);
   }
 
   #onReplicaFaults(faults: readonly string[]): void {
     this.#replicaFaults = faults;
-    // A full disk stops a replica in more than one way, and none of them is cured by a start on it.
+    // A full disk stops a replica in several ways, and a restart fixes none of them.
     const mayHelp = this.#following() !== null && this.#diskFault === null;
     const isApplierStuck = mayHelp && faults.some(isApplierError);
     if (isApplierStuck) void this.#applier.look();
     const isCurable = mayHelp && !isApplierStuck;
-    this.#around.feedJudged(this.#standstill.judge(faults, { isCurable }));
+    this.#context.feedJudged(this.#stopPolls.judge(faults, { isCurable }));
   }
 }

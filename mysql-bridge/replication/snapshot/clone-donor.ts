@@ -9,7 +9,9 @@ import type { SnapshotMemory } from './snapshot-memory.ts';
 import type { SnapshotParts } from './snapshot-parts.ts';
 import { confirmCopy, describeCopy } from './snapshot-taker.ts';
 
-/** A server with damaged pages is offered again after so many polls; the table may be gone then. */
+/**
+ * A server with damaged pages donates again after this many polls, in case the table was dropped.
+ */
 const damagedPolls = 120;
 
 interface Donation {
@@ -18,7 +20,7 @@ interface Donation {
   /** Aborted when the donation is over, for whatever reason. */
   readonly stop: AbortController;
   readonly copied: PromiseWithResolvers<void>;
-  /** What was known against the server's pages when the donation began. */
+  /** The page damage that was known when the donation began. */
   readonly damage: string | null;
   heardMs: number;
   reply: CloneReply;
@@ -29,7 +31,7 @@ export class CloneDonor {
   readonly #parts: SnapshotParts;
   readonly #memory: SnapshotMemory;
   readonly #obstacle: () => string | null;
-  /** It stays after its end, because its recipient may ask again. */
+  /** The latest donation is kept after it ends, because its recipient may repeat a request. */
   #latest: Donation | null = null;
 
   /** `obstacle` says why the server cannot be copied now. */
@@ -46,7 +48,7 @@ export class CloneDonor {
   /** Never rejects. */
   async answer(request: CloneRequest): Promise<CloneReply> {
     if (request.step === 'report') {
-      await this.#hearReport(request.id, request.damagedPage).catch(endOnAssertion);
+      await this.#receiveReport(request.id, request.damagedPage).catch(endOnAssertion);
       return { kind: 'wait' };
     }
     const donation = this.#latest;
@@ -90,8 +92,8 @@ export class CloneDonor {
     const heardMs = clock.monotonicMs();
     if (this.recipient === recipient) this.stop('the recipient has begun again');
     const { damage } = bridge.status.repair;
-    const restedMs = heardMs - (this.#latest?.heardMs ?? Number.NEGATIVE_INFINITY);
-    const reason = this.#obstacle() ?? (restedMs < damagedPolls * limits.lookMs ? damage : null);
+    const idleMs = heardMs - (this.#latest?.heardMs ?? Number.NEGATIVE_INFINITY);
+    const reason = this.#obstacle() ?? (idleMs < damagedPolls * limits.lookMs ? damage : null);
     if (reason !== null) return { kind: 'refused', reason };
     const donation: Donation = {
       id,
@@ -134,7 +136,7 @@ export class CloneDonor {
   }
 
   /** The recipient's own disk may have damaged the page, so it is read here again. */
-  async #hearReport(id: string, page: DamagedPage | null): Promise<void> {
+  async #receiveReport(id: string, page: DamagedPage | null): Promise<void> {
     const { bridge, onDamage, shelf } = this.#parts;
     if (page !== null) {
       if (await shelf.server.isPageDamaged(page)) onDamage(new PageDamagedError(page).message);

@@ -2,10 +2,10 @@ import { z } from 'zod';
 import type { DamagedPage } from '../server/page-check.ts';
 import type { NoteHead } from './snapshot-note.ts';
 
-// What the recipient of a clone and its donor say to each other. The recipient repeats its current
+// The messages between the recipient of a clone and its donor. The recipient repeats its current
 // step, so a lost message does no harm, and the donor notices a recipient that is gone.
 
-/** Either side gives up when it has not heard the other for this many polls. */
+/** Either side gives up after this many polls without a message from the other. */
 export const silentPollsMax = 12;
 
 const name = z.string().min(1).max(200);

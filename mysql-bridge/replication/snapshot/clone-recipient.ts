@@ -20,23 +20,23 @@ export interface CloneOrder {
   readonly fromIndex: number;
   /** Rejects if a clone of this size does not fit. */
   readonly checkSpace: (tableBytes: number) => Promise<void>;
-  /** Writes the clone to its place. */
-  readonly write: (order: CopyOrder) => Promise<void>;
+  /** Writes the clone to its destination. */
+  readonly write: (task: CopyOrder) => Promise<void>;
 }
 
 /** The recipient's side of one clone of another node's MySQL. */
 export class CloneRecipient {
   readonly #parts: SnapshotParts;
-  readonly #order: CloneOrder;
+  readonly #task: CloneOrder;
   readonly #id: string;
   readonly #failed = new AbortController();
   readonly #signal: AbortSignal;
   readonly #silence: ProgressDeadline;
 
-  constructor(parts: SnapshotParts, order: CloneOrder, signal: AbortSignal) {
+  constructor(parts: SnapshotParts, task: CloneOrder, signal: AbortSignal) {
     const { clock, limits, raft } = parts;
     this.#parts = parts;
-    this.#order = order;
+    this.#task = task;
     this.#id = `${raft.status.id}-${clock.wallMs()}-${Math.round(clock.monotonicMs())}`;
     this.#signal = AbortSignal.any([signal, this.#failed.signal]);
     this.#silence = new ProgressDeadline(silentPollsMax * limits.lookMs, clock);
@@ -45,7 +45,7 @@ export class CloneRecipient {
   /** Returns the log index of the clone. */
   async run(jobs: Pick<SnapshotJobs, 'track'>): Promise<number> {
     const { clock, logger } = this.#parts;
-    const { donor, fromIndex, checkSpace } = this.#order;
+    const { donor, fromIndex, checkSpace } = this.#task;
     const begunMs = clock.monotonicMs();
     try {
       const { offer } = await this.#askUntil('offer', { step: 'begin', fromIndex });
@@ -70,7 +70,7 @@ export class CloneRecipient {
 
   async #copy(offer: CloneOffer, onProgress: CopyOrder['onProgress']): Promise<void> {
     const { clock, donors, installation, limits } = this.#parts;
-    const { donor, write } = this.#order;
+    const { donor, write } = this.#task;
     const stopAsking = clock.every(limits.lookMs, () => {
       this.#ask({ step: 'copy' }).catch((thrown: unknown) => {
         endOnAssertion(thrown);
@@ -108,7 +108,7 @@ export class CloneRecipient {
 
   /** Null if the donor did not answer. Throws if it refuses, or if waiting has no point. */
   async #ask(step: CloneStep): Promise<CloneReply | null> {
-    const { donor } = this.#order;
+    const { donor } = this.#task;
     const reply = await this.#send(step);
     if (reply?.kind === 'refused') throw new Error(`${donor} cannot be cloned: ${reply.reason}`);
     if (reply !== null) this.#silence.advance();
@@ -120,6 +120,6 @@ export class CloneRecipient {
 
   #send(step: CloneStep): Promise<CloneReply | null> {
     const { donors, raft } = this.#parts;
-    return donors.ask(this.#order.donor, { ...step, id: this.#id, recipient: raft.status.id });
+    return donors.ask(this.#task.donor, { ...step, id: this.#id, recipient: raft.status.id });
   }
 }

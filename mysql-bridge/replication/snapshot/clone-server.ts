@@ -23,8 +23,8 @@ export interface CloneOptions {
 }
 
 /**
- * Has a server copy itself. When the signal aborts, the copy is killed; it is over when the promise
- * settles, unless the server is gone or hangs.
+ * Runs `CLONE LOCAL`. Aborting the signal kills the statement. The copy has stopped when the
+ * promise settles, unless the server is gone or hangs.
  */
 export async function cloneServer(
   connect: () => SqlConnection,

@@ -16,8 +16,8 @@ interface Check {
 }
 
 /**
- * Reads a snapshot in the background before a running server is given up for it. Its files may have
- * decayed on the disk, and earlier releases did not verify pages.
+ * Verifies a snapshot in the background before it replaces a running server's data. Its files may
+ * have decayed on the disk, and earlier releases did not verify pages.
  */
 export class CopyCheck {
   readonly #parts: Pick<SnapshotParts, 'clock' | 'logger' | 'shelf'>;

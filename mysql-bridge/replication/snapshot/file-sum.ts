@@ -25,10 +25,10 @@ export class FileSum {
     this.#pages = new PageScanner(path);
   }
 
-  take(piece: Uint8Array): void {
-    this.crc32 = crc32(piece, this.crc32);
-    this.bytes += piece.length;
-    this.damagedPage ??= this.#pages.take(piece)[0];
+  take(chunk: Uint8Array): void {
+    this.crc32 = crc32(chunk, this.crc32);
+    this.bytes += chunk.length;
+    this.damagedPage ??= this.#pages.take(chunk)[0];
   }
 
   matches(wanted: SnapshotFile): boolean {

@@ -16,37 +16,37 @@ import { receiveFiles } from './snapshot-files.ts';
 import type { SnapshotNote } from './snapshot-note.ts';
 import { recordOf } from './snapshot-note.ts';
 
-/** In the data folder, as it says something about that. mysqld reads no such file. */
+/** This file is inside the data directory that it describes. mysqld ignores it. */
 const originName = 'binraft-snapshot.json';
 const originSchema = z.object({
   index: z.number(),
-  /** What the log held at `index`, as a GTID set: the data has all of it. */
+  /** The GTID set of the log at `index`. The data includes all of it. */
   gtids: z.string(),
   takenBy: z.string(),
   takenAt: z.string(),
 });
 
-/** Where the data of a server comes from, as its folder says. */
+/** The snapshot from which a data directory was created. */
 export type SnapshotOrigin = z.infer<typeof originSchema>;
 
-export function originFrom(note: SnapshotNote): SnapshotOrigin {
-  const { index, takenBy, takenAt } = note;
-  return { index, gtids: recordOf(note).committed.toString(), takenBy, takenAt };
+export function originFrom(manifest: SnapshotNote): SnapshotOrigin {
+  const { index, takenBy, takenAt } = manifest;
+  return { index, gtids: recordOf(manifest).committed.toString(), takenBy, takenAt };
 }
 
 /**
- * Makes the data folder of a server from a snapshot; there must be none. It appears by one rename,
- * durable and with every checksum right, or not at all. Its MySQL gives itself a new identity, and
- * root has the password that it had in the copy.
+ * Creates a server's data directory, which must not exist, from a snapshot. One rename makes it
+ * appear, durable and with verified checksums. MySQL generates a new `server_uuid`, and root keeps
+ * the password that it had in the snapshot.
  */
 export async function installSnapshot(
   copy: SnapshotCopy,
   { directory, account }: { readonly directory: string; readonly account: InternalAccount },
-  onPiece: OnPiece = () => undefined,
+  onChunk: OnPiece = () => undefined,
 ): Promise<void> {
-  const draft = copy.movableFrom ?? (await copyToDraft(copy, directory, onPiece));
+  const draft = copy.movableFrom ?? (await copyToDraft(copy, directory, onChunk));
   await writeSecret(join(draft, originName), JSON.stringify(originFrom(copy.note)));
-  // The copy may be older than the cluster secret. With the mark, its account is made anew.
+  // The copy may predate the cluster secret. This state file gets the internal account recreated.
   await writeAccountMark(draft, account.password);
   await writeSecret(join(directory, rootPasswordName), copy.note.rootPassword);
   await syncFolder(draft);
@@ -58,12 +58,12 @@ export async function installSnapshot(
 async function copyToDraft(
   copy: SnapshotCopy,
   directory: string,
-  onPiece: OnPiece,
+  onChunk: OnPiece,
 ): Promise<string> {
   const draft = draftDirectoryOf(directory);
   await rm(draft, { recursive: true, force: true });
   try {
-    await receiveFiles(draft, copy, onPiece);
+    await receiveFiles(draft, copy, onChunk);
   } catch (thrown) {
     await rm(draft, { recursive: true, force: true });
     throw thrown;
@@ -71,7 +71,7 @@ async function copyToDraft(
   return draft;
 }
 
-/** Null for data that the whole log has made. A damaged note names a snapshot older than all. */
+/** Returns null for data that was built from the whole log. A damaged file gives index 0. */
 export async function originOf(dataDirectory: string): Promise<SnapshotOrigin | null> {
   try {
     return originSchema.parse(JSON.parse(await readFile(join(dataDirectory, originName), 'utf8')));

@@ -10,11 +10,11 @@ import type { LogStart } from './log-start.ts';
 import type { SnapshotMemory } from './snapshot-memory.ts';
 import type { SnapshotParts } from './snapshot-parts.ts';
 
-/** While a new log start waits for MySQL and the disk, they are polled so often, and so long. */
+/** The interval and number of polls while a new log start waits for MySQL and the disk. */
 const reachPollMs = 10;
 const reachPollsMax = 100;
 
-/** What a node keeps for its own sake. */
+/** The snapshots and the log that a node retains for its own needs. */
 interface Retention {
   /** The indexes of the snapshots that stay. */
   readonly snapshots: readonly number[];
@@ -52,18 +52,18 @@ export class LogCompactor {
     const logBytes = await logBytesBehind(0);
     const freeBytes = (await shelf.freeBytes()).log;
     const size = { logBytes, budgetBytes: logBudget({ ...limits, logBytes, freeBytes }) };
-    const heeded = await this.#heeded(this.#claims(peers, pendingIndex), size);
+    const granted = await this.#granted(this.#claims(peers, pendingIndex), size);
     // Rather than fill its disk, a node does without a standing snapshot.
     const isOverBudget = this.#memory.mayGoWithout && logBytes > size.budgetBytes;
     const own =
       this.#memory.isStanding && !isOverBudget
-        ? this.#beforeSnapshots(heeded)
+        ? this.#beforeSnapshots(granted)
         : await this.#beforeNewest(size);
-    // One that does not serve may be built from a snapshot right now.
+    // A server that is not serving may be in the middle of a rebuild from a snapshot.
     const isServing = isServerReady(bridge.state.kind);
     const hold = oldestHold({
       logBytes,
-      heeded,
+      heeded: granted,
       everyLogBytes: own.uncompactedBytes,
       isFirstReleaseLetIn: this.#parts.isFirstReleaseLetIn(),
       own: [own.hold, { by: 'its MySQL', index: isServing ? bridge.status.appliedIndex : 0 }],
@@ -93,9 +93,15 @@ export class LogCompactor {
   #beforeSnapshots(holds: readonly LogHold[]): Retention {
     const { limits, shelf } = this.#parts;
     const { reachedIndex } = this.#memory;
-    const [held, sound] = [indexesOf(shelf.held), indexesOf(this.#memory.sound)];
-    const snapshots = keptSnapshots({ held, sound, holds, reachedIndex, count: limits.kept });
-    const oldest = sound.find((index) => snapshots.includes(index) && index <= reachedIndex);
+    const [held, trusted] = [indexesOf(shelf.held), indexesOf(this.#memory.sound)];
+    const snapshots = keptSnapshots({
+      held,
+      sound: trusted,
+      holds,
+      reachedIndex,
+      count: limits.kept,
+    });
+    const oldest = trusted.find((index) => snapshots.includes(index) && index <= reachedIndex);
     const by = oldest === undefined ? 'the lack of a snapshot' : 'the oldest snapshot';
     return { snapshots, hold: { by, index: oldest ?? 0 }, uncompactedBytes: limits.everyLogBytes };
   }
@@ -114,7 +120,7 @@ export class LogCompactor {
     return { snapshots: indexesOf(shelf.held).filter(isNeeded), hold, uncompactedBytes };
   }
 
-  /** The highest index after which the log still has so many bytes. */
+  /** The highest index after which the log still has at least `bytes`. */
   async #indexBefore(bytes: number): Promise<number> {
     const { logBytesBehind, raft } = this.#parts;
     let [low, high]: [number, number] = [raft.status.firstIndex - 1, raft.status.lastIndex];
@@ -172,22 +178,22 @@ export class LogCompactor {
     const pending = pendingIndex === null ? [] : [pendingIndex];
     return [
       ...this.#members.look(peers, raft.status),
-      ...this.#memory.known.readers.flatMap((place) => claimsOf(place, clock.wallMs())),
+      ...this.#memory.known.readers.flatMap((position) => claimsOf(position, clock.wallMs())),
       ...this.#temporary.map((index) => ({ by: 'the newest snapshot', index, isUnlimited: false })),
       ...pending.map((index) => ({ by: 'a copy that is under way', index, isUnlimited: true })),
     ];
   }
 
-  /** The claims that count. What the log has lost already is held by nobody. */
-  async #heeded(claims: readonly HoldClaim[], size: LogSize): Promise<readonly LogHold[]> {
+  /** Returns the claims that are within the limits, and whose entries are still in the log. */
+  async #granted(claims: readonly HoldClaim[], size: LogSize): Promise<readonly LogHold[]> {
     const { limits, logBytesBehind, raft } = this.#parts;
-    const heeded: LogHold[] = [];
+    const granted: LogHold[] = [];
     for (const claim of claims.filter(({ index }) => index >= raft.status.firstIndex - 1)) {
       const { by, index } = claim;
       const sizes = { ...size, bytesMax: limits.heldLogBytes, bytes: await logBytesBehind(index) };
-      if (isHeeded(claim, sizes)) heeded.push({ by, index });
+      if (isHeeded(claim, sizes)) granted.push({ by, index });
     }
-    return heeded;
+    return granted;
   }
 }
 

@@ -10,7 +10,7 @@ export type LogStart = Pick<SnapshotNote, 'index' | 'term' | 'ledger' | 'members
 
 const startSchema = noteSchema.pick({ index: true, term: true, ledger: true, membership: true });
 const fileSchema = z.object({ version: z.literal(1), starts: z.array(startSchema) });
-/** Of the starts that the log has yet to reach, so many of the newest are kept. */
+/** The maximum number of kept starts that the log has yet to reach. */
 const unreachedMax = 4;
 
 export function logStartOf({ index, term, ledger, membership }: LogStart): LogStart {

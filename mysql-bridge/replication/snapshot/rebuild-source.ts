@@ -19,7 +19,7 @@ import type { SnapshotMemory } from './snapshot-memory.ts';
 import type { SnapshotNote } from './snapshot-note.ts';
 import type { SnapshotParts } from './snapshot-parts.ts';
 
-/** Data that a repair has set aside is deleted only while so many servers are healthy. */
+/** Data that a repair has set aside is deleted only while this many servers are healthy. */
 const healthyServersMin = 2;
 
 /** A clone does not fit beside the old data, and would fit without it. */
@@ -34,7 +34,7 @@ export class RebuildSource implements CopySource {
   readonly #jobs: SnapshotJobs;
   readonly #check: CopyCheck;
   readonly #failedDonors = new Set<string>();
-  #seedWish: SeedWish | null = null;
+  #seedRequest: SeedWish | null = null;
   /** Why no clone could begin at the last poll. */
   #obstacle: string | null = null;
 
@@ -47,9 +47,9 @@ export class RebuildSource implements CopySource {
 
   /** The copy of the primary that a reseed still lacks. */
   get missingSeed(): SeedWish | null {
-    const wish = this.#seedWish;
-    if (wish === null || this.hasSeed()) return null;
-    return { ...wish, fromIndex: Math.max(wish.fromIndex, this.#memory.oldestIndex) };
+    const request = this.#seedRequest;
+    if (request === null || this.hasSeed()) return null;
+    return { ...request, fromIndex: Math.max(request.fromIndex, this.#memory.oldestIndex) };
   }
 
   /** Whether a repair waits for a copy of another node. */
@@ -66,7 +66,9 @@ export class RebuildSource implements CopySource {
     return this.#check.close();
   }
 
-  /** Gives up what no repair needs any more, and what is in the way. */
+  /**
+   * Stops or deletes a clone that no repair needs, and deletes set-aside data if space is short.
+   */
   async tidy(peers: readonly SnapshotPeer[]): Promise<void> {
     const { bridge, shelf } = this.#parts;
     const { cause } = bridge.status.repair;
@@ -93,7 +95,7 @@ export class RebuildSource implements CopySource {
     this.#obstacle = 'obstacle' in choice ? choice.obstacle : null;
     if ('obstacle' in choice) return;
     const { donor } = choice;
-    const order = {
+    const task = {
       donor,
       fromIndex: this.missingSeed?.fromIndex ?? this.#memory.oldestIndex,
       checkSpace: (tableBytes: number) => this.#checkSpace(tableBytes),
@@ -102,7 +104,7 @@ export class RebuildSource implements CopySource {
     // Every donor has failed, so they all get another turn.
     if (failed.has(donor)) failed.clear();
     const { outcome } = this.#jobs.begin('clone', (signal) =>
-      new CloneRecipient(this.#parts, order, signal).run(this.#jobs),
+      new CloneRecipient(this.#parts, task, signal).run(this.#jobs),
     );
     outcome.then(
       () => failed.clear(),
@@ -110,7 +112,7 @@ export class RebuildSource implements CopySource {
     );
   }
 
-  // See `CopySource` for the rest.
+  // The following methods are documented in `CopySource`.
 
   origin(): Promise<SnapshotOrigin | null> {
     return this.#parts.shelf.server.origin();
@@ -138,13 +140,13 @@ export class RebuildSource implements CopySource {
     const origin = await this.origin();
     await this.#memory.suspect(
       { takenBy, takenAt: new Date(untilMs).toISOString() },
-      ...shelf.held.filter((note) => note.takenBy === takenBy),
+      ...shelf.held.filter((manifest) => manifest.takenBy === takenBy),
       ...(origin === null ? [] : [origin]),
     );
   }
 
-  wantSeed(wish: SeedWish | null): void {
-    this.#seedWish = wish;
+  wantSeed(request: SeedWish | null): void {
+    this.#seedRequest = request;
   }
 
   hasSeed(): boolean {
@@ -159,15 +161,16 @@ export class RebuildSource implements CopySource {
     return copy === this.#incoming || this.#check.isVerified(copy);
   }
 
-  async inPlaceOf(condemned: Pick<Condemnation, 'isFresh'> | null): Promise<RebuildStart> {
+  async inPlaceOf(cause: Pick<Condemnation, 'isFresh'> | null): Promise<RebuildStart> {
     const { shelf } = this.#parts;
     const builtFrom = (await this.origin())?.index ?? null;
     const { isLogWhole, sound } = this.#memory;
     const copy = this.#seed ?? (isLogWhole ? null : this.#incoming);
     if (copy !== null) return { kind: 'ready', copy };
-    const fault = { isLogWhole, isFresh: condemned?.isFresh === true, builtFrom };
-    const note = startingSnapshot(sound, fault);
-    if (note !== 'none-fits') return { kind: 'ready', copy: note && shelf.copyOf(note) };
+    const fault = { isLogWhole, isFresh: cause?.isFresh === true, builtFrom };
+    const manifest = startingSnapshot(sound, fault);
+    if (manifest !== 'none-fits')
+      return { kind: 'ready', copy: manifest && shelf.copyOf(manifest) };
     return { kind: 'wait', reason: this.#waitReason };
   }
 
@@ -198,7 +201,7 @@ export class RebuildSource implements CopySource {
       firstIndex - 1 <= index && index <= lastIndex;
     if (firstIndex === 1 || [...others, ...shelf.starts].some(isContinued))
       return await shelf.keep(others.map(({ index }) => index));
-    // Its note may be all that tells the next start what was before the log: it stays, unused.
+    // Keep the snapshot, unused: its manifest may be the only record of what precedes the log.
     this.#memory.judgeCopy(copy.note, 'damaged');
   }
 
@@ -209,17 +212,17 @@ export class RebuildSource implements CopySource {
   }
 
   get #seed(): SnapshotCopy | null {
-    const wish = this.#seedWish;
+    const request = this.#seedRequest;
     const fits = ({ takenBy, index }: SnapshotNote): boolean =>
-      takenBy === wish?.takenBy && index >= wish.fromIndex;
+      takenBy === request?.takenBy && index >= request.fromIndex;
     if (this.#incoming !== null && fits(this.#incoming.note)) return this.#incoming;
-    const note = this.#memory.sound.findLast(fits);
-    return note === undefined ? null : this.#parts.shelf.copyOf(note);
+    const manifest = this.#memory.sound.findLast(fits);
+    return manifest === undefined ? null : this.#parts.shelf.copyOf(manifest);
   }
 
-  /** A reseed needs the primary's data. Once the own data is lost, any healthy server will do. */
+  /** A reseed needs the primary's data. Once the local data is lost, any healthy server will do. */
   #onlyDonor(peers: readonly SnapshotPeer[]): string | null {
-    const takenBy = this.#seedWish?.takenBy ?? null;
+    const takenBy = this.#seedRequest?.takenBy ?? null;
     const isPrimary = peers.some(({ id, told }) => id === takenBy && told?.isPrimary === true);
     return isPrimary || this.#parts.bridge.state.kind !== 'rebuilding' ? takenBy : null;
   }

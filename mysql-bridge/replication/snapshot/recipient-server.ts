@@ -98,7 +98,7 @@ export async function startRecipientServer(options: RecipientOptions): Promise<R
   return { connection, [Symbol.asyncDispose]: () => kept.disposeAsync() };
 }
 
-/** Also for a server that an earlier process of this node has left behind. */
+/** Kills the server and removes its files, even if an earlier node process started it. */
 export async function removeRecipientServer(directory: string, clock: Clock): Promise<void> {
   await killLeftBehind([join(directory, 'data')], clock);
   for (const path of [dirname(socketPathFor(directory)), directory])

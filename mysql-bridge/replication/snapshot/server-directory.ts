@@ -51,10 +51,10 @@ export class ServerDirectory implements ServerFiles {
 
   /** Finds a whole clone that an earlier process has received, and removes a partial one. */
   async open(): Promise<void> {
-    const note = await readFile(join(this.#incomingDirectory, noteName), 'utf8')
+    const manifest = await readFile(join(this.#incomingDirectory, noteName), 'utf8')
       .then(decodeNote)
       .catch(() => null);
-    this.#hold(note);
+    this.#hold(manifest);
     if (this.incoming === null) await this.deleteIncoming();
   }
 
@@ -70,12 +70,12 @@ export class ServerDirectory implements ServerFiles {
     };
   }
 
-  async receive(order: CopyOrder): Promise<void> {
+  async receive(task: CopyOrder): Promise<void> {
     await this.deleteIncoming();
     try {
       await mkdir(this.#incomingDirectory, { recursive: true, mode: 0o700 });
       await syncFolder(this.#directory);
-      this.#hold(await writeCopy(this.#incomingDirectory, order, this.#options));
+      this.#hold(await writeCopy(this.#incomingDirectory, task, this.#options));
     } catch (thrown) {
       await this.deleteIncoming();
       throw thrown;
@@ -123,8 +123,8 @@ export class ServerDirectory implements ServerFiles {
     return freeBytesOf(this.#directory);
   }
 
-  #hold(note: SnapshotCopy['note'] | null): void {
+  #hold(manifest: SnapshotCopy['note'] | null): void {
     const data = join(this.#incomingDirectory, 'data');
-    this.#incoming = note && { ...storedCopy(note, data), movableFrom: data };
+    this.#incoming = manifest && { ...storedCopy(manifest, data), movableFrom: data };
   }
 }

@@ -10,27 +10,27 @@ import type { SnapshotNote } from './snapshot-note.ts';
 import { bytesOf } from './snapshot-note.ts';
 import type { SnapshotParts } from './snapshot-parts.ts';
 
-/** A donor that restarts is back within so many looks. */
-const patienceLooks = 6;
+/** A donor that restarts is expected back within this many polls. */
+const donorWaitPolls = 6;
 
 export type SnapshotRange = Pick<SnapshotWish, 'from' | 'to' | 'takenBy' | 'takesUnsound'>;
 
-/** Gets snapshots of other nodes onto the shelf, and says how far it is. */
+/** Downloads snapshots from other nodes into the store, and reports its progress. */
 export class SnapshotFetcher {
   readonly #parts: SnapshotParts;
   readonly #memory: SnapshotMemory;
   #progress: TransferProgress | null = null;
   #damaged: DamagedCopy | null = null;
-  /** When bytes came last. */
-  #movedMs: number;
+  /** When data last arrived. */
+  #receivedMs: number;
 
   constructor(parts: SnapshotParts, memory: SnapshotMemory) {
     this.#parts = parts;
     this.#memory = memory;
-    this.#movedMs = parts.clock.monotonicMs();
+    this.#receivedMs = parts.clock.monotonicMs();
   }
 
-  /** Also between two attempts: the others keep the snapshot, and the log behind it. */
+  /** Also reported between attempts, so that other nodes keep the snapshot and the log after it. */
   get progress(): TransferProgress | null {
     const { begun } = this.#parts.shelf;
     if (this.#progress?.donor) return this.#progress;
@@ -49,7 +49,7 @@ export class SnapshotFetcher {
     return this.#damaged;
   }
 
-  /** Who finds a copy damaged says so, and its donor takes it out of its offer. */
+  /** Handles reports of damaged copies: the recipient reports one until its donor withdraws it. */
   hear(peers: readonly SnapshotPeer[]): void {
     for (const { id, told } of peers) {
       if (told === null) continue;
@@ -60,14 +60,14 @@ export class SnapshotFetcher {
     }
   }
 
-  /** A donor that is gone is waited for as long as it would take to begin again. */
+  /** Waits for an unreachable donor for about as long as starting over would take. */
   choose(peers: readonly SnapshotPeer[], range: SnapshotRange): Donation | null {
     const donors = peers.filter(({ id }) => id !== this.#damaged?.donor);
     return chooseDonation(donors, {
       ...range,
       isSound: (snapshot) => this.#memory.isSound(snapshot),
       begun: this.#parts.shelf.begun,
-      isPatient: this.#isPatient,
+      isPatient: this.#waitsForDonor,
     });
   }
 
@@ -81,16 +81,16 @@ export class SnapshotFetcher {
     return (await this.#spaceFault(donation)) === null ? donation : null;
   }
 
-  /** Whether a silent member may have the rest of the snapshot that is here in part. */
+  /** Whether an unreachable member may have the rest of the partly downloaded snapshot. */
   awaitsDonor(peers: readonly SnapshotPeer[]): boolean {
     const isBegun = this.#parts.shelf.begun !== null;
-    return isBegun && this.#isPatient && peers.some(({ told }) => told === null);
+    return isBegun && this.#waitsForDonor && peers.some(({ told }) => told === null);
   }
 
-  get #isPatient(): boolean {
+  get #waitsForDonor(): boolean {
     const { clock, limits } = this.#parts;
     const spentMs = (1000 * (this.#progress?.bytes ?? 0)) / limits.bytesPerSecond;
-    return clock.monotonicMs() - this.#movedMs < patienceLooks * limits.lookMs + spentMs;
+    return clock.monotonicMs() - this.#receivedMs < donorWaitPolls * limits.lookMs + spentMs;
   }
 
   #isResumed({ snapshot }: Donation): boolean {
@@ -103,7 +103,7 @@ export class SnapshotFetcher {
     return spaceFault((await this.#parts.shelf.freeBytes()).snapshots, needed);
   }
 
-  /** `check` is called for each piece, and may throw. */
+  /** `check` is called for each chunk, and may throw. */
   async fetch(
     donation: Donation,
     signal: AbortSignal,
@@ -113,24 +113,24 @@ export class SnapshotFetcher {
     const { donor, snapshot } = donation;
     const { index, bytes: totalBytes } = snapshot;
     const isResumed = this.#isResumed(donation);
-    const noRoom = await this.#spaceFault(donation);
-    if (noRoom !== null) throw new SnapshotFetchError(noRoom);
+    const shortage = await this.#spaceFault(donation);
+    if (shortage !== null) throw new SnapshotFetchError(shortage);
     const copy = await donors.openCopy(donation, signal);
     const progress = { index, donor, bytes: 0, totalBytes, bytesPerSecond: 0 };
     this.#progress = progress;
     logger.info('snapshot-fetching', { index, donor, totalBytes, isResumed });
     const fresh = { bytes: 0, sinceMs: clock.monotonicMs() };
-    const onPiece = (bytes: number, isNew: boolean): void => {
+    const onChunk = (bytes: number, isNew: boolean): void => {
       check();
-      this.#movedMs = clock.monotonicMs();
+      this.#receivedMs = clock.monotonicMs();
       progress.bytes = Math.min(totalBytes, progress.bytes + bytes);
       if (isNew) fresh.bytes += bytes;
       progress.bytesPerSecond = Math.round(
-        (1000 * fresh.bytes) / (this.#movedMs - fresh.sinceMs + 1),
+        (1000 * fresh.bytes) / (this.#receivedMs - fresh.sinceMs + 1),
       );
     };
     try {
-      await shelf.fetch(copy, { signal, onPiece });
+      await shelf.fetch(copy, { signal, onPiece: onChunk });
       this.#memory.judgeCopy(snapshot, 'intact');
       logger.info('snapshot-fetched', { index, donor, newBytes: fresh.bytes });
       return copy.note;
@@ -145,11 +145,13 @@ export class SnapshotFetcher {
     }
   }
 
-  /** Whether what is here in part is of no use: there is a newer one, or the others gave it up. */
+  /**
+   * Whether the partial download is useless: there is a newer snapshot, or its hold has expired.
+   */
   get isBegunStale(): boolean {
     const { clock, limits, shelf } = this.#parts;
     if (shelf.begun === null) return false;
-    const isOld = clock.monotonicMs() - this.#movedMs > transferLooks * limits.lookMs;
+    const isOld = clock.monotonicMs() - this.#receivedMs > transferLooks * limits.lookMs;
     return isOld || shelf.begun.index <= (this.#memory.sound.at(-1)?.index ?? 0);
   }
 }

@@ -9,20 +9,20 @@ import type { DamagedPage } from '../server/page-check.ts';
 import { FileSum, PageDamagedError } from './file-sum.ts';
 import type { SnapshotFile, SnapshotNote } from './snapshot-note.ts';
 
-/** So few that a checksum over them holds up no heartbeat of Raft (HAZARDS H29). */
+/** Small enough that computing a checksum does not delay Raft's heartbeats (H29). */
 const readBytes = 256 * 1024;
-/** A sync of more would keep commits on the same disk waiting. */
+/** A larger sync would delay commits on the same disk. */
 const unsyncedBytesMax = 8 * 1024 * 1024;
 /**
- * So many files are written or synced at once. Node.js has four threads for file operations, and
- * the Raft log must always find a free one.
+ * The number of files that are written or synced at once. Node.js has four threads for file
+ * operations, and the Raft log must always find a free one.
  */
 const filesAtOnce = 3;
 
-/** A snapshot wherever it lies: on this disk, at another node, in a backup. */
+/** A readable snapshot: on this disk, on another node, or in a backup. */
 export interface SnapshotCopy {
   readonly note: SnapshotNote;
-  /** The file at this place of the note's list, from this byte on. */
+  /** Reads `manifest.files[file]`, starting at byte `from`. */
   read(file: number, from: number): AsyncIterable<Uint8Array>;
   /** With this, the first damaged page of each file is reported, and the copy is not refused. */
   readonly onDamagedPage?: (page: DamagedPage) => void;
@@ -30,7 +30,7 @@ export interface SnapshotCopy {
   readonly movableFrom?: string;
 }
 
-/** Told of each piece. `isNew` is false for what an earlier attempt has brought. */
+/** Called for each chunk. `isNew` is false for data that was already on disk. */
 export type OnPiece = (bytes: number, isNew: boolean) => Promise<void> | void;
 
 export function readFrom(path: string, start: number): AsyncIterable<Uint8Array> {
@@ -38,12 +38,12 @@ export function readFrom(path: string, start: number): AsyncIterable<Uint8Array>
 }
 
 /** A snapshot on this disk. A file that is gone reads as empty, so the reader finds damage. */
-export function storedCopy(note: SnapshotNote, directory: string): SnapshotCopy {
+export function storedCopy(manifest: SnapshotNote, directory: string): SnapshotCopy {
   return {
-    note,
+    note: manifest,
     async *read(file, from) {
       try {
-        yield* readFrom(join(directory, note.files[file]?.path ?? ''), from);
+        yield* readFrom(join(directory, manifest.files[file]?.path ?? ''), from);
       } catch (thrown) {
         if (codeOf(thrown) !== 'ENOENT' || !existsSync(dirname(directory))) throw thrown;
       }
@@ -52,10 +52,10 @@ export function storedCopy(note: SnapshotNote, directory: string): SnapshotCopy 
 }
 
 /**
- * Makes every file and folder below `directory` durable, and answers what they are. Rejects with
- * MYSQL_PAGE_DAMAGED at the first damaged page.
+ * Syncs every file and directory below `directory`, and returns their sizes and checksums. Rejects
+ * with MYSQL_PAGE_DAMAGED at the first damaged page.
  */
-export async function settleFiles(directory: string, onPiece: OnPiece): Promise<SnapshotFile[]> {
+export async function settleFiles(directory: string, onChunk: OnPiece): Promise<SnapshotFile[]> {
   const entries = await readdir(directory, { recursive: true, withFileTypes: true });
   const paths = entries.map((entry) => {
     const path = join(entry.parentPath, entry.name).slice(directory.length + 1);
@@ -68,7 +68,7 @@ export async function settleFiles(directory: string, onPiece: OnPiece): Promise<
     await using opened = new AsyncDisposableStack();
     const file = opened.use(await open(join(directory, path), 'r'));
     const sum = new FileSum(path);
-    if (!isFolder({ path })) await readInto(sum, file, buffer, onPiece);
+    if (!isFolder({ path })) await readInto(sum, file, buffer, onChunk);
     if (sum.damagedPage !== undefined) throw new PageDamagedError(sum.damagedPage);
     files.push({ path, bytes: sum.bytes, crc32: sum.crc32 });
     await syncs.add(syncAndClose(file, opened.move()));
@@ -79,17 +79,18 @@ export async function settleFiles(directory: string, onPiece: OnPiece): Promise<
 }
 
 /**
- * Writes the files of a snapshot into `directory`, durably, going on behind what is there. Rejects
- * with RAFT_SNAPSHOT_DAMAGED when the copy has other bytes than its note says, or a damaged page.
+ * Writes the files of a snapshot durably into `directory`, and resumes partial files. Rejects with
+ * RAFT_SNAPSHOT_DAMAGED if a file does not match the manifest, or has a damaged page.
  */
 export async function receiveFiles(
   directory: string,
   copy: SnapshotCopy,
-  onPiece: OnPiece,
+  onChunk: OnPiece,
 ): Promise<void> {
   const { files, index } = copy.note;
-  const folders = ['', ...files.filter(isFolder).map(({ path }) => path)];
-  for (const path of folders) await mkdir(join(directory, path), { recursive: true, mode: 0o750 });
+  const directories = ['', ...files.filter(isFolder).map(({ path }) => path)];
+  for (const path of directories)
+    await mkdir(join(directory, path), { recursive: true, mode: 0o750 });
   const buffer = new Uint8Array(readBytes);
   await using syncs = new TaskWindow(filesAtOnce);
   const receive = async (at: number, wanted: SnapshotFile): Promise<boolean> => {
@@ -97,9 +98,13 @@ export async function receiveFiles(
     await using opened = new AsyncDisposableStack();
     const file = opened.use(await open(path, 'a+', 0o640));
     const sum = new FileSum(wanted.path);
-    await readInto(sum, file, buffer, onPiece);
+    await readInto(sum, file, buffer, onChunk);
     if (sum.bytes < wanted.bytes)
-      await append(file, copy.read(at, sum.bytes), { sum, bytesMax: wanted.bytes, onPiece });
+      await append(file, copy.read(at, sum.bytes), {
+        sum,
+        bytesMax: wanted.bytes,
+        onPiece: onChunk,
+      });
     const isRight = sum.matches(wanted);
     if (isRight) expectIntactPages(sum, copy);
     await (isRight ? syncs.add(syncAndClose(file, opened.move())) : rm(path));
@@ -107,12 +112,12 @@ export async function receiveFiles(
   };
   for (const [at, wanted] of files.entries()) {
     if (isFolder(wanted)) continue;
-    // The first time, a loss of power may have spoilt what was there.
+    // Try twice, because a power loss may have corrupted the partial file.
     if (!((await receive(at, wanted)) || (await receive(at, wanted))))
       throw new SnapshotDamagedError(index, wanted.path);
   }
   await syncs.finish();
-  for (const path of folders) await syncFolder(join(directory, path));
+  for (const path of directories) await syncFolder(join(directory, path));
 }
 
 /** Reads a whole snapshot. Rejects as `receiveFiles` does. */
@@ -121,9 +126,9 @@ export async function verifyFiles(copy: SnapshotCopy, signal: AbortSignal): Prom
   for (const [at, wanted] of files.entries()) {
     if (isFolder(wanted)) continue;
     const sum = new FileSum(wanted.path);
-    for await (const piece of copy.read(at, 0)) {
+    for await (const chunk of copy.read(at, 0)) {
       signal.throwIfAborted();
-      sum.take(piece);
+      sum.take(chunk);
     }
     if (!sum.matches(wanted)) throw new SnapshotDamagedError(index, wanted.path);
     expectIntactPages(sum, copy);
@@ -145,7 +150,7 @@ function expectIntactPages({ damagedPage }: FileSum, copy: SnapshotCopy): void {
 /** Updates `sum` as the file grows. Stops early if the file grows past `bytesMax`. */
 async function append(
   file: FileHandle,
-  pieces: AsyncIterable<Uint8Array>,
+  chunks: AsyncIterable<Uint8Array>,
   {
     sum,
     bytesMax,
@@ -153,11 +158,11 @@ async function append(
   }: { readonly sum: FileSum; readonly bytesMax: number; readonly onPiece: OnPiece },
 ): Promise<void> {
   let syncedBytes = sum.bytes;
-  for await (const piece of pieces) {
-    await file.appendFile(piece);
-    sum.take(piece);
+  for await (const chunk of chunks) {
+    await file.appendFile(chunk);
+    sum.take(chunk);
     if (sum.bytes > bytesMax) break;
-    await onPiece(piece.length, true);
+    await onPiece(chunk.length, true);
     if (sum.bytes - syncedBytes < unsyncedBytesMax) continue;
     await file.datasync();
     syncedBytes = sum.bytes;
@@ -173,12 +178,12 @@ async function readInto(
   sum: FileSum,
   file: FileHandle,
   buffer: Uint8Array,
-  onPiece: OnPiece,
+  onChunk: OnPiece,
 ): Promise<void> {
   for (;;) {
     const { bytesRead } = await file.read(buffer, 0, buffer.length, sum.bytes);
     if (bytesRead === 0) return;
     sum.take(buffer.subarray(0, bytesRead));
-    await onPiece(bytesRead, false);
+    await onChunk(bytesRead, false);
   }
 }

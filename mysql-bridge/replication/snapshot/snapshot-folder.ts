@@ -19,7 +19,7 @@ import { type CopyOptions, removeCopy, writeCopy } from './write-copy.ts';
 
 const memoryName = 'memory.json';
 const finishedName = /^[1-9][0-9]*$/;
-/** Nothing in these is worth anything after a crash. */
+/** Temporary directories, which are deleted after a crash. */
 const [copyingName, removingName] = ['copying', 'removing'];
 const fetchingName = 'fetching';
 
@@ -34,8 +34,8 @@ export interface SnapshotFolderOptions extends CopyOptions {
 }
 
 /**
- * The snapshots of a node on its disk, each in a folder named after its log index. One that has its
- * name is whole: it gets that by a rename, when everything in it is durable.
+ * Stores a node's snapshots on disk, each in a directory named after its log index. A snapshot is
+ * renamed to that name only when it is complete and durable.
  */
 export class SnapshotFolder implements SnapshotShelf {
   readonly server: ServerDirectory;
@@ -45,20 +45,20 @@ export class SnapshotFolder implements SnapshotShelf {
   /** Every directory that may have snapshots. */
   readonly #directories: readonly string[];
   #held: readonly SnapshotNote[] = [];
-  #begun: SnapshotNote | null = null;
+  #partial: SnapshotNote | null = null;
   #starts: readonly LogStart[] = [];
   #memory: string | null = null;
   #changed: Promise<unknown> = Promise.resolve();
 
-  /** Looks what is there, and changes nothing. */
+  /** Reads the existing snapshots, and changes nothing. */
   static async open(options: SnapshotFolderOptions): Promise<SnapshotFolder> {
-    const folder = new SnapshotFolder(options);
-    const notes = (await folder.#finishedNames()).map((name) => folder.#read(name));
-    folder.#hold((await Promise.all(notes)).filter((note) => note !== null));
-    if (existsSync(folder.#path(fetchingName))) folder.#begun = await folder.#read(fetchingName);
-    folder.#memory = await stateFile(join(options.directory, memoryName)).read();
-    folder.#starts = await folder.#readStarts();
-    return folder;
+    const store = new SnapshotFolder(options);
+    const manifests = (await store.#finishedNames()).map((name) => store.#read(name));
+    store.#hold((await Promise.all(manifests)).filter((manifest) => manifest !== null));
+    if (existsSync(store.#path(fetchingName))) store.#partial = await store.#read(fetchingName);
+    store.#memory = await stateFile(join(options.directory, memoryName)).read();
+    store.#starts = await store.#readStarts();
+    return store;
   }
 
   private constructor(options: SnapshotFolderOptions) {
@@ -73,7 +73,7 @@ export class SnapshotFolder implements SnapshotShelf {
   }
 
   get begun(): SnapshotNote | null {
-    return this.#begun;
+    return this.#partial;
   }
 
   get starts(): readonly LogStart[] {
@@ -87,7 +87,7 @@ export class SnapshotFolder implements SnapshotShelf {
   /** Removes what a crash has left. */
   async sweep(): Promise<void> {
     for (const directory of this.#directories) {
-      const isBegunHere = this.#begun !== null && directory === this.#directory;
+      const isBegunHere = this.#partial !== null && directory === this.#directory;
       for (const name of [copyingName, removingName, ...(isBegunHere ? [] : [fetchingName])])
         await removeCopy(join(directory, name), this.#options.clock);
     }
@@ -101,14 +101,14 @@ export class SnapshotFolder implements SnapshotShelf {
     });
   }
 
-  async copyServer(order: CopyOrder): Promise<void> {
+  async copyServer(task: CopyOrder): Promise<void> {
     await this.#make(copyingName);
     try {
-      const note = await writeCopy(this.#path(copyingName), order, this.#options);
-      await this.#finish(copyingName, note);
+      const manifest = await writeCopy(this.#path(copyingName), task, this.#options);
+      await this.#finish(copyingName, manifest);
     } catch (thrown) {
       await this.#clear(copyingName);
-      throw order.signal.aborted ? order.signal.reason : thrown;
+      throw task.signal.aborted ? task.signal.reason : thrown;
     }
   }
 
@@ -118,11 +118,11 @@ export class SnapshotFolder implements SnapshotShelf {
   ): Promise<void> {
     const { note } = copy;
     const isThere = existsSync(this.#path(fetchingName));
-    if (!isThere || this.#begun === null || !isSameSnapshot(this.#begun, note)) {
-      this.#begun = null;
+    if (!isThere || this.#partial === null || !isSameSnapshot(this.#partial, note)) {
+      this.#partial = null;
       await this.#make(fetchingName);
       await replaceFile(this.#path(fetchingName, noteName), encodeNote(note));
-      this.#begun = note;
+      this.#partial = note;
     }
     const throttle = new Throttle(this.#options.clock, this.#options.mebibytesPerSecond, signal);
     await receiveFiles(this.#path(fetchingName, 'data'), copy, async (bytes, isNew) => {
@@ -130,31 +130,33 @@ export class SnapshotFolder implements SnapshotShelf {
       await throttle.took(isNew ? bytes : 0);
     });
     await this.#finish(fetchingName, note);
-    this.#begun = null;
+    this.#partial = null;
   }
 
-  async verify(note: SnapshotNote, signal: AbortSignal): Promise<void> {
-    await verifyFiles(this.copyOf(note), signal);
+  async verify(manifest: SnapshotNote, signal: AbortSignal): Promise<void> {
+    await verifyFiles(this.copyOf(manifest), signal);
   }
 
   async dropBegun(): Promise<void> {
-    this.#begun = null;
+    this.#partial = null;
     await this.#clear(fetchingName);
   }
 
-  /** And what cannot be read. One that is finished after this call stays. */
+  /**
+   * Removes all other snapshots, including unreadable ones, but none that finishes after this call.
+   */
   keep(indexes: readonly number[]): Promise<void> {
-    const doomed = this.#held.filter(({ index }) => !indexes.includes(index));
+    const unwanted = this.#held.filter(({ index }) => !indexes.includes(index));
     return this.#inTurn(async () => {
-      this.#hold(this.#held.filter((note) => !doomed.includes(note)));
+      this.#hold(this.#held.filter((manifest) => !unwanted.includes(manifest)));
       const kept = this.#held.map(({ index }) => String(index));
       for (const name of await this.#finishedNames())
         if (!kept.includes(name)) await this.#remove(name);
     });
   }
 
-  copyOf(note: SnapshotNote): SnapshotCopy {
-    return storedCopy(note, join(this.#find(String(note.index)), 'data'));
+  copyOf(manifest: SnapshotNote): SnapshotCopy {
+    return storedCopy(manifest, join(this.#find(String(manifest.index)), 'data'));
   }
 
   async freeBytes(): Promise<{ readonly snapshots: number; readonly log: number }> {
@@ -180,32 +182,32 @@ export class SnapshotFolder implements SnapshotShelf {
     });
   }
 
-  #finish(name: string, note: SnapshotNote): Promise<void> {
+  #finish(name: string, manifest: SnapshotNote): Promise<void> {
     return this.#inTurn(async () => {
-      const finished = String(note.index);
+      const finished = String(manifest.index);
       await syncFolder(this.#path(name));
-      this.#hold(this.#held.filter(({ index }) => index !== note.index));
+      this.#hold(this.#held.filter(({ index }) => index !== manifest.index));
       await this.#clear(removingName);
       if (existsSync(this.#path(finished)))
         await rename(this.#path(finished), this.#path(removingName));
       await rename(this.#path(name), this.#path(finished));
       await syncFolder(this.#directory);
       await syncFolder(dirname(this.#directory));
-      this.#hold([...this.#held, note]);
+      this.#hold([...this.#held, manifest]);
       await this.#clear(removingName);
     });
   }
 
-  /** Under another name first: half of a snapshot never looks like one. */
+  /** Renames first, so that a half-deleted snapshot never looks complete. */
   async #remove(name: string): Promise<void> {
-    const place = this.#find(name);
-    const removing = join(dirname(place), removingName);
+    const path = this.#find(name);
+    const removing = join(dirname(path), removingName);
     await rm(removing, { recursive: true, force: true });
-    await rename(place, removing);
+    await rename(path, removing);
     await rm(removing, { recursive: true, force: true });
   }
 
-  /** Names in the folder change one act at a time. */
+  /** Serializes changes to the directory. */
   #inTurn(act: () => Promise<void>): Promise<void> {
     const done = this.#changed.then(act);
     this.#changed = done.catch(() => undefined);
@@ -215,10 +217,10 @@ export class SnapshotFolder implements SnapshotShelf {
   async #read(name: string): Promise<SnapshotNote | null> {
     const path = join(this.#find(name), noteName);
     try {
-      const note = decodeNote(await readFile(path, 'utf8'));
-      if (![fetchingName, String(note.index)].includes(name))
-        throw new Error(`it is of log index ${note.index}`);
-      return note;
+      const manifest = decodeNote(await readFile(path, 'utf8'));
+      if (![fetchingName, String(manifest.index)].includes(name))
+        throw new Error(`it is of log index ${manifest.index}`);
+      return manifest;
     } catch (thrown) {
       this.#options.logger.warn('snapshot-unreadable', { path, reason: messageOf(thrown) });
       return null;
@@ -237,8 +239,8 @@ export class SnapshotFolder implements SnapshotShelf {
     }
   }
 
-  #hold(notes: readonly SnapshotNote[]): void {
-    this.#held = notes.toSorted((left, right) => left.index - right.index);
+  #hold(manifests: readonly SnapshotNote[]): void {
+    this.#held = manifests.toSorted((left, right) => left.index - right.index);
   }
 
   async #make(name: string): Promise<void> {
@@ -262,10 +264,10 @@ export class SnapshotFolder implements SnapshotShelf {
     );
   }
 
-  /** The place of a snapshot, in whichever directory has it. */
+  /** The path of a snapshot, in whichever directory has it. */
   #find(name: string): string {
-    const places = this.#directories.map((directory) => join(directory, name));
-    return places.find((place) => existsSync(place)) ?? this.#path(name);
+    const paths = this.#directories.map((directory) => join(directory, name));
+    return paths.find((path) => existsSync(path)) ?? this.#path(name);
   }
 
   #path(...names: readonly string[]): string {

@@ -26,8 +26,8 @@ import type { SnapshotParts } from './snapshot-parts.ts';
 import { type SnapshotOrderReport, SnapshotSchedule } from './snapshot-schedule.ts';
 
 /**
- * Polls what this node's log and its copies of the data need, and starts the parts that do it.
- * Raft, repairs and the admin port reach those parts from here.
+ * Periodically compacts the log, and starts the snapshots, downloads and clones that are due. Raft,
+ * repairs and the admin port reach snapshots through this class.
  */
 export class SnapshotKeeper implements SnapshotStore {
   readonly rebuilds: RebuildSource;
@@ -40,7 +40,7 @@ export class SnapshotKeeper implements SnapshotStore {
   readonly #compactor: LogCompactor;
   readonly #trails = new ReplicaTrails();
   readonly #closing = new AbortController();
-  #looking: Promise<void> = Promise.resolve();
+  #polling: Promise<void> = Promise.resolve();
   #freeBytes: number | null = null;
 
   constructor(parts: SnapshotParts) {
@@ -58,7 +58,7 @@ export class SnapshotKeeper implements SnapshotStore {
       jobs,
       donor: this.donor,
       closing: this.#closing.signal,
-      askPeers: () => this.#ask(),
+      askPeers: () => this.#pollPeers(),
     });
   }
 
@@ -71,7 +71,10 @@ export class SnapshotKeeper implements SnapshotStore {
     return {
       isTaking: kind === 'take',
       taking: kind === 'take' ? progress : null,
-      held: this.#memory.intact.map((note) => ({ ...labelOf(note), bytes: bytesOf(note) })),
+      held: this.#memory.intact.map((manifest) => ({
+        ...labelOf(manifest),
+        bytes: bytesOf(manifest),
+      })),
       fault: failure?.reason ?? null,
       fetching: kind === 'clone' ? progress : this.#fetcher.progress,
       damaged: this.#fetcher.damaged,
@@ -86,35 +89,35 @@ export class SnapshotKeeper implements SnapshotStore {
     };
   }
 
-  /** Begins to look what is due. */
+  /** Starts polling. */
   open(): void {
     const unsubscribe = this.#parts.bridge.onState(({ kind }) => {
       this.donor.poll();
       if (this.#schedule.isCopyingOwnServer) void this.#jobs.stop(`its MySQL is ${kind} now`);
     });
-    this.#looking = this.#keepLooking().finally(unsubscribe);
+    this.#polling = this.#pollLoop().finally(unsubscribe);
   }
 
   async close(): Promise<void> {
     const reason = 'this node is stopping';
     this.#closing.abort(new Error(reason));
     this.donor.stop(reason);
-    await Promise.all([this.rebuilds.close(), this.#jobs.stop(reason), this.#looking]);
+    await Promise.all([this.rebuilds.close(), this.#jobs.stop(reason), this.#polling]);
   }
 
-  /** Never rejects. */
+  /** Requests a snapshot for an operator or a backup. */
   order(): SnapshotOrderReport {
     return this.#schedule.order();
   }
 
-  /** For another node or a backup; null when it is not held. */
+  /** Returns a snapshot for another node or a backup to read; null if it is not stored here. */
   lend({ index, takenAt }: Pick<SnapshotLabel, 'index' | 'takenAt'>): SnapshotCopy | null {
     const { shelf } = this.#parts;
-    const note = shelf.held.find((one) => one.index === index && one.takenAt === takenAt);
-    return note === undefined ? null : shelf.copyOf(note);
+    const manifest = shelf.held.find((one) => one.index === index && one.takenAt === takenAt);
+    return manifest === undefined ? null : shelf.copyOf(manifest);
   }
 
-  /** Somebody outside of the cluster needs the log behind this index. */
+  /** Records that a reader outside the cluster needs the log after its index. */
   holdFor(reader: Omit<ReaderPlace, 'seenAt'>): void {
     const seenAt = new Date(this.#parts.clock.wallMs()).toISOString();
     this.#memory.hear({ readers: [{ ...reader, seenAt }] });
@@ -127,7 +130,7 @@ export class SnapshotKeeper implements SnapshotStore {
     return start === undefined ? null : logStartOf(start);
   }
 
-  // For Raft.
+  // The methods that Raft calls.
 
   /** A snapshot is preferred to a later log start, because its receiver can then fetch it. */
   describe(): SnapshotMeta | null {
@@ -164,7 +167,7 @@ export class SnapshotKeeper implements SnapshotStore {
   /** Until format 3, a log may begin only at a snapshot that is on the same node. */
   async #installSnapshot(offer: SnapshotOffer, signal: AbortSignal): Promise<LogStart> {
     const { raft, shelf } = this.#parts;
-    const peers = await this.#ask();
+    const peers = await this.#pollPeers();
     const to = offer.meta.last.index;
     const continued = (peers.find(({ id }) => id === offer.from)?.told?.firstIndex ?? to + 1) - 1;
     const from = Math.max(continued, raft.status.commitIndex + 1);
@@ -176,15 +179,15 @@ export class SnapshotKeeper implements SnapshotStore {
     return await this.#fetcher.fetch(donation, signal, offer.check);
   }
 
-  // By itself.
+  // The poll loop.
 
-  async #keepLooking(): Promise<void> {
+  async #pollLoop(): Promise<void> {
     const { logger, nextPoll, raft } = this.#parts;
     const { signal } = this.#closing;
     while (!signal.aborted) {
       try {
         const peers = await nextPoll(signal);
-        if (!raft.status.isRemoved) await this.#look(this.#hear(peers));
+        if (!raft.status.isRemoved) await this.#poll(this.#observe(peers));
       } catch (thrown) {
         endOnAssertion(thrown);
         if (!signal.aborted) logger.warn('snapshots-not-judged', { reason: messageOf(thrown) });
@@ -192,7 +195,7 @@ export class SnapshotKeeper implements SnapshotStore {
     }
   }
 
-  async #look(peers: readonly SnapshotPeer[]): Promise<void> {
+  async #poll(peers: readonly SnapshotPeer[]): Promise<void> {
     const { raft, replicas, shelf } = this.#parts;
     if (!mayLaterOneCome(peers, raft.status.leaderId !== null)) this.#memory.outgrow(0);
     for (const replica of this.#trails.look(replicas())) this.holdFor(replica);
@@ -212,8 +215,8 @@ export class SnapshotKeeper implements SnapshotStore {
     const donation = await this.#dueDonation(peers);
     const isCloneDue = this.#memory.mayGoWithout && this.rebuilds.isCopyWanted;
     const isCopyDue = donation === null && !isCloneDue && (await this.#schedule.isDue());
-    if (jobs.kind !== null || this.#isResting(peers)) return;
-    // A failure is no news once nothing is wanted.
+    if (jobs.kind !== null || this.#isBackingOff(peers)) return;
+    // Stop reporting a failure once no copy is needed.
     if (donation === null && !isCopyDue && !this.#isCopyNeeded) jobs.failure = null;
     if (donation !== null) jobs.begin('fetch', (signal) => this.#fetcher.fetch(donation, signal));
     else if (this.#fetcher.isBegunStale) jobs.begin('fetch', () => this.#parts.shelf.dropBegun());
@@ -231,14 +234,14 @@ export class SnapshotKeeper implements SnapshotStore {
     };
     const seed = this.rebuilds.missingSeed;
     if (seed !== null) {
-      const wish = { ...range, from: seed.fromIndex, takenBy: seed.takenBy };
-      const donation = await this.#fetcher.chooseFitting(peers, wish);
-      // A server that was condemned meanwhile takes any sound snapshot.
+      const criteria = { ...range, from: seed.fromIndex, takenBy: seed.takenBy };
+      const donation = await this.#fetcher.chooseFitting(peers, criteria);
+      // A server that was marked for rebuild meanwhile accepts any trusted snapshot.
       if (donation !== null || bridge.state.kind !== 'rebuilding') return donation;
     }
     if (this.#schedule.isSeedDue) return null;
     if (!(this.#memory.isMissing && this.#isCopyNeeded)) {
-      // A primary is not copied, so it gets the snapshots of one replica, as that takes them.
+      // A primary is not copied. It fetches each new snapshot of one replica instead.
       if (!this.#memory.isStanding || bridge.state.kind !== 'primary') return null;
       if (limits.everyLogBytes === 0 || (await logBytesBehind(0)) <= limits.everyLogBytes)
         return null;
@@ -251,18 +254,18 @@ export class SnapshotKeeper implements SnapshotStore {
     return await this.#fetcher.chooseFitting(usual.length > 0 ? usual : peers, { ...range, from });
   }
 
-  async #ask(): Promise<readonly SnapshotPeer[]> {
-    return this.#hear(await this.#parts.peers());
+  async #pollPeers(): Promise<readonly SnapshotPeer[]> {
+    return this.#observe(await this.#parts.peers());
   }
 
-  #hear(peers: readonly SnapshotPeer[]): readonly SnapshotPeer[] {
+  #observe(peers: readonly SnapshotPeer[]): readonly SnapshotPeer[] {
     this.#memory.hear(...peers.map(({ told }) => told?.snapshots));
     this.#schedule.hear(peers);
     this.#fetcher.hear(peers);
     return peers;
   }
 
-  #isResting(peers: readonly SnapshotPeer[]): boolean {
+  #isBackingOff(peers: readonly SnapshotPeer[]): boolean {
     const { bridge, clock, limits } = this.#parts;
     if (this.#jobs.failure === null) return false;
     const { atMs, count } = this.#jobs.failure;

@@ -9,7 +9,7 @@ import { canRunOn, isSuspect, joinSuspicions, oldestStartFor } from './core/snap
 import type { SnapshotNote } from './snapshot-note.ts';
 import type { SnapshotParts } from './snapshot-parts.ts';
 
-/** Places of readers on disk may be so old: the log is then kept a little longer. */
+/** How often reader positions are saved. A stale position only retains the log a little longer. */
 const saveMs = 60_000;
 
 const memorySchema = z.object({
@@ -26,7 +26,7 @@ const memorySchema = z.object({
 
 type Memory = Pick<SnapshotStatus, 'suspicions' | 'readers'>;
 
-/** What a damaged file said, the other nodes tell again. */
+/** A damaged file counts as empty, because the other nodes report its content again. */
 export function decodeMemory(text: string | null): Memory {
   try {
     return memorySchema.parse(JSON.parse(text ?? ''));
@@ -36,14 +36,14 @@ export function decodeMemory(text: string | null): Memory {
 }
 
 /**
- * What this node knows about its snapshots. Which are suspect, and who reads the log, is kept on
- * disk and passed on to all nodes.
+ * This node's knowledge about its snapshots. The untrusted snapshots and the readers of the log are
+ * saved on disk and shared with all nodes.
  */
 export class SnapshotMemory {
   readonly #parts: SnapshotParts;
   #known: Memory;
-  #outgrownIndex = 0;
-  /** Copies here. That is no suspicion: those of other nodes are good. */
+  #requiredIndex = 0;
+  /** The snapshots whose local copy is damaged. Their copies on other nodes are still trusted. */
   #damaged: readonly SnapshotLabel[] = [];
   /** The indexes of the snapshots here that a backup has begun to copy. */
   #everRead: readonly number[] = [];
@@ -61,21 +61,21 @@ export class SnapshotMemory {
 
   get intact(): readonly SnapshotNote[] {
     return this.#parts.shelf.held.filter(
-      (note) => !this.#damaged.some((one) => isSameSnapshot(one, note)),
+      (manifest) => !this.#damaged.some((one) => isSameSnapshot(one, manifest)),
     );
   }
 
-  /** What was found of this node's copy of a snapshot. */
+  /** Records whether this node's copy of a snapshot is damaged. */
   judgeCopy(snapshot: SnapshotLabel, found: 'damaged' | 'intact'): void {
     const { intact } = this;
-    this.#damaged = this.#parts.shelf.held.filter((note) =>
-      isSameSnapshot(note, snapshot) ? found === 'damaged' : !intact.includes(note),
+    this.#damaged = this.#parts.shelf.held.filter((manifest) =>
+      isSameSnapshot(manifest, snapshot) ? found === 'damaged' : !intact.includes(manifest),
     );
   }
 
   /** The snapshots here that a server can begin from and that the log continues, oldest first. */
   get sound(): readonly SnapshotNote[] {
-    return this.intact.filter((note) => this.isUsable(note));
+    return this.intact.filter((manifest) => this.isUsable(manifest));
   }
 
   /** No server could be built from this node's log and snapshots. */
@@ -121,9 +121,9 @@ export class SnapshotMemory {
     return this.isSound(copy) && copy.index >= this.oldestIndex;
   }
 
-  /** An older snapshot is of no use here. */
+  /** The lowest index of a snapshot that this node can use. */
   get oldestIndex(): number {
-    return Math.max(this.#replayableAfter, this.#outgrownIndex);
+    return Math.max(this.#replayableAfter, this.#requiredIndex);
   }
 
   /** Whether an empty server could be built from this node's log alone. */
@@ -136,9 +136,9 @@ export class SnapshotMemory {
     return Math.max(firstIndex - 1, oldestStartFor(Infinity, this.#known.suspicions));
   }
 
-  /** A server that begins behind this entry cannot fail on what is in front of it again. */
+  /** Excludes snapshots before `index`, so that a rebuild does not replay the entry that failed. */
   outgrow(index: number): void {
-    this.#outgrownIndex = index;
+    this.#requiredIndex = index;
   }
 
   isSound(snapshot: SnapshotLabel): boolean {
@@ -148,8 +148,8 @@ export class SnapshotMemory {
     );
   }
 
-  hear(...news: readonly (Partial<Memory> | undefined)[]): void {
-    const all = [...news, this.#known];
+  hear(...reports: readonly (Partial<Memory> | undefined)[]): void {
+    const all = [...reports, this.#known];
     this.#known = {
       suspicions: joinSuspicions(all.map((one) => one?.suspicions ?? {})),
       readers: joinReaders(
@@ -162,7 +162,7 @@ export class SnapshotMemory {
     this.#everRead = held.filter((index) => read.includes(index));
   }
 
-  /** These, and all that their nodes took before them. Durable when it settles. */
+  /** Durably marks these snapshots as untrusted, and all earlier ones of the same nodes. */
   async suspect(
     ...snapshots: readonly Pick<SnapshotLabel, 'takenBy' | 'takenAt'>[]
   ): Promise<void> {

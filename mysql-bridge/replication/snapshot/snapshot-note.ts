@@ -11,7 +11,7 @@ export const noteName = 'snapshot.json';
 const count = z.number().int().nonnegative();
 const member = z.looseObject({ id: z.string(), kind: z.string() });
 
-/** Never a way out of the folder. */
+/** Whether a path is relative, and cannot lead out of its directory. */
 export function isBelow(path: string): boolean {
   const [last, ...parts] = path.split('/').toReversed();
   return (
@@ -23,14 +23,14 @@ export function isBelow(path: string): boolean {
 
 export const noteSchema = z.object({
   version: z.literal(2),
-  /** Every transaction up to this entry of the log is in the copy, and perhaps some behind it. */
+  /** The copy has every transaction up to this log index, and perhaps some later ones. */
   index: count,
   term: count,
-  /** None behind this one is. */
+  /** The copy has no transaction after this log index. */
   reachesAtMost: count,
-  /** What the ledger knew there, as `encodeCheckpoint` writes it. */
+  /** The ledger's state at `index`, as `encodeCheckpoint` writes it. */
   ledger: z.string(),
-  /** Of Raft there; null while no entry of the log says who the members are. */
+  /** Raft's membership at `index`; null if the log has no membership entry yet. */
   membership: z
     .object({
       index: count,
@@ -40,26 +40,26 @@ export const noteSchema = z.object({
   mysqlVersion: z.string(),
   takenBy: z.string(),
   takenAt: z.iso.datetime(),
-  /** As its file had it: the copy has the accounts of the server that was copied. */
+  /** The root password of the copied server, whose accounts the copy contains. */
   rootPassword: z.string(),
   /**
-   * All that is in `data/`, by its path there, in order. A folder ends with `/`: MySQL needs the
-   * empty ones too.
+   * The contents of `data/`, sorted by relative path. Directories end with `/`, and are listed
+   * because MySQL needs the empty ones too.
    */
   files: z.array(z.object({ path: z.string().refine(isBelow), bytes: count, crc32: count })),
 });
 
-/** What a snapshot says of itself, in `snapshot.json`. */
+/** The manifest of a snapshot, stored in `snapshot.json`. */
 export type SnapshotNote = Omit<z.infer<typeof noteSchema>, 'membership'> &
   Pick<SnapshotMeta, 'membership'>;
 
 export type SnapshotFile = SnapshotNote['files'][number];
 
-export function encodeNote(note: SnapshotNote): string {
-  return encodeChecked(note);
+export function encodeNote(manifest: SnapshotNote): string {
+  return encodeChecked(manifest);
 }
 
-/** Throws on whatever `encodeNote` did not write. */
+/** Throws if the text is not an intact manifest. */
 export function decodeNote(text: string): SnapshotNote {
   return noteSchema.parse(decodeChecked(text)) as SnapshotNote;
 }
@@ -68,19 +68,21 @@ export function bytesOf({ files }: Pick<SnapshotNote, 'files'>): number {
   return files.reduce((sum, { bytes }) => sum + bytes, 0);
 }
 
-/** What is known of a snapshot before the copy is made. */
+/** The fields of the manifest that are known before the copy is made. */
 export type NoteHead = Omit<SnapshotNote, 'files' | 'reachesAtMost' | 'rootPassword'>;
 
-export function metaOf(note: Pick<SnapshotNote, 'index' | 'term' | 'membership'>): SnapshotMeta {
+export function metaOf(
+  manifest: Pick<SnapshotNote, 'index' | 'term' | 'membership'>,
+): SnapshotMeta {
   return {
-    last: { index: logIndex(note.index), term: term(note.term) },
-    membership: note.membership,
+    last: { index: logIndex(manifest.index), term: term(manifest.term) },
+    membership: manifest.membership,
   };
 }
 
-/** What the log held at its index. Throws when the note is damaged. */
-export function recordOf(note: SnapshotNote): LedgerRecord {
-  const finding = decodeCheckpoint(note.ledger, 4);
-  if (finding.kind !== 'found') throw new SnapshotDamagedError(note.index, 'snapshot.json');
+/** Returns the ledger's state at the snapshot's index. Throws if the manifest is damaged. */
+export function recordOf(manifest: SnapshotNote): LedgerRecord {
+  const finding = decodeCheckpoint(manifest.ledger, 4);
+  if (finding.kind !== 'found') throw new SnapshotDamagedError(manifest.index, 'snapshot.json');
   return finding.record;
 }

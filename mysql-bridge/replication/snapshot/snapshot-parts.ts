@@ -14,7 +14,7 @@ import type { SnapshotCopy } from './snapshot-files.ts';
 import type { OwnSource, SnapshotShelf } from './snapshot-shelf.ts';
 
 export interface SnapshotLimits {
-  /** The log is compacted when it has grown by so much; 0: it stays whole. */
+  /** The log is compacted when it has grown by this much. 0 disables compaction. */
   readonly everyLogBytes: number;
   readonly everyMs: number;
   readonly kept: number;
@@ -22,10 +22,10 @@ export interface SnapshotLimits {
   readonly isStandingAskedFor: boolean;
   /** See `logBudget`. */
   readonly logBytesMin: number;
-  /** So much of the log is kept for somebody who is away. */
+  /** The most log that is retained for an absent member or reader. */
   readonly heldLogBytes: number;
   readonly bytesPerSecond: number;
-  /** How often a node looks what is due. */
+  /** The poll interval. */
   readonly lookMs: number;
 }
 
@@ -44,29 +44,29 @@ export interface Donors {
   logStart(member: string, index: number): Promise<LogStart | null>;
   /** Null if the member does not answer. */
   ask(member: string, request: CloneRequest): Promise<CloneReply | null>;
-  /** Returns what the member's MySQL answers. */
-  openTunnel(member: string, order: TunnelOrder): Promise<Readable>;
+  /** Returns the stream from the member's MySQL. */
+  openTunnel(member: string, request: TunnelOrder): Promise<Readable>;
 }
 
-/** What the snapshots of a node need of the rest of it. */
+/** The dependencies of the snapshot code on the rest of the node. */
 export interface SnapshotParts {
   readonly shelf: SnapshotShelf;
   readonly limits: SnapshotLimits;
   readonly raft: Pick<Raft, 'status' | 'describeSnapshot' | 'compact'>;
   readonly ledger: Pick<TransactionLedger, 'record' | 'ledgerIndex' | 'purge' | 'caughtUpTo'>;
   readonly bridge: Pick<Bridge, 'status' | 'state' | 'onState' | 'trustedPolls' | 'makeDurable'>;
-  /** A copy of the own server had this damage; null: it had none. */
+  /** Receives the damage found in a copy of the local server, or null if the copy was intact. */
   readonly onDamage: (damage: string | null) => void;
   /** Whether the log may be compacted without a snapshot. */
   readonly formats: Pick<NewFormats, 'areOn'>;
   readonly installation: MySqlInstallation;
   readonly account: InternalAccount;
   readonly connect: OwnSource['connect'];
-  /** About what the entries behind this index take on disk. */
+  /** The approximate size on disk of the entries after this index. */
   readonly logBytesBehind: (index: number) => Promise<number>;
-  /** All other members, as each says now. */
+  /** Polls all other members now. */
   readonly peers: () => Promise<readonly SnapshotPeer[]>;
-  /** Waits for the node's next periodic poll of the other members, about every `lookMs`. */
+  /** Waits for the node's next periodic poll of the other members. */
   readonly nextPoll: (signal: AbortSignal) => Promise<readonly SnapshotPeer[]>;
   readonly donors: Donors;
   /** Replicas outside of the cluster that read this node's log now. */

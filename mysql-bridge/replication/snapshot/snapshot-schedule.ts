@@ -9,7 +9,9 @@ import type { SnapshotMemory } from './snapshot-memory.ts';
 import type { SnapshotParts } from './snapshot-parts.ts';
 import { checkSnapshotSpace, takeSnapshot } from './snapshot-taker.ts';
 
-/** Answer to an order: `begun` is over when `SnapshotStatus.isTaking` is false. */
+/**
+ * The reply to a snapshot request. The snapshot has ended when `SnapshotStatus.isTaking` is false.
+ */
 export interface SnapshotOrderReport {
   readonly outcome: 'begun' | 'refused';
   readonly reason: string;
@@ -28,9 +30,9 @@ export class SnapshotSchedule {
   readonly #parts: SnapshotParts;
   readonly #own: ScheduleParts;
   readonly #openedAt: string;
-  /** As of the last poll; null before the first. */
+  /** The other members at the last poll; null before the first. */
   #peers: readonly SnapshotPeer[] | null = null;
-  /** The replica that the latest snapshot clones; null if it copies the own server. */
+  /** The replica that the latest snapshot clones; null if it copies the local server. */
   #replica: string | null = null;
 
   constructor(parts: SnapshotParts, own: ScheduleParts) {
@@ -62,7 +64,7 @@ export class SnapshotSchedule {
     this.#peers = peers;
   }
 
-  /** For an operator or a backup. */
+  /** Starts a snapshot that an operator or a backup has requested. */
   order(): SnapshotOrderReport {
     const { jobs } = this.#own;
     if (jobs.kind === 'take') return { outcome: 'begun', reason: 'one is being taken already' };
@@ -92,14 +94,17 @@ export class SnapshotSchedule {
       restedLooks: (clock.monotonicMs() - jobs.takenMs) / limits.lookMs,
       ageMs: clock.wallMs() - Date.parse(takenAt),
     };
-    // Tables are only measured where it matters.
+    // Measure the tables only if their size can change the result.
     return (
       isSnapshotDue({ ...since, tableBytes: 0 }) &&
       isSnapshotDue({ ...since, tableBytes: await shelf.server.tableBytes() })
     );
   }
 
-  /** Two at a time would slow down every commit of three nodes: the first name goes first. */
+  /**
+   * Starts a snapshot, unless a node with a lower id is taking one. Two at once would slow down
+   * every commit in a cluster of three.
+   */
   beginInTurn(): void {
     const self = this.#parts.raft.status.id;
     this.#replica = this.#standingReplica;
@@ -115,13 +120,13 @@ export class SnapshotSchedule {
     const { logger, shelf } = this.#parts;
     const { jobs, memory } = this.#own;
     if (this.#replica === null) return await takeSnapshot(this.#parts, this.#own, signal);
-    const order = {
+    const task = {
       donor: this.#replica,
       fromIndex: this.#parts.ledger.record.settled.index,
       checkSpace: (tableBytes: number) => checkSnapshotSpace(this.#parts, tableBytes, memory),
       write: shelf.copyServer.bind(shelf),
     };
-    const index = await new CloneRecipient(this.#parts, order, signal).run(jobs);
+    const index = await new CloneRecipient(this.#parts, task, signal).run(jobs);
     logger.info('snapshot-taken', { index });
   }
 
@@ -130,13 +135,19 @@ export class SnapshotSchedule {
   }
 
   /** A primary clones a replica for its snapshot, unless some replica can do the job itself. */
-  #replicaToClone(canDoIt: (told: NonNullable<SnapshotPeer['told']>) => boolean): string | null {
+  #replicaToClone(
+    canDoIt: (reported: NonNullable<SnapshotPeer['told']>) => boolean,
+  ): string | null {
     const { bridge, installation } = this.#parts;
     const replicas = (this.#peers ?? []).filter(({ told }) => told?.isReplica === true);
     if (!this.#own.memory.mayGoWithout || bridge.state.kind !== 'primary') return null;
     if (replicas.some(({ told }) => told !== null && canDoIt(told))) return null;
-    const wish = { mysqlVersion: installation.version, onlyFrom: null, failed: new Set<string>() };
-    const choice = chooseCloneDonor(replicas, wish);
+    const criteria = {
+      mysqlVersion: installation.version,
+      onlyFrom: null,
+      failed: new Set<string>(),
+    };
+    const choice = chooseCloneDonor(replicas, criteria);
     return 'donor' in choice ? choice.donor : null;
   }
 

@@ -20,35 +20,35 @@ export interface PeerSource {
   readonly offer: CloneOffer;
   /** The MySQL of this node, which receives the clone. */
   readonly installation: MySqlInstallation;
-  /** Sends what `client` writes to the donor's MySQL, and returns what that answers. */
+  /** Sends what `client` writes to the donor's MySQL, and returns the stream of its responses. */
   readonly openTunnel: (client: Duplex, signal: AbortSignal) => Promise<Readable>;
 }
 
-/** An order to copy a running server. */
+/** The parameters for copying a running server. */
 export interface CopyOrder {
   readonly head: NoteHead;
   readonly source: OwnSource | PeerSource;
   readonly signal: AbortSignal;
-  /** Called when the server is copied. The copy counts if this returns, with `reachesAtMost`. */
+  /** Called after the copy. Returns `reachesAtMost`, or rejects if the copy must be discarded. */
   readonly confirm: () => Promise<number>;
   /** Gets the bytes that the stage has handled so far. */
   readonly onProgress: (stage: 'copying' | 'verifying', bytes: number) => void;
 }
 
-/** The directory of this node's MySQL, as far as copies of data come and go there. */
+/** The operations on MySQL's directory that clones and rebuilds need. */
 export interface ServerFiles {
   /** A verified clone, which the next rebuild moves into place. */
   readonly incoming: SnapshotCopy | null;
   readonly setAside: SetAsideData | null;
-  /** Notices what rebuilds and people have moved or removed. */
+  /** Detects directories that a rebuild or an operator has moved or removed. */
   refresh(): Promise<void>;
   /** Replaces `incoming`. Rejects with MYSQL_PAGE_DAMAGED if the clone has a damaged page. */
-  receive(order: CopyOrder): Promise<void>;
+  receive(task: CopyOrder): Promise<void>;
   deleteIncoming(): Promise<void>;
   deleteSetAside(): Promise<void>;
-  /** Only for a server that is condemned and stopped. */
+  /** The server must be stopped and marked for rebuild. */
   deleteData(): Promise<void>;
-  /** What the server's present data began from; null: from the whole log. */
+  /** The snapshot from which the server's data was built; null for the whole log. */
   origin(): Promise<SnapshotOrigin | null>;
   rootPassword(): Promise<string>;
   /** Reads one page of the running server. */
@@ -57,38 +57,38 @@ export interface ServerFiles {
   freeBytes(): Promise<number>;
 }
 
-/** Where the snapshots of a node lie, and how they get there. It decides nothing. */
+/** The storage of a node's snapshots. It contains no policy. */
 export interface SnapshotShelf {
   readonly server: ServerFiles;
-  /** Whole and durable, oldest first. */
+  /** The complete and durable snapshots, oldest first. */
   readonly held: readonly SnapshotNote[];
-  /** Of another node, and here in part. */
+  /** A partly downloaded snapshot of another node. */
   readonly begun: SnapshotNote | null;
-  /** Forgets what people have removed. */
+  /** Forgets the snapshots that an operator has removed. */
   refresh(): Promise<void>;
   /**
-   * One copy or fetch at a time. Each replaces what is held at its index. Rejects with
-   * MYSQL_PAGE_DAMAGED if the server has a damaged page.
+   * Only one copy or fetch may run at a time. Each replaces any snapshot at the same index. Rejects
+   * with MYSQL_PAGE_DAMAGED if the server has a damaged page.
    */
-  copyServer(order: CopyOrder): Promise<void>;
-  /** Goes on where it was, if this snapshot is the one that is begun. */
+  copyServer(task: CopyOrder): Promise<void>;
+  /** Downloads a snapshot, or resumes its partial download. */
   fetch(
     copy: SnapshotCopy,
-    order: { readonly signal: AbortSignal; readonly onPiece: OnPiece },
+    task: { readonly signal: AbortSignal; readonly onPiece: OnPiece },
   ): Promise<void>;
   /** Reads a held snapshot. Rejects with RAFT_SNAPSHOT_DAMAGED if a file or a page is damaged. */
-  verify(note: SnapshotNote, signal: AbortSignal): Promise<void>;
+  verify(manifest: SnapshotNote, signal: AbortSignal): Promise<void>;
   dropBegun(): Promise<void>;
-  /** Removes all others. */
+  /** Removes all snapshots except for these. */
   keep(indexes: readonly number[]): Promise<void>;
-  copyOf(note: SnapshotNote): SnapshotCopy;
+  copyOf(manifest: SnapshotNote): SnapshotCopy;
   /** The free space for snapshots, and for the log. Each may have a disk of its own. */
   freeBytes(): Promise<{ readonly snapshots: number; readonly log: number }>;
-  /** Durable, oldest first. */
+  /** The durable log starts, oldest first. */
   readonly starts: readonly LogStart[];
   /** See `withLogStart`. The start is durable when the promise settles. */
   addStart(start: LogStart, reachedIndex: number): Promise<void>;
-  /** A text that outlives the process; null before the first. */
+  /** The saved state of `SnapshotMemory`; null if it was never saved. */
   readonly memory: string | null;
   remember(text: string): Promise<void>;
 }

@@ -8,7 +8,7 @@ import type { NoteHead } from './snapshot-note.ts';
 import type { SnapshotParts } from './snapshot-parts.ts';
 
 const pollMs = 100;
-/** A server that applies nothing for so long is not waited for. */
+/** The snapshot fails if the server applies nothing for this long. */
 const stallMs = 60_000;
 
 /** Takes one snapshot of the node's own server. The caller aborts it when the role changes. */
@@ -19,10 +19,10 @@ export async function takeSnapshot(
 ): Promise<void> {
   const { bridge, clock, connect, logger, raft, shelf } = parts;
   const begunMs = clock.monotonicMs();
-  // A replica's copy does not do for a primary that is asked for its own.
+  // A reseed needs a snapshot of the primary itself, so a replica's snapshot does not count.
   const isPrimary = bridge.state.kind === 'primary';
-  const there = memory.sound.find(({ index }) => index === parts.ledger.record.settled.index);
-  if (there !== undefined && (!isPrimary || there.takenBy === raft.status.id)) return;
+  const existing = memory.sound.find(({ index }) => index === parts.ledger.record.settled.index);
+  if (existing !== undefined && (!isPrimary || existing.takenBy === raft.status.id)) return;
   const head = await describeCopy(parts, memory, signal);
   const totalBytes = await shelf.server.tableBytes();
   await checkSnapshotSpace(parts, totalBytes, memory);
@@ -44,7 +44,7 @@ export async function takeSnapshot(
   logger.info('snapshot-taken', { index: head.index, tookMs });
 }
 
-/** Throws if a snapshot of this size does not fit. A node may give up its older one for it. */
+/** Throws if a snapshot of this size does not fit. It may delete an older one to free space. */
 export async function checkSnapshotSpace(
   { shelf }: Pick<SnapshotParts, 'shelf'>,
   tableBytes: number,
@@ -67,7 +67,7 @@ export async function describeCopy(
   const { bridge, clock, installation, raft } = parts;
   const { record } = parts.ledger;
   const { index, term } = record.settled;
-  // As text: the ledger goes on.
+  // Encode the record now, because the ledger keeps advancing.
   const ledger = encodeCheckpoint(record);
   if (index === 0) throw new Error('the log is empty');
   const isApplied = (): boolean =>
@@ -77,7 +77,7 @@ export async function describeCopy(
   if (meta === null) throw new Error('the log or its members have changed meanwhile');
 
   const takenBy = raft.status.id;
-  // A clock that was set back must not make it look like one of those that are suspect.
+  // Even if the clock was set back, the new snapshot must be dated after the untrusted ones.
   const suspectMs = Date.parse(memory.known.suspicions[takenBy] ?? '') || 0;
   const takenAt = new Date(Math.max(clock.wallMs(), suspectMs + 1)).toISOString();
   const { membership } = meta;
@@ -86,7 +86,7 @@ export async function describeCopy(
 }
 
 /**
- * Waits for one full health check of the own server after its copy, which detects earlier writes
+ * Waits for one full health check of the local server after its copy, which detects earlier writes
  * that bypassed the log. Returns the log index after which the copy holds nothing.
  */
 export async function confirmCopy(parts: SnapshotParts, signal: AbortSignal): Promise<number> {
@@ -107,7 +107,7 @@ async function whileApplying(
   const deadline = new ProgressDeadline(stallMs, clock);
   while (!isDone()) {
     const { appliedIndex, standstill } = bridge.status;
-    // No other node takes a snapshot meanwhile, and this one may need theirs.
+    // Fail at once: other nodes wait for their turn, and this node may need their snapshot.
     if (standstill !== null) throw new Error('its MySQL cannot apply the log');
     deadline.observe(appliedIndex);
     if (deadline.hasPassed)

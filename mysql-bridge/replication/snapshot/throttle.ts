@@ -1,6 +1,6 @@
 import type { Clock } from '../../../base/clock.ts';
 
-/** Holds a reader or writer back to a rate: the disk and this thread have commits to write. */
+/** Limits the rate of a reader or writer, to leave the disk and this thread free for commits. */
 export class Throttle {
   readonly #clock: Clock;
   readonly #bytesPerSecond: number;
@@ -14,7 +14,7 @@ export class Throttle {
     this.#dueMs = clock.monotonicMs();
   }
 
-  /** Time that was lost is made up for one second at most. */
+  /** Counts `bytes`, and waits if the rate is exceeded. Allows a burst of at most one second. */
   async took(bytes: number): Promise<void> {
     this.#signal.throwIfAborted();
     const nowMs = this.#clock.monotonicMs();

@@ -1,41 +1,43 @@
-/** What stopped an applier, as its server tells. */
+// Parses and classifies the errors that stop a replica's applier.
+
+/** The error that stopped an applier, as MySQL reports it. */
 export interface ApplierFailure {
   /** The transaction that it could not apply; empty when the server does not name it. */
   readonly gtid: string;
   /** MySQL's error number. */
   readonly number: number;
-  /** What went wrong, without where. */
+  /** The error message, without the worker and the binlog position. */
   readonly error: string;
-  /** The statement, or the kind of row event and its table; empty when the server does not tell. */
+  /** The statement, or the type of row event and its table; empty if MySQL does not report it. */
   readonly statement: string;
   /** The `end_log_pos` of a row event that failed. */
   readonly position?: number;
 }
 
-/** What passes when somebody frees some; nothing else is worth a try before that. */
+/** The value of `lacks` for a full disk, where a retry is pointless until space is freed. */
 export const room = 'room on its disk';
 const memory = 'memory';
 
 /**
  * CLIENT_QUERY_FAILURE_INVALID_NON_ROW_FORMAT: a session with all privileges has logged a statement
- * instead of its rows. It passes at the next try.
+ * instead of its rows. The next attempt succeeds.
  */
 export const statementRefused = 3944;
 
 export type ApplierErrorKind =
-  /** Room, memory, a lock: the same transaction passes later, on the same data. */
-  | { readonly kind: 'passing'; readonly lacks: string }
-  /** Of the copy that the server keeps of what it receives: a new one is made at each start. */
-  | { readonly kind: 'relay-log' }
   /**
-   * The program or its settings refuse what the primary accepted: other data would change nothing.
+   * A transient lack of disk space, memory or a lock. A later retry can succeed on the same data.
    */
+  | { readonly kind: 'passing'; readonly lacks: string }
+  /** The relay log is damaged. A restart creates a new one. */
+  | { readonly kind: 'relay-log' }
+  /** This mysqld or its settings refuse what the primary accepted, regardless of the data. */
   | { readonly kind: 'server'; readonly plugin: string | null }
-  /** The data is not what the log was written on. */
+  /** The replica's data differs from the primary's. */
   | { readonly kind: 'data' };
 
-/** Numbers of MySQL's messages, by what there is too little of. */
-const passing: readonly (readonly [lacks: string, numbers: readonly number[]])[] = [
+/** The MySQL error numbers of transient errors, grouped by what the applier lacks. */
+const transientErrors: readonly (readonly [lacks: string, numbers: readonly number[]])[] = [
   // DISK_FULL, RECORD_FILE_FULL, TEMP_FILE_WRITE_FAILURE, INNODB_UNDO_LOG_FULL
   [room, [1021, 1114, 1878, 3019]],
   // EE_OUTOFMEMORY, OUTOFMEMORY, OUT_OF_SORTMEMORY, OUT_OF_RESOURCES, CANT_CREATE_THREAD,
@@ -54,10 +56,10 @@ const passing: readonly (readonly [lacks: string, numbers: readonly number[]])[]
 ];
 
 /**
- * BINLOG_FATAL_ERROR, RELAY_LOG_READ_FAILURE, RELAY_LOG_WRITE_FAILURE, MTA_INCONSISTENT_DATA,
- * REPLICA_AM_INIT_REPOSITORY; the same with the numbers of the server's own log.
+ * BINLOG_FATAL_ERROR, RELAY_LOG_READ_FAILURE, RELAY_LOG_WRITE_FAILURE, MTA_INCONSISTENT_DATA and
+ * REPLICA_AM_INIT_REPOSITORY, followed by their equivalents in the error log.
  */
-const ofTheRelayLog: ReadonlySet<number> = new Set([
+const relayLogErrors: ReadonlySet<number> = new Set([
   1593, 1594, 1595, 1756, 1872, 13117, 13121, 13122, 13124,
 ]);
 
@@ -83,28 +85,26 @@ const refusals: ReadonlySet<number> = new Set([
 ]);
 
 /**
- * Errors of files and engines that name the system's own number, ENOSPC or ENOMEM, whatever theirs
- * is.
+ * File and engine errors have many MySQL numbers, but their text names ENOSPC, EDQUOT or ENOMEM.
  */
-const noRoom = /\berr(?:or|no):? (?:28|122)\b|No space left|quota exceeded/i;
+const noDiskSpace = /\berr(?:or|no):? (?:28|122)\b|No space left|quota exceeded/i;
 const noMemory = /\berr(?:or|no):? 12\b|Cannot allocate memory/i;
 const unloadedPlugin = /^Plugin '([A-Za-z][A-Za-z0-9_]{0,63})' is not loaded/;
 
 /**
- * What an applier's error is about. Whatever is not known to pass or to be the server's own is
- * taken for a difference of data, which is the one that a server rebuilt from the log can cure,
- * and is tried once.
+ * Classifies an applier error. An unknown error counts as a difference in the data, for which a
+ * rebuild from the log is tried once.
  */
 export function judgeApplierError({
   number,
   error,
 }: Pick<ApplierFailure, 'number' | 'error'>): ApplierErrorKind {
-  for (const [lacks, numbers] of passing) {
+  for (const [lacks, numbers] of transientErrors) {
     if (numbers.includes(number)) return { kind: 'passing', lacks };
   }
-  if (noRoom.test(error)) return { kind: 'passing', lacks: room };
+  if (noDiskSpace.test(error)) return { kind: 'passing', lacks: room };
   if (noMemory.test(error)) return { kind: 'passing', lacks: memory };
-  if (ofTheRelayLog.has(number)) return { kind: 'relay-log' };
+  if (relayLogErrors.has(number)) return { kind: 'relay-log' };
   if (missingFeatures.has(number) || refusals.has(number)) {
     return { kind: 'server', plugin: unloadedPlugin.exec(error)?.[1] ?? null };
   }
@@ -117,23 +117,24 @@ export function isCuredByCopy(failure: Pick<ApplierFailure, 'number' | 'error'>)
   return kind === 'data' || (kind === 'server' && refusals.has(failure.number));
 }
 
-const place =
+const workerPrefix =
   /^Worker \d+ failed executing transaction '[^']*' at (?:source|master) log .*?, end_log_pos \d+; /;
-const ofStatement = /^Error '([\s\S]*)' on query\. Default database: '[^']*'\. Query: '([\s\S]*)'$/;
-const ofRows =
+const statementError =
+  /^Error '([\s\S]*)' on query\. Default database: '[^']*'\. Query: '([\s\S]*)'$/;
+const rowsError =
   /^Could not execute (\w+) event on table ([\s\S]+?); ([\s\S]*?)(?:, Error_code: (?:MY-)?\d+)?; handler error [\s\S]*$/;
 
-/** Takes apart what `replication_applier_status_by_worker` says in one sentence. */
-export function applierFailureOf(said: {
+/** Parses the error message of `replication_applier_status_by_worker`. */
+export function applierFailureOf(reported: {
   readonly gtid: string;
   readonly number: number;
   readonly message: string;
 }): ApplierFailure {
-  const { gtid, number } = said;
-  const message = said.message.replace(place, '');
-  const [, error, statement] = ofStatement.exec(message) ?? [];
+  const { gtid, number } = reported;
+  const message = reported.message.replace(workerPrefix, '');
+  const [, error, statement] = statementError.exec(message) ?? [];
   if (error !== undefined) return { gtid, number, error, statement: statement ?? '' };
-  const [, event, table, reason] = ofRows.exec(message) ?? [];
+  const [, event, table, reason] = rowsError.exec(message) ?? [];
   if (reason === undefined) return { gtid, number, error: message, statement: '' };
   const position = Number(/end_log_pos (\d+)$/.exec(message)?.[1] ?? 0);
   return { gtid, number, error: reason, statement: `${event} on ${table}`, position };

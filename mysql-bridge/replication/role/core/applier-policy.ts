@@ -5,41 +5,41 @@ import {
   room,
 } from './applier-errors.ts';
 
-/** What is done about an applier that stopped. Only the repair machine touches its data. */
+/** The reaction to a stopped applier. Only the repair machine may replace the data. */
 export type Remedy = 'wait' | 'try-again';
 
-/** A transaction that this server cannot apply, as others are told of it. */
+/** A transaction that this server cannot apply, as reported to other nodes. */
 export interface Standstill extends ApplierFailure {
   readonly kind: ApplierErrorKind['kind'];
   /**
-   * The data was built from a log that had this transaction already: building it once more would
-   * end here again.
+   * The server was rebuilt from a log that already had this transaction, so another rebuild from
+   * the log would stop here too.
    */
   readonly isReplayed: boolean;
 }
 
-/** What is known at the moment of a failure. */
+/** The circumstances of a failure. */
 export interface ApplierSituation {
   readonly nowMs: number;
   readonly freeBytes: number;
   readonly isReplayed: boolean;
 }
 
-/** Tries come after 1, 2, 4, … seconds, and then once a minute. */
+/** Retries come after 1, 2, 4, … seconds, and then once a minute. */
 const pauseMsMin = 1000;
 export const pauseMsMax = 60_000;
 /**
- * A disk that is full is filled again by a try. It waits for room, or for so long: the room may be
- * missing elsewhere.
+ * A retry would fill a full disk again, so it waits until the free space has grown. It waits at
+ * most this long, because the full disk may be a different one.
  */
-const roomPauseMs = 10 * 60_000;
-const roomShare = 1.1;
-/** The first try may meet the same by chance, as when somebody killed the worker twice. */
+const diskFullPauseMs = 10 * 60_000;
+const freeSpaceGrowthMin = 1.1;
+/** The first retry may fail by chance too, for example if somebody killed the worker twice. */
 const triesBeforeRepair = 2;
 
 /**
- * Decides what follows when an applier stops with an error: pure, told the time. Its server runs on
- * in any case, read-only, and what it has applied can be read.
+ * Decides when to retry an applier that stopped with an error. The server keeps running read-only
+ * meanwhile, so its data can still be read.
  */
 export class ApplierPolicy {
   #failure: ApplierFailure | null = null;
@@ -48,42 +48,42 @@ export class ApplierPolicy {
   #triedMs = 0;
   #freeBytes = 0;
 
-  /** Null while everything passes. */
+  /** Null unless replication has stopped. */
   get standstill(): Standstill | null {
     const failure = this.#failure;
     if (failure === null) return null;
     return { ...failure, kind: judgeApplierError(failure).kind, isReplayed: this.#isReplayed };
   }
 
-  /** The standstill, if it will not pass by itself and has outlasted the first retries. */
+  /** The replication stop, if its error is not transient and has outlasted the first retries. */
   get lasting(): Standstill | null {
     const { standstill } = this;
     const isRefusal = standstill?.kind === 'data' || standstill?.kind === 'server';
     return isRefusal && this.#tries > triesBeforeRepair ? standstill : null;
   }
 
-  /** Told again and again for as long as the applier stands. */
+  /** Called repeatedly for as long as the applier is stopped. */
   failed(failure: ApplierFailure, situation: ApplierSituation): Remedy {
     const { nowMs, freeBytes, isReplayed } = situation;
     if (failure.gtid !== this.#failure?.gtid) this.#tries = 0;
-    const isNews = this.#tries === 0;
+    const isFirstFailure = this.#tries === 0;
     this.#failure = failure;
     this.#isReplayed = isReplayed;
-    const judgement = judgeApplierError(failure);
-    const hasRoom =
-      judgement.kind !== 'passing' ||
-      judgement.lacks !== room ||
-      freeBytes > this.#freeBytes * roomShare ||
-      nowMs - this.#triedMs >= roomPauseMs;
-    const isDue = nowMs - this.#triedMs >= this.#pauseMs && hasRoom;
-    if (!isNews && !isDue) return 'wait';
+    const errorKind = judgeApplierError(failure);
+    const hasFreeSpace =
+      errorKind.kind !== 'passing' ||
+      errorKind.lacks !== room ||
+      freeBytes > this.#freeBytes * freeSpaceGrowthMin ||
+      nowMs - this.#triedMs >= diskFullPauseMs;
+    const isDue = nowMs - this.#triedMs >= this.#pauseMs && hasFreeSpace;
+    if (!isFirstFailure && !isDue) return 'wait';
     this.#tries += 1;
     this.#triedMs = nowMs;
     this.#freeBytes = freeBytes;
     return 'try-again';
   }
 
-  /** The transaction has passed, or there is another server. */
+  /** Called when the transaction has been applied, or the server was replaced. */
   forget(): void {
     this.#failure = null;
     this.#tries = 0;

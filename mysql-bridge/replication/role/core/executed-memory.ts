@@ -5,16 +5,16 @@ interface Transactions<T> {
 }
 
 /**
- * What a server was ever seen to have executed on its data. Within one life that only grows. A
- * crash may take back the newest transactions, but never all: a server that has none left was told
- * to forget them, and still has their rows.
+ * Remembers a server's `gtid_executed`, to detect a reset. The set only grows while mysqld runs. A
+ * crash may lose the newest transactions, but never all of them. So an empty set means that the
+ * GTIDs were reset, while their rows are still there.
  */
 export class ExecutedMemory<T extends Transactions<T>> {
   #seen: T | null = null;
 
   /**
-   * Answers what it has forgotten. That is remembered for as long as the data stays, because a
-   * server that is killed for another reason starts without any trace of it.
+   * Returns the GTIDs that have vanished. They are remembered until the data is replaced, because a
+   * server that is restarted for another reason shows no trace of the reset.
    */
   look(executed: T, { isSameLife }: { readonly isSameLife: boolean }): T {
     const mustBeThere = isSameLife || executed.isEmpty ? (this.#seen ?? executed) : executed;
@@ -23,7 +23,7 @@ export class ExecutedMemory<T extends Transactions<T>> {
     return vanished;
   }
 
-  /** The data is new. */
+  /** Called when the data was replaced. */
   forget(): void {
     this.#seen = null;
   }

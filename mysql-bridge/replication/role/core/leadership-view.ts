@@ -1,7 +1,7 @@
 import type { MemberView } from '../../../../raft/core/status.ts';
 import type { LeadershipView } from './role-types.ts';
 
-/** What the role of a server depends on, of all that Raft says. */
+/** Extracts the part of Raft's status on which the server's role depends. */
 export function leadershipView({
   role,
   term,
@@ -18,9 +18,9 @@ export function leadershipView({
     isLeader,
     term,
     isLeaderReady: leaderReadyIndex !== null,
-    // A leader's own log may still hold, uncommitted, what an earlier life of its server proposed
-    // in the same term. Cutting that from the binlog lets the server give its GTID to another
-    // transaction, which the commit of the first would then vouch for.
+    // A leader's log may hold an uncommitted transaction that its previous mysqld process proposed
+    // in this term. If that were cut from the binlog, the server could reuse its GTID. The commit
+    // of the first transaction would then make the second look committed.
     isTailDecided: isTailDecided && (!isLeader || commitIndex === lastIndex),
   };
 }

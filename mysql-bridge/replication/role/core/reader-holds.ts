@@ -2,7 +2,7 @@
 export interface SessionInTheWay {
   readonly connectionId: number;
   readonly user: string;
-  /** What it holds, in words: `a lock (TABLE shop.orders)`. */
+  /** A description of what the session holds, such as `a lock (TABLE shop.orders)`. */
   readonly object: string;
 }
 
@@ -11,16 +11,16 @@ export interface ReaderHold extends SessionInTheWay {
   readonly sinceMs: number;
 }
 
-/** Who holds up the applier of a replica, and for how long already. */
+/** Tracks which sessions block the applier of a replica, and since when. */
 export class ReaderHolds {
   #holds: readonly ReaderHold[] = [];
 
-  /** Longest first. */
+  /** The blocking sessions, oldest first. */
   get all(): readonly ReaderHold[] {
     return this.#holds;
   }
 
-  /** Who is in the way now, and not who has left it. Answers those whose time is over. */
+  /** Records the blocking sessions, and returns those that have blocked for `holdMs`. */
   look(
     sessions: readonly SessionInTheWay[],
     { nowMs, holdMs }: { readonly nowMs: number; readonly holdMs: number },

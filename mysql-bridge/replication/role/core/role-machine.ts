@@ -18,10 +18,10 @@ export const backOffTicksMax = 100;
  * back-off.
  */
 export const healthyTicks = 300;
-/** A mark that could not be written is tried again this much later. */
+/** The delay before a failed write of the rebuild mark is retried. */
 export const condemnTicks = 10;
 
-/** A role in which the server is, or may be, writable: the term it belongs to. */
+/** Returns the term in which the server is or may be writable, or null in any other role. */
 export function writableTerm(state: RoleState): number | null {
   switch (state.kind) {
     case 'taking-over':
@@ -36,18 +36,19 @@ export function writableTerm(state: RoleState): number | null {
 }
 
 /**
- * Decides what this node's MySQL is: primary, replica, or down. Pure: `step` takes a fact and
- * returns orders.
+ * Decides whether this node's MySQL is primary, replica, or down. It is pure: `step` takes an input
+ * and returns effects.
  *
  * Invariants:
- * - the gate is open only in `primary` and `quiescing`, and only under the term Raft leads in;
- * - a server that was or may have been writable leaves that role by SIGKILL or by a completed
- *   planned hand-over, never otherwise;
- * - a server starts only after the log decided its binlog tail and the tail was cut;
- * - once errant data was found no server starts on it again, in this life of the node or a later
- *   one: nothing but closing and killing is done about it before the mark that says so is durable;
- * - one task runs at a time, but for `kill-server`, which cancels whatever runs and waits for
- *   nothing.
+ * - The gate is open only in `primary` and `quiescing`, and only in the term in which the node
+ *   leads.
+ * - A server that may have been writable leaves that role only by SIGKILL or by a completed
+ *   switchover.
+ * - A server starts only after the log has decided its binlog tail, and the tail was cut.
+ * - No server starts on data that was found errant, even after the node restarts. Until the rebuild
+ *   mark is durable, the machine only closes the gate and kills the server.
+ * - One task runs at a time, except for `kill-server`, which cancels the running task and does not
+ *   wait for it.
  */
 export class RoleMachine {
   #state: RoleState = { kind: 'undecided' };
@@ -58,22 +59,19 @@ export class RoleMachine {
     isTailDecided: false,
   };
   #taskId = 0;
-  /** The task whose end is awaited; ends of others are late and ignored. */
+  /** The id of the current task. Results of other tasks are stale, and are ignored. */
   #running: number | null = null;
   /**
    * A cancelled task that has not ended yet: nothing that touches the server begins before it has.
    */
   #ending: number | null = null;
   #deferredTask: RoleTask | null = null;
-  /**
-   * The newest term this server was writable under: never promoted twice in one term, see
-   * `#tryPromote`.
-   */
+  /** The last term in which the server was writable. See `#tryPromote`. */
   #lastWritableTerm = 0;
   #failures = 0;
   #ticksHealthy = 0;
   #errant: Condemnation | null = null;
-  /** Of the mark that condemns the errant data. */
+  /** The state of the file that marks the errant data for rebuild. */
   #mark: 'none' | 'writing' | 'failed' | 'durable' = 'none';
   #markTicksLeft = 0;
   #transferTarget: string | null = null;
@@ -119,10 +117,10 @@ export class RoleMachine {
         this.#errantFound(input);
         return;
       case 'condemned':
-        this.#condemned(input);
+        this.#markWritten(input);
         return;
       case 'condemn-failed':
-        this.#condemnFailed(input.reason);
+        this.#markFailed(input.reason);
         return;
       case 'transfer-requested':
         this.#transferRequested(input.target, input.deadlineMs);
@@ -143,7 +141,7 @@ export class RoleMachine {
     if (this.#ticksHealthy >= healthyTicks) this.#failures = 0;
   }
 
-  /** Leadership may be gone, or be of another term than the server was made writable under. */
+  /** Reacts if the node no longer leads in the term in which its server was promoted. */
   #checkLeadership(): void {
     const state = this.#state;
     const { isLeader, term } = this.#leadership;
@@ -165,15 +163,15 @@ export class RoleMachine {
   }
 
   /**
-   * Commits of this server do not end: another node may have a disk that takes them. A replica
-   * reads on, and is no worse for it.
+   * A server with a failed disk cannot commit, so another node should lead. A replica keeps
+   * running, because it can still serve reads.
    */
   #diskFault(reason: string): void {
     if (writableTerm(this.#state) !== null) this.#fence(reason);
     else if (this.#state.kind === 'catching-up') this.#emit({ kind: 'abdicate', reason });
   }
 
-  /** What the present state calls for, once no task is in the way. */
+  /** Takes the next step from the current state, unless a task is running. */
   #advance(): void {
     const state = this.#state;
     if (this.#running !== null) return;
@@ -194,7 +192,7 @@ export class RoleMachine {
   }
 
   #leaveUndecided(): void {
-    // Nothing of a condemned server is ever used again, whatever the log decides.
+    // Data that is marked for rebuild is never used again, whatever the log decides.
     if (this.#errant !== null) {
       this.#rebuild(this.#errant);
       return;
@@ -206,9 +204,9 @@ export class RoleMachine {
 
   #tryPromote(): void {
     const { isLeader, isLeaderReady, term } = this.#leadership;
-    // What an earlier life of this server proposed in the same term may still commit, behind the
-    // own-term no-op that a promotion waits for: a second promotion would miss it and hand out its
-    // GTIDs again.
+    // A server is promoted at most once per term. Transactions that the previous mysqld process
+    // proposed in this term may still commit, after the no-op that a promotion waits for. A second
+    // promotion would miss them and reuse their GTIDs.
     if (!isLeader || !isLeaderReady || term <= this.#lastWritableTerm) return;
     this.#enter({ kind: 'catching-up', term }, `leader of term ${term}`);
     this.#run({ kind: 'catch-up', term });
@@ -218,8 +216,8 @@ export class RoleMachine {
     const state = this.#state;
     switch (state.kind) {
       case 'cutting':
-        // Found while no server ran, as by an answer that came late: what was cut says nothing
-        // about the engine.
+        // A late query result may have revealed errant data. The cut does not remove that from
+        // InnoDB.
         if (this.#errant !== null) {
           this.#rebuild(this.#errant);
           return;
@@ -297,7 +295,7 @@ export class RoleMachine {
         this.#run({ kind: 'resume', term: state.term });
         return;
       case 'fencing':
-        // A process that SIGKILL does not end is in the kernel's hands; keep asking, stay closed.
+        // A process that survives SIGKILL is stuck in the kernel. Retry, and keep the gate closed.
         this.#run({ kind: 'kill-server' });
         return;
       default:
@@ -312,9 +310,9 @@ export class RoleMachine {
   }
 
   /**
-   * The order matters: first no response leaves, then no ack is sent, then leadership goes to
-   * somebody who can serve, and the server is killed, never stopped politely: a polite stop commits
-   * what waits for its ack (docs/internals/mysql-facts.md).
+   * The order matters: close the gate, stop the acks, give up leadership, and kill the server. A
+   * graceful shutdown would commit the transactions that wait for an ack
+   * (docs/internals/mysql-facts.md).
    */
   #fence(reason: string): void {
     const wasWritable = writableTerm(this.#state) !== null;
@@ -342,7 +340,7 @@ export class RoleMachine {
   }
 
   #backOff(reason: string): void {
-    // The first failure after a healthy time is not waited for: the log decides at once.
+    // The first failure after a healthy period is retried without delay.
     const ticksLeft =
       this.#failures === 0
         ? 0
@@ -353,25 +351,25 @@ export class RoleMachine {
     this.#enter({ kind: 'backing-off', ticksLeft }, reason);
   }
 
-  /** The first condemnation stands: the rebuild that it leads to answers every other. */
+  /** Only the first finding counts, because its rebuild also resolves any later one. */
   #errantFound(found: Condemnation): void {
     if (this.#errant !== null) return;
     this.#errant = found;
-    this.#condemn(found);
+    this.#writeMark(found);
     this.#keepDown(found.reason);
   }
 
-  #condemned({ reason, gtids, isFound }: Extract<RoleInput, { kind: 'condemned' }>): void {
-    // The rebuild waits for a write that is under way, which could otherwise mark the new folder.
+  #markWritten({ reason, gtids, isFound }: Extract<RoleInput, { kind: 'condemned' }>): void {
+    // Wait for the write in progress, which could otherwise mark the new data directory.
     if (isFound === true && this.#mark === 'writing') return;
     this.#mark = 'durable';
-    const isNews = this.#errant === null;
+    const isFirstFinding = this.#errant === null;
     this.#errant ??= { reason, gtids };
-    if (isNews) this.#keepDown(reason);
+    if (isFirstFinding) this.#keepDown(reason);
     if (this.#state.kind === 'condemning') this.#rebuild(this.#errant);
   }
 
-  #condemnFailed(reason: string): void {
+  #markFailed(reason: string): void {
     this.#mark = 'failed';
     this.#markTicksLeft = condemnTicks;
     if (this.#state.kind !== 'condemning' || this.#errant === null) return;
@@ -383,10 +381,10 @@ export class RoleMachine {
 
   #tryMarkAgain(): void {
     this.#markTicksLeft -= 1;
-    if (this.#markTicksLeft <= 0 && this.#errant !== null) this.#condemn(this.#errant);
+    if (this.#markTicksLeft <= 0 && this.#errant !== null) this.#writeMark(this.#errant);
   }
 
-  #condemn(found: Condemnation): void {
+  #writeMark(found: Condemnation): void {
     this.#mark = 'writing';
     this.#emit({ kind: 'condemn', condemnation: condemnationOf(found) });
   }
@@ -433,7 +431,7 @@ export class RoleMachine {
   }
 
   #run(task: RoleTask): void {
-    // A kill makes whatever still talks to the server fail at once, so it never waits for it.
+    // A kill need not wait for the cancelled task, because it makes that task fail at once.
     if (this.#ending !== null && task.kind !== 'kill-server') {
       this.#deferredTask = task;
       this.#taskId += 1;
@@ -455,7 +453,7 @@ export class RoleMachine {
     this.#running = null;
   }
 
-  /** True when it is the end of the task whose end is awaited. */
+  /** Records the end of a task, and returns true if it was the current one. */
   #settleTask(taskId: number): boolean {
     if (taskId === this.#ending) {
       this.#ending = null;

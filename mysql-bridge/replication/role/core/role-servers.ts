@@ -1,8 +1,8 @@
 import type { RoleState } from './role-types.ts';
 
 /**
- * What runs in each role. A server that is `ready` takes writes or reads, or will as soon as a
- * transfer has ended.
+ * The state of mysqld in each role. A `ready` server serves clients, or will as soon as a transfer
+ * has ended.
  */
 const serverIn: Readonly<Record<RoleState['kind'], 'none' | 'starting' | 'changing' | 'ready'>> = {
   undecided: 'none',
@@ -21,10 +21,7 @@ const serverIn: Readonly<Record<RoleState['kind'], 'none' | 'starting' | 'changi
   condemning: 'none',
   rebuilding: 'none',
 };
-/**
- * Other nodes tell their role in text: one of another version may have roles that are unknown here,
- * and counts as down.
- */
+/** Other nodes report their role as text. An unknown role from another version counts as down. */
 const servers: ReadonlyMap<string, string> = new Map(Object.entries(serverIn));
 
 /** Does a mysqld run, or is one being started? */

@@ -1,22 +1,23 @@
 /**
- * The term under which a server was allowed to be writable. A promotion belongs to one fencing
- * epoch; when the term of the leadership is over, so is it, and what that server may still hold
- * un-acked is decided by the log alone.
+ * The term in which a server is allowed to be writable. When leadership of that term ends, the log
+ * alone decides the outcome of the server's unacked transactions.
  */
 export type FencingEpoch = number;
 
 /**
- * What this node's MySQL may be. Exactly one holds; `term` appears only where a server is, or may
- * be, writable, so that "writable under no term" cannot be written.
+ * The role of this node's MySQL. Every state in which the server may be writable has a `term`, so
+ * the type cannot express a writable server without one.
  */
 export type RoleState =
-  /** No mysqld runs. It stays down until the Raft log has decided what its binlog tail is worth. */
+  /** No mysqld runs until the Raft log has decided which transactions of its binlog committed. */
   | { readonly kind: 'undecided' }
   /** No mysqld runs; the binlog is being cut to what the log holds as committed. */
   | { readonly kind: 'cutting' }
-  /** A start failed or the server died young: waits before it tries again. */
+  /** A start failed, or the server exited soon after it. The node waits before it retries. */
   | { readonly kind: 'backing-off'; readonly ticksLeft: number }
-  /** mysqld starts read-only; then its GTIDs are held against the log, and the bridge attaches. */
+  /**
+   * mysqld starts read-only. Then its GTIDs are checked against the log, and the intake attaches.
+   */
   | { readonly kind: 'starting' }
   /** Read-only, replication is being pointed at the bridge. */
   | { readonly kind: 'joining' }
@@ -40,20 +41,18 @@ export type RoleState =
   | { readonly kind: 'resuming'; readonly term: FencingEpoch }
   /** The gate is closed and mysqld is being killed. */
   | { readonly kind: 'fencing' }
-  /**
-   * No mysqld runs, and none will on this data; the mark that says so for all later lives of this
-   * node is not durable yet.
-   */
+  /** No mysqld runs, and none will on this data. The rebuild mark is not durable yet. */
   | { readonly kind: 'condemning' }
-  /** Errant GTIDs were found: the data folder is moved aside and rebuilt from the log. */
+  /** The data cannot be trusted: the data directory is moved aside and rebuilt. */
   | { readonly kind: 'rebuilding' };
 
 /**
- * The one long-running order at a time; its end comes back as a `task-done` or `task-failed` input.
+ * A long-running effect. One runs at a time, and its result arrives as a `task-done` or
+ * `task-failed` input.
  */
 export type RoleTask =
   | { readonly kind: 'cut-binlog' }
-  /** Start mysqld, hold its GTIDs against the log, attach the intake in guard mode. */
+  /** Starts mysqld, checks its GTIDs against the log, and attaches the intake in guard mode. */
   | { readonly kind: 'start-server' }
   | { readonly kind: 'follow' }
   | { readonly kind: 'catch-up'; readonly term: FencingEpoch }
@@ -64,23 +63,20 @@ export type RoleTask =
   | { readonly kind: 'kill-server' }
   | { readonly kind: 'rebuild' };
 
-/** Why no mysqld may ever run again on what is in the data folder. */
+/** Why a server is marked for rebuild: no mysqld may run on its data directory again. */
 export interface Condemnation {
   readonly reason: string;
-  /**
-   * The transactions it is about, as a GTID set; empty when only the reason names them, or nobody
-   * can.
-   */
+  /** The GTID set of the offending transactions; empty if they are unknown or only in `reason`. */
   readonly gtids: string;
-  /** Found within seconds: the data was sound before. Absent: it may have been wrong for long. */
+  /** The fault was detected within seconds. If absent, the data may have been wrong for long. */
   readonly isFresh?: boolean;
-  /** No look at the server shows it, as with rows that differ: its snapshots may have it too. */
+  /** Health polls cannot detect the fault, such as differing rows, so snapshots may have it too. */
   readonly isInCopies?: boolean;
-  /** Nothing is wrong with the data, but that the log no longer goes back to it. */
+  /** The data is correct, but older than the start of the log. */
   readonly isOutdated?: boolean;
 }
 
-/** Without whatever else its bearer has. */
+/** Copies only the fields of a `RebuildCause` from a larger object. */
 export function condemnationOf(
   found: {
     readonly [Field in keyof Condemnation]: Condemnation[Field] | undefined;
@@ -96,7 +92,7 @@ export function condemnationOf(
   };
 }
 
-/** What Raft says, as far as the role depends on it. */
+/** The part of Raft's status on which the role depends. */
 export interface LeadershipView {
   readonly isLeader: boolean;
   readonly term: number;
@@ -109,7 +105,6 @@ export interface LeadershipView {
   readonly isTailDecided: boolean;
 }
 
-/** Facts. */
 export type RoleInput =
   | { readonly kind: 'tick' }
   | { readonly kind: 'leadership'; readonly view: LeadershipView }
@@ -123,11 +118,11 @@ export type RoleInput =
   | { readonly kind: 'server-exited'; readonly reason: string }
   /** The probe on the reserved connection timed out (mysqld stopped, or a lock inside it). */
   | { readonly kind: 'server-unresponsive'; readonly reason: string }
-  /** The disk under the server is full or hangs: it answers, and no commit ends. */
+  /** The server's disk is full or hangs. The server answers queries, but cannot commit. */
   | { readonly kind: 'disk-fault'; readonly reason: string }
   /**
-   * A setting that safety depends on was changed, the dump was lost for good, an errant write waits
-   * for its ack.
+   * A setting that safety depends on was changed, the dump was permanently lost, or an errant write
+   * waits for its ack.
    */
   | { readonly kind: 'server-unsafe'; readonly reason: string }
   /**
@@ -136,8 +131,9 @@ export type RoleInput =
    */
   | ({ readonly kind: 'errant-found' } & Condemnation)
   /**
-   * The mark of a condemned server is durable: it was just written, or an earlier life of this node
-   * left it. `isFound`: a start of the server came upon it, so this is no answer to `condemn`.
+   * The rebuild mark is durable: it was just written, or was already there when the node started.
+   * With `isFound`, a start of the server found it, so the input is not the result of a `condemn`
+   * effect.
    */
   | ({ readonly kind: 'condemned'; readonly isFound?: true } & Condemnation)
   | { readonly kind: 'condemn-failed'; readonly reason: string }
@@ -147,19 +143,17 @@ export type RoleInput =
       readonly deadlineMs: number;
     };
 
-/**
- * Orders, to be carried out in order. All but `run-task` take effect before the next one is begun.
- */
+/** Effects run in order. Except for `run-task`, each takes effect before the next begins. */
 export type RoleEffect =
   | { readonly kind: 'close-gate'; readonly reason: string }
   | { readonly kind: 'open-gate'; readonly term: FencingEpoch }
-  /** The bridge acks nothing any more on this attachment, whatever commits (HAZARDS G1, G7). */
+  /** The current intake sends no more acks, even for transactions that commit (G1, G7). */
   | { readonly kind: 'stop-acks' }
   | { readonly kind: 'abdicate'; readonly reason: string }
   | { readonly kind: 'set-electable'; readonly isElectable: boolean }
   /**
-   * Makes the condemnation durable, and answers with `condemned` or `condemn-failed`. The orders
-   * behind it do not wait for the disk: they close and kill, and nothing is lost by that.
+   * Writes the rebuild mark. The result arrives as `condemned` or `condemn-failed`. Later effects
+   * need not wait for the disk, because they only fence the server.
    */
   | { readonly kind: 'condemn'; readonly condemnation: Condemnation }
   /** Settles the running task early; it still reports, as failed. */

@@ -3,23 +3,16 @@ import type { Remedy } from './applier-policy.ts';
 import type { Condemnation } from './role-types.ts';
 import { type StatementTrace, unloggedWrite } from './unlogged-writes.ts';
 
-// May a server still be trusted? Each rule that answers this stands here once. Whoever asks the
-// server holds none of them: it tells what it saw, and does what follows. Transactions are named in
-// text, as single GTIDs or sets; '' is the empty set.
+// The rules that decide whether a server can still be trusted. Callers pass in what they observed,
+// and act on the result. GTIDs and GTID sets are given as text, and '' is the empty set.
 
 export type Trust =
   | { readonly kind: 'fine' }
   | Restart
-  /**
-   * Its engine may hold what the log does not, or lack what it has: no cut of the binlog mends
-   * that.
-   */
+  /** InnoDB may differ from the log, which a cut of the binlog cannot repair. */
   | Rebuild;
 
-/**
- * Killed, its binlog cut to what the log holds, and started again: whatever is wrong is gone by
- * that.
- */
+/** It is enough to kill the server, cut its binlog to what the log holds, and start it again. */
 export interface Restart {
   readonly kind: 'restart';
   readonly reason: string;
@@ -28,8 +21,8 @@ export interface Restart {
 export interface Rebuild extends Condemnation {
   readonly kind: 'rebuild';
   /**
-   * Commits may have passed without our ack. Clients were perhaps answered for what is not in the
-   * log yet: it gets a chance to commit there before the server is killed.
+   * Transactions may have committed without an ack, so clients may have seen commits that are not
+   * in the log yet. They get a chance to reach the log before the server is killed.
    */
   readonly isSemisyncBypassed: boolean;
 }
@@ -45,8 +38,8 @@ function rebuild(reason: string, gtids = ''): Rebuild {
 }
 
 /**
- * For what the look before would have found, had it been there; or what GTIDs show, on older copies
- * of the data too.
+ * A rebuild that may start from an earlier snapshot: either the previous poll would have found the
+ * fault, or the snapshot's GTIDs will reveal it.
  */
 function rebuildFresh(reason: string, gtids = ''): Rebuild {
   return { ...rebuild(reason, gtids), isFresh: true };
@@ -57,17 +50,17 @@ function bypassed(how: string): Rebuild {
   return { ...rebuildFresh(reason), isSemisyncBypassed: true };
 }
 
-/** How writes may have got past the log, as the server remembers it. */
+/** The server's evidence of writes that may have bypassed the log. */
 export interface Bypasses {
-  /** In words, how commits may have passed without our ack; empty when none can have. */
+  /** Messages on how transactions may have committed without an ack; empty if none can have. */
   readonly semisync: readonly string[];
   /** Statements that name `sql_log_bin` and took effect; see `unloggedWrite`. */
   readonly traces: readonly StatementTrace[];
 }
 
 /**
- * The first look of each poll. A binlog turned off comes first: a fence would kill what remembers
- * it.
+ * The first check of each poll. A disabled binlog takes priority, because killing the server erases
+ * the evidence for it.
  */
 export function judgeBypasses({ semisync, traces }: Bypasses): Trust {
   const unlogged = unloggedWrite(traces);
@@ -76,15 +69,15 @@ export function judgeBypasses({ semisync, traces }: Bypasses): Trust {
 }
 
 /**
- * Settings that are not as they must be, on a server that `judgeBypasses` found fine before and
- * after. What was wrong with semisync and is in order again may have let commits through meanwhile:
- * a fence takes those back from the binlog and not from the engine. Only that nobody is attached
- * lets nothing through, and that does not pass while it is looked at.
+ * Classifies wrong settings on a server that passed `classifyBypasses` before and after. A semisync
+ * fault that has disappeared again may have let transactions commit. A restart would remove them
+ * from the binlog but not from InnoDB, so the server is rebuilt. The only semisync fault that lets
+ * nothing commit is a missing replica, and that fault does not disappear between two readings.
  */
 export function judgeSettings(faults: {
   readonly settings: readonly string[];
   readonly semisync: readonly string[];
-  /** Of semisync, looked at once more. */
+  /** A second reading of the semisync faults. */
   readonly semisyncAgain: readonly string[];
 }): Trust {
   const { settings, semisync, semisyncAgain } = faults;
@@ -93,19 +86,13 @@ export function judgeSettings(faults: {
   return all.length > 0 ? restart(all.join('; ')) : fine;
 }
 
-/**
- * What a server says it has executed, compared with the log, with our acks, and with what it said
- * before.
- */
+/** Classifies how `gtid_executed` differs from the log, the acks and its earlier value. */
 export function judgeExecuted(executed: {
-  /** Executed, and no ack of ours has covered it. */
+  /** Executed, but never acked by this node. */
   readonly unacked: string;
-  /** Executed, and unknown to a log that has caught up with it. */
+  /** Executed, but not in the log, although the ledger has caught up. */
   readonly errant: string;
-  /**
-   * Executed earlier in this life of the server, and no longer: it would apply its data a second
-   * time.
-   */
+  /** Formerly in `gtid_executed`. The server would apply these transactions a second time. */
   readonly vanished: string;
   /** Not executed, and no longer in the log. */
   readonly purged?: string;
@@ -125,18 +112,16 @@ export function judgeExecuted(executed: {
   };
 }
 
-/**
- * A transaction of the log that a server has not executed, and should have: see `MissingPolls`.
- */
+/** Classifies a transaction of the log that the server should have executed. See `MissingPolls`. */
 export function judgeMissing(missing: {
   readonly gtid: string;
-  /** A later one of the log is there. A server commits in the order of the log. */
+  /** The server has a later transaction, although it commits in log order. */
   readonly isGap: boolean;
-  /** Its binlog ends in front of what was sent of it. */
+  /** The binlog ends before a position that the server has already sent. */
   readonly wasBinlogReset: boolean;
 }): Trust {
   const { gtid, isGap, wasBinlogReset } = missing;
-  // Without a gap, its engine may only be slow.
+  // Without a gap, InnoDB may only be slow to commit.
   if (!isGap && !wasBinlogReset) return fine;
   const proof = isGap
     ? 'later ones of the log are there'
@@ -144,30 +129,29 @@ export function judgeMissing(missing: {
   return rebuild(`gtid_executed was reset: ${gtid} is missing, ${proof}`);
 }
 
-/** A server that proposes gave a transaction a GTID that the log holds already. */
+/** The primary gave a new transaction a GTID that is already in the log. */
 export function judgeReused(gtid: string): Trust {
   return rebuild(reusedText(gtid), gtid);
 }
 
-/** What a server tells of a write that it should have refused. */
+/** The state of a write that a read-only server should have refused. */
 export type WriteFate =
   | ({ readonly kind: 'known'; readonly isExecuted: boolean } & Bypasses)
   | { readonly kind: 'unknown'; readonly reason: string };
 
 /**
- * A write on a read-only server. Does it wait for its ack, or did it get past? Only the first is
- * taken back by killing the server and cutting its binlog; a server that does not tell is taken at
- * its worst.
+ * Classifies a write on a read-only server. If it still waits for its ack, killing the server and
+ * cutting its binlog rolls it back. If it has committed, or its state is unknown, the server is
+ * rebuilt.
  */
 export function judgeErrantWrite(gtid: string, fate: WriteFate | 'in-the-log'): Trust {
   const write = `a write on a read-only server: ${gtid}`;
-  // The cut would take it for the transaction that the log has under that name, and leave it.
+  // The cut would mistake it for the log's transaction with the same GTID, and keep it.
   if (fate === 'in-the-log') return rebuild(`${write}; ${reusedText(gtid)}`, gtid);
   if (fate.kind === 'unknown') {
     return rebuildFresh(`${write}, and whether it is committed is unknown: ${fate.reason}`, gtid);
   }
-  // The cut takes back what is in the binlog, and killing the server would erase the only trace of
-  // what is not.
+  // The cut rolls back only logged writes, and a restart would erase the evidence of unlogged ones.
   const unlogged = unloggedWrite(fate.traces);
   if (unlogged !== null) return rebuildFresh(`${write}; ${unlogged}`, gtid);
   if (fate.semisync.length === 0 && !fate.isExecuted) {
@@ -176,9 +160,9 @@ export function judgeErrantWrite(gtid: string, fate: WriteFate | 'in-the-log'): 
   return rebuildFresh([`${write} got past semisync`, ...fate.semisync].join('; '), gtid);
 }
 
-/** A transaction that the applier cannot apply, and what `ApplierPolicy` says about it. */
+/** Decides whether an applier failure needs a restart, given the remedy of `ApplierPolicy`. */
 export function judgeApplierFailure(failure: ApplierFailure, remedy: Remedy): Trust {
-  // A restart makes a new one.
+  // A restart creates a new relay log.
   const isRelayLog = remedy === 'try-again' && judgeApplierError(failure).kind === 'relay-log';
   return isRelayLog ? restart(`its relay log is damaged: ${failure.error}`) : fine;
 }

@@ -2,27 +2,27 @@ import type { RepairStatus } from '../../repair/core/repair-types.ts';
 import { judgeApplierError, room } from './applier-errors.ts';
 import type { Standstill } from './applier-policy.ts';
 
-/** Of a statement: enough to know it by. */
+/** Enough of a statement to recognize it. */
 const statementCharactersMax = 160;
 const errorCharactersMax = 400;
 
 type Repair = Pick<RepairStatus, 'cause' | 'state' | 'waitsFor'>;
 
-/** What a server cannot apply, why, and what ends it, for `status` and the log. */
-export function standstillText(standstill: Standstill, repair: Repair): string {
-  const { gtid, number, error, statement } = standstill;
+/** Describes the failed transaction, the error and the remedy, for `status` and the node's log. */
+export function standstillText(stop: Standstill, repair: Repair): string {
+  const { gtid, number, error, statement } = stop;
   const what = statement === '' ? gtid : `${gtid}, ${shortened(statement, statementCharactersMax)}`;
   const why = `error ${number}, ${shortened(error, errorCharactersMax)}`;
   const remedy =
-    repair.cause === 'overruled' ? reseedText(repair.waitsFor) : remedyText(standstill, repair);
+    repair.cause === 'overruled' ? reseedText(repair.waitsFor) : remedyText(stop, repair);
   const text = `cannot apply ${what}: ${why}. ${remedy}`;
-  const isRefused = standstill.kind === 'data' || standstill.kind === 'server';
+  const isRefused = stop.kind === 'data' || stop.kind === 'server';
   return isRefused
     ? `${text}. \`binraft replay\` shows the transaction, and can replace or skip it`
     : text;
 }
 
-/** `waitsFor`: what stands against the rebuild, once the primary's snapshot is here. */
+/** `waitsFor` says what still delays the rebuild after the copy of the primary has arrived. */
 export function reseedText(waitsFor: string | null): string {
   const text = 'It is being reseeded from a copy of the primary';
   return waitsFor === null ? text : `${text}, and waits: ${waitsFor}`;
@@ -30,13 +30,13 @@ export function reseedText(waitsFor: string | null): string {
 
 const keeps = 'Its data is kept and can be read';
 
-function remedyText(standstill: Standstill, { state, waitsFor }: Repair): string {
-  const judgement = judgeApplierError(standstill);
-  switch (judgement.kind) {
+function remedyText(stop: Standstill, { state, waitsFor }: Repair): string {
+  const errorKind = judgeApplierError(stop);
+  switch (errorKind.kind) {
     case 'passing':
-      return judgement.lacks === room
+      return errorKind.lacks === room
         ? `The disk is full: free some room, and it goes on by itself`
-        : `It waits for ${judgement.lacks}, and goes on by itself`;
+        : `It waits for ${errorKind.lacks}, and goes on by itself`;
     case 'relay-log':
       return 'Its relay log is damaged: it is restarted, and receives anew';
     case 'server':
@@ -44,7 +44,7 @@ function remedyText(standstill: Standstill, { state, waitsFor }: Repair): string
     case 'data':
       if (state === 'given-up')
         return `${keeps}. It is not rebuilt: ${waitsFor}. See docs/operating/replication-stopped.md`;
-      if (standstill.isReplayed) {
+      if (stop.isReplayed) {
         return `${keeps}. It was rebuilt from the log and stopped here again: it is reseeded as soon as a primary with the same versions of binraft and MySQL is there, see docs/operating/replication-stopped.md`;
       }
       return waitsFor === null
@@ -53,7 +53,7 @@ function remedyText(standstill: Standstill, { state, waitsFor }: Repair): string
   }
 }
 
-/** On one line. */
+/** Collapses the text to one line, and truncates it. */
 function shortened(text: string, charactersMax: number): string {
   const line = text.replaceAll(/\s+/g, ' ').trim();
   return line.length <= charactersMax ? line : `${line.slice(0, charactersMax - 1)}…`;

@@ -1,55 +1,53 @@
 import type { Trust } from './server-trust.ts';
 
-/** What is seen in so many polls in a row is no matter of when it was looked at. */
+/** A finding that lasts for this many consecutive polls is not an accident of timing. */
 const pollsMax = 3;
 
 /** A transaction of the log that a server has not executed. */
 export interface MissingGtid {
   readonly gtid: string;
-  /** A later one of the log is there. */
+  /** The server has a later transaction of the log. */
   readonly isGap: boolean;
 }
 
 /**
- * GTIDs that were reset between two polls, when none had been seen before that could have
- * vanished: of a replica that applies the log, and of a primary whose first transactions they are.
- * The one would apply what it forgot a second time as soon as it connects to its source anew; the
- * other's dump waits for the old binlog to go on, and commits wait with it, for ever.
+ * Detects a GTID reset that removed only GTIDs that no poll had seen, so that none appear to have
+ * vanished. After such a reset, a replica would apply the transactions again when it reconnects. On
+ * a primary, the dump would wait forever for the old binlog, and so would all commits.
  */
 export class MissingPolls {
   #gtid: string | null = null;
   #polls = 0;
 
   /**
-   * The transaction that was missing in each of the last polls, for `judgeMissing`; null while it
-   * may only be on its way.
+   * Returns the transaction that was missing in each of the last polls, for `classifyMissing`.
+   * Returns null while it may still be in flight.
    */
   look(missing: MissingGtid | null, server: { readonly isPrimary: boolean }): MissingGtid | null {
-    // What a replica lacks at the end is still to come. A primary has executed everything, but for
-    // what it commits just now.
-    const odd = missing !== null && (missing.isGap || server.isPrimary) ? missing : null;
-    const gtid = odd?.gtid ?? null;
+    // A replica may simply lag. A primary has executed everything except for commits in progress.
+    const unexpected = missing !== null && (missing.isGap || server.isPrimary) ? missing : null;
+    const gtid = unexpected?.gtid ?? null;
     this.#polls = gtid === this.#gtid ? this.#polls + 1 : 1;
     this.#gtid = gtid;
-    if (odd === null || this.#polls < pollsMax) return null;
+    if (unexpected === null || this.#polls < pollsMax) return null;
     this.#gtid = null;
-    return odd;
+    return unexpected;
   }
 }
 
 /**
- * Replication that stands still. A start anew mends most of what stops it, and it is given time to
- * go on by itself.
+ * Counts the polls in which replication was stopped. It gives replication time to recover, and then
+ * asks for a restart, which fixes most causes.
  */
 export class StandstillPolls {
   #polls = 0;
 
-  /** Another role: what was counted says nothing about it. */
+  /** Resets the count after a role change. */
   forget(): void {
     this.#polls = 0;
   }
 
-  /** `isCurable`: a start of the server may help. */
+  /** `isCurable` means that a restart of the server may help. */
   judge(faults: readonly string[], { isCurable }: { readonly isCurable: boolean }): Trust {
     this.#polls = faults.length > 0 ? this.#polls + 1 : 0;
     if (!isCurable || this.#polls < pollsMax) return { kind: 'fine' };

@@ -1,21 +1,18 @@
-/** A statement that the server remembers (`performance_schema`), or all of one form. */
+// Detects statements that set `sql_log_bin` to OFF. Writes after them bypass the log.
+
+/** A statement, or a statement digest, from `performance_schema`. */
 export interface StatementTrace {
-  /**
-   * As it was sent, or as a digest has it: `?` for each value, `@?` for each variable of a user.
-   */
+  /** The original text, or the digest with `?` for each value and `@?` for each user variable. */
   readonly text: string;
-  /**
-   * The stored program that it is part of, `sys.diagnostics`; null for none, and when the server
-   * does not tell.
-   */
+  /** The stored program that ran it, such as `sys.diagnostics`; null if none or unknown. */
   readonly program: string | null;
   /** `user@host`; null when its session is gone. */
   readonly account: string | null;
-  /** When it last ran, in UTC; null when the server does not tell. */
+  /** When it last ran, in UTC; null if unknown. */
   readonly at: string | null;
 }
 
-/** What MySQL ships that turns the binlog off around temporary tables, and on again. */
+/** MySQL's own procedures that turn the binlog off only while they use temporary tables. */
 const harmlessPrograms: ReadonlySet<string> = new Set([
   'sys.diagnostics',
   'sys.ps_setup_reload_saved',
@@ -27,16 +24,16 @@ const harmlessPrograms: ReadonlySet<string> = new Set([
 const textLengthMax = 200;
 
 /**
- * Why a server cannot be trusted any more: a session of it turned its binlog off. What it wrote
- * then has no GTID, so nothing else can ever tell whether it wrote at all. Null when no trace says
- * so. All traces are of statements that took effect.
+ * Returns the reason for a rebuild if a session turned its binlog off, and null otherwise. The
+ * writes of such a session have no GTID, so it is impossible to know whether there were any.
+ * `traces` must contain only statements that succeeded.
  */
 export function unloggedWrite(traces: readonly StatementTrace[]): string | null {
   const found = traces.filter(
     (one) => !harmlessPrograms.has(one.program ?? '') && turnsBinlogOff(one.text),
   );
-  // Whoever is still there is named.
-  const [trace] = found.toSorted((left, right) => knownOf(right) - knownOf(left));
+  // Prefer a trace that names its account.
+  const [trace] = found.toSorted((left, right) => detailOf(right) - detailOf(left));
   if (trace === undefined) return null;
   const { text, program, account, at } = trace;
   const words = [
@@ -48,14 +45,13 @@ export function unloggedWrite(traces: readonly StatementTrace[]): string | null 
   return `MYSQL_BINLOG_OFF: a session turned its binlog off, so nothing tells what it wrote: ${words.join(', ')}`;
 }
 
-function knownOf({ account, program }: StatementTrace): number {
+function detailOf({ account, program }: StatementTrace): number {
   return (account === null ? 0 : 2) + (program === null ? 0 : 1);
 }
 
 /**
- * Does this statement set `sql_log_bin` to something that is not plainly ON? A value that the text
- * does not show counts: a suspicion is enough. Reading it, as `mysqldump` does to restore it later,
- * is none.
+ * Whether the statement sets `sql_log_bin` to anything but a literal ON. A value that the text does
+ * not show counts as OFF. Reading the variable, as `mysqldump` does, does not count.
  */
 export function turnsBinlogOff(text: string): boolean {
   const tokens = tokensOf(text);
@@ -81,7 +77,7 @@ function withoutScope(tokens: readonly string[]): readonly string[] {
   return isSystem && named[1] === '.' ? named.slice(2) : named.slice(1);
 }
 
-/** Cut at the commas between assignments, not at those within one. */
+/** Splits the tokens at the commas outside of parentheses. */
 function assignmentsOf(tokens: readonly string[]): readonly (readonly string[])[] {
   const assignments: string[][] = [[]];
   let depth = 0;
@@ -95,14 +91,15 @@ function assignmentsOf(tokens: readonly string[]): readonly (readonly string[])[
 }
 
 /**
- * A stored program that is one statement has lost the space: `SETsql_log_bin = 0`. No other
- * statement begins with these letters.
+ * MySQL drops the space in a stored program that is a single statement: `SETsql_log_bin = 0`. No
+ * other statement begins with these letters.
  */
 const gluedSet = /^\s*SET(?=\S)/i;
 
 /**
- * In lower case, without comments and the marks around names. What `/*!80000 … *\/` encloses is
- * part of the statement. MySQL has parsed it before: what is not understood here is no assignment.
+ * Returns lower-case tokens, without comments and backticks. The content of a versioned comment is
+ * part of the statement. MySQL has already parsed the text, so anything unrecognized is not an
+ * assignment.
  */
 function tokensOf(text: string): readonly string[] {
   const found = text

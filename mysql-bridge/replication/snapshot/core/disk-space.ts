@@ -11,8 +11,8 @@ const recipientBytes = 128 * mebibyte;
 const setAsideFreeBytesMin = 256 * mebibyte;
 
 /**
- * The most that the log may take. On a small disk that is half of the available space, because the
- * log is measured only every few seconds, and a compaction frees space only gradually.
+ * The maximum size of the log. On a small disk that is half of the available space, because the log
+ * is measured only every few seconds, and a compaction frees space only gradually.
  */
 export function logBudget(sizes: {
   readonly logBytes: number;
@@ -46,14 +46,14 @@ export function bytesForClone(tableBytes: number, { isBesideOldData = false } = 
   return tableBytes + recipientBytes + logBytes;
 }
 
-/** Null if there is enough free space, and otherwise the shortage in words. */
+/** Returns a message about the shortage, or null if there is enough free space. */
 export function spaceFault(freeBytes: number, neededBytes: number): string | null {
   if (freeBytes >= neededBytes) return null;
   const [free, needed] = [freeBytes, neededBytes].map((bytes) => Math.round(bytes / mebibyte));
   return `${free} MiB are free, and it needs ${needed} MiB`;
 }
 
-/** Whether the data that a repair has set aside must make way. */
+/** Whether the data that a repair has set aside must be deleted to free space. */
 export function isSetAsideInTheWay(sizes: {
   readonly setAsideBytes: number;
   readonly freeBytes: number;

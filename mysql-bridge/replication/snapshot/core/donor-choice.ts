@@ -9,34 +9,35 @@ export interface Donation {
 }
 
 export interface SnapshotWish {
-  /** Indexes that will do, both included. */
+  /** The acceptable log indexes, inclusive. */
   readonly from: number;
   readonly to: number;
   /** The node whose server must have been copied; absent: any. */
   readonly takenBy?: string;
   readonly isSound: (snapshot: SnapshotLabel) => boolean;
-  /** One that no server may begin from still lets the node follow the log, and vote. */
+  /** Also accept an untrusted snapshot. No server may start from it, but the node can then vote. */
   readonly takesUnsound: boolean;
-  /** What is here in part. */
+  /** The partly downloaded snapshot. */
   readonly begun: SnapshotLabel | null;
-  /** Whether a member that does not answer, and may have the rest, is still waited for. */
+  /** Whether to wait for an unreachable member that may have the rest of that snapshot. */
   readonly isPatient: boolean;
 }
 
 /**
- * What to fetch from whom: the rest of what is begun, else the newest, and from a follower, since
- * the leader's disk has commits to write. Null: nothing now.
+ * Chooses a snapshot and its donor, or returns null if there is none now. It resumes a partial
+ * download if it can. Otherwise it prefers a trusted snapshot, then a follower as the donor (the
+ * leader's disk is busy with commits), then the newest.
  */
 export function chooseDonation(
   peers: readonly SnapshotPeer[],
-  wish: SnapshotWish,
+  criteria: SnapshotWish,
 ): Donation | null {
-  const { from, to, isSound, begun } = wish;
+  const { from, to, isSound, begun } = criteria;
   const fits = (snapshot: SnapshotLabel): boolean =>
     from <= snapshot.index &&
     snapshot.index <= to &&
-    snapshot.takenBy === (wish.takenBy ?? snapshot.takenBy) &&
-    (wish.takesUnsound || isSound(snapshot));
+    snapshot.takenBy === (criteria.takenBy ?? snapshot.takenBy) &&
+    (criteria.takesUnsound || isSound(snapshot));
   const rank = ({ donor, snapshot }: Donation): number =>
     (isSound(snapshot) ? 0 : 2) +
     (peers.some(({ id, told }) => id === donor && told?.isLeader) ? 1 : 0);
@@ -51,7 +52,7 @@ export function chooseDonation(
   if (begun !== null && fits(begun)) {
     const rest = offered.find(({ snapshot }) => isSameSnapshot(snapshot, begun));
     if (rest !== undefined) return rest;
-    if (wish.isPatient && peers.some(({ told }) => told === null)) return null;
+    if (criteria.isPatient && peers.some(({ told }) => told === null)) return null;
   }
   return offered[0] ?? null;
 }
@@ -59,14 +60,14 @@ export function chooseDonation(
 export interface CloneWish {
   /** The version of the recipient's MySQL. */
   readonly mysqlVersion: string;
-  /** The one node whose data will do; null if any healthy server's will. */
+  /** The only acceptable donor; null if any healthy server is acceptable. */
   readonly onlyFrom: string | null;
   /** Donors whose last attempt failed. They come last. */
   readonly failed: ReadonlySet<string>;
 }
 
 /**
- * Whose running MySQL to clone. A replica is preferred, and waited for while it is busy, because a
+ * Chooses the node to clone. A replica is preferred, and waited for while it is busy, because a
  * clone competes with the primary's commits for its disk.
  */
 export function chooseCloneDonor(

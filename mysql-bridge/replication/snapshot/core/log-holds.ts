@@ -1,19 +1,22 @@
 import type { LogHold, ReaderPlace, SnapshotPeer } from './snapshot-status.ts';
 
-// Who else needs the log of this node, and for how long that counts.
+// Decides how much of the log this node retains for other members, backups and external replicas. A
+// hold prevents compaction beyond its index.
 
-/** A transfer or a catch-up goes on after a pause of so many looks: a quarter of an hour. */
+/** A stalled download or catch-up keeps its hold for this many polls: a quarter of an hour. */
 export const transferLooks = 180;
-/** A member that gets no further for so many looks counts as absent. */
-const progressLooks = 12;
+/** A member that makes no progress for this many polls counts as absent. */
+const progressPolls = 12;
 /** A nightly backup may miss a night, and a replica be off for a weekend. */
 const readerAwayMsMax = 3 * 24 * 3_600_000;
 const readersMax = 100;
 const backupSilenceMsMax = 15 * 60_000;
-const trailLooks = 60;
+const trailPolls = 60;
 
 export interface HoldClaim extends LogHold {
-  /** No byte limit applies. One that is seeded or catches up would begin again, for ever. */
+  /**
+   * The byte limit does not apply, or a member that catches up might have to start over forever.
+   */
   readonly isUnlimited: boolean;
 }
 
@@ -23,20 +26,20 @@ interface MemberTrack {
   readonly sign: string;
   readonly stillLooks: number;
   readonly hasData: boolean;
-  /** At its last answer it moved, and was more than a look behind. */
+  /** At its last reply, the member was making progress and lagged by more than one poll. */
   readonly isCatchingUp: boolean;
 }
 
-/** Of this node. */
+/** The bounds of this node's committed log. */
 interface LogEnds {
   readonly firstIndex: number;
   readonly commitIndex: number;
 }
 
-/** Remembers how far each member was last seen to be. */
+/** Tracks each member's progress, and derives its holds on the log. */
 export class MemberHolds {
   #tracks = new Map<string, MemberTrack>();
-  /** Of this node, at the look before. */
+  /** This node's commit index at the previous poll. */
   #commitIndex: number | null = null;
 
   look(peers: readonly SnapshotPeer[], log: LogEnds): readonly HoldClaim[] {
@@ -47,8 +50,9 @@ export class MemberHolds {
       ({ peer: { id, told }, track: { index, fetchingIndex, stillLooks, isCatchingUp } }) => {
         const by = told === null ? `${id}, which is away` : id;
         const isAwaited = stillLooks < transferLooks;
-        // One that catches up may be past the limit already: one lost answer would undo it all.
-        const isUnlimited = told === null ? isCatchingUp && isAwaited : stillLooks < progressLooks;
+        // A member that catches up may be over the byte limit. One lost reply must not end its
+        // hold.
+        const isUnlimited = told === null ? isCatchingUp && isAwaited : stillLooks < progressPolls;
         const follows = { by, index, isUnlimited };
         if (fetchingIndex === null || !isAwaited) return [follows];
         return [
@@ -62,7 +66,7 @@ export class MemberHolds {
 
   #track({ id, told }: SnapshotPeer, log: LogEnds): MemberTrack {
     const baseIndex = log.firstIndex - 1;
-    // One that was never seen may need everything.
+    // A member that has never replied may need the whole log.
     const last = this.#tracks.get(id) ?? {
       index: baseIndex,
       fetchingIndex: null,
@@ -75,45 +79,52 @@ export class MemberHolds {
     // A node that has just started does not know yet how much of its log is committed.
     const index = Math.min(told.persistedIndex, Math.max(told.commitIndex, last.index, baseIndex));
     const { fetching } = told.snapshots;
-    const sign = `${index} ${fetching?.bytes}`;
-    const stillLooks = sign === last.sign ? last.stillLooks + 1 : 0;
+    const progressKey = `${index} ${fetching?.bytes}`;
+    const stalledPolls = progressKey === last.sign ? last.stillLooks + 1 : 0;
     const isBehind = baseIndex <= index && index < (this.#commitIndex ?? log.commitIndex);
-    const isCatchingUp = isBehind && stillLooks < progressLooks;
-    // It tells of no transfer while it installs what it has fetched.
+    const isCatchingUp = isBehind && stalledPolls < progressPolls;
+    // A member reports no download while it installs the snapshot that it has fetched.
     const isLacking = last.fetchingIndex !== null && index < last.fetchingIndex;
-    // The recipient of a clone has the log after it, and needs nothing of that from here.
+    // The recipient of a clone already has the entries after it, and needs no hold for them.
     const fetched = fetching === null || 'stage' in fetching ? null : fetching.index;
     const fetchingIndex = fetched ?? (isLacking ? last.fetchingIndex : null);
-    return { index, fetchingIndex, sign, stillLooks, hasData: told.hasData, isCatchingUp };
+    return {
+      index,
+      fetchingIndex,
+      sign: progressKey,
+      stillLooks: stalledPolls,
+      hasData: told.hasData,
+      isCatchingUp,
+    };
   }
 }
 
 /**
- * What was committed with witnesses alone, or with a node that has lost its data, is in no other
- * server. So it stays in this log, whatever its size, until the next best server has it: else all
- * would depend on one disk.
+ * Entries that were committed only with witnesses, or with a node that has since lost its data, are
+ * in no other server. They are held regardless of the byte limit until the next best server has
+ * them. Otherwise they would depend on one disk.
  */
 function secondCopy(tracks: ReadonlyMap<string, MemberTrack>): readonly HoldClaim[] {
   const servers = [...tracks].filter(([, { hasData }]) => hasData);
   const [best] = servers.toSorted(([, left], [, right]) => right.index - left.index);
-  // One that gets on holds the log already.
+  // A member that makes progress already has a hold.
   if (best === undefined || tracks.size < 2 || best[1].stillLooks === 0) return [];
   return [{ by: `${best[0]}, the only other copy`, index: best[1].index, isUnlimited: true }];
 }
 
-/** The newest word of each reader, whichever node has seen it. */
+/** Merges the readers that all nodes have seen, and keeps the newest position of each. */
 export function joinReaders(all: readonly ReaderPlace[], nowMs: number): readonly ReaderPlace[] {
   const newest = new Map<string, ReaderPlace>();
   const inOrder = all.toSorted((left, right) => Date.parse(right.seenAt) - Date.parse(left.seenAt));
-  for (const place of inOrder)
-    if (!newest.has(place.name) && nowMs - Date.parse(place.seenAt) < readerAwayMsMax)
-      newest.set(place.name, place);
+  for (const position of inOrder)
+    if (!newest.has(position.name) && nowMs - Date.parse(position.seenAt) < readerAwayMsMax)
+      newest.set(position.name, position);
   return [...newest.values()].slice(0, readersMax);
 }
 
-export function claimsOf(place: ReaderPlace, nowMs: number): HoldClaim[] {
-  const { name: by, index } = place;
-  const copied = copiedBy(place, nowMs);
+export function claimsOf(position: ReaderPlace, nowMs: number): HoldClaim[] {
+  const { name: by, index } = position;
+  const copied = copiedBy(position, nowMs);
   return [
     { by, index, isUnlimited: false },
     ...(copied === null ? [] : [{ by, index: copied, isUnlimited: true }]),
@@ -126,8 +137,8 @@ export function copiedBy({ snapshotIndex, seenAt }: ReaderPlace, nowMs: number):
 }
 
 /**
- * What was sent to each replica some minutes ago. One that restarts asks again for what it had
- * received and not applied.
+ * Tracks the index that was sent to each external replica a few minutes ago. After a restart, a
+ * replica requests again what it had received but not applied.
  */
 export class ReplicaTrails {
   #trails = new Map<string, readonly number[]>();
@@ -136,14 +147,14 @@ export class ReplicaTrails {
     this.#trails = new Map(
       sent.map(({ name, index }) => [
         name,
-        [...(this.#trails.get(name) ?? []), index].slice(-trailLooks),
+        [...(this.#trails.get(name) ?? []), index].slice(-trailPolls),
       ]),
     );
     return [...this.#trails].map(([name, trail]) => ({ name, index: Math.min(...trail) }));
   }
 }
 
-/** Whether the log is kept for somebody who needs `bytes` of it. */
+/** Whether a claim on `bytes` of the log is within the limits. */
 export function isHeeded(
   { isUnlimited }: HoldClaim,
   sizes: { readonly bytes: number; readonly bytesMax: number; readonly budgetBytes: number },
@@ -151,14 +162,14 @@ export function isHeeded(
   return sizes.bytes <= sizes.budgetBytes && (isUnlimited || sizes.bytes <= sizes.bytesMax);
 }
 
-/** Why the log of a node must go back as far as it does: it may be compacted up to that index. */
+/** Returns the hold with the lowest index. The log may be compacted up to that index. */
 export function oldestHold(facts: {
   /** Nodes of version 0.1.0a may be members, or come back. They cannot be seeded. */
   readonly isFirstReleaseLetIn: boolean;
   readonly logBytes: number;
   /** 0: the log is kept whole. */
   readonly everyLogBytes: number;
-  /** For its own sake. */
+  /** The holds of this node itself. */
   readonly own: readonly LogHold[];
   readonly heeded: readonly LogHold[];
 }): LogHold {
@@ -171,8 +182,9 @@ export function oldestHold(facts: {
 }
 
 /**
- * A witness has no snapshot. What it commits with one server has its second copy in this log alone,
- * so no limit applies: it drops only what every member has, and what no server's log still has.
+ * The hold on a witness's log. A witness has no snapshot, and its log may be the only second copy
+ * of an entry, so no byte limit applies. It drops only entries that every member has received, and
+ * that the servers have compacted too.
  */
 export function witnessHold(peers: readonly SnapshotPeer[], claims: readonly LogHold[]): LogHold {
   const logs = peers.flatMap(({ id, told }) =>

@@ -1,14 +1,14 @@
 import type { LogHold, SnapshotLabel, SnapshotPeer } from './snapshot-status.ts';
 
-// When this node copies its server, and which copies it keeps: rules over plain facts.
+// Pure rules for when this node takes a snapshot, and which snapshots it keeps.
 
-const restMsMax = 30 * 60_000;
+const backOffMsMax = 30 * 60_000;
 /** With fewer servers, the loss of one would leave no peer to clone. */
 const serversMin = 3;
 
-/** Whether a node always keeps a snapshot from which its log goes on. */
+/** Whether a node keeps standing snapshots: always at least one from which its log continues. */
 export function keepsStandingSnapshots(facts: {
-  /** Format 3 is on. */
+  /** Format 3 is on, which allows a compacted log without a snapshot. */
   readonly mayGoWithout: boolean;
   /** `snapshots.everyHours` or `snapshots.kept` is set. */
   readonly isAskedFor: boolean;
@@ -18,17 +18,17 @@ export function keepsStandingSnapshots(facts: {
   return !facts.mayGoWithout || facts.isAskedFor || facts.serverCount < serversMin;
 }
 
-/** What keeps a server from being copied now, in words; null when nothing does. */
+/** Returns why the server cannot be copied now, or null if it can. */
 export function copyFault(facts: {
-  /** Of the server, see `RoleState`. */
+  /** The server's role. See `RoleState`. */
   readonly role: string;
   /** No replica's copy would do: there is no replica, or one is to be reseeded from the primary. */
   readonly isAlone: boolean;
-  /** Built anew, and not done with the log yet. */
+  /** The server was rebuilt, and has not caught up with the log yet. */
   readonly isRebuilding: boolean;
 }): string | null {
   const { role, isAlone, isRebuilding } = facts;
-  // A copy waits for commits that wait for their ack, and holds up those behind them.
+  // CLONE waits for commits that wait for their ack, and blocks later commits meanwhile.
   if (role === 'primary' && !isAlone)
     return 'its MySQL is the primary, and only replicas are copied';
   if (role !== 'primary' && role !== 'replica') return `its MySQL does not serve now (${role})`;
@@ -36,34 +36,34 @@ export function copyFault(facts: {
 }
 
 /**
- * A copy writes as much as the tables take. So large tables are copied less often: but for one in
- * `everyMs`, what is written for snapshots never exceeds what is written to the log.
+ * A snapshot writes as many bytes as the tables have, so large databases are copied less often.
+ * Apart from one snapshot per `everyMs`, snapshots never write more than the log does.
  */
 export function isSnapshotDue(since: {
-  /** Of the log, behind the newest snapshot. */
+  /** The size of the log after the newest snapshot. */
   readonly grownBytes: number;
   readonly ageMs: number;
-  /** Since this node's last attempt. */
+  /** The poll intervals since this node's last attempt. */
   readonly restedLooks: number;
   readonly tableBytes: number;
-  /** 0: never by itself. */
+  /** 0 disables automatic snapshots. */
   readonly everyLogBytes: number;
   readonly everyMs: number;
 }): boolean {
   const { grownBytes, everyLogBytes, tableBytes } = since;
   if (everyLogBytes === 0 || grownBytes === 0) return false;
-  // One right behind the other would leave no turn to other nodes, whose logs would never end.
+  // Back-to-back snapshots would give other nodes no turn, so they could never compact their logs.
   if (since.restedLooks < 1.5) return false;
   return grownBytes >= Math.max(everyLogBytes, tableBytes) || since.ageMs >= since.everyMs;
 }
 
-/** Whether another member waits for a snapshot that is newer than any sound one here. */
+/** Whether another member waits for a snapshot that is newer than any trusted one here. */
 export function isAwaited(peers: readonly SnapshotPeer[], newestIndex: number): boolean {
   return peers.some(({ told }) => (told?.snapshots.wantedFrom ?? 0) > newestIndex);
 }
 
 /**
- * The index that a snapshot of the primary must have for the replicas that want one; 0: none does.
+ * The lowest index of a primary's snapshot that satisfies all pending reseeds; 0 if there are none.
  */
 export function seedIndexOf(peers: readonly SnapshotPeer[]): number {
   return Math.max(0, ...peers.map(({ told }) => told?.snapshots.seedWantedFrom ?? 0));
@@ -75,19 +75,19 @@ export function mayLaterOneCome(peers: readonly SnapshotPeer[], hasLeader: boole
 }
 
 /**
- * How long none is taken unasked after attempts that gave none: the next one may fail as well, and
- * costs the disk as much. A node that has none, this or another, must not wait for long.
+ * The back-off after failed attempts, each of which costs as much I/O as a snapshot. It stays short
+ * while this node or another has no snapshot.
  */
-export function restMs(failures: number, lookMs: number, isNeeded = false): number {
-  return Math.min(isNeeded ? 4 * lookMs : restMsMax, lookMs * 4 ** (failures - 1));
+export function restMs(failures: number, pollMs: number, isNeeded = false): number {
+  return Math.min(isNeeded ? 4 * pollMs : backOffMsMax, pollMs * 4 ** (failures - 1));
 }
 
 /**
- * The newest sound ones, those that somebody fetches, and those that the log has yet to reach.
- * Without a sound one nothing is removed: any copy is better than none.
+ * Returns the snapshots to keep: the newest trusted ones, those being fetched, and those that the
+ * log has yet to reach. Without a trusted one all are kept, because any copy is better than none.
  */
 export function keptSnapshots(facts: {
-  /** Indexes, ascending. */
+  /** The log indexes of the stored snapshots, ascending. */
   readonly held: readonly number[];
   readonly sound: readonly number[];
   readonly holds: readonly LogHold[];

@@ -1,8 +1,9 @@
-// What nodes tell each other, and people, of their snapshots. Times are wall clock, ISO 8601.
+// The snapshot status that a node reports to other nodes and to operators. Times are wall-clock
+// times in ISO 8601.
 
-/** One snapshot, on whichever nodes it lies. */
+/** Identifies a snapshot, on whichever nodes it is stored. */
 export interface SnapshotLabel {
-  /** Newest entry of the log that is surely in it. */
+  /** The newest log entry that the snapshot certainly includes. */
   readonly index: number;
   /** The node whose server was copied. */
   readonly takenBy: string;
@@ -10,28 +11,28 @@ export interface SnapshotLabel {
   readonly mysqlVersion: string;
 }
 
-/** The copy of a snapshot on one node. */
+/** A damaged copy of a snapshot, and the node that stores it. */
 export interface DamagedCopy extends SnapshotLabel {
   readonly donor: string;
 }
 
-/** By node: its snapshots up to this time may hold wrong data. See also `barrierName`. */
+/** For each node, the time up to which its snapshots are untrusted. See also `barrierName`. */
 export type Suspicions = Readonly<Record<string, string>>;
 
 /** A backup or a replica outside of the cluster, as it was last seen at any node. */
 export interface ReaderPlace {
   readonly name: string;
-  /** It needs the entries behind this one. */
+  /** The reader needs the entries after this index. */
   readonly index: number;
   readonly seenAt: string;
-  /** Of a backup: the snapshot that it copies now, and when it was last proven restorable. */
+  /** For a backup: the snapshot that it is copying, and when it was last proven restorable. */
   readonly snapshotIndex?: number | undefined;
   readonly provenAt?: string | null | undefined;
 }
 
-/** Somebody needs the entries behind `index`. */
+/** Prevents the compaction of the entries after `index`. */
 export interface LogHold {
-  /** In words. */
+  /** A description of who needs the entries. */
   readonly by: string;
   readonly index: number;
 }
@@ -39,7 +40,7 @@ export interface LogHold {
 /** A snapshot on its way from another node. */
 export interface TransferProgress {
   readonly index: number;
-  /** Null while nobody sends it. */
+  /** Null while no node is sending it. */
   readonly donor: string | null;
   readonly bytes: number;
   readonly totalBytes: number;
@@ -62,23 +63,23 @@ export interface SetAsideData {
 /** The copies of MySQL that a node has, and what they mean for its log. */
 export interface SnapshotStatus {
   readonly isTaking: boolean;
-  /** Oldest first. */
+  /** The stored snapshots, oldest first. */
   readonly held: readonly (SnapshotLabel & { readonly bytes: number })[];
-  /** Why the last attempt to take or fetch one failed; null when it did not, or there was none. */
+  /** Why the last attempt to take or fetch a snapshot failed; null if it did not. */
   readonly fault: string | null;
   /** A snapshot that is being downloaded, or a clone for a rebuild. */
   readonly fetching: TransferProgress | CopyProgress | null;
-  /** What it has fetched and found damaged, until the donor offers that no more. */
+  /** A fetched snapshot that was damaged. It is reported until the donor stops offering it. */
   readonly damaged?: DamagedCopy | null;
-  /** It lacks a sound snapshot of this index or a later one; null: it lacks none. */
+  /** The node needs a trusted snapshot at this index or later; null if it needs none. */
   readonly wantedFrom: number | null;
-  /** It needs a snapshot of the primary itself, of this index or a later one, to be reseeded. */
+  /** The node needs a snapshot of the primary at this index or later, to be reseeded. */
   readonly seedWantedFrom?: number | null;
   readonly suspicions: Suspicions;
   readonly readers: readonly ReaderPlace[];
-  /** Why its log does not begin later; null before it has looked. */
+  /** The hold that limits compaction; null before the first poll. */
   readonly logHold: LogHold | null;
-  // What follows is absent up to version 0.2.0, and on a witness.
+  // Version 0.2.0, earlier versions and witnesses omit the following fields.
   readonly taking?: CopyProgress | null;
   /** Whether the node always keeps a snapshot, and takes new ones by itself. */
   readonly isStanding?: boolean;
@@ -92,13 +93,13 @@ export interface SnapshotStatus {
 /** Another member, as far as snapshots and compaction depend on it. */
 export interface SnapshotPeer {
   readonly id: string;
-  /** Null when it does not answer, or knows nothing of snapshots. */
+  /** Null if the member does not answer, or its version has no snapshots. */
   readonly told: {
     readonly isLeader: boolean;
     readonly isPrimary: boolean;
     /** Its server is a replica that follows, and so can be copied. */
     readonly isReplica: boolean;
-    /** It has a server, whose data is not given up. */
+    /** The member has a server that is not marked for rebuild. */
     readonly hasData: boolean;
     readonly hasSnapshotSpace: boolean;
     readonly mysqlVersion: string;

@@ -1,12 +1,12 @@
 import type { SnapshotLabel, Suspicions } from './snapshot-status.ts';
 
-// Which snapshots a server may begin from.
+// Decides from which snapshots a server may be rebuilt.
 
 export function isSuspect({ takenBy, takenAt }: SnapshotLabel, suspicions: Suspicions): boolean {
   return Object.hasOwn(suspicions, takenBy) && takenAt <= (suspicions[takenBy] ?? '');
 }
 
-/** A suspicion is never taken back, so nodes agree in whatever order they hear of them. */
+/** Keeps the latest time for each node, so that the order of merging does not matter. */
 export function joinSuspicions(all: readonly Suspicions[]): Suspicions {
   const joined = new Map<string, string>();
   for (const [node, until] of all.flatMap((one) => Object.entries(one)))
@@ -14,7 +14,7 @@ export function joinSuspicions(all: readonly Suspicions[]): Suspicions {
   return Object.fromEntries(joined);
 }
 
-/** Log entries among which is one that gives another result on a replica, or none. */
+/** A range of log entries, one of which fails or gives a different result on a replica. */
 export interface ReplayBarrier {
   readonly first: number;
   readonly last: number;
@@ -44,7 +44,7 @@ export function oldestStartFor(target: number, suspicions: Suspicions): number {
   return Math.max(0, ...crossed.map(({ last }) => last));
 }
 
-/** A copy starts with a recovery, which MySQL does only within one series, and never backwards. */
+/** A copy starts with crash recovery, which needs the same MySQL series and no older a version. */
 export function canRunOn(
   { mysqlVersion }: Pick<SnapshotLabel, 'mysqlVersion'>,
   program: string,
@@ -59,20 +59,20 @@ export function canRunOn(
 }
 
 /**
- * The snapshot from which a server is rebuilt; null: the whole log makes it. That is slower and
- * surely right, so it is preferred after a fault that may be old, or on data from that snapshot.
+ * Chooses the snapshot for a rebuild, or returns null to replay the whole log. A replay is slower
+ * but certainly correct. So it is preferred if the fault may be old, or may come from the snapshot.
  */
 export function startingSnapshot<Snapshot extends SnapshotLabel>(
-  sound: readonly Snapshot[],
+  trusted: readonly Snapshot[],
   fault: {
     readonly isLogWhole: boolean;
     readonly isFresh: boolean;
-    /** What the server began from that is given up; null: from the whole log. */
+    /** The index of the snapshot from which the faulty server was built; null for the whole log. */
     readonly builtFrom: number | null;
   },
 ): Snapshot | 'none-fits' | null {
-  if (!fault.isLogWhole) return sound.at(-1) ?? 'none-fits';
+  if (!fault.isLogWhole) return trusted.at(-1) ?? 'none-fits';
   if (!fault.isFresh) return null;
-  // Its own copies are of the same descent.
-  return sound.findLast(({ index }) => index < (fault.builtFrom ?? Infinity)) ?? null;
+  // Later snapshots of that server may have inherited the fault.
+  return trusted.findLast(({ index }) => index < (fault.builtFrom ?? Infinity)) ?? null;
 }
