@@ -7,7 +7,7 @@ import type { ServerHoldings } from '../mysql-bridge/replication/server/session-
 import { holdingsObstacle, lockObstacle, unreported } from './core/move/obstacles.ts';
 import type { ListedSession, SessionList } from './proxy-api.ts';
 
-/** What a worker asks once in each switchover, when its sessions have stopped. */
+/** The facts that a worker requests once in each switchover, when its sessions are idle. */
 export interface Survey {
   readonly environment: SessionEnvironment;
   readonly locks: ReadonlyMap<number, HeldLocks>;
@@ -19,8 +19,8 @@ interface Batch {
 }
 
 /**
- * Main thread: asks the local server what its sessions hold. No method rejects; null means that the
- * server does not say.
+ * Main thread: asks the local server which locks, temporary tables and other resources its sessions
+ * hold. No method rejects; null means that the server did not answer.
  */
 export class HoldingsService {
   readonly #open: () => Promise<ServerHoldings | null>;
@@ -34,7 +34,7 @@ export class HoldingsService {
     this.#open = async () => (await open?.().catch(() => null)) ?? null;
   }
 
-  /** A switchover begins. What can be read before clients are paused is read now. */
+  /** Called when a switchover begins. Reads as much as possible before clients are paused. */
   prepare(): void {
     this.#server = this.#open();
     this.#environment = this.#ask((server) => server.environment());

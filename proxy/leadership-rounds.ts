@@ -4,9 +4,11 @@ import type { Logger } from '../base/logger.ts';
 import type { ProxyHost } from './proxy-api.ts';
 import type { SharedGate } from './shared-gate.ts';
 
-/** More rounds at a time make no response earlier; what asks meanwhile shares the next one. */
+/**
+ * More concurrent rounds would not speed up any response. Further requests share the next round.
+ */
 const roundsInFlightMax = 4;
-/** Until a round that was rejected is tried again, should the gate still be open then. */
+/** The delay before a rejected round is retried, if the gate is still open. */
 const retryMs = 20;
 
 export interface LeadershipRoundsOptions {
@@ -63,7 +65,7 @@ export class LeadershipRounds {
     this.#start();
   }
 
-  /** Nothing is confirmed. The node is about to close the gate, unless it was only in passing. */
+  /** The round confirmed nothing. Unless the failure is transient, the node will close the gate. */
   #rejected(thrown: unknown): void {
     this.#inFlight -= 1;
     this.#options.logger.debug('leadership-round-rejected', { reason: messageOf(thrown) });

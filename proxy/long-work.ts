@@ -1,7 +1,7 @@
 import type { Clock } from '../base/clock.ts';
 import type { BlockingSession, SessionList } from './proxy-api.ts';
 
-const lookMs = 100;
+const pollIntervalMs = 100;
 /** Work that is younger than this when a switchover is asked for is expected to end soon. */
 const youngMs = 300;
 
@@ -23,6 +23,6 @@ export async function awaitLongWork(
       return isLong ? [{ id: connectionId, user, peer: client, inTransactionMs }] : [];
     });
     if (left.length === 0 || waitedMs >= deadlineMs) return left;
-    await clock.delay(lookMs);
+    await clock.delay(pollIntervalMs);
   }
 }

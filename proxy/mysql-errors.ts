@@ -9,10 +9,10 @@ interface MySqlError {
 }
 
 /**
- * The one table from codes to what a client reads: nothing else makes ERR packets, those of the
- * server pass byte for byte. Numbers are the server's own where one says the same
- * (`mysqld_error.h`). Class 08 of SQLSTATE makes drivers drop the connection; 08007 is the
- * standard's "transaction resolution unknown", and no driver retries it by itself (HAZARDS C9).
+ * The MySQL error for each of the proxy's codes. Errors of the server pass unchanged. Where MySQL
+ * has an equivalent error, its number is used (`mysqld_error.h`). SQLSTATE class 08 makes drivers
+ * drop the connection. 08007 is the standard's "transaction resolution unknown", which no driver
+ * retries by itself (HAZARDS C9).
  */
 const mysqlErrors: Readonly<Record<ClientErrorCode, MySqlError>> = {
   PROXY_OUTCOME_UNKNOWN: {
@@ -178,8 +178,7 @@ const mysqlErrors: Readonly<Record<ClientErrorCode, MySqlError>> = {
 };
 
 /**
- * Codes whose text must not differ from what the server would say: it gives nothing away, and tools
- * look for it.
+ * These errors have exactly MySQL's text, without a code: it reveals nothing, and tools match it.
  */
 const plainCodes: ReadonlySet<ClientErrorCode> = new Set<ClientErrorCode>([
   'PROXY_ACCESS_DENIED',
@@ -190,9 +189,9 @@ const plainCodes: ReadonlySet<ClientErrorCode> = new Set<ClientErrorCode>([
 export interface ClientError {
   readonly code: ClientErrorCode;
   readonly sequence: number;
-  /** In place of the greeting. */
+  /** The error is sent instead of the greeting. */
   readonly isFirst?: boolean;
-  /** In place of the table's text, where that would have values in it. */
+  /** Replaces the default text, for a message that contains values. */
   readonly detail?: string;
 }
 
@@ -205,12 +204,12 @@ export function encodeClientError(error: ClientError): Uint8Array {
   return encodePacket(error.isFirst === true ? writeEarlyErr(err) : writeErr(err), error.sequence);
 }
 
-/** The table's text, and why it is so. */
+/** Returns the default text of a code, followed by a reason. */
 export function textWithReason(code: ClientErrorCode, reason: string): string {
   return `${mysqlErrors[code].message}: ${reason}`;
 }
 
-/** As `mysqld` words it, for an account that may not be used through the proxy, or from there. */
+/** MySQL's wording, for an account that may not log in through the proxy or from this address. */
 export function accessDeniedText(user: string, address: string): string {
   return `Access denied for user '${user}'@'${address}' (using password: YES)`;
 }

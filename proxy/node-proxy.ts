@@ -33,12 +33,12 @@ import type { FromWorker } from './worker/worker-messages.ts';
 import { WorkerBarrier } from './worker-barrier.ts';
 import { WorkerPool, type WorkerPoolOptions, type Workers } from './worker-pool.ts';
 
-/** How often the lease is copied to where the workers see it; a lease lasts many times longer. */
+/** How often the lease is copied to shared memory. A lease lasts many times longer. */
 const leaseCopyMs = 10;
 
-/** Where the sessions run. A simulation has one of its own. */
+/** The ports and threads that the proxy runs on. The simulation has its own implementation. */
 export interface ProxyPlatform {
-  /** Answers the addresses that will be listened on. Rejects FatalError PORT_TAKEN. */
+  /** Returns the addresses that will be listened on. Rejects with the FatalError PORT_TAKEN. */
   claimPorts(addresses: ProxyOptions['addresses']): Promise<ProxyOptions['addresses']>;
   createWorkers(options: WorkerPoolOptions): Workers;
 }
@@ -50,8 +50,8 @@ export const systemPlatform: ProxyPlatform = {
 };
 
 /**
- * The main thread's side: permissions and rounds through shared memory, everything else by messages
- * to the workers.
+ * The proxy on the main thread. It publishes permissions and quorum rounds through shared memory,
+ * and sends everything else to the workers as messages.
  */
 export class NodeProxy implements ProxyContract {
   readonly #options: ProxyOptions;
@@ -78,8 +78,8 @@ export class NodeProxy implements ProxyContract {
     readonly done: PromiseWithResolvers<void>;
     readonly workers: Set<number>;
   } | null = null;
-  /** Counts the orders to hold and to release statements. Each one outdates those before it. */
-  #holdOrders = 0;
+  /** Counts the requests to hold and to release statements. Each supersedes the earlier ones. */
+  #holdRequests = 0;
   #isKilling = false;
 
   constructor(options: ProxyOptions, platform: ProxyPlatform = systemPlatform) {
@@ -88,13 +88,13 @@ export class NodeProxy implements ProxyContract {
     this.#platform = platform;
     this.#addresses = options.addresses;
     this.#gate = SharedGate.allocate(options.workers);
-    this.commitRounds = new CommitRounds(this.#gate, () => this.#tellWaitingWorkers());
+    this.commitRounds = new CommitRounds(this.#gate, () => this.#wakeWaitingWorkers());
     this.#rounds = new LeadershipRounds({
       gate: this.#gate,
       host: options.host,
       clock: options.clock,
       logger: options.logger,
-      onConfirmed: () => this.#tellWaitingWorkers(),
+      onConfirmed: () => this.#wakeWaitingWorkers(),
     });
     this.#holdings = new HoldingsService(options.readHoldings);
     const accounts = new AccountLookups(options);
@@ -206,19 +206,19 @@ export class NodeProxy implements ProxyContract {
   }
 
   /**
-   * Fine after every commit: the workers hear only of a view that differs, or of a permission that
-   * came with it.
+   * Cheap enough to call after every commit: workers get a message only if the view has changed, or
+   * if it opens the local replica to read-only sessions.
    */
   setView(view: ProxyView): void {
-    const isNews = !isSameView(view, this.#view);
+    const isChanged = !isSameView(view, this.#view);
     this.#view = view;
     const mayServeReadOnly = view.readOnly?.kind === 'local' && this.#readOnlyEnd === null;
     const opens = mayServeReadOnly && this.#gate.epoch('read-only') === 0;
     if (opens) this.#gate.open('read-only');
-    if (isNews || opens) this.#pool?.postAll({ kind: 'view', view });
+    if (isChanged || opens) this.#pool?.postAll({ kind: 'view', view });
   }
 
-  /** It shortens the search for the outcome of a command. */
+  /** A recent commit index shortens the search of the log for the outcome of a command. */
   setCommitIndex(index: number): void {
     this.#gate.setCommitIndex(index);
   }
@@ -266,7 +266,7 @@ export class NodeProxy implements ProxyContract {
     return this.#admission?.limits ?? { status: [], faults: [] };
   }
 
-  /** Which statements sessions must not pass on any more, or watch. */
+  /** Sets the statements that may have crashed a server, which sessions refuse or watch. */
   setSuspects(suspects: readonly Suspect[]): void {
     this.#pool?.postAll({ kind: 'suspects', suspects });
   }
@@ -276,12 +276,12 @@ export class NodeProxy implements ProxyContract {
     this.#pool?.postAll({ kind: 'certificates', certificates });
   }
 
-  /** In place of `ProxyOptions.passwords`. */
+  /** Replaces `ProxyOptions.passwords`. */
   setPasswords(passwords: ReadonlyMap<string, string>): void {
     this.#pool?.postAll({ kind: 'passwords', passwords });
   }
 
-  /** Which host parts the accounts of the local server have. */
+  /** Sets the host parts of the local server's accounts. */
   setAccountHosts(hosts: readonly string[]): void {
     this.#pool?.postAll({ kind: 'account-hosts', hosts });
   }
@@ -292,14 +292,14 @@ export class NodeProxy implements ProxyContract {
 
   async holdStatements({ deadlineMs, waitsFirst = false }: HoldOptions): Promise<HoldOutcome> {
     const epoch = this.#gate.epoch('gate');
-    this.#holdOrders += 1;
-    const order = this.#holdOrders;
+    this.#holdRequests += 1;
+    const request = this.#holdRequests;
     const isGivenUp = (): boolean =>
-      order !== this.#holdOrders || epoch !== this.#gate.epoch('gate');
+      request !== this.#holdRequests || epoch !== this.#gate.epoch('gate');
     const wait = { clock: this.#options.clock, deadlineMs };
     const sessions = waitsFirst ? await awaitLongWork(() => this.listSessions(), wait) : [];
     if (sessions.length > 0 || isGivenUp()) return { kind: 'blocked', sessions };
-    // Without workers there is nothing to wait for, and nobody who could say so.
+    // Without workers there are no sessions, and no worker would report that.
     if (this.#pool === null) return { kind: 'quiet' };
     this.#holdings.prepare();
     if (!waitsFirst) return await this.#hold.begin(deadlineMs);
@@ -308,8 +308,8 @@ export class NodeProxy implements ProxyContract {
   }
 
   releaseStatements(outcome: 'aborted' | 'handed-over'): void {
-    this.#holdOrders += 1;
-    // Before statements are let go: a worker that has not heard of it yet would pass them.
+    this.#holdRequests += 1;
+    // The gate closes first, or a worker that has not got the message would pass held statements.
     if (outcome === 'handed-over') this.closeGate('leadership is handed over');
     this.#hold.end({ isHandedOver: outcome === 'handed-over' });
   }
@@ -397,7 +397,7 @@ export class NodeProxy implements ProxyContract {
     }
   }
 
-  #tellWaitingWorkers(): void {
+  #wakeWaitingWorkers(): void {
     for (let worker = 0; worker < this.#options.workers; worker += 1) {
       if (this.#gate.takeWaiting(worker)) this.#pool?.post(worker, { kind: 'confirmed' });
     }
@@ -408,7 +408,7 @@ export class NodeProxy implements ProxyContract {
     this.#gate.setLease(BigInt(Math.floor(this.#options.host.leaseUntilMs() * 1e6)));
   }
 
-  /** One attempt at a time; the workers ask again as long as something is left. */
+  /** Runs one attempt at a time. The workers ask again while connections remain. */
   #kill(connectionIds: readonly number[]): void {
     if (this.#isKilling) return;
     this.#isKilling = true;

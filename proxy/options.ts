@@ -13,7 +13,7 @@ import type { AdmissionBackend, ProxyHost } from './proxy-api.ts';
 
 export interface ListenAddress {
   readonly host: string;
-  /** 0: any free one; `NodeProxy.ports` tells which. */
+  /** 0 chooses a free port, which `NodeProxy.ports` then returns. */
   readonly port: number;
 }
 
@@ -21,26 +21,26 @@ export interface ListenAddress {
 export const portNames = ['readWrite', 'readOnly', 'forwardReadWrite', 'forwardReadOnly'] as const;
 export type PortName = (typeof portNames)[number];
 
-/** Everything has a maximum (HAZARDS H31, S6). */
+/** The limits that keep clients from exhausting a node's resources (HAZARDS H31, S6). */
 export interface ProxyLimits {
-  /** Sessions of one port, waiting ones included; the next one is told `Too many connections`. */
-  readonly sessionsMax: number;
-  /** Largest packet before the end of the log-in. */
-  readonly preAuthPacketBytesMax: number;
-  /** What a client may send ahead of a response before it is not read any more. */
-  readonly queuedBytesMax: number;
   /**
-   * What is kept of a response that waits for leadership to be confirmed, before the server is not
-   * read any more.
+   * The sessions of one port, including waiting ones. Further clients get `Too many connections`.
    */
+  readonly sessionsMax: number;
+  /** The maximum size of a packet before the login is complete. */
+  readonly preAuthPacketBytesMax: number;
+  /** Reading from a client pauses while more pipelined bytes than this are queued. */
+  readonly queuedBytesMax: number;
+  /** Reading from the server pauses while this many bytes wait for leadership to be confirmed. */
   readonly heldBytesMax: number;
   /**
-   * From the greeting to the end of the log-in. Below the server's own `connect_timeout` of 10 s.
+   * The time from the greeting to the end of the login. It is below MySQL's `connect_timeout` of 10
+   * s.
    */
   readonly loginTimeoutMs: number;
-  /** Without a command; 0: as long as the server allows (`wait_timeout`). */
+  /** How long a session may be idle. With 0, only the server's `wait_timeout` applies. */
   readonly idleTimeoutMs: number;
-  /** How long a new session waits for somebody to serve it. */
+  /** How long a new session waits for a server. */
   readonly failoverWaitMs: number;
   /** A larger table may not be rebuilt or indexed by one statement. Null: no limit. */
   readonly alterTableBytesMax: number | null;
@@ -69,9 +69,9 @@ export type AccountList = readonly string[] | 'all';
 
 /** The accounts whose transactions are not confirmed in the usual way. */
 export interface ConfirmationLists {
-  /** Only at their end. An account in both lists counts as in this one. */
+  /** Leadership is confirmed only at the end of a transaction. This list takes precedence. */
   readonly confirmedOnce?: AccountList | undefined;
-  /** With every statement. */
+  /** Leadership is confirmed for every statement. */
   readonly confirmedEach?: AccountList | undefined;
 }
 
@@ -81,26 +81,23 @@ export function confirmingOf(user: string, lists: ConfirmationLists): Confirming
   return confirmedEach === 'all' || confirmedEach.includes(user) ? 'each' : 'snapshot';
 }
 
-/** A certificate, with those that lead to its authority behind it, and its key; PEM. */
+/** A certificate followed by its chain, and its private key, as PEM. */
 export interface TlsIdentity {
   readonly certificate: string;
   readonly key: string;
-  /**
-   * Certificates of the authorities that have signed those of clients; PEM. Clients are asked for
-   * none when this is left out.
-   */
+  /** The CA certificates for client certificates, as PEM. Without them, none is requested. */
   readonly clientAuthorities?: string;
 }
 
-/** How the proxy and the local server know each other. */
+/** The certificates with which the proxy and the local server authenticate each other. */
 export interface ServerTrust {
-  /** Certificate of the authority that has signed that of the server and no other; PEM. */
+  /** The certificate of a CA that has signed only the server's certificate, as PEM. */
   readonly authority: string;
-  /** The server takes certificates of clients that this one has signed, and no others. */
+  /** The only CA whose client certificates the server accepts. */
   readonly voucher: Signer;
 }
 
-/** What a node shows, to clients and to other nodes. Null: no TLS there. */
+/** The certificates that a node presents to clients and to other nodes. Null disables that TLS. */
 export interface ProxyCertificates {
   readonly tls: TlsIdentity | null;
   readonly nodeCredentials: NodeCredentials | null;
@@ -108,8 +105,8 @@ export interface ProxyCertificates {
 
 export interface StatementNews {
   /**
-   * `cut`: the connection to the local server ended while it ran. `ended`: a server lived through
-   * it, which was a suspect.
+   * `cut`: the connection to the local server ended while the statement ran. `ended`: the server
+   * survived a statement that was suspected of crashing it.
    */
   readonly kind: 'cut' | 'ended';
   readonly digest: string;
@@ -119,12 +116,11 @@ export interface ProxyOptions extends ConfirmationLists {
   readonly addresses: Readonly<Record<PortName, ListenAddress>>;
   readonly host: ProxyHost;
   /**
-   * Ends these connections of the local server, as `KILL` does; a connection that is gone is no
-   * error. Called when sessions of the read-only port must be gone before a promotion, and still
-   * run something.
+   * Kills these connections of the local server, and ignores those that are gone. Called before a
+   * promotion, for read-only sessions whose statements still run.
    */
   readonly killConnections: (connectionIds: readonly number[]) => Promise<void>;
-  /** The accounts that the local server has of these users, and those without a name. */
+  /** Reads the local server's accounts of these users, and its anonymous accounts. */
   readonly readAccounts: (users: readonly string[]) => Promise<readonly Account[]>;
   /** The private RSA key with which the local server receives passwords, as PEM. */
   readonly readPasswordKey?: () => Promise<string | null>;
@@ -136,19 +132,21 @@ export interface ProxyOptions extends ConfirmationLists {
   readonly admission?: AdmissionBackend;
   /** Whether the drills in the settings of accounts take effect. */
   readonly allowsDrills?: boolean;
-  /** Asks the local server. Sessions do not move in a switchover without an answer. */
+  /** Reads the locks and other resources of sessions. Without them, no session can move. */
   readonly readHoldings?: () => Promise<ServerHoldings | null>;
-  /** What sessions tell of statements that may kill servers. Nobody listens when it is left out. */
-  readonly onStatement?: (news: StatementNews) => void;
+  /** Receives the reports of sessions about statements that may crash servers. */
+  readonly onStatement?: (event: StatementNews) => void;
   /** Applications may use TLS. It is not offered when this is left out. */
   readonly tls?: TlsIdentity | null;
   /** Without it, accounts that ask for TLS are refused. */
   readonly serverTrust?: ServerTrust | null;
-  /** By which nodes know each other; without it they forward sessions without TLS. */
+  /**
+   * The credentials for mutual TLS between nodes. Without them, sessions are forwarded in clear.
+   */
   readonly nodeCredentials?: NodeCredentials | null;
   /**
-   * Passwords by user, as the settings of the node have them. These users log in with any client at
-   * a server that does not remember them yet.
+   * The passwords from the node's configuration, by user. These users can log in with any client,
+   * even while the server's password cache is empty.
    */
   readonly passwords?: ReadonlyMap<string, string>;
   /**
@@ -160,10 +158,7 @@ export interface ProxyOptions extends ConfirmationLists {
   /** Threads that carry sessions. */
   readonly workers: number;
   readonly limits: ProxyLimits;
-  /**
-   * Accounts of the node itself: nobody logs in with them through the proxy, as everybody comes
-   * from loopback here.
-   */
+  /** The node's own accounts. The proxy refuses them, because MySQL sees every client as local. */
   readonly reservedUsers: readonly string[];
   /** The user of `accounts.administrator`, whose sessions may end those of others. */
   readonly administrator?: string | undefined;

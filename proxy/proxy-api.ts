@@ -5,9 +5,9 @@ import type { BreakerState } from './core/admission/breaker.ts';
 import type { ReplicaCandidate } from './core/replica-choice.ts';
 
 /**
- * Where sessions of one port go. `local` is this node's mysqld, `remote` another node's forwarding
- * listener. `removed`: this node is no member any more, and hears of nobody who serves; new
- * sessions are refused, as to wait would be in vain.
+ * The destination of a port's sessions. `local` is this node's mysqld, and `remote` is another
+ * node's forwarding listener. `removed`: this node has left the cluster and will learn of no
+ * server, so new sessions are refused without waiting.
  */
 export type ProxyTarget =
   | { readonly kind: 'local'; readonly port: number }
@@ -31,8 +31,8 @@ export interface ReplicaTarget extends ReplicaCandidate {
 export type LeaderLoss = 'lost' | 'isolated';
 
 /**
- * What the proxy must know of the cluster; replaced as a whole. Null: nobody can serve now, new
- * sessions wait.
+ * The proxy's view of the cluster, which is replaced as a whole. A null target means that no server
+ * is available, so new sessions wait.
  */
 export interface ProxyView {
   readonly readWrite: ProxyTarget | null;
@@ -40,20 +40,15 @@ export interface ProxyView {
   /** All replicas that the read-only port chooses from. Without any, it leads to `readOnly`. */
   readonly replicas?: readonly ReplicaTarget[];
   readonly leaderLoss?: LeaderLoss;
-  /** Nodes of a release before TLS between nodes: they forward and are forwarded to without. */
+  /** Version 0.1.0 has no TLS between nodes. Sessions to and from these nodes are unencrypted. */
   readonly plainNodes?: readonly NodeId[];
   /** Nodes that were removed from the cluster: they forward no sessions any more. */
   readonly removedNodes?: readonly NodeId[];
-  /**
-   * Why nobody takes writes, for clients that are refused; null or absent when that is not known.
-   */
+  /** Why no node accepts writes, for the error of refused clients; null or absent if unknown. */
   readonly reason?: string | null;
 }
 
-/**
- * Whether two views send every session to the same place, and tell the same to those that have
- * none.
- */
+/** Whether two views route all sessions alike, and give refused clients the same reason. */
 export function isSameView(left: ProxyView, right: ProxyView): boolean {
   return (
     (left.reason ?? null) === (right.reason ?? null) &&
@@ -84,7 +79,7 @@ function isSameTarget(left: ProxyTarget | null, right: ProxyTarget | null): bool
   return left?.kind === right?.kind;
 }
 
-/** A session that kept a transfer from happening, for the operator. */
+/** A session that has blocked a switchover, as it is reported to the operator. */
 export interface BlockingSession {
   readonly id: number;
   readonly user: string;
@@ -94,7 +89,7 @@ export interface BlockingSession {
 
 /** A session of a client on this node's server. */
 export interface ListedSession {
-  /** As `SHOW PROCESSLIST` of that server has it. */
+  /** The id in that server's `SHOW PROCESSLIST`. */
   readonly connectionId: number;
   readonly port: 'read-write' | 'read-only';
   readonly user: string;
@@ -102,13 +97,14 @@ export interface ListedSession {
   readonly client: string;
   readonly isSecure: boolean;
   readonly ageMs: number;
-  /** How long its statement or transaction has been running; null if idle. Absent before 0.2.0. */
+  /** The age of its statement or transaction; null if idle. Version 0.1.0 does not send it. */
   readonly busyMs?: number | null;
   /**
-   * Why a switchover would end this read-write session; null if it would move. Absent before 0.2.0.
+   * Why a switchover would end this read-write session; null if it would move. Version 0.1.0 does
+   * not send it.
    */
   readonly endsBecause?: string | null;
-  /** How many statements its driver has prepared on the primary. Absent up to 0.2.0. */
+  /** How many statements its driver has prepared on the primary. Version 0.2.0 does not send it. */
   readonly preparedStatements?: number;
 }
 
@@ -131,11 +127,11 @@ export type HoldOutcome =
   | { readonly kind: 'quiet' }
   | { readonly kind: 'blocked'; readonly sessions: readonly BlockingSession[] };
 
-/** What switchovers have done to sessions. Each session counts on only one node. */
+/** Counts the sessions that switchovers have moved or ended. Each counts on only one node. */
 export interface MoveCounts {
   readonly moved: number;
   readonly ended: number;
-  /** The sessions that are on their way now. */
+  /** The sessions that are moving now. */
   readonly moving: number;
 }
 
@@ -144,7 +140,7 @@ export interface ProxyCounts {
   readonly readOnlySessions: number;
   readonly refusedSessions: number;
   readonly heldResponses: number;
-  /** Since the node started. */
+  /** The totals since the node started. */
   readonly moves: MoveCounts;
 }
 
@@ -163,7 +159,7 @@ export interface AccountStatus {
   readonly settings: AccountSettings;
   /** Sessions with a statement or a transaction under way. */
   readonly running: number;
-  /** Commands that wait for a place. */
+  /** Commands that wait because of the `running` limit. */
   readonly waiting: number;
   /** Null if the account has no circuit breaker. */
   readonly breaker: BreakerState | null;
@@ -172,17 +168,17 @@ export interface AccountStatus {
   readonly refused: Readonly<Record<RefusalCause, number>>;
 }
 
-/** What freshness and the limits of accounts need of the local MySQL. */
+/** The access to the local MySQL that fresh reads and account limits need. */
 export interface AdmissionBackend {
   /** The accounts with settings, ordered by user and host; null while no server runs. */
   readAttributes(): Promise<readonly AccountAttribute[] | null>;
-  /** Does `KILL QUERY`. A connection that is gone is no error. */
+  /** Runs `KILL QUERY`, and ignores a connection that is gone. */
   killQuery(connectionId: number): Promise<void>;
   /** A reader waits: see `Freshness.refresh`. */
   refresh(): void;
 }
 
-/** What the proxy asks of its node; calls come from the main thread. */
+/** The Raft functions that the proxy needs. It calls them on the main thread. */
 export interface ProxyHost {
   /** As `Raft.readIndex`: settles after a quorum round begun after the call. */
   readIndex(): Promise<LogIndex>;
@@ -191,41 +187,37 @@ export interface ProxyHost {
 }
 
 /**
- * The two ports of a node (and the two that other nodes forward to), as the rest of the node drives
- * them.
+ * The node's interface to its two application ports, and to the two ports for forwarded sessions.
  */
 export interface Proxy {
   /**
-   * Starts the worker threads and listeners. Rejects FatalError PORT_TAKEN naming port and, if it
-   * can be found, owner.
+   * Starts the worker threads and listeners. Rejects with the FatalError PORT_TAKEN, which names
+   * the port and, if possible, its owner.
    */
   open(): Promise<void>;
   close(): Promise<void>;
   setView(view: ProxyView): void;
-  /** Responses of the local primary may leave, under this term. Asserts the gate is closed. */
+  /** Lets responses of the local primary reach clients in this term. The gate must be closed. */
   openGate(term: number): void;
   /**
-   * From this call on no response of the local primary leaves any more, whatever thread it is in:
-   * it takes effect in shared memory before the call returns. Sessions on it then end with a proper
-   * error that says whether their last outcome is unknown. Fine on a closed gate.
+   * Stops all responses of the local primary in every thread, through shared memory, before it
+   * returns. Sessions on the primary then end with an error that says whether their last outcome is
+   * unknown. Does nothing if the gate is closed.
    */
   closeGate(reason: string): void;
-  /**
-   * Sessions of the read-only port on the local server end; settles when none is left. Before a
-   * promotion.
-   */
+  /** Ends the read-only sessions on the local server before a promotion, and waits for them. */
   endLocalReadOnlySessions(): Promise<void>;
   /** Ends the read-only sessions with these connections to the local server: PROXY_READER_ENDED. */
   endReaders(connectionIds: readonly number[]): void;
   /**
-   * Holds new statements of sessions outside a transaction, then settles when no statement runs and
-   * no transaction is open, or at the deadline with the sessions in the way. Statements inside an
-   * open transaction still pass.
+   * Holds new statements outside transactions; those inside an open transaction still pass.
+   * Resolves when no statement runs and no transaction is open, or at the deadline with the
+   * blocking sessions.
    */
   holdStatements(options: HoldOptions): Promise<HoldOutcome>;
   /**
-   * `aborted`: held statements go on here. `handed-over`: sessions move, or else end, told
-   * that the held statement was not executed.
+   * `aborted`: the held statements continue here. `handed-over`: sessions move, or else end with an
+   * error that says that the held statement was not executed.
    */
   releaseStatements(outcome: 'aborted' | 'handed-over'): void;
   counts(): ProxyCounts;

@@ -8,7 +8,7 @@ import type { ToWorker } from './worker/worker-messages.ts';
 const pollMs = 20;
 /** Forwarded sessions are waited for until none has left for this long. */
 const stalledMs = scaledDeadline(5000);
-/** After the deadline, the sessions that are left get this long to be told that they end. */
+/** After the deadline, the remaining sessions have this long to receive their final error. */
 export const drainTailMs: number = drainIdleMs + 1000;
 
 export interface SessionDrainOptions {

@@ -1,6 +1,6 @@
 import type { ListedSession, SessionList } from './proxy-api.ts';
 
-/** As many as one can look through; more are only counted. */
+/** The maximum number of listed sessions. Further sessions are only counted. */
 export const listedMax = 1000;
 
 /** The oldest first. Idle sessions are left out first, because busy ones can block a switchover. */
@@ -19,13 +19,13 @@ interface Question {
   total: number;
 }
 
-/** Main thread: asks all workers for their sessions, for all that want to know it at once. */
+/** Main thread: collects the sessions of all workers. Concurrent callers share one request. */
 export class SessionLists {
   readonly #workers: number;
   readonly #ask: () => void;
   #question: Question | null = null;
 
-  /** `ask`: every worker will say what it has. */
+  /** `ask` requests the list from every worker. */
   constructor(workers: number, ask: () => void) {
     this.#workers = workers;
     this.#ask = ask;
@@ -49,7 +49,7 @@ export class SessionLists {
     if (question.unheardWorkers.size === 0) this.end();
   }
 
-  /** With what is known: the workers say no more. */
+  /** Resolves the request with the sessions received so far. */
   end(): void {
     const question = this.#question;
     this.#question = null;

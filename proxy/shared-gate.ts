@@ -4,7 +4,9 @@ import { type PortName, portNames } from './options.ts';
 import type { MoveCounts } from './proxy-api.ts';
 
 /**
- * The memory that the main thread and the workers share, and all that is done with it.
+ * The memory that the main thread shares with the workers. Its main parts are the gate, which must
+ * be open for a response of the local primary to reach a client, and the counters of the quorum
+ * rounds that confirm leadership.
  *
  * ```text
  * byte 0    lease: until when responses may leave without a round, in ns of CLOCK_MONOTONIC
@@ -15,8 +17,8 @@ import type { MoveCounts } from './proxy-api.ts';
  * then      one cell per worker: responses wait in it for a round
  * ```
  *
- * All accesses are atomic and sequentially consistent, which is what the reasoning below stands on.
- * Rounds are counted in 64 bits: with each commit a round, 32 of them would wrap while one long
+ * All accesses are atomic and sequentially consistent, and the comments below rely on that.
+ * Rounds are counted in 64 bits: each commit is a round, so 32 bits could wrap while one long
  * statement runs.
  */
 const Round = { requested: 0, started: 1, confirmed: 2 } as const;
@@ -24,13 +26,13 @@ const Round = { requested: 0, started: 1, confirmed: 2 } as const;
 const Log = { term: 0, commitIndex: 1 } as const;
 
 const Cell = {
-  /** 0: closed. Else a number that no earlier opening had. */
+  /** 0 while the gate is closed. Otherwise a number that no earlier opening had. */
   gateEpoch: 0,
-  /** 0: no read-only session may be on the local server. Else as above. */
+  /** The same for read-only sessions: while it is 0, none may use the local server. */
   readOnlyEpoch: 1,
   /** Index of a `Hold`. */
   hold: 2,
-  /** The main thread has a wake-up on its way that it has not seen. */
+  /** A wake-up message has been posted, and the main thread has not handled it yet. */
   isWakePosted: 3,
   refusedSessions: 4,
   heldResponses: 5,
@@ -46,7 +48,7 @@ const Cell = {
 const roundsOffset = 64;
 const cellsOffset = 128;
 
-/** The two permissions that sessions on the local server hang on. */
+/** The two permissions that sessions on the local server need: as a primary, and as a replica. */
 export type EpochKind = 'gate' | 'read-only';
 
 export class SharedGate {
@@ -79,7 +81,7 @@ export class SharedGate {
 
   // Permissions.
 
-  /** 0 when closed. */
+  /** Returns 0 if the permission is closed. */
   epoch(kind: EpochKind): number {
     return Atomics.load(this.#cells, cellOf(kind));
   }
@@ -91,13 +93,13 @@ export class SharedGate {
     Atomics.store(this.#cells, cellOf(kind), this.#epochsUsed);
   }
 
-  /** Main thread only. From here on no worker finds its epoch any more. */
+  /** Main thread only. From now on, the epoch of no session matches. */
   close(kind: EpochKind): void {
     Atomics.store(this.#cells, cellOf(kind), 0);
     if (kind === 'gate') Atomics.store(this.#lease, 0, 0n);
   }
 
-  /** What is not passed to the primary now, as leadership is about to move. */
+  /** The work that is held back from the primary, because leadership is about to move. */
   get hold(): Hold {
     return holds[Atomics.load(this.#cells, Cell.hold)] ?? 'statements';
   }
@@ -150,15 +152,14 @@ export class SharedGate {
   }
 
   /**
-   * Worker: the round that a command which has arrived by now needs, not asked for. A round counts
-   * as started before it begins, so one numbered above all that have started begins after this
-   * call.
+   * Worker: the round that a command needs if it has arrived by now. This does not request it. A
+   * round is counted as started before it begins, so the next number begins after this call.
    */
   get nextRound(): bigint {
     return Atomics.load(this.#rounds, Round.started) + 1n;
   }
 
-  /** Worker: `nextRound`, asked for. `mustWake`: the main thread is to be told. */
+  /** Worker: requests `nextRound`. If `mustWake` is true, the caller must wake the main thread. */
   requestRound(): { readonly round: bigint; readonly mustWake: boolean } {
     const rounds = this.#rounds;
     const round = this.nextRound;
@@ -181,25 +182,22 @@ export class SharedGate {
     Atomics.store(this.#cells, Cell.isWakePosted, 0);
   }
 
-  /**
-   * Main thread: the number of a round that somebody waits for and that begins now; null when
-   * nobody does.
-   */
+  /** Main thread: starts a requested round and returns its number; null if none is requested. */
   startRound(): bigint | null {
-    // Held against rounds for requests alone: those of commits may take long, or come to nothing.
+    // Rounds of commits do not satisfy a request, because they may take long, or never complete.
     if (this.#readRound >= Atomics.load(this.#rounds, Round.requested)) return null;
     this.#readRound = this.beginRound();
     return this.#readRound;
   }
 
-  /** Main thread: the number of a round that begins behind this call, whoever waits for it. */
+  /** Main thread: returns the number for a round that begins after this call, requested or not. */
   beginRound(): bigint {
     const round = this.nextRound;
     Atomics.store(this.#rounds, Round.started, round);
     return round;
   }
 
-  /** Main thread: what was confirmed by a round holds for all earlier ones too. */
+  /** Main thread: confirms this round, and with it all earlier ones. */
   confirmRound(round: bigint): void {
     const confirmed = Atomics.load(this.#rounds, Round.confirmed);
     if (confirmed < round) Atomics.store(this.#rounds, Round.confirmed, round);
@@ -211,8 +209,7 @@ export class SharedGate {
   }
 
   /**
-   * Worker: after this it must look at its rounds once more, or it could miss a confirmation that
-   * has just come.
+   * Worker: check the rounds again after this call, or a concurrent confirmation could be missed.
    */
   announceWaiting(worker: number): void {
     Atomics.store(this.#cells, Cell.firstWorker + worker, 1);

@@ -2,15 +2,15 @@ import type { HistogramSnapshot } from '../base/histogram-snapshot.ts';
 import { LatencyHistogram } from '../base/latency-histogram.ts';
 
 /**
- * More than connections of a server usually are: their numbers are consecutive, so that two seldom
- * share a slot. A power of two.
+ * A power of two above the usual number of connections. Connection ids are consecutive, so two
+ * seldom share a slot.
  */
 const slots = 8192;
 const slotCells = 2;
 
 /**
- * From the ack that lets a commit go on to the answer of its client, in memory that the main thread
- * and the workers share.
+ * Measures the time from a commit's semi-sync acknowledgement to the response to its client, in
+ * memory that the main thread and the workers share.
  *
  * ```text
  * histogram
@@ -38,7 +38,7 @@ export class SharedTimings {
     return new SharedTimings(new SharedArrayBuffer(LatencyHistogram.bytes + slotBytes));
   }
 
-  /** Main thread only: numbers of connections begin again with each life of a server. */
+  /** Main thread only. Call it for each new server process, because connection ids start again. */
   forgetAcks(): void {
     for (let cell = 0; cell < this.#cells.length; cell += slotCells) {
       Atomics.store(this.#cells, cell, 0);
@@ -48,15 +48,15 @@ export class SharedTimings {
   /** Main thread only, before the ack is sent. */
   acking(connectionId: number, nowMs: number): void {
     const cell = cellOf(connectionId);
-    // Nobody takes the time of another connection: the number is last.
+    // The id is written last, so that no worker reads the time of another connection.
     Atomics.store(this.#cells, cell, 0);
     Atomics.store(this.#cells, cell + 1, Math.floor(nowMs * 1000) | 0);
     Atomics.store(this.#cells, cell, connectionId | 0);
   }
 
   /**
-   * Worker: a command of this connection is answered. One that committed nothing costs a load, and
-   * the answer is false.
+   * Worker: a command of this connection has been answered. Returns whether it committed anything.
+   * If it did not, the call costs one atomic load.
    */
   answered(connectionId: number, nowMs: () => number): boolean {
     const cells = this.#cells;

@@ -6,13 +6,12 @@ import type { SharedGate } from './shared-gate.ts';
 import type { ToWorker } from './worker/worker-messages.ts';
 
 /**
- * A hold that nobody ends is over this long after its deadline: clients must not wait for a node
- * that has forgotten them.
+ * A hold that the node fails to end expires after this time, so that clients do not wait forever.
  */
-const forgottenMs = scaledDeadline(10_000);
+const expiryMs = scaledDeadline(10_000);
 /**
- * Requests of applications that have begun get so long to end before their statements are held,
- * too: most web pages need less. New sessions wait that long, so there is no more of it.
+ * Running application requests get this long to finish before their statements are held too. Most
+ * web pages need less. It is kept short, because new sessions wait meanwhile.
  */
 const newcomersMs = 300;
 
@@ -23,9 +22,9 @@ interface Hold {
   readonly blocking: BlockingSession[];
   readonly restlessWorkers: Set<number>;
   readonly stopLooking: () => void;
-  /** The workers have been told so, and would not move their sessions any more. */
+  /** The workers have been notified that the deadline passed, and would not move their sessions. */
   isPastDeadline: boolean;
-  /** The timer runs first for the deadline, and then until the hold is forgotten. */
+  /** The timer runs first for the deadline, and then until the hold expires. */
   stopTimer: () => void;
 }
 
@@ -37,8 +36,8 @@ export interface StatementHoldOptions {
 }
 
 /**
- * Main thread: keeps newcomers back during a planned transfer, then all new statements, and tells
- * when nothing runs any more.
+ * Main thread: during a switchover, first holds new sessions and the health checks of pools
+ * ("newcomers"), then all new statements, and reports when nothing runs any more.
  */
 export class StatementHold {
   readonly #options: StatementHoldOptions;
@@ -57,7 +56,7 @@ export class StatementHold {
     this.end({ isHandedOver: false });
     const { clock, gate, postAll } = this.#options;
     const workers = [...Array(this.#options.workers).keys()];
-    const stopLooks = clock.every(lookMs, () => postAll({ kind: 'look-for-lull' }));
+    const stopPolls = clock.every(lookMs, () => postAll({ kind: 'look-for-lull' }));
     const stopWaiting = after(clock, Math.min(newcomersMs, deadlineMs / 2), () =>
       this.#holdStatements(hold),
     );
@@ -69,7 +68,7 @@ export class StatementHold {
       isPastDeadline: false,
       restlessWorkers: new Set(workers),
       stopLooking: () => {
-        stopLooks();
+        stopPolls();
         stopWaiting();
       },
       stopTimer: after(clock, deadlineMs, () => this.#askForBlocking()),
@@ -91,7 +90,7 @@ export class StatementHold {
     hold.noisyWorkers.delete(worker);
     if (hold.noisyWorkers.size > 0) return;
     hold.outcome.resolve({ kind: 'quiet' });
-    this.#forgetLater(hold);
+    this.#expireLater(hold);
   }
 
   blocking(worker: number, sessions: readonly BlockingSession[]): void {
@@ -103,7 +102,7 @@ export class StatementHold {
     }
   }
 
-  /** Fine when nothing is held. */
+  /** Does nothing if no hold is active. */
   end(options: { readonly isHandedOver: boolean }): void {
     const hold = this.#hold;
     if (hold === null) return;
@@ -125,12 +124,12 @@ export class StatementHold {
     this.#options.postAll({ kind: 'report-blocking' });
     if (this.#hold === null) return;
     this.#hold.isPastDeadline = true;
-    this.#forgetLater(this.#hold);
+    this.#expireLater(this.#hold);
   }
 
-  #forgetLater(hold: Hold): void {
+  #expireLater(hold: Hold): void {
     hold.stopTimer();
-    hold.stopTimer = after(this.#options.clock, forgottenMs, () => {
+    hold.stopTimer = after(this.#options.clock, expiryMs, () => {
       if (this.#hold === hold) this.end({ isHandedOver: false });
     });
   }

@@ -1,6 +1,6 @@
 /** Main thread: waits until every worker has handled the messages that were sent to it so far. */
 export class WorkerBarrier {
-  /** By worker: those who wait for its answers, which come in order. */
+  /** For each worker, the callbacks that wait for its replies, which come in order. */
   readonly #waiting: (() => void)[][];
 
   constructor(workers: number) {
@@ -18,7 +18,7 @@ export class WorkerBarrier {
     this.#waiting[worker]?.shift()?.();
   }
 
-  /** The workers answer no more. */
+  /** Releases all waiters, because the workers have stopped. */
   end(): void {
     for (const done of this.#waiting.flatMap((queue) => queue.splice(0))) done();
   }

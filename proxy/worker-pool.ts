@@ -6,12 +6,12 @@ import type { FromWorker, ToWorker, WorkerSettings } from './worker/worker-messa
 
 /** The threads that carry sessions, as the main thread uses them. */
 export interface Workers {
-  /** Settles when all listen. Rejects FatalError PORT_TAKEN. */
+  /** Resolves when all workers listen. Rejects with the FatalError PORT_TAKEN. */
   open(): Promise<void>;
   post(worker: number, message: ToWorker): void;
   postAll(message: ToWorker): void;
   close(): Promise<void>;
-  /** Without a word to the sessions; for an `open` that failed. */
+  /** Stops the threads without closing sessions gracefully, after `open` has failed. */
   terminate(): Promise<void>;
 }
 
@@ -22,10 +22,7 @@ export interface WorkerPoolOptions {
   readonly onMessage: (worker: number, message: FromWorker) => void;
 }
 
-/**
- * The worker threads. One that fails takes the process with it: it is our bug, and its sessions are
- * lost anyway.
- */
+/** The worker threads. An error in one ends the process: it is a bug, and its sessions are lost. */
 export class WorkerPool implements Workers {
   readonly #options: WorkerPoolOptions;
   readonly #workers: Worker[] = [];
@@ -37,7 +34,6 @@ export class WorkerPool implements Workers {
     this.#options = options;
   }
 
-  /** Settles when all listen. Rejects FatalError PORT_TAKEN. */
   async open(): Promise<void> {
     for (let index = 0; index < this.#options.workers; index += 1) this.#start(index);
     await Promise.all(this.#opened.map(({ promise }) => promise));
@@ -58,7 +54,6 @@ export class WorkerPool implements Workers {
     await Promise.all(this.#workers.map((worker) => worker.terminate()));
   }
 
-  /** Without a word to the sessions; for an `open` that failed. */
   async terminate(): Promise<void> {
     this.#isClosing = true;
     await Promise.all(this.#workers.map((worker) => worker.terminate()));
@@ -96,7 +91,7 @@ export class WorkerPool implements Workers {
   }
 }
 
-/** Beside this file: TypeScript in a checkout, JavaScript in a published package. */
+/** The worker's entry file is TypeScript in a checkout, and JavaScript in a published package. */
 function workerFile(): URL {
   const extension = import.meta.url.endsWith('.ts') ? 'ts' : 'js';
   return new URL(`./worker/worker-main.${extension}`, import.meta.url);

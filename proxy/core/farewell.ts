@@ -16,8 +16,8 @@ export function isShutdown(packet: Uint8Array): boolean {
 }
 
 /**
- * Whether another node has ended the session with this ERR. Only its first bytes are needed. An
- * SQLSTATE from a `SIGNAL` does not match, because the text must begin with `PROXY_` too.
+ * Whether another node has ended the session with this ERR, by its first bytes. The SQLSTATE alone
+ * is not enough, because a `SIGNAL` can produce any SQLSTATE.
  */
 export function isLastWord(err: Uint8Array): boolean {
   return sessionEndPrefix.test(String.fromCharCode(...err.subarray(textAt, textAt + 12)));

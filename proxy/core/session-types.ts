@@ -10,7 +10,7 @@ import type { Confirming, StepAnswer } from './transaction-steps.ts';
 import type { Run } from './wire/wire-cutter.ts';
 
 /**
- * Where a session stands.
+ * The phases of a session.
  *
  * ```text
  * greeting ─▶ answer ─▶ turn (log-in) ─▶ idle ◀─▶ turn | silent | refused | gather ─▶ turn
@@ -23,20 +23,20 @@ export type SessionPhase =
   /** The client has not answered the greeting yet. */
   | 'answer'
   | 'idle'
-  /** A command is on its way to the server, or its response on the way back. */
+  /** A command is being sent to the server, or its response is awaited. */
   | 'turn'
-  /** A command without response is on its way. */
+  /** A command that has no response is being sent. */
   | 'silent'
-  /** A command is read to its end and not passed. */
+  /** A refused command is read to its end and discarded. */
   | 'refused'
-  /** COM_CHANGE_USER, read whole, as its account decides whether it passes. */
+  /** A COM_CHANGE_USER is buffered completely, because its account decides whether it passes. */
   | 'gather'
   | 'quit'
   /** The server was lost during a command, and the log is searched for what became of it. */
   | 'inquiry'
   | 'ended';
 
-/** What happens to a session, told to its machine. */
+/** An event for the session machine. */
 export type SessionInput =
   | { readonly kind: 'server-bytes'; readonly bytes: Uint8Array }
   | { readonly kind: 'client-bytes'; readonly bytes: Uint8Array }
@@ -50,11 +50,11 @@ export type SessionInput =
    * The session has left its server in a switchover. A command that it had sent was not executed.
    */
   | { readonly kind: 'left' }
-  /** It is ready on another server. */
+  /** The session is ready on another server. */
   | ({ readonly kind: 'arrived' } & SessionArrival)
   /** The answer to `inquire`. */
   | { readonly kind: 'verdict'; readonly verdict: LogVerdict }
-  /** `unread`: what the client has sent and this machine was not given. */
+  /** `unread` has bytes of the client that the machine has not been given yet. */
   | { readonly kind: 'end'; readonly cause: EndCause; readonly unread?: Uint8Array };
 
 export interface SessionArrival {
@@ -64,22 +64,22 @@ export interface SessionArrival {
   readonly backwardPrograms?: readonly string[];
 }
 
-/** What a session brings to a new server, besides the state that is read from the old one. */
+/** The session's data for a new server, besides the state that is read from the old one. */
 export interface SessionRecord extends CommandRecord {
   readonly user: string;
   /** The user name as the client has sent it. */
   readonly name: Uint8Array;
-  /** What the client chose when it logged in. */
+  /** The options of the client's login. */
   readonly choices: Pick<
     HandshakeResponse,
     'attributes' | 'capabilities' | 'characterSet' | 'database'
   >;
-  /** Its id on the server that it leaves, and the one that the client knows. */
+  /** The connection id on the server that the session leaves, and the id that the client knows. */
   readonly connectionId: number;
   readonly greetedId: number;
 }
 
-/** What a move must know of the commands that a session has sent. */
+/** The facts about a session's earlier commands that a move needs. */
 export interface CommandRecord {
   /** Whole commands: those that prepare its statements, and then the others to send again. */
   readonly prepares: readonly Uint8Array[];
@@ -88,7 +88,7 @@ export interface CommandRecord {
   readonly statementsOnServer: number;
   /** See `SeenVariables`. */
   readonly variableNames: readonly string[];
-  /** See `UnreportedState` for both. */
+  /** See `UnreportedState` for these three fields. */
   readonly mayHaveSavepoint: boolean;
   readonly untrackedCalls: readonly string[];
   readonly mayHaveSetTransaction: boolean;
@@ -103,31 +103,32 @@ export type EndCause =
   | 'closing'
   /** A drill drops the answer to a commit. */
   | 'drill'
-  /** A reader that the replica's applier has waited for too long. */
+  /** The session has blocked the replica's applier for too long. */
   | 'in-the-way';
 
-/** What the shared memory says in the moment of a step. */
+/** The state of the shared gate at the time of a step. */
 export interface GateView {
   /** A response to the current command may leave. */
   readonly mayLeave: boolean;
-  /** What must not be started now outside a transaction. */
+  /** The work that must not start now outside a transaction. */
   readonly hold: Hold;
 }
 
 /**
- * Each includes what is before it. `newcomers`: new sessions, and those that a pool checks before
- * it gives them to somebody.
+ * The levels of a switchover's hold; each includes the previous one. `newcomers` holds new
+ * sessions, and the health checks with which pools lend out a connection.
  */
 export const holds = ['nothing', 'newcomers', 'statements'] as const;
 export type Hold = (typeof holds)[number];
 
-/** What a machine orders its shell to do, in this order. */
+/** An action that the session machine requests. The shell must carry out effects in order. */
 export type SessionEffect =
   | { readonly kind: 'to-server'; readonly bytes: Uint8Array }
   | { readonly kind: 'to-client'; readonly bytes: Uint8Array }
   /**
-   * A command has arrived: leadership must be confirmed by what begins after now. `head`: see
-   * `headOf`. `isLogin`: it is a log-in or a change of user. `isStep`: its answer may leave before.
+   * A command has arrived, so a quorum round that begins after now must confirm leadership. `head`:
+   * see `headOf`. `isLogin`: the command is a login or a change of user. `isStep`: its response
+   * needs no round of its own (see `TransactionSteps`).
    */
   | {
       readonly kind: 'turn-started';
@@ -137,9 +138,9 @@ export type SessionEffect =
     }
   | { readonly kind: 'turn-ended' }
   | { readonly kind: 'logged-in' }
-  /** A suspect statement was carried out, or refused by the server. */
+  /** The server has answered a statement that was suspected of crashing servers. */
   | { readonly kind: 'suspect-ended'; readonly digest: string }
-  /** The server went away while it carried this out. */
+  /** The server connection was lost while this statement ran. */
   | { readonly kind: 'statement-cut'; readonly digest: string }
   /** Drop the server's connection, and find out whether the command has committed anything. */
   | { readonly kind: 'inquire' }
@@ -147,7 +148,7 @@ export type SessionEffect =
   | { readonly kind: 'held' }
   | { readonly kind: 'read-client'; readonly on: boolean }
   | { readonly kind: 'read-server'; readonly on: boolean }
-  /** `detail`: in place of the text that the code has. */
+  /** `detail` replaces the default text of the code. */
   | {
       readonly kind: 'error';
       readonly code: ClientErrorCode;
@@ -155,18 +156,14 @@ export type SessionEffect =
       readonly detail?: string;
     }
   /**
-   * Drop the server's connection. The client is idle, and hears of it when it speaks: see
-   * `PartedClient`. Its connection ends soon, unless it is blind to that. Nothing follows.
+   * Drop the server's connection. The client is idle, and `PartedClient` answers its next command.
+   * Its connection is closed at once, unless its driver would not notice that (`isBlind`). This is
+   * the last effect.
    */
   | { readonly kind: 'part'; readonly isBlind: boolean }
-  /**
-   * End the client's connection behind what was written to it, and drop the server's. Nothing
-   * follows.
-   */
+  /** Flush and close the client's connection, and drop the server's. This is the last effect. */
   | { readonly kind: 'close' }
-  /**
-   * Destroy both connections: nothing that the client could read would be true. Nothing follows.
-   */
+  /** Destroy both connections, because no valid error can be sent. This is the last effect. */
   | { readonly kind: 'abort'; readonly reason: string };
 
 /** An error refuses the command as not executed, and the session stays. */
@@ -183,13 +180,15 @@ export interface Admission {
 export interface SessionMachineOptions {
   /** A read-only session cannot leave an outcome unknown. */
   readonly access: 'read-write' | 'read-only';
-  /** The client is another node. It is told why an idle session ends, an application is not. */
+  /**
+   * The client is another node. Unlike an application, it gets an error when it ends while idle.
+   */
   readonly isForwarded?: boolean;
   /** Largest packet of a client that has not logged in (HAZARDS S6). */
   readonly preAuthPacketBytesMax: number;
-  /** Bytes a client may send ahead of the response it waits for, before it is not read any more. */
+  /** Reading from the client pauses while more pipelined bytes than this are queued. */
   readonly queuedBytesMax: number;
-  /** Bytes of a held response, before the server is not read any more. */
+  /** Reading from the server pauses while this many bytes of a response are held. */
   readonly heldBytesMax: number;
   /** Accounts that may not log in through the proxy: those of the node itself. */
   readonly reservedUsers: readonly string[];
@@ -199,17 +198,17 @@ export interface SessionMachineOptions {
   readonly alterTableBytesMax?: number | null;
   /** The user of `accounts.administrator`. */
   readonly administrator?: string | undefined;
-  /** Whether the server is this node's own. It is not when this is left out. */
+  /** Whether the server is this node's own. The default is false. */
   readonly isLocal?: () => boolean;
   /** The user name that MySQL makes of a login name. It is read as UTF-8 if this is left out. */
   readonly userOf?: (name: LoginName) => string;
-  /** Judges the login under way at the local server. */
+  /** Verifies the current login at the local server. */
   readonly loginJudge?: () => LoginJudge | null;
   /** When the transactions of this account are confirmed; `each` when this is left out. */
   readonly confirming?: (user: string) => Confirming;
   /**
-   * What the server is to hear of the client's TLS: another node is, which then answers for it to
-   * its own server. None does when this is left out.
+   * The client's TLS identity, to be forwarded to another node, which presents it to its own
+   * server. By default nothing is forwarded.
    */
   readonly tellsTls?: () => ClientTls | null;
   /**
@@ -223,6 +222,6 @@ export interface SessionMachineOptions {
   readonly admission?: Admission;
   /** See `KillContext`. KILL passes as it is when this is left out. */
   readonly movedIdsOf?: (id: number) => readonly number[];
-  /** Statements that may have killed a server; they change while the session lives. */
+  /** The statements that may have crashed a server. The set changes during the session. */
   readonly suspects: Suspects;
 }

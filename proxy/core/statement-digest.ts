@@ -2,16 +2,16 @@ import { utf8 } from '../../base/bytes.ts';
 import { crc32 } from '../../base/crc32.ts';
 import { SqlLexer, type SqlToken } from '../../mysql-bridge/formats/sql/sql-lexer.ts';
 
-/** What is read of a statement: two that differ further on are taken for one. */
+/** Only this much of a statement is read. Statements that differ later get the same digest. */
 const textBytesMax = 16 * 1024;
 const tokensMax = 1000;
 const digestLengthMax = 500;
-/** The end of a transaction is never to blame for what was in it, nor is what only begins one. */
+/** Statements that only begin or end a transaction are never blamed for a crash. */
 const neverNamed: readonly string[] = ['commit', 'rollback', 'begin', 'start', 'release'];
 
 /**
- * A statement without its values: the same for all that an application makes of one template, as
- * MySQL's DIGEST_TEXT is. Null for what ends or begins a transaction, and for nothing at all.
+ * Returns a statement without its literal values, like MySQL's DIGEST_TEXT. Returns null for an
+ * empty statement, and for one that begins or ends a transaction.
  */
 export function statementDigest(
   text: Uint8Array,
@@ -31,10 +31,7 @@ export function statementDigest(
   return `${digest.slice(0, digestLengthMax)}… ${crc32(utf8(digest)).toString(16)}`;
 }
 
-/**
- * A list of values is one value, and rows of them are one row: an INSERT has as many as there are
- * just now.
- */
+/** Collapses lists of values and of rows, because their length varies between executions. */
 function add(words: string[], word: string): void {
   const isListed = word === '?' && words.at(-1) === ',' && words.at(-2) === '?';
   if (isListed) words.pop();

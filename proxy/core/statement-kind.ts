@@ -1,8 +1,8 @@
 import { fromUtf8 } from '../../base/bytes.ts';
 
 /**
- * What a statement is, by its first word. Whatever is not recognised is `other`, and every user of
- * these kinds treats `other` with the most care.
+ * The kind of a statement, by its first word. An unrecognised statement is `other`, which all
+ * callers treat most conservatively.
  */
 export type StatementKind =
   | 'begin'
@@ -22,7 +22,7 @@ export type StatementKind =
   | 'none'
   | 'other';
 
-/** Behind blanks, brackets and comments that the server does not carry out. */
+/** Matches the first words after blanks, brackets and non-executable comments. */
 const firstWords = /^(?:[\s(]|\/\*[^!+*][^*]*\*\/)*([a-z]+)((?:\s+work)?\s+to\b)?/i;
 const wordBytesMax = 256;
 const kinds: ReadonlyMap<string, StatementKind> = new Map([

@@ -1,13 +1,13 @@
 import type { ToldError } from './client-error.ts';
 
-/** A statement that ran when a server died, as the sessions must know it. */
+/** A statement that was running when a server crashed. */
 export interface Suspect {
   readonly digest: string;
-  /** It does not pass any more. */
+  /** The proxy refuses the statement from now on. */
   readonly isRefused: boolean;
 }
 
-/** An error message has room for 512 bytes. */
+/** An error message is limited to 512 bytes. */
 const namedLengthMax = 200;
 
 export function refusalOf(digest: string): ToldError {
@@ -17,8 +17,8 @@ export function refusalOf(digest: string): ToldError {
 }
 
 /**
- * The statements that may have killed a server, by their digest: none on most days, and then no
- * digest is worked out.
+ * The digests of the statements that may have crashed a server. The set is normally empty, and
+ * sessions then compute no digests.
  */
 export class Suspects {
   #isRefused: ReadonlyMap<string, boolean> = new Map();

@@ -9,7 +9,7 @@ import type { StateChange } from './wire/state-report.ts';
  */
 export type Confirming = 'snapshot' | 'once' | 'each';
 
-/** None of them can end a transaction and leave the next one open. */
+/** The kinds of statement that cannot end a transaction and leave the next one open. */
 export const innerKinds: ReadonlySet<StatementKind> = new Set<StatementKind>([
   'table-read',
   'read',
@@ -18,7 +18,10 @@ export const innerKinds: ReadonlySet<StatementKind> = new Set<StatementKind>([
   'savepoint',
 ]);
 
-/** A plain MySQL takes it too. Any other statement that names the variable switches it off. */
+/**
+ * The session's choice is a user variable, so a plain MySQL accepts it too. Any statement other
+ * than `choiceOn` that names the variable switches it off.
+ */
 const choiceName = /@binraft_confirm_once\b/i;
 const choiceOn = /^\s*set\s+@binraft_confirm_once\s*:?=\s*(?:1|true)[\s;]*$/i;
 const atSign = 0x40;
@@ -28,7 +31,7 @@ const nextTransactionOnly = /^\s*set\s+transaction\s/i;
 export interface StepCommand {
   readonly code: number;
   readonly kind: StatementKind;
-  /** Its SQL, as much as is here; null when it carries none. */
+  /** The part of the command's SQL that has arrived; null if it has no SQL. */
   readonly text: Uint8Array | null;
 }
 
@@ -52,7 +55,7 @@ export class TransactionSteps {
   #isRepeatableRead = true;
   /** The open transaction, or else the next one, may have another level than the session. */
   #isLevelInDoubt = false;
-  /** What has been confirmed of the open transaction. */
+  /** How far leadership has been confirmed for the open transaction. */
   #confirmed: 'nothing' | 'statement' | 'snapshot' = 'nothing';
   #kind: StatementKind = 'none';
   #wasInTransaction = false;
@@ -62,7 +65,7 @@ export class TransactionSteps {
     this.#ofAccount = ofAccount;
   }
 
-  /** True: the answer to this command may leave at once, if a transaction is open behind it. */
+  /** Returns whether the response may be sent at once, provided that a transaction stays open. */
   begin(
     command: StepCommand,
     before: { readonly inTransaction: boolean; readonly isAutocommit: boolean },
@@ -71,11 +74,11 @@ export class TransactionSteps {
     this.#readSettings(command);
     this.#kind = command.kind;
     this.#wasInTransaction = before.inTransaction;
-    this.#isStep = this.#judge(command, before.isAutocommit);
+    this.#isStep = this.#maySkipRound(command, before.isAutocommit);
     return this.#isStep;
   }
 
-  /** Whether the answer to the latest command may leave, though nothing confirms it yet. */
+  /** Whether the response to the latest command may be sent before leadership is confirmed. */
   mayLeave({ isAnswered, hasFailed, inTransaction, isSeries }: StepAnswer): boolean {
     return this.#isStep && isAnswered && !hasFailed && inTransaction && !isSeries;
   }
@@ -118,7 +121,7 @@ export class TransactionSteps {
     return this.#choice === false && ofAccount === 'once' ? 'each' : ofAccount;
   }
 
-  #judge({ code, kind }: StepCommand, isAutocommit: boolean): boolean {
+  #maySkipRound({ code, kind }: StepCommand, isAutocommit: boolean): boolean {
     const confirming = this.#confirming;
     const inTransaction = this.#wasInTransaction;
     if (confirming === 'each') return false;

@@ -5,21 +5,21 @@ import type { ClientStream } from './wire/client-stream.ts';
 import { isCheck } from './wire/command-table.ts';
 import type { ResponseStream } from './wire/response-stream.ts';
 
-/** Whose turn it is to speak in a session. */
+/** The state of a session's current exchange of command and response. */
 export interface Turn {
   readonly phase: SessionPhase;
   readonly client: ClientStream;
   readonly response: ResponseStream;
   readonly isLoggedIn: boolean;
-  /** The command has not been passed to its end. */
+  /** Part of the command has not been sent to the server yet. */
   readonly isSending: boolean;
-  /** The latest command is one by which a pool checks the session. */
+  /** The latest command is a pool's health check. */
   readonly isCheck: boolean;
   /** The latest command may change what is stored. */
   readonly mayWrite: boolean;
 }
 
-/** Whether the next that the client has sent may go on its way now. */
+/** Whether the client's next queued bytes may be processed now. */
 export function mayTake(turn: Turn, gate: GateView): boolean {
   switch (turn.phase) {
     case 'answer':
@@ -59,15 +59,15 @@ function mayTakeInTurn({ client, response, isSending }: Turn): boolean {
   if (response.wantsFile) return response.isReleased;
   if (!response.isLogin) return false;
   if (client.isInsidePacket) return true;
-  // Numbers go on within an exchange and start again with a command, which waits for its end.
+  // Login packets continue the sequence. The number 0 starts a command, which waits for the login.
   const next = client.peek();
   return next !== null && next.sequence !== 0;
 }
 
 /**
- * What would be lost of the client's latest command if the session ended now; with the number of
- * the packet that an error would answer, unless that is the latest of all. A pool's check is
- * nothing to lose.
+ * Returns the state of the client's latest command if the session ended now. A pool's health check
+ * counts as no command. `sequence` is the number of the packet that an error would answer; it is
+ * absent if that is the latest packet.
  */
 export function commandAtStake(turn: Turn): {
   readonly command: Stake['command'];
@@ -78,7 +78,7 @@ export function commandAtStake(turn: Turn): {
   if (phase === 'turn') return { command: turn.isSending ? 'not-started' : 'started' };
   if (client.isInsidePacket) return { command: 'not-started' };
   const waiting = client.peek();
-  // Unasked, the server's packets are numbered from 0.
+  // An unsolicited packet has the sequence number 0.
   if (waiting === null) return { command: 'none', sequence: -1 };
   const { code, sequence } = waiting;
   return { command: isCheck(code) ? 'none' : 'not-started', sequence };

@@ -15,8 +15,8 @@ export interface AccountQueueOptions {
 }
 
 /**
- * An account with settings as one worker sees it, with the sessions that wait here for one of its
- * places. Places go to commands in the order of their arrival, across all workers.
+ * One worker's queue of the sessions that wait for a "place": one of the concurrency slots of an
+ * account's `running` limit. Places are granted in order of arrival, across all workers.
  */
 export class AccountQueue {
   settings: AccountSettings = {};

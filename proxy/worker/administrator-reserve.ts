@@ -2,7 +2,7 @@ import type { Arrival } from './session-client.ts';
 
 /** The sessions beyond `sessionsMax` that one port may have at a server, over all workers. */
 const reservedSessions = 16;
-/** So many further clients wait in one worker. */
+/** The maximum number of further clients that wait in one worker. */
 const waitingMax = 256;
 
 export interface AdministratorReserveOptions {

@@ -13,20 +13,20 @@ export interface BackendEvents {
 }
 
 /**
- * One connection of a session to a server, or to the node that has one. It is silent once it has
- * been released, so a session can replace it with another.
+ * One connection of a session to the local server or to another node. It emits no events once it
+ * has been released, so a session can replace it with another.
  */
 export class Backend {
   readonly binding: Binding;
   readonly socket: SessionSocket;
-  /** Who listens to it: its session, or the session's move. */
+  /** The listener: the session, or the session's move. */
   events: BackendEvents | null = null;
   readonly #host: SessionHost;
   /** Null for the local server. */
   readonly #frames: LinkReader | null;
-  /** Of the local primary, the term; of another node, the latest mark that it has sent. */
+  /** For the local primary, only the term. For another node, the latest mark that it has sent. */
   #mark: LogMark | null = null;
-  /** Whatever the latest command commits stands after this index in the log. */
+  /** Any commit of the latest command has a higher log index than this. */
   #commandAfter = 0;
   #isReleased = false;
 
@@ -49,12 +49,12 @@ export class Backend {
     this.socket.on('close', onLost);
   }
 
-  /** It leads to this node's own server. */
+  /** Whether the connection leads to this node's own server. */
   get isLocal(): boolean {
     return this.binding.permission !== null;
   }
 
-  /** It leads to another node, which has answered in frames. */
+  /** Whether the connection leads to another node that has answered in frames. */
   get isFramed(): boolean {
     return this.#frames?.isFramed === true;
   }
@@ -74,7 +74,7 @@ export class Backend {
     return this.#host.gate.epoch(permission.kind) === permission.epoch;
   }
 
-  /** Null unless the server is a primary whose node tells where its log stands. */
+  /** Null unless the server is a primary whose node reports its commit index. */
   get mark(): LogMark | null {
     if (this.#mark === null || !this.isLocal) return this.#mark;
     const { otherConnectionId = null } = this.socket;
@@ -90,15 +90,15 @@ export class Backend {
   }
 
   /**
-   * A command begins. The commit index of this node alone would not do for a forwarded session: it
-   * lags, so the session's previous commit could stand behind it.
+   * Records where the log search for a new command would begin. This node's commit index is not
+   * enough for a forwarded session: it lags, so the session's previous commit could come after it.
    */
   beginCommand(): void {
     if (this.#mark !== null)
       this.#commandAfter = Math.max(this.#mark.index, this.#host.gate.commitIndex);
   }
 
-  /** What to ask the log about the latest command; null if it cannot be asked. */
+  /** The query for the latest command's commit in the log; null if the log cannot be searched. */
   question(connectionId: number | null): CommitQuestion | null {
     if (this.#mark === null || connectionId === null) return null;
     return { term: this.#mark.term, after: this.#commandAfter, connectionId };

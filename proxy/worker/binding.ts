@@ -5,15 +5,15 @@ import type { PortName } from '../options.ts';
 import type { ProxyTarget, ProxyView } from '../proxy-api.ts';
 import type { EpochKind, SharedGate } from '../shared-gate.ts';
 
-/** What a session is attached to, and the permission that it hangs on. */
+/** The server that a session is attached to, and the permission that the session needs there. */
 export interface Binding {
   readonly host: string;
   readonly port: number;
   /** The other node's id; null for the local server. */
   readonly nodeId: NodeId | null;
-  /** Null: another node's, where that node's own gate decides. */
+  /** Null for another node, whose own gate decides. */
   readonly permission: { readonly kind: EpochKind; readonly epoch: number } | null;
-  /** It is a node of a release before TLS between nodes. */
+  /** Version 0.1.0 has no TLS between nodes. True if the other node runs it. */
   readonly isPlain?: boolean;
 }
 
@@ -45,13 +45,13 @@ export function bind(
   return { host: '127.0.0.1', port: target.port, nodeId: null, permission: { kind, epoch } };
 }
 
-/** What the server of a session is told of its client's TLS: see `SessionMachineOptions`. */
+/** The client's TLS identity to forward to another node: see `SessionMachineOptions`. */
 export function toldTls(binding: Binding | null, tls: ClientTls | null): ClientTls | null {
   if (binding?.permission !== null || tls === null) return null;
   return binding.isPlain === true ? { certificate: null } : tls;
 }
 
-/** Why a session without a server would wait in vain at this port; null if it may wait. */
+/** The error for a session that should not wait for a server at this port; null if it may wait. */
 export function refusalOf(port: PortName, view: ProxyView): ClientErrorCode | null {
   if (targetOf(port, view)?.kind === 'removed') return 'PROXY_NODE_REMOVED';
   return view.leaderLoss === 'isolated' && !isForwarding(port) ? 'PROXY_NODE_ISOLATED' : null;

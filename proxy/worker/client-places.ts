@@ -3,7 +3,7 @@ import { placesFor } from '../core/login/client-place.ts';
 /** A machine seldom gets or loses an address. */
 const refreshMs = 1000;
 
-/** Where the local server sees clients come from, with what decides it. */
+/** Chooses the source hosts from which the proxy connects to the local server for a client. */
 export class ClientPlaces {
   readonly #readAddresses: () => readonly string[];
   #ownAddresses: readonly string[] = [];

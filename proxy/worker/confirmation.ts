@@ -3,18 +3,15 @@ import type { RoundWaiter } from './round-queue.ts';
 import type { SessionHost } from './session-host.ts';
 
 /**
- * When the responses of one session may leave: once this node is known to have led after their
- * command came.
+ * Decides when a session's response may be sent: once this node is known to have been the leader
+ * after the command arrived.
  */
 export class Confirmation {
   readonly #session: RoundWaiter;
   readonly #host: SessionHost;
   readonly #forecast: CommitForecast;
   #head: number = noHead;
-  /**
-   * What must be confirmed before this response leaves; null: a lease, or what is asked for when
-   * that is not valid.
-   */
+  /** The round that the response needs. Null with a lease, until the lease is found invalid. */
   #round: bigint | null = null;
   #isRoundRequested = false;
   #isAwaited = false;
@@ -33,8 +30,9 @@ export class Confirmation {
   }
 
   /**
-   * A command has come. It needs a round that begins after now, asked for unless a commit or the
-   * answer to another command is expected to bring it. A step inside a transaction needs none.
+   * A command has arrived, and needs a round that begins after now. The round is requested at once,
+   * unless a commit or another command's response is expected to start one. A step inside a
+   * transaction needs no round.
    */
   begin(head: number, { isStep }: { readonly isStep: boolean }): void {
     const { gate, usesLease } = this.#host;
@@ -46,15 +44,14 @@ export class Confirmation {
     this.#setInTurn(true);
   }
 
-  /** A response is there, and waits. */
+  /** The response has arrived from the server, and waits for its round. */
   await(): void {
     if (!this.#isAwaited) this.#host.gate.countHeld(1);
     this.#isAwaited = true;
     if (!this.#isRoundRequested) {
       const requested = this.#host.requestRound();
       this.#isRoundRequested = true;
-      // Whatever confirms the round that was needed all along will do: this one, or a commit before
-      // it.
+      // An earlier round number is kept, because a commit may confirm it before this round does.
       this.#round ??= requested;
     }
     if (this.#round !== null) this.#host.awaitRound(this.#session, this.#round);
@@ -74,7 +71,7 @@ export class Confirmation {
     this.#host.countTurn(isInTurn ? 1 : -1);
   }
 
-  /** The client of this connection has the whole answer. */
+  /** Updates the commit forecast, once the client has the whole response. */
   learn(connectionId: number): void {
     this.#forecast.learn(this.#head, this.#host.answered(connectionId));
   }

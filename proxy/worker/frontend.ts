@@ -51,7 +51,7 @@ export class Frontend {
     return this.#frames !== null;
   }
 
-  /** Returns false if the socket is full. Another node is told of the mark of `server` as well. */
+  /** Returns false if the socket is full. Another node also gets the log mark of `server`. */
   send(bytes: Uint8Array, server: { readonly mark: LogMark | null } | null = null): boolean {
     return this.socket.write(this.#frames?.bytes(bytes, server?.mark ?? null) ?? bytes);
   }

@@ -2,7 +2,7 @@ import { type GateView, type Hold, holds } from '../core/session-types.ts';
 
 export const strictView: GateView = { mayLeave: false, hold: 'statements' };
 
-// All possible ones, so that none is allocated for a packet.
+// All possible views are preallocated, so that a packet causes no allocation.
 const [open, closed] = [true, false].map(
   (mayLeave) => new Map(holds.map((hold): [Hold, GateView] => [hold, { mayLeave, hold }])),
 );

@@ -3,9 +3,9 @@ import { concatBytes } from '../../base/bytes.ts';
 import { type ClientOrigin, readProxyHeader } from '../core/login/proxy-header.ts';
 
 /**
- * Reads the header of the PROXY protocol that a connection begins with. Calls back once, with null
- * when the sender speaks for itself; what follows is still to be read then. Whatever begins
- * otherwise is destroyed.
+ * Reads the PROXY protocol header at the start of a connection, and leaves the following bytes
+ * unread. Calls `onRead` once, with null if the connection is the sender's own. Destroys a
+ * connection without a valid header.
  */
 export function readHeader(socket: Socket, onRead: (origin: ClientOrigin | null) => void): void {
   let read: Uint8Array = new Uint8Array(0);

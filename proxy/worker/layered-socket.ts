@@ -1,9 +1,9 @@
 import { EventEmitter } from 'node:events';
 import type { SessionSocket } from './session-socket.ts';
 
-/** A socket that changes what is said on another one, which may get TLS on the way. */
+/** A socket that translates the traffic of another one, which may be upgraded to TLS. */
 export abstract class LayeredSocket extends EventEmitter {
-  /** What is spoken over: the socket itself, or TLS on it. */
+  /** The underlying stream: the plain socket, or TLS on it. */
   protected stream: SessionSocket;
   protected isPaused = false;
   #replaced: SessionSocket | null = null;
@@ -40,13 +40,13 @@ export abstract class LayeredSocket extends EventEmitter {
     this.stream.resume();
   }
 
-  /** From now on it is spoken over TLS. */
+  /** Continues over this TLS stream. */
   protected secure(secured: SessionSocket): void {
     this.stream = secured;
     this.#listen(secured);
   }
 
-  /** Closes the socket, and goes on with another one. Nobody hears of the end of the first. */
+  /** Closes the socket and continues with another one. The old socket's events are suppressed. */
   protected replace(socket: SessionSocket): void {
     this.#replaced = this.stream;
     this.stream.destroy();

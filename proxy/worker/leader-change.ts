@@ -12,13 +12,13 @@ import type { SessionClient } from './session-client.ts';
 import type { SessionHost } from './session-host.ts';
 import { crowdOfMoves, type MoveResult, SessionMove } from './session-move.ts';
 
-/** A former leader has so long to say what became of a command that was forwarded to it. */
-const lastWordMs = scaledDeadline(300);
-/** Past this time, the postponed moves of a crowd begin, one in each millisecond. */
+/** A former leader has this long to report the outcome of a command that was forwarded to it. */
+const finalResponseMs = scaledDeadline(300);
+/** If many sessions move, the postponed moves begin after this time, one per millisecond. */
 const postponedMs = 500;
 const ping = encodePacket(Uint8Array.of(CommandCode.ping), 0);
 
-/** What `LeaderChange` needs of its session. */
+/** The parts of a session that `LeaderChange` uses. */
 export interface LeaderChangeSession {
   readonly isForwarded: boolean;
   readonly machine: SessionMachine;
@@ -36,8 +36,8 @@ export interface LeaderChangeSession {
 }
 
 /**
- * What becomes of a read-write session when another node takes the lead. After a switchover it
- * moves to the new primary if it can. After a crash it learns the outcome of its last command.
+ * Handles a change of leader for a read-write session. After a switchover, the session moves to the
+ * new primary if it can. After a crash, it learns the outcome of its last command.
  */
 export class LeaderChange {
   readonly #session: LeaderChangeSession;
@@ -45,7 +45,10 @@ export class LeaderChange {
   #move: SessionMove | null = null;
   /** The move has not begun yet, which keeps its cost out of the pause of the busy sessions. */
   #postponed: { readonly from: Backend; readonly untilMs: number } | null = null;
-  /** Null unless the session has lost its primary, and waits for a word from it or for its move. */
+  /**
+   * Null unless the session has lost its primary. It then waits for the former leader's final
+   * response (`last-word`), for its session state, or for its move.
+   */
   #wait: 'last-word' | 'state' | 'move' | null = null;
   /** When the wait ends the session. In a switchover, only a client that waits sets a deadline. */
   #dueMs: number | null = null;
@@ -55,7 +58,7 @@ export class LeaderChange {
   #announcedAtMs = Number.NEGATIVE_INFINITY;
   /** Takes the session out of the table of moved sessions; null if it is not in there. */
   #forgetMovedId: (() => void) | null = null;
-  /** What the session has done since the draining before a switchover began. */
+  /** The session's latest activity since the drain before a switchover began. */
   #latest: 'nothing' | 'command' | 'pause' = 'nothing';
 
   constructor(session: LeaderChangeSession, host: SessionHost) {
@@ -63,7 +66,7 @@ export class LeaderChange {
     this.#host = host;
   }
 
-  /** What may not begin now, because the session is about to leave its server, or has left. */
+  /** The work that must not begin now, because the session is leaving its server or has left it. */
   get hold(): Hold {
     if (!this.#isOnPrimary) return this.#wait === null ? 'nothing' : 'statements';
     // The main thread may close the gate and lift its hold just after the session found it open.
@@ -77,7 +80,7 @@ export class LeaderChange {
     return machine.moveObstacle;
   }
 
-  /** What a dry run of a switchover needs to know. */
+  /** The facts for a dry run of a switchover. */
   get forecast(): Pick<ListedSession, 'endsBecause' | 'preparedStatements'> {
     const preparedStatements = this.#session.machine.record.statementsOnServer;
     return { endsBecause: this.obstacle, preparedStatements };
@@ -113,17 +116,17 @@ export class LeaderChange {
   }
 
   /**
-   * Before a switchover, ends a session that cannot move in a pause between two commands, if its
-   * client takes that for no error. One that was idle at the `first` look stays until the `last`,
-   * because the switchover may still be given up.
+   * Before a switchover, ends a session that cannot move between two commands, if its driver
+   * tolerates that. A session that was idle at the `first` poll stays until the `last`, because the
+   * switchover may still be aborted.
    */
-  part(look: 'first' | 'next' | 'last'): void {
+  part(poll: 'first' | 'next' | 'last'): void {
     const { machine } = this.#session;
-    if (look === 'first') this.#latest = 'nothing';
-    if (!this.#isOnPrimary || (look !== 'last' && this.#latest === 'nothing')) return;
-    if (look === 'last') this.#announceSwitchover();
+    if (poll === 'first') this.#latest = 'nothing';
+    if (!this.#isOnPrimary || (poll !== 'last' && this.#latest === 'nothing')) return;
+    if (poll === 'last') this.#announceSwitchover();
     if (!machine.mayPart || this.#mayMove) return;
-    if (look === 'last' || this.#latest === 'pause') this.#giveUp(this.#whyNotMovable);
+    if (poll === 'last' || this.#latest === 'pause') this.#giveUp(this.#whyNotMovable);
     else if (this.#latest === 'command') this.#latest = 'pause';
   }
 
@@ -259,14 +262,14 @@ export class LeaderChange {
 
   #beginWait(wait: 'last-word' | 'state' | 'move'): void {
     this.#wait = wait;
-    this.#dueMs = wait === 'last-word' ? this.#host.nowMs + lastWordMs : null;
+    this.#dueMs = wait === 'last-word' ? this.#host.nowMs + finalResponseMs : null;
     this.#hurryIfClientWaits();
   }
 
   #hurryIfClientWaits(): void {
     if (this.#dueMs !== null || !this.#isClientWaiting) return;
     const { limits, nowMs } = this.#host;
-    this.#dueMs = nowMs + (this.#wait === 'move' ? limits.failoverWaitMs : lastWordMs);
+    this.#dueMs = nowMs + (this.#wait === 'move' ? limits.failoverWaitMs : finalResponseMs);
     if (this.#postponed !== null) this.#runMove(this.#postponed.from);
     this.#move?.reconsider();
     // The client's command stays here. The former primary's node never answers the ping, but it

@@ -53,9 +53,9 @@ export class LocalLogin implements LoginJudge {
     if (password !== null) void this.#host.main.ask('rememberPassword', { user, password });
   }
 
-  judge(chosen: ChosenAccount | null): string | null {
+  verify(chosen: ChosenAccount | null): string | null {
     const { address, user } = this.#caller;
-    // Without the server's word, only a name that is the same in all character sets is certain.
+    // Without the server's answer, only a name that is the same in all character sets is certain.
     if (chosen === null) return /^[\w.@-]+$/.test(user) ? (this.#expected?.user ?? null) : null;
     if (mayKeep(chosen, this.#accounts, this.#caller)) return chosen.user;
     const reason = `MySQL chose '${chosen.user}'@'${chosen.host}', which is not for this name and address`;
@@ -68,7 +68,9 @@ export class LocalLogin implements LoginJudge {
     return encodeClientError({ code: 'PROXY_ACCESS_DENIED', sequence, detail });
   }
 
-  /** What the session logs in with at the new primary; null if this node cannot tell. */
+  /**
+   * Returns the credentials for the session's login at the new primary; null if they are unknown.
+   */
   async secretForMove(): Promise<LoginSecret | null> {
     const { user } = this.#caller;
     const lookup = await this.#host.main.ask('lookUpUser', user);

@@ -20,12 +20,12 @@ import type { SessionSocket } from './session-socket.ts';
 export interface LocalServerOptions {
   /** The client's real address. */
   readonly address: string;
-  /** Where the server can be made to see the client come from, the likeliest place first. */
+  /** The possible source hosts for this client's connection to the server, the likeliest first. */
   readonly places: readonly [string, ...string[]];
-  readonly connectFrom: (place: string) => SessionSocket;
-  /** The client's TLS; asked once it has answered the greeting. */
+  readonly connectFrom: (sourceHost: string) => SessionSocket;
+  /** The client's TLS identity. It is read after the handshake response. */
   readonly tls: () => ClientTls | null;
-  /** Null: the server has no TLS. */
+  /** Null if the server has no TLS. */
   readonly serverTls: ServerTls | null;
 }
 
@@ -38,22 +38,22 @@ export class LocalServer extends LayeredSocket implements SessionSocket {
   otherConnectionId: number | 'undecided' | null = 'undecided';
   readonly #options: LocalServerOptions;
   readonly #host: LoginHost;
-  #place: string;
+  #sourceHost: string;
   #exchange: ServerLogin;
   /** Null unless a password file has the user's password. */
   #known: KnownPassword | null = null;
-  /** The user that the session's next packet names; null if that is no such packet. */
+  /** The user that the session's next packet names; null if that is not a login packet. */
   #namedUser: string | null = null;
   #capabilities = 0;
-  /** What the session has written while it is not clear whether the account may be used. */
+  /** The session's writes, buffered until it is known whether the account may be used. */
   #waiting: Uint8Array[] | null = null;
 
   constructor(options: LocalServerOptions, host: LoginHost) {
-    const [place] = options.places;
-    super(options.connectFrom(place));
+    const [sourceHost] = options.places;
+    super(options.connectFrom(sourceHost));
     this.#options = options;
     this.#host = host;
-    this.#place = place;
+    this.#sourceHost = sourceHost;
     this.#exchange = this.#newExchange();
     this.#read(this.stream);
   }
@@ -94,9 +94,9 @@ export class LocalServer extends LayeredSocket implements SessionSocket {
   #newExchange(): ServerLogin {
     return new ServerLogin({
       address: this.#options.address,
-      seenAddress: this.#place,
+      seenAddress: this.#sourceHost,
       packetBytesMax: this.#packetBytesMax,
-      isUnixSocket: this.#place === localhost,
+      isUnixSocket: this.#sourceHost === localhost,
       key: () => this.login?.key ?? null,
       onPassword: (message, nonce) => this.login?.password?.hear(message, nonce),
     });
@@ -159,7 +159,7 @@ export class LocalServer extends LayeredSocket implements SessionSocket {
     }
     const caller = { user, address, hasTls: tls() !== null };
     const isChange = sequenceOf(packet) === 0;
-    const route = routeLogin(lookup.accounts, caller, isChange ? [this.#place] : places);
+    const route = routeLogin(lookup.accounts, caller, isChange ? [this.#sourceHost] : places);
     if (route.obstacle !== null)
       this.#host.log('login-refused', { user, address, reason: route.obstacle });
     this.login = new LocalLogin(caller, lookup, this.#host);
@@ -179,25 +179,25 @@ export class LocalServer extends LayeredSocket implements SessionSocket {
   }
 
   /**
-   * Replaces the connection if the server sees it at another place. Returns the answer to the
-   * greeting of the connection that stays. Never settles if that connection fails.
+   * Replaces the connection if it has another source host. Returns the handshake response for the
+   * connection that stays. Never settles if that connection fails.
    */
-  async #connectAt(place: string, answer: Uint8Array): Promise<Uint8Array> {
+  async #connectAt(sourceHost: string, answer: Uint8Array): Promise<Uint8Array> {
     this.#capabilities = new ByteReader(answer, wireHeaderBytes).u32();
-    if (place === this.#place) {
+    if (sourceHost === this.#sourceHost) {
       this.otherConnectionId = null;
       return answer;
     }
-    this.#place = place;
+    this.#sourceHost = sourceHost;
     this.#exchange = this.#newExchange();
-    this.replace(this.#options.connectFrom(place));
+    this.replace(this.#options.connectFrom(sourceHost));
     this.otherConnectionId = await this.#awaitGreeting(sequenceOf(answer) + 1);
     this.#read(this.stream);
     // The client's proof is for the nonce of the first greeting.
     return encodePacket(this.#fieldsOf(answer).withoutProof(), sequenceOf(answer));
   }
 
-  /** Returns the id of the connection. A refusal goes to the session, with this number. */
+  /** Returns the connection id. A refusal goes to the session, with this sequence number. */
   #awaitGreeting(sequence: number): Promise<number> {
     let reader: GreetingReader | null = new GreetingReader(this.#packetBytesMax);
     return new Promise((resolve) => {

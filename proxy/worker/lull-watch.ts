@@ -1,27 +1,27 @@
 import { Lull } from '../core/lull.ts';
 
 /** A switchover is announced to few idle sessions at a time, so that busy ones are not delayed. */
-const announcedPerLookMax = 50;
+const announcedPerPollMax = 50;
 
-/** What `LullWatch` needs of a session. */
+/** The parts of a session that `IdleWatch` uses. */
 export interface WatchedSession {
   readonly isBusyOnPrimary: boolean;
   readonly isLoggingInOnPrimary: boolean;
   readonly leaderChange: {
-    part(look: 'first' | 'next'): void;
+    part(poll: 'first' | 'next'): void;
     announceEarly(): void;
   };
 }
 
 /**
- * Looks at the sessions of a worker every millisecond while a switchover waits for them to rest.
- * Only the first look visits all of them, because thousands may be idle.
+ * Polls the sessions of a worker every millisecond while a switchover waits for an idle period.
+ * Only the first poll visits all sessions, because thousands may be idle.
  */
 export class LullWatch {
   readonly #sessions: ReadonlySet<WatchedSession>;
   readonly #nowMs: () => number;
-  readonly #lull = new Lull();
-  /** The sessions that have been at work since the first look; null before it. */
+  readonly #idlePeriod = new Lull();
+  /** The sessions that have been active since the first poll; null before it. */
   #active: Set<WatchedSession> | null = null;
   #unannounced: WatchedSession[] = [];
 
@@ -34,18 +34,18 @@ export class LullWatch {
     this.#active?.add(session);
   }
 
-  /** `commandsEver` counts the commands that have begun. True once, when the lull is there. */
-  look(commandsEver: number): boolean {
-    const look = this.#lull.begin(this.#nowMs());
-    if (look === null) return false;
-    if (look === 'first') this.#unannounced = [...this.#sessions];
+  /** `commandsTotal` counts all commands begun. Returns true once, when an idle period is found. */
+  look(commandsTotal: number): boolean {
+    const poll = this.#idlePeriod.begin(this.#nowMs());
+    if (poll === null) return false;
+    if (poll === 'first') this.#unannounced = [...this.#sessions];
     this.#active ??= new Set(this.#unannounced.filter(isAtWork));
-    for (const { leaderChange } of look === 'first' ? this.#unannounced : this.#active)
-      leaderChange.part(look);
-    for (const { leaderChange } of this.#unannounced.splice(-announcedPerLookMax))
+    for (const { leaderChange } of poll === 'first' ? this.#unannounced : this.#active)
+      leaderChange.part(poll);
+    for (const { leaderChange } of this.#unannounced.splice(-announcedPerPollMax))
       leaderChange.announceEarly();
-    this.#lull.end(this.#nowMs());
-    return this.#lull.look(commandsEver, this.#active.values().some(isAtWork));
+    this.#idlePeriod.end(this.#nowMs());
+    return this.#idlePeriod.look(commandsTotal, this.#active.values().some(isAtWork));
   }
 }
 

@@ -7,11 +7,11 @@ import type {
 import type { UserLookup } from '../account-lookups.ts';
 import type { Survey } from '../holdings-service.ts';
 
-/** What a worker can ask the main thread: each request with its answer. */
+/** The requests that a worker can send to the main thread. */
 export interface MainServices {
-  /** Settles once the workers have the user's settings too; null if the server does not say. */
+  /** Resolves once the workers have the user's settings too; null if the server does not answer. */
   lookUpUser(user: string): Promise<UserLookup | null>;
-  rememberPassword(heard: { readonly user: string; readonly password: Uint8Array }): Promise<void>;
+  rememberPassword(login: { readonly user: string; readonly password: Uint8Array }): Promise<void>;
   /** See `HoldingsService` for both. */
   survey(nothing: null): Promise<Survey | null>;
   holdings(connectionId: number): Promise<SessionHoldings | null>;

@@ -6,8 +6,8 @@ import type { DialogueLogin } from './server-dialogue.ts';
 import type { SessionHost } from './session-host.ts';
 
 /**
- * What a moved session logs in with: the secret from the former primary's node, or else a password
- * file. Returns null if there is neither.
+ * Returns the credentials of a moved session: the secret from the former primary's node, or else
+ * the one from a password file. Returns null if there is neither.
  */
 export function movedLogin(
   { choices, name }: SessionRecord,

@@ -10,17 +10,17 @@ import { readHeader } from './header-reader.ts';
 import type { ServerAddress, SessionSocket } from './session-socket.ts';
 
 /**
- * A node of a release before TLS waits for a greeting. One that has TLS speaks at once; if it is
- * slower than this, it dials again.
+ * Version 0.1.0 has no TLS between nodes, and waits silently for a greeting. Newer nodes send
+ * first. One that takes longer than this is mistaken for an old node, and connects again.
  */
 const silenceMs = 100;
 const protocols = { ALPNProtocols: [framedLinkProtocol] };
 
 export interface Forwarded {
   readonly socket: SessionSocket;
-  /** Null: the node does not say for whom it speaks. */
+  /** Null if the node does not send the client's address. */
   readonly origin: ClientOrigin | null;
-  /** See `link-frames.ts`. A node of an earlier release does not. */
+  /** See `link-frames.ts`. Version 0.1.0 reads no frames. */
   readonly readsFrames?: boolean;
 }
 
@@ -30,8 +30,8 @@ export interface NodeLinksOptions {
 }
 
 /**
- * Sessions on their way between two nodes: under TLS in which both show that they are nodes, and
- * behind a header that says who the client is.
+ * The connections that forward sessions between nodes. They use mutual TLS, and begin with a PROXY
+ * protocol header that has the client's address.
  */
 export class NodeLinks {
   readonly #options: NodeLinksOptions;
@@ -57,7 +57,7 @@ export class NodeLinks {
     this.#credentials = credentials;
   }
 
-  /** Nothing comes from these nodes, and what is there ends: their certificates still hold. */
+  /** Refuses and closes the links of removed nodes, whose certificates are still valid. */
   shutOut(removedNodes: readonly string[]): void {
     this.#removedNodes = removedNodes;
     for (const [socket, node] of this.#accepted) if (removedNodes.includes(node)) socket.destroy();
@@ -72,8 +72,8 @@ export class NodeLinks {
   }
 
   /**
-   * A connection from another node; calls back when it is known for whom it is. `isPlainAllowed`:
-   * there are nodes of a release before TLS.
+   * Accepts a connection from another node, and calls back once its client is known.
+   * `isPlainAllowed` is true while the cluster has nodes without TLS.
    */
   accept(
     socket: Socket,

@@ -1,10 +1,10 @@
 import type { SessionSocket } from './session-socket.ts';
 
 /**
- * Connections to the local server of read-only sessions that have ended. A server that still runs a
- * statement does not notice that its client is gone, and could go on to a next statement that
- * writes once it has become the primary. So each counts until the server itself has closed it: then
- * its thread has done the last thing it will ever do (HAZARDS S4, H32).
+ * Tracks the local server's connections of read-only sessions that have ended. A server that is
+ * running a statement does not notice that its client is gone, and could run a following statement
+ * that writes once it has become the primary. So each connection counts until the server itself
+ * closes it, which proves that its thread has finished (HAZARDS S4, H32).
  */
 export class ReadOnlyServers {
   readonly #connections = new Map<SessionSocket, number | null>();
@@ -18,7 +18,7 @@ export class ReadOnlyServers {
     return this.#connections.size === 0;
   }
 
-  /** Those the server has greeted, as KILL takes them. */
+  /** The ids for KILL, of the connections that the server has greeted. */
   connectionIds(): number[] {
     return [...this.#connections.values()].filter((id) => id !== null);
   }

@@ -6,8 +6,8 @@ export interface RoundWaiter {
 }
 
 /**
- * Sessions whose response waits for a round, by round: a handful of rounds at a time, whatever the
- * number of sessions.
+ * The sessions whose responses wait for a quorum round, grouped by round. There are only a few
+ * rounds at a time, however many sessions wait.
  */
 export class RoundQueue {
   readonly #gate: SharedGate;
@@ -31,7 +31,7 @@ export class RoundQueue {
     queueMicrotask(() => this.releaseConfirmed());
   }
 
-  /** The gate is closed: what waits will end, and not by a round. */
+  /** Called when the gate has closed. The waiting sessions end without their rounds. */
   clear(): void {
     this.#waiting.clear();
   }
@@ -42,7 +42,7 @@ export class RoundQueue {
       this.#release();
       if (this.#waiting.size === 0) return;
       this.#gate.announceWaiting(this.#worker);
-      // As in `add`: the last response of all would wait for ever.
+      // As in `add`, a missed confirmation would leave the last response waiting forever.
     } while (this.#hasConfirmed);
   }
 

@@ -1,7 +1,7 @@
 import { MalformedPacketError } from '../../mysql-bridge/formats/protocol/errors.ts';
 import { sealPassword } from '../../mysql-bridge/replication/client/seal-password.ts';
 
-/** A masked password under a server's key; null when that key cannot take it. */
+/** Encrypts a masked password with a server's RSA key. Returns null if that is not possible. */
 export function sealOrNull(publicKeyPem: string, masked: Uint8Array): Uint8Array | null {
   try {
     return sealPassword(publicKeyPem, masked);

@@ -45,7 +45,7 @@ export class ServerDialogue implements BackendEvents {
   #wake: (() => void) | null = null;
   #isLost = false;
 
-  /** It takes the events of `backend` over. */
+  /** Takes over the events of `backend`. */
   constructor(backend: Backend, capabilities: number) {
     this.#backend = backend;
     this.#capabilities = capabilities;
@@ -59,7 +59,7 @@ export class ServerDialogue implements BackendEvents {
     this.#wake?.();
   }
 
-  /** The new primary hands over in its turn, so the move must begin again. */
+  /** The new primary has begun another switchover, so the move must begin again. */
   onNotice(): void {
     this.onLost();
   }
@@ -69,7 +69,7 @@ export class ServerDialogue implements BackendEvents {
     this.#wake?.();
   }
 
-  /** The connection ended, or the server said something unasked. */
+  /** The connection has ended, or the server has sent unsolicited bytes. */
   get isBroken(): boolean {
     return this.#isLost || this.#received.length > 0;
   }
@@ -101,7 +101,7 @@ export class ServerDialogue implements BackendEvents {
     return readGreeting(packets[0]?.payload ?? new Uint8Array()).connectionId;
   }
 
-  /** As the server said in its latest answer. */
+  /** The transaction state in the server's latest response. */
   get inTransaction(): boolean {
     return this.#response.inTransaction;
   }

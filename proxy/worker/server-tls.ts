@@ -24,8 +24,8 @@ export class ServerTls {
   }
 
   /**
-   * Calls back once the server has shown who it is; else the connection breaks. `certificate`: what
-   * the server is to see of the client's.
+   * Starts TLS, and calls back once the server is authenticated; otherwise the connection fails.
+   * `certificate` has the names from the client's certificate, which the server must see.
    */
   start(
     plain: SessionSocket,
@@ -38,7 +38,7 @@ export class ServerTls {
       socket: plain,
       ca: this.#trust.authority,
       ...(certificate === null ? {} : this.#standIn(certificate)),
-      // Nobody else has a certificate of this authority.
+      // The name needs no check, because this CA has signed only the server's certificate.
       checkServerIdentity: () => undefined,
     });
     secured.once('secureConnect', onSecured);
@@ -46,8 +46,8 @@ export class ServerTls {
   }
 
   /**
-   * Only the client has the key of its own certificate. The server looks at the names in this one,
-   * and at who vouches for its issuer.
+   * Issues a substitute certificate, because only the client has the key of its own. The server
+   * checks the names in it, and that its issuer is signed by the CA that the server trusts.
    */
   #standIn({ issuer, subject }: CertificateNames): { readonly cert: string; readonly key: string } {
     const { publicKey, privateKey } = this.#keys;

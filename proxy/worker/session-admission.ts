@@ -17,7 +17,7 @@ const killAgainMs = 1000;
 
 type Decision = 'pass' | 'wait' | ToldError;
 
-/** What admission needs to know of its session. */
+/** The parts of a session that admission control uses. */
 export interface AdmittedSession extends HeldSession {
   readonly server: () => Backend | null;
   readonly login: () => { readonly user: string; readonly connectionId: number | null };
@@ -40,14 +40,14 @@ export class SessionAdmission implements Admission {
   readonly #host: Pick<SessionHost, 'admission' | 'gate'>;
   #staleness = new SessionStaleness();
   readonly #transaction = new OpenTransaction();
-  /** Whether the main thread has been told the user of this connection. */
+  /** Whether the user of this connection has been reported to the main thread. */
   #isIntroduced = false;
   /** Requests to the main thread that the next command must wait for. */
   #requests = 0;
   /** When the command that waits arrived; null if none waits. */
   #arrivedAtMs: number | null = null;
   #queue: AccountQueue | null = null;
-  /** The account of which this session holds a place. */
+  /** The account in which this session holds a place, that is, a slot of its `running` limit. */
   #place: AccountQueue | null = null;
   #statement: TimedStatement | null = null;
   #isCutDecided = false;
@@ -96,7 +96,7 @@ export class SessionAdmission implements Admission {
     return admission.isCutDue(user, share);
   }
 
-  /** Looks at the deadlines. `nowMs` is the time of this sweep. */
+  /** Checks the deadlines. `nowMs` is the time of this sweep. */
   sweep(nowMs: number): void {
     if (this.#arrivedAtMs !== null) this.#session.retry();
     const statement = this.#statement;
@@ -137,14 +137,16 @@ export class SessionAdmission implements Admission {
 
   #weigh(weight: CommandWeight, command: NextCommand, account?: AccountQueue): Decision {
     if (weight === 'free') {
-      // It may be a COMMIT behind a comment, which `completion_type` turns into a chain.
+      // It may be a COMMIT after a comment, which `completion_type` turns into a chain.
       if (command.kind === 'other') this.#transaction.doubt();
       return 'pass';
     }
     const need = this.#transaction.needOf(command);
     // A lookup waits for freshness and for nothing else.
     const verdict =
-      need === 'nothing' ? 'pass' : this.#judge(need === 'freshness' ? 'lookup' : weight, account);
+      need === 'nothing'
+        ? 'pass'
+        : this.#applyLimits(need === 'freshness' ? 'lookup' : weight, account);
     if (verdict !== 'pass' || weight === 'lookup') return verdict;
     this.#transaction.startWork();
     if (account !== undefined) this.#enter(account, weight);
@@ -158,7 +160,7 @@ export class SessionAdmission implements Admission {
       connectionId !== null && this.#host.admission.introduce(connectionId, user);
   }
 
-  #judge(weight: Exclude<CommandWeight, 'free'>, account?: AccountQueue): Decision {
+  #applyLimits(weight: Exclude<CommandWeight, 'free'>, account?: AccountQueue): Decision {
     const { admission, gate } = this.#host;
     const nowMs = admission.readNowMs();
     const isReplica = this.#session.server()?.isLocalReplica === true;

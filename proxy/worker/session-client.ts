@@ -4,11 +4,11 @@ import type { ClientOrigin } from '../core/login/proxy-header.ts';
 import type { PortName } from '../options.ts';
 import type { SessionSocket } from './session-socket.ts';
 
-/** Who has connected. */
+/** The identity of a session's client. */
 export interface SessionClient {
-  /** Null: another node has forwarded it, and does not say. */
+  /** Null if another node has forwarded the session without the client's address. */
   readonly origin: ClientOrigin | null;
-  /** Asked once it has answered the greeting. */
+  /** The client's TLS identity. It is read after the handshake response. */
   readonly tls: () => ClientTls | null;
 }
 
@@ -16,13 +16,13 @@ export interface SessionClient {
 export interface Arrival extends Pick<SessionClient, 'origin'> {
   readonly socket: SessionSocket;
   readonly port: PortName;
-  /** It is another node, which expects the frames of `link-frames.ts`. */
+  /** The peer is another node, which expects the frames of `link-frames.ts`. */
   readonly readsFrames?: boolean;
   /** Only for a client beyond `sessionsMax`: see `SessionMachineOptions`. */
   readonly hasRoomFor?: (user: string) => boolean;
 }
 
-/** Address and port of the client, or of the node that does not say for whom it speaks. */
+/** The address and port of the client, or of the forwarding node if it did not send them. */
 export function peerOf({ origin, socket }: Arrival): string {
   const address = origin?.address ?? socket.remoteAddress ?? '';
   return addressText(address, origin?.port ?? socket.remotePort ?? 0);

@@ -18,7 +18,7 @@ import type { SessionClient } from './session-client.ts';
 import type { SessionSocket, SessionWorld } from './session-socket.ts';
 import type { WorkerAdmission } from './worker-admission.ts';
 
-/** What a session needs of its worker. */
+/** The services that a worker provides to its sessions. */
 export interface SessionHost {
   readonly gate: SharedGate;
   readonly world: SessionWorld;
@@ -37,30 +37,29 @@ export interface SessionHost {
   readonly confirming: (user: string) => Confirming;
   readonly suspects: Suspects;
   readonly admission: WorkerAdmission;
-  /** The server has lived through a statement that was suspected of killing servers. */
+  /** Reports that the server survived a statement that was suspected of crashing servers. */
   suspectEnded(digest: string): void;
-  /** The local server's connection ended while this ran. */
+  /** Reports that the local server's connection ended while this statement ran. */
   statementCut(digest: string): void;
   /** Monotonic milliseconds, as of the latest sweep: good enough for time-outs. */
   readonly nowMs: number;
-  /**
-   * So many commands of other sessions are with the local primary that one of their answers will
-   * ask for a round soon.
-   */
+  /** The local primary runs so many other commands that one of them will soon request a round. */
   readonly isCrowded: boolean;
-  /** A command is with the local primary (1), and no longer (-1). */
+  /** Counts a command that the local primary has begun (1) or finished (-1). */
   countTurn(change: 1 | -1): void;
   bind(port: PortName): Binding | null;
   /** Connects to the server that the binding names, for this client. */
   connect(binding: Binding, client: SessionClient): SessionSocket;
-  /** Why a session without a server would wait in vain at this port; null if it may wait. */
+  /**
+   * The error for a session that should not wait for a server at this port; null if it may wait.
+   */
   refusalOf(port: PortName): ClientErrorCode | null;
   /** The server of a session of the read-only port has greeted. */
   replicaGreeted(binding: Binding): void;
-  /** It has not. Returns whether the session may try another replica now. */
+  /** The replica has not greeted. Returns whether the session may try another one now. */
   replicaFailed(binding: Binding): boolean;
   isStillWanted(binding: Binding, port: PortName): boolean;
-  /** Why nobody takes writes; null when that is not known. */
+  /** Why no node accepts writes; null if that is not known. */
   readonly noLeaderReason: string | null;
   drainStageOf(port: PortName): DrainStage;
   /** The round that a command which has arrived now needs. */
@@ -68,22 +67,21 @@ export interface SessionHost {
   /** Calls `confirmed` on the session once that round is confirmed. */
   awaitRound(session: RoundWaiter, round: bigint): void;
   /**
-   * A read-only session of the local server has ended; its connection is let go when the server
-   * closes it.
+   * Takes the connection of an ended read-only session, and tracks it until the server closes it.
    */
   letReadOnlyServerGo(server: SessionSocket, connectionId: number | null): void;
   /**
-   * The client of this connection to the local primary has the whole answer to its command. True
-   * when that committed something.
+   * Reports that a client of the local primary has its whole response. Returns whether the command
+   * committed anything.
    */
   answered(connectionId: number): boolean;
   /** Null for an account that `node.yaml` does not name. */
   passwordOf(user: string): string | null;
   /** All sessions on the local primary are idle and held, and leadership is about to move. */
   readonly isHandingOver: boolean;
-  /** It is read once for each switchover. Null if the server does not say. */
+  /** The survey is read once for each switchover. It is null if the server does not answer. */
   survey(): Promise<Survey | null>;
-  /** A command has ended, or the session. */
+  /** Reports that a command or a session has ended. */
   settled(): void;
   log(event: LogEvent<'warn'>, fields: Readonly<Record<string, unknown>>): void;
 }

@@ -18,7 +18,7 @@ import type { SessionHost } from './session-host.ts';
 
 /** Idle sessions stay where they are for this long, while the new primary is promoted. */
 const idleDelayMs = 300;
-/** A crowd of them needs seconds anyway, so it also waits until the busy sessions have arrived. */
+/** This many moves take seconds anyway, so idle sessions also wait for the busy ones to arrive. */
 export const crowdOfMoves = 100;
 const crowdDelayMs = 1500;
 
@@ -80,7 +80,9 @@ export class SessionMove implements QueuedMove {
     }
   }
 
-  /** Time has passed, the client has spoken, or the view or a permission has changed. */
+  /**
+   * Called when time has passed, the client has sent bytes, or the view or a permission changed.
+   */
   reconsider(): void {
     const server = this.#isEntering ? this.#current?.server : undefined;
     if (server !== undefined) {
@@ -149,7 +151,7 @@ export class SessionMove implements QueuedMove {
       // A connection that was given up for another target needs no pause.
       const isGivenUp = binding !== null && this.#current === null;
       this.#hangUp();
-      if (!isGivenUp) await this.#nextLook();
+      if (!isGivenUp) await this.#nextWakeUp();
     }
     return { kind: 'failed', reason: 'no primary took it in time' };
   }
@@ -209,7 +211,7 @@ export class SessionMove implements QueuedMove {
     });
   }
 
-  #nextLook(): Promise<void> {
+  #nextWakeUp(): Promise<void> {
     return new Promise((resolve) => {
       this.#wake = resolve;
     });

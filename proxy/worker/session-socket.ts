@@ -5,13 +5,13 @@ import type { LoginSecret } from '../core/login/heard-password.ts';
 import type { LoginJudge } from '../core/login/login-script.ts';
 
 /**
- * What a session uses of a socket of `node:net`, so that a simulation can carry sessions without
- * one. Semantics are those of `net.Socket` with `allowHalfOpen`.
+ * The part of `net.Socket` that a session uses, so that the simulation can replace it. The
+ * semantics are those of a socket with `allowHalfOpen`.
  */
 export interface SessionSocket {
   readonly remoteAddress?: string | undefined;
   readonly remotePort?: number | undefined;
-  /** What passes is under TLS, of which this is known. */
+  /** The client's TLS identity, if the connection is encrypted. */
   readonly tls?: ClientTls | null;
   readonly destroyed: boolean;
   readonly writableNeedDrain: boolean;
@@ -30,15 +30,15 @@ export interface SessionSocket {
   resume(): unknown;
   setTimeout(ms: number, callback: () => void): unknown;
   /**
-   * What passes from now on, up to an OK or ERR, belongs to a log-in or a change of user. It begins
-   * with one whole packet of the client.
+   * Announces that the packets up to the next OK or ERR belong to a login or a change of user. The
+   * exchange begins with one complete packet of the client.
    */
   logInStarted?(user: string): void;
-  /** Of the local server: the latest login. */
+  /** The latest login. Only a connection to the local server has it. */
   readonly login?: (LoginJudge & { secretForMove(): Promise<LoginSecret | null> }) | null;
   /**
-   * Of the local server: the id of the connection that has replaced the one of the greeting, or
-   * null. That is undecided until the client has named its user.
+   * Only for the local server: the id of the connection that has replaced the one that sent the
+   * greeting, or null. It is undecided until the client has named its user.
    */
   readonly otherConnectionId?: number | 'undecided' | null;
 }
@@ -46,25 +46,22 @@ export interface SessionSocket {
 export interface ServerAddress {
   readonly host: string;
   readonly port: number;
-  /** Where the server sees the connection come from; any of this machine's when left out. */
+  /** The source address of the connection. By default the operating system chooses it. */
   readonly localAddress?: string;
   /** The server's Unix socket, which is used in place of the port. */
   readonly path?: string;
   readonly lookup?: LookupFunction;
 }
 
-/**
- * What the worker of a session has besides its messages: time, the way to a server, and guesses
- * about commands.
- */
+/** A worker's environment, which the simulation replaces: clock, network and commit forecasts. */
 export interface SessionWorld {
   /** CLOCK_MONOTONIC, as `SharedGate.setLease` counts it. */
   monotonicNs(): bigint;
   connect(address: ServerAddress): SessionSocket;
-  /** See `Surroundings` of `client-place.ts`. */
+  /** See `Surroundings.ownAddresses`. */
   ownAddresses(): readonly string[];
-  /** Calls back once sessions have read what has come to this machine by now. */
+  /** Calls back once sessions have read the bytes that have already reached this machine. */
   whenRead(callback: () => void): void;
-  /** For one session. */
+  /** Each session has its own forecast. */
   createForecast(): CommitForecast;
 }

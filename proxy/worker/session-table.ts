@@ -35,21 +35,21 @@ import { UnfinishedLogins } from './unfinished-logins.ts';
 import { WorkerAdmission } from './worker-admission.ts';
 import type { FromWorker, ToWorker, WorkerSettings } from './worker-messages.ts';
 
-/** Time-outs are looked at this often. */
+/** The interval at which time-outs are checked. */
 export const sweepMs = 100;
-/** Sessions named to an operator when they stand in the way; more are of no use. */
+/** The maximum number of sessions that a worker reports as blocking a switchover. */
 const blockingMax = 20;
 /**
- * From so many commands with the primary at once, one more asks for its round when its answer is
- * there (proxy/DESIGN.md).
+ * While the primary runs this many commands, a further command requests its round only when its
+ * response arrives, so that one round serves many (proxy/DESIGN.md).
  */
 const crowd = 4;
-/** So many idle sessions leave the former primary at a time, and so many enter the new one. */
+/** The number of idle sessions that leave the former primary, or enter the new one, at a time. */
 const idleMovesMax = 4;
 /** A full replica refuses a forwarded session before its greeting, so that it can try another. */
 const portsWithReserve: readonly PortName[] = ['readWrite', 'readOnly', 'forwardReadWrite'];
 
-/** All sessions of one worker, and what the main thread orders of them. */
+/** Owns all sessions of one worker, and applies the main thread's messages to them. */
 export class SessionTable implements SessionHost {
   readonly gate: SharedGate;
   readonly world: SessionWorld;
@@ -70,14 +70,14 @@ export class SessionTable implements SessionHost {
   readonly #sessions = new Set<Session>();
   readonly #sinceMs = new WeakMap<Session, number>();
   readonly #unfinished = new UnfinishedLogins();
-  /** To and from other nodes; null: they speak without TLS. */
+  /** The TLS links to and from other nodes; null if nodes forward without TLS. */
   readonly links: NodeLinks | null;
   readonly #rounds: RoundQueue;
   readonly #serverTls: ServerTls | null;
   readonly #timings: SharedTimings;
   readonly #readNowMs: () => number;
   readonly #readOnlyServers: ReadOnlyServers;
-  readonly #places: ClientPlaces;
+  readonly #sourceHosts: ClientPlaces;
   readonly #lookup = lookupBy((host) => this.main.ask('resolveHost', host));
   readonly #replicas = new ReplicaChoice();
   readonly #reserves: ReadonlyMap<PortName, AdministratorReserve>;
@@ -87,11 +87,11 @@ export class SessionTable implements SessionHost {
   #sessionsEver = 0;
   #turns = 0;
   #turnsEver = 0;
-  lull: LullWatch = this.#newLullWatch();
+  lull: LullWatch = this.#newIdleWatch();
   #isClosing = false;
   #drainStage: DrainStage = 'none';
-  /** Statements are held, and the main thread has not been told yet that this worker is quiet. */
-  #mustTellQuiet = false;
+  /** Statements are held, and this worker has not yet reported that it is quiet. */
+  #mustReportQuiet = false;
   /** This worker has been quiet since the hold began, so a closing gate means a switchover. */
   #isHandingOver = false;
   #survey: Promise<Survey | null> | null = null;
@@ -125,7 +125,7 @@ export class SessionTable implements SessionHost {
     this.links = nodeLinks(settings, (event, fields) => this.log(event, fields));
     this.#serverTls = settings.serverTrust === null ? null : new ServerTls(settings.serverTrust);
     this.#rounds = new RoundQueue(this.gate, settings.worker);
-    this.#places = new ClientPlaces(() => world.ownAddresses());
+    this.#sourceHosts = new ClientPlaces(() => world.ownAddresses());
     const reserved = settings.administrator === undefined ? [] : portsWithReserve;
     this.#reserves = new Map(reserved.map((port) => [port, this.#newReserve(port)]));
     this.#readOnlyServers = new ReadOnlyServers(() => this.#checkReadOnlyEnded());
@@ -148,12 +148,12 @@ export class SessionTable implements SessionHost {
     return this.#sessions.size === 0;
   }
 
-  /** Nothing here has a time-out, so that sweeps may rest until something comes. */
+  /** No time-out is pending, so sweeps can stop until the next session arrives. */
   get isIdle(): boolean {
     return this.isEmpty && !this.#isEndingReadOnly;
   }
 
-  /** `origin`: where the client is; null: the node that has forwarded it does not say. */
+  /** `origin` is the client's address; null if the forwarding node did not send it. */
   accept(
     client: SessionSocket,
     port: PortName,
@@ -171,12 +171,12 @@ export class SessionTable implements SessionHost {
     else reserve.accept(arrival, this.#nowMs);
   }
 
-  /** Counts a new session at its port, if there is room for it or room can be made. */
+  /** Counts a new session at its port, if the port is not full or a login can be displaced. */
   #admit(port: PortName): boolean {
     if (this.gate.admitSession(port, this.limits.sessionsMax)) return true;
     const displaced = this.#unfinished.nextToGiveWay(port, this.#nowMs);
     if (displaced === null) return false;
-    // In this order, no other worker can take the place in between.
+    // The new session is counted first, so that no other worker can take the freed slot.
     this.gate.admitSession(port, Number.POSITIVE_INFINITY);
     displaced.displace();
     return true;
@@ -204,9 +204,9 @@ export class SessionTable implements SessionHost {
   }
 
   #newReserve(port: PortName): AdministratorReserve {
-    const hasRoomFor = (user: string): boolean => {
-      const hasRoom = this.gate.sessions(port) <= this.limits.sessionsMax;
-      if (hasRoom || user === this.administrator) return true;
+    const hasCapacityFor = (user: string): boolean => {
+      const hasCapacity = this.gate.sessions(port) <= this.limits.sessionsMax;
+      if (hasCapacity || user === this.administrator) return true;
       this.gate.countRefused();
       return false;
     };
@@ -215,7 +215,7 @@ export class SessionTable implements SessionHost {
       waitMs: this.limits.loginTimeoutMs,
       start: (arrival) => {
         this.gate.admitSession(port, Number.POSITIVE_INFINITY);
-        this.#start({ ...arrival, hasRoomFor }, () => reserve.ended());
+        this.#start({ ...arrival, hasRoomFor: hasCapacityFor }, () => reserve.ended());
       },
       refuse: (arrival) => this.#refuse(arrival),
     });
@@ -240,7 +240,7 @@ export class SessionTable implements SessionHost {
         if (this.lull.look(this.#turnsEver)) this.#post({ kind: 'lull' });
         break;
       case 'hold':
-        this.#mustTellQuiet = true;
+        this.#mustReportQuiet = true;
         this.settled();
         break;
       case 'report-blocking':
@@ -262,7 +262,7 @@ export class SessionTable implements SessionHost {
         this.admission.receive(message.news);
         break;
       case 'account-hosts':
-        this.#places.accountHosts = message.hosts;
+        this.#sourceHosts.accountHosts = message.hosts;
         break;
       case 'passwords':
         this.#passwords = message.passwords;
@@ -291,7 +291,7 @@ export class SessionTable implements SessionHost {
     }
   }
 
-  /** Called every `sweepMs`, and before the first session that comes behind a rest. */
+  /** Called every `sweepMs`, and before the first session after an idle period. */
   sweep(): void {
     this.#nowMs = this.#monotonicMs();
     this.#forEach((session) => session.sweep());
@@ -307,7 +307,7 @@ export class SessionTable implements SessionHost {
     this.#forEach((session) => session.end('closing'));
   }
 
-  // What sessions ask for.
+  // The methods of `SessionHost`.
 
   bind(port: PortName): Binding | null {
     const candidates = port === 'readOnly' ? (this.#view.replicas ?? []) : [];
@@ -325,21 +325,25 @@ export class SessionTable implements SessionHost {
 
   connect({ host, port, nodeId, isPlain }: Binding, { origin, tls }: SessionClient): SessionSocket {
     const node = { host, port, lookup: this.#lookup };
-    // Nodes of an earlier release neither say where a client is, nor want to hear it.
+    // Version 0.1.0 neither sends nor accepts the client's address.
     if (origin === null || isPlain === true) return this.world.connect(node);
     if (nodeId !== null) return this.links?.dial(node, nodeId, origin) ?? this.world.connect(node);
     const { address } = origin;
     const { serverSocket: path } = this.#settings;
-    const places = this.#places.of(address, this.#nowMs);
-    const connectFrom = (place: string): SessionSocket =>
+    const sourceHosts = this.#sourceHosts.of(address, this.#nowMs);
+    const connectFrom = (sourceHost: string): SessionSocket =>
       this.world.connect(
-        place === localhost
+        sourceHost === localhost
           ? { host, port, path: path ?? '' }
-          : { host, port, localAddress: place },
+          : { host, port, localAddress: sourceHost },
       );
-    const isDirect = path === undefined && places[0] === address && this.#settings.tls === null;
+    const isDirect =
+      path === undefined && sourceHosts[0] === address && this.#settings.tls === null;
     if (isDirect) return connectFrom(address);
-    return new LocalServer({ address, places, connectFrom, tls, serverTls: this.#serverTls }, this);
+    return new LocalServer(
+      { address, places: sourceHosts, connectFrom, tls, serverTls: this.#serverTls },
+      this,
+    );
   }
 
   /** Other nodes may forward sessions without TLS. */
@@ -403,8 +407,8 @@ export class SessionTable implements SessionHost {
   }
 
   settled(): void {
-    if (!this.#mustTellQuiet || this.#isBusyOnPrimary) return;
-    this.#mustTellQuiet = false;
+    if (!this.#mustReportQuiet || this.#isBusyOnPrimary) return;
+    this.#mustReportQuiet = false;
     this.#isHandingOver = true;
     this.#survey = null;
     this.#forEach((session) => session.leaderChange.part('last'));
@@ -425,7 +429,7 @@ export class SessionTable implements SessionHost {
     return false;
   }
 
-  #newLullWatch(): LullWatch {
+  #newIdleWatch(): LullWatch {
     return new LullWatch(this.#sessions, () => this.#monotonicMs());
   }
 
@@ -433,7 +437,7 @@ export class SessionTable implements SessionHost {
     return Number(this.world.monotonicNs()) / 1e6;
   }
 
-  /** Over a copy, as sessions may end meanwhile. */
+  /** Iterates over a copy, because sessions may end meanwhile. */
   #forEach(callback: (session: Session) => void): void {
     for (const session of [...this.#sessions]) callback(session);
   }
@@ -449,7 +453,7 @@ export class SessionTable implements SessionHost {
 
   #reportBlocking(): void {
     // The transfer is given up, so a transaction that ends now must not close idle sessions.
-    this.#mustTellQuiet = false;
+    this.#mustReportQuiet = false;
     this.#isHandingOver = false;
     const busy = [...this.#sessions].filter((session) => session.isBusyOnPrimary);
     const sessions = busy.slice(0, blockingMax).map((session) => session.describe());
@@ -457,9 +461,9 @@ export class SessionTable implements SessionHost {
   }
 
   #endHold(isHandedOver: boolean): void {
-    this.#mustTellQuiet = false;
+    this.#mustReportQuiet = false;
     this.#isHandingOver &&= isHandedOver;
-    this.lull = this.#newLullWatch();
+    this.lull = this.#newIdleWatch();
     this.#forEach((session) => {
       const isOnPrimary = session.binding?.permission?.kind === 'gate';
       if (isHandedOver && isOnPrimary) session.end('moved');

@@ -5,12 +5,12 @@ import type { SessionHost } from './session-host.ts';
 /** How long a client may take to read the last error and close. */
 const lingerMs = 2_000;
 /**
- * A client that sees the end of its session only by its next command has so long to send one that
- * is answered. Then the end is as quiet as that of any idle session.
+ * If a driver notices the end of its session only at its next command, its connection stays open
+ * for this long, so that such a command gets an answer. Then it is closed without an error.
  */
 const partedMs = scaledDeadline(2_000);
 
-/** When a session's present state must be over, and for how long it has been busy or idle. */
+/** The deadline of a session's current state, and how long the session has been busy or idle. */
 export class SessionTimes {
   readonly #host: SessionHost;
   #deadlineMs: number;

@@ -76,7 +76,7 @@ export class Session {
     return this.#server?.binding ?? null;
   }
 
-  /** It runs a statement on the local primary, or has a transaction open there. */
+  /** The session runs a statement on the local primary, or has a transaction open there. */
   get isBusyOnPrimary(): boolean {
     return this.#isOnPrimary && this.#state === 'open' && this.#machine.isBusy;
   }
@@ -95,7 +95,7 @@ export class Session {
     return isReader && this.#state === 'open' ? this.#machine.login.connectionId : null;
   }
 
-  /** Null unless somebody has logged in by it at the local server. */
+  /** The entry for the list of sessions; null unless it is logged in at the local server. */
   get listed(): Omit<ListedSession, 'ageMs'> | null {
     const { connectionId, user } = this.#machine.login;
     const isLocal = this.#state === 'open' && this.#server?.isLocal === true;
@@ -140,8 +140,8 @@ export class Session {
   }
 
   /**
-   * Ends the session with the error that is true of it. Before it was greeted, and after a
-   * switchover, it looks for another server instead.
+   * Ends the session with the error that describes its outcome. Before the greeting, and after a
+   * switchover, the session looks for another server instead.
    */
   end(cause: EndCause): void {
     if (cause === 'moved' && this.leaderChange.leavesLocalPrimary()) return;
@@ -157,7 +157,7 @@ export class Session {
     }
   }
 
-  /** Frees the place of a session that has not logged in, without waiting for its client. */
+  /** Frees the slot of a session that has not logged in, without waiting for its client. */
   displace(): void {
     if (this.#state === 'opening') this.#refuse('PROXY_TOO_MANY_SESSIONS');
     else this.end('login-timeout');
@@ -208,7 +208,7 @@ export class Session {
     }
   }
 
-  /** Another node tells by the answer to the greeting whether its client has TLS. */
+  /** A forwarding node reports its client's TLS in the handshake response. */
   get #tls(): ClientTls | null {
     return isForwarding(this.port)
       ? this.#machine.login.saysTls
@@ -271,7 +271,7 @@ export class Session {
   }
 
   #onClientBytes(bytes: Uint8Array): void {
-    // Nobody speaks before the greeting: what does is no client (HAZARDS N12).
+    // A MySQL client sends nothing before the greeting, so this is another protocol (HAZARDS N12).
     if (this.#state === 'opening') this.#client.socket.destroy();
     if (this.#endIfDrained(bytes) === 'refuse') return;
     this.#times.clientSpoke();
@@ -279,14 +279,11 @@ export class Session {
     if (this.#state !== 'open') return;
     const goesOn = this.#hasPermission() || this.leaderChange.leavesLocalPrimary();
     if (goesOn) this.#step({ kind: 'client-bytes', bytes }, this.#view());
-    // A command among them is answered: it was not executed.
+    // A command in these bytes is answered with "not executed".
     else this.#step({ kind: 'end', cause: 'moved', unread: bytes }, strictView);
   }
 
-  /**
-   * What was last written still goes out when the session is already ending; else there is nobody
-   * left to answer.
-   */
+  /** A closing session still flushes its last bytes. Otherwise the client counts as gone. */
   #onClientEnd(): void {
     if (this.#state !== 'closing') this.#drop();
   }
@@ -302,7 +299,7 @@ export class Session {
       this.#times.greeted();
     }
     if (!this.#admission.cutsAnswer()) this.#step({ kind: 'server-bytes', bytes }, this.#view());
-    // After a mere cut, the other node would find the commit in its log and answer OK.
+    // If the link were only closed, the other node would find the commit in its log and answer OK.
     else if (isForwarding(this.port)) this.end('drill');
     else this.#drop();
   }
@@ -345,8 +342,7 @@ export class Session {
   }
 
   /**
-   * False, and the session ends: nothing more may pass between client and server, in either
-   * direction.
+   * Without the permission, ends the session and returns false: no more bytes may pass either way.
    */
   #checkPermission(): boolean {
     if (this.#hasPermission()) return true;
@@ -402,7 +398,7 @@ export class Session {
         this.#host.suspectEnded(effect.digest);
         break;
       case 'statement-cut':
-        // Of another node's server, that node hears by itself.
+        // Another node detects the loss of its own server itself.
         if (this.#server?.isLocal !== false) this.#host.statementCut(effect.digest);
         break;
       case 'inquire':
@@ -467,7 +463,7 @@ export class Session {
     if (!isBlind) this.#host.world.whenRead(() => this.end('closing'));
   }
 
-  /** Before there is a greeting: the ERR stands in its place. */
+  /** Sends an ERR instead of the greeting, and closes the session. */
   #refuse(code: ClientErrorCode): void {
     this.#detach();
     this.#host.gate.countRefused();
@@ -483,7 +479,7 @@ export class Session {
     this.#host.settled();
   }
 
-  /** The client is gone, or must go. */
+  /** Destroys the session at once, without flushing. */
   #drop(): void {
     if (this.#state === 'closed') return;
     this.#detach();

@@ -20,21 +20,21 @@ import { LayeredSocket } from './layered-socket.ts';
 import { sealOrNull } from './seal-or-null.ts';
 import type { SessionSocket } from './session-socket.ts';
 
-/** Ends TLS for the clients of a worker. */
+/** Terminates TLS for the clients of a worker. */
 export function tlsForClients(
   identity: TlsIdentity,
   log: (event: LogEvent<'warn'>, fields: Readonly<Record<string, string>>) => void,
 ): TlsAcceptor {
   // No ALPN: some clients are refused with it.
   return new TlsAcceptor(clientPortOptions(identity), (error) => {
-    // A client that hangs up has said why to its own user.
+    // A client that resets the connection reports the reason to its own user.
     if (codeOf(error) !== 'ECONNRESET') log('tls-failed', { reason: messageOf(error) });
   });
 }
 
 /**
- * A client's socket that offers TLS, and looks to its session like that of a client without: the
- * session says and hears what it would without TLS.
+ * A client's socket that offers TLS, transparently: the session sends and receives the same packets
+ * as without TLS.
  */
 export class TlsClient extends LayeredSocket implements SessionSocket {
   readonly remoteAddress: string | undefined;
@@ -81,7 +81,7 @@ export class TlsClient extends LayeredSocket implements SessionSocket {
       case 'plain':
         return this.stream.write(bytes);
       case 'handshake':
-        // In the middle of it the client could not read an error.
+        // The client could not read an error during the TLS handshake.
         return true;
       case 'secured':
         return this.#writeSecured(bytes);
@@ -102,7 +102,7 @@ export class TlsClient extends LayeredSocket implements SessionSocket {
     else this.stream.destroy();
   }
 
-  /** During the handshake the socket is TLS's own. */
+  /** During the handshake, the TLS layer controls the socket. */
   override pause(): void {
     if (this.#phase === 'handshake') this.isPaused = true;
     else super.pause();

@@ -16,7 +16,7 @@ export interface WorkerAdmissionOptions {
   readonly hasCommitted: (connectionId: number) => boolean;
 }
 
-/** What the admissions of all sessions of one worker have in common. */
+/** The state of admission control that all sessions of one worker share. */
 export class WorkerAdmission {
   readonly readNowMs: () => number;
   readonly hasCommitted: (connectionId: number) => boolean;
@@ -76,20 +76,20 @@ export class WorkerAdmission {
     return isDue;
   }
 
-  receive(news: AdmissionNews): void {
-    switch (news.kind) {
+  receive(event: AdmissionNews): void {
+    switch (event.kind) {
       case 'accounts':
-        this.#accounts = new Map(news.accounts.map((each) => [each.user, this.#queueOf(each)]));
+        this.#accounts = new Map(event.accounts.map((each) => [each.user, this.#queueOf(each)]));
         this.#cutsDue.clear();
         break;
       case 'fresher':
         this.#retryStale();
         break;
       case 'place-offered':
-        this.#accounts.get(news.user)?.offerPlace();
+        this.#accounts.get(event.user)?.offerPlace();
         break;
       default:
-        assertNever(news);
+        assertNever(event);
     }
   }
 

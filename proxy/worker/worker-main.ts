@@ -51,7 +51,7 @@ class ProxyWorker {
   receive(message: ToWorker): void {
     if (message.kind === 'close') this.#close();
     else this.#table.receive(message);
-    // Handshakes that have begun end as they began.
+    // Handshakes in progress finish with the previous certificate.
     if (message.kind === 'certificates') this.#tls = this.#acceptorFor(message.certificates);
     if (message.kind === 'drain') this.#setDrained(message.stage !== 'none');
     if (!this.#table.isIdle) this.#keepSweeping();
@@ -83,7 +83,7 @@ class ProxyWorker {
 
   #createServer(name: PortName): Server {
     const { loginTimeoutMs, sessionsMax } = this.#settings.limits;
-    // For connections that are no sessions yet, because a node or a balancer has to speak first.
+    // Limits the connections that still wait for the first bytes of a node or a load balancer.
     const pending = new PendingLogins(new SystemClock(), {
       deadlineMs: loginTimeoutMs,
       connectionsMax: Math.max(sessionsMax, defaultPendingLimits.connectionsMax),

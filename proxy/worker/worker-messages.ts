@@ -15,7 +15,7 @@ import type {
 import type { BlockingSession, ProxyView, SessionList } from '../proxy-api.ts';
 import type { MainAnswer, MainRequest } from './main-requests.ts';
 
-/** What a worker is started with. */
+/** The settings with which a worker is started. */
 export interface WorkerSettings extends ProxyCertificates, ConfirmationLists {
   readonly worker: number;
   readonly workers: number;
@@ -37,8 +37,8 @@ export interface WorkerSettings extends ProxyCertificates, ConfirmationLists {
 }
 
 /**
- * Main thread to worker. Permissions are in shared memory before the message that tells of them is
- * sent.
+ * A message from the main thread to a worker. A changed permission is in shared memory before the
+ * message that announces it is sent.
  */
 export type ToWorker =
   | { readonly kind: 'view'; readonly view: ProxyView }
@@ -48,7 +48,7 @@ export type ToWorker =
   | { readonly kind: 'gate-changed' }
   /** A round was confirmed, and this worker had announced that it waits. */
   | { readonly kind: 'confirmed' }
-  /** Newcomers are held, and the worker is asked again and again whether it is at rest. */
+  /** Polls for an idle period (a "lull"), while new sessions are held for a switchover. */
   | { readonly kind: 'look-for-lull' }
   | { readonly kind: 'hold' }
   | { readonly kind: 'report-blocking' }
@@ -58,7 +58,7 @@ export type ToWorker =
   | { readonly kind: 'hold-ended'; readonly isHandedOver: boolean }
   | { readonly kind: 'suspects'; readonly suspects: readonly Suspect[] }
   | MainAnswer
-  /** For connections from now on. */
+  /** The certificates apply to new connections. */
   | { readonly kind: 'certificates'; readonly certificates: ProxyCertificates }
   | { readonly kind: 'passwords'; readonly passwords: ReadonlyMap<string, string> }
   /** Host parts of the local server's accounts. */
@@ -69,14 +69,16 @@ export type ToWorker =
   | { readonly kind: 'end-readers'; readonly connectionIds: readonly number[] }
   | { readonly kind: 'close' };
 
-/** Worker to main thread. */
+/** A message from a worker to the main thread. */
 export type FromWorker =
   | { readonly kind: 'listening' }
   | { readonly kind: 'listen-failed'; readonly port: number; readonly reason: string }
   | { readonly kind: 'round-wanted' }
   | MainRequest
   | { readonly kind: 'admission'; readonly request: AdmissionRequest }
-  /** While newcomers are held: no command has begun for a while, and none runs. */
+  /**
+   * An idle period while new sessions are held: no command has begun for a while, and none runs.
+   */
   | { readonly kind: 'lull' }
   /** While statements are held: none runs here, and no transaction is open. */
   | { readonly kind: 'quiet' }
@@ -90,7 +92,7 @@ export type FromWorker =
   /** No connection of a read-only session is left on the local server. */
   | { readonly kind: 'read-only-ended' }
   | { readonly kind: 'suspect-ended'; readonly digest: string }
-  /** It ran on the local server, whose connection has ended. */
+  /** The connection to the local server ended while this statement ran. */
   | { readonly kind: 'statement-cut'; readonly digest: string }
   | { readonly kind: 'closed' }
   | { readonly kind: 'log'; readonly event: LogEvent<'warn'>; readonly fields: LogFields };

@@ -145,7 +145,7 @@ export class LoginMachine {
     const verifier = loginJudge?.() ?? null;
     if (verifier === null && this.user !== administrator) return null;
     const admits = (user: string): boolean => this.#refusalOf(user) === null;
-    return loginScript(loginEnd, { login: this, judge: verifier, admits, administrator });
+    return loginScript(loginEnd, { login: this, verifier, admits, administrator });
   }
 
   /** Returns whether the packet is a preamble that another node sent before the login packet. */

@@ -10,7 +10,7 @@ export interface LoginJudge {
    * Returns the user of the account, or null to refuse. `chosen` is null if the session cannot run
    * a statement yet.
    */
-  judge(chosen: ChosenAccount | null): string | null;
+  verify(chosen: ChosenAccount | null): string | null;
   /** The wire packet that refuses the login. */
   refusal(sequence: number): Uint8Array;
 }
@@ -18,7 +18,7 @@ export interface LoginJudge {
 export interface LoginScriptContext {
   /** Its `user` is replaced with that of the account which the server has chosen. */
   readonly login: { user: string };
-  readonly judge: LoginJudge | null;
+  readonly verifier: LoginJudge | null;
   /** Whether the proxy lets this user in now. */
   readonly admits: (user: string) => boolean;
   readonly administrator: string | undefined;
@@ -29,14 +29,14 @@ const restrictions: readonly number[] = [1820, 1226];
 
 /** Runs between the server's OK to a login, which is `loginEnd`, and the answer to the client. */
 export function* loginScript(loginEnd: Uint8Array, context: LoginScriptContext): Script {
-  const { administrator, admits, judge, login } = context;
+  const { administrator, admits, verifier, login } = context;
   const sequence = loginEnd[3] ?? 0;
-  if (judge !== null) {
+  if (verifier !== null) {
     const asked = yield 'SELECT CAST(CURRENT_USER() AS BINARY), CAST(USER() AS BINARY) LIMIT 1';
     if (asked.error !== null && !restrictions.includes(asked.error))
       return answerOf(asked.bytes.with(3, sequence));
-    const user = judge.judge(chosenIn(asked));
-    if (user === null || !admits(user)) return answerOf(judge.refusal(sequence));
+    const user = verifier.verify(chosenIn(asked));
+    if (user === null || !admits(user)) return answerOf(verifier.refusal(sequence));
     login.user = user;
   }
   if (login.user === administrator) yield* activateRole(killRole);

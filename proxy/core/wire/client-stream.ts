@@ -6,7 +6,7 @@ import { type Run, WireCutter } from './wire-cutter.ts';
 /** A larger command that waits during a switchover is answered with "not executed". */
 const commandBytesMax = 4 * 1024 * 1024;
 
-/** The beginning of these commands is looked into, so it is not passed on in pieces. */
+/** The proxy inspects the start of these commands, so it must arrive in one run. */
 function isReadWhole(code: number): boolean {
   return hasText(code) || namesStatement(code);
 }
@@ -20,12 +20,12 @@ function beginsSchema({ bytes, code, isLast, length }: Run): boolean {
   return /(?:create|alter|temporary)\s+table\b/i.test(head);
 }
 
-/** What a client has sent and its session has not taken yet. */
+/** Queues the bytes that a client has sent and its session has not processed yet. */
 export class ClientStream {
   readonly #cutter: WireCutter;
   readonly #queuedBytesMax: number;
   #isPaused = false;
-  /** What was taken of the latest command; null if that is too much to keep. */
+  /** The bytes taken so far of the latest command; null if they are too many to keep. */
   #command: Uint8Array[] | null = null;
   #commandBytes = 0;
   #isCommandWhole = true;
@@ -49,19 +49,19 @@ export class ClientStream {
     return this.#cutter.peek();
   }
 
-  /** Where a command begins, the first run has as much of a statement as it is judged by. */
-  next(place: { readonly beginsCommand: boolean }): Run | null {
+  /** The first run of a command contains as much of its statement as the guard needs. */
+  next(position: { readonly beginsCommand: boolean }): Run | null {
     if (this.#cutter.queuedBytes < this.#awaitedBytes) return null;
     if (this.#awaitedBytes > 0) this.#cutter.join();
     this.#awaitedBytes = 0;
-    const run = this.#cutter.next((head) => !place.beginsCommand || !isReadWhole(head[0] ?? -1));
+    const run = this.#cutter.next((head) => !position.beginsCommand || !isReadWhole(head[0] ?? -1));
     if (run === null) return null;
-    if (place.beginsCommand && beginsSchema(run)) {
+    if (position.beginsCommand && beginsSchema(run)) {
       this.#cutter.rewind([run.bytes]);
       this.#awaitedBytes = run.headerBytes + run.length;
-      return this.next(place);
+      return this.next(position);
     }
-    this.#keep(run, place.beginsCommand);
+    this.#keep(run, position.beginsCommand);
     return run;
   }
 
@@ -73,7 +73,7 @@ export class ClientStream {
   readonly copyCommand = (): Uint8Array | null =>
     this.#command && new Uint8Array(concatBytes(this.#command));
 
-  /** The latest command will be taken again. Only for one that no server has executed. */
+  /** Puts the latest command back into the queue. No server may have executed it. */
   rewindCommand(): void {
     this.#cutter.rewind(this.#command ?? []);
     this.forgetCommand();
@@ -92,9 +92,7 @@ export class ClientStream {
     else this.#command?.push(bytes);
   }
 
-  /**
-   * Whether the client, which may send too far ahead, is to be read from now on; null: as it is.
-   */
+  /** Returns true to resume reading from the client, false to pause, and null for no change. */
   balance(): boolean | null {
     const isFull = this.#cutter.queuedBytes > Math.max(this.#queuedBytesMax, this.#awaitedBytes);
     if (isFull === this.#isPaused) return null;

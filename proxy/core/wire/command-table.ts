@@ -1,13 +1,13 @@
 import { CommandCode } from '../../../mysql-bridge/formats/protocol/constants.ts';
 import type { ClientErrorCode } from '../client-error.ts';
 
-/** What the server sends back to a command, as far as its end must be found. */
+/** The structure of a response, in as much detail as is needed to find its end. */
 export type ResponseShape =
-  /** Nothing at all. */
+  /** No response. */
   | 'none'
   /** One packet, whatever it is. */
   | 'packet'
-  /** OK, ERR, a request for a local file, or result sets, one after the other. */
+  /** OK, ERR, a request for a local file, or a sequence of result sets. */
   | 'results'
   /** Rows without columns in front, up to EOF or ERR. */
   | 'rows'
@@ -27,8 +27,8 @@ export interface CommandRule {
 export const queryRule: CommandRule = { shape: 'results', mayWrite: true };
 const simple: CommandRule = { shape: 'packet', mayWrite: false };
 /**
- * Pools ask this to find out whether a session is still good. Only a lost connection says no: many
- * drivers give any error to the application.
+ * The rule for the health checks of pools. A check must fail by a closed connection, because many
+ * drivers pass any error on to the application.
  */
 export const checkRule: CommandRule = { shape: 'packet', mayWrite: false };
 const silent: CommandRule = { shape: 'none', mayWrite: false };
@@ -61,9 +61,9 @@ const rules: ReadonlyMap<number, CommandRule> = new Map<number, CommandRule>([
 ]);
 
 /**
- * Known, and refused on the ports of applications: a second reader of the binlog could acknowledge
- * commits that no majority holds (HAZARDS H11), and stopping or overwriting the server is the
- * node's business alone (H2).
+ * These commands are refused on the application ports. A second binlog reader could acknowledge
+ * commits that no majority has (HAZARDS H11), and only the node may stop or overwrite its server
+ * (H2).
  */
 const refusedCommands: ReadonlySet<number> = new Set<number>([
   CommandCode.shutdown,
@@ -75,7 +75,7 @@ const refusedCommands: ReadonlySet<number> = new Set<number>([
   CommandCode.subscribeGroupReplicationStream,
 ]);
 
-/** `code`: as `judgeCommand` takes it. */
+/** Whether the command with this first byte is a pool's health check. */
 export function isCheck(code: number): boolean {
   return rules.get(code) === checkRule;
 }
@@ -96,7 +96,7 @@ export function namesStatement(code: number): boolean {
 /** A rule, or why the command does not pass. */
 export type CommandVerdict = CommandRule | ClientErrorCode;
 
-/** `code`: the first byte of the packet, -1 when it is empty. Statements are judged by `guard/`. */
+/** `code` is the packet's first byte, or -1 if it is empty. `guard/` checks the SQL itself. */
 export function judgeCommand(code: number): CommandVerdict {
   const rule = rules.get(code);
   if (rule !== undefined) return rule;

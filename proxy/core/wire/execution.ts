@@ -2,13 +2,13 @@ import { ByteReader, BytesError, concatBytes } from '../../../base/bytes.ts';
 import { wireHeaderBytes } from '../../../mysql-bridge/formats/protocol/constants.ts';
 import type { Run } from './wire-cutter.ts';
 
-// The beginning of the commands that name a prepared statement, and of COM_STMT_EXECUTE in
-// particular. `MySQL: Client/Server Protocol, Prepared Statements`.
+// Reads and rewrites the start of the commands that name a prepared statement, in particular
+// COM_STMT_EXECUTE. `MySQL: Client/Server Protocol, Prepared Statements`.
 
 const idAt = wireHeaderBytes + 1;
 const countIsSent = 0x08;
 
-/** 0, which no statement has, if the command is too short. */
+/** Returns 0, which is not a valid id, if the command is too short. */
 export function statementIdOf({ bytes }: Run): number {
   return bytes.length < idAt + 4 ? 0 : viewOf(bytes).getUint32(idAt, true);
 }
@@ -23,7 +23,7 @@ export function withStatementId(run: Run, id: number): Run {
 /** Clients may send the types of the parameters with the first execution only. */
 export type SentTypes =
   | { readonly kind: 'sent'; readonly types: Uint8Array }
-  /** `flagAt`: the byte that says so. The types would follow it. */
+  /** `flagAt` is the offset of the new-params-bound flag, which the types would follow. */
   | { readonly kind: 'omitted'; readonly flagAt: number }
   | { readonly kind: 'no-parameters' }
   | { readonly kind: 'unreadable' };

@@ -1,9 +1,9 @@
 import { ByteReader, ByteWriter, concatBytes, fromUtf8, utf8 } from '../../../base/bytes.ts';
 import type { SessionState } from '../move/session-state.ts';
 
-// What the primary's node sends to a node that has forwarded a read-write session. Each frame is
-// three bytes of length, one byte of kind, and a body. A node of an earlier release sends MySQL's
-// bytes without frames. Those begin with a greeting, whose fourth byte is 0, and no kind is 0.
+// The frames that the primary's node sends to a node that has forwarded a read-write session. Each
+// frame is three bytes of length, one byte of kind, and a body. Version 0.1.0 sends MySQL's bytes
+// without frames. Those begin with a greeting, whose fourth byte is 0, and no kind is 0.
 
 /** The ALPN name by which the forwarding node says that it reads frames. */
 export const framedLinkProtocol = 'binraft-session/2';
@@ -12,14 +12,14 @@ const Kind = { bytes: 1, mark: 2, switchover: 3, state: 4, markWithId: 9 } as co
 const headerBytes = 4;
 const bodyBytesMax = 0xff_ffff;
 
-/** Everything that a session has committed so far is in the log at or before `index`. */
+/** A high-water mark: all commits of the session so far are in the log at or before `index`. */
 export interface LogMark {
   /** The term in which the session's server is the primary. */
   readonly term: number;
   readonly index: number;
   /**
-   * The id of the session's connection, if it is not that of the greeting. Such a mark has a kind
-   * of its own, which version 0.2.0 skips: it would search the log for the wrong id.
+   * The id of the session's connection, if it is not that of the greeting. Version 0.2.0 would
+   * search the log for the wrong id, so such a mark has a frame kind that it skips.
    */
   readonly connectionId?: number;
 }
@@ -27,7 +27,7 @@ export interface LogMark {
 export type LinkItem =
   /** MySQL's bytes, for the client. */
   | { readonly kind: 'bytes'; readonly bytes: Uint8Array }
-  /** It holds for the bytes that follow it. */
+  /** The mark applies to the bytes that follow it. */
   | { readonly kind: 'mark'; readonly mark: LogMark }
   | LinkNotice;
 
@@ -41,7 +41,7 @@ export type LinkNotice =
 export class LinkWriter {
   #index = -1;
 
-  /** The frames for `bytes`, behind one for the mark if that has moved. */
+  /** Returns the frames for `bytes`, preceded by a frame for the mark if that has advanced. */
   bytes(bytes: Uint8Array, mark: LogMark | null): Uint8Array {
     const writer = new ByteWriter(bytes.length + 32);
     if (mark !== null && mark.index !== this.#index) {

@@ -45,7 +45,7 @@ export class PacketWalker {
     return this.#offset === this.head.length ? this.head : this.head.subarray(0, this.#offset);
   }
 
-  /** First byte of the packet, or -1 of an empty one. */
+  /** The first byte of the packet, or -1 if it is empty. */
   get code(): number {
     return this.length === 0 ? -1 : (this.head[this.headAt] ?? -1);
   }

@@ -12,8 +12,8 @@ import { ResponseTracker } from './response-tracker.ts';
 import { readStateReport, type StateChange } from './state-report.ts';
 
 /**
- * What the server sends in a session after its greeting: where each response ends, and what of it
- * is held.
+ * Follows the server's bytes after its greeting: finds where each response ends, and buffers a
+ * response that is held.
  */
 export class ResponseStream {
   readonly #walker = new PacketWalker();
@@ -23,8 +23,8 @@ export class ResponseStream {
   #held: Uint8Array[] = [];
   #heldBytes = 0;
   #isReleased = false;
-  #hasFarewell = false;
-  #hasLastWord = false;
+  #hasUnsolicitedError = false;
+  #hasSessionEndError = false;
 
   /**
    * `capabilities` are those that the client and the server have. With `onChange` the server
@@ -36,7 +36,7 @@ export class ResponseStream {
     this.#isReportWanted = (capabilities & Capability.sessionTrack) !== 0;
   }
 
-  /** Something of the current response has gone to the client, so the rest may follow. */
+  /** Part of the current response has gone to the client, so the rest may follow. */
   get isReleased(): boolean {
     return this.#isReleased;
   }
@@ -46,19 +46,19 @@ export class ResponseStream {
     return this.#tracker.isDone && this.#walker.isAtBoundary;
   }
 
-  /** What `follow` has returned ends after a whole packet. */
+  /** The bytes that `follow` has returned end at a packet boundary. */
   get isAtBoundary(): boolean {
     return this.#walker.isAtBoundary;
   }
 
-  /** The server has sent an ERR that nobody asked for, as it does before it closes a connection. */
+  /** The server has sent an unsolicited ERR, as it does before it closes a connection. */
   get hasFarewell(): boolean {
-    return this.#hasFarewell;
+    return this.#hasUnsolicitedError;
   }
 
-  /** The response is another node's, which has ended the session. */
+  /** The response is an error with which another node has ended the session. */
   get hasLastWord(): boolean {
-    return this.#hasLastWord;
+    return this.#hasSessionEndError;
   }
 
   get hasFailed(): boolean {
@@ -129,8 +129,8 @@ export class ResponseStream {
   }
 
   /**
-   * Looks at what has arrived, and returns the bytes for the client; the beginning of a packet may
-   * wait for the next call. Null when it is no response to the current command.
+   * Parses received bytes, and returns those for the client. The start of a packet may be kept for
+   * the next call. Returns null if the bytes are not a valid response to the current command.
    */
   follow(received: Uint8Array): Uint8Array | null {
     const walker = this.#walker;
@@ -139,7 +139,8 @@ export class ResponseStream {
     walker.load(received);
     while (walker.next()) {
       if (!this.#takePacket()) return null;
-      const untracked = this.#tracker.hasReport && !this.#hasFarewell ? this.#takeReport() : null;
+      const untracked =
+        this.#tracker.hasReport && !this.#hasUnsolicitedError ? this.#takeReport() : null;
       if (untracked === null) continue;
       parts.push(walker.head.subarray(copiedTo, walker.headAt - wireHeaderBytes));
       parts.push(encodePacket(untracked, walker.sequence));
@@ -153,12 +154,12 @@ export class ResponseStream {
   #takePacket(): boolean {
     const walker = this.#walker;
     if (this.#tracker.isDone) {
-      this.#hasFarewell ||= walker.code === ResponseHeader.err;
+      this.#hasUnsolicitedError ||= walker.code === ResponseHeader.err;
       return walker.code === ResponseHeader.err;
     }
     if (!this.#tracker.packet(walker)) return false;
     if (this.#tracker.hasFailed)
-      this.#hasLastWord = isLastWord(walker.head.subarray(walker.headAt));
+      this.#hasSessionEndError = isLastWord(walker.head.subarray(walker.headAt));
     return true;
   }
 
@@ -171,13 +172,13 @@ export class ResponseStream {
       for (const change of changes) this.#onChange(change);
       return this.#isReportWanted ? null : untracked;
     } catch (thrown) {
-      // The flag without a report: the client gets what a server would have sent it.
+      // The OK has the flag but no valid report, so it passes unchanged.
       if (thrown instanceof BytesError) return null;
       throw thrown;
     }
   }
 
-  /** What begins a response has the number that the client expects. */
+  /** Gives the first packet of a response the sequence number that the client expects. */
   numbered(bytes: Uint8Array, expectedSequence: number): Uint8Array {
     const isBegun = this.#isReleased || this.#heldBytes > 0;
     return isBegun ? bytes : asAnswer(bytes, expectedSequence);
@@ -188,7 +189,7 @@ export class ResponseStream {
     this.#heldBytes += bytes.length;
   }
 
-  /** What was held, in order; from now on the response may leave. */
+  /** Returns the held bytes in order. The rest of the response is not held. */
   release(): readonly Uint8Array[] {
     const held = this.#held;
     this.#isReleased = true;

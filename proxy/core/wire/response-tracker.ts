@@ -8,7 +8,7 @@ import {
 import type { ResponseShape } from './command-table.ts';
 import type { PacketWalker } from './packet-walker.ts';
 
-/** What the next packet of the response is. */
+/** The next packet that is expected in the response. */
 type Expecting =
   | 'nothing'
   | 'one-packet'
@@ -30,7 +30,7 @@ type Expecting =
 const eofBytesMax = 8;
 /** Header, two numbers of one byte, status, warnings. */
 const okBytesMin = 7;
-/** Every status flag there is. */
+/** The mask of all known status flags. */
 const sessionStatus = Object.values(ServerStatus).reduce((all, flag) => all | flag, 0);
 /** `ER_LOCK_DEADLOCK`: the server has rolled the whole transaction back. */
 const deadlockError = 1213;
@@ -45,7 +45,7 @@ export class ResponseTracker {
   readonly #deprecatesEof: boolean;
   readonly #mayAskForFile: boolean;
   #expecting: Expecting = 'nothing';
-  /** Column definitions to come, of a result. */
+  /** The number of column definitions that are still expected. */
   #columnsLeft = 0;
   /** Blocks of definitions to come after a prepare: parameters, then columns. */
   #blocks: number[] = [];
@@ -62,7 +62,7 @@ export class ResponseTracker {
     this.#mayAskForFile = (capabilities & Capability.localFiles) !== 0;
   }
 
-  /** Every packet of the response has begun; with the walker at a boundary, it is all there. */
+  /** The last packet of the response has begun. It is complete once the walker is at a boundary. */
   get isDone(): boolean {
     return this.#expecting === 'nothing';
   }
@@ -86,8 +86,7 @@ export class ResponseTracker {
   }
 
   /**
-   * As of the latest status the server told; after an ERR without status, what is sure to keep a
-   * transaction in view.
+   * Follows the server's latest status. An ERR has no status, so in doubt this is true after one.
    */
   get inTransaction(): boolean {
     return (this.#status & ServerStatus.inTransaction) !== 0;
@@ -139,7 +138,9 @@ export class ResponseTracker {
     this.#expecting = 'result';
   }
 
-  /** The walker stands on the head of the next packet. False when the server broke the protocol. */
+  /**
+   * Handles the packet that the walker has just found. Returns false if it violates the protocol.
+   */
   packet(walker: PacketWalker): boolean {
     this.#hasReport = false;
     if (walker.code === ResponseHeader.err && this.#expecting !== 'nothing') {
@@ -210,8 +211,8 @@ export class ResponseTracker {
   }
 
   #columnsEnded(walker: PacketWalker): boolean {
-    // MySQL 9.7, to a statement executed with a cursor at first and then without: columns, then an
-    // OK, no EOF and no rows.
+    // If a statement was first executed with a cursor and now runs without one, MySQL 9.7 sends the
+    // columns and an OK, with no EOF and no rows.
     if (walker.code === ResponseHeader.ok) return this.#ended(walker);
     const status = statusOf(walker, { isEof: true });
     if (walker.code !== ResponseHeader.eof || status === null) return false;
@@ -328,8 +329,8 @@ function statusOf(walker: PacketWalker, packet: { readonly isEof: boolean }): nu
 }
 
 /**
- * An OK of no rows: nothing affected, no id, and the status. A row of the binary protocol begins
- * with the same byte.
+ * Whether this is an OK without affected rows or an insert id. The first byte is not enough,
+ * because a row of the binary protocol begins with the same byte.
  */
 function isBareOk(walker: PacketWalker): boolean {
   const isEmpty = byteAt(walker, 1) === 0 && byteAt(walker, 2) === 0;

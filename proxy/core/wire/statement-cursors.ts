@@ -11,9 +11,9 @@ const cursorFlag = 0x1;
 const statementsMax = 16_382;
 
 /**
- * Which prepared statements were executed with a cursor at first. MySQL 9.7 answers a later
- * execution without one with columns and an OK, and no rows. Under `deprecateEof` such an OK looks
- * like a row, so one has to know that it may come.
+ * Remembers which prepared statements were first executed with a cursor. MySQL 9.7 answers a later
+ * execution without a cursor with columns and an OK, and no rows. Under `deprecateEof` that OK
+ * looks like a row, so the proxy must know when to expect it.
  */
 export class StatementCursors {
   /** Whether the first execution that succeeded opened a cursor, by statement id. */
@@ -23,20 +23,17 @@ export class StatementCursors {
   /** The statement whose execution runs. */
   #running: number | null = null;
 
-  /**
-   * The next bytes of a command on its way to the server. True: it may be answered by columns and
-   * an OK.
-   */
+  /** Takes the next bytes of a command. Returns whether its response may be columns and an OK. */
   take(run: Run): boolean {
     if (run.isFirst) this.#headLength = 0;
     if (this.#headLength === headBytes) return false;
     const taken = run.bytes.subarray(0, headBytes - this.#headLength);
     this.#head.set(taken, this.#headLength);
     this.#headLength += taken.length;
-    return (run.isLast || this.#headLength === headBytes) && this.#judge();
+    return (run.isLast || this.#headLength === headBytes) && this.#readHead();
   }
 
-  /** The response of the latest command is all there. */
+  /** The response to the latest command is complete. */
   answered(response: { readonly hasFailed: boolean; readonly hasCursor: boolean }): void {
     const id = this.#running;
     this.#running = null;
@@ -50,7 +47,7 @@ export class StatementCursors {
     this.#running = null;
   }
 
-  #judge(): boolean {
+  #readHead(): boolean {
     const view = new DataView(this.#head.buffer);
     const code = this.#headLength > wireHeaderBytes ? view.getUint8(wireHeaderBytes) : -1;
     if (code === CommandCode.resetConnection) this.clear();

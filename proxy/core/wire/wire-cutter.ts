@@ -4,16 +4,16 @@ import {
   wirePayloadBytesMax,
 } from '../../../mysql-bridge/formats/protocol/constants.ts';
 
-/** A stretch of wire bytes, headers included, that lies within one packet. */
+/** A contiguous part of one packet as it is on the wire, including headers. */
 export interface Run {
   readonly bytes: Uint8Array;
-  /** It begins with the packet's first header. */
+  /** The run begins with the packet's first header. */
   readonly isFirst: boolean;
   /** Size of the wire header that it begins with; 0 when it is the middle of a wire packet. */
   readonly headerBytes: number;
-  /** It ends with the packet. */
+  /** The run reaches the end of the packet. */
   readonly isLast: boolean;
-  /** The packet's first byte; -1 of an empty packet, or when it is not the first run. */
+  /** The packet's first byte; -1 if the packet is empty, or this is not its first run. */
   readonly code: number;
   /** The sequence number of the last wire packet that begins in the run. */
   readonly sequence: number;
@@ -22,9 +22,9 @@ export interface Run {
 }
 
 /**
- * Cuts a byte stream at packet boundaries, keeping the wire bytes as they are. Bytes are taken only
- * as the reader asks for them, so what lies behind the current packet stays in the queue; nothing
- * is copied but a header cut in two.
+ * Splits a byte stream at packet boundaries, without changing the bytes. Bytes after the current
+ * packet stay in the queue until the reader asks for them. Only a packet's head is copied, if it
+ * spans two chunks.
  */
 export class WireCutter {
   readonly #headBytesMax: number;
@@ -36,10 +36,7 @@ export class WireCutter {
   #sequence = 0;
   #length = 0;
 
-  /**
-   * `headBytesMax`: as much of a packet, header included, as is kept back until it is clear what
-   * it is.
-   */
+  /** At most `headBytesMax` bytes of a packet, header included, are buffered to classify it. */
   constructor(headBytesMax = 256) {
     this.#headBytesMax = headBytesMax;
   }
@@ -91,8 +88,8 @@ export class WireCutter {
   }
 
   /**
-   * The next run, or null when more bytes are needed. The first of a packet has so much of it that
-   * `isClear` is content with its payload, or as much as may be asked for.
+   * Returns the next run, or null if more bytes are needed. The first run of a packet waits until
+   * `isClear` accepts its payload, or until it has the whole packet or `headBytesMax` bytes.
    */
   next(isClear: (head: Uint8Array) => boolean = () => true): Run | null {
     if (this.#payloadLeft > 0) return this.#run({ headerBytes: 0, isFirst: false, code: -1 });
