@@ -2,6 +2,7 @@ import type { CertificateNames } from '../../../base/certificate-names.ts';
 import { scaledDeadline } from '../../../base/deadline.ts';
 import type { InternalAccount } from '../server/mysql-server.ts';
 import type { ConsumerGrants } from './grants.ts';
+import type { WayBack } from './way-back.ts';
 
 // Who a consumer is, and the rules by which it gets in and may stay.
 
@@ -30,6 +31,8 @@ export interface OpenAccess extends ConsumerGrants {
   readonly credentials: readonly string[];
   /** The server has `lower_case_table_names`. */
   readonly isLowerCase: boolean;
+  /** Only the account of an old server has it, after a cutover. */
+  readonly wayBack?: WayBack | undefined;
 }
 
 /** What the primary says about an identity now. */

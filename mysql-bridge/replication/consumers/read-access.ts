@@ -7,6 +7,7 @@ import type { SqlConnection } from '../server/sql-connection.ts';
 import type { SqlRow } from '../server/sql-session.ts';
 import type { ConsumerAccess, ConsumerIdentity, UserAtHost } from './consumer-access.ts';
 import { parseGrants } from './grants.ts';
+import { parseWayBack, wayBackSql, wayBackUser } from './way-back.ts';
 
 // Asks the node's own server about accounts. These functions reject if it does not answer.
 
@@ -17,6 +18,7 @@ const roleNotGranted = 3530;
 const accountSql = `SELECT account_locked AS locked, @@lower_case_table_names AS lower_case,
     HEX(IFNULL(authentication_string, '')) AS password,
     HEX(IFNULL(User_attributes->>'$.additional_password', '')) AS retained,
+    IF(User = '${wayBackUser}', ${wayBackSql}, NULL) AS way_back,
     CONCAT_WS(' ', ssl_type + 0, HEX(ssl_cipher), HEX(x509_issuer), HEX(x509_subject)) AS required
   FROM mysql.user WHERE User = ? AND Host = ?`;
 
@@ -43,6 +45,7 @@ export async function readAccess(
       ...parseGrants(lines.map((line) => String(Object.values(line)[0]))),
       credentials: credentialsOf(row),
       isLowerCase: Number(row['lower_case']) !== 0,
+      wayBack: parseWayBack(row['way_back']),
     };
   } catch (thrown) {
     const number = thrown instanceof MySqlServerError ? thrown.serverErrorNumber : null;

@@ -1,0 +1,110 @@
+import { type Connection, createConnection, type RowDataPacket } from 'mysql2/promise';
+import type { Clock } from '../../base/clock.ts';
+import { scaledDeadline } from '../../base/deadline.ts';
+import { messageOf } from '../../base/errors.ts';
+import { poll } from '../../base/poll.ts';
+import {
+  type DatabaseMove,
+  isMovePhase,
+  moveSchema,
+  type WayBackStatus,
+} from '../../cluster/status/move-status.ts';
+import { GtidSet } from '../../mysql-bridge/formats/binlog/gtid-set.ts';
+import {
+  parseWayBack,
+  type WayBack,
+  wayBackSql,
+  wayBackUser,
+} from '../../mysql-bridge/replication/consumers/way-back.ts';
+import type { SqlConnection } from '../../mysql-bridge/replication/server/sql-connection.ts';
+import { WayBackLag } from './way-back-lag.ts';
+
+export interface MoveWatchOptions {
+  /** A connection to the node's own server. */
+  readonly connection: SqlConnection;
+  readonly isPrimary: () => boolean;
+  /** Returns all transactions that the cluster has committed. */
+  readonly committed: () => Promise<GtidSet>;
+  readonly clock: Clock;
+}
+
+const periodMs = 2000;
+const timeoutMs = scaledDeadline(3000);
+const moveSql = `SELECT source, phase, lag_seconds, UNIX_TIMESTAMP() - reported_at AS silent,
+    (SELECT ${wayBackSql} FROM mysql.user WHERE User = '${wayBackUser}' AND Host = '%') AS way_back
+  FROM ${moveSchema}.state LIMIT 1`;
+
+/** On the primary, polls the state of a move, and after the cutover also the old server. */
+export class MoveWatch {
+  readonly #options: MoveWatchOptions;
+  readonly #stop: () => void;
+  #lag = new WayBackLag();
+  #status: DatabaseMove | null = null;
+
+  constructor(options: MoveWatchOptions) {
+    this.#options = options;
+    this.#stop = poll(options.clock, { everyMs: periodMs }, async () => {
+      // A server that does not answer is reported as a problem of its own.
+      this.#status = options.isPrimary() ? await this.#read().catch(() => null) : null;
+      if (!this.#status?.wayBack) this.#lag = new WayBackLag();
+    });
+  }
+
+  get status(): DatabaseMove | null {
+    return this.#status;
+  }
+
+  close(): void {
+    this.#stop();
+    this.#options.connection.close();
+  }
+
+  async #read(): Promise<DatabaseMove | null> {
+    const { connection } = this.#options;
+    const tables = await connection.query(
+      `SELECT 1 FROM information_schema.tables WHERE table_schema = '${moveSchema}' AND table_name = 'state' AND table_type = 'BASE TABLE'`,
+      { timeoutMs },
+    );
+    const [row] = tables.length === 0 ? [] : await connection.query(moveSql, { timeoutMs });
+    const phase = String(row?.['phase']);
+    if (row === undefined || !isMovePhase(phase)) return null;
+    const wayBack = phase === 'switched' ? parseWayBack(row['way_back']) : undefined;
+    return {
+      source: String(row['source']),
+      phase,
+      silentSeconds: Math.max(0, Number(row['silent'])),
+      lagSeconds:
+        phase !== 'following' || row['lag_seconds'] === null ? null : Number(row['lag_seconds']),
+      wayBack: wayBack === undefined ? null : await this.#readWayBack(wayBack),
+    };
+  }
+
+  async #readWayBack(wayBack: WayBack): Promise<WayBackStatus> {
+    const { host, port, user, password } = wayBack.monitor;
+    const address = host.startsWith('/') ? { socketPath: host } : { host, port };
+    const tls = wayBack.monitor.hasTls && { ssl: { rejectUnauthorized: false } };
+    let server: Connection | undefined;
+    try {
+      server = await createConnection({
+        ...address,
+        ...tls,
+        user,
+        password,
+        connectTimeout: timeoutMs,
+      });
+      server.on('error', () => undefined);
+      const sql = 'SELECT @@GLOBAL.gtid_executed AS gtids, @@GLOBAL.super_read_only AS fenced';
+      const [[row]] = await server.query<RowDataPacket[]>({ sql, timeout: timeoutMs });
+      await server.end();
+      return this.#lag.take(wayBack, {
+        nowMs: this.#options.clock.monotonicMs(),
+        executed: GtidSet.parse(String(row?.['gtids'])),
+        isReadOnly: Number(row?.['fenced']) === 1,
+        committed: await this.#options.committed(),
+      });
+    } catch (thrown) {
+      server?.destroy();
+      return { lag: null, fault: `the primary cannot reach it: ${messageOf(thrown)}` };
+    }
+  }
+}
